@@ -95,7 +95,9 @@ function write(db: Handle, { target, isShared, partial, edit }: CopyTerms): void
     markAsCopy(made);
     fsyncSync(made);
     renameSync(partial, target);
-    if (lstatSync(target).ino !== fstatSync(made).ino) throw exchanged(target);
+    // Another backup of the same user may have taken the name since. That copy is whole too.
+    const named = lstatSync(target);
+    if (!named.isFile() || named.uid !== fstatSync(made).uid) throw exchanged(target);
     sync(dirname(target));
   } finally {
     closeSync(made);

@@ -1,0 +1,94 @@
+/** Runs statements with named parameters. Each SQL text stands beside the function that runs it. */
+import type { SQL } from "bun";
+import { invariant } from "../../core/errors.ts";
+
+/**
+ * Named parameters, without `$`. All travel as text, so a statement casts those that are none:
+ * `$seq::bigint`, `$kinds::text[]`.
+ */
+export type Params = Readonly<Record<string, Value | readonly Value[]>>;
+type Value = string | number | boolean | null;
+
+/** Sends one statement with numbered parameters, and returns its rows. */
+export type Send = (text: string, values: readonly (string | null)[]) => Promise<Rows>;
+export type Rows = Record<string, unknown>[] & { readonly count: number };
+
+export class Queries {
+  /** The name of the schema. It replaces `outbox` in qualified names. */
+  readonly schema: string;
+  private readonly send: Send;
+
+  constructor(schema: string, send: Send) {
+    this.schema = schema;
+    this.send = send;
+  }
+
+  async all<Row>(sql: string, params: Params = {}): Promise<Row[]> {
+    return Array.from(await this.execute(sql, params), withNumbers) as Row[];
+  }
+
+  /** Returns the first row; null if there is none. */
+  async get<Row>(sql: string, params: Params = {}): Promise<Row | null> {
+    return (await this.all<Row>(sql, params))[0] ?? null;
+  }
+
+  /** Returns the only value of a statement that always has one row. */
+  async value<T>(sql: string, params: Params = {}): Promise<T> {
+    const row = await this.get<Record<string, T>>(sql, params);
+    invariant(row !== null, "the statement returns a row");
+    return Object.values(row)[0] as T;
+  }
+
+  /** Returns how many rows the statement changed. */
+  async run(sql: string, params: Params = {}): Promise<number> {
+    return (await this.execute(sql, params)).count;
+  }
+
+  /** The time of the server, epoch seconds. */
+  now(): Promise<number> {
+    return this.value(`SELECT outbox.clock()`);
+  }
+
+  private execute(sql: string, params: Params): Promise<Rows> {
+    const names: string[] = [];
+    const text = inSchema(sql, this.schema).replace(/\$([a-z]\w*)/g, (_, name: string) => {
+      invariant(name in params, `the parameter ${name} has a value`);
+      if (!names.includes(name)) names.push(name);
+      return `$${names.indexOf(name) + 1}::text`;
+    });
+    return this.send(
+      text,
+      names.map((name) => textOf(params[name] ?? null)),
+    );
+  }
+}
+
+/** Sends statements over a client of Bun, or within one of its transactions. */
+export function sendOver(sql: SQL): Send {
+  return async (text, values) => sql.unsafe<Rows>(text, [...values]);
+}
+
+/** @param schema a name without quotes in it */
+export function inSchema(sql: string, schema: string): string {
+  return sql.replace(/\boutbox\.(?=[a-z])/g, `"${schema}".`);
+}
+
+/** Replaces what no text of PostgreSQL can hold: NUL, and halves of characters. */
+export function storable(text: string): string {
+  return text.replaceAll("\0", "\uFFFD").toWellFormed();
+}
+
+function textOf(value: Params[string]): string | null {
+  if (value === null) return null;
+  if (typeof value !== "object") return storable(String(value));
+  const elements = value.map((each) =>
+    each === null ? "NULL" : `"${String(each).replace(/["\\]/g, "\\$&")}"`,
+  );
+  return storable(`{${elements.join(",")}}`);
+}
+
+/** Our integers are small, and need no bigint. */
+function withNumbers(row: Record<string, unknown>): Record<string, unknown> {
+  for (const name in row) if (typeof row[name] === "bigint") row[name] = Number(row[name]);
+  return row;
+}

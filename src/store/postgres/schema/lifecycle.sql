@@ -1,0 +1,147 @@
+-- The triggers that refuse what the lifecycle does not allow, and record every move. When one
+-- refuses something, its message begins with `dispatch:` and its SQLSTATE is OX001.
+
+CREATE FUNCTION outbox.refuse(why text) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+  RAISE EXCEPTION 'dispatch: %', why USING ERRCODE = 'OX001';
+END $$;
+
+-- A new dispatch is pending, and gets its first row of history.
+CREATE FUNCTION outbox.dispatch_enters() RETURNS trigger LANGUAGE plpgsql AS $$
+DECLARE
+  wrong constant text := CASE
+    WHEN NEW.status <> 'pending' OR NEW.reason_code <> 'dispatch.pending.enqueued'
+      THEN 'a row enters as pending, reason dispatch.pending.enqueued'
+    WHEN NEW.attempt <> 0 THEN 'a row enters with attempt 0'
+    WHEN octet_length(NEW.id) <> 32 OR ltrim(NEW.id, '0123456789abcdef') <> ''
+      THEN 'id is not 32 lower-case hex digits'
+    WHEN '' IN (NEW.kind, NEW.deliver_to, NEW.dedup_key, NEW.ordering_key)
+      THEN 'kind, deliver_to and keys cannot be empty'
+    WHEN NEW.ack_required <> (NEW.ack_token IS NOT NULL)::integer
+      THEN 'ack_required is 1 with an ack_token, and 0 without'
+    WHEN json_typeof(NEW.payload::json) <> 'object' THEN 'payload is not a JSON object'
+  END;
+BEGIN
+  IF wrong IS NOT NULL THEN PERFORM outbox.refuse(wrong); END IF;
+  INSERT INTO outbox.status_transitions (
+    entity_id, status, reason_code, reason_summary, source, actor, created_at, metadata)
+  VALUES (
+    NEW.id, NEW.status, NEW.reason_code, NEW.reason_summary, NEW.source, NEW.actor, NEW.updated_at,
+    NEW.metadata);
+  INSERT INTO outbox.dispatch_uncounted (at, kind, status, reason_code)
+  VALUES (NEW.updated_at, NEW.kind, NEW.status, NEW.reason_code);
+  IF NEW.ordering_key IS NOT NULL THEN
+    INSERT INTO outbox.dispatch_marks (ordering_key) VALUES (NEW.ordering_key);
+  END IF;
+  RETURN NULL;
+END $$;
+CREATE TRIGGER dispatch_enters AFTER INSERT ON outbox.dispatch_outbox
+FOR EACH ROW EXECUTE FUNCTION outbox.dispatch_enters();
+
+-- A dispatch moves only as `EDGES` in src/core/lifecycle.ts allows; a test compares the two. Each
+-- move adds a row of history. Setting one of the trigger's columns counts as a move.
+CREATE FUNCTION outbox.dispatch_moves() RETURNS trigger LANGUAGE plpgsql AS $$
+DECLARE
+  settled constant text := nullif(NEW.settled_token, OLD.settled_token);
+  wrong constant text := CASE
+    WHEN OLD.status || ' ' || NEW.status || ' ' || NEW.reason_code NOT IN (
+      'pending delivering dispatch.delivering.attempt',
+      'delivering delivering dispatch.delivering.attempt',
+      'delivering delivered dispatch.delivered.transport_ok',
+      'delivering pending dispatch.delivered.transport_ok',
+      'delivering pending dispatch.pending.retry_backoff',
+      'delivering pending dispatch.pending.released',
+      'delivering pending dispatch.pending.config_fault',
+      'delivering dead_letter dispatch.dead_letter.max_attempts',
+      'delivering dead_letter dispatch.dead_letter.unresolvable',
+      'delivering dead_letter dispatch.dead_letter.rejected',
+      'pending dead_letter dispatch.dead_letter.ack_timeout',
+      'pending dead_letter dispatch.dead_letter.max_attempts',
+      'pending expired dispatch.expired.deadline',
+      'delivering expired dispatch.expired.deadline',
+      'pending expired dispatch.expired.cancelled',
+      'delivering expired dispatch.expired.cancelled',
+      'pending acked dispatch.acked.consumer',
+      'delivering acked dispatch.acked.consumer',
+      'pending pending dispatch.pending.operator_retry',
+      'dead_letter pending dispatch.pending.operator_retry',
+      'expired pending dispatch.pending.operator_retry')
+      THEN 'this move is not in the lifecycle'
+    WHEN NEW.attempt <> CASE NEW.reason_code
+        WHEN 'dispatch.delivering.attempt' THEN OLD.attempt + 1
+        WHEN 'dispatch.pending.released' THEN OLD.attempt - 1
+        WHEN 'dispatch.pending.config_fault' THEN OLD.attempt - 1
+        WHEN 'dispatch.pending.operator_retry' THEN 0
+        ELSE OLD.attempt END
+      THEN 'the attempt number does not follow from the move'
+    WHEN OLD.status = 'delivering'
+      AND NEW.status IN ('delivering', 'expired')
+      AND OLD.next_attempt_at > NEW.updated_at
+      THEN 'the lease is not over'
+    WHEN NEW.lock_token = OLD.lock_token THEN 'a claim needs a new lock token'
+    WHEN NEW.reason_code = 'dispatch.delivered.transport_ok'
+      AND (NEW.ack_required = 1) <> (NEW.status = 'pending')
+      THEN 'delivered is for rows without ack_required, sent and waiting for those with it'
+    WHEN NEW.reason_code = 'dispatch.pending.operator_retry' AND NEW.source <> 'operator'
+      THEN 'operator_retry needs the source operator'
+    WHEN json_typeof(NEW.metadata::json) <> 'object' THEN 'metadata is not a JSON object'
+  END;
+BEGIN
+  IF wrong IS NOT NULL THEN PERFORM outbox.refuse(wrong); END IF;
+  INSERT INTO outbox.status_transitions (
+    entity_id, previous_status, status, reason_code, reason_summary, source, actor, created_at,
+    metadata, settled_token)
+  VALUES (
+    NEW.id, OLD.status, NEW.status, NEW.reason_code, NEW.reason_summary, NEW.source, NEW.actor,
+    NEW.updated_at, NEW.metadata, settled);
+  INSERT INTO outbox.dispatch_uncounted (
+    at, kind, old_status, old_reason_code, status, reason_code, lag_s, is_lost)
+  VALUES (
+    NEW.updated_at, NEW.kind, OLD.status, OLD.reason_code, NEW.status, NEW.reason_code,
+    CASE WHEN NEW.status = 'delivering' THEN greatest(0, NEW.updated_at - OLD.next_attempt_at) END,
+    OLD.status = 'delivering' AND NEW.status <> 'acked' AND settled IS NULL);
+  IF NEW.ordering_key IS NOT NULL AND (
+    NEW.status NOT IN ('pending', 'delivering') OR NEW.source = 'operator')
+  THEN
+    INSERT INTO outbox.dispatch_marks (ordering_key) VALUES (NEW.ordering_key);
+  END IF;
+  RETURN NULL;
+END $$;
+CREATE TRIGGER dispatch_moves
+AFTER UPDATE OF status, attempt, lock_token, reason_code, reason_summary, source, actor, metadata
+ON outbox.dispatch_outbox
+FOR EACH ROW EXECUTE FUNCTION outbox.dispatch_moves();
+
+-- A dispatch is deleted, so the next one of its key may go.
+CREATE FUNCTION outbox.dispatch_leaves() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+  INSERT INTO outbox.dispatch_uncounted (at, kind, old_status, old_reason_code, is_lost)
+  VALUES (outbox.clock(), OLD.kind, OLD.status, OLD.reason_code, OLD.status = 'delivering');
+  IF OLD.ordering_key IS NOT NULL AND OLD.status IN ('pending', 'delivering') THEN
+    INSERT INTO outbox.dispatch_marks (ordering_key) VALUES (OLD.ordering_key);
+  END IF;
+  RETURN NULL;
+END $$;
+CREATE TRIGGER dispatch_leaves AFTER DELETE ON outbox.dispatch_outbox
+FOR EACH ROW EXECUTE FUNCTION outbox.dispatch_leaves();
+
+-- The content of a dispatch never changes.
+CREATE FUNCTION outbox.dispatch_written_once() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+  IF (OLD.seq, OLD.id, OLD.kind, OLD.deliver_to, OLD.payload, OLD.dedup_key, OLD.ordering_key,
+      OLD.ack_required, OLD.ack_token, OLD.created_at)
+    IS DISTINCT FROM
+     (NEW.seq, NEW.id, NEW.kind, NEW.deliver_to, NEW.payload, NEW.dedup_key, NEW.ordering_key,
+      NEW.ack_required, NEW.ack_token, NEW.created_at)
+  THEN
+    PERFORM outbox.refuse(
+      'seq, id, kind, deliver_to, payload, dedup_key, ordering_key, ack_required, ack_token and '
+      'created_at are written once');
+  END IF;
+  RETURN NULL;
+END $$;
+CREATE TRIGGER dispatch_written_once
+AFTER UPDATE OF
+  seq, id, kind, deliver_to, payload, dedup_key, ordering_key, ack_required, ack_token, created_at
+ON outbox.dispatch_outbox
+FOR EACH ROW EXECUTE FUNCTION outbox.dispatch_written_once();

@@ -1,0 +1,1 @@
+-- Wakes runners that sleep.

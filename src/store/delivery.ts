@@ -2,7 +2,7 @@
  * What a runner passes to a store, and what the store returns: claims, leases, outcomes, retention.
  */
 import type { AlertTerms } from "../core/alert.ts";
-import type { Answer, Dispatch, Outcome } from "../core/dispatch.ts";
+import type { Answer, Dispatch, Outcome, Report } from "../core/dispatch.ts";
 import type { Move, Policy } from "../core/move.ts";
 
 /** The work of one transaction of a runner. Each part may be empty. */
@@ -171,4 +171,25 @@ export interface EnqueuedClaimed {
  */
 export function circuitTopic(path: string, deliverTo: string): string {
   return `circuit ${path} ${deliverTo}`;
+}
+
+/** How often people are told of a trouble that lasts, in seconds. */
+export const NOTICE_AGAIN_S = 3_600;
+
+/**
+ * Claims are further apart than starts have to be, by this share of the pace and at most this many
+ * seconds. The commit between a claim and its start does not always take the same time.
+ */
+const MARGIN = { share: 0.1, atMostS: 0.05 };
+
+/** The least time between two claims for one destination, in seconds. */
+export function claimGapS(paceS: number): number {
+  return paceS + Math.min(paceS * MARGIN.share, MARGIN.atMostS);
+}
+
+/** The JSON that the history keeps of an attempt. */
+export function attemptMetadata(attempt: number, report: Report | null): string {
+  if (report === null) return JSON.stringify({ attempt });
+  const { exit, signal, durationMs, head, tail } = report;
+  return JSON.stringify({ attempt, exit, signal, duration_ms: durationMs, head, tail });
 }

@@ -18,6 +18,11 @@ export interface DryRun {
   readonly moves: readonly DryMove[];
   /** Dispatches that are due or running, and would stay as they are. */
   readonly left: readonly Left[];
+  /**
+   * Set if the claims were made in the database itself and rolled back, while other runners waited.
+   * Such a dry run stops after `atMost` dispatches; `isCut` says whether it did.
+   */
+  readonly rolledBack?: { readonly atMost: number; readonly isCut: boolean };
 }
 
 /** A dispatch as it is now, and what would happen to it. */

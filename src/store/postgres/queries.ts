@@ -78,6 +78,15 @@ export function storable(text: string): string {
   return text.replaceAll("\0", "\uFFFD").toWellFormed();
 }
 
+/** Writes a value for a `jsonb` parameter. */
+export function jsonOf(value: object): string {
+  const json = JSON.stringify(value);
+  if (!/\\u(?:0000|d[89a-f])/.test(json)) return json;
+  return JSON.stringify(value, (_, each: unknown) =>
+    typeof each === "string" ? storable(each) : each,
+  );
+}
+
 function textOf(value: Params[string]): string | null {
   if (value === null) return null;
   if (typeof value !== "object") return storable(String(value));

@@ -3,10 +3,8 @@
  * minute does not mail each minute. People are told when a trouble begins or changes, once an hour
  * while it lasts, and when it ends.
  */
+import { NOTICE_AGAIN_S } from "../delivery.ts";
 import { type Handle, statement } from "./sqlite.ts";
-
-/** How often people are told of a trouble that lasts, in seconds. */
-const REPEAT_S = 3_600;
 
 /**
  * Notes that a trouble exists.
@@ -28,7 +26,7 @@ export function beginNotice(
     `INSERT INTO main.dispatch_told (topic, text, since, told_at) VALUES ($topic, $text, $now, $now)
      ON CONFLICT (topic) DO UPDATE SET text = excluded.text, told_at = $now
      WHERE text <> excluded.text OR abs($now - told_at) >= $repeat`,
-  ).run({ topic, text, now, repeat: REPEAT_S });
+  ).run({ topic, text, now, repeat: NOTICE_AGAIN_S });
   return changes === 1 ? "tell" : "quiet";
 }
 

@@ -3,6 +3,7 @@
  * only one message a second. Each claim records its start, and the next claim checks it. Without a
  * pace in the settings, nothing is written.
  */
+import { claimGapS } from "../delivery.ts";
 import { machineParams, type Moment } from "./lease_clock.ts";
 import { type Handle, type Params, statement } from "./sqlite.ts";
 
@@ -31,16 +32,9 @@ export function nextStart(now: string): string {
  */
 export const IN_PACE = `(d.paced_until IS NULL OR ${nextStart("$now")} <= $now + 0.001)`;
 
-/**
- * Claims are further apart than starts have to be, by this share of the pace and at most this many
- * seconds. The commit between a claim and its start does not always take the same time.
- */
-const MARGIN = { share: 0.1, atMostS: 0.05 };
-
 /** The parameters of `nextStart` and `IN_PACE`, except the present time. */
 export function paceParams({ paceS, machine }: Pick<PaceTerms, "paceS" | "machine">): Params {
-  const pace = paceS + Math.min(paceS * MARGIN.share, MARGIN.atMostS);
-  return { pace, ...machineParams({ machine }) };
+  return { pace: claimGapS(paceS), ...machineParams({ machine }) };
 }
 
 /** Records that a command starts now for this destination. */

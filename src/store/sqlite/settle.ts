@@ -2,7 +2,7 @@
  * Settles a claim or renews its lease. Each statement has all its conditions in WHERE, so the
  * number of changed rows is the answer. A trigger writes the history in the same statement.
  */
-import type { Settled } from "../delivery.ts";
+import { attemptMetadata, type Settled } from "../delivery.ts";
 import type { Move } from "../../core/move.ts";
 import { machineParams, type Moment } from "./lease_clock.ts";
 import { type Handle, statement } from "./sqlite.ts";
@@ -20,7 +20,6 @@ export interface Held {
  * `expires_at`, which an operator may have changed meanwhile.
  */
 export function settle(db: Handle, claim: Held, move: Move, now: number, holder: string): Settled {
-  const { report } = move;
   const changed = statement(
     db,
     `UPDATE main.dispatch_outbox
@@ -44,18 +43,7 @@ export function settle(db: Handle, claim: Held, move: Move, now: number, holder:
     unresolved: move.unresolved,
     now,
     holder,
-    metadata: JSON.stringify(
-      report === null
-        ? { attempt: claim.attempt }
-        : {
-            attempt: claim.attempt,
-            exit: report.exit,
-            signal: report.signal,
-            duration_ms: report.durationMs,
-            head: report.head,
-            tail: report.tail,
-          },
-    ),
+    metadata: attemptMetadata(claim.attempt, move.report),
   }).changes;
   if (changed === 1) return "applied";
   const status = statement<{ status: string }>(

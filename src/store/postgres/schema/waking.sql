@@ -1,1 +1,37 @@
--- Wakes runners that sleep.
+-- Wakes runners that sleep. Commits that notify stand in line on the whole server: 32 connections
+-- made 1,500 a second, not 5,000. So a commit notifies only while a runner sleeps. A runner also
+-- looks once a second, and finds what was committed just as it fell asleep.
+
+-- Notes that a runner sleeps if it found nothing, and that it is busy if it filled all its slots.
+-- Returns whether it has just fallen asleep. It then looks once more.
+CREATE FUNCTION outbox.note_sleep(t outbox.claim_terms, found_count integer) RETURNS boolean
+LANGUAGE plpgsql AS $$
+DECLARE
+  lasts_s constant float8 := 120;
+BEGIN
+  IF found_count >= t.at_most THEN
+    DELETE FROM outbox.dispatch_sleepers WHERE holder = t.holder;
+  ELSIF found_count = 0 AND NOT EXISTS (
+    SELECT FROM outbox.dispatch_sleepers WHERE holder = t.holder AND ends_at > t.now + lasts_s / 2)
+  THEN
+    DELETE FROM outbox.dispatch_sleepers WHERE holder = t.holder OR ends_at < t.now;
+    INSERT INTO outbox.dispatch_sleepers (holder, ends_at) VALUES (t.holder, t.now + lasts_s);
+    RETURN true;
+  END IF;
+  RETURN false;
+END $$;
+
+-- The channel has the name of the schema.
+CREATE FUNCTION outbox.dispatch_wakes() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+  IF EXISTS (SELECT FROM outbox.dispatch_sleepers WHERE ends_at > outbox.clock()) THEN
+    PERFORM pg_notify(TG_TABLE_SCHEMA, '');
+  END IF;
+  RETURN NULL;
+END $$;
+
+-- A dispatch enters, or an operator changes something.
+CREATE TRIGGER dispatch_wakes AFTER INSERT ON outbox.dispatch_outbox
+FOR EACH STATEMENT EXECUTE FUNCTION outbox.dispatch_wakes();
+CREATE TRIGGER dispatch_wakes AFTER INSERT ON outbox.admin_events
+FOR EACH STATEMENT EXECUTE FUNCTION outbox.dispatch_wakes();

@@ -1,0 +1,59 @@
+/** What every call that claims sends to the server, and how it gets the dispatches. */
+import type { Entropy } from "../../core/clock.ts";
+import type { Dispatch } from "../../core/dispatch.ts";
+import { claimGapS, type SettleAndClaimTerms } from "../delivery.ts";
+import type { Queries } from "./queries.ts";
+
+/** Draws the beginning of the lock tokens of one call. */
+export function newSeed(entropy: Entropy): string {
+  return entropy.token().slice(-24);
+}
+
+/** Returns an `outbox.claim_terms`. Without `at_most`, nothing is claimed. */
+export function claimTerms(
+  terms: Pick<SettleAndClaimTerms, "holder" | "circuit" | "dueBy" | "claim">,
+  seed: string,
+): object {
+  const { holder, circuit, dueBy, claim } = terms;
+  return {
+    holder,
+    seed,
+    due_by: dueBy,
+    failures: circuit.failures,
+    cooldown_s: circuit.cooldownS,
+    ...(claim !== null && {
+      at_most: claim.atMost,
+      per_destination: claim.perDestination,
+      pace_s: claimGapS(claim.paceS ?? 0),
+      leases: Object.fromEntries(claim.kinds),
+      fallback_s: claim.fallbackLeaseS,
+      in_hand: claim.inHand,
+    }),
+  };
+}
+
+/** What a call has claimed or ended. */
+export interface Taken {
+  readonly taken: readonly number[];
+  /** Null if there are none, or if they were too long to be sent under the lock of all claims. */
+  readonly dispatches: readonly Dispatch[] | null;
+}
+
+/** Returns the dispatches of a call in their order, except those that others have taken since. */
+export async function dispatchesOf(
+  db: Queries,
+  { taken, dispatches }: Taken,
+  { seed, holder }: { readonly seed: string; readonly holder: string },
+): Promise<readonly Dispatch[]> {
+  if (taken.length === 0) return [];
+  const rows =
+    dispatches ??
+    (await db.all<Dispatch>(
+      `SELECT * FROM outbox.dispatch_whole
+       WHERE seq = ANY ($taken::bigint[]) AND actor = $holder
+         AND (starts_with(lock_token, $seed) OR status IN ('expired', 'dead_letter'))`,
+      { taken, seed, holder },
+    ));
+  const bySeq = new Map(rows.map((row) => [row.seq, row]));
+  return taken.flatMap((seq) => bySeq.get(seq) ?? []);
+}

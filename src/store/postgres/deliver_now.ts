@@ -1,0 +1,29 @@
+/** Enqueues a dispatch and claims it in the same commit (docs/decisions.md#claim-at-enqueue). */
+import type { Entropy } from "../../core/clock.ts";
+import type { CheckedRequest } from "../../core/request.ts";
+import type { EnqueueClaimedTerms, EnqueuedClaimed } from "../delivery.ts";
+import { claimTerms, dispatchesOf, newSeed, type Taken } from "./claim.ts";
+import { toEnter } from "./enqueue.ts";
+import { jsonOf, type Queries } from "./queries.ts";
+
+type Reply = Omit<EnqueuedClaimed, "claim"> & Pick<Taken, "dispatches">;
+
+export async function enqueueClaimed(
+  db: Queries,
+  request: CheckedRequest,
+  { holder, circuit, leaseS, ...limits }: EnqueueClaimedTerms,
+  entropy: Entropy,
+): Promise<EnqueuedClaimed> {
+  const entering = jsonOf(toEnter(request, entropy));
+  const seed = newSeed(entropy);
+  const one = { ...limits, atMost: 1, kinds: new Map(), fallbackLeaseS: leaseS, inHand: [] };
+  const { answer, refusal, dispatches } = await db.value<Reply>(
+    `SELECT outbox.enqueue_claimed($entering::jsonb, $terms::jsonb)`,
+    { entering, terms: jsonOf(claimTerms({ holder, circuit, dueBy: null, claim: one }, seed)) },
+  );
+  if (refusal !== null) return { answer, claim: null, refusal };
+  const [claim] = await dispatchesOf(db, { taken: [answer.seq], dispatches }, { seed, holder });
+  if (claim === undefined) return { answer, claim: null, refusal: "taken" };
+  const { status, attempt, next_attempt_at } = claim;
+  return { answer: { ...answer, status, attempt, next_attempt_at }, claim, refusal };
+}

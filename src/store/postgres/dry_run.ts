@@ -1,0 +1,123 @@
+/**
+ * Finds out what a run that drains would do now. It makes the real claims, and rolls them back. The
+ * runners of all hosts wait meanwhile, so it stops after a thousand dispatches.
+ */
+import type { Entropy } from "../../core/clock.ts";
+import type { Settlement } from "../delivery.ts";
+import type { DryMove, DryRun, DryRunTerms, Left } from "../dry_run.ts";
+import { claimTerms } from "./claim.ts";
+import type { Client } from "./client.ts";
+import { jsonOf, type Queries } from "./queries.ts";
+import { Claimant } from "./settle_and_claim.ts";
+
+const HOLDER = "dry run";
+const AT_MOST = 1_000;
+
+type Result = Pick<DryMove, "seq" | "action" | "reason_code" | "error">;
+
+export function dryRun(client: Client, terms: DryRunTerms, entropy: Entropy): Promise<DryRun> {
+  return client.write(async (db) => {
+    const dueBy = await db.now();
+    await db.run(`SAVEPOINT dry_run`);
+    const moved = await play(db, terms, dueBy, entropy);
+    const isCut = moved.length > AT_MOST;
+    const results = await resultsOf(db, moved.slice(0, AT_MOST));
+    const stays = isCut ? [] : await left(db, terms, dueBy);
+    await db.run(`ROLLBACK TO dry_run`);
+    return { moves: await moves(db, results), left: stays, rolledBack: { atMost: AT_MOST, isCut } };
+  });
+}
+
+/** Claims and settles until nothing moves, or too much has. Returns the `seq` of what moved. */
+async function play(
+  db: Queries,
+  terms: DryRunTerms,
+  dueBy: number,
+  entropy: Entropy,
+): Promise<readonly number[]> {
+  const claimant = new Claimant(db, entropy);
+  const pass = { holder: HOLDER, circuit: terms.circuit, dueBy, renew: [] };
+  const moved: number[] = [];
+  let settle: readonly Settlement[] = [];
+  for (;;) {
+    const atMost = AT_MOST + 1 - moved.length;
+    const claim = atMost > 0 ? { ...terms, paceS: 0, atMost, inHand: moved } : null;
+    const { taken } = await claimant.settleAndClaim({ ...pass, settle, claim });
+    if (claim === null || (taken.length === 0 && !claimant.hasMore)) return moved;
+    moved.push(...taken.map(({ seq }) => seq));
+    settle = taken.filter(({ status }) => status === "delivering").map(terms.settlementOf);
+  }
+}
+
+function resultsOf(
+  db: Queries,
+  seqs: readonly number[],
+): Promise<(Result & { attempt: number })[]> {
+  return db.all(
+    `SELECT seq, attempt, last_error AS error,
+       CASE
+         WHEN status = 'expired' THEN 'expire'
+         WHEN status = 'dead_letter' THEN 'die'
+         WHEN reason_code = 'dispatch.pending.retry_backoff' THEN 'fail'
+         ELSE 'send' END AS action,
+       CASE
+         WHEN status IN ('expired', 'dead_letter') THEN reason_code
+         ELSE 'dispatch.delivering.attempt' END AS reason_code
+     FROM outbox.dispatch_outbox WHERE seq = ANY ($seqs::bigint[])`,
+    { seqs },
+  );
+}
+
+/** Adds to each result its dispatch as it really is. */
+function moves(db: Queries, results: readonly Result[]): Promise<DryMove[]> {
+  return db.all(
+    `SELECT o.seq, o.id, o.kind, o.deliver_to, o.ordering_key, o.status, o.attempt, o.max_attempts,
+       o.next_attempt_at, o.expires_at, r.action, r.reason_code,
+       CASE WHEN r.attempt > o.attempt THEN r.error END AS error
+     FROM jsonb_to_recordset($results::jsonb)
+       AS r (seq bigint, attempt integer, action text, reason_code text, error text)
+     JOIN outbox.dispatch_outbox o USING (seq)
+     ORDER BY o.next_attempt_at, o.seq`,
+    { results: jsonOf(results) },
+  );
+}
+
+/** Counts what stays, by cause. Of dispatches that must have the same cause, it asks for one. */
+async function left(db: Queries, terms: DryRunTerms, dueBy: number): Promise<readonly Left[]> {
+  const claim = { ...terms, paceS: 0, atMost: 1, inHand: [] };
+  const asked = claimTerms({ holder: HOLDER, circuit: terms.circuit, dueBy, claim }, "");
+  return db.all(
+    `WITH open AS (
+       SELECT seq, to_key, kind, ordering_key, moving_hold, status, actor,
+         next_attempt_at <= $dueBy::float8 AS is_due,
+         CASE WHEN ordering_key IS NOT NULL
+           THEN min(seq) OVER (PARTITION BY ordering_key) END AS first
+       FROM outbox.dispatch_outbox WHERE status IN ('pending', 'delivering')
+     ), alike AS (
+       SELECT min(seq) AS seq, count(*) AS count, first FROM open
+       WHERE actor <> '${HOLDER}' AND (is_due OR status = 'delivering')
+       GROUP BY to_key, kind, first, seq = first, moving_hold, is_due
+     ), stays AS MATERIALIZED (
+       SELECT a.count, a.first, o.kind, o.deliver_to, o.ordering_key, o.moving_hold, t.now,
+         CASE WHEN o.next_attempt_at <= t.due_by
+           THEN nullif(outbox.obstacle(t, o), 'expired') END AS why
+       FROM alike a
+       JOIN outbox.dispatch_outbox o USING (seq)
+       CROSS JOIN jsonb_populate_record(NULL::outbox.claim_terms, $terms::jsonb) t
+     )
+     SELECT why, sum(count)::bigint AS count,
+       CASE WHEN why = 'no route' THEN kind END AS kind,
+       CASE WHEN why IN ('circuit open', 'destination full') THEN deliver_to END AS deliver_to,
+       CASE WHEN why = 'held'
+         THEN coalesce(moving_hold, outbox.hold_on(deliver_to, kind, ordering_key, now)) END AS hold,
+       CASE WHEN why = 'behind its key' THEN coalesce(
+         (SELECT min(p.seq) FROM outbox.dispatch_outbox p
+          WHERE p.status = 'delivering' AND p.next_attempt_at > s.now
+            AND p.ordering_key = s.ordering_key),
+         first) END AS first
+     FROM stays s
+     GROUP BY 1, 3, 4, 5, 6
+     ORDER BY 1 NULLS FIRST, 3, 4, 5, 6`,
+    { dueBy, terms: jsonOf({ ...asked, now: await db.now() }) },
+  );
+}

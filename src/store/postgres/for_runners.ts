@@ -1,0 +1,63 @@
+/** The part of the store for runners, over PostgreSQL. */
+import type { StoreDeps } from "../entry.ts";
+import type { ForRunners } from "../store.ts";
+import type { Client } from "./client.ts";
+import { enqueueClaimed } from "./deliver_now.ts";
+import { beginNotice, endNotice, noticeTopics } from "./notices.ts";
+import type { Queries } from "./queries.ts";
+import { Claimant } from "./settle_and_claim.ts";
+
+/** An idle runner makes a pass this often, so that other hosts see that it lives. */
+const SIGN_OF_LIFE_MS = 30_000;
+
+/** The unanswered calls to each address. They outlive a store, which is closed after an error. */
+const UNANSWERED = new Map<string, Set<string>>();
+
+export function forRunners(db: Client, { clock, entropy }: StoreDeps): Omit<ForRunners, "sweep"> {
+  const unanswered = UNANSWERED.get(db.address) ?? new Set<string>();
+  UNANSWERED.set(db.address, unanswered);
+  const claimant = new Claimant(db, entropy, unanswered);
+  /** When the latest pass began, on the monotonic clock; null if there was none. */
+  let passedMs: number | null = null;
+  let snapshot: string | null = null;
+  return {
+    settleAndClaim: (terms) => {
+      passedMs = clock.monotonicMs();
+      return claimant.settleAndClaim(terms);
+    },
+    enqueueClaimed: (request, terms) => enqueueClaimed(db, request, terms, entropy),
+    leave: (holder) => leave(db, holder),
+    nextInMs: async () => {
+      if (claimant.hasMore) return 0;
+      const seconds = await db.value<number | null>(`SELECT outbox.next_in_s($since::float8)`, {
+        since: claimant.claimedAt,
+      });
+      return seconds === null ? null : Math.max(0, seconds * 1_000);
+    },
+    // The snapshot changes whenever a transaction ends that wrote anything on the server.
+    changed: async () => {
+      const before = snapshot;
+      snapshot = await db.value<string>(`SELECT pg_current_snapshot()::text`);
+      const isSilent = passedMs !== null && clock.monotonicMs() - passedMs >= SIGN_OF_LIFE_MS;
+      return snapshot !== before || isSilent;
+    },
+    dueKinds: ({ except, dueBy }) =>
+      db.value(`SELECT outbox.due_kinds($except::text[], $dueBy::float8)`, { except, dueBy }),
+    beginNotice: (topic, text) => beginNotice(db, topic, text),
+    endNotice: (topic) => endNotice(db, topic),
+    noticeTopics: (prefix) => noticeTopics(db, prefix),
+  };
+}
+
+/** Records the end of a `run`, and deletes the records of those that ended before. */
+async function leave(db: Queries, holder: string): Promise<void> {
+  await db.run(
+    `WITH ended AS (
+       UPDATE outbox.dispatch_runners SET ended_at = outbox.clock()
+       WHERE holder = $holder AND once = 0 RETURNING id
+     ), awake AS (DELETE FROM outbox.dispatch_sleepers WHERE holder = $holder)
+     DELETE FROM outbox.dispatch_runners
+     WHERE ended_at IS NOT NULL AND holder <> $holder AND EXISTS (SELECT FROM ended)`,
+    { holder },
+  );
+}

@@ -1,0 +1,45 @@
+-- What a runner asks when it has found nothing to claim.
+
+-- The seconds until something changes without a commit: a dispatch comes due or expires, or a
+-- lease, a cooldown, a pace or a hold ends. Only what lies after `since` counts.
+CREATE FUNCTION outbox.next_in_s(since float8) RETURNS float8 LANGUAGE plpgsql
+SET jit = off SET plan_cache_mode = force_generic_plan
+SET enable_seqscan = off SET enable_bitmapscan = off SET enable_sort = off AS $$
+DECLARE
+  present constant float8 := outbox.clock();
+BEGIN
+  since := least(since, present);
+  RETURN least(
+    (SELECT next_attempt_at FROM outbox.dispatch_outbox
+     WHERE status = 'pending' AND next_attempt_at > since ORDER BY 1 LIMIT 1),
+    (SELECT next_attempt_at FROM outbox.dispatch_outbox
+     WHERE status = 'delivering' AND next_attempt_at > since ORDER BY 1 LIMIT 1),
+    (SELECT expires_at FROM outbox.dispatch_outbox
+     WHERE status IN ('pending', 'delivering') AND expires_at > since ORDER BY 1 LIMIT 1),
+    (SELECT min(open_until) FROM outbox.dispatch_destinations WHERE open_until > since),
+    (SELECT min(paced_until) FROM outbox.dispatch_destinations WHERE paced_until > since),
+    (SELECT min(ends_at) FROM outbox.dispatch_holds WHERE ends_at > since)) - present;
+END $$;
+
+-- Ten kinds at most, other than these, whose due dispatches wait for neither a hold nor a circuit.
+CREATE FUNCTION outbox.due_kinds(known text[], due_by float8) RETURNS text[] LANGUAGE plpgsql
+SET jit = off SET plan_cache_mode = force_generic_plan
+SET enable_seqscan = off SET enable_bitmapscan = off SET enable_sort = off AS $$
+DECLARE
+  present constant float8 := outbox.clock();
+BEGIN
+  due_by := least(due_by, present);
+  RETURN ARRAY(
+    SELECT DISTINCT l.kind FROM outbox.lanes_after('') l
+    WHERE l.due_at <= due_by AND l.kind <> ALL (known)
+      AND outbox.hold_on(l.deliver_to, l.kind, NULL, present) IS NULL
+      AND NOT EXISTS (
+        SELECT FROM outbox.dispatch_destinations d
+        WHERE d.to_key = l.to_key AND d.open_until > due_by)
+      AND EXISTS (
+        SELECT FROM outbox.dispatch_in_lane o
+        WHERE o.to_key = l.to_key AND o.kind = l.kind AND o.next_attempt_at <= due_by
+          AND outbox.hold_on(o.deliver_to, o.kind, o.ordering_key, present) IS NULL
+        OFFSET 0)
+    ORDER BY 1 LIMIT 10);
+END $$;

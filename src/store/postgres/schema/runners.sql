@@ -1,0 +1,38 @@
+-- Records which runners deliver from this database, by the rules of ../../sqlite/runners.ts.
+
+-- Records a runner. `entering` is an `Entering` of src/store/delivery.ts.
+CREATE FUNCTION outbox.enter_runner(t outbox.claim_terms, entering jsonb, has_claimed boolean)
+RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+  is_once constant boolean := entering -> 'once';
+  quiet_s constant float8 := 570;
+  kept constant integer := CASE WHEN is_once THEN 9 ELSE 256 END;
+BEGIN
+  IF is_once AND NOT has_claimed AND EXISTS (
+    SELECT FROM outbox.dispatch_runners WHERE once = 1 AND abs(since - t.now) < quiet_s)
+  THEN
+    RETURN;
+  END IF;
+  INSERT INTO outbox.dispatch_runners AS r (holder, once, since, seen_at, claimed, version, path)
+  VALUES (
+    t.holder, is_once::integer, t.now, t.now, (is_once AND has_claimed)::integer,
+    entering ->> 'version', entering ->> 'path')
+  ON CONFLICT (holder) DO UPDATE
+  SET since = CASE WHEN r.ended_at IS NULL THEN r.since ELSE t.now END, ended_at = NULL,
+    seen_at = t.now, claimed = greatest(r.claimed, excluded.claimed);
+  DELETE FROM outbox.dispatch_runners
+  WHERE once = is_once::integer
+    AND (
+      entering -> 'gone' ? holder
+      OR id NOT IN (
+        SELECT id FROM outbox.dispatch_runners WHERE once = is_once::integer
+        ORDER BY seen_at DESC, id DESC LIMIT kept))
+    AND id IS DISTINCT FROM (SELECT max(id) FROM outbox.dispatch_runners WHERE claimed = 1);
+END $$;
+
+-- Notes that a `run` still works, at most three times a minute.
+CREATE FUNCTION outbox.note_seen(t outbox.claim_terms) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+  UPDATE outbox.dispatch_runners SET seen_at = t.now
+  WHERE holder = t.holder AND once = 0 AND abs(t.now - seen_at) >= 20;
+END $$;

@@ -1,0 +1,111 @@
+-- Settles, renews and releases claims. Only the lock token has to match: a claim whose lease is
+-- over still counts if nobody else has claimed the dispatch.
+
+-- The outcome of an attempt, as src/core/move.ts has decided it.
+--
+--   wait_s       how long from now until it is due again
+--   is_success   for the circuit; null if the outcome says nothing about the destination
+CREATE TYPE outbox.settlement AS (
+  seq bigint,
+  lock_token text,
+  deliver_to text,
+  status text,
+  reason_code text,
+  reason_summary text,
+  attempt integer,
+  unresolved integer,
+  wait_s float8,
+  last_error text,
+  metadata text,
+  is_success boolean
+);
+
+-- Writes outcomes, and returns the lock tokens of those that it wrote. A dispatch whose command
+-- never started stays due for a run that drains.
+CREATE FUNCTION outbox.settle(t outbox.claim_terms, settlements outbox.settlement[]) RETURNS text[]
+LANGUAGE plpgsql AS $$
+DECLARE
+  written text[];
+BEGIN
+  WITH settled AS (
+    UPDATE outbox.dispatch_outbox o
+    SET status = s.status, reason_code = s.reason_code, reason_summary = s.reason_summary,
+      attempt = s.attempt, unresolved = s.unresolved, last_error = s.last_error,
+      next_attempt_at = CASE
+        WHEN s.status <> 'pending' THEN t.now
+        WHEN s.reason_code = 'dispatch.pending.released' THEN least(t.now, t.due_by, o.expires_at)
+        ELSE least(t.now + s.wait_s, o.expires_at) END,
+      is_later = s.wait_s > 0, settled_token = o.lock_token, lock_token = NULL, holder = NULL,
+      updated_at = t.now, source = 'scheduler', actor = t.holder, metadata = s.metadata
+    FROM unnest(settlements) s
+    WHERE o.seq = s.seq AND o.lock_token = s.lock_token
+      AND o.seq = ANY (ARRAY(SELECT seq FROM unnest(settlements)))
+    RETURNING s.lock_token)
+  SELECT coalesce(array_agg(lock_token), '{}') INTO written FROM settled;
+  RETURN written;
+END $$;
+
+-- Why an outcome was not written: a `Settled` of src/store/delivery.ts. It is `applied` if an
+-- earlier call wrote it, and the runner did not get the answer.
+CREATE FUNCTION outbox.why_unwritten(s outbox.settlement) RETURNS text LANGUAGE plpgsql STABLE AS $$
+BEGIN
+  RETURN coalesce(
+    (
+      SELECT CASE
+        WHEN s.lock_token IN (
+          SELECT settled_token FROM outbox.status_transitions WHERE entity_id = o.id) THEN 'applied'
+        WHEN o.status = 'acked' THEN 'acked' END
+      FROM outbox.dispatch_outbox o WHERE o.seq = s.seq),
+    'lost');
+END $$;
+
+-- Tells the circuits of outcomes. A success also counts if the consumer acknowledged the dispatch
+-- first. Returns the result and the change of the circuit for each outcome.
+CREATE FUNCTION outbox.note_outcomes(
+  t outbox.claim_terms, settlements outbox.settlement[], written text[],
+  OUT results text[], OUT circuits text[]
+) LANGUAGE plpgsql AS $$
+DECLARE
+  s outbox.settlement;
+  is_written boolean;
+  result text;
+BEGIN
+  FOREACH s IN ARRAY settlements LOOP
+    is_written := s.lock_token = ANY (written);
+    result := CASE WHEN is_written THEN 'applied' ELSE outbox.why_unwritten(s) END;
+    results := array_append(results, result);
+    circuits := array_append(circuits, CASE
+      WHEN s.is_success AND (is_written OR result = 'acked') THEN outbox.note_success(s.deliver_to)
+      WHEN NOT s.is_success AND is_written THEN outbox.note_failure(t, s.deliver_to) END);
+  END LOOP;
+END $$;
+
+-- Renews leases. Returns for each whether the claim still belongs to the caller.
+CREATE FUNCTION outbox.renew(renewals jsonb) RETURNS boolean[] LANGUAGE plpgsql AS $$
+DECLARE
+  r record;
+  renewed boolean[];
+BEGIN
+  FOR r IN SELECT * FROM jsonb_to_recordset(renewals) AS (seq bigint, token text, lease_s float8)
+  LOOP
+    UPDATE outbox.dispatch_outbox SET next_attempt_at = outbox.clock() + r.lease_s
+    WHERE seq = r.seq AND lock_token = r.token;
+    renewed := renewed || FOUND;
+  END LOOP;
+  RETURN renewed;
+END $$;
+
+-- Gives back the claims of calls whose answers never reached the runner. Their commands have not
+-- started, so they cost no attempt.
+CREATE FUNCTION outbox.release_unanswered(t outbox.claim_terms, seeds jsonb) RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+  PERFORM outbox.settle(t, ARRAY(
+    SELECT (
+      seq, lock_token, deliver_to, 'pending', 'dispatch.pending.released',
+      'the connection broke before its command started', attempt - 1, unresolved, 0, last_error,
+      metadata, NULL)::outbox.settlement
+    FROM outbox.dispatch_outbox
+    WHERE status = 'delivering' AND holder = t.holder AND seeds ? left(lock_token, 24)
+    FOR UPDATE SKIP LOCKED));
+END $$;

@@ -1,0 +1,139 @@
+-- The two functions that runners call. Each call is one statement that commits by itself, so no
+-- round trip lies within the lock of all claims, and a frozen host cannot keep that lock.
+--
+-- The planner guesses from tables that may have been empty or huge when it looked. It would compile
+-- each claim anew (65 ms of 70), or read a whole table for eight rows. The settings of the two
+-- functions prevent that, also in the functions that they call.
+
+-- A dispatch as `Dispatch` in src/core/dispatch.ts has it.
+CREATE VIEW outbox.dispatch_whole AS
+SELECT seq, id, kind, deliver_to, payload, dedup_key, ordering_key, status, attempt, max_attempts,
+  next_attempt_at, ack_required, ack_token, lock_token, holder, unresolved, session_id,
+  schedule_run_id, tenant_id, user_id, user_roles, correlation_id, last_error, created_at,
+  expires_at, updated_at, reason_code, reason_summary, source, actor, metadata
+FROM outbox.dispatch_outbox;
+
+-- These dispatches as JSON; null if that is long. The server sends an answer before it commits. If
+-- the answer did not fit into the buffers of the connection, a frozen host would keep the lock.
+CREATE FUNCTION outbox.if_short(seqs bigint[]) RETURNS json LANGUAGE plpgsql STABLE AS $$
+DECLARE
+  most_bytes constant integer := 32768;
+  dispatches json;
+BEGIN
+  SELECT CASE WHEN sum(octet_length(payload)) <= most_bytes
+    THEN json_agg(o) FILTER (WHERE octet_length(payload) <= most_bytes) END
+  INTO dispatches FROM outbox.dispatch_whole o WHERE seq = ANY (seqs);
+  RETURN CASE WHEN octet_length(dispatches::text) <= most_bytes THEN dispatches END;
+END $$;
+
+-- Ends what is overdue, and claims what may be sent.
+--
+--   dying       deaths that need an alert first; then nothing was ended or claimed
+--   has_more    whether another call may find more at once
+CREATE FUNCTION outbox.take(
+  t outbox.claim_terms, alerts jsonb,
+  INOUT walked_to text, OUT taken bigint[], OUT dying json, OUT has_more boolean
+) LANGUAGE plpgsql AS $$
+DECLARE
+  ended constant bigint[] := outbox.overdue(t);
+  choice record;
+BEGIN
+  IF ended <> '{}' THEN
+    dying := CASE WHEN alerts IS NOT NULL THEN outbox.unannounced(t, ended, alerts) END;
+    IF dying IS NOT NULL THEN
+      taken := '{}';
+      has_more := true;
+      RETURN;
+    END IF;
+    PERFORM outbox.end_overdue(t, ended);
+    IF alerts <> '{}' THEN PERFORM outbox.enter_alerts(t, ended, alerts); END IF;
+  END IF;
+  DELETE FROM outbox.dispatch_holds WHERE id = ANY (ARRAY(
+    SELECT id FROM outbox.dispatch_holds WHERE ends_at <= t.now FOR UPDATE SKIP LOCKED));
+  PERFORM outbox.apply_terms(t);
+  has_more := outbox.read_marks();
+  has_more := outbox.fill_lanes(t.now) OR has_more;
+  choice := outbox.choose_and_lock(t, walked_to);
+  IF choice.chosen <> '{}' THEN PERFORM outbox.claim(t, choice.chosen); END IF;
+  walked_to := choice.walked_to;
+  taken := ended || choice.chosen;
+END $$;
+
+-- The transaction of a runner's pass. `Call` and `Reply` in ../settle_and_claim.ts describe the
+-- argument and the result.
+CREATE FUNCTION outbox.settle_and_claim(call jsonb) RETURNS json LANGUAGE plpgsql
+SET jit = off SET plan_cache_mode = force_generic_plan SET extra_float_digits = 1
+SET enable_seqscan = off SET enable_bitmapscan = off SET enable_sort = off AS $$
+DECLARE
+  t outbox.claim_terms := jsonb_populate_record(NULL::outbox.claim_terms, call -> 'terms');
+  settlements constant outbox.settlement[] := ARRAY(
+    SELECT s FROM jsonb_populate_recordset(NULL::outbox.settlement, call -> 'settle') s);
+  alerts constant jsonb := nullif(call -> 'alerts', 'null');
+  is_drain constant boolean := t.due_by IS NOT NULL;
+  settled_at constant float8 := outbox.clock();
+  written text[] := '{}';
+  renewed boolean[];
+  noted record;
+  is_outdated boolean;
+  walked_to text := call ->> 'walked_to';
+  taken bigint[] := '{}';
+  dying json;
+  has_more boolean := false;
+  next_in_pace_s float8;
+BEGIN
+  -- These two may wait for a row that others have locked, so they come before the lock.
+  t.now := settled_at;
+  IF cardinality(settlements) > 0 THEN written := outbox.settle(t, settlements); END IF;
+  IF call -> 'renew' <> '[]' THEN renewed := outbox.renew(call -> 'renew'); END IF;
+
+  IF cardinality(settlements) > 0 OR t.at_most IS NOT NULL THEN t := outbox.begin_claim(t); END IF;
+  noted := outbox.note_outcomes(t, settlements, written);
+  SELECT version > (call ->> 'version')::integer INTO is_outdated FROM outbox.dispatch_schema;
+  IF alerts <> '{}' AND NOT is_outdated THEN
+    PERFORM outbox.enter_alerts(
+      t, ARRAY(SELECT seq FROM unnest(settlements) WHERE lock_token = ANY (written)), alerts);
+  END IF;
+  IF call -> 'unanswered' <> '[]' THEN
+    PERFORM outbox.release_unanswered(t, call -> 'unanswered');
+  END IF;
+
+  IF t.at_most IS NOT NULL AND NOT is_outdated THEN
+    SELECT * INTO walked_to, taken, dying, has_more FROM outbox.take(t, alerts, walked_to);
+    IF NOT is_drain THEN
+      has_more := outbox.note_sleep(t, cardinality(taken)) OR has_more;
+    ELSIF t.pace_s > 0 AND taken = '{}' THEN
+      next_in_pace_s := outbox.next_in_pace_s(t);
+    END IF;
+  END IF;
+  IF call -> 'enter' <> 'null' AND NOT is_outdated THEN
+    PERFORM outbox.enter_runner(t, call -> 'enter', taken <> '{}');
+  END IF;
+  PERFORM outbox.note_seen(t);
+
+  RETURN json_build_object(
+    'settled_at', settled_at, 'results', noted.results, 'circuits', noted.circuits,
+    'renewed', renewed, 'is_outdated', is_outdated, 'claimed_at', t.now, 'taken', taken,
+    'dispatches', outbox.if_short(taken), 'walked_to', walked_to, 'dying', dying,
+    'has_more', has_more, 'next_in_pace_s', next_in_pace_s);
+END $$;
+
+-- Enqueues a dispatch, and claims it if nothing is in its way.
+CREATE FUNCTION outbox.enqueue_claimed(request jsonb, terms jsonb) RETURNS json LANGUAGE plpgsql
+SET jit = off SET plan_cache_mode = force_generic_plan SET extra_float_digits = 1
+SET enable_seqscan = off SET enable_bitmapscan = off SET enable_sort = off AS $$
+DECLARE
+  -- This may wait for the commit of a program with the same key, so it comes before the lock.
+  answer constant record := outbox.enter(request, NULL);
+  t outbox.claim_terms := jsonb_populate_record(NULL::outbox.claim_terms, terms);
+  refusal text := 'duplicate';
+BEGIN
+  IF answer.outcome = 'created' THEN
+    t := outbox.begin_claim(t);
+    PERFORM outbox.apply_terms(t);
+    SELECT outbox.obstacle(t, o) INTO refusal FROM outbox.dispatch_outbox o WHERE seq = answer.seq;
+    IF refusal IS NULL THEN PERFORM outbox.claim(t, ARRAY[answer.seq]); END IF;
+  END IF;
+  RETURN json_build_object(
+    'answer', answer, 'refusal', refusal,
+    'dispatches', CASE WHEN refusal IS NULL THEN outbox.if_short(ARRAY[answer.seq]) END);
+END $$;

@@ -1,0 +1,194 @@
+/**
+ * The pass of a runner. `schema/settle_and_claim.sql` does the work, so that hosts with different
+ * programs claim by one rule. Waits travel as durations, because only the server's clock counts.
+ */
+import { ALERT_KIND, alertsOf, type AlertTerms, type Dead } from "../../core/alert.ts";
+import type { Entropy } from "../../core/clock.ts";
+import { type Move, moveAfter } from "../../core/move.ts";
+import {
+  attemptMetadata,
+  type CircuitChange,
+  type Entering,
+  type SettleAndClaimTerms,
+  type Settled,
+  type SettledAndClaimed,
+  type Settlement,
+} from "../delivery.ts";
+import { claimTerms, dispatchesOf, newSeed, type Taken } from "./claim.ts";
+import { toEnter } from "./enqueue.ts";
+import { jsonOf, type Queries } from "./queries.ts";
+import { SCHEMA_VERSION } from "./version.ts";
+
+/** The argument of `outbox.settle_and_claim`. */
+interface Call {
+  /** The schema that this program knows. On a newer one the call claims nothing. */
+  readonly version: number;
+  readonly terms: object;
+  readonly settle: readonly object[];
+  readonly renew: readonly object[];
+  /** The alerts for deaths that may be recorded, by `seq`; null if the settings want none. */
+  readonly alerts: object | null;
+  readonly enter: Entering | null;
+  readonly unanswered: readonly string[];
+  readonly walked_to: string;
+}
+
+/** Its result. An empty list may be null. */
+interface Reply extends Taken {
+  readonly settled_at: number;
+  readonly results: readonly Settled[] | null;
+  readonly circuits: readonly CircuitChange[] | null;
+  readonly renewed: readonly boolean[] | null;
+  readonly is_outdated: boolean;
+  readonly claimed_at: number;
+  readonly walked_to: string;
+  /** Dispatches that the next call ends, if it brings their alerts. */
+  readonly dying: readonly Dead[] | null;
+  /** Whether another call may find more at once. */
+  readonly has_more: boolean;
+  readonly next_in_pace_s: number | null;
+}
+
+/** A settlement with its move. The time in the move counts from 0, so it is the wait. */
+type Decided = Settlement & { readonly move: Move };
+
+/** How many calls one pass makes at most, so that the runner gets to renew its leases. */
+const CALLS = 16;
+/** How many unanswered calls are remembered. The leases of the others run out. */
+const MOST_UNANSWERED = 64;
+
+export class Claimant {
+  /** When the latest claim looked for due dispatches, epoch seconds; null if none did. */
+  claimedAt: number | null = null;
+  /** Whether the latest claim stopped before it had looked at everything. */
+  hasMore = false;
+
+  private readonly db: Queries;
+  private readonly entropy: Entropy;
+  /** The seeds of calls that may have claimed something of which the runner does not know. */
+  private readonly unanswered: Set<string>;
+  /** The destination after which the next claim begins to look. */
+  private walkedTo = "";
+
+  constructor(db: Queries, entropy: Entropy, unanswered = new Set<string>()) {
+    this.db = db;
+    this.entropy = entropy;
+    this.unanswered = unanswered;
+  }
+
+  /** If this throws, the outcomes may be written. Asking again is safe. */
+  async settleAndClaim(terms: SettleAndClaimTerms): Promise<SettledAndClaimed> {
+    const seed = newSeed(this.entropy);
+    try {
+      return await this.pass(terms, seed);
+    } catch (error) {
+      if (terms.claim !== null && this.unanswered.size < MOST_UNANSWERED) this.unanswered.add(seed);
+      throw error;
+    }
+  }
+
+  private async pass(terms: SettleAndClaimTerms, seed: string): Promise<SettledAndClaimed> {
+    const decided = terms.settle.map((each) => decide(each, this.entropy.random()));
+    const first = await this.call(terms, { seed, decided, dead: decided.flatMap(deathOf) });
+    let last = first;
+    for (let calls = 1; calls < CALLS && last.has_more && last.taken.length === 0; calls += 1)
+      last = await this.call(
+        { ...terms, renew: [] },
+        { seed, decided: [], dead: last.dying ?? [] },
+      );
+    const nextInS = last.has_more && terms.dueBy !== null ? 0 : last.next_in_pace_s;
+    return {
+      settled: decided.map((each, index) => ({
+        result: first.results?.[index] ?? "lost",
+        circuit: first.circuits?.[index] ?? null,
+        move: { ...each.move, nextAttemptAt: dueAtOf(each, first.settled_at, terms.dueBy) },
+      })),
+      renewed: first.renewed ?? [],
+      taken: await dispatchesOf(this.db, last, { seed, holder: terms.holder }),
+      nextInPaceMs: nextInS === null ? null : nextInS * 1_000,
+      outdated: last.is_outdated,
+    };
+  }
+
+  private async call(
+    terms: SettleAndClaimTerms,
+    work: { seed: string; decided: readonly Decided[]; dead: readonly Dead[] },
+  ): Promise<Reply> {
+    const call: Call = {
+      version: SCHEMA_VERSION,
+      terms: claimTerms(terms, work.seed),
+      settle: work.decided.map(toSettle),
+      renew: terms.renew.map(({ seq, lockToken, leaseS }) => ({
+        seq,
+        token: lockToken,
+        lease_s: leaseS,
+      })),
+      alerts: terms.alerts == null ? null : await this.alertsFor(work.dead, terms.alerts),
+      enter: terms.enter ?? null,
+      unanswered: [...this.unanswered],
+      walked_to: this.walkedTo,
+    };
+    const reply = await this.db.value<Reply>(`SELECT outbox.settle_and_claim($call::jsonb)`, {
+      call: jsonOf(call),
+    });
+    if (terms.claim !== null) {
+      // This call has had the lock of all claims, so the earlier ones have ended.
+      for (const seed of call.unanswered) this.unanswered.delete(seed);
+      this.claimedAt = reply.claimed_at;
+      this.walkedTo = reply.walked_to;
+      this.hasMore = reply.has_more;
+    }
+    return reply;
+  }
+
+  private async alertsFor(dead: readonly Dead[], terms: AlertTerms): Promise<object> {
+    if (dead.length === 0) return {};
+    const now = await this.db.now();
+    return Object.fromEntries(
+      dead.map((each) => {
+        const { first, more } = alertsOf(each, now, terms);
+        return [
+          each.seq,
+          { first: toEnter(first, this.entropy), more: toEnter(more, this.entropy) },
+        ];
+      }),
+    );
+  }
+}
+
+function decide(settlement: Settlement, random: number): Decided {
+  const { outcome, policy } = settlement;
+  const claim = { ...settlement.claim, expires_at: null };
+  return { ...settlement, move: moveAfter(outcome, { claim, policy, now: 0, random }) };
+}
+
+/** Returns the due time that `outbox.settle` has written at this time. */
+function dueAtOf({ claim, outcome, move }: Decided, now: number, dueBy: number | null): number {
+  if (move.to !== "pending") return now;
+  const latest = outcome.kind === "released" ? dueBy : null;
+  return Math.min(now + move.nextAttemptAt, claim.expires_at ?? Infinity, latest ?? Infinity);
+}
+
+function deathOf({ claim, move }: Decided): readonly Dead[] {
+  if (move.to !== "dead_letter" || claim.kind === ALERT_KIND) return [];
+  return [{ ...claim, reason_code: move.reason, last_error: move.lastError }];
+}
+
+/** Returns an `outbox.settlement`. */
+function toSettle({ claim, outcome, move }: Decided): object {
+  const countsForCircuit = outcome.kind === "ok" || outcome.kind === "failed";
+  return {
+    seq: claim.seq,
+    lock_token: claim.lock_token ?? "",
+    deliver_to: claim.deliver_to,
+    status: move.to,
+    reason_code: move.reason,
+    reason_summary: move.summary,
+    attempt: move.attempt,
+    unresolved: move.unresolved,
+    wait_s: move.nextAttemptAt,
+    last_error: move.lastError,
+    metadata: attemptMetadata(claim.attempt, move.report),
+    is_success: countsForCircuit ? outcome.kind === "ok" : null,
+  };
+}

@@ -3,7 +3,7 @@
  * current settings. Starts nothing.
  */
 import { type Cause, type CommandFault, noCommand, type View } from "../core/causes.ts";
-import { policyFor, type Reading } from "../settings/settings.ts";
+import { policyFor, type Reading, type Settings } from "../settings/settings.ts";
 import type { GroupTerms } from "../store/view.ts";
 import { find } from "../transport/look_up.ts";
 import type { Io } from "./io.ts";
@@ -28,7 +28,7 @@ const ANY_OTHER = "";
  * shell counts
  */
 export function commandFaults(
-  reading: Reading,
+  reading: Reading<Settings>,
   path: string | null,
   { env }: Pick<Io, "env">,
   view: View,
@@ -56,7 +56,7 @@ export function commandFaults(
 }
 
 function faultIn(
-  { settings, file }: Reading,
+  { settings, file }: Reading<Settings>,
   kind: string,
   path: string | null,
   env: Io["env"],

@@ -10,8 +10,8 @@ import { quoted } from "../core/text.ts";
 import { nameOf } from "../core/users.ts";
 import { users } from "../files.ts";
 import { parseHolder, standingOf } from "../host.ts";
-import { readRunnerSettings } from "../settings/load.ts";
-import type { Reading } from "../settings/settings.ts";
+import { readSettings } from "../settings/load.ts";
+import type { Reading, Settings } from "../settings/settings.ts";
 import type { Store } from "../store/store.ts";
 import type { Runners } from "../store/view.ts";
 import type { Args } from "./args.ts";
@@ -24,16 +24,17 @@ import type { Io } from "./io.ts";
 export interface Onlooker {
   readonly io: Io;
   /** Reads the settings at the first call, and keeps them. */
-  readonly reading: () => Promise<Reading>;
+  readonly reading: () => Promise<Reading<Settings>>;
   readonly view: Omit<View, "naming" | "now">;
 }
 
-export function onlookerOf(args: Args, io: Io): Onlooker {
+/** @param known the settings, if the caller has read them already */
+export function onlookerOf(args: Args, io: Io, known?: Reading<Settings>): Onlooker {
   const config = args.text("config");
-  let reading: Promise<Reading> | undefined;
+  let reading: Promise<Reading<Settings>> | undefined;
   return {
     io,
-    reading: () => (reading ??= readRunnerSettings(choiceOf(args, io))),
+    reading: async () => known ?? (reading ??= readSettings(choiceOf(args, io))),
     view: {
       zone: io.zone,
       configFlag: config === undefined ? "" : ` --config ${quoted(pathFrom(io, config))}`,

@@ -21,6 +21,8 @@ export interface Settings {
     readonly default: RoutePolicy;
     /** Null leaves the kind to runners with other settings. */
     readonly routes: ReadonlyMap<string, RoutePolicy | null>;
+    /** Absent only if the file does not set it. */
+    readonly onConfigError?: "wait" | "fail";
   };
   readonly limits: { readonly payloadBytes: number };
 }
@@ -40,6 +42,8 @@ export interface RoutePolicy {
   /** Attempts of a dispatch that names no number. `retry_for` is already turned into a number. */
   readonly maxAttempts: number;
   readonly backoff: Backoff;
+  /** Variables for the command. Absent only if the file sets none. */
+  readonly env?: Readonly<Record<string, string>>;
 }
 
 /** All settings, as a runner needs them. */

@@ -26,7 +26,8 @@ export async function run(args: Args, io: Io): Promise<number> {
   const limit = wholeNumber(args, "limit", 0) ?? DEFAULT_LIMIT;
   const after = afterOf(args);
   if (args.on("watch")) checkWatch(args, io);
-  const { settings } = await lenientSettings(args, io, [after?.source ?? null]);
+  const reading = await lenientSettings(args, io, [after?.source ?? null]);
+  const { settings } = reading;
   const sources =
     after?.source == null
       ? sourcesToLookAt(args, io, settings)
@@ -45,7 +46,7 @@ export async function run(args: Args, io: Io): Promise<number> {
     const chunks = readChunks(opened, { ...page, after: seq });
     const printed = args.on("json")
       ? await printJson(chunks, io)
-      : await printList(await readAll(chunks), opened, onlookerOf(args, io), isFiltered);
+      : await printList(await readAll(chunks), opened, onlookerOf(args, io, reading), isFiltered);
     if (printed === 0 && after !== null) printNoMore(io);
     else if (printed === 0 && isFiltered) await printNoMatch(selection, opened, io);
     else if (printed === 0) printNoMessage(io);

@@ -74,6 +74,15 @@ describe("plainSettings()", () => {
     expect(plain(skeleton())).toEqual(needed(careful(skeleton()).settings));
   });
 
+  test.each([
+    "dispatch: { on_config_error: fail }",
+    "dispatch: { env: { PATH: /opt/bin } }",
+    "dispatch: { routes: { ping: { env: { PATH: /opt/bin } } } }",
+  ])("leaves %j to the schema, because it decides why a message waits", (text) => {
+    expect(problems(text)).toEqual([]);
+    expect(plain(text)).toBeNull();
+  });
+
   test.each(LEFT)("leaves %j to the schema, which refuses it", (text) => {
     expect(problems(text)).not.toEqual([]);
     expect(plain(text)).toBeNull();

@@ -1,0 +1,13 @@
+/** Keeps statements quick whatever the statistics of the server say. */
+import type { Queries } from "./queries.ts";
+
+/**
+ * Makes the planner use indexes until the transaction ends. Its statistics may be from a time when
+ * the tables were empty, and compiling a statement takes longer than running any of ours.
+ */
+export async function preferIndexes(db: Queries): Promise<void> {
+  await db.run(
+    `SELECT set_config('jit', 'off', true), set_config('enable_seqscan', 'off', true),
+       set_config('max_parallel_workers_per_gather', '0', true)`,
+  );
+}

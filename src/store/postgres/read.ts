@@ -1,0 +1,107 @@
+/** Reads single dispatches with their history, and lists of dispatches. */
+import type { AdminEvent, Dispatch, DispatchRef, Transition } from "../../core/dispatch.ts";
+import { FREE, type Situation } from "../../core/explain.ts";
+import { LISTED } from "../columns.ts";
+import type { Found, Hold, Listed, Page } from "../view.ts";
+import type { Queries } from "./queries.ts";
+import { whereOf } from "./selection.ts";
+
+export async function find(db: Queries, ref: DispatchRef): Promise<Found | null> {
+  const which = "id" in ref ? "id = $id" : "seq = $seq::bigint";
+  const rows = await db.all<Dispatch>(`SELECT * FROM outbox.dispatch_whole WHERE ${which}`, ref);
+  const [row] = await situated(db, rows);
+  if (row === undefined) return null;
+  const candidates = row.held_by === null ? [] : await holds(db);
+  return {
+    row,
+    hold: candidates.find(({ id }) => id === row.held_by) ?? null,
+    history: await history(db, row.id),
+    audit: await audit(db, row.id),
+  };
+}
+
+function history(db: Queries, id: string): Promise<Transition[]> {
+  return db.all(
+    `SELECT id, entity_type, entity_id, previous_status, status, reason_code, reason_summary,
+       evidence_refs, source, actor, created_at, metadata
+     FROM outbox.status_transitions WHERE entity_id = $id AND entity_type = 'dispatch' ORDER BY id`,
+    { id },
+  );
+}
+
+function audit(db: Queries, id: string): Promise<AdminEvent[]> {
+  return db.all(
+    `SELECT id, created_at, action, target_id, details, actor
+     FROM outbox.admin_events WHERE target_id = $id ORDER BY id`,
+    { id },
+  );
+}
+
+export function holds(db: Queries): Promise<Hold[]> {
+  return db.all(`SELECT * FROM outbox.dispatch_holds ORDER BY id`);
+}
+
+/** Among how many dispatches a list looks for its page before it asks an index of statuses. */
+const NEAR = 10_000;
+
+/**
+ * Reads a page. The planner assumes that statuses are spread evenly, and would walk past a million
+ * delivered dispatches to find old dead letters. So this function chooses the way.
+ */
+export async function list(db: Queries, page: Page): Promise<Listed[]> {
+  const { where, params } = whereOf(page.selection);
+  const order = `ORDER BY seq ${page.oldestFirst ? "ASC" : "DESC"}`;
+  const rest = page.after === null ? "TRUE" : `seq ${page.oldestFirst ? ">" : "<"} $after::bigint`;
+  const pageOf = (seqs: string): Promise<Listed[]> =>
+    db.all(
+      `SELECT ${LISTED} FROM outbox.dispatch_outbox
+       WHERE seq = ANY (ARRAY(${seqs} ${order} LIMIT nullif($limit::bigint, 0))) ${order}`,
+      { ...params, after: page.after, limit: page.limit },
+    );
+  const walk = (atMost: number | "ALL"): Promise<Listed[]> =>
+    pageOf(
+      `SELECT seq
+       FROM (SELECT * FROM outbox.dispatch_outbox WHERE ${rest} ${order} LIMIT ${atMost}) walked
+       WHERE ${where}`,
+    );
+  const { status = [], dedupKey = [] } = page.selection;
+  const isCommon = status.length === 0 || status.includes("delivered");
+  if (isCommon && dedupKey.length === 0) return walk("ALL");
+  if (page.limit > 0 && dedupKey.length === 0) {
+    const near = await walk(NEAR);
+    if (near.length === page.limit) return near;
+  }
+  return pageOf(
+    `SELECT seq FROM (SELECT seq FROM outbox.dispatch_outbox WHERE ${where} OFFSET 0) matching
+     WHERE ${rest}`,
+  );
+}
+
+/** Adds to each row what keeps it from being claimed, apart from its due time. */
+export async function situated<Row extends Pick<Dispatch, "seq" | "status">>(
+  db: Queries,
+  rows: readonly Row[],
+): Promise<(Row & Situation)[]> {
+  const seqs = rows.flatMap(({ seq, status }) =>
+    status === "pending" || status === "delivering" ? seq : [],
+  );
+  const found = seqs.length === 0 ? [] : await situations(db, seqs);
+  const bySeq = new Map(found.map((situation) => [situation.seq, situation]));
+  return rows.map((row) => ({ ...row, ...FREE, ...bySeq.get(row.seq) }));
+}
+
+function situations(
+  db: Queries,
+  seqs: readonly number[],
+): Promise<(Situation & { seq: number })[]> {
+  return db.all(
+    `SELECT o.seq, nullif(outbox.first_of_key(o.ordering_key), o.seq) AS waits_for,
+       coalesce(
+         o.moving_hold,
+         outbox.hold_on(o.deliver_to, o.kind, o.ordering_key, (SELECT outbox.clock()))) AS held_by,
+       d.open_until, d.paced_until
+     FROM outbox.dispatch_outbox o LEFT JOIN outbox.dispatch_destinations d USING (to_key)
+     WHERE o.seq = ANY ($seqs::bigint[])`,
+    { seqs },
+  );
+}

@@ -1,0 +1,38 @@
+/** Turns the filters of a selection into SQL. */
+import { invariant } from "../../core/errors.ts";
+import { type Status, STATUSES } from "../../core/lifecycle.ts";
+import type { Selection } from "../view.ts";
+import type { Params } from "./queries.ts";
+
+/** Makes a condition on the columns of `dispatch_outbox`. Its parameters begin with `filter`. */
+export function whereOf(selection: Selection): { readonly where: string; readonly params: Params } {
+  const terms: string[] = [];
+  const params: Record<string, string | number> = {};
+  const bind = (value: string | number): string => {
+    const name = `filter${Object.keys(params).length}`;
+    params[name] = value;
+    return `$${name}`;
+  };
+  const anyOf = (expression: string, values: readonly string[] = []): void => {
+    if (values.length > 0) terms.push(`${expression} IN (${values.map(bind).join(", ")})`);
+  };
+  const { status = [], since, before } = selection;
+  if (status.length > 0) terms.push(`(${status.map(hasStatus).join(" OR ")})`);
+  anyOf("kind", selection.kind);
+  anyOf("deliver_to", selection.to);
+  anyOf("dedup_key", selection.dedupKey);
+  anyOf("ordering_key", selection.orderingKey);
+  anyOf("split_part(reason_code, '.', 3)", selection.reason);
+  if (since !== undefined) terms.push(`updated_at >= ${bind(since)}::float8`);
+  if (before !== undefined) terms.push(`updated_at < ${bind(before)}::float8`);
+  return { where: terms.length === 0 ? "TRUE" : terms.join(" AND "), params };
+}
+
+/** The status is a literal, so that every plan can use the partial index for it. */
+function hasStatus(status: Status | "cancelled"): string {
+  if (status === "cancelled") {
+    return `status = 'expired' AND reason_code = 'dispatch.expired.cancelled'`;
+  }
+  invariant(STATUSES.includes(status), "a selection has only known statuses");
+  return `status = '${status}'`;
+}

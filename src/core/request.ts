@@ -50,6 +50,12 @@ export interface CheckedRequest extends Origin {
   readonly max_attempts: number;
   readonly expires_at: number | null;
   readonly not_before: number | null;
+  /**
+   * `not_before` and `expires_at` in seconds from the enqueue, if they were asked for as durations.
+   * A database server adds them to its own time.
+   */
+  readonly delay_s?: number | undefined;
+  readonly expires_in_s?: number | undefined;
   readonly session_id: string | null;
   readonly schedule_run_id: string | null;
   readonly emitter_role: string | null;

@@ -1,8 +1,71 @@
-/** Enqueues into PostgreSQL. */
+/** Enqueues into PostgreSQL. The rules are in schema/enqueue.sql. */
 import type { Entropy } from "../../core/clock.ts";
+import type { Answer } from "../../core/dispatch.ts";
 import type { CheckedRequest } from "../../core/request.ts";
+import { jsonOf, type Queries } from "./queries.ts";
+
+/** A request with its random values. It makes one dispatch, however often it is sent. */
+export interface Entering extends Omit<CheckedRequest, "asked"> {
+  readonly id: string;
+  readonly ack_token: string | null;
+  readonly signal_id: string;
+  readonly asked: readonly string[];
+}
 
 /** Returns a request as `outbox.enter` takes it. */
-export function toEnter(request: CheckedRequest, entropy: Entropy): object {
-  return { ...request, id: entropy.id(), ack_token: request.ack_required ? entropy.token() : null };
+export function toEnter(request: CheckedRequest, entropy: Entropy): Entering {
+  return {
+    ...request,
+    id: entropy.id(),
+    ack_token: request.ack_required ? entropy.token() : null,
+    signal_id: entropy.signalId(),
+    asked: [...request.asked],
+  };
+}
+
+/** Enters requests with one statement. */
+export function enterAll(db: Queries, requests: readonly Entering[]): Promise<Answer[]> {
+  return db.value(`SELECT outbox.enter_all($requests::jsonb)`, { requests: jsonOf(requests) });
+}
+
+/** Enters any number of requests in the caller's transaction. */
+export async function enterBatch(db: Queries, requests: readonly Entering[]): Promise<Answer[]> {
+  for (const keys of portions(keysOf(requests), (key) => key.length))
+    await db.run(`SELECT outbox.lock_keys($keys::text[])`, { keys });
+  const answers: Answer[] = [];
+  for (const portion of portions(requests, ({ body }) => body.length))
+    answers.push(...(await enterAll(db, portion)));
+  return answers;
+}
+
+/**
+ * Returns what a batch locks first, in the order of `outbox.lock_keys`. Dedup keys count too: two
+ * batches that insert them in opposite orders would wait for each other.
+ */
+function keysOf(requests: readonly Entering[]): string[] {
+  const keys = new Set<string>();
+  for (const { ordering_key, dedup_key } of requests) {
+    if (ordering_key !== null) keys.add(ordering_key);
+    if (dedup_key !== null) keys.add(`dedup ${dedup_key}`);
+  }
+  return Array.from(keys, (key) => Buffer.from(key))
+    .toSorted((a, b) => a.compare(b))
+    .map(String);
+}
+
+/** A statement of this size ends long before its deadline. */
+const PORTION = { items: 500, characters: 2_000_000 } as const;
+
+function* portions<T>(items: readonly T[], lengthOf: (item: T) => number): Generator<T[]> {
+  let portion: T[] = [];
+  let characters = 0;
+  for (const item of items) {
+    portion.push(item);
+    characters += lengthOf(item);
+    if (portion.length < PORTION.items && characters < PORTION.characters) continue;
+    yield portion;
+    portion = [];
+    characters = 0;
+  }
+  if (portion.length > 0) yield portion;
 }

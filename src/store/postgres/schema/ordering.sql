@@ -1,11 +1,33 @@
 -- Keeps the dispatches of an ordering key in order.
 
+-- The keys that open transactions have locked. A second INSERT of a key waits for the transaction
+-- of the first. Advisory locks would not do: a server has room for only some thousands of them.
+CREATE UNLOGGED TABLE outbox.dispatch_key_locks (key text COLLATE "C" PRIMARY KEY);
+
+-- The commit deletes the row.
+CREATE FUNCTION outbox.dispatch_unlocks() RETURNS trigger LANGUAGE plpgsql
+SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+BEGIN
+  DELETE FROM outbox.dispatch_key_locks WHERE key = NEW.key;
+  RETURN NULL;
+END $$;
+CREATE CONSTRAINT TRIGGER dispatch_unlocks AFTER INSERT ON outbox.dispatch_key_locks
+INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION outbox.dispatch_unlocks();
+
 -- Gives the caller an ordering key until its commit. Whoever adds to a key calls this first, so
--- that the order of `seq` is the order of the commits. Two keys with one hash only cost a wait.
+-- that the order of `seq` is the order of the commits. DO UPDATE also locks a row that was left
+-- behind while triggers were off.
 CREATE FUNCTION outbox.lock_key(ordering_key text) RETURNS void LANGUAGE plpgsql STRICT AS $$
 BEGIN
-  PERFORM pg_advisory_xact_lock(
-    'outbox.dispatch_marks'::regclass::oid::integer, hashtext(ordering_key));
+  INSERT INTO outbox.dispatch_key_locks (key) VALUES (ordering_key)
+  ON CONFLICT (key) DO UPDATE SET key = excluded.key WHERE false;
+END $$;
+
+-- Locks several keys. All callers use the same order, so that no two wait for each other.
+CREATE FUNCTION outbox.lock_keys(keys text[]) RETURNS void LANGUAGE plpgsql
+SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  PERFORM outbox.lock_key(key) FROM unnest(keys) key ORDER BY key COLLATE "C";
 END $$;
 
 -- The `seq` of the first unfinished dispatch of a key; null if there is none. Only dispatch_line

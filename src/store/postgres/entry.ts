@@ -1,0 +1,47 @@
+/** Enqueues into PostgreSQL. One request is one statement, and a batch is one transaction. */
+import type { Answer } from "../../core/dispatch.ts";
+import type { CheckedRequest } from "../../core/request.ts";
+import type { AllNew, Ending, Entry, StoreDeps } from "../entry.ts";
+import type { Client } from "./client.ts";
+import { enterAll, enterBatch, toEnter } from "./enqueue.ts";
+
+export function createEntry(client: Client, { entropy }: StoreDeps): Entry {
+  const enter = (requests: readonly CheckedRequest[], onlyNew: boolean): Promise<Answer[]> => {
+    const entering = requests.map((request) => toEnter(request, entropy));
+    if (entering.length <= 1) return enterAll(client, entering);
+    return client.write(async (db) => {
+      if (onlyNew) await db.run(`SAVEPOINT batch`);
+      const answers = await enterBatch(db, entering);
+      if (onlyNew && answers.some(isDuplicate)) await db.run(`ROLLBACK TO batch`);
+      return answers;
+    });
+  };
+  return {
+    enqueue: (requests) => enter(requests, false),
+    enqueueNew: async (requests) => allNew(await enter(requests, true)),
+    endings: async (answers) => {
+      const ids = answers.filter(hasEnded).map(({ id }) => id);
+      if (ids.length === 0) return new Map();
+      const endings = await client
+        .all<Ending>(`SELECT * FROM outbox.endings_of($ids::text[])`, { ids })
+        // The enqueue is committed already, so an error here must not make it look failed.
+        .catch(() => []);
+      return new Map(endings.map((ending) => [ending.id, ending]));
+    },
+    close: () => client.close(),
+  };
+}
+
+function allNew(answers: readonly Answer[]): AllNew {
+  const at = answers.findIndex(isDuplicate);
+  const answer = answers[at];
+  return answer === undefined ? { outcome: "created", answers } : { outcome: "known", at, answer };
+}
+
+function isDuplicate({ outcome }: Answer): boolean {
+  return outcome === "duplicate";
+}
+
+function hasEnded(answer: Answer): boolean {
+  return isDuplicate(answer) && answer.status !== "pending" && answer.status !== "delivering";
+}

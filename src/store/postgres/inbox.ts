@@ -1,0 +1,78 @@
+/** The inbox of a consumer on PostgreSQL. Processes on several hosts may share it. */
+import type { Standing } from "../../core/clock.ts";
+import type { DispatchRef } from "../../core/dispatch.ts";
+import type { StoreDeps } from "../entry.ts";
+import type { Begun, Inbox, InboxClaim } from "../inbox.ts";
+import type { Client } from "./client.ts";
+import type { Queries } from "./queries.ts";
+
+const CLAIMED = `consumer = $consumer AND dispatch_id = $dispatch_id AND token = $token`;
+
+export function createInbox(client: Client, { entropy }: StoreDeps): Inbox {
+  return {
+    begin: async (consumer, ref, { holder, standing }) => {
+      const id = await idOf(client, ref);
+      if (id === null) return null;
+      const claim = { consumer, dispatch_id: id, token: entropy.token() };
+      const first = await begin(client, claim, { holder, other: null, standing: "alive" });
+      if (first.outcome !== "held") return first;
+      const other = first.holder;
+      return begin(client, claim, { holder, other, standing: standing(other) });
+    },
+    complete: async (claim) => {
+      const changed = await client.run(
+        `UPDATE outbox.dispatch_inbox SET done_at = outbox.clock(), holder = NULL, token = NULL
+         WHERE ${CLAIMED}`,
+        { ...claim },
+      );
+      return changed === 1 ? "completed" : "lost";
+    },
+    abandon: async (claim) => {
+      const sql = `DELETE FROM outbox.dispatch_inbox WHERE ${CLAIMED}`;
+      return (await client.run(sql, { ...claim })) === 1 ? "abandoned" : "lost";
+    },
+    close: () => void client.close(),
+  };
+}
+
+interface BeginTerms {
+  readonly holder: string;
+  /** The holder that the first try found, and whether its process lives. */
+  readonly other: string | null;
+  readonly standing: Standing;
+}
+
+/**
+ * Begins the work, or takes it over from `other`. The INSERT locks an entry that is in its way, so
+ * the SELECT finds that entry unchanged.
+ */
+function begin(client: Client, claim: InboxClaim, terms: BeginTerms): Promise<Begun> {
+  return client.write<Begun>(async (db) => {
+    const written = await db.run(
+      `INSERT INTO outbox.dispatch_inbox AS i (consumer, dispatch_id, begun_at, holder, token)
+       VALUES ($consumer, $dispatch_id, outbox.clock(), $holder, $token)
+       ON CONFLICT (consumer, dispatch_id) DO UPDATE
+       SET begun_at = excluded.begun_at, holder = excluded.holder, token = excluded.token
+       WHERE i.holder = $other
+         AND ($standing = 'gone' OR ($standing = 'unknown' AND outbox.is_forsaken(i.begun_at)))`,
+      { ...claim, ...terms },
+    );
+    if (written === 1) return { outcome: "begun", claim };
+    return db.value(
+      `SELECT CASE WHEN done_at IS NULL
+         THEN json_build_object('outcome', 'held', 'holder', holder, 'begun_at', begun_at)
+         ELSE json_build_object('outcome', 'duplicate', 'done_at', done_at) END
+       FROM outbox.dispatch_inbox
+       WHERE consumer = $consumer AND dispatch_id = $dispatch_id`,
+      { ...claim },
+    );
+  });
+}
+
+/** The id of a dispatch. A number is looked up; null if there is no such dispatch. */
+async function idOf(db: Queries, ref: DispatchRef): Promise<string | null> {
+  if ("id" in ref) return ref.id;
+  return db.value(`SELECT (SELECT id FROM outbox.dispatch_outbox WHERE seq = $seq::bigint)`, {
+    seq: ref.seq,
+  });
+}

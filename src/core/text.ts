@@ -162,3 +162,36 @@ function distance(a: string, b: string): number {
 function at(row: readonly number[], column: number): number {
   return row[column] ?? Number.POSITIVE_INFINITY;
 }
+
+/** Whether a database is named by the address of a PostgreSQL server, and not by a path. */
+export function isAddress(database: string): boolean {
+  return /^postgres(?:ql)?:\/\//i.test(database);
+}
+
+/**
+ * Takes the password out of an address. It stands after the user, or in `?password=`. People forget
+ * to escape `@`, `/` and `?` in it, so it reaches to the last `@` that is no part of a parameter.
+ */
+export function splitPassword(text: string): { address: string; password: string | null } {
+  const [head = ""] = text.split(/[?&](?:host|password|sslrootcert|user)=/i);
+  const [login = "", user, afterUser] = /^(\w+:\/\/[^:]*):(.*)@/s.exec(head) ?? [];
+  let password = afterUser ?? "";
+  const rest = text.slice(login.length).replace(PASSWORD_PARAMETER, (_, value: string) => {
+    password = value;
+    return "";
+  });
+  return {
+    address: (user === undefined ? "" : `${user}@`) + rest.replace(/[?&]$/, ""),
+    password: password === "" ? null : percentDecoded(password),
+  };
+}
+const PASSWORD_PARAMETER = /(?<=[?&])password=(.*?)(?:&(?=[a-z_]+=)|$)/gis;
+
+/** Reads `%40` as `@`. A text with a `%` that begins no such code stays as it is. */
+export function percentDecoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
+}

@@ -6,8 +6,9 @@ import type { Clock, Entropy } from "../core/clock.ts";
 import type { Answer, Dispatch } from "../core/dispatch.ts";
 import type { Status } from "../core/lifecycle.ts";
 import type { CheckedRequest } from "../core/request.ts";
+import { isAddress } from "../core/text.ts";
 import { openSqliteEntry } from "./sqlite/entry.ts";
-import type { OpenTerms } from "./sqlite/open.ts";
+import type { OpenTerms } from "./terms.ts";
 
 export interface StoreDeps {
   readonly clock: Clock;
@@ -19,7 +20,10 @@ export interface StoreDeps {
  * @throws OutboxError
  */
 export async function openEntry(terms: OpenTerms, deps: StoreDeps): Promise<Entry> {
-  return openSqliteEntry(terms, deps);
+  if (!isAddress(terms.path)) return openSqliteEntry(terms, deps);
+  const { openClient } = await import("./postgres/open.ts");
+  const { createEntry } = await import("./postgres/entry.ts");
+  return createEntry(await openClient(terms), deps);
 }
 
 /** The result of `enqueueNew`. */

@@ -3,16 +3,20 @@
  */
 import type { Standing } from "../core/clock.ts";
 import type { DispatchRef } from "../core/dispatch.ts";
+import { isAddress } from "../core/text.ts";
 import type { StoreDeps } from "./entry.ts";
 import { openSqliteInbox } from "./sqlite/inbox.ts";
-import type { OpenTerms } from "./sqlite/open.ts";
+import type { OpenTerms } from "./terms.ts";
 
 /**
  * Opens a database for a consumer.
  * @throws OutboxError
  */
 export async function openInbox(terms: OpenTerms, deps: StoreDeps): Promise<Inbox> {
-  return openSqliteInbox(terms, deps);
+  if (!isAddress(terms.path)) return openSqliteInbox(terms, deps);
+  const { openClient } = await import("./postgres/open.ts");
+  const { createInbox } = await import("./postgres/inbox.ts");
+  return createInbox(await openClient(terms), deps);
 }
 
 /**

@@ -1,8 +1,13 @@
-/**
- * Watches a database file, so that an idle runner notices at once when another process writes to
- * it.
- */
+/** Watches a database, so that an idle runner notices at once when another process writes to it. */
+import { isAddress } from "../core/text.ts";
 import { FileWatcher } from "./sqlite/watcher.ts";
+import type { Credentials } from "./terms.ts";
+
+/** What a runner needs to listen to a server. */
+export interface ListenTerms extends Credentials {
+  /** Called once, with a sentence for the log, if a pooler swallows the notifications. */
+  readonly onDeaf?: (text: string) => void;
+}
 
 export interface Watcher {
   /**
@@ -21,7 +26,21 @@ export interface Watcher {
 /**
  * @param onChange called when another process may have written, possibly several times for one
  *   write
+ * @param listen a server notifies only of work for runners. Without this, a watcher of a server
+ *   reports a change four times a second.
  */
-export function watchDatabase(path: string, onChange: () => void): Watcher {
-  return new FileWatcher(path, onChange);
+export function watchDatabase(
+  path: string,
+  onChange: () => void,
+  listen: ListenTerms | null = null,
+): Watcher {
+  if (!isAddress(path)) return new FileWatcher(path, onChange);
+  const loaded = import("./postgres/watcher.ts").then(
+    ({ ServerWatcher }) => new ServerWatcher(path, onChange, listen),
+  );
+  return {
+    opened: () => void loaded.then((watcher) => watcher.opened()),
+    check: () => "same",
+    close: () => void loaded.then((watcher) => watcher.close()),
+  };
 }

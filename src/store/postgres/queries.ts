@@ -1,5 +1,4 @@
 /** Runs statements with named parameters. Each SQL text stands beside the function that runs it. */
-import type { SQL } from "bun";
 import { invariant } from "../../core/errors.ts";
 
 /**
@@ -61,11 +60,6 @@ export class Queries {
       names.map((name) => textOf(params[name] ?? null)),
     );
   }
-}
-
-/** Sends statements over a client of Bun, or within one of its transactions. */
-export function sendOver(sql: SQL): Send {
-  return async (text, values) => sql.unsafe<Rows>(text, [...values]);
 }
 
 /** @param schema a name without quotes in it */

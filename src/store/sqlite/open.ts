@@ -7,6 +7,7 @@
  */
 import { Database, constants } from "bun:sqlite";
 import { OutboxError } from "../../core/errors.ts";
+import type { CommonTerms } from "../terms.ts";
 import {
   type Handle,
   type inWriteTransaction,
@@ -17,15 +18,9 @@ import {
 import { isSound, plainSize, siteOf } from "./site.ts";
 import { schemaOf, SCHEMA_VERSION, SUMS } from "./version.ts";
 
-export interface OpenTerms {
-  /** Absolute. */
-  readonly path: string;
-  /** What to do if there is no database: create it (`enqueue`, `revive`, `run`), or throw `no`. */
-  readonly missing: "make" | "refuse";
+export interface OpenTerms extends CommonTerms {
   /** Whether the directory may be created too: only at the default path. */
   readonly mayMakeDirectory: boolean;
-  /** What to do with an older schema. */
-  readonly older: "bring forward" | "refuse";
   /**
    * Whether to check the file system of an existing file, and to restore its WAL mode if that was
    * lost (`run`). The file system of a new file is always checked.
@@ -39,8 +34,6 @@ export interface OpenTerms {
    * `older` must be "refuse".
    */
   readonly readOnly?: true;
-  /** How long SQLite waits for a lock, in milliseconds. The wait blocks the thread. */
-  readonly busyMs: number;
   /** Called after the schema was brought forward, with the name of the copy made before. */
   readonly onCopy?: (copy: string) => void;
   /**

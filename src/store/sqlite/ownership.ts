@@ -1,6 +1,7 @@
 /** Finds out to which program a database file belongs. */
 import { OutboxError } from "../../core/errors.ts";
 import { quoted } from "../../core/text.ts";
+import { newerSchema } from "../schema_errors.ts";
 import { type Handle, statement } from "./sqlite.ts";
 import { SCHEMA_VERSION, TABLES, versionOf } from "./version.ts";
 
@@ -61,13 +62,7 @@ export function foreign(path: string): OutboxError {
  *   it is
  */
 export function refuseNewer(version: number, path: string, known: number = SCHEMA_VERSION): void {
-  if (version > known)
-    throw new OutboxError(
-      "settings",
-      `database ${path} has schema ${version}, this outbox knows up to ${known}`,
-      "use the newer outbox; the file was left untouched",
-      { about: { is: "newer" } },
-    );
+  if (version > known) throw newerSchema(path, version, known);
 }
 
 /**

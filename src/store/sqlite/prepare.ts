@@ -2,8 +2,7 @@
  * Prepares a file that is not an up-to-date outbox database: creates the tables, brings the schema
  * forward, or refuses the file.
  */
-import { OutboxError } from "../../core/errors.ts";
-import { quoted } from "../../core/text.ts";
+import { olderSchema } from "../schema_errors.ts";
 import { copyName, copyTo } from "./backup.ts";
 import { asTrouble } from "./errors.ts";
 import { closeToOthers } from "./make_file.ts";
@@ -39,13 +38,7 @@ export async function prepare(
     const wanted = steps?.length ?? SCHEMA_VERSION;
     if (owner.version === wanted) return;
     refuseNewer(owner.version, terms.path, wanted);
-    if (terms.older === "refuse")
-      throw new OutboxError(
-        "settings",
-        `database ${terms.path} has schema ${owner.version}, this outbox needs ${wanted}`,
-        `run: outbox migrate --db ${quoted(terms.path)}`,
-        { about: { is: "older" } },
-      );
+    if (terms.older === "refuse") throw olderSchema(terms.path, owner.version, wanted);
     upgrade(db, terms, wanted, steps);
   }
   await prepare(db, terms, steps); // checks again: another process may have changed the file first

@@ -1,0 +1,34 @@
+/** Builds the store over PostgreSQL from its parts. */
+import type { StoreDeps } from "../entry.ts";
+import type { Store } from "../store.ts";
+import type { CommonTerms } from "../terms.ts";
+import type { Client } from "./client.ts";
+import { createEntry } from "./entry.ts";
+import { forReaders } from "./for_readers.ts";
+import { forRunners } from "./for_runners.ts";
+import type { ServerTerms } from "./hosts.ts";
+import { openClient } from "./open.ts";
+
+/**
+ * Opens an outbox on a server, and installs it if needed.
+ * @throws OutboxError
+ */
+export async function openPostgres(
+  terms: CommonTerms & ServerTerms,
+  deps: StoreDeps,
+): Promise<Store> {
+  return createStore(await openClient(terms), deps);
+}
+
+/** Creates the store for a client whose database has the current schema. */
+export function createStore(client: Client, deps: StoreDeps): Store {
+  return {
+    ...createEntry(client, deps),
+    ...forReaders(client, deps),
+    ...forRunners(client, deps),
+    path: client.address,
+    now: () => client.now(),
+    isOverwritten: async () => false,
+    close: () => client.close(),
+  };
+}

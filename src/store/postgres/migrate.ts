@@ -1,0 +1,99 @@
+/** Installs the schema, brings it forward, or refuses a database. No step leads back. */
+import { OutboxError } from "../../core/errors.ts";
+import { quoted } from "../../core/text.ts";
+import { newerSchema, olderSchema } from "../schema_errors.ts";
+import type { CommonTerms } from "../terms.ts";
+import type { Client } from "./client.ts";
+import type { Queries } from "./queries.ts";
+import { SCHEMA } from "./schema.ts";
+
+/** Step n makes version n of the schema. */
+const STEPS: readonly string[] = [SCHEMA];
+
+/** The key of the advisory lock under which a schema changes: "outbox" in ASCII. */
+const LOCK = 0x6f_75_74_62_6f_78;
+
+interface Terms extends Pick<CommonTerms, "older"> {
+  /** `make` installs only into a database without tables of others, `install` into any. */
+  readonly missing: CommonTerms["missing"] | "install";
+}
+
+/** Adds the schema to a database, whatever other schemas it has, or brings it forward. */
+export function install(client: Client): Promise<void> {
+  return prepare(client, { missing: "install", older: "bring forward" });
+}
+
+/**
+ * Runs all missing steps in one transaction, as far as the terms allow it.
+ * @throws OutboxError
+ */
+export function prepare(client: Client, terms: Terms, steps = STEPS): Promise<void> {
+  const { address } = client;
+  return client.write(async (db) => {
+    await lockSchema(db);
+    const version = await versionOf(db, address);
+    if (version === steps.length) return;
+    if (version === 0) await createSchema(db, address, terms);
+    else if (version > steps.length) throw newerSchema(address, version, steps.length);
+    else if (terms.older === "refuse") throw olderSchema(address, version, steps.length);
+    for (const step of steps.slice(version)) await db.run(step);
+    await db.run(`UPDATE outbox.dispatch_schema SET version = ${steps.length}`);
+    await db.run(`REVOKE ALL ON ALL FUNCTIONS IN SCHEMA "${db.schema}" FROM PUBLIC`);
+  });
+}
+
+/** Waits for others who change a schema or its rights, until their transactions end. */
+export async function lockSchema(db: Queries): Promise<void> {
+  await db.run(`SET LOCAL lock_timeout = 0; SELECT pg_advisory_xact_lock(${LOCK})`);
+}
+
+/** Returns 0 if the schema is missing or empty. */
+async function versionOf(db: Queries, address: string): Promise<number> {
+  const names = await namesIn(db);
+  if (names.length === 0) return 0;
+  if (names.includes("dispatch_schema") && names.includes("dispatch_marks")) {
+    const row = await db.get<{ version?: unknown }>(`SELECT * FROM outbox.dispatch_schema`);
+    if (typeof row?.version === "number" && row.version > 0) return row.version;
+  }
+  throw new OutboxError(
+    "io",
+    `database ${address} has a schema "${db.schema}" that is not an outbox: it holds ${names[0]}`,
+    "name another schema with ?schema=NAME in the address",
+  );
+}
+
+/** Returns the names of the tables, indexes, functions and triggers of the schema. */
+async function namesIn(db: Queries): Promise<readonly string[]> {
+  const rows = await db.all<{ name: string }>(
+    `WITH ours AS (SELECT oid FROM pg_namespace WHERE nspname = $schema)
+     SELECT relname::text AS name FROM pg_class WHERE relnamespace IN (TABLE ours)
+     UNION SELECT proname FROM pg_proc WHERE pronamespace IN (TABLE ours)
+     UNION SELECT tgname FROM pg_trigger JOIN pg_class c ON c.oid = tgrelid
+       WHERE relnamespace IN (TABLE ours) AND NOT tgisinternal
+     ORDER BY name`,
+    { schema: db.schema },
+  );
+  return rows.map(({ name }) => name);
+}
+
+async function createSchema(db: Queries, address: string, { missing }: Terms): Promise<void> {
+  const hint = `check the address, or run: outbox migrate --install --db ${quoted(address)}`;
+  if (missing === "refuse") throw new OutboxError("no", `no outbox in database ${address}`, hint);
+  if (missing === "make" && (await hasTablesOfOthers(db)))
+    throw new OutboxError("io", `database ${address} has other tables, and no outbox`, hint);
+  // IF NOT EXISTS needs the right to create schemas. An owner who was given one may lack that.
+  const sql = `SELECT 1 FROM pg_namespace WHERE nspname = $schema`;
+  if ((await db.get(sql, { schema: db.schema })) === null)
+    await db.run(`CREATE SCHEMA "${db.schema}"`);
+}
+
+/** Tables of the system, of extensions and of other outboxes do not count. */
+function hasTablesOfOthers(db: Queries): Promise<boolean> {
+  return db.value(
+    `SELECT EXISTS (
+       SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+       WHERE c.relkind IN ('r', 'p') AND n.nspname !~ '^(pg_|information_schema)'
+         AND n.oid NOT IN (SELECT relnamespace FROM pg_class WHERE relname = 'dispatch_marks')
+         AND NOT EXISTS (SELECT FROM pg_depend WHERE objid = c.oid AND deptype = 'e'))`,
+  );
+}

@@ -1,0 +1,96 @@
+/**
+ * Watches an outbox on a server by LISTEN. Whenever it cannot hear the server, it reports a change
+ * four times a second, so that its caller looks.
+ */
+import { parseAddress } from "../../core/address.ts";
+import type { ListenTerms } from "../watcher.ts";
+import type { Connection } from "./connection.ts";
+import { connect } from "./hosts.ts";
+import { within } from "./limits.ts";
+
+const LOOK_MS = 250;
+const RECONNECT_MS = 1_000;
+/** How long a notification to oneself may take. */
+const ECHO_MS = 2_000;
+/** How often the echo is tried again. Nothing else tells a dead link from a quiet one. */
+const ECHO_AGAIN_MS = 30_000;
+
+export class ServerWatcher {
+  private readonly address: string;
+  private readonly onChange: () => void;
+  private readonly closing = new AbortController();
+  private readonly timer: Timer;
+  private readonly token = crypto.randomUUID();
+  private connection: Connection | null = null;
+  private hasEcho = false;
+  private onEcho = (): void => {};
+  /** When to check the connection next, on the monotonic clock. */
+  private checkAtMs = 0;
+
+  /** @param terms null for a watcher that does not listen */
+  constructor(address: string, onChange: () => void, terms: ListenTerms | null) {
+    this.address = address;
+    this.onChange = onChange;
+    this.timer = setInterval(() => this.tick(terms), LOOK_MS);
+    if (terms !== null) void this.check(terms);
+  }
+
+  get isListening(): boolean {
+    return this.hasEcho && this.connection?.isOpen === true;
+  }
+
+  /** The caller has connected anew, perhaps to another host. So this connection is in doubt. */
+  opened(): void {
+    this.hasEcho = false;
+    if (this.checkAtMs !== Infinity) this.checkAtMs = 0;
+  }
+
+  close(): void {
+    clearInterval(this.timer);
+    this.closing.abort();
+    this.connection?.close();
+    this.onEcho(); // ends the wait for it
+  }
+
+  private tick(terms: ListenTerms | null): void {
+    if (this.hasEcho && !this.isListening) this.opened();
+    if (!this.isListening) this.onChange();
+    if (terms !== null && performance.now() >= this.checkAtMs) void this.check(terms);
+  }
+
+  private async check(terms: ListenTerms): Promise<void> {
+    this.checkAtMs = Infinity;
+    // The store of the caller meets the same errors, and reports them.
+    const result = await this.echo(terms).catch(() => "away");
+    if (this.closing.signal.aborted) return;
+    if (!this.hasEcho) this.onChange(); // for what happened since the latest look
+    this.hasEcho = result === "heard";
+    if (!this.hasEcho) this.connection?.close();
+    if (result === "swallowed")
+      terms.onDeaf?.(
+        `database ${this.address} is behind a pooler that passes no notifications on, ` +
+          "so the runner looks four times a second",
+      );
+    else this.checkAtMs = performance.now() + (this.hasEcho ? ECHO_AGAIN_MS : RECONNECT_MS);
+  }
+
+  /** Notifies itself, because behind a pooler LISTEN can succeed and then hear nothing. */
+  private async echo(terms: ListenTerms): Promise<"heard" | "swallowed" | "away"> {
+    const { schema } = parseAddress(this.address);
+    if (this.connection?.isOpen !== true) {
+      const server = { ...terms, path: this.address, busyMs: 0 };
+      this.connection = await connect(server, this.closing.signal);
+      await this.connection.listen(schema, (payload) => {
+        if (payload === "") this.onChange();
+        else if (payload === this.token) this.onEcho();
+      });
+    }
+    if (!this.connection.takesWrites) return "away";
+    const echo = new Promise<"heard">((resolve) => {
+      this.onEcho = () => resolve("heard");
+    });
+    await this.connection.send(`NOTIFY "${schema}", '${this.token}'`);
+    const silence = this.connection.isPooled ? "swallowed" : "away";
+    return within(ECHO_MS, echo).catch(() => silence);
+  }
+}

@@ -1,0 +1,21 @@
+/** The errors for a database whose schema is not the one of this program. */
+import { OutboxError } from "../core/errors.ts";
+import { isAddress, quoted } from "../core/text.ts";
+
+export function olderSchema(path: string, version: number, wanted: number): OutboxError {
+  return new OutboxError(
+    "settings",
+    `database ${path} has schema ${version}, this outbox needs ${wanted}`,
+    `run: outbox migrate --db ${quoted(path)}`,
+    { about: { is: "older" } },
+  );
+}
+
+export function newerSchema(path: string, version: number, known: number): OutboxError {
+  return new OutboxError(
+    "settings",
+    `database ${path} has schema ${version}, this outbox knows up to ${known}`,
+    `use the newer outbox; the ${isAddress(path) ? "database" : "file"} was left untouched`,
+    { about: { is: "newer" } },
+  );
+}

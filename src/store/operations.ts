@@ -1,7 +1,7 @@
 /** Changes by operators and consumers, and their results. */
 import type { Dispatch } from "../core/dispatch.ts";
 import type { Status } from "../core/lifecycle.ts";
-import type { Selection } from "./view.ts";
+import type { HoldScope, Selection } from "./view.ts";
 
 /** Who makes a change, and whether to change nothing and only return what would happen. */
 export interface OperatorTerms {
@@ -119,4 +119,9 @@ export interface Resumed {
   readonly holds: number;
   /** The destination whose circuit was closed; null if none was open. */
   readonly circuit: string | null;
+}
+
+/** Returns the destination if the scope has nothing else; otherwise null. */
+export function destinationOf({ deliverTo, kind, orderingKey }: HoldScope): string | null {
+  return kind === null && orderingKey === null ? deliverTo : null;
 }

@@ -4,7 +4,7 @@
  */
 import { commandIn } from "../../core/ref.ts";
 import { escapeControls } from "../../core/text.ts";
-import { destinationOf } from "../../store/sqlite/holds.ts";
+import { destinationOf } from "../../store/operations.ts";
 import { type HoldScope } from "../../store/view.ts";
 import { type Resumed } from "../../store/operations.ts";
 import { type Store } from "../../store/store.ts";

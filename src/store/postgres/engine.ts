@@ -4,6 +4,7 @@ import type { Store } from "../store.ts";
 import type { CommonTerms } from "../terms.ts";
 import type { Client } from "./client.ts";
 import { createEntry } from "./entry.ts";
+import { forOperators } from "./for_operators.ts";
 import { forReaders } from "./for_readers.ts";
 import { forRunners } from "./for_runners.ts";
 import type { ServerTerms } from "./hosts.ts";
@@ -26,6 +27,7 @@ export function createStore(client: Client, deps: StoreDeps): Store {
     ...createEntry(client, deps),
     ...forReaders(client, deps),
     ...forRunners(client, deps),
+    ...forOperators(client),
     path: client.address,
     now: () => client.now(),
     isOverwritten: async () => false,

@@ -8,6 +8,7 @@ import forPrograms from "./schema/for_programs.sql" with { type: "text" };
 import inbox from "./schema/inbox.sql" with { type: "text" };
 import lifecycle from "./schema/lifecycle.sql" with { type: "text" };
 import next from "./schema/next.sql" with { type: "text" };
+import operators from "./schema/operators.sql" with { type: "text" };
 import ordering from "./schema/ordering.sql" with { type: "text" };
 import request from "./schema/request.sql" with { type: "text" };
 import runners from "./schema/runners.sql" with { type: "text" };
@@ -31,6 +32,7 @@ export const SCHEMA: string = [
   waking,
   settleAndClaim,
   next,
+  operators,
   figures,
   inbox,
 ].join("\n");

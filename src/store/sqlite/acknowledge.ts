@@ -1,4 +1,5 @@
 /** Records that a consumer acknowledges a message. */
+import { againstAck } from "../objections.ts";
 import type { AckOutcome } from "../operations.ts";
 import type { DispatchRef } from "../../core/dispatch.ts";
 import { type Handle, statement } from "./sqlite.ts";
@@ -11,10 +12,8 @@ import { byRef } from "./read.ts";
 export function ack(db: Handle, ref: DispatchRef, token: string, now: number): AckOutcome {
   const row = byRef(db, ref);
   if (row === null) return "not_found";
-  if (row.ack_token === null) return "not_requested";
-  if (!sameToken(row.ack_token, token)) return "mismatch";
-  if (row.status === "acked") return "already_acked";
-  if (row.status !== "pending" && row.status !== "delivering") return "wrong_status";
+  const objection = againstAck(row, token);
+  if (objection !== null) return objection;
   const { changes } = statement(
     db,
     `UPDATE main.dispatch_outbox
@@ -25,12 +24,4 @@ export function ack(db: Handle, ref: DispatchRef, token: string, now: number): A
      WHERE seq = $seq AND status = $status`,
   ).run({ seq: row.seq, status: row.status, now });
   return changes === 1 ? "acked" : "lost_race";
-}
-
-/** Compares every character, so that the duration does not reveal how many of them match. */
-function sameToken(stored: string, given: string): boolean {
-  let difference = stored.length ^ given.length;
-  for (let at = 0; at < stored.length; at++)
-    difference |= stored.charCodeAt(at) ^ (given.charCodeAt(at) || 0);
-  return difference === 0;
 }

@@ -2,36 +2,22 @@
  * Changes of one dispatch by an operator: retry, cancel and purge. Each writes one audit row in the
  * same transaction.
  */
-import type { Objection, OperatorOutcome } from "../operations.ts";
+import { cancelEntry, purgeEntry, retryEntry } from "../audit.ts";
+import {
+  againstCancel,
+  againstPurge,
+  againstRetry,
+  keptByTrigger,
+  type Operable,
+  type Operation,
+  type PurgeTerms,
+  type RetryTerms,
+} from "../objections.ts";
+import type { OperatorOutcome } from "../operations.ts";
 import type { Dispatch, DispatchRef } from "../../core/dispatch.ts";
-import { OutboxError } from "../../core/errors.ts";
+import { record } from "./audit.ts";
 import { byRef } from "./read.ts";
 import { type Handle, statement } from "./sqlite.ts";
-
-export interface Operation {
-  /** Epoch seconds. */
-  readonly now: number;
-  /** The operator, for history and audit. */
-  readonly actor: string;
-  /** Whether to change nothing and only return what would happen. */
-  readonly dryRun?: boolean;
-}
-
-export interface RetryTerms extends Operation {
-  /**
-   * When it is due again, epoch seconds; at once by default. By default, a dispatch that is due
-   * already keeps its due time, and so its place before later ones.
-   */
-  readonly dueAt?: number;
-  /** The new expiry, epoch seconds; null or absent keeps the old one. */
-  readonly expiresAt?: number | null;
-}
-
-/** The columns that decide whether a change is possible. */
-export type Operable = Pick<
-  Dispatch,
-  "seq" | "id" | "status" | "attempt" | "next_attempt_at" | "expires_at"
->;
 
 /**
  * Makes a dispatch pending again, with all its attempts and without its error
@@ -46,21 +32,8 @@ export function retry(db: Handle, ref: DispatchRef, terms: RetryTerms): Operator
   if (terms.dryRun === true) return { outcome: "changed", row };
   const first = terms.dueAt === undefined ? becomeProbe(db, row, terms.now) : null;
   putBack(db, row, first === null ? terms : { ...terms, dueAt: first }, "clear the error");
-  record(db, terms, "dispatch.retry", row, {
-    status: row.status,
-    attempt: row.attempt,
-    last_error: row.last_error,
-  });
+  record(db, retryEntry(row), terms);
   return { outcome: "changed", row };
-}
-
-export function againstRetry(row: Operable, terms: RetryTerms): Objection | null {
-  if (isLive(row, terms.now)) return "live";
-  if (row.status === "delivered" || row.status === "acked") return "wrong_status";
-  const expiresAt = terms.expiresAt ?? row.expires_at;
-  if (expiresAt === null) return null;
-  if (expiresAt <= terms.now) return "past_expiry";
-  return expiresAt <= (terms.dueAt ?? terms.now) ? "expires_first" : null;
 }
 
 /**
@@ -129,17 +102,12 @@ function becomeProbe(db: Handle, { seq, deliver_to }: Dispatch, now: number): nu
 export function cancel(db: Handle, ref: DispatchRef, terms: Operation): OperatorOutcome {
   const row = byRef(db, ref);
   if (row === null) return { outcome: "not_found" };
-  const objection = againstCancel(row, terms) ?? againstMoving(db, row);
+  const objection = againstCancel(row, terms, isMoving(db, row));
   if (objection !== null) return { outcome: objection, row };
   if (terms.dryRun === true) return { outcome: "changed", row };
   end(db, row, terms);
-  record(db, terms, "dispatch.cancel", row, { status: row.status, attempt: row.attempt });
+  record(db, cancelEntry(row), terms);
   return { outcome: "changed", row };
-}
-
-export function againstCancel(row: Operable, { now }: Operation): Objection | null {
-  if (isLive(row, now)) return "live";
-  return row.status === "pending" || row.status === "delivering" ? null : "wrong_status";
 }
 
 export function end(db: Handle, row: Operable, terms: Operation): void {
@@ -155,11 +123,6 @@ export function end(db: Handle, row: Operable, terms: Operation): void {
   ).run({ seq: row.seq, now: terms.now, actor: terms.actor });
 }
 
-export interface PurgeTerms extends Operation {
-  /** Deletes it even if its command is running or it is on its way to another database. */
-  readonly force?: boolean;
-}
-
 /**
  * Deletes a dispatch and its history, so that its dedup key is free again. If nothing else waits
  * for its destination, that is forgotten too. The audit row stays.
@@ -167,58 +130,19 @@ export interface PurgeTerms extends Operation {
 export function purge(db: Handle, ref: DispatchRef, terms: PurgeTerms): OperatorOutcome {
   const row = byRef(db, ref);
   if (row === null) return { outcome: "not_found" };
-  const objection =
-    againstPurge(row, terms) ?? (terms.force === true ? null : againstMoving(db, row));
+  const objection = againstPurge(row, terms, isMoving(db, row));
   if (objection !== null) return { outcome: objection, row };
   if (terms.dryRun === true) return { outcome: "changed", row };
   removeDispatch(db, row);
   forgetDestinations(db, [row.deliver_to]);
-  record(db, terms, "dispatch.purge", row, {
-    seq: row.seq,
-    kind: row.kind,
-    status: row.status,
-    attempt: row.attempt,
-    forced: terms.force === true,
-  });
+  record(db, purgeEntry(row, terms.force === true), terms);
   return { outcome: "changed", row };
 }
 
-export function againstPurge(row: Operable, { now, force }: PurgeTerms): Objection | null {
-  return isLive(row, now) && force !== true ? "live" : null;
-}
-
-/**
- * Returns `moving` for a dispatch that is on its way to another database. It may be there already,
- * and would be sent from there.
- */
-export function againstMoving(db: Handle, { seq }: Operable): Objection | null {
+/** Whether it is on its way to another database. */
+export function isMoving(db: Handle, { seq }: Operable): boolean {
   const sql = `SELECT 1 FROM main.dispatch_moving WHERE seq = $seq`;
-  return statement(db, sql).get({ seq }) === null ? null : "moving";
-}
-
-/** Whether it is claimed and its lease is not over, so that its command may be running. */
-function isLive(row: Operable, now: number): boolean {
-  return row.status === "delivering" && row.next_attempt_at > now;
-}
-
-function record(
-  db: Handle,
-  terms: Operation,
-  action: string,
-  row: Dispatch,
-  details: object,
-): void {
-  statement(
-    db,
-    `INSERT INTO main.admin_events (created_at, action, target_id, details, actor)
-     VALUES ($now, $action, $id, $details, $actor)`,
-  ).run({
-    now: terms.now,
-    action,
-    id: row.id,
-    details: JSON.stringify(details),
-    actor: terms.actor,
-  });
+  return statement(db, sql).get({ seq }) !== null;
 }
 
 /**
@@ -230,13 +154,7 @@ export function removeDispatch(
   { seq, id }: { readonly seq: number; readonly id: string },
 ): void {
   const gone = statement(db, `DELETE FROM main.dispatch_outbox WHERE seq = $seq RETURNING seq`);
-  if (gone.get({ seq }) === null)
-    throw new OutboxError(
-      "io",
-      `a trigger in the database keeps message ${seq} from being deleted`,
-      "look for a trigger of the program that owns it",
-      { limitedTo: "this write" },
-    );
+  if (gone.get({ seq }) === null) throw keptByTrigger(seq);
   statement(
     db,
     `DELETE FROM main.status_transitions WHERE entity_id = $id AND entity_type = 'dispatch'`,

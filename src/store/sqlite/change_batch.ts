@@ -3,51 +3,24 @@
  * transactions. One audit row holds the filter and the counts. Each transaction that changes
  * something updates it, so that it is right even after a crash.
  */
-import {
-  type Change,
-  CHANGEABLE,
-  countRefused,
-  type Objection,
-  storedStatus,
-  type Tally,
-} from "../operations.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
-import { invariant } from "../../core/errors.ts";
-import { account } from "./change_audit.ts";
-import { candidates, type Targeted } from "./change_many.ts";
+import { manyEntry } from "../audit.ts";
+import type { Operable } from "../objections.ts";
 import {
-  againstCancel,
-  againstMoving,
-  againstPurge,
-  againstRetry,
-  end,
-  forgetDestinations,
-  type Operable,
-  putBack,
-  removeDispatch,
-} from "./change.ts";
-import { type Selection } from "../view.ts";
+  against,
+  type ChangeTerms,
+  counted,
+  needsAudit,
+  nextTerms,
+  noProgress,
+  type Progress,
+  targeted,
+} from "../progress.ts";
+import { amend, record } from "./audit.ts";
+import { end, forgetDestinations, isMoving, putBack, removeDispatch } from "./change.ts";
+import { candidates } from "./change_many.ts";
 import { whereOf } from "./read.ts";
 import { type Handle, statement } from "./sqlite.ts";
-
-export interface ChangeTerms {
-  readonly change: Change;
-  readonly selection: Selection;
-  readonly actor: string;
-  readonly dryRun: boolean;
-}
-
-/**
- * How far a change has come. Nothing modifies it, so a failed transaction cannot leave it wrong.
- */
-export interface Progress extends Tally {
-  /** The `seq` of each dispatch that may match, in order. */
-  readonly candidates: readonly number[];
-  /** How many candidates were examined so far. */
-  readonly seen: number;
-  readonly startedAt: number;
-  readonly auditId: number | null;
-}
 
 interface Moment {
   /** Epoch seconds. */
@@ -61,20 +34,7 @@ const PAGE = 64;
 
 /** Finds the candidates. Only reads. */
 export function begin(db: Handle, terms: ChangeTerms, now: number): Progress {
-  const refused = { wrong_status: 0, live: 0, past_expiry: 0, expires_first: 0, moving: 0 };
-  return {
-    candidates: candidates(db, targeted(terms)),
-    seen: 0,
-    changed: 0,
-    statuses: {},
-    refused,
-    startedAt: now,
-    auditId: null,
-  };
-}
-
-export function isDone(progress: Progress): boolean {
-  return progress.seen >= progress.candidates.length;
+  return noProgress(candidates(db, targeted(terms)), now);
 }
 
 /**
@@ -103,10 +63,9 @@ export function go(
   progress: Progress,
   { now, isLate }: Moment,
 ): Progress {
-  const { dryRun, actor } = terms;
-  const refused = { ...progress.refused };
-  const statuses = { ...progress.statuses };
-  let { seen, changed } = progress;
+  const { change, dryRun, actor } = terms;
+  let next = progress;
+  let { seen } = progress;
   /** The destinations of the deleted dispatches. */
   const gone = new Set<string>();
   // Each batch takes at least one row. Otherwise a slow machine would never finish.
@@ -118,57 +77,29 @@ export function go(
         looked = place;
         break;
       }
-      const wanted = deedOf(terms.change, row, {
-        now,
-        actor,
-        nth: changed,
-        startedAt: progress.startedAt,
-      });
-      const mayMove = terms.change.verb === "retry" || isForced(terms.change);
-      const deed =
-        (mayMove || typeof wanted === "string" ? null : againstMoving(db, row)) ?? wanted;
-      if (typeof deed === "string") refused[deed] += 1;
+      const own = nextTerms(terms, next, now);
+      const objection = against(change, row, own, isMoving(db, row));
+      next = counted(next, row, objection);
+      if (objection !== null || dryRun) continue;
+      if (change.verb === "retry") putBack(db, row, own, "keep the error");
+      else if (change.verb === "cancel") end(db, row, own);
       else {
-        if (!dryRun) deed(db);
-        if (terms.change.verb === "purge") gone.add(to);
-        changed += 1;
-        statuses[row.status] = (statuses[row.status] ?? 0) + 1;
+        removeDispatch(db, row);
+        gone.add(to);
       }
     }
     seen += looked;
   }
-  if (gone.size > 0 && !dryRun) forgetDestinations(db, [...gone]);
-  const next = { ...progress, seen, changed, statuses, refused };
-  const moved =
-    changed > progress.changed ||
-    (progress.auditId !== null && countRefused(refused) > countRefused(progress.refused));
-  return moved && !dryRun ? { ...next, auditId: account(db, terms, next, now) } : next;
-}
-
-function isForced(change: Change): boolean {
-  return change.verb === "purge" && change.force;
+  if (gone.size > 0) forgetDestinations(db, [...gone]);
+  if (dryRun || !needsAudit(progress, next)) return { ...next, seen };
+  const entry = manyEntry(terms, next, now);
+  if (next.auditId !== null) amend(db, next.auditId, entry);
+  return { ...next, seen, auditId: next.auditId ?? record(db, entry, { now, actor }) };
 }
 
 /** Does the whole change in the caller's transaction. */
 export function changeAll(db: Handle, terms: ChangeTerms, now: number): Progress {
   return go(db, terms, begin(db, terms, now), { now, isLate: () => false });
-}
-
-/** Returns when the last retried dispatch is due, epoch seconds; null if none was retried. */
-export function lastDueAt(change: Change, { changed, startedAt }: Progress): number | null {
-  return change.verb === "retry" && changed > 0
-    ? (change.dueAt ?? startedAt) + (changed - 1) * change.gapS
-    : null;
-}
-
-function targeted({ change, selection }: ChangeTerms): Targeted {
-  const { allowed, byDefault } = CHANGEABLE[change.verb];
-  const named = selection.status ?? [];
-  invariant(
-    named.every((each) => allowed.includes(storedStatus(each))),
-    `${change.verb} is told only of statuses that it can change`,
-  );
-  return { ...selection, status: named.length > 0 ? named : byDefault };
 }
 
 type Candidate = Operable & Pick<Dispatch, "deliver_to"> & { readonly place: number };
@@ -185,38 +116,4 @@ function matching(db: Handle, terms: ChangeTerms, page: readonly number[]): Cand
      WHERE ${where}
      ORDER BY page.key`,
   ).all({ ...params, page: JSON.stringify(page) });
-}
-
-/** Returns a function that changes the row, or the objection to the change. */
-function deedOf(
-  change: Change,
-  row: Operable,
-  {
-    now,
-    actor,
-    nth,
-    startedAt,
-  }: {
-    readonly now: number;
-    readonly actor: string;
-    readonly nth: number;
-    readonly startedAt: number;
-  },
-): Objection | ((db: Handle) => void) {
-  switch (change.verb) {
-    case "retry": {
-      const spread = change.gapS > 0 || change.dueAt !== null;
-      const due = spread ? { dueAt: (change.dueAt ?? startedAt) + nth * change.gapS } : {};
-      const terms = { now, actor, ...due, expiresAt: change.expiresAt };
-      return againstRetry(row, terms) ?? ((db) => putBack(db, row, terms, "keep the error"));
-    }
-    case "cancel":
-      return againstCancel(row, { now, actor }) ?? ((db) => end(db, row, { now, actor }));
-    case "purge":
-      return (
-        againstPurge(row, { now, actor, force: change.force }) ?? ((db) => removeDispatch(db, row))
-      );
-    default:
-      return change satisfies never;
-  }
 }

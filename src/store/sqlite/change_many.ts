@@ -2,19 +2,11 @@
  * Runs the transactions of a change of many dispatches. The first one finds the candidates. Then
  * each step skips those that do not match, and changes one batch.
  */
-import { type Change, type Many, type ManyTerms, storedStatus } from "../operations.ts";
+import { type Many, type ManyTerms, storedStatus } from "../operations.ts";
 import type { Clock } from "../../core/clock.ts";
 import type { Status } from "../../core/lifecycle.ts";
-import {
-  begin,
-  type ChangeTerms,
-  go,
-  isDone,
-  lastDueAt,
-  type Progress,
-  skip,
-} from "./change_batch.ts";
-import type { Selection } from "../view.ts";
+import { changeAt, type ChangeTerms, type Progress, stepOf, type Targeted } from "../progress.ts";
+import { begin, go, skip } from "./change_batch.ts";
 import { type Handle, type Params, statement } from "./sqlite.ts";
 
 interface Seams {
@@ -26,11 +18,7 @@ interface Seams {
 /** How long a batch may work. With its commit it keeps others from writing for some 50 ms. */
 const BATCH_MS = 30;
 
-export function many(
-  db: Handle,
-  { change, ...rest }: ManyTerms,
-  { clock, read, write }: Seams,
-): Many {
+export function many(db: Handle, asked: ManyTerms, { clock, read, write }: Seams): Many {
   let terms: ChangeTerms | null = null;
   let progress: Progress | null = null;
   const moment = (): { now: number; isLate: () => boolean } => {
@@ -39,7 +27,7 @@ export function many(
   };
   return {
     async next() {
-      const own = (terms ??= { ...rest, change: fixed(change, clock.now()) });
+      const own = (terms ??= changeAt(clock.now(), asked));
       let now = progress ?? (await read(() => begin(db, own, clock.now())));
       if (own.dryRun) now = await read(() => go(db, own, now, moment()));
       else {
@@ -47,31 +35,10 @@ export function many(
         now = found ? await write(() => go(db, own, after, moment())) : after;
       }
       progress = now;
-      const { changed, statuses, refused } = now;
-      return {
-        changed,
-        statuses,
-        refused,
-        done: isDone(now),
-        lastDueAt: lastDueAt(own.change, now),
-      };
+      return stepOf(own, now);
     },
   };
 }
-
-function fixed(change: ManyTerms["change"], now: number): Change {
-  if (change.verb !== "retry") return change;
-  const { gapS, expiresInS } = change;
-  return {
-    verb: "retry",
-    dueAt: null,
-    gapS,
-    expiresAt: expiresInS === null ? null : now + expiresInS,
-  };
-}
-
-/** A selection that names its statuses. */
-export type Targeted = Selection & { readonly status: NonNullable<Selection["status"]> };
 
 /**
  * Returns the `seq` of all rows that may match, in order, from the index that gives the fewest.

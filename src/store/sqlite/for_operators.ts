@@ -1,6 +1,7 @@
 /** The part of the store for operators and consumers, over SQLite. */
 import { circuitTopic } from "../delivery.ts";
 import type { StoreDeps } from "../entry.ts";
+import { retryAt } from "../objections.ts";
 import type { OperatorTerms } from "../operations.ts";
 import type { ForOperators } from "../store.ts";
 import { ack } from "./acknowledge.ts";
@@ -27,13 +28,7 @@ export function forOperators(
   return {
     seeDeaths: () => write(() => seeDeaths(db, clock.now())),
     ack: (ref, token) => end(() => ack(db, ref, token, clock.now())),
-    retry: (ref, { dueInS, expiresInS, ...terms }) =>
-      change(() => {
-        const base = operation(terms);
-        const expiresAt = expiresInS === null ? null : base.now + expiresInS;
-        const due = dueInS === 0 ? {} : { dueAt: base.now + dueInS };
-        return retry(db, ref, { ...base, ...due, expiresAt });
-      }, terms.dryRun),
+    retry: (ref, terms) => change(() => retry(db, ref, retryAt(clock.now(), terms)), terms.dryRun),
     cancel: (ref, terms) => change(() => cancel(db, ref, operation(terms)), terms.dryRun),
     purge: async (ref, terms) => {
       if (!terms.dryRun) cleanup.deleting();

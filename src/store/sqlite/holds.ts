@@ -1,8 +1,9 @@
 /** Holds. A hold keeps back all dispatches that match it until it ends, including later ones. */
-import { shownDestination } from "../../core/destination.ts";
 import { invariant } from "../../core/errors.ts";
-import type { Resumed } from "../operations.ts";
+import { holdEntry, resumeEntry } from "../audit.ts";
+import { destinationOf, type Resumed } from "../operations.ts";
 import type { Hold, HoldScope } from "../view.ts";
+import { record } from "./audit.ts";
 import { closeCircuit } from "./circuits.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
@@ -40,7 +41,7 @@ export function hold(db: Handle, scope: HoldScope, terms: HoldTerms): Hold {
        RETURNING ${HOLD}`,
     ).get({ ...names, ...what });
   invariant(begun !== null, "an INSERT that succeeds returns its row");
-  audit(db, "dispatch.hold", scope, terms, { note: begun.note, ends_at: terms.endsAt });
+  record(db, holdEntry(scope, begun), terms);
   return begun;
 }
 
@@ -68,14 +69,10 @@ export function resume(
         });
   const destination = scope === "all" ? null : destinationOf(scope);
   const circuit = destination !== null && closeCircuit(db, destination) ? destination : null;
-  const details = { ended: removed.changes, ...(circuit === null ? {} : { circuit_closed: true }) };
-  if (removed.changes > 0 || circuit !== null) audit(db, "dispatch.resume", scope, terms, details);
-  return { holds: removed.changes, circuit };
-}
-
-/** Returns the destination if the scope has nothing else; otherwise null. */
-export function destinationOf({ deliverTo, kind, orderingKey }: HoldScope): string | null {
-  return kind === null && orderingKey === null ? deliverTo : null;
+  const resumed = { holds: removed.changes, circuit };
+  const entry = resumeEntry(scope, resumed);
+  if (entry !== null) record(db, entry, terms);
+  return resumed;
 }
 
 /** Ends the holds whose time is over, so that their dispatches can be claimed. */
@@ -88,31 +85,4 @@ export function endHolds(db: Handle, now: number): void {
 
 export function holds(db: Handle): Hold[] {
   return statement<Hold>(db, `SELECT ${HOLD} FROM main.dispatch_holds ORDER BY id`).all({});
-}
-
-function audit(
-  db: Handle,
-  action: string,
-  scope: HoldScope | "all",
-  terms: { readonly now: number; readonly actor: string },
-  details: object,
-): void {
-  const names =
-    scope === "all"
-      ? { all: true }
-      : {
-          deliver_to: scope.deliverTo && shownDestination(scope.deliverTo),
-          kind: scope.kind,
-          ordering_key: scope.orderingKey,
-        };
-  statement(
-    db,
-    `INSERT INTO main.admin_events (created_at, action, target_id, details, actor)
-     VALUES ($now, $action, NULL, $details, $actor)`,
-  ).run({
-    now: terms.now,
-    action,
-    details: JSON.stringify({ ...names, ...details }),
-    actor: terms.actor,
-  });
 }

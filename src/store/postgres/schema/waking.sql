@@ -33,5 +33,5 @@ END $$;
 -- A dispatch enters, or an operator changes something.
 CREATE TRIGGER dispatch_wakes AFTER INSERT ON outbox.dispatch_outbox
 FOR EACH STATEMENT EXECUTE FUNCTION outbox.dispatch_wakes();
-CREATE TRIGGER dispatch_wakes AFTER INSERT ON outbox.admin_events
+CREATE TRIGGER dispatch_wakes AFTER INSERT OR UPDATE ON outbox.admin_events
 FOR EACH STATEMENT EXECUTE FUNCTION outbox.dispatch_wakes();

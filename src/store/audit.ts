@@ -1,0 +1,85 @@
+/** What the audit says about each change by an operator. */
+import { shownDestination } from "../core/destination.ts";
+import type { Dispatch } from "../core/dispatch.ts";
+import { type Change, countRefused, type Resumed, type Tally } from "./operations.ts";
+import type { ChangeTerms } from "./progress.ts";
+import type { Hold, HoldScope, Selection } from "./view.ts";
+
+/** A row of `admin_events`, without its time and its actor. */
+export interface AuditEntry {
+  readonly action: string;
+  /** The id of the dispatch; null if the entry is not about a single one. */
+  readonly target: string | null;
+  readonly details: object;
+}
+
+export function retryEntry({ id, status, attempt, last_error }: Dispatch): AuditEntry {
+  return { action: "dispatch.retry", target: id, details: { status, attempt, last_error } };
+}
+
+export function cancelEntry({ id, status, attempt }: Dispatch): AuditEntry {
+  return { action: "dispatch.cancel", target: id, details: { status, attempt } };
+}
+
+export function purgeEntry(row: Dispatch, forced: boolean): AuditEntry {
+  const { id, seq, kind, status, attempt } = row;
+  return { action: "dispatch.purge", target: id, details: { seq, kind, status, attempt, forced } };
+}
+
+export function holdEntry(scope: HoldScope, { note, ends_at }: Hold): AuditEntry {
+  return { action: "dispatch.hold", target: null, details: { ...namesOf(scope), note, ends_at } };
+}
+
+/** Returns null if nothing ended. */
+export function resumeEntry(
+  scope: HoldScope | "all",
+  { holds, circuit }: Resumed,
+): AuditEntry | null {
+  if (holds === 0 && circuit === null) return null;
+  const closed = circuit === null ? {} : { circuit_closed: true };
+  const details = { ...namesOf(scope), ended: holds, ...closed };
+  return { action: "dispatch.resume", target: null, details };
+}
+
+function namesOf(scope: HoldScope | "all"): object {
+  if (scope === "all") return { all: true };
+  const { deliverTo, kind, orderingKey } = scope;
+  return { deliver_to: deliverTo && shownDestination(deliverTo), kind, ordering_key: orderingKey };
+}
+
+/** The one entry of a change by filter, with the totals so far. */
+export function manyEntry(
+  { change, selection }: ChangeTerms,
+  { changed, refused }: Tally,
+  now: number,
+): AuditEntry {
+  const totals = { changed, refused: countRefused(refused), ended_at: now };
+  const details = { ...filterOf(selection), ...how(change), ...totals };
+  return { action: `dispatch.${change.verb}`, target: null, details };
+}
+
+/** The filter as the audit row shows it, with names of columns. */
+function filterOf(selection: Selection): object {
+  const { to, dedupKey, orderingKey, ...rest } = selection;
+  const all = {
+    ...rest,
+    deliver_to: to?.map(shownDestination),
+    dedup_key: dedupKey,
+    ordering_key: orderingKey,
+  };
+  const filter = Object.entries(all).filter(
+    ([, value]) => value !== undefined && !(Array.isArray(value) && value.length === 0),
+  );
+  return filter.length === 0 ? { all: true } : { filter: Object.fromEntries(filter) };
+}
+
+function how(change: Change): object {
+  if (change.verb === "cancel") return {};
+  if (change.verb === "purge") return change.force ? { forced: true } : {};
+  const { dueAt, gapS, expiresAt } = change;
+  return {
+    ...(dueAt === null ? {} : { due_at: dueAt }),
+    ...(gapS === 0 ? {} : { gap_seconds: gapS }),
+    ...(expiresAt === null ? {} : { expires_at: expiresAt }),
+  };
+}

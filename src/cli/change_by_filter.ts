@@ -4,13 +4,14 @@
  */
 import { OutboxError } from "../core/errors.ts";
 import { CHANGEABLE, countRefused, type Step, storedStatus } from "../store/operations.ts";
-import { type Selection } from "../store/view.ts";
 import { type Args, withSource } from "./args.ts";
 import type { Change } from "./change.ts";
 import { printResult, refusalText } from "./change_result.ts";
 import { lenientSettings } from "./context.ts";
 import { type Database, databaseOf, type Source, sourcesToLookAt } from "./database.ts";
+import { clockAheadS } from "./database_clock.ts";
 import { exitCode, interruptedCode, OK } from "./exit.ts";
+import { type Filter, selectionIn } from "./filters.ts";
 import type { Io } from "./io.ts";
 import { existingTerms, withStore } from "./open_database.ts";
 import { count, warn } from "./output.ts";
@@ -37,7 +38,7 @@ export async function changeByFilter(
   args: Args,
   io: Io,
   change: Change,
-  selection: Selection,
+  selection: Filter,
 ): Promise<number> {
   checkStatuses(change, selection);
   const names = new Set(args.list("source"));
@@ -69,11 +70,14 @@ export async function changeByFilter(
 
 interface Asked {
   readonly change: Change;
-  readonly selection: Selection;
+  readonly selection: Filter;
   readonly dryRun: boolean;
 }
 
-/** @param before the changes in earlier databases */
+/**
+ * @param before the changes in earlier databases
+ * @returns the changes, with `lastDueAt` by the clock of this machine
+ */
 async function changeIn(
   database: Database,
   io: Io,
@@ -81,14 +85,16 @@ async function changeIn(
   before: Step,
 ): Promise<Step> {
   const { stop } = io.interrupts();
-  const asked = { selection, change: change.many, actor: `uid ${io.uid}`, dryRun };
+  const asked = { change: change.many, actor: `uid ${io.uid}`, dryRun };
   let step = NOTHING;
+  let aheadS = 0;
   try {
     await withStore(
       { ...existingTerms(database, io), busyMs: SHORT_BUSY_MS },
       io,
       async (store) => {
-        const batches = store.changeMany(asked);
+        aheadS = await clockAheadS(store, io);
+        const batches = store.changeMany({ ...asked, selection: selectionIn(selection, aheadS) });
         while (!step.done && !stop.aborted) {
           step = await whenUnlocked(io, stop, () => batches.next());
           if (!dryRun && !step.done) await io.clock.sleep(PAUSE_MS, stop);
@@ -103,7 +109,7 @@ async function changeIn(
       throw error;
     }
   }
-  return step;
+  return { ...step, lastDueAt: step.lastDueAt === null ? null : step.lastDueAt - aheadS };
 }
 
 function sum(one: Step, other: Step): Step {
@@ -132,7 +138,7 @@ async function tellOthers(
   others: readonly Source[],
   io: Io,
   change: Change,
-  selection: Selection,
+  selection: Filter,
 ): Promise<void> {
   const matches: string[] = [];
   let all = 0;
@@ -162,7 +168,7 @@ async function tellOthers(
     );
 }
 
-function checkStatuses({ verb, wrongStatus }: Change, { status = [] }: Selection): void {
+function checkStatuses({ verb, wrongStatus }: Change, { status = [] }: Filter): void {
   const { allowed } = CHANGEABLE[verb];
   const wrong = status.find((each) => !allowed.includes(storedStatus(each)));
   if (wrong !== undefined)

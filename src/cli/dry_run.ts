@@ -8,7 +8,7 @@ import { refOf } from "../core/ref.ts";
 import { dryRunOf } from "../runner/dry_run.ts";
 import { lacksRoute, NO_ROUTE, type Plan } from "../runner/plan.ts";
 import { type Loaded, policyFor } from "../settings/settings.ts";
-import type { DryMove, Left } from "../store/dry_run.ts";
+import type { DryMove, DryRun, Left } from "../store/dry_run.ts";
 import { createSpawnTransport } from "../transport/spawn.ts";
 import type { Args } from "./args.ts";
 import { type Source, sourcesOf } from "./database.ts";
@@ -48,6 +48,7 @@ export async function dryRun(args: Args, io: Io, loaded: Loaded): Promise<number
   const commandOf = (kind: string): string | null =>
     policyFor(loaded.settings, kind)?.notifyTemplate?.[0] ?? null;
   const left: Left[] = [];
+  const rollbacks: string[] = [];
   let listed = 0;
   let firstError: OutboxError | null = null;
   for (const source of sources) {
@@ -55,6 +56,9 @@ export async function dryRun(args: Args, io: Io, loaded: Loaded): Promise<number
     try {
       const found = await withStore(openTerms, io, (store) => store.dryRun(terms));
       left.push(...found.left);
+      // A script must learn that a list is cut, too.
+      if (found.rolledBack !== undefined && (found.rolledBack.isCut || !args.on("json")))
+        rollbacks.push(rollbackText(found.rolledBack, sources.length > 1 ? source.name : null));
       listed += found.moves.length;
       for (let from = 0; from < found.moves.length; from += PAGE)
         print(shownOf(found.moves.slice(from, from + PAGE), source, commandOf), io);
@@ -69,8 +73,19 @@ export async function dryRun(args: Args, io: Io, loaded: Loaded): Promise<number
   for (const route of unrouted) sayFault(route, NO_ROUTE);
   const hasOutput = listed > 0 || firstError !== null;
   if (!args.on("json")) for (const line of remarks(hasOutput, left, plan)) warn(io, line);
+  for (const line of rollbacks) warn(io, line);
   if (firstError !== null) return exitCode(firstError.kind);
   return faults.length + unrouted.size > 0 ? exitCode("settings") : OK;
+}
+
+/** @param source null if there is only one */
+function rollbackText(
+  { atMost, isCut }: NonNullable<DryRun["rolledBack"]>,
+  source: string | null,
+): string {
+  const where = source === null ? "" : `source ${source}: `;
+  const cut = isCut ? `; so a dry run stops at ${atMost} messages, and more may be due` : "";
+  return `${where}this was a real claim, rolled back, and all runners waited for it${cut}`;
 }
 
 function shownOf(

@@ -24,6 +24,7 @@ import type { DeadLetters, Figures, Happened, Runners, Samples } from "../store/
 import type { Args } from "./args.ts";
 import { isDatabaseKnown } from "./context.ts";
 import { namingByPath, type Source, sourcesOf } from "./database.ts";
+import { byOwnClock } from "./database_clock.ts";
 import { diskTroubleAt } from "./disk.ts";
 import type { Io } from "./io.ts";
 import { existingTerms, withStore } from "./open_database.ts";
@@ -57,6 +58,9 @@ export interface Content {
   readonly deadLetters: readonly DeadLetters[];
   readonly runners: Runners;
   readonly deliverer: Deliverer;
+  /** The time of the database, epoch seconds. */
+  readonly now: number;
+  /** They are added up over all sources, so their time is by the clock of this machine. */
   readonly totals: Totals;
 }
 
@@ -77,8 +81,9 @@ export async function gatherFacts(args: Args, io: Io, asked: FactsTerms): Promis
   const reading = await onlooker.reading();
   const isKnown = isDatabaseKnown(args, io, reading, null);
   const all = isKnown ? sourcesOf(args, io, reading.settings) : [];
-  const looked: SourceFacts[] = [];
-  for (const source of all) looked.push(await factsOf(source, onlooker, all.length === 1, asked));
+  const looked = await Promise.all(
+    all.map((source) => factsOf(source, onlooker, all.length === 1, asked)),
+  );
   const isMissing = ({ error }: SourceFacts): boolean => error?.kind === "no";
   // The default database is not shown beside other sources until somebody uses it.
   const isUnused = (each: SourceFacts): boolean => each.source.isDefault && isMissing(each);
@@ -212,12 +217,13 @@ async function contentOf(
     ...coming,
     held: held.reduce((sum, { count }) => sum + count, 0),
     dead: figures.status.dead_letter,
-    nextDueAt: isLater && coming.due === 0 ? coming.nextDueAt : null,
+    nextDueAt:
+      isLater && coming.due === 0 ? await byOwnClock(coming.nextDueAt, store, onlooker.io) : null,
   };
   const happened = { hour, day, week };
   const deadLetters = await store.deadLetters();
   return {
-    content: { figures, happened, deadLetters, runners, deliverer, totals },
+    content: { figures, happened, deadLetters, runners, deliverer, now: view.now, totals },
     troubles,
   };
 }

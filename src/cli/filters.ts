@@ -2,16 +2,31 @@
 import { OutboxError } from "../core/errors.ts";
 import { REASONS, shortReason, STATUSES } from "../core/lifecycle.ts";
 import { nearest } from "../core/text.ts";
+import { isAgo } from "../core/time.ts";
 import type { Selection } from "../store/view.ts";
 import type { Args } from "./args.ts";
 import type { Io } from "./io.ts";
 import { notUtf8, pastTime } from "./values.ts";
 
+const TIMES = ["since", "before"] as const;
+
+/** A selection as the flags give it. `selectionIn` makes it fit for one database. */
+export interface Filter extends Selection {
+  /** The times that were given as durations. They are by the clock of this machine. */
+  readonly ago?: readonly (typeof TIMES)[number][];
+}
+
+/** @param aheadS how far the clock of the database is ahead */
+export function selectionIn({ ago = [], ...selection }: Filter, aheadS: number): Selection {
+  const times = ago.map((name) => [name, (selection[name] ?? 0) + aheadS] as const);
+  return { ...selection, ...Object.fromEntries(times) };
+}
+
 /**
  * Returns the filter in the flags. It is empty if there is no such flag.
  * @throws OutboxError `usage`; `data` for text that was not UTF-8
  */
-export function selectionOf(args: Args, io: Io): Selection {
+export function selectionOf(args: Args, io: Io): Filter {
   const since = pastTime(args, "since", io);
   const times = { since, before: pastTime(args, "before", io, since) };
   const lists = {
@@ -21,18 +36,19 @@ export function selectionOf(args: Args, io: Io): Selection {
     dedupKey: exactTexts(args, "dedup-key"),
     orderingKey: exactTexts(args, "ordering-key"),
     reason: reasons(args),
+    ago: TIMES.filter((name) => isAgo(args.text(name) ?? "")),
   };
   return Object.fromEntries([
     ...Object.entries(lists).filter(([, values]) => values.length > 0),
     ...Object.entries(times).filter(([, time]) => time !== undefined),
-  ]) as Selection;
+  ]) as Filter;
 }
 
 /**
  * Returns which messages a command changes. Null if the command line names them by their IDs.
  * @throws OutboxError `usage` if it has neither IDs nor a filter nor `--all`, or several of these
  */
-export function selectionToChange(args: Args, io: Io, command: string): Selection | null {
+export function selectionToChange(args: Args, io: Io, command: string): Filter | null {
   const selection = selectionOf(args, io);
   const hasIds = args.words.length > 0;
   const hasFilter = Object.keys(selection).length > 0;

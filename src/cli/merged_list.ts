@@ -5,6 +5,7 @@
 import type { Naming } from "../core/ref.ts";
 import type { Page } from "../store/view.ts";
 import type { Store } from "../store/store.ts";
+import { type Filter, selectionIn } from "./filters.ts";
 import type { OpenSource } from "./open_sources.ts";
 
 export type Row = Awaited<ReturnType<Store["list"]>>[number];
@@ -13,7 +14,12 @@ export type Row = Awaited<ReturnType<Store["list"]>>[number];
 export interface Listing {
   readonly row: Row;
   readonly naming: Naming;
+  /** When it was enqueued, by the clock of this machine. */
+  readonly createdAt: number;
 }
+
+/** A page as the flags give it. */
+export type AskedPage = Page & { readonly selection: Filter };
 
 /** How many rows one query reads. */
 const CHUNK = 500;
@@ -21,7 +27,7 @@ const CHUNK = 500;
 /** Reads a page in chunks, so that printing begins before a million rows are read. */
 export async function* readChunks(
   sources: readonly OpenSource[],
-  page: Page,
+  page: AskedPage,
 ): AsyncGenerator<readonly Listing[]> {
   const [only, ...others] = sources;
   if (only !== undefined && others.length === 0) {
@@ -42,14 +48,16 @@ export async function* readChunks(
 }
 
 async function* chunksOf(
-  { store, naming }: OpenSource,
-  page: Page,
+  { store, naming, aheadS }: OpenSource,
+  page: AskedPage,
 ): AsyncGenerator<readonly Listing[]> {
+  const selection = selectionIn(page.selection, aheadS);
   let { after } = page;
   for (let left = page.limit === 0 ? Number.POSITIVE_INFINITY : page.limit; left > 0;) {
     const limit = Math.min(left, CHUNK);
-    const rows = await store.list({ ...page, after, limit });
-    if (rows.length > 0) yield rows.map((row) => ({ row, naming }));
+    const rows = await store.list({ ...page, selection, after, limit });
+    if (rows.length > 0)
+      yield rows.map((row) => ({ row, naming, createdAt: row.created_at - aheadS }));
     if (rows.length < limit) return;
     after = rows.at(-1)?.seq ?? null;
     left -= rows.length;
@@ -60,14 +68,14 @@ async function* chunksOf(
  * Merges the lists of all databases. Each time, it yields the oldest of their next rows, or the
  * newest if the page begins with the newest.
  */
-async function* merged(sources: readonly OpenSource[], page: Page): AsyncGenerator<Listing> {
+async function* merged(sources: readonly OpenSource[], page: AskedPage): AsyncGenerator<Listing> {
   const lists = sources.map((source) => rowsOf(source, page));
   const heads = await Promise.all(lists.map((list) => list.next()));
   for (;;) {
     let first: { readonly at: number; readonly listing: Listing } | null = null;
     for (const [at, { done, value }] of heads.entries()) {
       if (done === true) continue;
-      const [one, other] = [value.row.created_at, first?.listing.row.created_at];
+      const [one, other] = [value.createdAt, first?.listing.createdAt];
       if (other === undefined || (page.oldestFirst ? one < other : one > other))
         first = { at, listing: value };
     }
@@ -78,6 +86,6 @@ async function* merged(sources: readonly OpenSource[], page: Page): AsyncGenerat
   }
 }
 
-async function* rowsOf(source: OpenSource, page: Page): AsyncGenerator<Listing, undefined> {
+async function* rowsOf(source: OpenSource, page: AskedPage): AsyncGenerator<Listing, undefined> {
   for await (const chunk of chunksOf(source, page)) yield* chunk;
 }

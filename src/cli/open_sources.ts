@@ -9,6 +9,7 @@ import { quoted } from "../core/text.ts";
 import { troubleOf } from "../store/sqlite/sqlite.ts";
 import type { Store } from "../store/store.ts";
 import type { Source } from "./database.ts";
+import { clockAheadS } from "./database_clock.ts";
 import { exitCode, OK } from "./exit.ts";
 import type { Io } from "./io.ts";
 import { existingTerms } from "./open_database.ts";
@@ -16,6 +17,8 @@ import { printNotes } from "./screens/trouble_text.ts";
 
 export interface OpenSource extends Source {
   readonly store: Store;
+  /** By how many seconds its clock is ahead of the clock of this machine. */
+  readonly aheadS: number;
 }
 
 export interface Unopened {
@@ -81,16 +84,22 @@ export async function openSources(
   sources: readonly Source[],
   io: Io,
 ): Promise<{ readonly opened: readonly OpenSource[]; readonly unopened: readonly Unopened[] }> {
+  const all = await Promise.all(sources.map((source) => openSource(source, io)));
+  return {
+    opened: all.filter((each) => "store" in each),
+    unopened: all.filter((each) => "error" in each),
+  };
+}
+
+async function openSource(source: Source, io: Io): Promise<OpenSource | Unopened> {
   const { openStore } = await import("../store/store.ts");
-  const opened: OpenSource[] = [];
-  const unopened: Unopened[] = [];
-  for (const source of sources) {
-    try {
-      opened.push({ ...source, store: await openStore(existingTerms(source, io), io) });
-    } catch (error) {
-      if (!(error instanceof OutboxError)) throw error;
-      unopened.push({ source, error });
-    }
+  let store: Store | undefined;
+  try {
+    store = await openStore(existingTerms(source, io), io);
+    return { ...source, store, aheadS: await clockAheadS(store, io) };
+  } catch (error) {
+    await store?.close();
+    if (!(error instanceof OutboxError)) throw error;
+    return { source, error };
   }
-  return { opened, unopened };
 }

@@ -26,9 +26,7 @@ export async function tellOtherSources(
   const notes: Note[] = [];
   for (const source of sourcesToLookAt(args, io, settings).slice(1)) {
     try {
-      const holds = await withStore(readOnlyTerms(source, io, true), io, (store) =>
-        currentHolds(store, io),
-      );
+      const holds = await withStore(readOnlyTerms(source, io, true), io, currentHolds);
       notes.push(...[noteOf(source, holds)].filter((note) => note !== null));
     } catch (error) {
       // Without a database it has no messages. Other errors are the business of `status`.
@@ -39,8 +37,8 @@ export async function tellOtherSources(
 }
 
 /** Leaves out the holds that have ended. The next claim removes them from the database. */
-export async function currentHolds(store: Store, io: Io): Promise<readonly Hold[]> {
-  const now = io.clock.now();
+export async function currentHolds(store: Store): Promise<readonly Hold[]> {
+  const now = await store.now();
   return (await store.holds()).filter(({ ends_at }) => ends_at === null || ends_at > now);
 }
 
@@ -79,9 +77,9 @@ export async function tellLostHolds(
   { into, naming }: { readonly into: Store; readonly naming: Naming },
   io: Io,
 ): Promise<void> {
-  const there = await currentHolds(into, io);
+  const there = await currentHolds(into);
   const notes: Note[] = [];
-  for (const hold of await currentHolds(from, io)) {
+  for (const hold of await currentHolds(from)) {
     const scope = { deliverTo: hold.deliver_to, kind: hold.kind, orderingKey: hold.ordering_key };
     if (hold.moving_to !== null || isCovered(scope, there)) continue;
     if (!(await holdsAny(from, hold, which))) continue;

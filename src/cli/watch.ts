@@ -1,8 +1,8 @@
 /** `ls --watch`: redraws the list at each change, or prints each change as a line of JSON. */
-import type { Selection } from "../store/view.ts";
 import { Changes } from "./changes.ts";
 import { listedJson } from "./dispatch_json.ts";
 import { interruptedCode } from "./exit.ts";
+import { type Filter, selectionIn } from "./filters.ts";
 import type { Io } from "./io.ts";
 import type { OpenSource } from "./open_sources.ts";
 import { jsonLine } from "./output.ts";
@@ -62,12 +62,13 @@ function redrawn(before: string, text: string): string {
 /** Prints each message that has changed since the last look, as it is now. */
 export async function watchAsJson(
   opened: readonly OpenSource[],
-  selection: Selection,
+  filter: Filter,
   io: Io,
 ): Promise<number> {
   const marks = new Map<OpenSource, number>();
   return whileWatched(opened, io, async () => {
     for (const source of opened) {
+      const selection = selectionIn(filter, source.aheadS);
       let hasMore = true;
       while (hasMore) {
         const { rows, mark, more } = await source.store.moved(selection, marks.get(source) ?? null);

@@ -201,8 +201,13 @@ function offsetsAround(shown: number, zone: Zone): readonly [before: number, aft
   return [zone.utcOffsetS(shown - DAY_S), zone.utcOffsetS(shown + DAY_S)];
 }
 
+/** Whether a time is written as a duration, such as `2h`. */
+export function isAgo(text: string): boolean {
+  return /^(\d+(\.\d+)?(ms|[smhd]))+$/.test(text.trim());
+}
+
 function ago(text: string, typed: string, { now, past }: TimeContext): number {
-  if (!/^(\d+(\.\d+)?(ms|[smhd]))+$/.test(text))
+  if (!isAgo(text))
     throw new OutboxError(
       "usage",
       `"${typed}" is not a time`,

@@ -34,7 +34,7 @@ export function run(args: Args, io: Io): Promise<number> {
     throw missingScope("hold");
   return withDatabase(args, io, async (store) => {
     if (scope === null) {
-      printHolds(await currentHolds(store, io), args, io);
+      printHolds(await currentHolds(store), await store.now(), args, io);
       await tellOtherSources(args, io, ({ name, naming }, holds) =>
         holds.length === 0
           ? null
@@ -47,9 +47,7 @@ export function run(args: Args, io: Io): Promise<number> {
     }
     const forS = forMs === undefined ? null : forMs / 1_000;
     const terms = { actor: `uid ${io.uid}`, forS, note };
-    const hold = dryRun
-      ? await plannedHold(store, scope, terms, io)
-      : await store.hold(scope, terms);
+    const hold = dryRun ? await plannedHold(store, scope, terms) : await store.hold(scope, terms);
     if (args.on("json")) io.out(jsonLine(hold));
     else {
       const end =
@@ -77,9 +75,8 @@ async function plannedHold(
   store: Store,
   scope: HoldScope,
   { actor, forS, note }: Parameters<Store["hold"]>[1],
-  io: Io,
 ): Promise<Omit<Hold, "id"> & { readonly id: number | null }> {
-  const now = io.clock.now();
+  const now = await store.now();
   const before = (await store.holds()).find((hold) => hasScope(hold, scope));
   return {
     id: before?.id ?? null,
@@ -104,11 +101,10 @@ const COLUMNS: readonly Column[] = [
   { title: "NOTE", elastic: true },
 ];
 
-function printHolds(holds: readonly Hold[], args: Args, io: Io): void {
+function printHolds(holds: readonly Hold[], now: number, args: Args, io: Io): void {
   if (holds.length === 0) warn(io, "nothing is held");
   if (args.on("json")) io.out(holds.map((hold) => jsonLine(hold)).join(""));
   else if (holds.length > 0) {
-    const now = io.clock.now();
     const rows = holds.map((hold) => [
       ...(hold.moving_to === null
         ? [hold.deliver_to ?? "any", hold.kind ?? "any", hold.ordering_key ?? "any"]

@@ -2,7 +2,6 @@
 import type { DispatchRef } from "../../core/dispatch.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { type GivenRef, readRef } from "../../core/ref.ts";
-import type { Page } from "../../store/view.ts";
 import type { Store } from "../../store/store.ts";
 import type { Args } from "../args.ts";
 import { lenientSettings } from "../context.ts";
@@ -13,7 +12,7 @@ import { selectionOf } from "../filters.ts";
 import type { Io } from "../io.ts";
 import { printNoMatch, printNoMessage, printNoMore, printRest } from "../screens/list_notes.ts";
 import { explained, listTable } from "../screens/list.ts";
-import { type Listing, readChunks } from "../merged_list.ts";
+import { type AskedPage, type Listing, readChunks } from "../merged_list.ts";
 import { type OpenSource, withSources } from "../open_sources.ts";
 import { jsonLine } from "../output.ts";
 import { type Onlooker, onlookerOf } from "../surroundings.ts";
@@ -97,7 +96,7 @@ function checkWatch(args: Args, io: Io): void {
 /** Returns as many messages as fit into the window. */
 async function windowText(
   opened: readonly OpenSource[],
-  { limit, ...page }: Omit<Page, "after">,
+  { limit, ...page }: Omit<AskedPage, "after">,
   rows: number,
   onlooker: Onlooker,
 ): Promise<string> {

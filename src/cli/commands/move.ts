@@ -18,8 +18,9 @@ import {
   type Source,
   sourceNamed,
 } from "../database.ts";
+import { clockAheadS } from "../database_clock.ts";
 import { exitCode, interruptedCode, OK } from "../exit.ts";
-import { selectionOf, selectionToChange } from "../filters.ts";
+import { type Filter, selectionIn, selectionOf, selectionToChange } from "../filters.ts";
 import type { Io } from "../io.ts";
 import { type MessageId, withMessageIds } from "../message_ids.ts";
 import { existingTerms, withStore } from "../open_database.ts";
@@ -46,7 +47,7 @@ export async function run(given: Args, io: Io): Promise<number> {
   if (another !== undefined)
     throw new OutboxError("usage", "move takes one --source", "call it once for each");
   const args = withSource(given, source);
-  const which = selectionToMove(args, io);
+  const filter = selectionToMove(args, io);
   const { settings } = await lenientSettings(args, io);
   const target = sourceNamed(args, io, settings, name);
   const terms = { ...existingTerms(target, io), busyMs: SHORT_BUSY_MS };
@@ -56,8 +57,13 @@ export async function run(given: Args, io: Io): Promise<number> {
       return withMessageIds(args, io, (ids) => mover.moveIds(ids), { except: target.path });
     const database = databaseOf(args, io, settings);
     const naming = namingOf(args, io, settings, database.path);
-    return withStore({ ...existingTerms(database, io), busyMs: SHORT_BUSY_MS }, io, (from) =>
-      mover.moveAll([{ from, naming, which }]),
+    return withStore(
+      { ...existingTerms(database, io), busyMs: SHORT_BUSY_MS },
+      io,
+      async (from) => {
+        const which = filter === null ? null : selectionIn(filter, await clockAheadS(from, io));
+        return mover.moveAll([{ from, naming, which }]);
+      },
     );
   });
 }
@@ -67,7 +73,7 @@ export async function run(given: Args, io: Io): Promise<number> {
  * interrupted move.
  * @throws OutboxError `usage`
  */
-function selectionToMove(args: Args, io: Io): Selection | null {
+function selectionToMove(args: Args, io: Io): Filter | null {
   const isNamed = args.words.length > 0 || args.on("all");
   if (!isNamed && Object.keys(selectionOf(args, io)).length === 0) return null;
   const selection = selectionToChange(args, io, "move");

@@ -10,6 +10,7 @@ import { commandFor, refOf } from "../../core/ref.ts";
 import { inOrder, merged, type Trouble, waiting, waitingTroubles } from "../../core/troubles.ts";
 import type { Counters, Event } from "../../runner/events.ts";
 import type { Source } from "../database.ts";
+import { byOwnClock } from "../database_clock.ts";
 import type { Io } from "../io.ts";
 import { readOnlyTerms, withStore } from "../open_database.ts";
 import { lookAround, type Onlooker } from "../surroundings.ts";
@@ -76,11 +77,10 @@ export class DrainReport {
   }
 
   private async remaining(onlooker: Onlooker, allowNetworkFs: boolean): Promise<Remaining> {
-    const now = this.io.clock.now();
     // This process has just delivered, so no runner is missing. Newer messages wait for the next
     // run.
     const path = this.io.env["PATH"] ?? "";
-    const deliverer = { is: "cron", since: now, gapS: NEXT_RUN_S, path } as const;
+    const cron = { is: "cron", gapS: NEXT_RUN_S, path } as const;
     const troubles: Trouble[] = [];
     const dueTimes: number[] = [];
     let [count, answered] = [0, 0];
@@ -89,6 +89,7 @@ export class DrainReport {
       try {
         const terms = readOnlyTerms(source, this.io, allowNetworkFs);
         await withStore(terms, this.io, async (store) => {
+          const deliverer = { ...cron, since: await store.now() };
           const found = await lookAround(store, source.naming, onlooker, deliverer);
           const groups = await store.waitingGroups(found.faults.groups);
           // What a killed runner had claimed is due soon, and nobody else speaks of it.
@@ -97,7 +98,8 @@ export class DrainReport {
           troubles.push(...waitingTroubles(due, around));
           const coming = withClaimed(await store.waiting(), around);
           count += coming.waiting;
-          if (coming.nextDueAt !== null) dueTimes.push(coming.nextDueAt);
+          const dueAt = await byOwnClock(coming.nextDueAt, store, this.io);
+          if (dueAt !== null) dueTimes.push(dueAt);
           answered += 1;
           faultOf = (route) => {
             const fault = found.faults.faultOf(route ?? "");

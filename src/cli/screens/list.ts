@@ -99,7 +99,7 @@ function narrowRows(
   ]);
 }
 
-function cellsOf({ row, naming, explained }: Shown, now: number): readonly string[] {
+function cellsOf({ row, naming, createdAt, explained }: Shown, now: number): readonly string[] {
   const { brief, said, status } = explained;
   return [
     refOf(row.seq, naming),
@@ -108,7 +108,7 @@ function cellsOf({ row, naming, explained }: Shown, now: number): readonly strin
     row.deliver_to,
     row.kind,
     `${row.attempt} of ${row.max_attempts}`,
-    lasting(row.created_at, { now }),
+    lasting(createdAt, { now }),
   ];
 }
 

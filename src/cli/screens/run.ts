@@ -11,6 +11,7 @@ import { standingOf } from "../../host.ts";
 import type { Event } from "../../runner/events.ts";
 import type { Loaded } from "../../settings/settings.ts";
 import { namingByPath, type Source } from "../database.ts";
+import { byOwnClock } from "../database_clock.ts";
 import { type Line, lineFor } from "./event_lines.ts";
 import type { Io } from "../io.ts";
 import { readOnlyTerms, withStore } from "../open_database.ts";
@@ -33,7 +34,8 @@ export async function printStart(
         totals.waiting += coming.waiting;
         totals.due += coming.due;
         totals.sending += coming.sending;
-        if (coming.nextDueAt !== null) dueTimes.push(coming.nextDueAt);
+        const dueAt = await byOwnClock(coming.nextDueAt, store, io);
+        if (dueAt !== null) dueTimes.push(dueAt);
       });
     } catch (error) {
       // The runner creates a missing database, and prints all other errors.

@@ -72,13 +72,10 @@ function screen(
   const [first, rest] = headline(troubles, read.length === 0 ? null : totalsOf(read), view);
   const style = { columns: terminal.columns, color: terminal.color };
   const blocks = [
-    [
-      `${terminal.color ? bold(first) : first}${rest === "" ? "" : ` ${rest}`}`,
-      ...who(read, facts),
-    ],
+    [`${terminal.color ? bold(first) : first}${rest === "" ? "" : ` ${rest}`}`, ...who(read)],
     troubleLines(troubles.slice(0, parts.troubles), style, parts),
     parts.figures ? figureLines(facts.sources, terminal) : [],
-    parts.dead ? deadLines(read, facts, terminal) : [],
+    parts.dead ? deadLines(read, terminal) : [],
     leftOut(facts, read, parts, command),
   ];
   return blocks
@@ -122,15 +119,15 @@ function totalsOf(all: readonly Content[]): Totals {
 }
 
 /** Says who delivers. One runner serves all sources, so one source is enough. */
-function who(read: readonly Content[], { view }: Facts): readonly string[] {
+function who(read: readonly Content[]): readonly string[] {
   const found =
     read.find(({ deliverer }) => deliverer.is === "running") ??
     read.find(({ deliverer }) => deliverer.is === "cron") ??
     read.find(hadRunner) ??
     read[0];
   if (found === undefined) return [];
-  const { deliverer, runners } = found;
-  return [escapeControls(delivererText(deliverer, runners.once?.claimed_at ?? null, view))];
+  const { deliverer, runners, now } = found;
+  return [escapeControls(delivererText(deliverer, runners.once?.claimed_at ?? null, { now }))];
 }
 
 /** Whether a runner was at work that has ended. */
@@ -182,13 +179,11 @@ function tableLines(
   return table(columns, rows, terminal).trimEnd().split("\n");
 }
 
-function deadLines(
-  read: readonly Content[],
-  { view }: Facts,
-  terminal: Terminal,
-): readonly string[] {
+function deadLines(read: readonly Content[], terminal: Terminal): readonly string[] {
   const reasons = Map.groupBy(
-    read.flatMap(({ deadLetters }) => deadLetters),
+    read.flatMap(({ deadLetters, now }) =>
+      deadLetters.map(({ reason, count, newest }) => ({ reason, count, ageS: now - newest })),
+    ),
     ({ reason }) => reason,
   );
   if (reasons.size === 0) return [];
@@ -196,13 +191,13 @@ function deadLines(
     .map(([reason, alike]) => ({
       reason,
       count: alike.reduce((sum, { count }) => sum + count, 0),
-      newest: Math.max(...alike.map(({ newest }) => newest)),
+      ageS: Math.min(...alike.map(({ ageS }) => ageS)),
     }))
     .toSorted((one, other) => other.count - one.count)
-    .map(({ reason, count, newest }) => [
+    .map(({ reason, count, ageS }) => [
       String(count),
       death(reason),
-      `${lasting(newest, view)} ago`,
+      `${lasting(0, { now: ageS })} ago`,
     ]);
   const columns: readonly Column[] = [
     { title: "DEAD", right: true },

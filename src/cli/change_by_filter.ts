@@ -8,13 +8,14 @@ import { type Args, withSource } from "./args.ts";
 import type { Change } from "./change.ts";
 import { printResult, refusalText } from "./change_result.ts";
 import { lenientSettings } from "./context.ts";
-import { type Database, databaseOf, type Source, sourcesToLookAt } from "./database.ts";
+import { type Database, databaseOf, type Source } from "./database.ts";
 import { clockAheadS } from "./database_clock.ts";
 import { exitCode, interruptedCode, OK } from "./exit.ts";
 import { type Filter, selectionIn } from "./filters.ts";
 import type { Io } from "./io.ts";
 import { existingTerms, withStore } from "./open_database.ts";
 import { count, warn } from "./output.ts";
+import { sourcesToLookAt } from "./sources.ts";
 
 /** How long SQLite waits for a lock in one call. The process handles no signal during the call. */
 export const SHORT_BUSY_MS = 100;

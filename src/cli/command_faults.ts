@@ -16,7 +16,7 @@ export interface CommandFaults {
   readonly groups: GroupTerms;
 }
 
-const NONE: CommandFaults = {
+export const NO_FAULTS: CommandFaults = {
   faultOf: () => null,
   groups: { faultyKinds: [], soundKinds: [], isFallbackFaulty: false },
 };
@@ -37,7 +37,7 @@ export function commandFaults(
   const { routes, onConfigError } = reading.settings.dispatch;
   // If the settings are wrong, a runner keeps the previous ones, which are unknown here. With
   // `on_config_error: fail`, a missing command fails the attempt, and no message waits for it.
-  if (reading.wrong !== null || onConfigError === "fail") return NONE;
+  if (reading.wrong !== null || onConfigError === "fail") return NO_FAULTS;
   const found = new Map<string, Cause | null>();
   const faultOf = (kind: string): Cause | null => {
     const known = found.get(kind);

@@ -1,5 +1,7 @@
 /** Runs a command line. An error becomes one line on stderr and an exit code. */
 import { OutboxError } from "../core/errors.ts";
+import { isAddress } from "../core/text.ts";
+import { givenDatabase } from "./database.ts";
 import { exitCode, OK } from "./exit.ts";
 import { type Io, StdoutClosed } from "./io.ts";
 import { errorText, warn } from "./output.ts";
@@ -24,11 +26,18 @@ export async function runCommandLine(argv: readonly string[], io: Io): Promise<n
   }
 }
 
+/** These commands work whatever `OUTBOX_DB` says. */
+const WITHOUT_DATABASE = new Set(["help", "version", "completion"]);
+
 async function runParsed(argv: readonly string[], io: Io): Promise<number> {
   const parsed = parse(argv, { ...(await commandsFor(argv[0])), common: COMMON });
   switch (parsed.what) {
-    case "run":
+    case "run": {
+      const given = givenDatabase(parsed.args, io);
+      if (given !== null && isAddress(given.text) && !WITHOUT_DATABASE.has(parsed.command.name))
+        (await import("./given_address.ts")).checkAddress(given);
       return (await parsed.command.load()).run(parsed.args, io);
+    }
     case "help": {
       const { commandHelp, overview } = await import("./screens/help.ts");
       const terminal = io.terminal();

@@ -1,6 +1,6 @@
 /** Checks that the commands in the settings exist, and that no other user can change them. */
 import { ALERT_KIND } from "../core/alert.ts";
-import { quoted } from "../core/text.ts";
+import { isAddress, quoted } from "../core/text.ts";
 import { readableByOthers } from "../store/sqlite/site.ts";
 import { settingName } from "../settings/wording.ts";
 import { exposureOf, follow } from "../core/trust.ts";
@@ -19,16 +19,24 @@ export interface CommandAdvice {
 }
 
 /**
- * Returns a warning for each database that other users can read. No command refuses such a
- * database, because the database of another program is often readable.
+ * Returns a warning for each database or password that other users can read. No command refuses
+ * such a database, because the database of another program is often readable.
  */
-export function readableDatabases({ settings, lineOf }: Explained, io: Io): readonly Advice[] {
+export function readableDatabases(
+  { settings, file, lineOf }: Explained,
+  io: Io,
+): readonly Advice[] {
   return [...settings.sources].flatMap(([name, path]) => {
-    const files = readableByOthers(path, io.uid).map((each) => quoted(each.path));
-    if (files.length === 0) return [];
-    const what = `others can read the messages and acknowledgement tokens in ${path}`;
     const line = lineOf(name === "default" ? ["database"] : ["sources", name]);
-    return [{ line, message: `${what}; to keep them out: chmod go-r ${files.join(" ")}` }];
+    const warning = (what: string, holder: string, owner: number): readonly Advice[] => {
+      const files = readableByOthers(holder, owner).map((each) => quoted(each.path));
+      const message = `others can read ${what}; to keep them out: chmod go-r ${files.join(" ")}`;
+      return files.length === 0 ? [] : [{ line, message }];
+    };
+    if (!isAddress(path))
+      return warning(`the messages and acknowledgement tokens in ${path}`, path, io.uid);
+    if (file === null || settings.passwords?.has(path) !== true) return [];
+    return warning(`the password of ${path}`, file, filesBy().facts(file)?.uid ?? io.uid);
   });
 }
 

@@ -2,9 +2,17 @@
  * Finds the database of a command, and how the command names its messages. `--db` and `--source`
  * come first, then `OUTBOX_DB`, then the settings.
  */
+import { inheritedPassword } from "../core/command.ts";
 import { OutboxError } from "../core/errors.ts";
 import type { Naming } from "../core/ref.ts";
-import { nearest, quoted } from "../core/text.ts";
+import {
+  hidePasswords,
+  isAddress,
+  isForeignAddress,
+  nearest,
+  quoted,
+  splitPassword,
+} from "../core/text.ts";
 import { libc } from "../libc.ts";
 import type { Settings } from "../settings/settings.ts";
 import type { Args } from "./args.ts";
@@ -12,7 +20,7 @@ import { pathFrom } from "./input.ts";
 import type { Io } from "./io.ts";
 
 interface Place {
-  /** Absolute. */
+  /** The absolute path of a file, or the address of a server without its password. */
   readonly path: string;
   /** Whether this is the default path. The program creates a missing directory only there. */
   readonly isDefault: boolean;
@@ -21,6 +29,10 @@ interface Place {
 export interface Database extends Place {
   /** Whether `--allow-shared-dir` was given. */
   readonly allowSharedDir: boolean;
+  /** The password that stood in its address, in `OUTBOX_DB` or in the settings. */
+  readonly password: string | null;
+  /** Whether the command has other databases too, which wait while this one does not answer. */
+  readonly isOneOfSeveral?: boolean;
 }
 
 /** A database with the names that logs and commands use for it. */
@@ -46,45 +58,7 @@ export function databaseOf(
 ): Database {
   const place =
     idSource === null ? placeOf(args, io, settings) : placeOfId(args, io, settings, idSource);
-  return { ...place, allowSharedDir: args.on("allow-shared-dir") };
-}
-
-/**
- * Returns the databases of a command that works on all sources. `--db` or `--source` selects one.
- * `OUTBOX_DB` replaces the setting `database`. A file with two names comes once.
- */
-export function sourcesOf(args: Args, io: Io, settings: Settings): readonly Source[] {
-  const database = databaseOf(args, io, settings);
-  const source = (name: string, { path, isDefault }: Place): Source => ({
-    ...database,
-    name,
-    path,
-    isDefault,
-    naming: namingOf(args, io, settings, path),
-  });
-  if (args.text("db") !== undefined)
-    return [source(sourceAt(settings, database.path) ?? database.path, database)];
-  const first = source(args.text("source") ?? "default", database);
-  if (args.text("source") !== undefined) return [first];
-  const others = [...settings.sources]
-    .filter(([name]) => name !== "default")
-    .map(([name, path]) => source(name, { path, isDefault: false }));
-  const seen = new Set<string>();
-  return [first, ...others].filter(({ path }) => {
-    const file = fileIdentity(path);
-    const isNew = !seen.has(file);
-    seen.add(file);
-    return isNew;
-  });
-}
-
-/**
- * Returns the databases in which a command lists messages or looks for an ID. A flag or `OUTBOX_DB`
- * selects one; otherwise these are all sources.
- */
-export function sourcesToLookAt(args: Args, io: Io, settings: Settings): readonly Source[] {
-  const sources = sourcesOf(args, io, settings);
-  return namedDatabase(args, io) === null ? sources : sources.slice(0, 1);
+  return withAccess(place, args, io, settings);
 }
 
 /** Returns the source that an ID names, for a command that reads messages. */
@@ -97,24 +71,30 @@ export function sourceOfId(args: Args, io: Io, settings: Settings, idSource: str
 export function sourceNamed(args: Args, io: Io, settings: Settings, name: string): Source {
   const place = placeOfSource(settings, name);
   const naming = namingOf(args, io, settings, place.path);
-  return { ...place, allowSharedDir: args.on("allow-shared-dir"), name, naming };
-}
-
-export function realPath(path: string): string {
-  return process.getBuiltinModule("node:fs").realpathSync(path);
+  return { ...withAccess(place, args, io, settings), name, naming };
 }
 
 /**
- * Returns the path that `--db` or `OUTBOX_DB` names. Null if the settings decide. An empty variable
- * counts as unset.
+ * Returns the path or address that `--db` or `OUTBOX_DB` names, without a password. Null if the
+ * settings decide.
  */
 export function namedDatabase(args: Args, io: Io): string | null {
+  const given = givenDatabase(args, io);
+  return given === null ? null : checkedPath(io, given);
+}
+
+/** A database as a flag or a variable writes it. */
+export interface GivenDatabase {
+  readonly from: "--db" | "OUTBOX_DB";
+  readonly text: string;
+}
+
+/** Returns null if the settings decide. An empty variable counts as unset. */
+export function givenDatabase(args: Args, io: Io): GivenDatabase | null {
   const flag = args.text("db");
-  if (flag !== undefined) return databasePath(io, "--db", flag);
-  const variable = io.env["OUTBOX_DB"];
-  return args.text("source") !== undefined || variable === undefined || variable === ""
-    ? null
-    : databasePath(io, "OUTBOX_DB", variable);
+  if (flag !== undefined) return { from: "--db", text: flag };
+  const text = io.env["OUTBOX_DB"] ?? "";
+  return args.text("source") !== undefined || text === "" ? null : { from: "OUTBOX_DB", text };
 }
 
 /**
@@ -129,7 +109,7 @@ export function namingOf(args: Args, io: Io, settings: Settings, path: string): 
   // If OUTBOX_DB names another database, a number alone would mean a message in that one.
   const variable = io.env["OUTBOX_DB"] ?? "";
   const isNumberEnough =
-    source === "default" && (variable === "" || isSameFile(pathFrom(io, variable), path));
+    source === "default" && (variable === "" || isSame(pathOf(io, variable), path));
   return { source: isNumberEnough ? null : source, flags };
 }
 
@@ -150,7 +130,7 @@ function placeOf(args: Args, io: Io, settings: Settings): Place {
 function placeOfId(args: Args, io: Io, settings: Settings, idSource: string): Place {
   const place = placeOfSource(settings, idSource);
   const flag = ["db", "source"].find((each) => args.text(each) !== undefined);
-  if (flag === undefined || isSameFile(placeOf(args, io, settings).path, place.path)) return place;
+  if (flag === undefined || isSame(placeOf(args, io, settings).path, place.path)) return place;
   throw new OutboxError(
     "usage",
     `an ID names the source ${idSource}, and --${flag} another database`,
@@ -171,33 +151,41 @@ function placeOfSource(settings: Settings, source: string): Place {
   );
 }
 
-/**
- * @param from the flag or variable that has the path
- * @throws OutboxError `usage` for a text that SQLite or other programs do not read as a file name
- */
-function databasePath(io: Io, from: string, text: string): string {
+/** Adds to a place what is needed to open it. */
+function withAccess(place: Place, args: Args, io: Io, { passwords }: Settings): Database {
+  const password = inheritedPassword(io.env, place.path) ?? passwords?.get(place.path) ?? null;
+  return { ...place, allowSharedDir: args.on("allow-shared-dir"), password };
+}
+
+/** @throws OutboxError `usage` for a text that names neither a file nor a PostgreSQL server */
+function checkedPath(io: Io, { from, text }: GivenDatabase): string {
   const what =
     text === ":memory:"
       ? "a database in memory, which nobody could read again"
-      : /^file:|^[a-z][a-z0-9+.-]*:\/\//i.test(text)
-        ? "an address"
+      : /^file:/i.test(text) || isForeignAddress(text)
+        ? "an address that does not begin with postgres://"
         : null;
-  if (what === null) return pathFrom(io, text);
+  if (what === null) return pathOf(io, text);
   throw new OutboxError(
     "usage",
     `${from} ${text} is ${what}`,
-    `name a file; one that is really called so is ./${text}`,
+    `name a file; one that is really called so is ./${hidePasswords(text)}`,
   );
 }
 
+function pathOf(io: Io, text: string): string {
+  return isAddress(text) ? splitPassword(text).address : pathFrom(io, text);
+}
+
 /** Returns the name of the database at this path in the settings. */
-function sourceAt({ sources }: Settings, path: string): string | undefined {
-  return [...sources].find(([, each]) => isSameFile(each, path))?.[0];
+export function sourceAt({ sources }: Settings, path: string): string | undefined {
+  return [...sources].find(([, each]) => isSame(each, path))?.[0];
 }
 
 /** Follows links. Avoids node:fs if possible, because it takes 5 ms to load. */
-function isSameFile(one: string, other: string): boolean {
+function isSame(one: string, other: string): boolean {
   if (one === other) return true;
+  if (isAddress(one) || isAddress(other)) return false;
   const c = libc();
   return c === null
     ? fileIdentity(one) === fileIdentity(other)

@@ -2,11 +2,13 @@
 import { statSync } from "node:fs";
 import { dirname } from "node:path";
 import type { Disk } from "../core/database_troubles.ts";
+import { isAddress } from "../core/text.ts";
 import { isFull, isReadOnly } from "../files.ts";
 import { networkAt } from "../store/sqlite/file.ts";
 
 /** Returns null if nothing is wrong, or if the disk cannot be checked. */
 export function diskTroubleAt(path: string, allowNetworkFs: boolean): Disk | null {
+  if (isAddress(path)) return null;
   const directory = dirname(path);
   try {
     if (isFull(directory)) return { is: "full", mount: mountOf(directory) };

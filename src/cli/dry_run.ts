@@ -11,7 +11,7 @@ import { type Loaded, policyFor } from "../settings/settings.ts";
 import type { DryMove, DryRun, Left } from "../store/dry_run.ts";
 import { createSpawnTransport } from "../transport/spawn.ts";
 import type { Args } from "./args.ts";
-import { type Source, sourcesOf } from "./database.ts";
+import type { Source } from "./database.ts";
 import { readOnlyTerms, withStore } from "./open_database.ts";
 import { exitCode, OK } from "./exit.ts";
 import type { Io } from "./io.ts";
@@ -20,6 +20,7 @@ import { lineFor } from "./screens/event_lines.ts";
 import { type Column, table } from "./screens/text_table.ts";
 import { jsonLine, warn } from "./output.ts";
 import { runnerPlan } from "./runner_plan.ts";
+import { sourcesOf } from "./sources.ts";
 
 /** A row of the list. */
 interface Shown {

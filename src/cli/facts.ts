@@ -7,6 +7,7 @@ import type { Deliverer } from "../core/deliverer.ts";
 import { OutboxError } from "../core/errors.ts";
 import { type Totals, withClaimed } from "../core/overview.ts";
 import { inShell } from "../core/remedies.ts";
+import { isAddress } from "../core/text.ts";
 import {
   clockTrouble,
   diedTrouble,
@@ -23,11 +24,12 @@ import type { Store } from "../store/store.ts";
 import type { DeadLetters, Figures, Happened, Runners, Samples } from "../store/view.ts";
 import type { Args } from "./args.ts";
 import { isDatabaseKnown } from "./context.ts";
-import { namingByPath, type Source, sourcesOf } from "./database.ts";
+import { namingByPath, type Source } from "./database.ts";
 import { byOwnClock } from "./database_clock.ts";
 import { diskTroubleAt } from "./disk.ts";
 import type { Io } from "./io.ts";
 import { existingTerms, withStore } from "./open_database.ts";
+import { sourcesOf } from "./sources.ts";
 import { lookAround, type Onlooker, onlookerOf } from "./surroundings.ts";
 
 export interface Facts {
@@ -179,7 +181,7 @@ async function factsOf(
  */
 function unmounted({ kind }: OutboxError, { path, isDefault }: Source): OutboxError | null {
   const directory = dirname(path);
-  if (kind !== "no" || isDefault || existsSync(directory)) return null;
+  if (kind !== "no" || isDefault || isAddress(path) || existsSync(directory)) return null;
   const what = `database ${path}: there is no directory ${directory}`;
   return new OutboxError("io", what, "mount its disk, or make the directory");
 }

@@ -5,7 +5,7 @@ import { escapeControls } from "../core/text.ts";
 import type { Figures } from "../store/view.ts";
 import type { Args } from "./args.ts";
 import { lenientSettings } from "./context.ts";
-import { type Source, sourcesOf } from "./database.ts";
+import type { Source } from "./database.ts";
 import { exitCode, OK } from "./exit.ts";
 import { pathFrom } from "./input.ts";
 import { type Io, StdoutClosed } from "./io.ts";
@@ -13,6 +13,7 @@ import { existingTerms, withStore } from "./open_database.ts";
 import { count, errorText, jsonLine, warn } from "./output.ts";
 import { prometheus } from "./prometheus.ts";
 import { byShownName, type SourceFigures } from "./shown_circuits.ts";
+import { sourcesOf } from "./sources.ts";
 import { duration, wholeNumber } from "./values.ts";
 import { replaceFile } from "./write_file.ts";
 
@@ -84,22 +85,25 @@ async function readFigures(
   sources: readonly Source[],
   io: Io,
 ): Promise<{ readonly all: readonly SourceFigures[]; readonly unread: readonly Unread[] }> {
-  const all: SourceFigures[] = [];
-  const unread: Unread[] = [];
-  for (const source of sources) {
-    const { name, path } = source;
-    try {
-      const figures = await withStore(existingTerms(source, io), io, async (store) => ({
-        figures: await store.figures(),
-        circuits: byShownName(await store.circuits(MOST_CIRCUITS)),
-      }));
-      all.push({ source: name, path, ...figures });
-    } catch (error) {
-      if (!(error instanceof OutboxError)) throw error;
-      unread.push({ source: name, error });
-    }
+  const read = await Promise.all(sources.map((source) => figuresOf(source, io)));
+  return {
+    all: read.filter((each) => "figures" in each),
+    unread: read.filter((each) => "error" in each),
+  };
+}
+
+async function figuresOf(source: Source, io: Io): Promise<SourceFigures | Unread> {
+  try {
+    return await withStore(existingTerms(source, io), io, async (store) => ({
+      source: source.name,
+      path: source.path,
+      figures: await store.figures(),
+      circuits: byShownName(await store.circuits(MOST_CIRCUITS)),
+    }));
+  } catch (error) {
+    if (!(error instanceof OutboxError)) throw error;
+    return { source: source.name, error };
   }
-  return { all, unread };
 }
 
 /**

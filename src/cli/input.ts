@@ -73,7 +73,7 @@ export function utf8(bytes: Uint8Array, what: string): string {
  * @throws OutboxError `data` if bytes of the path were replaced: two files could have the same path
  * then
  */
-export function pathFrom(io: Io, path: string): string {
+export function pathFrom(io: Pick<Io, "env" | "cwd">, path: string): string {
   const whole = expanded(path, { home: homeOf(io.env), directory: io.cwd });
   if (!whole.includes("\ufffd")) return whole;
   throw new OutboxError(

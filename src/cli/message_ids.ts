@@ -4,11 +4,12 @@ import { type GivenRef, type Naming, readRef, refOf } from "../core/ref.ts";
 import type { Store } from "../store/store.ts";
 import type { Args } from "./args.ts";
 import { lenientSettings } from "./context.ts";
-import { databaseOf, namingOf, type Source, sourcesToLookAt } from "./database.ts";
+import { databaseOf, namingOf, type Source } from "./database.ts";
 import { exitCode, OK } from "./exit.ts";
 import type { Io } from "./io.ts";
 import { type OpenSource, openSources } from "./open_sources.ts";
 import { errorText, warn } from "./output.ts";
+import { sourcesToLookAt } from "./sources.ts";
 
 export interface MessageId {
   /** The ID as it was written. */

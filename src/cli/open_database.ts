@@ -1,11 +1,11 @@
 /** How a command opens the database that it works on, and closes it. */
 import type { Naming } from "../core/ref.ts";
-import { escapeControls } from "../core/text.ts";
-import type { OpenTerms } from "../store/sqlite/open.ts";
-import { troubleOf } from "../store/sqlite/sqlite.ts";
+import { escapeControls, isAddress } from "../core/text.ts";
+import { readSettings } from "../settings/load.ts";
 import type { Store } from "../store/store.ts";
+import type { OpenTerms } from "../store/terms.ts";
 import type { Args } from "./args.ts";
-import { lenientSettings } from "./context.ts";
+import { choiceOf, lenientSettings } from "./context.ts";
 import { type Database, databaseOf, namedDatabase, namingByPath, namingOf } from "./database.ts";
 import { exitCode } from "./exit.ts";
 import { type Io, StdoutClosed } from "./io.ts";
@@ -35,7 +35,7 @@ export async function withStore<T>(
   io: Io,
   work: (store: Store) => Promise<T>,
 ): Promise<T> {
-  const { openStore } = await import("../store/store.ts");
+  const { openStore, troubleOf } = await import("../store/store.ts");
   const store = await openStore(terms, io);
   try {
     return await work(store);
@@ -49,8 +49,8 @@ export async function withStore<T>(
 
 /**
  * Finds the database of a command that needs nothing else from the settings. If a flag or variable
- * names the database, the settings file is not read. So a runner's command can acknowledge its
- * message even if that file is broken.
+ * names the database, the settings file is read only for the password of a server. So a runner's
+ * command can acknowledge its message even if that file is broken.
  * @param idSource the source that an ID names
  */
 export async function findDatabase(
@@ -59,9 +59,13 @@ export async function findDatabase(
   idSource: string | null,
 ): Promise<Database & { readonly naming: Naming }> {
   const path = idSource === null ? namedDatabase(args, io) : null;
+  if (path !== null && isAddress(path)) {
+    const { settings } = await readSettings(choiceOf(args, io));
+    return { ...databaseOf(args, io, settings), naming: namingByPath(path) };
+  }
   if (path !== null) {
     const allowSharedDir = args.on("allow-shared-dir");
-    return { path, isDefault: false, allowSharedDir, naming: namingByPath(path) };
+    return { path, isDefault: false, allowSharedDir, password: null, naming: namingByPath(path) };
   }
   const { settings } = await lenientSettings(args, io, [idSource]);
   const database = databaseOf(args, io, settings, idSource);
@@ -70,6 +74,8 @@ export async function findDatabase(
 
 /** How long a command waits for a lock (docs/decisions.md#locks). */
 const BUSY_MS = 30_000;
+/** How long a silent server may keep a command from showing the other sources. */
+const BRIEF_CONNECT_MS = 3_000;
 
 /**
  * Returns the terms to open an existing database. They never create one, and never change its
@@ -78,6 +84,9 @@ const BUSY_MS = 30_000;
 export function existingTerms(database: Database, io: Io): OpenTerms {
   return {
     path: database.path,
+    password: database.password,
+    env: io.env,
+    limits: database.isOneOfSeveral === true ? { connectMs: BRIEF_CONNECT_MS } : {},
     missing: "refuse",
     mayMakeDirectory: false,
     older: "refuse",
@@ -105,6 +114,7 @@ export function readOnlyTerms(database: Database, io: Io, allowNetworkFs: boolea
 export function submitTerms(database: Database, io: Io, allowNetworkFs: boolean): OpenTerms {
   return {
     ...existingTerms(database, io),
+    limits: {}, // a runner serves its other sources meanwhile
     missing: "make",
     mayMakeDirectory: database.isDefault,
     older: "bring forward",

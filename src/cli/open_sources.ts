@@ -6,7 +6,6 @@ import { whyUnopened } from "../core/database_troubles.ts";
 import { OutboxError } from "../core/errors.ts";
 import { inShell } from "../core/remedies.ts";
 import { quoted } from "../core/text.ts";
-import { troubleOf } from "../store/sqlite/sqlite.ts";
 import type { Store } from "../store/store.ts";
 import type { Source } from "./database.ts";
 import { clockAheadS } from "./database_clock.ts";
@@ -63,6 +62,7 @@ export async function withSources(
 /** An error that looks like our bug may come from a damaged database: then says so. */
 async function troubleIn(opened: readonly OpenSource[], error: unknown): Promise<unknown> {
   if (error instanceof OutboxError && error.kind !== "bug") return error;
+  const { troubleOf } = await import("../store/store.ts");
   for (const { path } of opened) {
     const trouble = await troubleOf(error, path);
     if (trouble instanceof OutboxError && trouble.kind !== "bug") return trouble;

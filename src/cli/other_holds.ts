@@ -5,10 +5,11 @@ import { flagsOf } from "../core/remedies.ts";
 import type { Store } from "../store/store.ts";
 import type { Hold, HoldScope, Selection } from "../store/view.ts";
 import type { Args } from "./args.ts";
-import { type Source, sourcesToLookAt } from "./database.ts";
+import type { Source } from "./database.ts";
 import { isEverything, scopeText } from "./hold_scope.ts";
 import type { Io } from "./io.ts";
 import { readOnlyTerms, withStore } from "./open_database.ts";
+import { sourcesToLookAt } from "./sources.ts";
 import { onlookerOf } from "./surroundings.ts";
 import { type Note, printNotes } from "./screens/trouble_text.ts";
 

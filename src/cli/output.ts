@@ -1,7 +1,7 @@
 /** Formats what commands print: lines on stderr, JSON, counts and relative times. */
 import { shortDuration } from "../core/duration.ts";
 import { OutboxError } from "../core/errors.ts";
-import { escapeControls, replaceControls } from "../core/text.ts";
+import { escapeControls, hidePasswords, replaceControls } from "../core/text.ts";
 import type { Io } from "./io.ts";
 
 /** Prints one line on stderr: `outbox: TEXT`. */
@@ -18,7 +18,7 @@ export function errorText(error: unknown): string {
           message: `this should not happen: ${error instanceof Error ? error.message : String(error)}`,
           hint: "please report it",
         };
-  return `${shortened(message)}${hint === "" ? "" : `; ${hint}`}`;
+  return `${shortened(message)}${hint === "" ? "" : `; ${hidePasswords(hint)}`}`;
 }
 
 /**
@@ -41,9 +41,13 @@ export function jsonText(json: string): string {
 
 const LONGEST = 1_500;
 
-/** Shortens what somebody typed, so that a sentence can quote it. The empty text becomes `""`. */
-export function shortened(text: string): string {
-  if (text === "") return '""';
+/**
+ * Shortens what somebody typed and hides its passwords, so that a sentence can quote it. The empty
+ * text becomes `""`.
+ */
+export function shortened(typed: string): string {
+  if (typed === "") return '""';
+  const text = hidePasswords(typed);
   return text.length <= LONGEST
     ? text
     : `${text.slice(0, LONGEST).replace(/[\uD800-\uDBFF]$/, "")}…`;

@@ -8,13 +8,14 @@ import type { Plan, Route } from "../runner/plan.ts";
 import { homeOf } from "../settings/file.ts";
 import { type Loaded, policyFor, type RunnerPolicy } from "../settings/settings.ts";
 import type { Transport } from "../transport/transport.ts";
+import { pathFrom } from "./input.ts";
 import type { Io } from "./io.ts";
 
 /** The fault of a route without a command (docs/decisions.md#faults). */
 export const NO_TEMPLATE = "no dispatch.notify_template configured";
 
 export interface PlanDeps {
-  readonly io: Pick<Io, "env" | "clock">;
+  readonly io: Pick<Io, "env" | "cwd" | "clock">;
   readonly transport: Transport;
 }
 
@@ -62,12 +63,14 @@ function policyOf({ backoff }: RunnerPolicy, { settings }: Loaded): Policy {
 export function messageSettings(
   { notifyTemplate, stdin, env }: RunnerPolicy,
   { file }: Loaded,
-  io: Pick<Io, "env">,
+  io: Pick<Io, "env" | "cwd">,
 ): Omit<MessageSettings, "database"> {
+  // Commands run in another directory, where a relative path leads elsewhere.
+  const passwords = io.env["PGPASSFILE"] ?? "";
   return {
     template: notifyTemplate ?? [],
     stdin,
-    runnerEnv: io.env,
+    runnerEnv: passwords === "" ? io.env : { ...io.env, PGPASSFILE: pathFrom(io, passwords) },
     settingsEnv: env,
     config: file,
   };

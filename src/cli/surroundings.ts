@@ -6,7 +6,7 @@ import type { View } from "../core/causes.ts";
 import { type Deliverer, delivererOf } from "../core/deliverer.ts";
 import type { Around, Explainable } from "../core/explain.ts";
 import type { Naming } from "../core/ref.ts";
-import { quoted } from "../core/text.ts";
+import { isAddress, quoted } from "../core/text.ts";
 import { nameOf } from "../core/users.ts";
 import { users } from "../files.ts";
 import { parseHolder, standingOf } from "../host.ts";
@@ -75,8 +75,13 @@ export async function lookAround(
   const runners = await store.runners();
   const deliverer = known ?? delivererOf(runners, view.now, { standingOf, parseHolder });
   // Loaded only here, because a list of ended messages does not need it.
-  const { commandFaults } = await import("./command_faults.ts");
-  const faults = commandFaults(await onlooker.reading(), deliverer.path, io, view);
+  const { commandFaults, NO_FAULTS } = await import("./command_faults.ts");
+  // Other hosts have settings and commands of their own, which cannot be checked from here.
+  const isElsewhere =
+    known === undefined && isAddress(store.path) && runsElsewhere(deliverer, runners);
+  const faults = isElsewhere
+    ? NO_FAULTS
+    : commandFaults(await onlooker.reading(), deliverer.path, io, view);
   const { isFallbackFaulty, soundKinds } = faults.groups;
   const common = {
     ...view,
@@ -96,6 +101,15 @@ export async function lookAround(
     };
   };
   return { view, runners, deliverer, faults, around };
+}
+
+/** Whether the runner that delivers, or did so last, is on another host. */
+function runsElsewhere({ is }: Deliverer, { running, ended, once }: Runners): boolean {
+  const entries = { running, cron: [once?.latest], none: [...running, ended, once?.latest] }[is];
+  const standings = new Set(
+    entries.flatMap((entry) => (entry == null ? [] : standingOf(entry.holder))),
+  );
+  return standings.has("unknown") && !standings.has("alive");
 }
 
 /** Returns what explains these messages. If all have ended, it reads only the time. */

@@ -9,7 +9,7 @@ import { envelopeBytes, rawBody, textOf } from "./envelope.ts";
 import type { Origin } from "./origin.ts";
 import { OutboxError } from "./errors.ts";
 import type { CheckedRequest } from "./request.ts";
-import { bytesOf } from "./text.ts";
+import { bytesOf, isAddress, splitPassword } from "./text.ts";
 
 /** The command that the settings name for a kind. */
 export interface CommandTemplate {
@@ -31,7 +31,7 @@ export interface MessageSettings extends CommandTemplate {
   readonly runnerEnv: Readonly<Record<string, string | undefined>>;
   /** `env` of the settings. That of the route is already merged over the common one. */
   readonly settingsEnv: Readonly<Record<string, string>>;
-  /** Absolute path of the database that holds the row. */
+  /** The database that holds the row: an absolute path, or an address without its password. */
   readonly database: string;
   /** Absolute path of the settings file; null when there is none. */
   readonly config: string | null;
@@ -143,12 +143,33 @@ export function environmentOf(
   };
   const env: Record<string, string> = {};
   for (const [name, value] of Object.entries({
-    ...settings.runnerEnv,
+    ...inheritedEnv(settings.runnerEnv, settings.database),
     ...settings.settingsEnv,
     ...ours,
   }))
     if (typeof value === "string") env[name] = value;
   return env;
+}
+
+type Variables = MessageSettings["runnerEnv"];
+
+/**
+ * Returns the variables that a command inherits. `OUTBOX_DB` loses its password. If that is the
+ * password of the command's database, it goes on as `PGPASSWORD`.
+ */
+export function inheritedEnv(env: Variables, database: string): Variables {
+  const variable = env["OUTBOX_DB"] ?? "";
+  if (!isAddress(variable)) return env;
+  const password = inheritedPassword(env, database);
+  const OUTBOX_DB = splitPassword(variable).address;
+  return { ...env, OUTBOX_DB, ...(password === null ? {} : { PGPASSWORD: password }) };
+}
+
+/** Returns the password in `OUTBOX_DB`, if that names this database. */
+export function inheritedPassword(env: Variables, database: string): string | null {
+  if (!isAddress(database)) return null;
+  const { address, password } = splitPassword(env["OUTBOX_DB"] ?? "");
+  return address === database ? password : null;
 }
 
 /** All placeholders, in the order of the documentation. */

@@ -90,6 +90,25 @@ export function copyable(command: string): string {
   });
 }
 
+/** Whether a text looks like the address of a database, in a form that outbox does not read. */
+export function isForeignAddress(text: string): boolean {
+  return (
+    !isAddress(text) &&
+    /^[\s"']*[a-z][\w+.:-]*:\/\/|^postgres(?:ql)?:|^[^/]*\bpassword=/i.test(text)
+  );
+}
+
+/**
+ * Hides the passwords of databases in a text that quotes what somebody wrote in the wrong place.
+ * @example hidePasswords("postgres://me:secret@db/app") === "postgres://me:…@db/app"
+ */
+export function hidePasswords(text: string): string {
+  // A number after the colon is a port, unless an @ follows in the same word.
+  return text
+    .replace(/(?<!https?)(:\/+[^\s:/[]*:)(?:\S{0,999}|(?!\d+\b).{0,999}?)@/g, "$1…@")
+    .replace(/(\bpassword=)(?:'[^']*'|\S*[^\s";])/gi, "$1…");
+}
+
 /** Longest first line, in characters. */
 const LONGEST = 200;
 

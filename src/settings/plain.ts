@@ -33,7 +33,7 @@ export function plainSettings(file: unknown, place: Place): Settings | null {
 /**
  * Each word stands for values that are valid for every setting with this word, whatever its limits.
  */
-type Word = "path" | "name" | "command" | "time" | "age" | "count" | "share";
+type Word = "database" | "path" | "name" | "command" | "time" | "age" | "count" | "share";
 /**
  * A word, a list of choices, or the settings of a section. `*` stands for a name that the user
  * chooses.
@@ -51,8 +51,8 @@ const ROUTE = {
 
 /** The settings that count as usual. A missing one only makes the start slower. */
 const FILE: Usual = {
-  database: "path",
-  sources: { "*": "path" },
+  database: "database",
+  sources: { "*": "database" },
   dispatch: {
     ...ROUTE,
     concurrency: "count",
@@ -111,8 +111,12 @@ function usualUnder(name: string, section: Readonly<Record<string, Usual>>): Usu
   return name === "default" ? undefined : section["*"];
 }
 
+const ADDRESS = /^postgres:\/\/(?:\w+(?::\w+)?@)?[\w.-]+(?::[1-9]\d{3})?\/\w+$/;
+
 function isUsualValue(value: unknown, word: Word): boolean {
   switch (word) {
+    case "database":
+      return isUsualValue(value, "path") || (typeof value === "string" && ADDRESS.test(value));
     case "path":
       return typeof value === "string" && /^(?:~\/)?[\w./-]*\w$/.test(value);
     case "name":

@@ -11,6 +11,7 @@ import {
 import type { StdinContent } from "../core/command.ts";
 import { formatDuration } from "../core/duration.ts";
 import { OutboxError } from "../core/errors.ts";
+import { isAddress, splitPassword } from "../core/text.ts";
 import { absolute, type Place } from "./file.ts";
 import type { Problem } from "./kinds.ts";
 import type { RoutePolicy, Settings } from "./settings.ts";
@@ -40,13 +41,21 @@ export function databasesOf(
   name: string | undefined,
   sources: Iterable<readonly [string, string]>,
   place: Place,
-): Pick<Settings, "database" | "databaseIsDefault" | "sources"> {
-  const database = name === undefined ? place.database : absolute(name, place);
-  const others = [...sources].map(([source, path]) => [source, absolute(path, place)] as const);
+): Pick<Settings, "database" | "databaseIsDefault" | "sources" | "passwords"> {
+  const passwords = new Map<string, string>();
+  const resolved = (text: string): string => {
+    if (!isAddress(text)) return absolute(text, place);
+    const { address, password } = splitPassword(text);
+    if (password !== null) passwords.set(address, password);
+    return address;
+  };
+  const database = name === undefined ? place.database : resolved(name);
+  const others = [...sources].map(([source, path]) => [source, resolved(path)] as const);
   return {
     database,
     databaseIsDefault: database === place.database,
     sources: new Map([["default", database], ...others]),
+    ...(passwords.size === 0 ? {} : { passwords }),
   };
 }
 

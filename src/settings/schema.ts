@@ -12,7 +12,7 @@ import { named, section } from "./kinds.ts";
 import { duration, exitCodes, formatSize, fraction, size, whole } from "./numbers.ts";
 import { LOG_FORMATS, LOG_LEVELS } from "./settings.ts";
 import { template } from "./template.ts";
-import { destination, environment, oneOf, path } from "./texts.ts";
+import { database, destination, environment, oneOf } from "./texts.ts";
 
 const DAY_MS = 86_400_000;
 const MIB = 1_048_576;
@@ -182,8 +182,8 @@ const dispatch = section({
 /** The whole settings file. */
 export const FILE = section({
   database: setting(
-    path(),
-    "The database. A relative path starts at the directory of this file.",
+    database(),
+    "A file, or postgres://USER@HOST/DB. A relative path starts beside this file.",
     undefined,
     {
       example: "~/.local/state/outbox/outbox.db",
@@ -191,7 +191,10 @@ export const FILE = section({
     },
   ),
   sources: setting(
-    named(setting(path(), "The database file of this name.").wrapped, wrongSource),
+    named(
+      setting(database(), "The database of this name: a file, or postgres://USER@HOST/DB.").wrapped,
+      wrongSource,
+    ),
     "More databases, by name. The one above is called default.",
     {},
     { example: "{ shop: /srv/shop/state.db }" },

@@ -8,15 +8,17 @@ import type { OutboxError } from "../core/errors.ts";
 
 /** The settings that every command needs: where the databases are, and how a message is stored. */
 export interface Settings {
-  /** Absolute path. */
+  /** An absolute path, or the address of a server without its password. */
   readonly database: string;
   /** Whether `database` is the default path. The program makes a missing directory only there. */
   readonly databaseIsDefault: boolean;
   /**
-   * Names and absolute paths, in the order of the file. The first is `default`, the same as
+   * Names with paths or addresses, in the order of the file. The first is `default`, the same as
    * `database`.
    */
   readonly sources: ReadonlyMap<string, string>;
+  /** The passwords that stood in addresses, by address. Absent if there is none. */
+  readonly passwords?: ReadonlyMap<string, string>;
   readonly dispatch: {
     readonly default: RoutePolicy;
     /** Null leaves the kind to runners with other settings. */

@@ -1,6 +1,8 @@
 /** The types of settings that are text: a choice of words, a path, variables for a command. */
+import { parseAddress } from "../core/address.ts";
+import { OutboxError } from "../core/errors.ts";
 import { destinationProblem } from "../core/request.ts";
-import { nearest } from "../core/text.ts";
+import { isAddress, isForeignAddress, nearest } from "../core/text.ts";
 import { type Fail, type Key, mappingOf, settingType } from "./kinds.ts";
 import { found } from "./wording.ts";
 
@@ -29,15 +31,16 @@ export function oneOf<const T extends string>(words: readonly T[]) {
   });
 }
 
-/** The path of a database file, as written. */
-export function path() {
+/** The path of a database file or the address of a server, as written. */
+export function database() {
   const json = { type: "string", minLength: 1 };
-  return settingType<string>({ words: "a path", json }, (value, fail) => {
+  return settingType<string>({ words: "a path or an address", json }, (value, fail) => {
     const text = textOf(value, fail);
     if (text === undefined) return undefined;
     if (text === "") return fail("is empty, must be the path of a file");
-    if (/^[a-z][a-z0-9+.-]*:\/\//i.test(text))
-      return fail(`is ${found(text)}, an address; a database is a file`);
+    if (isAddress(text)) return addressOf(text, fail);
+    if (isForeignAddress(text))
+      return fail(`is ${found(text)}, an address that does not begin with postgres://`);
     if (text === ":memory:")
       return fail('is ":memory:", which nobody could read again; a database is a file');
     if (/(^|\/)\.{0,2}$/.test(text))
@@ -46,6 +49,16 @@ export function path() {
       return fail(`is ${found(text)}; only ~/ is understood, so write the whole path`);
     return text;
   });
+}
+
+function addressOf(text: string, fail: Fail): string | undefined {
+  try {
+    parseAddress(text);
+    return text;
+  } catch (error) {
+    if (!(error instanceof OutboxError)) throw error;
+    return fail(`is wrong: ${error.message}${error.hint === "" ? "" : `; ${error.hint}`}`);
+  }
 }
 
 /** Where messages go, as `enqueue --to` takes it. */

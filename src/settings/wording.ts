@@ -2,7 +2,7 @@
  * Writes names and values of settings for a message: short, on one line, without control
  * characters.
  */
-import { escapeControls } from "../core/text.ts";
+import { escapeControls, hidePasswords } from "../core/text.ts";
 
 /** Longest text that a message repeats, in characters. */
 const LONGEST = 60;
@@ -15,8 +15,9 @@ export function found(value: unknown): string {
   return Array.isArray(value) ? "a list" : "a mapping";
 }
 
-/** Returns the beginning of a text, safe for a terminal. */
-export function excerpt(text: string, longest = LONGEST): string {
+/** Returns the beginning of a text, safe for a terminal and without passwords. */
+export function excerpt(written: string, longest = LONGEST): string {
+  const text = hidePasswords(written);
   const cut =
     text.length > longest ? `${text.slice(0, longest).replace(/[\uD800-\uDBFF]$/, "")}…` : text;
   return escapeControls(cut);

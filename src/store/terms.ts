@@ -20,5 +20,10 @@ export interface Credentials {
   readonly env?: Readonly<Record<string, string | undefined>>;
 }
 
+interface Patience {
+  /** `connectMs`: how long a server may take to accept a login, if not as long as usual. */
+  readonly limits?: { readonly connectMs?: number };
+}
+
 /** Each engine ignores the terms of the other. */
-export type OpenTerms = FileTerms & Credentials;
+export type OpenTerms = FileTerms & Credentials & Patience;

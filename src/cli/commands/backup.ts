@@ -1,9 +1,10 @@
 /** `outbox backup FILE`: copies a database that is in use, and prints how to restore the copy. */
 import { realpathSync } from "node:fs";
 import { basename, dirname } from "node:path";
+import { parseAddress } from "../../core/address.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { commandIn } from "../../core/ref.ts";
-import { escapeControls, quoted } from "../../core/text.ts";
+import { escapeControls, isAddress, quoted } from "../../core/text.ts";
 import { backUp } from "../../store/sqlite/backup_file.ts";
 import { companionsOf } from "../../store/sqlite/site.ts";
 import type { Args } from "../args.ts";
@@ -22,6 +23,7 @@ export async function run(args: Args, io: Io): Promise<number> {
   const { settings } = await lenientSettings(args, io);
   const database = databaseOf(args, io, settings);
   const file = pathFrom(io, word);
+  if (isAddress(database.path)) throw usePgDump(database.path, word);
   const bytes = await backUp(existingTerms(database, io), file);
   if (args.on("json")) io.out(jsonLine({ file, bytes, database: database.path }));
   else if (!args.on("quiet")) {
@@ -34,6 +36,17 @@ export async function run(args: Args, io: Io): Promise<number> {
     io.out(lines.map((line) => `${escapeControls(line)}\n`).join(""));
   }
   return OK;
+}
+
+function usePgDump(address: string, file: string): OutboxError {
+  // pg_dump knows every parameter but this one.
+  const server = address.replace(/(?<=[?&])schema=[^&]*&?/, "").replace(/[?&]$/, "");
+  const { schema } = parseAddress(address);
+  return new OutboxError(
+    "usage",
+    "backup copies files, and this database is on a server",
+    `use pg_dump --schema ${schema} --file ${quoted(file)} ${quoted(server)}`,
+  );
 }
 
 /**

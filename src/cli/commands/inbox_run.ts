@@ -2,13 +2,14 @@
  * `outbox inbox run`: runs a command and records its success. Does not run it again if a success is
  * recorded for this message and consumer.
  */
+import { inheritedEnv } from "../../core/command.ts";
 import type { DispatchRef } from "../../core/dispatch.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { commandIn, readRef } from "../../core/ref.ts";
 import { consumerProblem, DEFAULT_CONSUMER } from "../../core/request.ts";
 import { ownHolder, parseHolder, standingOf } from "../../host.ts";
 import { type Begun, type Inbox, type InboxClaim, openInbox } from "../../store/inbox.ts";
-import type { OpenTerms } from "../../store/sqlite/open.ts";
+import type { OpenTerms } from "../../store/terms.ts";
 import { type ForegroundTerms, runForeground, type Signal } from "../../transport/foreground.ts";
 import type { Args } from "../args.ts";
 import { exitCode, OK, SIGNALLED } from "../exit.ts";
@@ -42,9 +43,10 @@ export async function run(args: Args, io: Io): Promise<number> {
   // The command may take long. The database is closed meanwhile, because an open one counts as in
   // use.
   await io.clock.sleep(0); // lets pending signals arrive
+  const env = inheritedEnv(io.env, database.path);
   const code =
     first.signal === null
-      ? await runCommand({ argv: args.rest, env: io.env, onSignal, ignoresHangup }, io)
+      ? await runCommand({ argv: args.rest, env, onSignal, ignoresHangup }, io)
       : SIGNALLED[first.signal];
   return record(begun.claim, code, terms, io);
 }

@@ -5,7 +5,7 @@ import { type GivenRef, readRef } from "../../core/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { Args } from "../args.ts";
 import { lenientSettings } from "../context.ts";
-import { sourceOfId, sourcesToLookAt } from "../database.ts";
+import { sourceOfId } from "../database.ts";
 import { listedJson } from "../dispatch_json.ts";
 import { OK } from "../exit.ts";
 import { selectionOf } from "../filters.ts";
@@ -15,6 +15,7 @@ import { explained, listTable } from "../screens/list.ts";
 import { type AskedPage, type Listing, readChunks } from "../merged_list.ts";
 import { type OpenSource, withSources } from "../open_sources.ts";
 import { jsonLine } from "../output.ts";
+import { sourcesToLookAt } from "../sources.ts";
 import { type Onlooker, onlookerOf } from "../surroundings.ts";
 import { wholeNumber } from "../values.ts";
 

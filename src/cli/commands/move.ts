@@ -2,22 +2,17 @@
  * `outbox move`: moves waiting messages to another source. Each arrives once, even if the command
  * is killed.
  */
+import { realpathSync } from "node:fs";
 import { OutboxError } from "../../core/errors.ts";
 import { type Naming, refOf } from "../../core/ref.ts";
+import { isAddress } from "../../core/text.ts";
 import { Move, type Moved, type StaysBecause } from "../../store/move.ts";
 import type { Store } from "../../store/store.ts";
 import type { Selection } from "../../store/view.ts";
 import { type Args, withSource } from "../args.ts";
 import { PAUSE_MS, SHORT_BUSY_MS, whenUnlocked } from "../change_by_filter.ts";
 import { lenientSettings } from "../context.ts";
-import {
-  databaseOf,
-  fileIdentity,
-  namingOf,
-  realPath,
-  type Source,
-  sourceNamed,
-} from "../database.ts";
+import { databaseOf, namingOf, type Source, sourceNamed } from "../database.ts";
 import { clockAheadS } from "../database_clock.ts";
 import { exitCode, interruptedCode, OK } from "../exit.ts";
 import { type Filter, selectionIn, selectionOf, selectionToChange } from "../filters.ts";
@@ -26,6 +21,7 @@ import { type MessageId, withMessageIds } from "../message_ids.ts";
 import { existingTerms, withStore } from "../open_database.ts";
 import { tellLostHolds } from "../other_holds.ts";
 import { count, jsonLine, warn } from "../output.ts";
+import { identityOf } from "../sources.ts";
 
 /** The messages to move out of one database. */
 interface Part {
@@ -148,8 +144,12 @@ class Mover {
   private async move({ from, naming, which }: Part): Promise<boolean> {
     const { args, io, target, into } = this;
     const { stop, now } = io.interrupts();
-    const route = { from: realPath(from.path), into: realPath(target.path), name: target.name };
-    if (fileIdentity(route.from) === fileIdentity(route.into))
+    const route = {
+      from: lastingName(from.path),
+      into: lastingName(target.path),
+      name: target.name,
+    };
+    if (identityOf(from.path) === identityOf(target.path))
       throw new OutboxError("usage", `they are in ${target.name} already`, "name another source");
     const dryRun = args.on("dry-run");
     const move = new Move(from, into, { route, which, actor: `uid ${io.uid}`, dryRun });
@@ -175,6 +175,11 @@ class Mover {
     for (const line of refusalLines(step, naming)) warn(io, line);
     return step.done;
   }
+}
+
+/** Returns the name by which a later call, also on another host, recognises an interrupted move. */
+function lastingName(path: string): string {
+  return isAddress(path) ? identityOf(path) : realpathSync(path);
 }
 
 /** The most messages that a line names. The others are counted. */

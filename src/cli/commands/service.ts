@@ -3,15 +3,17 @@
  * this user. Installs nothing.
  */
 import { realpathSync } from "node:fs";
+import { inheritedPassword } from "../../core/command.ts";
 import { OutboxError } from "../../core/errors.ts";
-import { quoted } from "../../core/text.ts";
+import { isAddress, quoted } from "../../core/text.ts";
 import { users } from "../../files.ts";
 import { homeOf } from "../../settings/file.ts";
 import { readRunnerSettings } from "../../settings/load.ts";
+import type { Settings } from "../../settings/settings.ts";
 import { lookUp } from "../../transport/look_up.ts";
 import type { Args } from "../args.ts";
 import { choiceOf } from "../context.ts";
-import { databaseOf } from "../database.ts";
+import { databaseOf, namedDatabase } from "../database.ts";
 import { OK } from "../exit.ts";
 import { pathFrom } from "../input.ts";
 import type { Io } from "../io.ts";
@@ -54,11 +56,15 @@ async function serviceOf(args: Args, io: Io): Promise<Service> {
   const { settings, file, tellsSources } = await readRunnerSettings(choiceOf(args, io));
   // Refuses a source that the settings do not name. They may still be missing or wrong.
   if (file !== null && tellsSources) databaseOf(args, io, settings);
+  const database = namedDatabase(args, io);
+  const servers = [database ?? "", ...settings.sources.values()].filter(isAddress);
+  if (servers.some((address) => needsShell(address, settings, io)))
+    warn(io, "a service does not get the password of this shell; put it into ~/.pgpass");
   return {
     program: programIn(io),
     flags: [
       ...pathFlag(args, io, "config"),
-      ...pathFlag(args, io, "db"),
+      ...(database === null || args.text("db") === undefined ? [] : ["--db", database]),
       ...valueFlag(args, "source"),
       ...["allow-shared-dir", "allow-network-fs"].flatMap((flag) =>
         args.on(flag) ? [`--${flag}`] : [],
@@ -69,6 +75,12 @@ async function serviceOf(args: Args, io: Io): Promise<Service> {
     isRoot: io.uid === 0,
     stopS: Math.ceil(settings.run.shutdownGraceMs / 1_000) + TO_END_S,
   };
+}
+
+/** Whether the password comes from a variable. Others can read a service, so it holds none. */
+function needsShell(address: string, { passwords }: Settings, { env }: Io): boolean {
+  const password = inheritedPassword(env, address) ?? env["PGPASSWORD"] ?? "";
+  return password !== "" && passwords?.has(address) !== true;
 }
 
 /**
@@ -93,8 +105,9 @@ function environmentOf(args: Args, io: Io): Readonly<Record<string, string>> {
     ["XDG_CONFIG_HOME", isNamed("config")],
     ["XDG_STATE_HOME", isNamed("db")],
     ["OUTBOX_CONFIG", isNamed("config")],
-    ["OUTBOX_DB", isNamed("db") || isNamed("source")],
+    ["PGPASSFILE", false],
   ] as const;
+  const database = isNamed("db") ? null : namedDatabase(args, io);
   return {
     PATH: [...new Set(directories)].join(":") || "/usr/bin:/bin",
     ...Object.fromEntries(
@@ -103,6 +116,7 @@ function environmentOf(args: Args, io: Io): Readonly<Record<string, string>> {
         return isNeedless || value === "" ? [] : [[name, pathFrom(io, value)]];
       }),
     ),
+    ...(database === null ? {} : { OUTBOX_DB: database }),
   };
 }
 

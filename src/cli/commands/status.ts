@@ -7,13 +7,13 @@ import { flagsOf } from "../../core/remedies.ts";
 import { needsPerson } from "../../core/troubles.ts";
 import type { Args } from "../args.ts";
 import { lenientSettings } from "../context.ts";
-import { sourcesOf } from "../database.ts";
 import { exitCode, OK } from "../exit.ts";
 import { type Facts, gatherFacts, type SourceFacts } from "../facts.ts";
 import { isForProgram, printFigures } from "../figures.ts";
 import { type Io, StdoutClosed } from "../io.ts";
 import { existingTerms, withStore } from "../open_database.ts";
 import { statusScreen } from "../screens/status.ts";
+import { sourcesOf } from "../sources.ts";
 
 export async function run(args: Args, io: Io): Promise<number> {
   if (args.on("seen")) return noteSeen(args, io);

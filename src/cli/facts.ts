@@ -7,6 +7,7 @@ import type { Deliverer } from "../core/deliverer.ts";
 import { OutboxError } from "../core/errors.ts";
 import { type Totals, withClaimed } from "../core/overview.ts";
 import { inShell } from "../core/remedies.ts";
+import { serverTroubles } from "../core/server_troubles.ts";
 import { isAddress } from "../core/text.ts";
 import {
   clockTrouble,
@@ -188,7 +189,7 @@ function unmounted({ kind }: OutboxError, { path, isDefault }: Source): OutboxEr
 
 async function contentOf(
   store: Store,
-  { naming }: Source,
+  { naming, name, path }: Source,
   onlooker: Onlooker,
   isOnly: boolean,
 ): Promise<{ readonly content: Content; readonly troubles: readonly Trouble[] }> {
@@ -224,9 +225,12 @@ async function contentOf(
   };
   const happened = { hour, day, week };
   const deadLetters = await store.deadLetters();
+  const health = await store.health();
+  const server =
+    health === null ? [] : serverTroubles(health, { path, source: isOnly ? null : name });
   return {
     content: { figures, happened, deadLetters, runners, deliverer, now: view.now, totals },
-    troubles,
+    troubles: [...troubles, ...server],
   };
 }
 

@@ -19,3 +19,13 @@ export function newerSchema(path: string, version: number, known: number): Outbo
     { about: { is: "newer" } },
   );
 }
+
+/** The error for an outbox database in which a part is missing or replaced. */
+export function notWhole(path: string, why: string, cause?: unknown): OutboxError {
+  return new OutboxError(
+    "io",
+    `database ${path} is not a whole outbox database: ${why}`,
+    "restore it from a copy",
+    { cause },
+  );
+}

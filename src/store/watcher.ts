@@ -4,7 +4,9 @@ import { FileWatcher } from "./sqlite/watcher.ts";
 import type { Credentials } from "./terms.ts";
 
 /** What a runner needs to listen to a server. */
-export interface ListenTerms extends Credentials {
+export interface ListenTerms {
+  /** Called for each connection, because the password in the settings may change. */
+  readonly credentials: () => Credentials;
   /** Called once, with a sentence for the log, if a pooler swallows the notifications. */
   readonly onDeaf?: (text: string) => void;
 }

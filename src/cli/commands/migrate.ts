@@ -1,12 +1,14 @@
 /**
  * `outbox migrate`: updates a database to the schema of this program. With `--install`, adds the
- * tables to a database of another program, if it has none.
+ * tables to a database of another program, if it has none. With `--grant`, gives a right to a role.
  */
+import { OutboxError } from "../../core/errors.ts";
 import { commandIn } from "../../core/ref.ts";
-import { escapeControls } from "../../core/text.ts";
-import type { OpenTerms } from "../../store/sqlite/open.ts";
+import { escapeControls, isAddress } from "../../core/text.ts";
+import type { Right } from "../../store/postgres/grants.ts";
 import { migrate, installInto } from "../../store/sqlite/prepare.ts";
 import { SCHEMA_VERSION } from "../../store/sqlite/version.ts";
+import type { OpenTerms } from "../../store/terms.ts";
 import type { Args } from "../args.ts";
 import { lenientSettings } from "../context.ts";
 import { databaseOf, namingOf } from "../database.ts";
@@ -15,7 +17,13 @@ import type { Io } from "../io.ts";
 import { copyText, existingTerms } from "../open_database.ts";
 import { jsonLine, warn } from "../output.ts";
 
+interface Granted {
+  readonly role: string;
+  readonly right: Right;
+}
+
 export async function run(args: Args, io: Io): Promise<number> {
+  const granted = grantOf(args);
   const { settings } = await lenientSettings(args, io);
   const database = databaseOf(args, io, settings);
   const { path } = database;
@@ -23,6 +31,16 @@ export async function run(args: Args, io: Io): Promise<number> {
     ...existingTerms(database, io),
     onCopy: (copy) => warn(io, copyText(database, copy)),
   };
+  if (isAddress(path)) {
+    const schema = await migrateServer(terms, args.on("install"), granted);
+    return report({ path, schema, granted }, args, io);
+  }
+  if (granted !== undefined)
+    throw new OutboxError(
+      "usage",
+      `--grant is for PostgreSQL, and ${path} is a file`,
+      "name a server with --db postgres://USER@HOST/DATABASE",
+    );
   const log = await (args.on("install") ? installInto(terms) : migrate(terms));
   if (log === "in use") {
     const again = commandIn("migrate", namingOf(args, io, settings, path));
@@ -33,10 +51,47 @@ export async function run(args: Args, io: Io): Promise<number> {
         `somebody uses it now: repeat ${again} later, or leave it to outbox run`,
     );
   }
-  io.out(
-    args.on("json")
-      ? jsonLine({ path, schema: SCHEMA_VERSION })
-      : `${escapeControls(path)} has schema ${SCHEMA_VERSION}\n`,
+  return report({ path, schema: SCHEMA_VERSION, granted }, args, io);
+}
+
+function grantOf(args: Args): Granted | undefined {
+  const [role, right] = [args.text("grant"), args.words[0] as Right | undefined];
+  if (role === undefined && right === undefined) return undefined;
+  if (role !== undefined && right !== undefined) return { role, right };
+  throw new OutboxError(
+    "usage",
+    "a grant needs a role and a right",
+    "write: outbox migrate --grant ROLE enqueue|run|look",
   );
+}
+
+/** Returns the version of the schema. */
+async function migrateServer(
+  terms: OpenTerms,
+  mayInstall: boolean,
+  granted?: Granted,
+): Promise<number> {
+  const { Client } = await import("../../store/postgres/client.ts");
+  const { grant } = await import("../../store/postgres/grants.ts");
+  const server = await import("../../store/postgres/migrate.ts");
+  const client = new Client(terms);
+  try {
+    const version = await server.migrate(client, mayInstall ? "install" : "refuse");
+    if (granted !== undefined) await grant(client, granted.role, granted.right);
+    return version;
+  } finally {
+    await client.close();
+  }
+}
+
+function report(
+  result: { readonly path: string; readonly schema: number; readonly granted: Granted | undefined },
+  args: Args,
+  io: Io,
+): number {
+  const { path, schema, granted } = result;
+  const right = granted === undefined ? "" : `, and ${granted.role} may ${granted.right}`;
+  const text = escapeControls(`${path} has schema ${schema}${right}`);
+  io.out(args.on("json") ? jsonLine(result) : `${text}\n`);
   return OK;
 }

@@ -60,10 +60,22 @@ const migrate: CommandSpec = {
   name: "migrate",
   group: GROUP,
   summary: "Bring a database to the schema of this outbox",
-  usage: "migrate [--install]",
-  words: [],
+  usage: "migrate [--install] [--grant ROLE RIGHT]",
+  about: [
+    "On PostgreSQL, the owner gives other roles their rights. enqueue hands messages in and reads none. look reads everything and changes nothing. run does everything but migrate.",
+  ],
+  words: [
+    {
+      name: "RIGHT",
+      about: "With --grant: enqueue, run or look",
+      min: 0,
+      max: 1,
+      choices: ["enqueue", "run", "look"],
+    },
+  ],
   flags: {
     install: { kind: "boolean", about: "Add the tables to a database of your own program" },
+    grant: { kind: "string", value: "ROLE", about: "Give RIGHT to a role of PostgreSQL" },
     ...JSON_FLAG,
   },
   examples: [

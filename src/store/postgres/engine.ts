@@ -7,6 +7,7 @@ import { createEntry } from "./entry.ts";
 import { forOperators } from "./for_operators.ts";
 import { forReaders } from "./for_readers.ts";
 import { forRunners } from "./for_runners.ts";
+import { serverHealth } from "./health.ts";
 import type { ServerTerms } from "./hosts.ts";
 import { openClient } from "./open.ts";
 
@@ -30,6 +31,7 @@ export function createStore(client: Client, deps: StoreDeps): Store {
     ...forOperators(client),
     path: client.address,
     now: () => client.now(),
+    health: () => serverHealth(client),
     isOverwritten: async () => false,
     close: () => client.close(),
   };

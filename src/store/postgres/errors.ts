@@ -87,8 +87,8 @@ const MEANINGS: readonly Meaning[] = [
   {
     codes: /^(?:3F000|42P01|42703|42704|42883)/,
     kind: "io",
-    what: "lacks a part of its schema",
-    hint: "put a backup back, or name another database",
+    what: "is not a whole outbox database",
+    hint: "restore it from a copy",
   },
   { codes: /^(?:22|54)/, kind: "data", what: "cannot take a value", hint: "" },
 ];

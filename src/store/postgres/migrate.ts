@@ -1,7 +1,7 @@
 /** Installs the schema, brings it forward, or refuses a database. No step leads back. */
 import { OutboxError } from "../../core/errors.ts";
 import { quoted } from "../../core/text.ts";
-import { newerSchema, olderSchema } from "../schema_errors.ts";
+import { newerSchema, notWhole, olderSchema } from "../schema_errors.ts";
 import type { CommonTerms } from "../terms.ts";
 import type { Client } from "./client.ts";
 import type { Queries } from "./queries.ts";
@@ -22,6 +22,19 @@ interface Terms extends Pick<CommonTerms, "older"> {
 export function install(client: Client): Promise<void> {
   return prepare(client, { missing: "install", older: "bring forward" });
 }
+
+/**
+ * `outbox migrate`: brings a schema forward, and checks that no part of it is missing.
+ * @returns its version
+ */
+export async function migrate(client: Client, missing: Terms["missing"]): Promise<number> {
+  await prepare(client, { missing, older: "bring forward" });
+  const has = new Set(await namesIn(client));
+  const lost = SCHEMA.match(PART)?.find((name) => !has.has(name));
+  if (lost !== undefined) throw notWhole(client.address, `${lost} is missing`);
+  return STEPS.length;
+}
+const PART = /(?<=^CREATE (?:\w+ )?(?:(?:TABLE|VIEW|FUNCTION) outbox\.|INDEX |TRIGGER ))[a-z]\w+/gm;
 
 /**
  * Runs all missing steps in one transaction, as far as the terms allow it.

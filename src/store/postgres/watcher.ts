@@ -78,7 +78,7 @@ export class ServerWatcher {
   private async echo(terms: ListenTerms): Promise<"heard" | "swallowed" | "away"> {
     const { schema } = parseAddress(this.address);
     if (this.connection?.isOpen !== true) {
-      const server = { ...terms, path: this.address, busyMs: 0 };
+      const server = { ...terms.credentials(), path: this.address, busyMs: 0 };
       this.connection = await connect(server, this.closing.signal);
       await this.connection.listen(schema, (payload) => {
         if (payload === "") this.onChange();

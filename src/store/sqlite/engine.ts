@@ -50,6 +50,7 @@ export function createStore(
     ...forMoves(db, deps, transactions, cleanup),
     path,
     now: async () => deps.clock.now(),
+    health: async () => null,
     isOverwritten: async () => companions?.areLost() === true,
     close: async () => {
       try {

@@ -8,7 +8,7 @@ import { isFull, isReadOnly } from "../../files.ts";
 import { fileSizeLimit } from "../../linux.ts";
 import { irregular, NAME_A_FILE } from "./file.ts";
 import { MIGRATIONS } from "./migrate.ts";
-import { notWhole } from "./ownership.ts";
+import { notWhole } from "../schema_errors.ts";
 import { companionsOf } from "./site.ts";
 import { extendedCode, sqliteCode } from "./sqlite.ts";
 import { accessSync, constants, realpathSync, type Stats, statSync } from "node:fs";

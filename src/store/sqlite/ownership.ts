@@ -1,7 +1,7 @@
 /** Finds out to which program a database file belongs. */
 import { OutboxError } from "../../core/errors.ts";
 import { quoted } from "../../core/text.ts";
-import { newerSchema } from "../schema_errors.ts";
+import { newerSchema, notWhole } from "../schema_errors.ts";
 import { type Handle, statement } from "./sqlite.ts";
 import { SCHEMA_VERSION, TABLES, versionOf } from "./version.ts";
 
@@ -82,14 +82,4 @@ export function refuseImpostor(db: Handle): void {
   const ours = `SELECT 1 FROM main.sqlite_schema WHERE name = 'dispatch_schema' COLLATE NOCASE`;
   if (impostor === null || statement(db, ours).get({}) === null) return;
   throw notWhole(db.filename, `${impostor.name} is not a table`);
-}
-
-/** The error for an outbox database in which a part is missing or replaced. */
-export function notWhole(path: string, why: string, cause?: unknown): OutboxError {
-  return new OutboxError(
-    "io",
-    `database ${path} is not a whole outbox database: ${why}`,
-    "restore it from a copy",
-    { cause },
-  );
 }

@@ -2,20 +2,13 @@
  * Prepares a file that is not an up-to-date outbox database: creates the tables, brings the schema
  * forward, or refuses the file.
  */
-import { olderSchema } from "../schema_errors.ts";
+import { notWhole, olderSchema } from "../schema_errors.ts";
 import { copyName, copyTo } from "./backup.ts";
 import { asTrouble } from "./errors.ts";
 import { closeToOthers } from "./make_file.ts";
 import { bringForward, install, isInstalled, parts } from "./migrate.ts";
 import { checkSite, missing, openAny, openAside, openDatabase, type OpenTerms } from "./open.ts";
-import {
-  foreign,
-  isOurOwn,
-  notWhole,
-  ownership,
-  refuseImpostor,
-  refuseNewer,
-} from "./ownership.ts";
+import { foreign, isOurOwn, ownership, refuseImpostor, refuseNewer } from "./ownership.ts";
 import { type Handle, inWriteTransaction, sqliteCode, statement } from "./sqlite.ts";
 import { SCHEMA_VERSION } from "./version.ts";
 import { keepLog } from "./write_ahead_log.ts";

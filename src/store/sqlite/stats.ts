@@ -5,7 +5,7 @@
  */
 import type { Figures } from "../view.ts";
 import { shortReason, STATUSES, type Status } from "../../core/lifecycle.ts";
-import { notWhole } from "./ownership.ts";
+import { notWhole } from "../schema_errors.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
 /**

@@ -1,0 +1,114 @@
+/** What a person should know about the PostgreSQL server of an outbox. Pure. */
+import type { DatabaseView } from "./database_troubles.ts";
+import { shortDuration } from "./duration.ts";
+import { inShell, type Remedy } from "./remedies.ts";
+import { quoted } from "./text.ts";
+import { type Trouble, trouble } from "./troubles.ts";
+
+export interface ServerHealth {
+  readonly isStandby: boolean;
+  /** Also true for a standby. */
+  readonly isReadOnly: boolean;
+  readonly isPooled: boolean;
+  /** The default isolation of this role, in small letters. */
+  readonly isolation: string;
+  /** Whether, by default, a commit of this role is answered before it is on the disk. */
+  readonly commitsEarly: boolean;
+  /** Whether there are standbys, and a commit waits for none of them. */
+  readonly hasAsynchronousStandby: boolean;
+  readonly oldSnapshot: OldSnapshot | null;
+}
+
+/** A transaction for which the server keeps old versions of rows. Each claim steps over them. */
+export interface OldSnapshot {
+  readonly pid: number;
+  readonly role: string;
+  /** Empty if the program does not give its name. */
+  readonly program: string;
+  /** Null if the server does not tell this role. */
+  readonly openS: number | null;
+}
+
+type Where = Pick<DatabaseView, "path" | "source">;
+
+/** Somebody may have chosen this on purpose, so it is shown and needs no person. */
+const NOTE = { weight: "kept", tone: "waits" } as const;
+
+export function serverTroubles(health: ServerHealth, where: Where): readonly Trouble[] {
+  const server = serverOf(where);
+  const set = (setting: string): Remedy =>
+    inPsql("Change it", `ALTER ROLE CURRENT_USER SET ${setting}`, where);
+  return [
+    health.isReadOnly && readOnlyTrouble(health, where),
+    health.oldSnapshot !== null && snapshotTrouble(health.oldSnapshot, where),
+    health.commitsEarly &&
+      trouble({
+        ...NOTE,
+        why: `A crash may lose messages: ${server} has synchronous_commit off`,
+        then: "This concerns programs that enqueue by SQL. Commands turn it on for themselves.",
+        remedies: [set("synchronous_commit = on")],
+      }),
+    health.hasAsynchronousStandby &&
+      trouble({
+        ...NOTE,
+        why: `A failover may lose messages: ${server} waits for no standby`,
+        then: "It waits if synchronous_standby_names names one, and synchronous_commit is on.",
+        remedies: [inPsql("See the standbys", "TABLE pg_stat_replication", where)],
+      }),
+    !health.isolation.startsWith("read ") &&
+      trouble({
+        ...NOTE,
+        why: `Programs may have to try again: ${server} uses ${health.isolation.toUpperCase()}`,
+        then: "If two enqueue one dedup key by SQL at once, one gets an error and not the first id.",
+        remedies: [set('default_transaction_isolation = "read committed"')],
+      }),
+    health.isPooled &&
+      trouble({
+        ...NOTE,
+        why: `Messages may start a quarter second late: ${server} is behind a pooler`,
+        then: "Runners are faster with the address of the server itself.",
+      }),
+  ].filter((each) => each !== false);
+}
+
+function readOnlyTrouble({ isStandby }: ServerHealth, where: Where): Trouble {
+  const origin = "SELECT name, setting, source FROM pg_settings WHERE name ~ $$_read_only$$";
+  return trouble({
+    // Runners with another address may well send from the primary of a standby.
+    weight: where.source !== null ? "source" : isStandby ? "all" : "stops",
+    tone: "lost",
+    why: `Nothing can be stored: ${serverOf(where)} is ${isStandby ? "a standby" : "read-only"}`,
+    then: isStandby
+      ? "What it shows may be out of date. Add its primary to the address, or promote it."
+      : "New messages are refused. Stored ones go out as soon as it takes writes.",
+    remedies: [
+      isStandby
+        ? inPsql("Find its primary", "SELECT sender_host FROM pg_stat_wal_receiver", where)
+        : inPsql("Find out why", origin, where),
+    ],
+  });
+}
+
+function snapshotTrouble({ pid, role, program, openS }: OldSnapshot, where: Where): Trouble {
+  const who = program === "" ? role : `${program} (${role})`;
+  const age = openS === null ? "long" : shortDuration(openS * 1_000);
+  return trouble({
+    ...NOTE,
+    why: `Sending slows down: ${serverOf(where)} keeps an old snapshot for ${who}`,
+    then: `Its transaction has been open for ${age}. Sending is fast again when it ends.`,
+    remedies: [
+      inPsql("See what it does", `SELECT query FROM pg_stat_activity WHERE pid = ${pid}`, where),
+      inPsql("Roll it back", `SELECT pg_terminate_backend(${pid})`, where),
+    ],
+  });
+}
+
+function serverOf({ source }: Where): string {
+  return source === null ? "the server" : `the server of ${source}`;
+}
+
+/** psql does not know the parameter `schema`. */
+function inPsql(what: string, statement: string, { path }: Where): Remedy {
+  const address = path.replace(/(?<=[?&])schema=[^&]*&?/, "").replace(/[?&]$/, "");
+  return inShell(what, `psql ${quoted(address)} -c ${quoted(statement)}`);
+}

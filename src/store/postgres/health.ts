@@ -1,0 +1,44 @@
+/** Asks a server for what `status` should say about it. Any role may ask. */
+import type { OldSnapshot, ServerHealth } from "../../core/server_troubles.ts";
+import type { Client } from "./client.ts";
+import type { Queries } from "./queries.ts";
+
+const OLD_S = 300;
+/** The server hides since when other roles work, but not how many transactions began since. */
+const OLD_TRANSACTIONS = 100_000;
+
+/** @param oldS the age from which a snapshot counts as old */
+export async function serverHealth(client: Client, oldS = OLD_S): Promise<ServerHealth> {
+  // `reset_val` is the default that programs get, and that our own connection has overridden.
+  const settings = await client.value<Omit<ServerHealth, "isPooled" | "oldSnapshot">>(
+    `SELECT json_build_object(
+       'isStandby', pg_is_in_recovery(),
+       'isReadOnly', current_setting('transaction_read_only') = 'on',
+       'isolation',
+         (SELECT reset_val FROM pg_settings WHERE name = 'default_transaction_isolation'),
+       'commitsEarly',
+         (SELECT reset_val = 'off' FROM pg_settings WHERE name = 'synchronous_commit'),
+       'hasAsynchronousStandby',
+         (current_setting('synchronous_standby_names') = ''
+           OR current_setting('synchronous_commit') = 'local')
+         AND EXISTS (
+           SELECT FROM pg_stat_replication r JOIN pg_stat_activity a USING (pid)
+           WHERE a.datid IS NULL AND r.application_name <> 'pg_basebackup'))`,
+  );
+  return { ...settings, isPooled: client.isPooled, oldSnapshot: await oldSnapshot(client, oldS) };
+}
+
+/** A vacuum has a snapshot too, but keeps no rows with it. */
+function oldSnapshot(db: Queries, oldS: number): Promise<OldSnapshot | null> {
+  return db.get(
+    `SELECT pid, usename::text AS role, application_name AS program, open_s AS "openS"
+     FROM pg_stat_activity,
+       date_part('epoch', clock_timestamp() - xact_start) AS open_s,
+       greatest(age(backend_xmin), age(backend_xid)) AS transactions
+     WHERE datname = current_database() AND pid <> pg_backend_pid() AND usename IS NOT NULL
+       AND pid NOT IN (SELECT pid FROM pg_stat_progress_vacuum) AND transactions IS NOT NULL
+       AND coalesce(open_s >= $oldS::float8, transactions >= ${OLD_TRANSACTIONS})
+     ORDER BY transactions DESC LIMIT 1`,
+    { oldS },
+  );
+}

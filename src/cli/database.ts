@@ -80,7 +80,9 @@ export function sourceNamed(args: Args, io: Io, settings: Settings, name: string
  */
 export function namedDatabase(args: Args, io: Io): string | null {
   const given = givenDatabase(args, io);
-  return given === null ? null : checkedPath(io, given);
+  if (given === null) return null;
+  const isOverruled = given.from === "OUTBOX_DB" && args.text("source") !== undefined;
+  return isOverruled ? null : checkedPath(io, given);
 }
 
 /** A database as a flag or a variable writes it. */
@@ -89,12 +91,12 @@ export interface GivenDatabase {
   readonly text: string;
 }
 
-/** Returns null if the settings decide. An empty variable counts as unset. */
+/** Returns null if neither is set. An empty variable counts as unset. */
 export function givenDatabase(args: Args, io: Io): GivenDatabase | null {
   const flag = args.text("db");
   if (flag !== undefined) return { from: "--db", text: flag };
   const text = io.env["OUTBOX_DB"] ?? "";
-  return args.text("source") !== undefined || text === "" ? null : { from: "OUTBOX_DB", text };
+  return text === "" ? null : { from: "OUTBOX_DB", text };
 }
 
 /**

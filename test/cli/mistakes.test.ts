@@ -14,7 +14,7 @@ test.each([
   [":memory:", "--db :memory: is a database in memory, which nobody could read again"],
   ["file:x?mode=memory", "--db file:x?mode=memory is an address"],
   ["FILE:x", "--db FILE:x is an address"],
-  ["postgres://host/x", "--db postgres://host/x is an address"],
+  ["mysql://host/x", "--db postgres://host/x is an address"],
 ])("a database is a file, not %s", async (name, said) => {
   using place = new Place();
   const refused = {

@@ -140,8 +140,8 @@ const WRONG: readonly (readonly [string, ...string[]])[] = [
   ],
   ["database: /var/lib/", 'F:1:11: database is "/var/lib/", a directory; name a file in it'],
   [
-    "sources: { team: 'postgres://db/x' }",
-    'F:1:18: sources.team is "postgres://db/x", an address; a database is a file',
+    "sources: { team: 'mysql://db/x' }",
+    'F:1:18: sources.team is "mysql://db/x", an address that does not begin with postgres://',
   ],
   [
     "sources: { default: /x }",

@@ -1,4 +1,5 @@
 /** `ls --watch`: redraws the list at each change, or prints each change as a line of JSON. */
+import type { Mark } from "../store/view.ts";
 import { Changes } from "./changes.ts";
 import { listedJson } from "./dispatch_json.ts";
 import { interruptedCode } from "./exit.ts";
@@ -65,7 +66,7 @@ export async function watchAsJson(
   filter: Filter,
   io: Io,
 ): Promise<number> {
-  const marks = new Map<OpenSource, number>();
+  const marks = new Map<OpenSource, Mark>();
   return whileWatched(opened, io, async () => {
     for (const source of opened) {
       const selection = selectionIn(filter, source.aheadS);

@@ -8,6 +8,8 @@ interface Entered {
   readonly since: number;
   /** The PATH in which it looks for commands. */
   readonly path: string;
+  /** Its latest sign of life, if the database records those. */
+  readonly seen?: { readonly at: number; readonly isFresh: boolean };
 }
 
 /** The entries of the runners of a database. */
@@ -36,8 +38,8 @@ export type Deliverer =
       readonly is: "none";
       /** The last runner and its end; null if there never was one. */
       readonly last: {
-        readonly how: "run" | "run --once" | "killed";
-        /** Epoch seconds. Of a killed runner only its beginning is known. */
+        readonly how: "run" | "run --once" | "killed" | "silent";
+        /** Epoch seconds. Of a killed runner its beginning, of a silent one its last sign. */
         readonly endedAt: number;
       } | null;
       readonly path: string | null;
@@ -56,10 +58,11 @@ export function delivererOf(
   { standingOf, parseHolder }: Processes,
 ): Deliverer {
   // A runner on another machine or in a container cannot be checked from here, so it counts as
-  // alive. Those before it may have been killed.
+  // alive unless it has fallen silent. Those before it may have been killed.
+  const heard = running.filter(({ seen }) => seen?.isFresh !== false);
   const alive =
-    running.find(({ holder }) => standingOf(holder) === "alive") ??
-    running.findLast(({ holder }) => standingOf(holder) === "unknown");
+    heard.find(({ holder }) => standingOf(holder) === "alive") ??
+    heard.findLast(({ holder }) => standingOf(holder) === "unknown");
   if (alive !== undefined) {
     const { holder, since, path } = alive;
     return { is: "running", host: parseHolder(holder)?.host ?? null, since, path };
@@ -67,7 +70,11 @@ export function delivererOf(
   if (once !== null && once.gap_s !== null && now - once.latest.since <= 2 * once.gap_s)
     return { is: "cron", since: once.latest.since, gapS: once.gap_s, path: once.latest.path };
   const known = [
-    ...running.map(({ since, path }) => ({ how: "killed" as const, endedAt: since, path })),
+    ...running.map(({ since, path, seen }) =>
+      seen?.isFresh === false
+        ? { how: "silent" as const, endedAt: seen.at, path }
+        : { how: "killed" as const, endedAt: since, path },
+    ),
     ...(ended === null ? [] : [{ how: "run" as const, endedAt: ended.ended_at, path: ended.path }]),
     ...(once === null
       ? []

@@ -121,6 +121,7 @@ export function delivererText(
       const { last } = deliverer;
       if (last === null) return "No runner has ever been at work.";
       const ago = `${lasting(last.endedAt, view)} ago.`;
+      if (last.how === "silent") return `A runner was last heard of ${ago}`;
       if (last.how === "killed")
         return `The last runner began ${lasting(last.endedAt, view)} ago and was killed.`;
       return last.how === "run"

@@ -36,11 +36,14 @@ export interface Page {
   readonly after: number | null;
 }
 
+/** A place in the history. Only the store that returned it can read it. */
+export type Mark = number | string;
+
 /** The dispatches that had a transition between two calls. */
 export interface Moved {
   readonly rows: readonly (Listed & Situation)[];
   /** Pass this to the next call, which continues from here. */
-  readonly mark: number;
+  readonly mark: Mark;
   /** Whether there is more. If so, call again at once. */
   readonly more: boolean;
 }
@@ -250,6 +253,11 @@ export interface KnownRunner {
   readonly version: string;
   /** The PATH in which it looks for commands. */
   readonly path: string;
+  /**
+   * Of a `run` on a server, where no host sees the processes of another one: its latest sign of
+   * life, epoch seconds. If that is not fresh, the runner is gone.
+   */
+  readonly seen?: { readonly at: number; readonly isFresh: boolean };
 }
 
 /** How much happened in a period. */

@@ -1,17 +1,20 @@
 /** The part of the store that only reads, over PostgreSQL. */
 import type { StoreDeps } from "../entry.ts";
+import { type RunnerRow, runnersOf } from "../runners.ts";
 import type { ForReaders } from "../store.ts";
+import type { Runners } from "../view.ts";
 import { failing, openCircuits } from "./circuits.ts";
 import type { Client } from "./client.ts";
+import { deadLetters, deathsSeenAt, newDeaths } from "./deaths.ts";
 import { dryRun } from "./dry_run.ts";
+import { figures, samples, waiting } from "./figures.ts";
+import { moved } from "./moved.ts";
+import { names, obstacles, setBackS, waitingGroups } from "./obstacles.ts";
 import { preferIndexes } from "./planner.ts";
 import type { Queries } from "./queries.ts";
 import { find, holds, list, situated } from "./read.ts";
 
-export function forReaders(
-  client: Client,
-  { entropy }: StoreDeps,
-): Pick<ForReaders, "find" | "list" | "dryRun" | "holds" | "circuits" | "failing"> {
+export function forReaders(client: Client, { entropy }: StoreDeps): ForReaders {
   const read = <T>(body: (db: Queries) => Promise<T>): Promise<T> =>
     client.read(async (db) => {
       await preferIndexes(db);
@@ -20,9 +23,30 @@ export function forReaders(
   return {
     find: (ref) => read((db) => find(db, ref)),
     list: (page) => read(async (db) => situated(db, await list(db, page))),
+    moved: (selection, mark) => read((db) => moved(db, selection, mark)),
+    waiting: () => read(waiting),
+    names: (of) => read((db) => names(db, of)),
+    waitingGroups: (terms) => read((db) => waitingGroups(db, terms)),
+    setBackS: () => read(setBackS),
+    obstacles: (rows) => read((db) => obstacles(db, rows)),
+    deadLetters: () => read(deadLetters),
+    deathsSeenAt: () => deathsSeenAt(client),
+    newDeaths: (withinS) => read((db) => newDeaths(db, withinS)),
+    figures: () => read(figures),
+    samples: () => read(samples),
+    runners: () => runners(client),
     dryRun: (terms) => dryRun(client, terms, entropy),
     holds: () => holds(client),
     circuits: (atMost) => openCircuits(client, atMost),
     failing: () => failing(client),
   };
+}
+
+async function runners(db: Queries): Promise<Runners> {
+  const rows = await db.all<RunnerRow>(
+    `SELECT holder, once, since, claimed, ended_at, version, path,
+       CASE WHEN once = 0 AND ended_at IS NULL THEN seen_at END AS seen_at
+     FROM outbox.dispatch_runners ORDER BY id`,
+  );
+  return runnersOf(rows, await db.now());
 }

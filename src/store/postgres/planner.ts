@@ -8,6 +8,7 @@ import type { Queries } from "./queries.ts";
 export async function preferIndexes(db: Queries): Promise<void> {
   await db.run(
     `SELECT set_config('jit', 'off', true), set_config('enable_seqscan', 'off', true),
+       set_config('plan_cache_mode', 'force_custom_plan', true),
        set_config('max_parallel_workers_per_gather', '0', true)`,
   );
 }

@@ -37,7 +37,7 @@ export function forReaders(
     list: (page) => read(() => situated(db, list(db, page), clock.now())),
     moved: (selection, mark) =>
       read(() => {
-        const found = moved(db, selection, mark);
+        const found = moved(db, selection, mark === null ? null : Number(mark));
         return { ...found, rows: situated(db, found.rows, clock.now()) };
       }),
     waiting: () => read(() => waiting(db, clock.now())),

@@ -5,17 +5,21 @@
 import { PACED_S } from "../../core/cause_of.ts";
 import type { Explainable, Situation } from "../../core/explain.ts";
 import { MANY_FAILURES } from "../../core/troubles.ts";
+import { EXPLAINABLE } from "../columns.ts";
+import {
+  awaitedBy,
+  type Group,
+  MOST_GROUPS,
+  MOST_NAMES,
+  withFirsts,
+  withOpenCircuit,
+} from "../obstacles.ts";
 import type { GroupTerms, Obstacles, WaitingGroup } from "../view.ts";
 import { OURS } from "./claim.ts";
 import { holds } from "./holds.ts";
 import { situated } from "./read.ts";
 import { type Handle, statement } from "./sqlite.ts";
 import { countClaimed } from "./stats.ts";
-
-/**
- * Nobody reads more reasons than these. Keys whose first message keeps failing are never left out.
- */
-const MOST_GROUPS = 50;
 
 /**
  * Adds the obstacles to each row. A row that is `ready` has no hold and no earlier message, so it
@@ -71,7 +75,7 @@ export function waitingGroups(
   { faultyKinds, soundKinds, isFallbackFaulty }: GroupTerms,
   now: number,
 ): WaitingGroup[] {
-  const groups = statement<{ count: number; due: number; ahead: number; seq: number }>(
+  const groups = statement<Group>(
     db,
     `WITH faulty AS MATERIALIZED (SELECT value FROM json_each($faulty)),
        routed AS MATERIALIZED (SELECT value FROM json_each($routed)),
@@ -92,11 +96,7 @@ export function waitingGroups(
     groups.map(({ seq }) => seq),
     now,
   );
-  const firsts = new Map(rows.map((row) => [row.seq, row]));
-  return groups.flatMap(({ seq, ...group }) => {
-    const first = firsts.get(seq);
-    return first === undefined ? [] : [{ ...group, first }];
-  });
+  return withFirsts(groups, rows);
 }
 
 /** @param now epoch seconds */
@@ -113,27 +113,22 @@ export function setBackS(db: Handle, now: number): number {
  * @param now epoch seconds
  */
 export function obstacles(db: Handle, rows: readonly Explainable[], now: number): Obstacles {
-  const heads = rows.flatMap(({ waits_for }) => waits_for ?? []);
-  const firsts = rowsOf(db, [...new Set(heads)], now);
-  const destinations = [...rows, ...firsts].flatMap((row) =>
-    row.open_until === null ? [] : row.deliver_to,
-  );
+  const firsts = rowsOf(db, awaitedBy(rows), now);
+  const destinations = withOpenCircuit([...rows, ...firsts]);
   return {
     holds: holds(db),
     firsts,
-    destinations: destinations.length === 0 ? [] : failing(db, [...new Set(destinations)]),
+    destinations: destinations.length === 0 ? [] : failing(db, destinations),
     isBusy: countClaimed(db) > 0,
   };
 }
-
-const COLUMNS = `seq, kind, deliver_to, status, attempt, max_attempts, next_attempt_at,
-  ack_required, expires_at, reason_code, last_error, updated_at, actor, holder`;
 
 function rowsOf(db: Handle, seqs: readonly number[], now: number): Explainable[] {
   if (seqs.length === 0) return [];
   const rows = statement<Omit<Explainable, keyof Situation>>(
     db,
-    `SELECT ${COLUMNS} FROM main.dispatch_outbox WHERE seq IN (SELECT value FROM json_each($seqs))`,
+    `SELECT ${EXPLAINABLE} FROM main.dispatch_outbox
+     WHERE seq IN (SELECT value FROM json_each($seqs))`,
   ).all({ seqs: JSON.stringify(seqs) });
   return situated(db, rows, now);
 }
@@ -150,9 +145,6 @@ function failing(db: Handle, destinations: readonly string[]): Obstacles["destin
        CROSS JOIN main.dispatch_destinations d ON d.deliver_to = j.value`,
   ).all({ destinations: JSON.stringify(destinations) });
 }
-
-/** How many names are read at most. */
-const MOST_NAMES = 10_000;
 
 /** Returns the kinds or destinations of messages. Of many kinds, those of the newest messages. */
 export function names(db: Handle, of: "kind" | "deliver_to"): string[] {

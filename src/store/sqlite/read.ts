@@ -4,6 +4,7 @@
 import type { Claimed, Listed, Page, Selection, Waiting } from "../view.ts";
 import type { AdminEvent, Dispatch, DispatchRef, Transition } from "../../core/dispatch.ts";
 import { FREE, type Situation } from "../../core/explain.ts";
+import { LISTED } from "../columns.ts";
 import { nextStart, paceParams, type PaceTerms } from "./pace.ts";
 import { COLUMNS, type Handle, type Params, statement } from "./sqlite.ts";
 
@@ -39,12 +40,6 @@ export function audit(db: Handle, id: string): AdminEvent[] {
      ORDER BY id`,
   ).all({ id });
 }
-
-/** The columns of a dispatch in a list. */
-const LISTED = `seq, id, kind, deliver_to, dedup_key, ordering_key, status, attempt, max_attempts,
-  next_attempt_at, ack_required, holder, unresolved, session_id, schedule_run_id, tenant_id,
-  user_id, user_roles, correlation_id, last_error, created_at, expires_at, updated_at, reason_code,
-  reason_summary, source, actor, metadata`;
 
 /** A page of dispatches in the order of `seq`, in which they were committed. */
 export function list(db: Handle, page: Page): Listed[] {

@@ -4,7 +4,8 @@
  * the next one is late, so a dead cron does not look like an idle one.
  */
 import type { Entering } from "../delivery.ts";
-import type { KnownRunner, Runners } from "../view.ts";
+import { type RunnerRow, runnersOf, STARTS } from "../runners.ts";
+import type { Runners } from "../view.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
 /**
@@ -12,10 +13,6 @@ import { type Handle, statement } from "./sqlite.ts";
  * That is ten minutes, less 30 s because cron may start it a few seconds early.
  */
 const QUIET_S = 570;
-/** How many starts of `run --once` are kept: enough for a median time between them. */
-const STARTS = 9;
-/** Cron starts nothing more often than once a minute. */
-const LEAST_GAP_S = 60;
 /**
  * How many `run` are kept. Those of other hosts and containers may be dead, and nobody can see it.
  */
@@ -94,52 +91,12 @@ export function leave(db: Handle, holder: string, now: number): void {
   ).run({ holder });
 }
 
-interface Row extends KnownRunner {
-  readonly once: 0 | 1;
-  readonly claimed: 0 | 1;
-  readonly ended_at: number | null;
-}
-
 /** @param now epoch seconds */
 export function runners(db: Handle, now: number): Runners {
-  const rows = statement<Row>(
+  const rows = statement<RunnerRow>(
     db,
     `SELECT holder, once, since, claimed, ended_at, version, path
      FROM main.dispatch_runners ORDER BY id`,
   ).all({});
-  // A recorded time may lie in the future if the clock was set back since.
-  const past = (at: number): number => Math.min(at, now);
-  const known = ({ holder, since, version, path }: Row): KnownRunner => ({
-    holder,
-    since: past(since),
-    version,
-    path,
-  });
-  const forever = rows.filter(({ once }) => once === 0);
-  const starts = rows.filter(({ once }) => once === 1);
-  const ended = forever.findLast(({ ended_at }) => ended_at !== null);
-  const latest = starts.at(-1);
-  const claimed = starts.findLast((start) => start.claimed === 1);
-  return {
-    running: forever.filter(({ ended_at }) => ended_at === null).map(known),
-    ended: ended?.ended_at == null ? null : { ...known(ended), ended_at: past(ended.ended_at) },
-    once:
-      latest === undefined
-        ? null
-        : {
-            latest: known(latest),
-            claimed_at: claimed === undefined ? null : past(claimed.since),
-            gap_s: usualGapS(starts.slice(-STARTS).map(({ since }) => since)),
-          },
-  };
-}
-
-/** The median time between starts. One long pause or one start by hand does not change it. */
-function usualGapS(starts: readonly number[]): number | null {
-  const gaps = starts
-    .slice(1)
-    .map((start, index) => Math.abs(start - (starts[index] ?? start)))
-    .toSorted((one, other) => one - other);
-  const median = gaps[gaps.length >> 1];
-  return median === undefined ? null : Math.max(LEAST_GAP_S, median);
+  return runnersOf(rows, now);
 }

@@ -5,23 +5,10 @@
  * stores the totals from before that minute. The difference between two rows is what happened in
  * the minute of the first one, even if no runner was there for long afterwards.
  */
+import { COARSE_S, DAY_S, MINUTE_S, NOTHING, type Sample, samplesOf, WEEK_S } from "../samples.ts";
 import type { Happened, Samples } from "../view.ts";
 import { forgetAhead } from "./deaths.ts";
 import { type Handle, statement } from "./sqlite.ts";
-
-const MINUTE_S = 60;
-/** Of rows older than a day, only the first in each period of this length is kept. */
-const COARSE_S = 900;
-const HOUR_S = 3_600;
-const DAY_S = 24 * HOUR_S;
-const WEEK_S = 7 * DAY_S;
-
-interface Sample extends Happened {
-  /** The start of a minute, in epoch seconds. */
-  readonly at: number;
-}
-
-const NOTHING: Happened = { delivered: 0, failed: 0, died: 0, expired: 0 };
 
 /**
  * Runs a body that may raise the totals, in the caller's transaction. If this is the first rise in
@@ -47,17 +34,7 @@ export function samples(db: Handle, now: number): Samples {
   ).all({});
   const ends = [...rows.slice(1), totals(db)];
   const series = rows.map((row, index) => ({ at: row.at, ...rise(row, ends[index] ?? row) }));
-  // A row that only partly lies in the period counts as a whole. A row in the future also counts:
-  // it is from before the clock was set back.
-  const since = (seconds: number, lastsS: number): typeof series =>
-    series.filter(({ at }) => at + lastsS > now - seconds);
-  const week = since(WEEK_S, COARSE_S);
-  return {
-    hour: since(HOUR_S, MINUTE_S).reduce(sum, NOTHING),
-    day: since(DAY_S, MINUTE_S).reduce(sum, NOTHING),
-    week: week.reduce(sum, NOTHING),
-    series: week,
-  };
+  return samplesOf(series, now);
 }
 
 function latest(db: Handle): number | null {
@@ -131,14 +108,5 @@ function rise(before: Happened, after: Happened): Happened {
     failed: after.failed - before.failed,
     died: after.died - before.died,
     expired: after.expired - before.expired,
-  };
-}
-
-function sum(one: Happened, other: Happened): Happened {
-  return {
-    delivered: one.delivered + other.delivered,
-    failed: one.failed + other.failed,
-    died: one.died + other.died,
-    expired: one.expired + other.expired,
   };
 }

@@ -4,7 +4,8 @@
  * same time however many dispatches there are.
  */
 import type { Figures } from "../view.ts";
-import { shortReason, STATUSES, type Status } from "../../core/lifecycle.ts";
+import { STATUSES, type Status } from "../../core/lifecycle.ts";
+import { byReason, type Counter } from "../counters.ts";
 import { notWhole } from "../schema_errors.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
@@ -34,22 +35,14 @@ type Counts = Readonly<
 /** @param now epoch seconds */
 export function figures(db: Handle, now: number): Figures {
   const all = counts(db);
-  const counters = statement<{
-    name: "attempts" | "dead_letters" | "dead";
-    kind: string;
-    reason: string;
-    n: number;
-  }>(
+  const counters = statement<Counter>(
     db,
     `SELECT name, kind, reason, n
      FROM main.dispatch_counters
      WHERE n <> 0
      ORDER BY kind, name, reason`,
-  )
-    .all({})
-    .map(({ reason, n, ...counter }) => ({ ...counter, reason: shortReason(reason), count: n }));
-  const of = (name: (typeof counters)[number]["name"]): typeof counters =>
-    counters.filter((counter) => counter.name === name);
+  ).all({});
+  const { dead_letters, ...totals } = byReason(counters);
   return {
     depth: all.pending + all.delivering,
     oldest_due_age: oldestDueAge(db, now),
@@ -59,7 +52,7 @@ export function figures(db: Handle, now: number): Figures {
     >,
     open_circuits: all.open_circuits,
     holds: standingHolds(db, now),
-    dead_letters: Object.fromEntries(of("dead").map(({ reason, count }) => [reason, count])),
+    dead_letters,
     lag: {
       count: all.claims,
       sum: all.lag_sum_s,
@@ -68,12 +61,7 @@ export function figures(db: Handle, now: number): Figures {
         count: all[column],
       })),
     },
-    attempts: of("attempts").map(({ kind, reason, count }) => ({ kind, result: reason, count })),
-    dead_letters_total: of("dead_letters").map(({ kind, reason, count }) => ({
-      kind,
-      reason,
-      count,
-    })),
+    ...totals,
   };
 }
 

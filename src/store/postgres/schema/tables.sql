@@ -116,10 +116,16 @@ CREATE INDEX dispatch_finished ON outbox.dispatch_outbox (status, updated_at)
 CREATE INDEX dispatch_moving ON outbox.dispatch_outbox (moving_hold, seq)
   WHERE moving_hold IS NOT NULL;
 
+-- This finds the newest dead letter of a reason.
+CREATE INDEX dispatch_dead ON outbox.dispatch_outbox (reason_code, updated_at)
+  WHERE status = 'dead_letter';
+
 -- The history: one row for each move. With `settled_token`, a runner whose connection broke during
--- a commit finds out whether its outcome was written.
+-- a commit finds out whether its outcome was written. Rows do not commit in the order of `id`, so
+-- who follows the history goes by `written_by`, the transaction.
 CREATE TABLE outbox.status_transitions (
-  id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
+  id bigint GENERATED ALWAYS AS IDENTITY,
+  written_by xid8 NOT NULL DEFAULT pg_current_xact_id(),
   created_at float8 NOT NULL,
   entity_type text NOT NULL DEFAULT 'dispatch',
   entity_id text COLLATE "C" NOT NULL,
@@ -131,7 +137,8 @@ CREATE TABLE outbox.status_transitions (
   source text NOT NULL,
   actor text NOT NULL,
   metadata text NOT NULL DEFAULT '{}',
-  settled_token text
+  settled_token text,
+  PRIMARY KEY (written_by, id)
 );
 CREATE INDEX status_transitions_of_entity ON outbox.status_transitions (entity_id);
 

@@ -1,0 +1,157 @@
+/**
+ * Finds out why messages wait: groups them by reason, and reads the obstacles. `causeOf` in
+ * core/cause_of.ts has the same order of reasons.
+ */
+import { PACED_S } from "../../core/cause_of.ts";
+import type { Explainable, Situation } from "../../core/explain.ts";
+import { MANY_FAILURES } from "../../core/troubles.ts";
+import { EXPLAINABLE } from "../columns.ts";
+import {
+  awaitedBy,
+  type Group,
+  MOST_GROUPS,
+  MOST_NAMES,
+  withFirsts,
+  withOpenCircuit,
+} from "../obstacles.ts";
+import type { GroupTerms, Obstacles, WaitingGroup } from "../view.ts";
+import type { Queries } from "./queries.ts";
+import { holds, situated } from "./read.ts";
+
+/**
+ * Adds the obstacles to each unfinished row. The subqueries are look-ups whatever the statistics
+ * say; a join could compare each row with each destination.
+ */
+const PLACED = `SELECT seq, status, kind, to_key, ordering_key, holder, attempt, max_attempts,
+    next_attempt_at, expires_at, updated_at, reason_code, last_error,
+    coalesce(moving_hold, (
+      SELECT min(h.id) FROM standing h
+      WHERE (h.deliver_to IS NULL OR h.deliver_to = o.deliver_to)
+        AND (h.kind IS NULL OR h.kind = o.kind)
+        AND (h.ordering_key IS NULL OR h.ordering_key = o.ordering_key))) AS held_by,
+    ((
+      SELECT jsonb_object_agg(to_key, open_until) FROM outbox.dispatch_destinations
+      WHERE open_until IS NOT NULL) -> to_key)::float8 AS open_until,
+    (
+      SELECT jsonb_object_agg(to_key, true) FROM outbox.dispatch_destinations
+      WHERE paced_until > $now::float8 - ${PACED_S}) ? to_key AS is_paced
+  FROM outbox.dispatch_outbox o WHERE status IN ('pending', 'delivering')`;
+
+/**
+ * Names the reasons of each row. `strong` counts even behind the first message of its key, `weak`
+ * only if nothing else is in the way.
+ */
+const NAMED = `SELECT seq, ordering_key, next_attempt_at, updated_at, attempt,
+    status = 'pending' AND held_by IS NULL AS may_follow,
+    CASE
+      WHEN status = 'delivering' THEN concat('running ', next_attempt_at > $now::float8, holder)
+      WHEN expires_at <= $now::float8 THEN 'late'
+      WHEN attempt >= max_attempts THEN 'spent'
+      WHEN kind IN (SELECT unnest($faultyKinds::text[]))
+        OR ($isFallbackFaulty::boolean AND kind NOT IN (SELECT unnest($soundKinds::text[])))
+        THEN 'command ' || kind
+      ELSE 'held ' || held_by
+    END AS strong,
+    CASE
+      WHEN open_until IS NOT NULL AND next_attempt_at <= greatest(open_until, $now::float8)
+        THEN 'destination ' || to_key
+      WHEN next_attempt_at <= $now::float8
+        THEN CASE WHEN is_paced THEN 'paced ' || to_key ELSE 'due' END
+      WHEN reason_code = 'dispatch.pending.retry_backoff'
+        THEN CASE WHEN attempt >= ${MANY_FAILURES} THEN 'failing ' || to_key ELSE 'failed' END
+      WHEN reason_code = 'dispatch.delivered.transport_ok' THEN 'sent'
+      WHEN reason_code = 'dispatch.pending.config_fault' THEN concat('fault ', last_error)
+      ELSE 'later'
+    END AS weak
+  FROM placed`;
+
+/** Messages behind the first one of their key count with the reason of that one. */
+const SHARED = `SELECT seq, next_attempt_at, updated_at, false AS follows, 0 AS first_attempt,
+    coalesce(strong, weak) AS name
+  FROM named WHERE ordering_key IS NULL
+  UNION ALL
+  SELECT seq, next_attempt_at, updated_at, may_follow AND seq > first_value(seq) OVER line,
+    first_value(attempt) OVER line,
+    coalesce(strong, CASE
+      WHEN seq = first_value(seq) OVER line THEN weak
+      WHEN split_part(first_value(coalesce(strong, weak)) OVER line, ' ', 1)
+        IN ('running', 'command', 'held', 'destination', 'paced', 'due')
+        THEN first_value(coalesce(strong, weak)) OVER line
+      ELSE 'key ' || first_value(seq) OVER line END)
+  FROM named WHERE ordering_key IS NOT NULL
+  WINDOW line AS (PARTITION BY ordering_key ORDER BY seq ROWS UNBOUNDED PRECEDING)`;
+
+export async function waitingGroups(db: Queries, terms: GroupTerms): Promise<WaitingGroup[]> {
+  const groups = await db.all<Group>(
+    `WITH standing AS MATERIALIZED (
+       SELECT * FROM outbox.dispatch_holds WHERE ends_at IS NULL OR ends_at > $now::float8
+     ), placed AS (${PLACED} OFFSET 0), named AS (${NAMED}), shared AS (${SHARED})
+     SELECT count(*) AS count, count(*) FILTER (WHERE next_attempt_at <= $now::float8) AS due,
+       count(*) FILTER (WHERE updated_at > $now::float8) AS ahead,
+       (min(ARRAY[follows::integer, next_attempt_at, seq]))[3] AS seq
+     FROM shared GROUP BY name
+     ORDER BY name LIKE 'key %' AND max(first_attempt) >= ${MANY_FAILURES} DESC, count DESC, name
+     LIMIT ${MOST_GROUPS}`,
+    { ...terms, now: await db.now() },
+  );
+  const seqs = groups.map(({ seq }) => seq);
+  return withFirsts(groups, await rowsOf(db, seqs));
+}
+
+export function setBackS(db: Queries): Promise<number> {
+  return db.value(
+    `SELECT greatest(0, max(updated_at) - outbox.clock())
+     FROM outbox.dispatch_outbox WHERE status IN ('pending', 'delivering')`,
+  );
+}
+
+export async function obstacles(db: Queries, rows: readonly Explainable[]): Promise<Obstacles> {
+  const firsts = await rowsOf(db, awaitedBy(rows));
+  const destinations = withOpenCircuit([...rows, ...firsts]);
+  return {
+    holds: await holds(db),
+    firsts,
+    destinations: destinations.length === 0 ? [] : await failing(db, destinations),
+    isBusy: await db.value(
+      `SELECT EXISTS (SELECT FROM outbox.dispatch_outbox WHERE status = 'delivering')`,
+    ),
+  };
+}
+
+async function rowsOf(db: Queries, seqs: readonly number[]): Promise<Explainable[]> {
+  if (seqs.length === 0) return [];
+  const rows = await db.all<Omit<Explainable, keyof Situation>>(
+    `SELECT ${EXPLAINABLE} FROM outbox.dispatch_outbox
+     WHERE seq = ANY ($seqs::bigint[]) ORDER BY seq`,
+    { seqs },
+  );
+  return situated(db, rows);
+}
+
+/** Reads these destinations, each with the last error of a message that still waits. */
+function failing(db: Queries, destinations: readonly string[]): Promise<Obstacles["destinations"]> {
+  return db.all(
+    `WITH asked AS (
+       SELECT outbox.short_key(whole) AS to_key, place
+       FROM unnest($destinations::text[]) WITH ORDINALITY AS given (whole, place)
+     ), errors AS MATERIALIZED (
+       SELECT DISTINCT ON (to_key) to_key, last_error FROM outbox.dispatch_outbox
+       WHERE status IN ('pending', 'delivering') AND last_error IS NOT NULL
+         AND to_key = ANY (ARRAY(SELECT to_key FROM asked))
+       ORDER BY to_key, updated_at DESC)
+     SELECT deliver_to, failing_since, last_error
+     FROM asked JOIN outbox.dispatch_destinations USING (to_key) LEFT JOIN errors USING (to_key)
+     ORDER BY place`,
+    { destinations },
+  );
+}
+
+/** Returns the kinds or destinations of the newest messages. */
+export async function names(db: Queries, of: "kind" | "deliver_to"): Promise<string[]> {
+  const rows = await db.all<{ name: string }>(
+    `SELECT DISTINCT name
+     FROM (SELECT ${of} AS name FROM outbox.dispatch_outbox ORDER BY seq DESC LIMIT ${MOST_NAMES}) o
+     ORDER BY name`,
+  );
+  return rows.map(({ name }) => name);
+}

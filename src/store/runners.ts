@@ -1,0 +1,60 @@
+/** Tells from the records of runners who delivers now, and who did last. */
+import type { KnownRunner, Runners } from "./view.ts";
+
+/** How many starts of `run --once` are kept: enough for a median time between them. */
+export const STARTS = 9;
+/** Cron starts nothing more often than once a minute. */
+const LEAST_GAP_S = 60;
+/** A `run` that gives signs of life is gone after this silence, in which it has missed two. */
+const SILENT_S = 90;
+
+export interface RunnerRow extends KnownRunner {
+  readonly once: 0 | 1;
+  readonly claimed: 0 | 1;
+  readonly ended_at: number | null;
+  /** The latest sign of life of a `run`, if the engine records those. */
+  readonly seen_at?: number | null;
+}
+
+/**
+ * @param rows oldest first
+ * @param now epoch seconds
+ */
+export function runnersOf(rows: readonly RunnerRow[], now: number): Runners {
+  // A recorded time may lie in the future if the clock was set back since.
+  const past = (at: number): number => Math.min(at, now);
+  const known = ({ holder, since, version, path, seen_at }: RunnerRow): KnownRunner => ({
+    holder,
+    since: past(since),
+    version,
+    path,
+    ...(seen_at == null ? {} : { seen: { at: past(seen_at), isFresh: now - seen_at <= SILENT_S } }),
+  });
+  const forever = rows.filter(({ once }) => once === 0);
+  const starts = rows.filter(({ once }) => once === 1);
+  const ended = forever.findLast(({ ended_at }) => ended_at !== null);
+  const latest = starts.at(-1);
+  const claimed = starts.findLast((start) => start.claimed === 1);
+  return {
+    running: forever.filter(({ ended_at }) => ended_at === null).map(known),
+    ended: ended?.ended_at == null ? null : { ...known(ended), ended_at: past(ended.ended_at) },
+    once:
+      latest === undefined
+        ? null
+        : {
+            latest: known(latest),
+            claimed_at: claimed === undefined ? null : past(claimed.since),
+            gap_s: usualGapS(starts.slice(-STARTS).map(({ since }) => since)),
+          },
+  };
+}
+
+/** The median time between starts. One long pause or one start by hand does not change it. */
+function usualGapS(starts: readonly number[]): number | null {
+  const gaps = starts
+    .slice(1)
+    .map((start, index) => Math.abs(start - (starts[index] ?? start)))
+    .toSorted((one, other) => one - other);
+  const median = gaps[gaps.length >> 1];
+  return median === undefined ? null : Math.max(LEAST_GAP_S, median);
+}

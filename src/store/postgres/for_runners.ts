@@ -5,6 +5,7 @@ import type { Client } from "./client.ts";
 import { enqueueClaimed } from "./deliver_now.ts";
 import { beginNotice, endNotice, noticeTopics } from "./notices.ts";
 import type { Queries } from "./queries.ts";
+import { FOLD_EVERY, Retention } from "./retention.ts";
 import { Claimant } from "./settle_and_claim.ts";
 
 /** An idle runner makes a pass this often, so that other hosts see that it lives. */
@@ -13,19 +14,29 @@ const SIGN_OF_LIFE_MS = 30_000;
 /** The unanswered calls to each address. They outlive a store, which is closed after an error. */
 const UNANSWERED = new Map<string, Set<string>>();
 
-export function forRunners(db: Client, { clock, entropy }: StoreDeps): Omit<ForRunners, "sweep"> {
+export function forRunners(db: Client, { clock, entropy }: StoreDeps): ForRunners {
   const unanswered = UNANSWERED.get(db.address) ?? new Set<string>();
   UNANSWERED.set(db.address, unanswered);
   const claimant = new Claimant(db, entropy, unanswered);
+  const retention = new Retention(db);
   /** When the latest pass began, on the monotonic clock; null if there was none. */
   let passedMs: number | null = null;
   let snapshot: string | null = null;
   return {
-    settleAndClaim: (terms) => {
+    settleAndClaim: async (terms) => {
+      await retention.foldIfDue();
       passedMs = clock.monotonicMs();
-      return claimant.settleAndClaim(terms);
+      const passed = await claimant.settleAndClaim(terms);
+      retention.noteTaken(passed.taken.length);
+      return passed;
     },
-    enqueueClaimed: (request, terms) => enqueueClaimed(db, request, terms, entropy),
+    enqueueClaimed: async (request, terms) => {
+      const enqueued = await enqueueClaimed(db, request, terms, entropy);
+      // Where no runner works, one of many such processes folds for all of them.
+      if (enqueued.answer.seq % FOLD_EVERY === 0) retention.noteTaken(FOLD_EVERY);
+      return enqueued;
+    },
+    sweep: (kept, isAlive) => retention.sweep(kept, isAlive),
     leave: (holder) => leave(db, holder),
     nextInMs: async () => {
       if (claimant.hasMore) return 0;

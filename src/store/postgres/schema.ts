@@ -11,6 +11,7 @@ import next from "./schema/next.sql" with { type: "text" };
 import operators from "./schema/operators.sql" with { type: "text" };
 import ordering from "./schema/ordering.sql" with { type: "text" };
 import request from "./schema/request.sql" with { type: "text" };
+import retention from "./schema/retention.sql" with { type: "text" };
 import runners from "./schema/runners.sql" with { type: "text" };
 import settle from "./schema/settle.sql" with { type: "text" };
 import settleAndClaim from "./schema/settle_and_claim.sql" with { type: "text" };
@@ -35,4 +36,5 @@ export const SCHEMA: string = [
   operators,
   figures,
   inbox,
+  retention,
 ].join("\n");

@@ -12,8 +12,9 @@ CREATE TABLE outbox.dispatch_inbox (
   CONSTRAINT holder_if_and_only_if_not_done CHECK ((holder IS NULL) = (done_at IS NOT NULL))
 );
 
--- This finds the oldest entries, for retention.
+-- These find the oldest entries and the unfinished ones, for retention.
 CREATE INDEX dispatch_inbox_age ON outbox.dispatch_inbox (coalesce(done_at, begun_at));
+CREATE INDEX dispatch_inbox_begun ON outbox.dispatch_inbox (begun_at) WHERE holder IS NOT NULL;
 
 -- Whether work is old enough to be taken from a process that cannot be looked for: a day.
 CREATE FUNCTION outbox.is_forsaken(begun_at float8) RETURNS boolean LANGUAGE sql AS $$

@@ -1,0 +1,121 @@
+-- Deletes what has been kept for long enough, by the rules of ../../sqlite/retention.ts. Locked rows
+-- are passed over, so several hosts can sweep at once, and no open transaction holds a sweep up.
+
+-- Deletes the oldest dispatches of a status with their history, and their errors from the audit.
+CREATE FUNCTION outbox.sweep_status(ended_as text, before float8, at_most integer) RETURNS integer
+LANGUAGE plpgsql AS $$
+DECLARE
+  ids constant text[] := ARRAY(
+    SELECT id FROM outbox.dispatch_outbox
+    WHERE status NOT IN ('pending', 'delivering') AND status = ended_as AND updated_at <= before
+    ORDER BY updated_at LIMIT at_most FOR UPDATE SKIP LOCKED);
+BEGIN
+  IF ids <> '{}' THEN PERFORM outbox.remove_dispatches(ids); END IF;
+  RETURN cardinality(ids);
+END $$;
+
+CREATE FUNCTION outbox.remove_dispatches(ids text[]) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+  DELETE FROM outbox.dispatch_outbox WHERE id = ANY (ids);
+  DELETE FROM outbox.status_transitions WHERE entity_id = ANY (ids) AND entity_type = 'dispatch';
+  UPDATE outbox.admin_events
+  SET details = (
+    SELECT concat('{', string_agg(to_json(key) || ':' || value, ','), '}')
+    FROM json_each(details::json) WHERE key <> 'last_error')
+  WHERE target_id = ANY (ids) AND details::json ->> 'last_error' IS NOT NULL;
+END $$;
+
+-- Deletes old entries of inboxes. An entry stays while its message may come again, and while
+-- somebody may work on it. `unseen` are the holders that do not live on the host of the caller.
+CREATE FUNCTION outbox.sweep_inbox(before float8, unseen text[], at_most integer) RETURNS integer
+LANGUAGE plpgsql AS $$
+DECLARE
+  entries constant tid[] := ARRAY(
+    SELECT ctid FROM outbox.dispatch_inbox i
+    WHERE coalesce(done_at, begun_at) <= before
+      AND (holder IS NULL OR (holder = ANY (unseen) AND outbox.is_forsaken(begun_at)))
+      AND (
+        SELECT status IN ('pending', 'delivering') FROM outbox.dispatch_outbox
+        WHERE id = i.dispatch_id) IS NOT TRUE
+    ORDER BY coalesce(done_at, begun_at) LIMIT at_most FOR UPDATE SKIP LOCKED);
+BEGIN
+  DELETE FROM outbox.dispatch_inbox WHERE ctid = ANY (entries);
+  RETURN cardinality(entries);
+END $$;
+
+-- Deletes topics of which nobody was told for a week, and destinations without unfinished
+-- dispatches whose failures, circuit and pace are a day old.
+CREATE FUNCTION outbox.forget_idle(now float8) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+  idle tid[];
+BEGIN
+  DELETE FROM outbox.dispatch_told WHERE topic_key = ANY (ARRAY(
+    SELECT topic_key FROM outbox.dispatch_told WHERE told_at <= now - 7 * 86400
+    FOR UPDATE SKIP LOCKED));
+  -- A claim waits for these rows, so the search comes before the lock. A row that changes
+  -- meanwhile gets another `ctid`, and stays.
+  idle := ARRAY(
+    SELECT ctid FROM outbox.dispatch_destinations
+    WHERE greatest(failed_at, open_until, paced_until, '-infinity') <= now - 86400
+      AND (
+        SELECT jsonb_object_agg(to_key, true) FROM (
+          SELECT DISTINCT to_key FROM outbox.dispatch_outbox
+          WHERE status IN ('pending', 'delivering')) busy) ? to_key IS NOT TRUE
+    LIMIT 10000);
+  DELETE FROM outbox.dispatch_destinations WHERE ctid = ANY (ARRAY(
+    SELECT ctid FROM outbox.dispatch_destinations WHERE ctid = ANY (idle) FOR UPDATE SKIP LOCKED));
+END $$;
+
+-- Adds `counts` to the audit row of a sweep, or begins that row.
+CREATE FUNCTION outbox.account_sweep(INOUT audit_id bigint, counts jsonb, now float8)
+LANGUAGE plpgsql AS $$
+DECLARE
+  before constant jsonb := (SELECT details::jsonb FROM outbox.admin_events WHERE id = audit_id);
+  sums constant text := (
+    SELECT format('{%s,"ended_at":%s}', string_agg(
+      format('"%s":%s', name, (counts -> name)::bigint + coalesce((before -> name)::bigint, 0)),
+      ','), now)
+    FROM unnest('{delivered, acked, dead_letter, expired, inbox}'::text[]) name);
+BEGIN
+  UPDATE outbox.admin_events SET details = sums WHERE id = audit_id;
+  IF FOUND THEN RETURN; END IF;
+  INSERT INTO outbox.admin_events (created_at, action, details, actor)
+  VALUES (now, 'dispatch.sweep', sums, 'retention') RETURNING id INTO audit_id;
+END $$;
+
+-- Deletes one batch. It is one statement, so a frozen host keeps no row locked.
+--
+--   kept       a `RetentionTerms` of src/store/delivery.ts
+--   audit_id   the audit row of the sweep; null while it has deleted nothing
+CREATE FUNCTION outbox.sweep(
+  kept jsonb, unseen text[], INOUT audit_id bigint,
+  OUT removed integer, OUT dead_letters integer, OUT more boolean
+) LANGUAGE plpgsql
+SET jit = off SET plan_cache_mode = force_generic_plan SET extra_float_digits = 1
+SET enable_seqscan = off SET enable_bitmapscan = off SET enable_sort = off AS $$
+DECLARE
+  at_most constant integer := 200;
+  now constant float8 := outbox.clock();
+  counts jsonb := '{}';
+  what text;
+  kept_s float8;
+  deleted integer;
+BEGIN
+  removed := 0;
+  FOR what, kept_s IN VALUES
+    ('delivered', kept ->> 'deliveredS'), ('acked', kept ->> 'deliveredS'),
+    ('dead_letter', kept ->> 'deadLetterS'), ('expired', kept ->> 'deadLetterS'),
+    ('inbox', kept ->> 'inboxS')
+  LOOP
+    deleted := CASE
+      WHEN kept_s = 0 THEN 0
+      WHEN what = 'inbox' THEN outbox.sweep_inbox(now - kept_s, unseen, at_most - removed)
+      ELSE outbox.sweep_status(what, now - kept_s, at_most - removed) END;
+    counts := counts || jsonb_build_object(what, deleted);
+    removed := removed + deleted;
+  END LOOP;
+  dead_letters := counts -> 'dead_letter';
+  more := removed = at_most;
+  IF removed > 0 THEN audit_id := outbox.account_sweep(audit_id, counts, now); END IF;
+  IF audit_id IS NOT NULL AND NOT more THEN PERFORM outbox.forget_idle(now); END IF;
+END $$;

@@ -86,16 +86,9 @@ export async function end(
 export async function remove(db: Queries, seqs: readonly number[]): Promise<void> {
   if (seqs.length === 0) return;
   const kept = await db.value<number | null>(
-    `WITH gone AS (
-       DELETE FROM outbox.dispatch_outbox WHERE ${AMONG_SEQS} RETURNING seq, id
-     ), history AS (
-       DELETE FROM outbox.status_transitions
-       WHERE entity_id = ANY (ARRAY(SELECT id FROM gone)) AND entity_type = 'dispatch'
-     ), audit AS (
-       UPDATE outbox.admin_events SET details = details::jsonb - 'last_error'
-       WHERE target_id = ANY (ARRAY(SELECT id FROM gone))
-         AND details::jsonb ->> 'last_error' IS NOT NULL)
-     SELECT min(seq) FROM (SELECT unnest($seqs::bigint[]) EXCEPT SELECT seq FROM gone) kept (seq)`,
+    `SELECT min(seq) FROM (
+       SELECT unnest($seqs::bigint[])
+       EXCEPT SELECT unnest(outbox.remove_dispatches($seqs::bigint[]))) kept (seq)`,
     { seqs },
   );
   if (kept !== null) throw keptByTrigger(kept);

@@ -7,10 +7,12 @@ import { ack, cancel, purge, retry, targetOf } from "./change.ts";
 import { hold, resume } from "./change_holds.ts";
 import { ChangeByFilter } from "./change_many.ts";
 import type { Client } from "./client.ts";
+import { seeDeaths } from "./deaths.ts";
 import type { Queries } from "./queries.ts";
 
-export function forOperators(client: Client): Omit<ForOperators, "seeDeaths"> {
+export function forOperators(client: Client): ForOperators {
   return {
+    seeDeaths: () => seeDeaths(client),
     ack: (ref, token) => client.write((db) => ack(db, ref, token)),
     retry: (ref, terms) =>
       changeOne(client, ref, terms, {

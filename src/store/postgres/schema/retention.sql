@@ -1,28 +1,31 @@
 -- Deletes what has been kept for long enough, by the rules of ../../sqlite/retention.ts. Locked rows
 -- are passed over, so several hosts can sweep at once, and no open transaction holds a sweep up.
 
--- Deletes the oldest dispatches of a status with their history, and their errors from the audit.
+-- Deletes dispatches, their history, and their last errors in the audit. Returns those that are
+-- gone: a trigger of others may keep some.
+CREATE FUNCTION outbox.remove_dispatches(seqs bigint[], OUT removed bigint[]) LANGUAGE plpgsql
+SET jit = off SET enable_seqscan = off AS $$
+DECLARE
+  ids text[];
+BEGIN
+  WITH gone AS (DELETE FROM outbox.dispatch_outbox WHERE seq = ANY (seqs) RETURNING seq, id)
+  SELECT coalesce(array_agg(seq), '{}'), array_agg(id) INTO removed, ids FROM gone;
+  DELETE FROM outbox.status_transitions WHERE entity_id = ANY (ids) AND entity_type = 'dispatch';
+  UPDATE outbox.admin_events SET details = details::jsonb - 'last_error'
+  WHERE target_id = ANY (ids) AND target_id IS NOT NULL
+    AND details::jsonb ->> 'last_error' IS NOT NULL;
+END $$;
+
+-- Deletes the oldest dispatches of a status, and returns how many.
 CREATE FUNCTION outbox.sweep_status(ended_as text, before float8, at_most integer) RETURNS integer
 LANGUAGE plpgsql AS $$
 DECLARE
-  ids constant text[] := ARRAY(
-    SELECT id FROM outbox.dispatch_outbox
+  seqs constant bigint[] := ARRAY(
+    SELECT seq FROM outbox.dispatch_outbox
     WHERE status NOT IN ('pending', 'delivering') AND status = ended_as AND updated_at <= before
     ORDER BY updated_at LIMIT at_most FOR UPDATE SKIP LOCKED);
 BEGIN
-  IF ids <> '{}' THEN PERFORM outbox.remove_dispatches(ids); END IF;
-  RETURN cardinality(ids);
-END $$;
-
-CREATE FUNCTION outbox.remove_dispatches(ids text[]) RETURNS void LANGUAGE plpgsql AS $$
-BEGIN
-  DELETE FROM outbox.dispatch_outbox WHERE id = ANY (ids);
-  DELETE FROM outbox.status_transitions WHERE entity_id = ANY (ids) AND entity_type = 'dispatch';
-  UPDATE outbox.admin_events
-  SET details = (
-    SELECT concat('{', string_agg(to_json(key) || ':' || value, ','), '}')
-    FROM json_each(details::json) WHERE key <> 'last_error')
-  WHERE target_id = ANY (ids) AND details::json ->> 'last_error' IS NOT NULL;
+  RETURN CASE WHEN seqs = '{}' THEN 0 ELSE cardinality(outbox.remove_dispatches(seqs)) END;
 END $$;
 
 -- Deletes old entries of inboxes. An entry stays while its message may come again, and while

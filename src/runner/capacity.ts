@@ -71,6 +71,11 @@ export class Capacity {
     return Math.min(free, Math.max(0, limit - running) + another);
   }
 
+  /** Whether one more command would be more than the settings allow. */
+  isFull(concurrency: number): boolean {
+    return this.deps.running() >= concurrency;
+  }
+
   /** Notes the start of a command. Call it when `running` includes the command. */
   started(): Start {
     return { pass: this.pass, running: this.deps.running() };

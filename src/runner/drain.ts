@@ -21,6 +21,7 @@ export class Drain {
     this.sinceMs = sinceMs;
   }
 
+  /** The way to a server makes this a little later, never earlier: nothing due is left out. */
   async dueByOf(store: Store): Promise<number> {
     const goneS = (this.clock.monotonicMs() - this.sinceMs) / 1_000;
     return (this.dueBy ??= (await store.now()) - goneS);

@@ -1,0 +1,74 @@
+/** What a runner and its sources are given. */
+import type { Clock } from "../core/clock.ts";
+import type { Naming } from "../core/ref.ts";
+import type { Store } from "../store/store.ts";
+import type { Watcher } from "../store/watcher.ts";
+import type { Transport } from "../transport/transport.ts";
+import type { Counters, OnEvent } from "./events.ts";
+import type { Faults } from "./faults.ts";
+import type { Notices } from "./notices.ts";
+import type { Capacity } from "./capacity.ts";
+import type { Plan } from "./plan.ts";
+import type { Signals } from "./signals.ts";
+import type { EntryDeps } from "./entry.ts";
+
+export interface RunnerDeps extends EntryDeps {
+  readonly clock: Clock;
+  readonly transport: Transport;
+  /**
+   * Returns the databases to deliver from, each file once. Called at every pass, because the
+   * settings may change.
+   */
+  readonly sources: () => readonly SourceSpec[];
+  /** Returns the current plan. Called at every pass, because the settings may change. */
+  readonly plan: () => Plan;
+  readonly onEvent: OnEvent;
+  /** Whether this holder is a process of this host that may still be alive. */
+  readonly isAlive: (holder: string) => boolean;
+  /** Watches a database and calls `onChange` when others may have written to it. */
+  readonly watch: (path: string, onChange: () => void) => Watcher;
+  /**
+   * Aborts at the first signal: the runner claims nothing more and lets running commands finish.
+   */
+  readonly stop: AbortSignal;
+  /** Aborts at the second signal: the runner kills running commands. */
+  readonly now: AbortSignal;
+  /** Identifies the settings and PATH. With another PATH, a runner may find other commands. */
+  readonly settings: string;
+  /** Whether a person reads along. Troubles are then reported at every start, not once an hour. */
+  readonly isWatched: boolean;
+  /** Sets a function to call when `plan` has changed. */
+  readonly onPlanChange?: (listener: () => void) => void;
+  /** Waits until `plan` follows a change of the settings that was made before this call. */
+  readonly refreshPlan?: () => Promise<void>;
+}
+
+/** Where a database is, and how to open it. */
+export interface SourceSpec {
+  /** The name in the settings, such as `default` or `shop`. */
+  readonly name: string;
+  readonly path: string;
+  /** How to name its messages to people. */
+  readonly naming: Naming;
+  readonly open: () => Promise<Store>;
+}
+
+/** What all sources of a runner share. */
+export interface SourceDeps extends EntryDeps {
+  readonly clock: Clock;
+  readonly transport: Transport;
+  readonly signals: Signals;
+  /** Null for `enqueue --now`, which checks the route before the claim. */
+  readonly faults: Faults | null;
+  /** Null for `enqueue --now`, which runs a single command. */
+  readonly capacity: Capacity | null;
+  readonly notices: Notices;
+  readonly counters: Counters;
+  readonly onEvent: OnEvent;
+  /** Whether this holder is a process of this host that may still be alive. */
+  readonly isAlive: (holder: string) => boolean;
+  /** When a run that drains began, on the monotonic clock; null if the runner does not drain. */
+  readonly drainSinceMs: number | null;
+  /** Watches the file of a database; null if the runner does not wait for new messages. */
+  readonly watch: ((path: string) => Watcher) | null;
+}

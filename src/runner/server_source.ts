@@ -1,0 +1,109 @@
+/**
+ * A source on a server, which may be slow or silent. A call that is late goes on by itself, and the
+ * source misses its turns until then (docs/decisions.md#slow-servers).
+ */
+import { OutboxError } from "../core/errors.ts";
+import { isAddress } from "../core/text.ts";
+import type { Store } from "../store/store.ts";
+import { Errand, MOMENT_MS } from "./errand.ts";
+import type { PassResult } from "./pass.ts";
+import type { Plan } from "./plan.ts";
+import { type Ending, Source } from "./source.ts";
+import type { SourceDeps, SourceSpec } from "./deps.ts";
+
+/** A slow server that had nothing to send is asked again after this time. */
+const REST_MS = 500;
+
+export function newSource(spec: SourceSpec, deps: SourceDeps): Source {
+  return isAddress(spec.path) ? new ServerSource(spec, deps) : new Source(spec, deps);
+}
+
+export class ServerSource extends Source {
+  private readonly errand = new Errand(this.deps.clock, () => {
+    this.isBack = true;
+    this.deps.signals.wake();
+  });
+  /** Whether a late call has ended since the latest turn. The runner then owes it another. */
+  private isBack = false;
+  /** Whether the latest pass took more than a moment. The runner does not wait for the next. */
+  private isSlow = false;
+  /** A slow server gets no claim before this time, on the monotonic clock. */
+  private restsUntilMs = 0;
+  /** How long the next claim keeps its slots from other sources; 0 if the latest found nothing. */
+  private keepsSlotsMs = 0;
+  /** The slots of the claim that is under way; null if none is. */
+  private kept: { readonly slots: number; readonly untilMs: number } | null = null;
+
+  override get keptSlots(): number {
+    return this.kept !== null && this.nowMs < this.kept.untilMs ? this.kept.slots : 0;
+  }
+
+  override get isDone(): boolean {
+    return !this.isLate && !this.isBack && super.isDone;
+  }
+
+  override get wantsPass(): boolean {
+    return !this.isLate && (this.isBack || super.wantsPass);
+  }
+
+  override async pass(plan: Plan, slots: number): Promise<PassResult> {
+    this.isBack = false;
+    const hasWork = this.unwritten.length > 0 || this.running.dueRenewals().length > 0;
+    if (!hasWork && this.nowMs < this.restsUntilMs) return { result: "skipped" };
+    const waitMs = this.isSlow ? 0 : MOMENT_MS;
+    const passed = await this.errand.run(() => this.timedPass(plan, slots), waitMs);
+    return passed ?? { result: "skipped" };
+  }
+
+  /** Only a pass asks a server that has failed, because each try may take seconds. */
+  override async tryUse<T>(work: (store: Store) => Promise<T>): Promise<T | null> {
+    return this.outage.current === null && this.connection.isOpen ? super.tryUse(work) : null;
+  }
+
+  override async hasChanged(): Promise<boolean> {
+    return !this.isSlow && (await this.errand.run(() => super.hasChanged())) === true;
+  }
+
+  override async nextPassInMs(sinceMs: number): Promise<number> {
+    if (!this.isLate) return this.isBack ? 0 : super.nextPassInMs(sinceMs);
+    const untilMs = this.kept?.untilMs ?? 0;
+    return untilMs > sinceMs ? Math.max(0, untilMs - this.nowMs) : Infinity;
+  }
+
+  override ending(): Ending | null {
+    const { running, deps } = this;
+    const isGivenUp =
+      this.isLate && running.count === 0 && deps.signals.isOutOfPatience(running.lastFinishedMs);
+    if (!isGivenUp) return super.ending();
+    return new OutboxError("busy", `database ${this.path} does not answer`, "check its server");
+  }
+
+  protected override async dueInMs(): Promise<number | null> {
+    return this.isSlow ? this.restsUntilMs - this.nowMs : this.errand.run(() => super.dueInMs());
+  }
+
+  private async timedPass(plan: Plan, slots: number): Promise<PassResult> {
+    const beganMs = this.nowMs;
+    this.kept = { slots, untilMs: beganMs + this.keepsSlotsMs };
+    const passed = await super.pass(plan, slots);
+    this.kept = null;
+    if (passed.result === "skipped") return passed;
+    const tookMs = this.nowMs - beganMs;
+    const isEmpty = passed.result === "idle" && this.hasLooked;
+    this.isSlow = tookMs >= MOMENT_MS;
+    if (passed.result === "moved" && this.hasLooked) this.keepsSlotsMs = 2 * tookMs + MOMENT_MS;
+    if (passed.result === "failed" || isEmpty) this.keepsSlotsMs = 0;
+    // A drain that asked again and again might never see two slow servers done at the same time.
+    const restMs = this.drain === null ? REST_MS : (this.drain.paceInMs ?? Infinity);
+    this.restsUntilMs = this.isSlow && isEmpty ? this.nowMs + restMs : 0;
+    return passed;
+  }
+
+  private get isLate(): boolean {
+    return this.errand.late !== null;
+  }
+
+  private get nowMs(): number {
+    return this.deps.clock.monotonicMs();
+  }
+}

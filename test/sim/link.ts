@@ -1,0 +1,54 @@
+/** Puts a database on a server, behind a link that may be slow or silent. */
+import type { Clock } from "../../src/core/clock.ts";
+import { OutboxError } from "../../src/core/errors.ts";
+import type { SourceSpec } from "../../src/runner/deps.ts";
+import type { Store } from "../../src/store/store.ts";
+
+/** After this time a call over a silent link fails. */
+const DEADLINE_MS = 20_000;
+
+export class Link {
+  /** How long a call takes, there and back. */
+  ms: number;
+  isSilent = false;
+  /** The link falls silent at the next call of this name. */
+  breaksAt: string | null = null;
+  /** The names of all calls. */
+  readonly calls: string[] = [];
+
+  private readonly clock: Clock;
+
+  constructor(clock: Clock, ms: number) {
+    this.clock = clock;
+    this.ms = ms;
+  }
+
+  to(file: SourceSpec): SourceSpec {
+    const path = `postgres://server/${encodeURIComponent(file.name)}`;
+    return { ...file, path, open: async () => this.behind(await this.call("open", file.open)) };
+  }
+
+  private behind(store: Store): Store {
+    return new Proxy(store, {
+      get: (_, name: string) => {
+        const member: unknown = Reflect.get(store, name);
+        if (typeof member !== "function" || name === "isOverwritten") return member;
+        return (...terms: unknown[]) =>
+          this.call(name, () => Reflect.apply(member, store, terms) as Promise<unknown>);
+      },
+    });
+  }
+
+  private async call<T>(name: string, work: () => Promise<T>): Promise<T> {
+    this.calls.push(name);
+    this.isSilent ||= name === this.breaksAt;
+    if (this.isSilent) {
+      await this.clock.sleep(DEADLINE_MS);
+      throw new OutboxError("busy", "the server does not answer", "");
+    }
+    await this.clock.sleep(this.ms / 2);
+    const answer = await work();
+    await this.clock.sleep(this.ms / 2);
+    return answer;
+  }
+}

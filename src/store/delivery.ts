@@ -65,6 +65,8 @@ export interface SettledAndClaimed {
     readonly move: Move;
     readonly circuit: CircuitChange;
   }[];
+  /** When the outcomes were written, on the clock of a server. A file has no clock of its own. */
+  readonly settledAt?: number;
   /** For each renewal, in the same order: whether the claim still belongs to the runner. */
   readonly renewed: readonly boolean[];
   /** Dispatches that were claimed (`delivering`) or ended (`expired`, `dead_letter`). */

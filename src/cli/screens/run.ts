@@ -133,7 +133,7 @@ function toldOf(event: Event, now: number): Told | null {
   }
   if (event.kind !== "settled" || event.result === "lost") return null;
   const { move, outcome, dispatch } = event;
-  const again = `again in ${ahead(move.nextAttemptAt, { now })}`;
+  const again = `again in ${ahead(move.nextAttemptAt, { now: event.at ?? now })}`;
   if (move.to === "dead_letter")
     return { what: `died: ${death(shortReason(move.reason))}`, tone: "lost", said: move.lastError };
   if (outcome.kind === "ok") {

@@ -103,6 +103,7 @@ export class Claimant {
         circuit: first.circuits?.[index] ?? null,
         move: { ...each.move, nextAttemptAt: dueAtOf(each, first.settled_at, terms.dueBy) },
       })),
+      ...(decided.length > 0 && { settledAt: first.settled_at }),
       renewed: first.renewed ?? [],
       taken: await dispatchesOf(this.db, last, { seed, holder: terms.holder }),
       nextInPaceMs: nextInS === null ? null : nextInS * 1_000,

@@ -66,6 +66,11 @@ export function isSocket({ name }: Pick<Host, "name">): boolean {
   return name.startsWith("/");
 }
 
+/** Whether the name means another server on each machine. */
+export function isLocal({ name }: Pick<Host, "name">): boolean {
+  return isSocket({ name }) || /^(?:localhost|::1|127(?:\.\d+){3})$/.test(name);
+}
+
 function parametersOf(query: string): Parameters {
   const parameters: Parameters = {};
   for (const pair of query === "" ? [] : query.split("&")) {
@@ -96,8 +101,7 @@ function hostOf(text: string, parameters: Parameters): Host {
 function sslModeOf(name: string, { sslmode, sslrootcert }: Parameters): SslMode {
   if (sslmode === undefined) {
     if (sslrootcert !== undefined) return "verify-full";
-    const isLocal = isSocket({ name }) || /^(?:localhost|::1|127(?:\.\d+){3})$/.test(name);
-    return isLocal ? "disable" : "require";
+    return isLocal({ name }) ? "disable" : "require";
   }
   const mode = SSL_MODES.find((known) => known === sslmode);
   if (mode === undefined)

@@ -32,6 +32,8 @@ export interface Moving {
   readonly row: Dispatch;
   /** Whether an earlier dispatch with the same ordering key stays in the old database. */
   readonly isBehind: boolean;
+  /** Whether it is due by the clock of the old database. The other clock may differ. */
+  readonly isDue: boolean;
 }
 
 /**
@@ -47,7 +49,7 @@ export interface Decided {
   readonly isAcked: boolean;
 }
 
-/** The two databases of a move, as absolute paths without symbolic links. */
+/** The two databases of a move, each as the other one knows it (`routeBetween`). */
 export interface Route {
   readonly from: string;
   readonly into: string;

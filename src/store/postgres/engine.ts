@@ -4,6 +4,7 @@ import type { Store } from "../store.ts";
 import type { CommonTerms } from "../terms.ts";
 import type { Client } from "./client.ts";
 import { createEntry } from "./entry.ts";
+import { forMoves } from "./for_moves.ts";
 import { forOperators } from "./for_operators.ts";
 import { forReaders } from "./for_readers.ts";
 import { forRunners } from "./for_runners.ts";
@@ -29,6 +30,7 @@ export function createStore(client: Client, deps: StoreDeps): Store {
     ...forReaders(client, deps),
     ...forRunners(client, deps),
     ...forOperators(client),
+    ...forMoves(client, deps),
     path: client.address,
     now: () => client.now(),
     health: () => serverHealth(client),

@@ -7,6 +7,7 @@ import figures from "./schema/figures.sql" with { type: "text" };
 import forPrograms from "./schema/for_programs.sql" with { type: "text" };
 import inbox from "./schema/inbox.sql" with { type: "text" };
 import lifecycle from "./schema/lifecycle.sql" with { type: "text" };
+import moves from "./schema/moves.sql" with { type: "text" };
 import next from "./schema/next.sql" with { type: "text" };
 import operators from "./schema/operators.sql" with { type: "text" };
 import ordering from "./schema/ordering.sql" with { type: "text" };
@@ -34,6 +35,7 @@ export const SCHEMA: string = [
   settleAndClaim,
   next,
   operators,
+  moves,
   figures,
   inbox,
   retention,

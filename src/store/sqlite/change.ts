@@ -59,7 +59,7 @@ export function putBack(
        next_attempt_at = CASE
          WHEN $due IS NOT NULL THEN $due
          WHEN status = 'pending' THEN min(next_attempt_at, $now)
-         ELSE $now END,
+         ELSE min($now, coalesce($expires, $now)) END,
        last_error = CASE WHEN $keep = 1 THEN last_error END, updated_at = $now,
        source = 'operator', actor = $actor, metadata = '{}'
      WHERE seq = $seq AND status IN ('pending', 'dead_letter', 'expired')`,

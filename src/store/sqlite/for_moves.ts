@@ -1,5 +1,6 @@
 /** The part of the store for moves to another database, over SQLite. */
 import { OutboxError } from "../../core/errors.ts";
+import { isAddress } from "../../core/text.ts";
 import type { StoreDeps } from "../entry.ts";
 import type { Route } from "../move.ts";
 import type { ForMoves } from "../store.ts";
@@ -33,7 +34,7 @@ export function forMoves(
               refused,
               moving: bySeqs(
                 db,
-                seqs.filter((seq) => !refused.has(seq)),
+                seqs.filter((seq) => !refused.has(seq)), clock.now(),
               ),
             };
           })
@@ -45,11 +46,12 @@ export function forMoves(
       const earlier = await read(() => earlierPaths(db, route));
       if (earlier.length > 0) {
         const { isThere } = await import("./file.ts");
-        const there = earlier.find(isThere);
+        // Only a file that is gone can have been renamed, and only to another file.
+const there = earlier.find((path) => isAddress(path) || isAddress(route.into) || isThere(path));
         if (there !== undefined) throw ambiguous(there, route);
         await write(() => redirect(db, earlier, route));
       }
-      return read(() => setAsideFor(db, route.into));
+      return read(() => setAsideFor(db, route.into, clock.now()));
     },
     takeIn: (moving, terms) =>
       terms.dryRun
@@ -63,7 +65,7 @@ export function forMoves(
   };
 }
 
-/** The error for an interrupted move to a database that still exists, but has lost its name. */
+/** The error for an interrupted move to a database that may still exist, but has lost its name. */
 function ambiguous(path: string, { name }: Route): OutboxError {
   return new OutboxError(
     "no",

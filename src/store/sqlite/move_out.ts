@@ -3,13 +3,12 @@ import type { Entropy } from "../../core/clock.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import { invariant } from "../../core/errors.ts";
 import type { Decided, MoveTerms, Moving, Route, StaysBecause } from "../move.ts";
+import { AT_ONCE, type Candidate, departureEntry, fitting, isList, sortOut } from "../move_rules.ts";
 import type { Selection } from "../view.ts";
+import { record } from "./audit.ts";
 import { putBack, removeDispatch } from "./change.ts";
 import { whereOf } from "./read.ts";
 import { COLUMNS, type Handle, statement } from "./sqlite.ts";
-
-/** The most that one transaction hands over: dispatches, and bytes of their envelopes. */
-const AT_ONCE = { rows: 256, bytes: 4_194_304 };
 
 /**
  * The dispatches to move, in their order: those with the given numbers, or all unfinished ones of a
@@ -33,19 +32,6 @@ export function movable(
   ).all(params);
 }
 
-function isList(which: readonly number[] | Selection): which is readonly number[] {
-  return Array.isArray(which);
-}
-
-interface Candidate extends Pick<
-  Dispatch,
-  "seq" | "id" | "status" | "attempt" | "next_attempt_at" | "expires_at" | "ordering_key"
-> {
-  /** The database for which it is set aside; null if it is not set aside. */
-  readonly moving_to: string | null;
-  readonly is_sent: number;
-}
-
 /**
  * Sets dispatches aside for another database. From then on no runner claims them, and later
  * dispatches of their ordering keys wait. A dry run writes nothing.
@@ -59,42 +45,23 @@ export function setAside(
   now: number,
   entropy: Entropy,
 ): ReadonlyMap<number, StaysBecause> {
-  const refused = new Map<number, StaysBecause>();
-  /** By ordering key: the last dispatch that moves. */
-  const gone = new Map<string, number>();
-  const staying = new Set<string>();
-  let hold: number | null = null;
-  for (const seq of seqs) {
-    const row = candidate(db, seq);
-    if (row === null) continue;
-    const { ordering_key: key } = row;
-    const isSetAside = row.moving_to === route.into;
-    const why = isSetAside
-      ? null
-      : (objection(db, row, now) ??
-        (key !== null && (staying.has(key) || isBehind(db, row, gone.get(key) ?? 0, route.into))
-          ? "behind"
-          : null));
-    if (why !== null) {
-      refused.set(seq, why);
-      if (key !== null && why !== "wrong_status") staying.add(key);
-      continue;
-    }
-    if (key !== null) gone.set(key, seq);
-    if (isSetAside || dryRun) continue;
+  const candidates = seqs.flatMap((seq) => candidate(db, seq, now) ?? []);
+  const { leaving, refused } = sortOut(candidates, route, now, (row, after) => isBehind(db, row, after, route.into));
+  if (dryRun || leaving.length === 0) return refused;
+  const hold = holdFor(db, route, actor, now);
+  for (const row of leaving) {
     // The lease is over, so the runner has vanished. With a new status, no outcome of its command
     // is accepted any more.
     if (row.status === "delivering") putBack(db, row, { now, actor }, "keep the error");
-    hold ??= holdFor(db, route, actor, now);
     statement(
       db,
       `INSERT INTO main.dispatch_moving (seq, hold, token) VALUES ($seq, $hold, $token)`,
-    ).run({ seq, hold, token: entropy.token() });
+    ).run({ seq: row.seq, hold, token: entropy.token() });
   }
   return refused;
 }
 
-function candidate(db: Handle, seq: number): Candidate | null {
+function candidate(db: Handle, seq: number, now: number): Candidate | null {
   return statement<Candidate>(
     db,
     `SELECT seq, id, status, attempt, next_attempt_at, expires_at, ordering_key,
@@ -104,29 +71,16 @@ function candidate(db: Handle, seq: number): Candidate | null {
        ack_required = 1 AND EXISTS (
          SELECT 1 FROM main.status_transitions t
          WHERE t.entity_id = o.id
-           AND t.reason_code = 'dispatch.delivered.transport_ok') AS is_sent
+           AND t.reason_code = 'dispatch.delivered.transport_ok') AS is_sent,
+       EXISTS (
+         SELECT 1 FROM main.dispatch_outbox p INDEXED BY dispatch_key_flight
+         WHERE p.ordering_key = o.ordering_key
+           AND p.ordering_key IS NOT NULL
+           AND p.status = 'delivering'
+           AND p.next_attempt_at > $now) AS is_key_live
      FROM main.dispatch_outbox o
      WHERE seq = $seq`,
-  ).get({ seq });
-}
-
-function objection(db: Handle, row: Candidate, now: number): StaysBecause | null {
-  if (row.moving_to !== null) return "moving";
-  if (row.status !== "pending" && row.status !== "delivering") return "wrong_status";
-  if (row.status === "delivering" && row.next_attempt_at > now) return "live";
-  if (row.is_sent === 1) return "sent";
-  const mate = statement(
-    db,
-    `SELECT 1 FROM main.dispatch_outbox INDEXED BY dispatch_key_flight
-     WHERE ordering_key = $key
-       AND ordering_key IS NOT NULL
-       AND status = 'delivering'
-       AND next_attempt_at > $now
-     LIMIT 1`,
-  );
-  return row.ordering_key !== null && mate.get({ key: row.ordering_key, now }) !== null
-    ? "live"
-    : null;
+  ).get({ seq, now });
 }
 
 /**
@@ -195,7 +149,7 @@ export function redirect(db: Handle, paths: readonly string[], { into }: Route):
 }
 
 /** The first dispatches that are set aside for this database, as many as fit in one transaction. */
-export function setAsideFor(db: Handle, into: string): Moving[] {
+export function setAsideFor(db: Handle, into: string, now: number): Moving[] {
   const found = statement<{ seq: number; bytes: number }>(
     db,
     `SELECT m.seq, octet_length(o.payload) AS bytes
@@ -206,13 +160,7 @@ export function setAsideFor(db: Handle, into: string): Moving[] {
      ORDER BY m.seq
      LIMIT ${AT_ONCE.rows}`,
   ).all({ into });
-  let bytes = 0;
-  const full = found.findIndex((each) => (bytes += each.bytes) > AT_ONCE.bytes);
-  const most = full === -1 ? found.length : Math.max(1, full);
-  const page = bySeqs(
-    db,
-    found.slice(0, most).map(({ seq }) => seq),
-  );
+  const page = bySeqs(db, fitting(found), now);
   return page.map((each) => ({
     ...each,
     isBehind: each.row.ordering_key !== null && isBehind(db, each.row, 0, into),
@@ -220,7 +168,7 @@ export function setAsideFor(db: Handle, into: string): Moving[] {
 }
 
 /** These dispatches, with the tokens of those that are set aside. */
-export function bySeqs(db: Handle, seqs: readonly number[]): Moving[] {
+export function bySeqs(db: Handle, seqs: readonly number[], now: number): Moving[] {
   const params = { seqs: JSON.stringify(seqs) };
   const tokens = statement<{ seq: number; token: string }>(
     db,
@@ -234,7 +182,7 @@ export function bySeqs(db: Handle, seqs: readonly number[]): Moving[] {
      WHERE seq IN (SELECT value FROM json_each($seqs)) ORDER BY seq`,
   )
     .all(params)
-    .map((row) => ({ row, token: tokenOf.get(row.seq) ?? "", isBehind: false }));
+    .map((row) => ({ row, token: tokenOf.get(row.seq) ?? "", isBehind: false, isDue: row.next_attempt_at <= now }));
 }
 
 /**
@@ -258,7 +206,7 @@ export function letGo(
     if (row === null) return false;
     if (verdict === "entered") {
       removeDispatch(db, row);
-      note(db, row, actor, now, { into: route.into, seq });
+      record(db, departureEntry(row, route), { now, actor });
     } else release(db, seq);
     return true;
   });
@@ -281,16 +229,3 @@ function endEmptyHolds(db: Handle): void {
   ).run({});
 }
 
-export function note(
-  db: Handle,
-  { id }: { readonly id: string },
-  actor: string,
-  now: number,
-  details: object,
-): void {
-  statement(
-    db,
-    `INSERT INTO main.admin_events (created_at, action, target_id, details, actor)
-     VALUES ($now, 'dispatch.move', $id, $details, $actor)`,
-  ).run({ now, id, details: JSON.stringify(details), actor });
-}

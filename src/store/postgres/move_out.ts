@@ -1,0 +1,155 @@
+/** `outbox move` in the database that dispatches leave. The caller opens the transactions. */
+import type { Entropy } from "../../core/clock.ts";
+import type { Dispatch } from "../../core/dispatch.ts";
+import type { Decided, MoveTerms, Moving, Route, StaysBecause } from "../move.ts";
+import { AT_ONCE, type Candidate, departureEntry, fitting, isList, sortOut } from "../move_rules.ts";
+import type { Operation } from "../objections.ts";
+import type { Selection } from "../view.ts";
+import { record } from "./audit.ts";
+import { AMONG_SEQS, lockDispatches, putBack, remove, seqsOf } from "./change_rows.ts";
+import type { Queries } from "./queries.ts";
+import { whereOf } from "./selection.ts";
+
+/** The columns of a `Twin`. A `Candidate` has them too. */
+export const TWIN = `seq, id, status, attempt, next_attempt_at, expires_at,
+  (SELECT h.moving_to FROM outbox.dispatch_holds h WHERE h.id = moving_hold) AS moving_to`;
+
+const HOLD_OF_ROUTE = `(SELECT id FROM outbox.dispatch_holds WHERE moving_to = $into)`;
+
+type Keyed = Pick<Dispatch, "seq" | "ordering_key">;
+
+export function movable(db: Queries, which: readonly number[] | Selection): Promise<Keyed[]> {
+  const select = `SELECT seq, ordering_key FROM outbox.dispatch_outbox o`;
+  if (isList(which)) return db.all(`${select} WHERE ${AMONG_SEQS} ORDER BY seq`, { seqs: which });
+  const { where, params } = whereOf(which);
+  const unfinished = `status IN ('pending', 'delivering')`;
+  return db.all(`${select} WHERE ${unfinished} AND ${where} ORDER BY seq`, params);
+}
+
+/** Sets dispatches aside, and returns why others stay. A dry run writes nothing. */
+export async function setAside(db: Queries, seqs: readonly number[], { route, actor, dryRun }: MoveTerms, entropy: Entropy): Promise<ReadonlyMap<number, StaysBecause>> {
+  const now = await (dryRun ? db.now() : lockDispatches(db, seqs));
+  const rows = await candidates(db, seqs, now);
+  const { leaving, refused } = sortOut(rows, route, now, await whoIsBehind(db, rows, route));
+  if (dryRun || leaving.length === 0) return refused;
+  // Their runners have vanished. With a new status, no late outcome is accepted any more.
+  const claimed = leaving.filter(({ status }) => status === "delivering");
+  await putBack(db, claimed, { now, actor }, "keep the error");
+  await beginHold(db, route, { now, actor });
+  // Tokens differ by `seq`, so one random beginning serves the whole batch.
+  await db.run(
+    `UPDATE outbox.dispatch_outbox
+     SET moving_hold = ${HOLD_OF_ROUTE}, moving_token = $seed || to_hex(seq)
+     WHERE ${AMONG_SEQS}`,
+    { seqs: seqsOf(leaving), into: route.into, seed: entropy.token() },
+  );
+  return refused;
+}
+
+function candidates(db: Queries, seqs: readonly number[], now: number): Promise<Candidate[]> {
+  return db.all(
+    `SELECT ${TWIN}, ordering_key,
+       (ack_required = 1 AND 'dispatch.delivered.transport_ok' IN (
+         SELECT reason_code FROM outbox.status_transitions WHERE entity_id = o.id)
+       )::integer AS is_sent,
+       (ordering_key = ANY (live.ordering_keys) IS TRUE)::integer AS is_key_live
+     FROM outbox.dispatch_outbox o CROSS JOIN outbox.live_claims($now::float8) live
+     WHERE ${AMONG_SEQS} ORDER BY seq`,
+    { seqs, now },
+  );
+}
+
+/**
+ * Returns a test for these rows: whether an earlier dispatch of the key is unfinished, and neither
+ * among them nor set aside for the route. What a program has not committed yet is never earlier,
+ * because the program holds the lock of the key.
+ */
+async function whoIsBehind(db: Queries, rows: readonly Keyed[], { into }: Route): Promise<(row: Keyed) => boolean> {
+  const lastOfKey = new Map(rows.map(({ ordering_key, seq }) => [ordering_key, seq]));
+  lastOfKey.delete(null);
+  // With a plain min(seq), the planner may walk the primary key past all finished dispatches.
+  const staying = await db.all<{ key: string | null; first: number | null }>(
+    `SELECT key, (
+       SELECT min(seq + 0) FROM outbox.dispatch_outbox
+       WHERE ordering_key = key AND seq < last AND status IN ('pending', 'delivering')
+         AND (moving_hold = ${HOLD_OF_ROUTE}) IS NOT TRUE
+         AND seq NOT IN (SELECT unnest($seqs::bigint[]))) AS first
+     FROM unnest($keys::text[], $lasts::bigint[]) k (key, last)`,
+    { keys: [...lastOfKey.keys()], lasts: [...lastOfKey.values()], seqs: seqsOf(rows), into },
+  );
+  const firstOfKey = new Map(staying.map(({ key, first }) => [key, first]));
+  return ({ seq, ordering_key }) => (firstOfKey.get(ordering_key) ?? seq) < seq;
+}
+
+async function beginHold(db: Queries, { into, name }: Route, { now, actor }: Operation): Promise<void> {
+  await db.run(
+    `INSERT INTO outbox.dispatch_holds (
+       deliver_to, kind, ordering_key, note, created_at, actor, moving_to)
+     SELECT '', '', '', $name, $now::float8, $actor, $into WHERE NOT EXISTS ${HOLD_OF_ROUTE}`,
+    { into, name, now, actor },
+  );
+}
+
+/** The first dispatches that are set aside for the route, as many as fit in one transaction. */
+export async function setAsideFor(db: Queries, route: Route): Promise<Moving[]> {
+  const found = await db.all<Keyed & { bytes: number }>(
+    `SELECT seq, ordering_key, octet_length(payload) AS bytes FROM outbox.dispatch_outbox
+     WHERE moving_hold = ${HOLD_OF_ROUTE} ORDER BY seq LIMIT ${AT_ONCE.rows}`,
+    { into: route.into },
+  );
+  if (found.length === 0) return [];
+  const isBehind = await whoIsBehind(db, found, route);
+  const page = await bySeqs(db, fitting(found));
+  return page.map((each) => ({ ...each, isBehind: isBehind(each.row) }));
+}
+
+/** These dispatches, with the tokens of those that are set aside. */
+export async function bySeqs(db: Queries, seqs: readonly number[]): Promise<Moving[]> {
+  const rows = await db.all<Dispatch & { token: string; is_due: boolean }>(
+    `SELECT *, next_attempt_at <= outbox.clock() AS is_due,
+       (SELECT coalesce(moving_token, '') FROM outbox.dispatch_outbox WHERE seq = o.seq) AS token
+     FROM outbox.dispatch_whole o WHERE ${AMONG_SEQS} ORDER BY seq`,
+    { seqs },
+  );
+  return rows.map(({ token, is_due: isDue, ...row }) => ({ row, token, isDue, isBehind: false }));
+}
+
+/**
+ * Carries out decisions, and returns those. A dispatch that was acknowledged since it was read
+ * stays set aside, because the other database has to learn of that first.
+ * @param inDoubt what a call carried out whose commit got no answer. It counts if it is done.
+ */
+export async function letGo(db: Queries, decided: readonly Decided[], { route, actor }: Pick<MoveTerms, "route" | "actor">, inDoubt: readonly Decided[]): Promise<Decided[]> {
+  const seqs = seqsOf(decided);
+  const now = await lockDispatches(db, seqs);
+  const rows = await db.all<Pick<Dispatch, "seq" | "id" | "status"> & { token: string | null }>(
+    `SELECT seq, id, status, moving_token AS token FROM outbox.dispatch_outbox WHERE ${AMONG_SEQS}`,
+    { seqs },
+  );
+  const byToken = new Map(rows.map((row) => [row.token, row]));
+  const own = decided.filter((each) => {
+    const row = byToken.get(each.token);
+    return row === undefined ? inDoubt.includes(each) : (row.status === "acked") === each.isAcked;
+  });
+  const rowOf = ({ token }: Decided) => byToken.get(token) ?? [];
+  const entered = own.filter(({ verdict }) => verdict === "entered").flatMap(rowOf);
+  const staying = own.filter(({ verdict }) => verdict !== "entered").flatMap(rowOf);
+  await remove(db, seqsOf(entered));
+  await release(db, seqsOf(staying));
+  const entries = entered.map((row) => departureEntry(row, route));
+  await record(db, entries, { now, actor });
+  return own;
+}
+
+/** Ends the move of dispatches, which stay in this database, and the holds that are empty. */
+export async function release(db: Queries, seqs: readonly number[]): Promise<void> {
+  await db.run(
+    `UPDATE outbox.dispatch_outbox SET moving_hold = NULL, moving_token = NULL WHERE ${AMONG_SEQS}`,
+    { seqs },
+  );
+  await db.run(
+    `DELETE FROM outbox.dispatch_holds h
+     WHERE moving_to IS NOT NULL
+       AND NOT EXISTS (SELECT FROM outbox.dispatch_outbox WHERE moving_hold = h.id)`,
+  );
+}

@@ -22,7 +22,12 @@ export interface Candidate extends Operable, Pick<Dispatch, "ordering_key"> {
  * @param candidates in their order, with all dispatches of an ordering key that are to move
  * @param isBehind whether an earlier dispatch of its key stays. Those up to `after` do not.
  */
-export function sortOut(candidates: readonly Candidate[], { into }: Route, now: number, isBehind: (row: Candidate, after: number) => boolean): { readonly leaving: readonly Candidate[]; readonly refused: ReadonlyMap<number, StaysBecause> } {
+export function sortOut(
+  candidates: readonly Candidate[],
+  { into }: Route,
+  now: number,
+  isBehind: (row: Candidate, after: number) => boolean,
+): { readonly leaving: readonly Candidate[]; readonly refused: ReadonlyMap<number, StaysBecause> } {
   const leaving: Candidate[] = [];
   const refused = new Map<number, StaysBecause>();
   /** By ordering key: the last dispatch that moves. */
@@ -31,7 +36,8 @@ export function sortOut(candidates: readonly Candidate[], { into }: Route, now: 
   for (const row of candidates) {
     const { seq, ordering_key: key } = row;
     const isSetAside = row.moving_to === into;
-    const waits = (): boolean => key !== null && (staying.has(key) || isBehind(row, gone.get(key) ?? 0));
+    const waits = (): boolean =>
+      key !== null && (staying.has(key) || isBehind(row, gone.get(key) ?? 0));
     const why = isSetAside ? null : (againstMove(row, now) ?? (waits() ? "behind" : null));
     if (why !== null) {
       refused.set(seq, why);
@@ -56,7 +62,9 @@ function againstMove(row: Candidate, now: number): StaysBecause | null {
 export const AT_ONCE = { rows: 256, bytes: 4_194_304 };
 
 /** Returns the first dispatches that fit into one transaction, and at least one. */
-export function fitting(found: readonly { readonly seq: number; readonly bytes: number }[]): number[] {
+export function fitting(
+  found: readonly { readonly seq: number; readonly bytes: number }[],
+): number[] {
   let bytes = 0;
   const full = found.findIndex((each) => (bytes += each.bytes) > AT_ONCE.bytes);
   const most = full === -1 ? found.length : Math.max(1, full);
@@ -68,7 +76,11 @@ export function fitting(found: readonly { readonly seq: number; readonly bytes: 
  * @param earlier the recorded verdicts, by token. They never change.
  * @param admit decides about a dispatch that has no verdict yet and whose turn it is
  */
-export function decideInTurn(moving: readonly Moving[], earlier: ReadonlyMap<string, Verdict>, admit: (each: Moving) => Verdict): (Decided & Moving)[] {
+export function decideInTurn(
+  moving: readonly Moving[],
+  earlier: ReadonlyMap<string, Verdict>,
+  admit: (each: Moving) => Verdict,
+): (Decided & Moving)[] {
   const staying = new Set<string>();
   return moving.map((each) => {
     const { seq, status, ordering_key: key } = each.row;
@@ -97,16 +109,21 @@ export function dueOnArrival({ row, isDue }: Moving, now: number): number {
 }
 
 /** The audit entry in the new database. It is also the record of the verdict. */
-export function arrivalEntry({ row, seq, token, verdict }: Decided & Moving, { from }: Route): AuditEntry {
+export function arrivalEntry(
+  { row, seq, token, verdict }: Decided & Moving,
+  { from }: Route,
+): AuditEntry {
   return { action: "dispatch.move", target: row.id, details: { from, seq, token, verdict } };
 }
 
 /** The audit entry in the old database. */
-export function departureEntry({ id, seq }: Pick<Dispatch, "id" | "seq">, { into }: Route): AuditEntry {
+export function departureEntry(
+  { id, seq }: Pick<Dispatch, "id" | "seq">,
+  { into }: Route,
+): AuditEntry {
   return { action: "dispatch.move", target: id, details: { into, seq } };
 }
 
 export function isList(which: readonly number[] | Selection): which is readonly number[] {
   return Array.isArray(which);
 }
-

@@ -7,9 +7,10 @@ import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import fc from "fast-check";
 import type { Dispatch } from "../../src/core/dispatch.ts";
 import type { EnqueueRequest } from "../../src/core/request.ts";
-import { batchesOf, Move, type Moved, type MoveTerms } from "../../src/store/move.ts";
+import { batchesOf, Move, type MoveTerms } from "../../src/store/move.ts";
 import type { Store } from "../../src/store/store.ts";
 import { createStore } from "../../src/store/sqlite/engine.ts";
+import { finish } from "../fixtures/store/changes.ts";
 import {
   countedEntropy,
   enter,
@@ -110,13 +111,6 @@ class World {
   }
 }
 
-async function finish(move: Move): Promise<Moved> {
-  for (;;) {
-    const step = await move.next();
-    if (step.done) return step;
-  }
-}
-
 const seqs = ({ db }: Place): number[] =>
   db
     .query<{ seq: number }, []>("SELECT seq FROM dispatch_outbox ORDER BY seq")
@@ -194,57 +188,6 @@ test("whoever moves, and whoever is killed when, each is delivered once and in t
 });
 
 describe("a move", () => {
-  test("keeps envelope, token, expiry, origin and a time that was asked for; attempts begin anew", async () => {
-    const world = new World();
-    const { here, there } = world;
-    enter(here.db, {
-      body: { n: 1 },
-      dedup_key: "once",
-      ordering_key: "k",
-      ack_required: true,
-      expires_at: T0 + 500,
-      not_before: T0 + 50,
-      max_attempts: 3,
-      tenant_id: "t",
-      session_id: "s",
-    });
-    enter(here.db, { max_attempts: 3 });
-    await world.start(here);
-    await world.end(false);
-    const before = [row(here.db, 1), row(here.db, 2)];
-    const planned = await finish(world.move(here, there, {}, true));
-    expect([planned.moved, seqs(here), seqs(there)]).toEqual([2, [1, 2], []]);
-    expect((await finish(world.move(here, there))).moved).toBe(2);
-    expect([seqs(here), seqs(there)]).toEqual([[], [1, 2]]);
-    const after = [row(there.db, 1), row(there.db, 2)];
-    for (const [at, was] of before.entries()) {
-      const { id, payload, ack_token, dedup_key, ordering_key, expires_at, created_at } = was;
-      const { max_attempts, tenant_id, session_id } = was;
-      expect(after[at]).toMatchObject({
-        id,
-        payload,
-        ack_token,
-        dedup_key,
-        ordering_key,
-        expires_at,
-        created_at,
-        max_attempts,
-        tenant_id,
-        session_id,
-        attempt: 0,
-        status: "pending",
-      });
-    }
-    expect(after.map(({ next_attempt_at: at }) => at)).toEqual([T0 + 50, T0]);
-    const audits = (db: Database): unknown[] =>
-      db.query("SELECT action, target_id FROM admin_events ORDER BY id").all();
-    expect(audits(here.db)).toEqual(
-      before.map(({ id }) => ({ action: "dispatch.move", target_id: id })),
-    );
-    expect(audits(there.db)).toEqual(audits(here.db));
-    expect(here.db.query("SELECT 1 FROM dispatch_holds").all()).toEqual([]);
-  });
-
   test("leaves what runs, was sent and waits for its acknowledgement, has ended, or is known there", async () => {
     const world = new World();
     const { here, there } = world;
@@ -278,18 +221,6 @@ describe("a move", () => {
     expect(seqs(here)).toEqual([1, 2, 3, 4, 5]);
     expect(row(here.db, 4).status).toBe("pending");
     expect(breaches(here.db, T0)).toEqual([]);
-  });
-
-  test("leaves one whose key has an earlier message that stays", async () => {
-    const world = new World();
-    const { here, there } = world;
-    for (let at = 0; at < 3; at += 1) enter(here.db, { ordering_key: "k" });
-    expect([...(await finish(world.move(here, there, [2, 3]))).refused]).toEqual([
-      [2, "behind"],
-      [3, "behind"],
-    ]);
-    expect((await finish(world.move(here, there, [1, 2]))).moved).toBe(2);
-    expect(seqs(here)).toEqual([3]);
   });
 
   test("leaves those behind one that the other database does not take", async () => {
@@ -335,42 +266,6 @@ describe("a move", () => {
     here.db.run("DROP TRIGGER theirs");
     expect((await finish(world.move(here, there))).moved).toBe(1);
     expect([seqs(here), seqs(there)]).toEqual([[], [1]]);
-  });
-
-  test("that was cut off can be ended by nobody else", async () => {
-    const world = new World();
-    const { here, there } = world;
-    enter(here.db);
-    const move = world.move(here, there);
-    await move.next();
-    await move.next(); // the message is set aside
-    const by = { actor: "anna", dryRun: false };
-    expect((await here.store.cancel({ seq: 1 }, by)).outcome).toBe("moving");
-    expect((await here.store.purge({ seq: 1 }, { ...by, force: false })).outcome).toBe("moving");
-    expect((await here.store.resume("all", by)).holds).toBe(0);
-    await here.store.retry({ seq: 1 }, { ...by, dueInS: 0, expiresInS: null });
-    const many = here.store.changeMany({ selection: {}, change: { verb: "cancel" }, ...by });
-    expect((await many.next()).refused.moving).toBe(1);
-    await world.start(here);
-    expect(world.running).toEqual([]);
-    expect(await here.store.holds()).toMatchObject([{ moving_to: "/there.db", note: "there" }]);
-    const third = new World().there;
-    const other = await finish(world.move(here, { ...third, path: "/third.db" }));
-    expect([...other.refused.values()]).toEqual(["moving"]);
-    expect((await finish(world.move(here, there, null))).moved).toBe(1);
-    expect([seqs(here), seqs(there), seqs(third)]).toEqual([[], [1], []]);
-  });
-
-  test("passes on an acknowledgement that came in between", async () => {
-    const world = new World();
-    const { here, there } = world;
-    const { id, ack_token } = enter(here.db, { ack_required: true });
-    const move = world.move(here, there);
-    for (let step = 0; step < 4; step += 1) await move.next(); // the message is entered there
-    expect(seqs(there)).toEqual([1]);
-    await here.store.ack({ id }, ack_token ?? "");
-    await finish(move);
-    expect([seqs(here), row(there.db, 1).status]).toEqual([[], "acked"]);
   });
 });
 

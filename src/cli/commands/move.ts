@@ -6,7 +6,9 @@ import { realpathSync } from "node:fs";
 import { OutboxError } from "../../core/errors.ts";
 import { type Naming, refOf } from "../../core/ref.ts";
 import { isAddress } from "../../core/text.ts";
-import { Move, type Moved, type StaysBecause } from "../../store/move.ts";
+import { hostName } from "../../host.ts";
+import { Move, type Moved, type Route, type StaysBecause } from "../../store/move.ts";
+import { routeBetween } from "../../store/move_route.ts";
 import type { Store } from "../../store/store.ts";
 import type { Selection } from "../../store/view.ts";
 import { type Args, withSource } from "../args.ts";
@@ -95,6 +97,8 @@ class Mover {
   private readonly into: Store;
   private moved = 0;
   private refused = 0;
+  /** Whether an interrupted move cannot go on from here. */
+  private isUnfinished = false;
 
   constructor(args: Args, io: Io, { target, into }: { target: Source; into: Store }) {
     this.args = args;
@@ -137,18 +141,15 @@ class Mover {
       warn(this.io, "interrupted; the same command goes on with the rest");
       return interruptedCode(stop);
     }
-    return this.refused > 0 ? exitCode("no") : OK;
+    return this.refused > 0 || this.isUnfinished ? exitCode("no") : OK;
   }
 
   /** Returns false if a signal stopped the move. */
   private async move({ from, naming, which }: Part): Promise<boolean> {
     const { args, io, target, into } = this;
     const { stop, now } = io.interrupts();
-    const route = {
-      from: lastingName(from.path),
-      into: lastingName(target.path),
-      name: target.name,
-    };
+    const ends = { from: withoutLinks(from.path), into: withoutLinks(target.path) };
+    const route = routeBetween({ ...ends, name: target.name }, hostName());
     if (identityOf(from.path) === identityOf(target.path))
       throw new OutboxError("usage", `they are in ${target.name} already`, "name another source");
     const dryRun = args.on("dry-run");
@@ -173,13 +174,27 @@ class Mover {
     this.moved += step.moved;
     this.refused += step.refused.size;
     for (const line of refusalLines(step, naming)) warn(io, line);
+    if (which === null && step.done && !dryRun)
+      this.isUnfinished = await tellOtherRoutes(from, route, io);
     return step.done;
   }
 }
 
-/** Returns the name by which a later call, also on another host, recognises an interrupted move. */
-function lastingName(path: string): string {
-  return isAddress(path) ? identityOf(path) : realpathSync(path);
+function withoutLinks(path: string): string {
+  return isAddress(path) ? path : realpathSync(path);
+}
+
+/**
+ * Warns of messages that are set aside for another database of the same name, as a move from
+ * another machine leaves them. Returns whether there are any.
+ */
+async function tellOtherRoutes(from: Store, { into, name }: Route, io: Io): Promise<boolean> {
+  const others = (await from.holds()).filter(
+    ({ moving_to, note }) => moving_to !== null && moving_to !== into && note === name,
+  );
+  for (const { moving_to } of others)
+    warn(io, `messages are on their way to ${moving_to}; go on where that is source ${name}`);
+  return others.length > 0;
 }
 
 /** The most messages that a line names. The others are counted. */

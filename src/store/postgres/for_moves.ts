@@ -31,7 +31,9 @@ export function forMoves(client: Client, { entropy }: StoreDeps): ForMoves {
       }),
     setAsideFor: (route) => read((db) => setAsideFor(db, route)),
     takeIn: (moving, terms) =>
-      terms.dryRun ? read((db) => foresee(db, moving, terms.route)) : write((db) => takeIn(db, moving, terms)),
+      terms.dryRun
+        ? read((db) => foresee(db, moving, terms.route))
+        : write((db) => takeIn(db, moving, terms)),
     letGo: async (decided, terms) => {
       const own = await write(async (db) => (inDoubt = await letGo(db, decided, terms, inDoubt)));
       inDoubt = [];

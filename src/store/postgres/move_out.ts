@@ -2,7 +2,14 @@
 import type { Entropy } from "../../core/clock.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import type { Decided, MoveTerms, Moving, Route, StaysBecause } from "../move.ts";
-import { AT_ONCE, type Candidate, departureEntry, fitting, isList, sortOut } from "../move_rules.ts";
+import {
+  AT_ONCE,
+  type Candidate,
+  departureEntry,
+  fitting,
+  isList,
+  sortOut,
+} from "../move_rules.ts";
 import type { Operation } from "../objections.ts";
 import type { Selection } from "../view.ts";
 import { record } from "./audit.ts";
@@ -27,7 +34,12 @@ export function movable(db: Queries, which: readonly number[] | Selection): Prom
 }
 
 /** Sets dispatches aside, and returns why others stay. A dry run writes nothing. */
-export async function setAside(db: Queries, seqs: readonly number[], { route, actor, dryRun }: MoveTerms, entropy: Entropy): Promise<ReadonlyMap<number, StaysBecause>> {
+export async function setAside(
+  db: Queries,
+  seqs: readonly number[],
+  { route, actor, dryRun }: MoveTerms,
+  entropy: Entropy,
+): Promise<ReadonlyMap<number, StaysBecause>> {
   const now = await (dryRun ? db.now() : lockDispatches(db, seqs));
   const rows = await candidates(db, seqs, now);
   const { leaving, refused } = sortOut(rows, route, now, await whoIsBehind(db, rows, route));
@@ -64,7 +76,11 @@ function candidates(db: Queries, seqs: readonly number[], now: number): Promise<
  * among them nor set aside for the route. What a program has not committed yet is never earlier,
  * because the program holds the lock of the key.
  */
-async function whoIsBehind(db: Queries, rows: readonly Keyed[], { into }: Route): Promise<(row: Keyed) => boolean> {
+async function whoIsBehind(
+  db: Queries,
+  rows: readonly Keyed[],
+  { into }: Route,
+): Promise<(row: Keyed) => boolean> {
   const lastOfKey = new Map(rows.map(({ ordering_key, seq }) => [ordering_key, seq]));
   lastOfKey.delete(null);
   // With a plain min(seq), the planner may walk the primary key past all finished dispatches.
@@ -81,7 +97,11 @@ async function whoIsBehind(db: Queries, rows: readonly Keyed[], { into }: Route)
   return ({ seq, ordering_key }) => (firstOfKey.get(ordering_key) ?? seq) < seq;
 }
 
-async function beginHold(db: Queries, { into, name }: Route, { now, actor }: Operation): Promise<void> {
+async function beginHold(
+  db: Queries,
+  { into, name }: Route,
+  { now, actor }: Operation,
+): Promise<void> {
   await db.run(
     `INSERT INTO outbox.dispatch_holds (
        deliver_to, kind, ordering_key, note, created_at, actor, moving_to)
@@ -119,7 +139,12 @@ export async function bySeqs(db: Queries, seqs: readonly number[]): Promise<Movi
  * stays set aside, because the other database has to learn of that first.
  * @param inDoubt what a call carried out whose commit got no answer. It counts if it is done.
  */
-export async function letGo(db: Queries, decided: readonly Decided[], { route, actor }: Pick<MoveTerms, "route" | "actor">, inDoubt: readonly Decided[]): Promise<Decided[]> {
+export async function letGo(
+  db: Queries,
+  decided: readonly Decided[],
+  { route, actor }: Pick<MoveTerms, "route" | "actor">,
+  inDoubt: readonly Decided[],
+): Promise<Decided[]> {
   const seqs = seqsOf(decided);
   const now = await lockDispatches(db, seqs);
   const rows = await db.all<Pick<Dispatch, "seq" | "id" | "status"> & { token: string | null }>(

@@ -34,7 +34,8 @@ export function forMoves(
               refused,
               moving: bySeqs(
                 db,
-                seqs.filter((seq) => !refused.has(seq)), clock.now(),
+                seqs.filter((seq) => !refused.has(seq)),
+                clock.now(),
               ),
             };
           })
@@ -47,7 +48,9 @@ export function forMoves(
       if (earlier.length > 0) {
         const { isThere } = await import("./file.ts");
         // Only a file that is gone can have been renamed, and only to another file.
-const there = earlier.find((path) => isAddress(path) || isAddress(route.into) || isThere(path));
+        const there = earlier.find(
+          (path) => isAddress(path) || isAddress(route.into) || isThere(path),
+        );
         if (there !== undefined) throw ambiguous(there, route);
         await write(() => redirect(db, earlier, route));
       }

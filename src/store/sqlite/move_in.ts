@@ -1,7 +1,14 @@
 /** `outbox move` in the database where dispatches arrive. The caller opens the transactions. */
 import type { Dispatch } from "../../core/dispatch.ts";
 import type { Decided, MoveTerms, Moving, Route } from "../move.ts";
-import { arrivalEntry, decideInTurn, dueOnArrival, type Twin, type Verdict, verdictOn } from "../move_rules.ts";
+import {
+  arrivalEntry,
+  decideInTurn,
+  dueOnArrival,
+  type Twin,
+  type Verdict,
+  verdictOn,
+} from "../move_rules.ts";
 import type { Operation } from "../objections.ts";
 import { record } from "./audit.ts";
 import { putBack } from "./change.ts";
@@ -32,7 +39,9 @@ export function takeIn(
 
 /** Returns the verdicts that `takeIn` would give, for a dry run. It writes nothing. */
 export function foresee(db: Handle, moving: readonly Moving[], route: Route): Decided[] {
-  return decideInTurn(moving, earlierVerdicts(db, moving), ({ row }) => verdictOn(row, twinOf(db, row), route));
+  return decideInTurn(moving, earlierVerdicts(db, moving), ({ row }) =>
+    verdictOn(row, twinOf(db, row), route),
+  );
 }
 
 function earlierVerdicts(db: Handle, moving: readonly Moving[]): Map<string, Verdict> {

@@ -3,7 +3,14 @@ import type { Entropy } from "../../core/clock.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import { invariant } from "../../core/errors.ts";
 import type { Decided, MoveTerms, Moving, Route, StaysBecause } from "../move.ts";
-import { AT_ONCE, type Candidate, departureEntry, fitting, isList, sortOut } from "../move_rules.ts";
+import {
+  AT_ONCE,
+  type Candidate,
+  departureEntry,
+  fitting,
+  isList,
+  sortOut,
+} from "../move_rules.ts";
 import type { Selection } from "../view.ts";
 import { record } from "./audit.ts";
 import { putBack, removeDispatch } from "./change.ts";
@@ -46,7 +53,9 @@ export function setAside(
   entropy: Entropy,
 ): ReadonlyMap<number, StaysBecause> {
   const candidates = seqs.flatMap((seq) => candidate(db, seq, now) ?? []);
-  const { leaving, refused } = sortOut(candidates, route, now, (row, after) => isBehind(db, row, after, route.into));
+  const { leaving, refused } = sortOut(candidates, route, now, (row, after) =>
+    isBehind(db, row, after, route.into),
+  );
   if (dryRun || leaving.length === 0) return refused;
   const hold = holdFor(db, route, actor, now);
   for (const row of leaving) {
@@ -182,7 +191,12 @@ export function bySeqs(db: Handle, seqs: readonly number[], now: number): Moving
      WHERE seq IN (SELECT value FROM json_each($seqs)) ORDER BY seq`,
   )
     .all(params)
-    .map((row) => ({ row, token: tokenOf.get(row.seq) ?? "", isBehind: false, isDue: row.next_attempt_at <= now }));
+    .map((row) => ({
+      row,
+      token: tokenOf.get(row.seq) ?? "",
+      isBehind: false,
+      isDue: row.next_attempt_at <= now,
+    }));
 }
 
 /**
@@ -228,4 +242,3 @@ function endEmptyHolds(db: Handle): void {
        AND NOT EXISTS (SELECT 1 FROM main.dispatch_moving m WHERE m.hold = dispatch_holds.id)`,
   ).run({});
 }
-

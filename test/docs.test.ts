@@ -27,7 +27,7 @@ import {
   strangers,
 } from "./docs/markdown.ts";
 import { firstWrong, follower } from "./docs/follow.ts";
-import { blockWith, PAGES, readerOf, textOf } from "./docs/pages.ts";
+import { blockWith, LOCAL_PAGES, PAGES, readerOf, textOf } from "./docs/pages.ts";
 import { Reader, ROOT } from "./docs/reader.ts";
 
 setDefaultTimeout(60_000);
@@ -72,7 +72,7 @@ const LEFT: Readonly<Record<string, readonly (readonly [file: string, text: stri
   "docs/typescript.md": [["~/shop/order_paid.json", '"body":{"order":7}']],
 };
 
-test.each(PAGES)("the examples of %s, in order, but for those in python", (page) => {
+test.each(LOCAL_PAGES)("the examples of %s, in order, but for those in python", (page) => {
   using reader = readerOf(page);
   expect(firstWrong(reader, blocksOf(textOf(page)))).toBeNull();
   for (const [file, text] of LEFT[page] ?? [])

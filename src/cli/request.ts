@@ -9,7 +9,15 @@ import { policyFor, type RoutePolicy, type Settings } from "../settings/settings
 import type { Args } from "./args.ts";
 import { readLines, readText, utf8 } from "./input.ts";
 import type { Io } from "./io.ts";
-import { duration, exactText, expiryTime, startTime, wholeNumber } from "./values.ts";
+import {
+  delayS,
+  duration,
+  durationS,
+  exactText,
+  expiryTime,
+  startTime,
+  wholeNumber,
+} from "./values.ts";
 
 export interface Requests {
   readonly requests: readonly CheckedRequest[];
@@ -22,6 +30,8 @@ interface Defaults {
   readonly fields: Partial<EnqueueRequest>;
   /** JSON text, if a flag gives a body. */
   readonly body: string | undefined;
+  readonly delay_s: number | undefined;
+  readonly expires_in_s: number | undefined;
   readonly retryForMs: number | undefined;
   readonly env: Io["env"];
   readonly settings: Settings;
@@ -46,12 +56,14 @@ export async function requestsOf(args: Args, io: Io, settings: Settings): Promis
   const defaults: Defaults = {
     fields: fieldsOf(args, io),
     body: await bodyOf(args, io, settings.limits.payloadBytes),
+    delay_s: delayS(args),
+    expires_in_s: durationS(args, "expires-in"),
     retryForMs: duration(args, "retry-for"),
     env: io.env,
     settings,
   };
   return batch === undefined
-    ? { requests: [requestOf(defaults.fields, defaults.body, defaults)], lines: null }
+    ? { requests: [requestOf({}, defaults.body, defaults)], lines: null }
     : requestsOfBatch(io, batch, defaults);
 }
 
@@ -153,18 +165,17 @@ function requestOfLine(text: string, defaults: Defaults): CheckedRequest {
   const body = parts.find((part) => part.name === "body")?.value;
   const { body: _, ...own } = JSON.parse(text) as EnqueueRequest;
   const given = Object.fromEntries(Object.entries(own).filter(([, value]) => value !== null));
-  return requestOf(
-    { ...defaults.fields, ...given },
-    body === undefined || body === "null" ? defaults.body : body,
-    defaults,
-  );
+  return requestOf(given, body === undefined || body === "null" ? defaults.body : body, defaults);
 }
 
+/** @param own the fields of a line, which replace those of the flags */
 function requestOf(
-  fields: Partial<EnqueueRequest>,
+  own: Partial<EnqueueRequest>,
   body: string | undefined,
-  { retryForMs, env, settings }: Defaults,
+  defaults: Defaults,
 ): CheckedRequest {
+  const { retryForMs, env, settings } = defaults;
+  const fields = { ...defaults.fields, ...own };
   const policy = policyFor(settings, fields.kind ?? "") ?? settings.dispatch.default;
   const origin = Object.fromEntries(
     ORIGIN_FIELDS.map((field) => [field, fields[field] ?? inherited(field, env)]),
@@ -174,11 +185,15 @@ function requestOf(
     (retryForMs === undefined ? undefined : attemptsWithin(retryForMs, policy));
   // A line of a batch may lack `kind` or `deliver_to`. checkRequest() refuses it.
   const request = { ...fields, ...origin, max_attempts: attempts } as EnqueueRequest;
-  return checkRequest(
+  const checked = checkRequest(
     request,
     { payloadBytes: settings.limits.payloadBytes, maxAttempts: policy.maxAttempts },
     body,
   );
+  return Object.assign(checked, {
+    delay_s: own.not_before === undefined ? defaults.delay_s : undefined,
+    expires_in_s: own.expires_at === undefined ? defaults.expires_in_s : undefined,
+  });
 }
 
 /**

@@ -107,6 +107,18 @@ export function expiryTime(args: Args, io: Io, start?: number): number | undefin
     : io.clock.now() + lifetimeMs / 1_000;
 }
 
+/** Returns a duration in seconds, which a database server adds to its own time. */
+export function durationS(args: Args, flag: string): number | undefined {
+  const ms = duration(args, flag);
+  return ms === undefined ? undefined : ms / 1_000;
+}
+
+/** Returns `--delay` in seconds. A delay of 0 is none, as in `startTime`. */
+export function delayS(args: Args): number | undefined {
+  const seconds = durationS(args, "delay");
+  return seconds === 0 ? undefined : seconds;
+}
+
 interface TimeTerms {
   readonly flag: string;
   readonly io: Io;

@@ -46,6 +46,8 @@ export interface Entry {
    * or claimed are missing.
    */
   endings(answers: readonly Answer[]): Promise<ReadonlyMap<string, Ending>>;
+  /** The current time of the database, epoch seconds. */
+  now(): Promise<number>;
   close(): Promise<void>;
 }
 

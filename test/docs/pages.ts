@@ -11,6 +11,11 @@ export const PAGES: readonly string[] = [
   ...[...new Bun.Glob("docs/*.md").scanSync({ cwd: ROOT })].toSorted(),
 ];
 
+/** The pages that need a PostgreSQL server. test/docs/server.ts follows them. */
+export const SERVER_PAGES: readonly string[] = ["docs/postgres-programs.md"];
+
+export const LOCAL_PAGES: readonly string[] = PAGES.filter((page) => !SERVER_PAGES.includes(page));
+
 export function textOf(page: string): string {
   return readFileSync(join(ROOT, page), "utf8");
 }

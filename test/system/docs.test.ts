@@ -8,15 +8,18 @@ import { readFileSync } from "node:fs";
 import { until } from "../cli/running.ts";
 import { firstWrong } from "../docs/follow.ts";
 import { blocksOf } from "../docs/markdown.ts";
-import { blockWith, PAGES, readerOf, textOf } from "../docs/pages.ts";
+import { blockWith, LOCAL_PAGES, readerOf, textOf } from "../docs/pages.ts";
 import { type Reader, ROOT } from "../docs/reader.ts";
 
 setDefaultTimeout(120_000);
 
-test.each(PAGES)("the examples of %s, in order, with python3 and the sqlite3 shell", (page) => {
-  using reader = readerOf(page, true);
-  expect(firstWrong(reader, blocksOf(textOf(page)))).toBeNull();
-});
+test.each(LOCAL_PAGES)(
+  "the examples of %s, in order, with python3 and the sqlite3 shell",
+  (page) => {
+    using reader = readerOf(page, true);
+    expect(firstWrong(reader, blocksOf(textOf(page)))).toBeNull();
+  },
+);
 
 test("what python, JavaScript and the sqlite3 shell enter is delivered", () => {
   using reader = readerOf("docs/sql.md", true);

@@ -12,7 +12,7 @@ import { lenientSettings } from "../context.ts";
 import type { Io } from "../io.ts";
 import { maxAttempts } from "../request.ts";
 import { submit } from "../submit.ts";
-import { duration, exactText, notUtf8, startTime, time } from "../values.ts";
+import { delayS, duration, exactText, notUtf8, startTime, time } from "../values.ts";
 
 export async function run(args: Args, io: Io): Promise<number> {
   if (args.words.some((seat) => seat.includes("\ufffd"))) throw notUtf8("a seat", "convert it");
@@ -30,10 +30,11 @@ export async function run(args: Args, io: Io): Promise<number> {
   const { settings } = await lenientSettings(args, io);
   const requests = heartbeats.map((heartbeat) => {
     const policy = policyFor(settings, heartbeat.kind) ?? settings.dispatch.default;
-    return checkRequest(
+    const checked = checkRequest(
       { ...heartbeat, ...origin },
       { payloadBytes: settings.limits.payloadBytes, maxAttempts: policy.maxAttempts },
     );
+    return { ...checked, delay_s: delayS(args) };
   });
   return submit(requests, { args, io, settings });
 }

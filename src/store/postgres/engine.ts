@@ -32,7 +32,6 @@ export function createStore(client: Client, deps: StoreDeps): Store {
     ...forOperators(client),
     ...forMoves(client, deps),
     path: client.address,
-    now: () => client.now(),
     health: () => serverHealth(client),
     isOverwritten: async () => false,
     close: () => client.close(),

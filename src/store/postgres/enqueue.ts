@@ -2,6 +2,7 @@
 import type { Entropy } from "../../core/clock.ts";
 import type { Answer } from "../../core/dispatch.ts";
 import type { CheckedRequest } from "../../core/request.ts";
+import type { Client } from "./client.ts";
 import { jsonOf, type Queries } from "./queries.ts";
 
 /** A request with its random values. It makes one dispatch, however often it is sent. */
@@ -28,14 +29,37 @@ export function enterAll(db: Queries, requests: readonly Entering[]): Promise<An
   return db.value(`SELECT outbox.enter_all($requests::jsonb)`, { requests: jsonOf(requests) });
 }
 
-/** Enters any number of requests in the caller's transaction. */
-export async function enterBatch(db: Queries, requests: readonly Entering[]): Promise<Answer[]> {
-  for (const keys of portions(keysOf(requests), (key) => key.length))
-    await db.run(`SELECT outbox.lock_keys($keys::text[])`, { keys });
-  const answers: Answer[] = [];
-  for (const portion of portions(requests, ({ body }) => body.length))
-    answers.push(...(await enterAll(db, portion)));
-  return answers;
+/**
+ * Deletes the rows of the key locks now, so that the commit of a long batch ends within its
+ * deadline. A deleted row makes others wait as before, until the transaction ends.
+ */
+const TIDY_LOCKS = `SET CONSTRAINTS outbox.dispatch_unlocks IMMEDIATE;
+  SET CONSTRAINTS outbox.dispatch_unlocks DEFERRED`;
+
+/**
+ * Enters any number of requests in one transaction.
+ * @param isKept says by the answers whether to commit
+ */
+export function enterBatch(
+  client: Client,
+  requests: readonly Entering[],
+  isKept: (answers: readonly Answer[]) => boolean,
+): Promise<Answer[]> {
+  const allKeys = keysOf(requests);
+  return client.write(async (db) => {
+    await db.run(`SAVEPOINT batch`);
+    for (const keys of portions(allKeys, (key) => key.length)) {
+      await db.run(`SELECT outbox.lock_keys($keys::text[])`, { keys });
+      await db.run(TIDY_LOCKS);
+    }
+    const answers: Answer[] = [];
+    for (const portion of portions(requests, ({ body }) => body.length)) {
+      answers.push(...(await enterAll(db, portion)));
+      await db.run(TIDY_LOCKS);
+    }
+    if (!isKept(answers)) await db.run(`ROLLBACK TO batch`);
+    return answers;
+  });
 }
 
 /**

@@ -2,19 +2,20 @@
 import type { Answer } from "../../core/dispatch.ts";
 import type { CheckedRequest } from "../../core/request.ts";
 import type { AllNew, Ending, Entry, StoreDeps } from "../entry.ts";
+import { askAgainIfCut } from "./ask_again.ts";
 import type { Client } from "./client.ts";
 import { enterAll, enterBatch, toEnter } from "./enqueue.ts";
+
+const IN_DOUBT = "it may be stored all the same: without a dedup key, look before you try again";
 
 export function createEntry(client: Client, { entropy }: StoreDeps): Entry {
   const enter = (requests: readonly CheckedRequest[], onlyNew: boolean): Promise<Answer[]> => {
     const entering = requests.map((request) => toEnter(request, entropy));
-    if (entering.length <= 1) return enterAll(client, entering);
-    return client.write(async (db) => {
-      if (onlyNew) await db.run(`SAVEPOINT batch`);
-      const answers = await enterBatch(db, entering);
-      if (onlyNew && answers.some(isDuplicate)) await db.run(`ROLLBACK TO batch`);
-      return answers;
-    });
+    const write = (): Promise<Answer[]> =>
+      entering.length <= 1
+        ? enterAll(client, entering)
+        : enterBatch(client, entering, (answers) => !(onlyNew && answers.some(isDuplicate)));
+    return askAgainIfCut(write, IN_DOUBT);
   };
   return {
     enqueue: (requests) => enter(requests, false),
@@ -28,6 +29,7 @@ export function createEntry(client: Client, { entropy }: StoreDeps): Entry {
         .catch(() => []);
       return new Map(endings.map((ending) => [ending.id, ending]));
     },
+    now: () => client.now(),
     close: () => client.close(),
   };
 }

@@ -3,10 +3,9 @@ import type { Standing } from "../../core/clock.ts";
 import type { DispatchRef } from "../../core/dispatch.ts";
 import type { StoreDeps } from "../entry.ts";
 import type { Begun, Inbox, InboxClaim } from "../inbox.ts";
+import { askAgainIfCut } from "./ask_again.ts";
 import type { Client } from "./client.ts";
 import type { Queries } from "./queries.ts";
-
-const CLAIMED = `consumer = $consumer AND dispatch_id = $dispatch_id AND token = $token`;
 
 export function createInbox(client: Client, { entropy }: StoreDeps): Inbox {
   return {
@@ -14,23 +13,15 @@ export function createInbox(client: Client, { entropy }: StoreDeps): Inbox {
       const id = await idOf(client, ref);
       if (id === null) return null;
       const claim = { consumer, dispatch_id: id, token: entropy.token() };
-      const first = await begin(client, claim, { holder, other: null, standing: "alive" });
-      if (first.outcome !== "held") return first;
-      const other = first.holder;
-      return begin(client, claim, { holder, other, standing: standing(other) });
+      return askAgainIfCut(async () => {
+        const first = await begin(client, claim, { holder, other: null, standing: "alive" });
+        if (first.outcome !== "held") return first;
+        const other = first.holder;
+        return begin(client, claim, { holder, other, standing: standing(other) });
+      });
     },
-    complete: async (claim) => {
-      const changed = await client.run(
-        `UPDATE outbox.dispatch_inbox SET done_at = outbox.clock(), holder = NULL, token = NULL
-         WHERE ${CLAIMED}`,
-        { ...claim },
-      );
-      return changed === 1 ? "completed" : "lost";
-    },
-    abandon: async (claim) => {
-      const sql = `DELETE FROM outbox.dispatch_inbox WHERE ${CLAIMED}`;
-      return (await client.run(sql, { ...claim })) === 1 ? "abandoned" : "lost";
-    },
+    complete: (claim) => askAgainIfCut((isRepeat) => complete(client, claim, isRepeat)),
+    abandon: (claim) => askAgainIfCut(() => abandon(client, claim)),
     close: () => void client.close(),
   };
 }
@@ -53,8 +44,8 @@ function begin(client: Client, claim: InboxClaim, terms: BeginTerms): Promise<Be
        VALUES ($consumer, $dispatch_id, outbox.clock(), $holder, $token)
        ON CONFLICT (consumer, dispatch_id) DO UPDATE
        SET begun_at = excluded.begun_at, holder = excluded.holder, token = excluded.token
-       WHERE i.holder = $other
-         AND ($standing = 'gone' OR ($standing = 'unknown' AND outbox.is_forsaken(i.begun_at)))`,
+       WHERE i.token = $token OR (i.holder = $other
+         AND ($standing = 'gone' OR ($standing = 'unknown' AND outbox.is_forsaken(i.begun_at))))`,
       { ...claim, ...terms },
     );
     if (written === 1) return { outcome: "begun", claim };
@@ -67,6 +58,31 @@ function begin(client: Client, claim: InboxClaim, terms: BeginTerms): Promise<Be
       { ...claim },
     );
   });
+}
+
+/** A repeat also accepts work that is done, because the first try may have recorded that. */
+async function complete(
+  db: Queries,
+  claim: InboxClaim,
+  isRepeat: boolean,
+): Promise<"completed" | "lost"> {
+  const changed = await db.run(
+    `UPDATE outbox.dispatch_inbox
+     SET done_at = coalesce(done_at, outbox.clock()), holder = NULL, token = NULL
+     WHERE consumer = $consumer AND dispatch_id = $dispatch_id
+       AND (token = $token OR ($is_repeat::boolean AND done_at IS NOT NULL))`,
+    { ...claim, is_repeat: isRepeat },
+  );
+  return changed === 1 ? "completed" : "lost";
+}
+
+async function abandon(db: Queries, claim: InboxClaim): Promise<"abandoned" | "lost"> {
+  const deleted = await db.run(
+    `DELETE FROM outbox.dispatch_inbox
+     WHERE consumer = $consumer AND dispatch_id = $dispatch_id AND token = $token`,
+    { ...claim },
+  );
+  return deleted === 1 ? "abandoned" : "lost";
 }
 
 /** The id of a dispatch. A number is looked up; null if there is no such dispatch. */

@@ -49,7 +49,6 @@ export function createStore(
     ...forOperators(db, path, deps, transactions, cleanup),
     ...forMoves(db, deps, transactions, cleanup),
     path,
-    now: async () => deps.clock.now(),
     health: async () => null,
     isOverwritten: async () => companions?.areLost() === true,
     close: async () => {

@@ -62,6 +62,7 @@ export function createEntry(db: Handle, path: string, { clock, entropy }: StoreD
         return new Map();
       }
     },
+    now: async () => clock.now(),
     close: async () => db.close(),
   };
 }

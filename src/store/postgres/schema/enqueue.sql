@@ -107,6 +107,9 @@ DECLARE
     outbox.insert_request(jsonb_populate_record(NULL::outbox.request, request), due_by);
 BEGIN
   IF answer.outcome = 'duplicate' AND answer.id = request ->> 'id' THEN
+    -- The first commit may not have reached a synchronous standby. A lock is a write, so this
+    -- commit waits for it.
+    PERFORM FROM outbox.dispatch_outbox WHERE seq = answer.seq FOR KEY SHARE;
     answer.outcome := 'created';
     answer.differs := '{}';
   END IF;

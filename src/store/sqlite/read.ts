@@ -88,12 +88,12 @@ export function moved(
      FROM (
        SELECT entity_id, max(id) AS moved
        FROM main.status_transitions
-       WHERE id > $since AND id <= $mark AND entity_type = 'dispatch'
+       WHERE id > $after AND id <= $mark AND entity_type = 'dispatch'
        GROUP BY entity_id) t
      CROSS JOIN main.dispatch_outbox ON id = t.entity_id
      WHERE ${where}
      ORDER BY t.moved`,
-  ).all({ ...params, since, mark });
+  ).all({ ...params, after: since, mark });
   return { rows, mark, more: mark < last };
 }
 

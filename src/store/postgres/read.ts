@@ -1,6 +1,7 @@
 /** Reads single dispatches with their history, and lists of dispatches. */
 import type { AdminEvent, Dispatch, DispatchRef, Transition } from "../../core/dispatch.ts";
 import { FREE, type Situation } from "../../core/explain.ts";
+import { STATUSES } from "../../core/lifecycle.ts";
 import { LISTED } from "../columns.ts";
 import type { Found, Hold, Listed, Page } from "../view.ts";
 import type { Queries } from "./queries.ts";
@@ -41,15 +42,19 @@ export function holds(db: Queries): Promise<Hold[]> {
   return db.all(`SELECT * FROM outbox.dispatch_holds ORDER BY id`);
 }
 
-/** Among how many dispatches a list looks for its page before it asks an index of statuses. */
-const NEAR = 10_000;
+/** Among how many dispatches a list looks for its page before it asks another index. */
+const NEAR = 5_000;
 
 /**
  * Reads a page. The planner assumes that statuses are spread evenly, and would walk past a million
  * delivered dispatches to find old dead letters. So this function chooses the way.
  */
 export async function list(db: Queries, page: Page): Promise<Listed[]> {
-  const { where, params } = whereOf(page.selection);
+  const { status = [], dedupKey = [], since } = page.selection;
+  const isCommon = status.length === 0 || status.includes("delivered");
+  // The index of times begins with the status.
+  const statuses = status.length === 0 && since !== undefined ? STATUSES : status;
+  const { where, params } = whereOf({ ...page.selection, status: statuses });
   const order = `ORDER BY seq ${page.oldestFirst ? "ASC" : "DESC"}`;
   const rest = page.after === null ? "TRUE" : `seq ${page.oldestFirst ? ">" : "<"} $after::bigint`;
   const pageOf = (seqs: string): Promise<Listed[]> =>
@@ -58,17 +63,15 @@ export async function list(db: Queries, page: Page): Promise<Listed[]> {
        WHERE seq = ANY (ARRAY(${seqs} ${order} LIMIT nullif($limit::bigint, 0))) ${order}`,
       { ...params, after: page.after, limit: page.limit },
     );
-  const walk = (atMost: number | "ALL"): Promise<Listed[]> =>
-    pageOf(
+  if (isCommon && since === undefined && dedupKey.length === 0) {
+    return pageOf(`SELECT seq FROM outbox.dispatch_outbox WHERE ${rest} AND ${where}`);
+  }
+  if (page.limit > 0 && dedupKey.length === 0) {
+    const near = await pageOf(
       `SELECT seq
-       FROM (SELECT * FROM outbox.dispatch_outbox WHERE ${rest} ${order} LIMIT ${atMost}) walked
+       FROM (SELECT * FROM outbox.dispatch_outbox WHERE ${rest} ${order} LIMIT ${NEAR}) near
        WHERE ${where}`,
     );
-  const { status = [], dedupKey = [] } = page.selection;
-  const isCommon = status.length === 0 || status.includes("delivered");
-  if (isCommon && dedupKey.length === 0) return walk("ALL");
-  if (page.limit > 0 && dedupKey.length === 0) {
-    const near = await walk(NEAR);
     if (near.length === page.limit) return near;
   }
   return pageOf(

@@ -1,0 +1,136 @@
+/** Readers and sweeps beside open transactions and other hosts. */
+import { expect, test } from "bun:test";
+import { delivererOf } from "../../src/core/deliverer.ts";
+import { FOLD_EVERY } from "../../src/store/postgres/retention.ts";
+import { PostgresWorld } from "../fixtures/postgres/world.ts";
+import { attempt, DAY_S, many, seqsOf, sweep, TOUCHY } from "../fixtures/store/reading.ts";
+import { CLAIM, FAILED, HOLDER, request, settlement } from "../fixtures/store/world.ts";
+import { T0 } from "../fixtures/world.ts";
+
+const ENQUEUE = `SELECT outbox.enqueue('ping', 'seat-1')`;
+
+test("a move that commits after a later one is not missed", async () => {
+  await using world = await PostgresWorld.open();
+  const [early, late] = [await world.begin(), await world.begin()];
+  await early.run(ENQUEUE);
+  let { mark } = await world.store.moved({}, null);
+  const next = async (): Promise<number[]> => {
+    const moved = await world.store.moved({}, mark);
+    mark = moved.mark;
+    return seqsOf(moved.rows);
+  };
+  await late.run(`SAVEPOINT inner_one; ${ENQUEUE}`);
+  await world.enter();
+  expect(await next()).toEqual([3]);
+  await late.run("COMMIT");
+  expect(await next()).toEqual([2]);
+  await early.run("COMMIT");
+  expect(await next()).toEqual([1]);
+  expect(await next()).toEqual([]);
+});
+
+test("the series has how many waited, also if a move is folded late", async () => {
+  await using world = await PostgresWorld.open();
+  const program = await world.begin();
+  await program.run(ENQUEUE);
+  await world.enterAll(many(3));
+  await world.pass(60);
+  await world.claim({ atMost: 2 });
+  await sweep(world.store);
+  await program.run("COMMIT");
+  const series = () => world.sql("SELECT at, waiting FROM dispatch_series ORDER BY at");
+  const expected = [
+    { at: T0, waiting: 4 },
+    { at: T0 + 60, waiting: 2 },
+  ];
+  expect(await series()).toEqual(expected);
+  await sweep(world.store);
+  expect(await world.count("dispatch_uncounted")).toBe(0);
+  expect(await series()).toEqual(expected);
+});
+
+test("while one host folds, the others claim, read and sweep, and nothing counts twice", async () => {
+  await using world = await PostgresWorld.open();
+  await world.enterAll(many(2));
+  const folder = await world.begin();
+  await folder.run("SELECT outbox.count_moves()");
+  await world.claim({ atMost: 1 });
+  await sweep(world.store);
+  const figures = await world.store.figures();
+  expect(figures.status).toMatchObject({ pending: 1, delivering: 1 });
+  await folder.run("COMMIT");
+  expect(await world.store.figures()).toEqual(figures);
+});
+
+test("a runner that never sweeps folds too, a batch with each pass until nothing is left", async () => {
+  await using world = await PostgresWorld.open();
+  await world.sql(
+    `INSERT INTO dispatch_uncounted (at, kind, status)
+     SELECT ${T0}, 'ping', 'acked' FROM generate_series(1, 4000)`,
+  );
+  await world.enterAll(many(FOLD_EVERY));
+  await world.claim({ atMost: FOLD_EVERY, perDestination: FOLD_EVERY });
+  for (const left of [1_000, 0]) {
+    await world.claim();
+    expect(await world.count("dispatch_uncounted")).toBe(left);
+  }
+  expect((await world.store.figures()).status).toMatchObject({ acked: 4_000, pending: 0 });
+});
+
+test("where messages are only sent at once, one of many senders folds", async () => {
+  await using world = await PostgresWorld.open();
+  await world.sql(`SELECT setval('dispatch_outbox_seq_seq', ${FOLD_EVERY}, false)`);
+  const terms = { holder: HOLDER, leaseS: 15, perDestination: 1, ...TOUCHY };
+  await world.store.enqueueClaimed(request(), terms);
+  await world.settle(await world.row(FOLD_EVERY));
+  expect(await world.count("dispatch_uncounted")).toBe(1);
+});
+
+test("a sweep passes over what another sweep deletes, and over all that is locked", async () => {
+  await using world = await PostgresWorld.open();
+  await attempt(
+    world,
+    many(203, () => ({ max_attempts: 1 })),
+    FAILED,
+  );
+  await world.store.beginNotice("old", "text");
+  await world.db.run(`SELECT outbox.handled(repeat('f', 32), 'shop')`);
+  await world.pass(8 * DAY_S);
+  const kept = { deliveredS: 1, deadLetterS: 1, inboxS: 1 };
+  const [program, sweeper] = [await world.begin(), await world.begin()];
+  const locked = ["dispatch_outbox", "dispatch_inbox", "dispatch_told", "dispatch_destinations"];
+  for (const table of locked) await program.run(`SELECT FROM outbox.${table} LIMIT 1 FOR UPDATE`);
+  await sweeper.run(`SELECT outbox.sweep('${JSON.stringify(kept)}', '{}', NULL)`);
+  expect((await sweep(world.store, kept)).removed).toBe(2);
+  await sweeper.run("COMMIT");
+  await program.run("COMMIT");
+  expect((await sweep(world.store, kept)).removed).toBe(2);
+  for (const table of locked) expect(await world.count(table)).toBe(0);
+});
+
+test("a runner of another host is at work until it has been silent for 90 seconds", async () => {
+  await using world = await PostgresWorld.open();
+  const elsewhere = { standingOf: () => "unknown" as const, parseHolder: () => null };
+  const deliverer = async () => delivererOf(await world.store.runners(), world.now, elsewhere);
+  await world.claim({}, { enter: { once: false, version: "1", path: "", gone: [] } });
+  await world.pass(30);
+  await world.claim();
+  await world.pass(90);
+  expect(await deliverer()).toMatchObject({ is: "running", since: T0 });
+  await world.pass(1);
+  expect(await deliverer()).toMatchObject({
+    is: "none",
+    last: { how: "silent", endedAt: T0 + 30 },
+  });
+  await world.claim();
+  expect(await deliverer()).toMatchObject({ is: "running", since: T0 });
+});
+
+test("a dry run stops after a thousand dispatches, and says so", async () => {
+  await using world = await PostgresWorld.open();
+  await world.enterAll(many(1_001));
+  const terms = { ...CLAIM, ...TOUCHY, kindsDiffer: false };
+  const dry = await world.store.dryRun({ ...terms, settlementOf: (claim) => settlement(claim) });
+  expect(dry.moves).toHaveLength(1_000);
+  expect(dry.rolledBack).toEqual({ atMost: 1_000, isCut: true });
+});

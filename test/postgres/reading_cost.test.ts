@@ -1,0 +1,79 @@
+/** Reads do not walk through the delivered dispatches, whatever the statistics say. */
+import { expect, test } from "bun:test";
+import { deadLetters, newDeaths } from "../../src/store/postgres/deaths.ts";
+import { figures, waiting } from "../../src/store/postgres/figures.ts";
+import { setBackS, waitingGroups } from "../../src/store/postgres/obstacles.ts";
+import { preferIndexes } from "../../src/store/postgres/planner.ts";
+import type { Queries } from "../../src/store/postgres/queries.ts";
+import { find, list } from "../../src/store/postgres/read.ts";
+import type { Selection } from "../../src/store/view.ts";
+import { freshSchema } from "../fixtures/postgres/database.ts";
+
+type Read = (db: Queries) => Promise<unknown>;
+
+function page(selection: Selection): Read {
+  return (db) => list(db, { selection, limit: 20, oldestFirst: false, after: null });
+}
+
+const SOUND = { faultyKinds: [], soundKinds: [], isFallbackFaulty: false };
+const KEPT = JSON.stringify({ deliveredS: 1, deadLetterS: 0, inboxS: 0 });
+
+/** The most rows that each may read, of 500 dead, 500 pending and 9,000 delivered ones. */
+const READS: Record<string, [Read, number]> = {
+  find: [(db) => find(db, { seq: 700 }), 10],
+  "the newest": [page({}), 50],
+  "a dedup key": [page({ dedupKey: ["d"] }), 10],
+  "old dead letters": [page({ status: ["dead_letter"] }), 6_100],
+  "recent changes": [page({ since: 9_999 }), 6_100],
+  figures: [figures, 10],
+  deadLetters: [deadLetters, 10],
+  newDeaths: [(db) => newDeaths(db, 1e10), 600],
+  waiting: [waiting, 600],
+  waitingGroups: [(db) => waitingGroups(db, SOUND), 600],
+  setBackS: [setBackS, 600],
+  sweep: [(db) => db.run(`SELECT outbox.sweep('${KEPT}', '{}', NULL)`), 700],
+};
+
+function load(first: number, last: number, status: string, reason: string): string {
+  return `INSERT INTO outbox.dispatch_outbox (
+      id, kind, deliver_to, payload, next_attempt_at, created_at, updated_at, status, reason_code)
+    SELECT i, 'ping', 'seat-1', '{}', i, i, i, '${status}', 'dispatch.${status}.${reason}'
+    FROM generate_series(${first}, ${last}) i`;
+}
+
+async function rowsRead(db: Queries, read: Read): Promise<number> {
+  const soFar = `SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_xact_user_tables
+    WHERE relid = 'outbox.dispatch_outbox'::regclass`;
+  await db.run("BEGIN");
+  await preferIndexes(db);
+  const before = await db.value<number>(soFar);
+  await read(db);
+  const after = await db.value<number>(soFar);
+  await db.run("ROLLBACK");
+  return after - before;
+}
+
+test("reads touch few rows, with stale statistics and with fresh ones", async () => {
+  await using schema = await freshSchema();
+  const { db } = schema;
+  await db.run(
+    `ALTER TABLE outbox.dispatch_outbox DISABLE TRIGGER USER, SET (autovacuum_enabled = off);
+     ${load(1, 1, "dead_letter", "rejected")};
+     INSERT INTO outbox.dispatch_counters VALUES ('dead', '', 'dispatch.dead_letter.rejected', 1);
+     ANALYZE outbox.dispatch_outbox;
+     ${load(2, 500, "dead_letter", "max_attempts")};
+     ${load(501, 1_000, "pending", "enqueued")};
+     ${load(1_001, 10_000, "delivered", "transport_ok")}`,
+  );
+  const tooMany = [];
+  for (const statistics of ["stale", "fresh"]) {
+    if (statistics === "fresh") await db.run("ANALYZE outbox.dispatch_outbox");
+    for (const [name, [read, atMost]] of Object.entries(READS)) {
+      const rows = await rowsRead(db, read);
+      if (rows > atMost) tooMany.push(`${name}, ${statistics}: ${rows}`);
+    }
+  }
+  expect(tooMany).toEqual([]);
+  // No index has the kind. This shows that rows are counted.
+  expect(await rowsRead(db, page({ kind: ["none"] }))).toBeGreaterThanOrEqual(10_000);
+});

@@ -1,0 +1,45 @@
+/** Who delivers from a database. */
+import { expect, test } from "bun:test";
+import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { only } from "../../fixtures/store/world.ts";
+import { T0 } from "../../fixtures/world.ts";
+
+const RUN = { once: false, version: "1.2.3", path: "/bin", gone: [] };
+const ONCE = { ...RUN, once: true };
+
+forEachEngine((open) => {
+  test("a run is listed from its first claim until it leaves", async () => {
+    await using world = await open();
+    expect(await world.store.runners()).toEqual({ running: [], ended: null, once: null });
+    for (const holder of ["a", "b", "c", "a"]) {
+      await world.claim({}, { holder, enter: RUN });
+      await world.pass(1);
+    }
+    await world.store.leave("c");
+    await world.store.leave("b");
+    expect(await world.store.runners()).toMatchObject({
+      running: [{ holder: "a", since: T0, version: "1.2.3", path: "/bin" }],
+      ended: { holder: "b", since: T0 + 1, ended_at: T0 + 4 },
+    });
+  });
+
+  test("a new run removes those that it knows to be gone", async () => {
+    await using world = await open();
+    await world.claim({}, { holder: "a", enter: RUN });
+    await world.claim({}, { holder: "b", enter: { ...RUN, gone: ["a"] } });
+    expect((await world.store.runners()).running).toMatchObject([{ holder: "b" }]);
+  });
+
+  test("idle single runs are recorded every ten minutes, and the last busy one is kept", async () => {
+    await using world = await open();
+    await world.enter();
+    await world.settle(only(await world.claim({}, { holder: "busy", enter: ONCE })));
+    for (let run = 1; run <= 23; run++) {
+      await world.pass(300);
+      await world.claim({}, { holder: `idle ${run}`, enter: ONCE });
+    }
+    const latest = { holder: "idle 22", since: T0 + 6_600, version: "1.2.3", path: "/bin" };
+    expect((await world.store.runners()).once).toEqual({ latest, claimed_at: T0, gap_s: 600 });
+    expect(await world.count("dispatch_runners")).toBe(10);
+  });
+});

@@ -1,0 +1,110 @@
+/** What waits, and why. */
+import { expect, test } from "bun:test";
+import type { GroupTerms } from "../../../src/store/view.ts";
+import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { attempt, hold, many, TOUCHY } from "../../fixtures/store/reading.ts";
+import { FAILED, HOLDER, type World } from "../../fixtures/store/world.ts";
+import { T0 } from "../../fixtures/world.ts";
+
+/** Returns the size of each group by the `seq` of its first dispatch. */
+async function groups({ store }: World, terms: Partial<GroupTerms> = {}) {
+  const sound = { faultyKinds: [], soundKinds: [], isFallbackFaulty: false };
+  const all = await store.waitingGroups({ ...sound, ...terms });
+  return Object.fromEntries(all.map(({ first, count }) => [first.seq, count]));
+}
+
+forEachEngine((open) => {
+  test("pending dispatches are counted, and claimed ones named", async () => {
+    await using world = await open();
+    expect(await world.store.waiting()).toEqual({ count: 0, due: 0, nextDueAt: null, claimed: [] });
+    await world.enterAll([{}, {}, { not_before: T0 + 9 }, { not_before: T0 + 5 }]);
+    await world.claim({ atMost: 1 });
+    const claimed = [{ holder: HOLDER, lease_ends_at: T0 + 15 }];
+    expect(await world.store.waiting()).toEqual({ count: 3, due: 1, nextDueAt: T0 + 5, claimed });
+    expect(await world.store.setBackS()).toBe(0);
+    await world.pass(-100);
+    expect(await world.store.setBackS()).toBe(100);
+  });
+
+  test("each reason to wait makes a group", async () => {
+    await using world = await open();
+    await attempt(world, [{ ack_required: true }, { ack_required: true, max_attempts: 1 }]);
+    await attempt(world, [{}], FAILED);
+    await attempt(world, [{ deliver_to: "away" }], FAILED, TOUCHY);
+    await attempt(world, [{}], { kind: "fault", error: "no command" });
+    await world.enter({ deliver_to: "slow" });
+    await world.claim({ paceS: 10, inHand: [5] });
+    await hold(world, { kind: "held" });
+    await world.enterAll([
+      { deliver_to: "slow" },
+      { kind: "held" },
+      { kind: "broken" },
+      { expires_at: T0 + 1 },
+      { not_before: T0 + 99 },
+      ...many(3),
+      { deliver_to: "away", not_before: T0 + 50 },
+    ]);
+    await world.pass(1);
+    const sizes = { 1: 1, 2: 1, 3: 1, 5: 1, 6: 1, 7: 1, 8: 1, 9: 1, 10: 1, 11: 1, 12: 3, 15: 2 };
+    expect(await groups(world, { faultyKinds: ["broken"] })).toEqual(sizes);
+    expect(await groups(world, { soundKinds: ["ping"], isFallbackFaulty: true })).toEqual(sizes);
+  });
+
+  test("dispatches behind the first of their key share its reason, unless that is its own", async () => {
+    await using world = await open();
+    await attempt(
+      world,
+      many(3, () => ({ ordering_key: "failed" })),
+      FAILED,
+    );
+    await world.enterAll([{ ordering_key: "running" }, { ordering_key: "running" }]);
+    await world.claim();
+    await hold(world, { kind: "held" });
+    await world.enterAll([{ ordering_key: "held", kind: "held" }, { ordering_key: "held" }]);
+    expect(await groups(world)).toEqual({ 1: 1, 2: 2, 4: 2, 6: 2 });
+  });
+
+  test("of many groups the largest are returned", async () => {
+    await using world = await open();
+    await world.enterAll(many(61, (index) => ({ kind: `k${Math.min(index, 59)}` })));
+    await world.pass(-1);
+    const terms = { faultyKinds: [], soundKinds: [], isFallbackFaulty: true };
+    const all = await world.store.waitingGroups(terms);
+    expect(all).toHaveLength(50);
+    expect(all[0]).toMatchObject({ count: 2, due: 0, ahead: 2, first: { seq: 60 } });
+  });
+
+  test("the obstacles of a dispatch include those of the first of its key", async () => {
+    await using world = await open();
+    const deliver_to = "far".repeat(200);
+    await attempt(world, [{ deliver_to, ordering_key: "k" }], FAILED, TOUCHY);
+    await world.enterAll([{ ordering_key: "k" }, {}]);
+    const held = await hold(world, { kind: "other" });
+    const rows = await world.store.list({ selection: {}, limit: 1, oldestFirst: true, after: 1 });
+    expect(await world.store.obstacles(rows)).toMatchObject({
+      holds: [held],
+      firsts: [{ seq: 1, open_until: T0 + 60 }],
+      destinations: [{ deliver_to, failing_since: T0, last_error: "exit 1" }],
+      isBusy: false,
+    });
+    await world.claim();
+    expect(await world.store.obstacles([])).toMatchObject({ firsts: [], isBusy: true });
+  });
+
+  test("failing destinations and open circuits come oldest first", async () => {
+    await using world = await open();
+    await attempt(world, [{ deliver_to: "c" }], FAILED);
+    for (const deliver_to of ["b", "a"]) {
+      await world.pass(1);
+      await attempt(world, [{ deliver_to }], FAILED, TOUCHY);
+    }
+    expect(await world.store.failing()).toEqual(
+      ["c", "b", "a"].map((deliver_to, index) => ({ deliver_to, failing_since: T0 + index })),
+    );
+    expect(await world.store.circuits()).toHaveLength(2);
+    const times = { failing_since: T0 + 1, failed_at: T0 + 1, opened_at: T0 + 1 };
+    expect(await world.store.circuits(1)).toEqual([
+      { deliver_to: "b", failures: 1, ...times, open_until: T0 + 61 },
+    ]);
+  });
+});

@@ -22,7 +22,8 @@ import {
 } from "../core/troubles.ts";
 import { SettingsError } from "../settings/mistakes.ts";
 import type { Store } from "../store/store.ts";
-import type { DeadLetters, Figures, Happened, Runners, Samples } from "../store/view.ts";
+import type { Runners } from "../store/runners.ts";
+import type { DeadLetters, Figures, Happened, Samples } from "../store/view.ts";
 import type { Args } from "./args.ts";
 import { isDatabaseKnown } from "./context.ts";
 import { namingByPath, type Source } from "./database.ts";

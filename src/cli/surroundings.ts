@@ -13,7 +13,7 @@ import { parseHolder, standingOf } from "../host.ts";
 import { readSettings } from "../settings/load.ts";
 import type { Reading, Settings } from "../settings/settings.ts";
 import type { Store } from "../store/store.ts";
-import type { Runners } from "../store/view.ts";
+import type { Runners } from "../store/runners.ts";
 import type { Args } from "./args.ts";
 import type { CommandFaults } from "./command_faults.ts";
 import { choiceOf } from "./context.ts";

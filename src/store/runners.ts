@@ -1,5 +1,54 @@
 /** Tells from the records of runners who delivers now, and who did last. */
-import type { KnownRunner, Runners } from "./view.ts";
+
+/**
+ * The runners that have registered in a database. A killed runner stays registered. `standingOf` in
+ * `host.ts` finds out whether a runner lives; call it outside of transactions.
+ */
+export interface Runners {
+  /**
+   * Each `run` that has not recorded its end, oldest first. Ignore a runner for which `standingOf`
+   * returns `gone`: it was killed.
+   */
+  readonly running: readonly KnownRunner[];
+  /** The `run` that ended last, and when, epoch seconds. Null if none is recorded. */
+  readonly ended: (KnownRunner & { readonly ended_at: number }) | null;
+  /** The runs of `run --once`. Null if none is recorded. */
+  readonly once: {
+    /**
+     * The latest recorded run. A run that finds something to do is always recorded. Of the others,
+     * one in ten minutes is.
+     */
+    readonly latest: KnownRunner;
+    /**
+     * When the latest run that found something to do began, epoch seconds. Null if none is
+     * recorded.
+     */
+    readonly claimed_at: number | null;
+    /**
+     * The median time between two recorded runs, in seconds; at least 60. Null if only one is
+     * recorded. Runs that find nothing to do are recorded only every ten minutes, which makes this
+     * longer.
+     */
+    readonly gap_s: number | null;
+  } | null;
+}
+
+/** A runner, as it registered itself. */
+export interface KnownRunner {
+  /** Its host, PID namespace, process ID and start time. `parseHolder` in `host.ts` splits them. */
+  readonly holder: string;
+  /** When it registered, epoch seconds. It does so with its first claim. */
+  readonly since: number;
+  /** The version of outbox that it uses. It may be older than the version that reads this. */
+  readonly version: string;
+  /** The PATH in which it looks for commands. */
+  readonly path: string;
+  /**
+   * Of a `run` on a server, where no host sees the processes of another one: its latest sign of
+   * life, epoch seconds. If that is not fresh, the runner is gone.
+   */
+  readonly seen?: { readonly at: number; readonly isFresh: boolean };
+}
 
 /** How many starts of `run --once` are kept: enough for a median time between them. */
 export const STARTS = 9;

@@ -1,7 +1,11 @@
 /** Readers and sweeps beside open transactions and other hosts. */
 import { expect, test } from "bun:test";
 import { delivererOf } from "../../src/core/deliverer.ts";
+import { delivererText } from "../../src/core/overview.ts";
+import { grant } from "../../src/store/postgres/grants.ts";
 import { FOLD_EVERY } from "../../src/store/postgres/retention.ts";
+import { SCHEMA } from "../../src/store/postgres/schema.ts";
+import { freshRole } from "../fixtures/postgres/database.ts";
 import { PostgresWorld } from "../fixtures/postgres/world.ts";
 import { attempt, DAY_S, many, seqsOf, sweep, TOUCHY } from "../fixtures/store/reading.ts";
 import { CLAIM, FAILED, HOLDER, request, settlement } from "../fixtures/store/world.ts";
@@ -49,7 +53,7 @@ test("the series has how many waited, also if a move is folded late", async () =
   expect(await series()).toEqual(expected);
 });
 
-test("while one host folds, the others claim, read and sweep, and nothing counts twice", async () => {
+test("while one host folds, the others go on, and nothing counts twice", async () => {
   await using world = await PostgresWorld.open();
   await world.enterAll(many(2));
   const folder = await world.begin();
@@ -62,7 +66,7 @@ test("while one host folds, the others claim, read and sweep, and nothing counts
   expect(await world.store.figures()).toEqual(figures);
 });
 
-test("a runner that never sweeps folds too, a batch with each pass until nothing is left", async () => {
+test("a runner that never sweeps folds too, a batch with each pass", async () => {
   await using world = await PostgresWorld.open();
   await world.sql(
     `INSERT INTO dispatch_uncounted (at, kind, status)
@@ -122,6 +126,9 @@ test("a runner of another host is at work until it has been silent for 90 second
     is: "none",
     last: { how: "silent", endedAt: T0 + 30 },
   });
+  expect(delivererText(await deliverer(), null, world)).toMatch(
+    /^A runner was last heard of 1.* ago/,
+  );
   await world.claim();
   expect(await deliverer()).toMatchObject({ is: "running", since: T0 });
 });
@@ -133,4 +140,24 @@ test("a dry run stops after a thousand dispatches, and says so", async () => {
   const dry = await world.store.dryRun({ ...terms, settlementOf: (claim) => settlement(claim) });
   expect(dry.moves).toHaveLength(1_000);
   expect(dry.rolledBack).toEqual({ atMost: 1_000, isCut: true });
+});
+
+test("a role that may only look gets the same answers as the owner", async () => {
+  await using world = await PostgresWorld.open(SCHEMA);
+  await attempt(world, [{ max_attempts: 1 }, { ordering_key: "k" }], FAILED, TOUCHY);
+  const address = new URL(world.path);
+  address.username = await freshRole();
+  await grant(world.client, address.username, "look");
+  const page = { selection: {}, limit: 0, oldestFirst: true, after: null };
+  const answers = async (store: typeof world.store) => [
+    await store.find({ seq: 2 }),
+    await store.obstacles(await store.list(page)),
+    await store.waitingGroups({ faultyKinds: [], soundKinds: [], isFallbackFaulty: false }),
+    await store.figures(),
+    await store.samples(),
+    await store.deadLetters(),
+    await store.newDeaths(60),
+    await store.runners(),
+  ];
+  expect(await answers(await world.connect(address.href))).toEqual(await answers(world.store));
 });

@@ -2,7 +2,7 @@
 import type { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import { createStore } from "../../src/store/sqlite/engine.ts";
-import type { Runners } from "../../src/store/view.ts";
+import type { Runners } from "../../src/store/runners.ts";
 import { countedEntropy, enter, T0 } from "../fixtures/world.ts";
 import { type World, world } from "./world.ts";
 

@@ -1,8 +1,7 @@
 /** The part of the store that only reads, over PostgreSQL. */
 import type { StoreDeps } from "../entry.ts";
-import { type RunnerRow, runnersOf } from "../runners.ts";
+import { type RunnerRow, type Runners, runnersOf } from "../runners.ts";
 import type { ForReaders } from "../store.ts";
-import type { Runners } from "../view.ts";
 import { failing, openCircuits } from "./circuits.ts";
 import type { Client } from "./client.ts";
 import { deadLetters, deathsSeenAt, newDeaths } from "./deaths.ts";

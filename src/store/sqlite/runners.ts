@@ -4,8 +4,7 @@
  * the next one is late, so a dead cron does not look like an idle one.
  */
 import type { Entering } from "../delivery.ts";
-import { type RunnerRow, runnersOf, STARTS } from "../runners.ts";
-import type { Runners } from "../view.ts";
+import { type RunnerRow, type Runners, runnersOf, STARTS } from "../runners.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
 /**

@@ -60,7 +60,7 @@ forEachEngine((open) => {
     });
   });
 
-  test("an attempt whose runner vanished is lost, and the next claim is late from its end", async () => {
+  test("a vanished runner loses its attempt, and lag counts from its lease", async () => {
     await using world = await open();
     await world.enter({ max_attempts: 2 });
     for (const seconds of [1, 15 + 2 * DAY_S, 15]) {

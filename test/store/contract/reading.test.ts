@@ -39,8 +39,9 @@ forEachEngine((open) => {
   test("a list has neither payloads nor tokens", async () => {
     await using world = await open();
     await world.enter({ ack_required: true });
-    const { payload: _p, ack_token: _a, lock_token: _l, ...rest } = only(await world.claim());
-    expect(await world.store.list(ALL)).toEqual([{ ...rest, ...FREE }]);
+    const row = only(await world.claim());
+    const hidden = { payload: undefined, ack_token: undefined, lock_token: undefined };
+    expect<unknown>(await world.store.list(ALL)).toEqual([{ ...row, ...hidden, ...FREE }]);
   });
 
   test("a list has what matches every filter", async () => {

@@ -22,7 +22,7 @@ async function audit(world: World, action: string): Promise<unknown[]> {
 }
 
 forEachEngine((open) => {
-  test("a finished dispatch goes when its time is over, with its history and its dedup key", async () => {
+  test("an old finished dispatch goes, with its history and its dedup key", async () => {
     await using world = await open();
     const { store } = world;
     await attempt(world, [{ dedup_key: "d" }]);
@@ -71,7 +71,7 @@ forEachEngine((open) => {
     expect(only(await audit(world, "retry"))).not.toHaveProperty("last_error");
   });
 
-  test("an entry of an inbox stays while its message may come, or somebody may work on it", async () => {
+  test("an inbox entry stays while its message may come, or work may go on", async () => {
     await using world = await open();
     const { id } = await world.enter();
     const [other, old] = ["f".repeat(32), T0 - DAY_S];

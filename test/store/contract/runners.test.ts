@@ -30,7 +30,7 @@ forEachEngine((open) => {
     expect((await world.store.runners()).running).toMatchObject([{ holder: "b" }]);
   });
 
-  test("idle single runs are recorded every ten minutes, and the last busy one is kept", async () => {
+  test("idle single runs are noted every ten minutes; the last busy one stays", async () => {
     await using world = await open();
     await world.enter();
     await world.settle(only(await world.claim({}, { holder: "busy", enter: ONCE })));

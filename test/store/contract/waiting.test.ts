@@ -50,7 +50,7 @@ forEachEngine((open) => {
     expect(await groups(world, { soundKinds: ["ping"], isFallbackFaulty: true })).toEqual(sizes);
   });
 
-  test("dispatches behind the first of their key share its reason, unless that is its own", async () => {
+  test("a key shares the reason of its first dispatch, unless that one failed", async () => {
     await using world = await open();
     await attempt(
       world,

@@ -102,7 +102,7 @@ FROM (
   SELECT name, kind, reason, n FROM outbox.rises(NULL) WHERE name <> 'sample') parts
 GROUP BY name, kind, reason;
 
--- The samples as they are now, a row for each period. `waiting` is how many were pending at its end.
+-- The samples as they are now. `waiting` is how many were pending at the end of the period.
 CREATE VIEW outbox.dispatch_series AS
 SELECT at,
   coalesce(sum(n) FILTER (WHERE what = 'delivered'), 0) AS delivered,

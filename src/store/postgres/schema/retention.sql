@@ -1,5 +1,5 @@
--- Deletes what has been kept for long enough, by the rules of ../../sqlite/retention.ts. Locked rows
--- are passed over, so several hosts can sweep at once, and no open transaction holds a sweep up.
+-- Deletes what is old enough, by the rules of ../../sqlite/retention.ts. Locked rows are passed
+-- over, so several hosts can sweep at once, and no open transaction holds a sweep up.
 
 -- Deletes dispatches, their history, and their last errors in the audit. Returns those that are
 -- gone: a trigger of others may keep some.

@@ -66,7 +66,8 @@ export class Connection {
   }
 
   private async logIn(options: SQL.PostgresOrMySQLOptions): Promise<void> {
-    const connection = { ...options.connection, [DIRECT]: "on" };
+    // Without `options`, Bun would send PGOPTIONS.
+    const connection = { ...options.connection, options: "", [DIRECT]: "on" };
     const isDirect = await this.greet({ ...options, connection }).catch((error: unknown) => {
       if (sqlState(error) === "08P01") return false; // PgBouncer refuses settings in a login
       throw error;

@@ -80,7 +80,7 @@ const MEANINGS: readonly Meaning[] = [
   },
   {
     codes: /^3D000/,
-    kind: "no",
+    kind: "io", // as for a missing directory: no enqueue creates it
     what: "is not on its server",
     hint: "check the address, or create the database with createdb",
   },

@@ -1,0 +1,45 @@
+/** What `status` says about a server, and that its remedies help. */
+import { expect, test } from "bun:test";
+import { serverTroubles } from "../../src/core/server_troubles.ts";
+import { serverHealth } from "../../src/store/postgres/health.ts";
+import { Place } from "../cli/outbox.ts";
+import { until } from "../cli/running.ts";
+import { asUser, clientAt } from "../fixtures/postgres/connecting.ts";
+import { admin, freshDatabase, freshRole, freshSchema } from "../fixtures/postgres/database.ts";
+
+/** Returns the statements that a text suggests for psql. */
+function statementsIn(text: string): string[] {
+  return Array.from(text.matchAll(/psql [^\s?]+ -c '(.*?)'/g), ([, statement = ""]) => statement);
+}
+
+test("status names risky defaults and a read-only server", async () => {
+  await using schema = await freshSchema();
+  using place = new Place();
+  const role = await freshRole({ isSuperuser: true });
+  await using client = clientAt(asUser(role, schema.address));
+  const status = ["status", "--db", client.address];
+  await admin.run(`ALTER ROLE ${role} SET synchronous_commit = off;
+    ALTER ROLE ${role} SET default_transaction_isolation = serializable`);
+  const risky = await place.here(status, { stdout: /synchronous_commit off.*uses SERIALIZABLE/s });
+  for (const statement of statementsIn(risky)) await client.run(statement);
+  expect(await place.here(status, { stdout: /All is well/ })).not.toMatch(/commit|SERIALIZABLE/);
+
+  await admin.run(`ALTER ROLE ${role} SET default_transaction_read_only = on`);
+  const stopped = await place.here(status, { code: 1, stdout: /the server is read-only/ });
+  expect(await client.all(statementsIn(stopped)[0] ?? "")).not.toEqual([]);
+});
+
+test("an old snapshot is named with the way to end it", async () => {
+  await using database = await freshDatabase();
+  await using client = clientAt(database.address);
+  await database.db.run(`SET application_name = pg_dump`);
+  await database.db.run(`BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1`);
+  expect((await serverHealth(client)).oldSnapshot).toBeNull();
+  const [old] = serverTroubles(await serverHealth(client, 0), {
+    path: client.address,
+    source: "team",
+  });
+  expect(old?.why).toEndWith("the server of team keeps an old snapshot for pg_dump (postgres)");
+  for (const statement of statementsIn(JSON.stringify(old))) await client.run(statement);
+  await until(async () => (await serverHealth(client, 0)).oldSnapshot === null);
+});

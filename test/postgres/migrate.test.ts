@@ -1,0 +1,62 @@
+/** Who creates an outbox on a server, and how its schema moves forward. */
+import { expect, test } from "bun:test";
+import { grant } from "../../src/store/postgres/grants.ts";
+import { prepare } from "../../src/store/postgres/migrate.ts";
+import { SCHEMA } from "../../src/store/postgres/schema.ts";
+import { ID, Place } from "../cli/outbox.ts";
+import { asUser, clientAt, failureOf } from "../fixtures/postgres/connecting.ts";
+import { freshDatabase, freshRole, freshSchema } from "../fixtures/postgres/database.ts";
+
+const ENQUEUE = ["enqueue", "--kind", "k", "--to", "d"];
+
+test("only an empty database gets an outbox without being asked, and only once", async () => {
+  await using database = await freshDatabase();
+  using place = new Place();
+  const db = ["--db", database.address];
+  for (const command of [["show", "1"], ["migrate"]])
+    await place.here([...command, ...db], { code: 1, stderr: /no outbox in database/ });
+  await Promise.all([1, 2, 3, 4].map(() => place.here([...ENQUEUE, ...db], { stdout: ID })));
+  expect(await place.look(["ls", ...db])).toHaveLength(4);
+
+  await database.db.run(`CREATE TABLE orders ()`);
+  const second = ["--db", `${database.address}?schema=order`];
+  await place.here([...ENQUEUE, ...second], { code: 74, stderr: /other tables.*--install/s });
+  await place.here(["migrate", "--install", ...second], { stdout: `${second[1]} has schema 1\n` });
+  await place.here([...ENQUEUE, ...second], { stdout: ID });
+  expect(await place.look(["ls", ...second])).toHaveLength(1);
+});
+
+test.each(["dispatch_outbox", "dispatch_schema"])("a foreign table %s is refused", async (name) => {
+  await using schema = await freshSchema(`CREATE TABLE outbox.${name} AS SELECT 1 AS version`);
+  using place = new Place();
+  for (const command of [ENQUEUE, ["migrate", "--install"]])
+    await place.here([...command, "--db", schema.address], {
+      code: 74,
+      stderr: /is not an outbox/,
+    });
+});
+
+test("steps run once, all or none, keep the rights, and never lead back", async () => {
+  await using schema = await freshSchema();
+  await using one = clientAt(schema.address);
+  await using other = clientAt(schema.address);
+  const role = await freshRole();
+  await grant(one, role, "look");
+  const steps = [SCHEMA, `CREATE TABLE outbox.added ()`];
+  const terms = { missing: "refuse", older: "bring forward" } as const;
+  const older = await failureOf(prepare(one, { ...terms, older: "refuse" }, steps));
+  expect(older.about).toEqual({ is: "older" });
+  await failureOf(prepare(one, terms, [...steps, `SELECT 1 / 0`]));
+  await Promise.all([prepare(one, terms, steps), prepare(other, terms, steps)]);
+  await using viewer = clientAt(asUser(role, schema.address));
+  expect(await viewer.all(`TABLE outbox.added`)).toEqual([]);
+  using place = new Place();
+  for (const command of [ENQUEUE, ["ls"], ["migrate"]])
+    await place.here([...command, "--db", schema.address], { code: 78, stderr: /has schema 2/ });
+});
+
+test("migrate notices a missing part", async () => {
+  await using schema = await freshSchema(`${SCHEMA}; DROP FUNCTION outbox.handled`);
+  using place = new Place();
+  await place.here(["migrate", "--db", schema.address], { code: 74, stderr: /handled is missing/ });
+});

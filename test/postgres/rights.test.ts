@@ -1,0 +1,84 @@
+/** What a role can do with each right, and that it can do no more. The owner is no superuser. */
+import { afterAll, expect, test } from "bun:test";
+import { inProcess } from "../cli/in_process.ts";
+import { Workstation } from "../cli/running.ts";
+import { asUser, clientAt, failureOf } from "../fixtures/postgres/connecting.ts";
+import { admin, freshRole, freshSchema, uniqueName } from "../fixtures/postgres/database.ts";
+
+const schema = await freshSchema("");
+const place = new Workstation().settings({ dispatch: { notify_template: ["true"] } });
+afterAll(async () => {
+  place[Symbol.dispose]();
+  await schema[Symbol.asyncDispose]();
+});
+
+const as = (role: string): string[] => ["--db", asUser(encodeURIComponent(role), schema.address)];
+const owner = await freshRole();
+await admin.run(`ALTER SCHEMA ${schema.name} OWNER TO ${owner}`);
+const roles = { enqueue: await freshRole(), look: await freshRole(), run: await freshRole() };
+for (const [right, role] of Object.entries(roles))
+  await place.here(["migrate", "--install", "--grant", role, right, ...as(owner)], {
+    stdout: new RegExp(`has schema 1, and ${role} may ${right}\n$`),
+  });
+const stranger = await freshRole();
+
+const BATCH = `{"kind":"k","deliver_to":"d","ordering_key":"a"}\n`.repeat(2);
+
+// Each line works on what the lines before have left.
+test.each([
+  ["enqueue --kind k --to d --dedup-key a --ordering-key a", "enqueue run"],
+  ["enqueue --batch -", "enqueue run"],
+  ["revive s --reset-epoch 2000000000", "enqueue run"],
+  ["hold --kind k", "run"],
+  ["ls", "look run"],
+  ["show 1", "look run"],
+  ["stats --json", "look run"],
+  ["status", "look run"],
+  ["resume --kind k", "run"],
+  ["cancel 1", "run"],
+  ["retry 1", "run"],
+  ["run --once --dry-run", "run"],
+  ["run --once", "run"],
+  ["enqueue --kind k --to d --now", "run"],
+  ["inbox run 1 -- true", "run"],
+  ["purge 1", "run"],
+  ["purge --status delivered", "run"],
+  ["enqueue --kind k --to e", "enqueue run"],
+  ["move --all --into default", "run"],
+  [`migrate --grant ${stranger} look`, ""],
+])("%s is for: %s", async (line, allowed) => {
+  for (const [right, role] of Object.entries({ nothing: stranger, ...roles })) {
+    const env = place.env({ OUTBOX_DB: asUser(role, schema.address) });
+    const { code, stdout, stderr } = await inProcess(line.split(" "), {
+      cwd: place.home,
+      env,
+      stdin: BATCH,
+    });
+    const isDenied = /permission\s+denied|only the owner/.test(stdout + stderr);
+    const said = `${right}: ${stdout}${stderr}`;
+    expect(isDenied, said).toBe(!allowed.includes(right));
+    // The exit code of `status` is its verdict.
+    if (line !== "status") expect(code, said).toBe(isDenied ? 77 : 0);
+  }
+});
+
+test("the functions for programs are open to enqueue, and closed to look", async () => {
+  await using program = clientAt(asUser(roles.enqueue, schema.address));
+  await using viewer = clientAt(asUser(roles.look, schema.address));
+  for (const call of [`enqueue('k', 'd')`, `handled(repeat('a', 32))`, `lock_keys('{a}')`]) {
+    await program.run(`SELECT outbox.${call}::text`);
+    expect((await failureOf(viewer.run(`SELECT outbox.${call}`))).kind).toBe("permission");
+  }
+});
+
+test("a grant takes any name of a role, and refuses what is none", async () => {
+  const role = `${uniqueName()} "Ü"; --`;
+  await admin.run(`CREATE ROLE "${role.replaceAll('"', '""')}" LOGIN`);
+  const answer = await place.look(["migrate", "--grant", role, "look", ...as(owner)]);
+  expect(answer).toMatchObject([{ schema: 1, granted: { role, right: "look" } }]);
+  await place.look(["stats", ...as(role)]);
+  const grant = ["migrate", "--grant", "public"];
+  await place.here([...grant, "run", ...as(owner)], { code: 1, stderr: /knows no role public/ });
+  await place.here([...grant, ...as(owner)], { code: 2, stderr: /needs a role and a right/ });
+  await place.here([...grant, "run"], { code: 2, stderr: /is for PostgreSQL/ });
+});

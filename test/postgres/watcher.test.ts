@@ -1,0 +1,40 @@
+/** The watcher of a server. While it listens, only a notification makes it report a change. */
+import { expect, test } from "bun:test";
+import { ServerWatcher } from "../../src/store/postgres/watcher.ts";
+import { watchDatabase } from "../../src/store/watcher.ts";
+import { until } from "../cli/running.ts";
+import { admin, SERVER_URL, uniqueName } from "../fixtures/postgres/database.ts";
+import { Relay } from "../fixtures/postgres/relay.ts";
+
+test("it hears the server, looks while that is away, and then listens at another host", async () => {
+  const schema = uniqueName();
+  using first = await Relay.to(`${SERVER_URL}/postgres?schema=${schema}`);
+  using second = await Relay.to(SERVER_URL);
+  second.isRefusing = true;
+  const address = first.address.replace("/postgres?", `,${new URL(second.address).host}$&`);
+  let changes = 0;
+  using stack = new DisposableStack();
+  const watcher = new ServerWatcher(address, () => (changes += 1), { credentials: () => ({}) });
+  stack.defer(() => watcher.close());
+  const hears = async (): Promise<void> => {
+    await until(() => watcher.isListening);
+    changes = 0;
+    await admin.run(`NOTIFY ${schema}, 'the echo of another runner'; NOTIFY ${schema}`);
+    await until(() => changes > 0);
+    expect([changes, watcher.isListening]).toEqual([1, true]);
+  };
+  await hears();
+  first.isRefusing = true;
+  first.cut();
+  await until(() => changes > 1);
+  second.isRefusing = false;
+  await hears();
+});
+
+test("for a viewer it reports changes without a connection", async () => {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const watcher = watchDatabase("postgres://127.0.0.1:1/d", resolve);
+  await promise;
+  watcher.close();
+  expect(watcher.check()).toBe("same");
+});

@@ -17,6 +17,18 @@ export interface ServerHealth {
   /** Whether there are standbys, and a commit waits for none of them. */
   readonly hasAsynchronousStandby: boolean;
   readonly oldSnapshot: OldSnapshot | null;
+  readonly advice: Advice;
+}
+
+/** The statements that a person can run to look into a trouble, or to end it. */
+export interface Advice {
+  readonly commitDurably: string;
+  readonly readCommitted: string;
+  readonly standbys: string;
+  readonly primary: string;
+  readonly whyReadOnly: string;
+  readonly activityOf: (pid: number) => string;
+  readonly terminate: (pid: number) => string;
 }
 
 /** A transaction for which the server keeps old versions of rows. Each claim steps over them. */
@@ -36,31 +48,30 @@ const NOTE = { weight: "kept", tone: "waits" } as const;
 
 export function serverTroubles(health: ServerHealth, where: Where): readonly Trouble[] {
   const server = serverOf(where);
-  const set = (setting: string): Remedy =>
-    inPsql("Change it", `ALTER ROLE CURRENT_USER SET ${setting}`, where);
+  const { advice } = health;
   return [
     health.isReadOnly && readOnlyTrouble(health, where),
-    health.oldSnapshot !== null && snapshotTrouble(health.oldSnapshot, where),
+    health.oldSnapshot !== null && snapshotTrouble(health.oldSnapshot, advice, where),
     health.commitsEarly &&
       trouble({
         ...NOTE,
         why: `A crash may lose messages: ${server} has synchronous_commit off`,
         then: "This concerns programs that enqueue by SQL. Commands turn it on for themselves.",
-        remedies: [set("synchronous_commit = on")],
+        remedies: [inPsql("Turn it on", advice.commitDurably, where)],
       }),
     health.hasAsynchronousStandby &&
       trouble({
         ...NOTE,
         why: `A failover may lose messages: ${server} waits for no standby`,
         then: "It waits if synchronous_standby_names names one, and synchronous_commit is on.",
-        remedies: [inPsql("See the standbys", "TABLE pg_stat_replication", where)],
+        remedies: [inPsql("See the standbys", advice.standbys, where)],
       }),
     !health.isolation.startsWith("read ") &&
       trouble({
         ...NOTE,
         why: `Programs may have to try again: ${server} uses ${health.isolation.toUpperCase()}`,
         then: "If two enqueue one dedup key by SQL at once, one gets an error and not the first id.",
-        remedies: [set('default_transaction_isolation = "read committed"')],
+        remedies: [inPsql("Change it", advice.readCommitted, where)],
       }),
     health.isPooled &&
       trouble({
@@ -71,8 +82,7 @@ export function serverTroubles(health: ServerHealth, where: Where): readonly Tro
   ].filter((each) => each !== false);
 }
 
-function readOnlyTrouble({ isStandby }: ServerHealth, where: Where): Trouble {
-  const origin = "SELECT name, setting, source FROM pg_settings WHERE name ~ $$_read_only$$";
+function readOnlyTrouble({ isStandby, advice }: ServerHealth, where: Where): Trouble {
   return trouble({
     // Runners with another address may well send from the primary of a standby.
     weight: where.source !== null ? "source" : isStandby ? "all" : "stops",
@@ -83,13 +93,17 @@ function readOnlyTrouble({ isStandby }: ServerHealth, where: Where): Trouble {
       : "New messages are refused. Stored ones go out as soon as it takes writes.",
     remedies: [
       isStandby
-        ? inPsql("Find its primary", "SELECT sender_host FROM pg_stat_wal_receiver", where)
-        : inPsql("Find out why", origin, where),
+        ? inPsql("Find its primary", advice.primary, where)
+        : inPsql("Find out why", advice.whyReadOnly, where),
     ],
   });
 }
 
-function snapshotTrouble({ pid, role, program, openS }: OldSnapshot, where: Where): Trouble {
+function snapshotTrouble(
+  { pid, role, program, openS }: OldSnapshot,
+  advice: Advice,
+  where: Where,
+): Trouble {
   const who = program === "" ? role : `${program} (${role})`;
   const age = openS === null ? "long" : shortDuration(openS * 1_000);
   return trouble({
@@ -97,8 +111,8 @@ function snapshotTrouble({ pid, role, program, openS }: OldSnapshot, where: Wher
     why: `Sending slows down: ${serverOf(where)} keeps an old snapshot for ${who}`,
     then: `Its transaction has been open for ${age}. Sending is fast again when it ends.`,
     remedies: [
-      inPsql("See what it does", `SELECT query FROM pg_stat_activity WHERE pid = ${pid}`, where),
-      inPsql("Roll it back", `SELECT pg_terminate_backend(${pid})`, where),
+      inPsql("See what it does", advice.activityOf(pid), where),
+      inPsql("Roll it back", advice.terminate(pid), where),
     ],
   });
 }

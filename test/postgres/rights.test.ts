@@ -21,6 +21,7 @@ for (const [right, role] of Object.entries(roles))
     stdout: new RegExp(`has schema 1, and ${role} may ${right}\n$`),
   });
 const stranger = await freshRole();
+await place.enqueue({}); // makes the file into which `move` moves
 
 const BATCH = `{"kind":"k","deliver_to":"d","ordering_key":"a"}\n`.repeat(2);
 

@@ -1,5 +1,5 @@
 /** Asks a server for what `status` should say about it. Any role may ask. */
-import type { OldSnapshot, ServerHealth } from "../../core/server_troubles.ts";
+import type { Advice, OldSnapshot, ServerHealth } from "../../core/server_troubles.ts";
 import type { Client } from "./client.ts";
 import type { Queries } from "./queries.ts";
 
@@ -7,10 +7,20 @@ const OLD_S = 300;
 /** The server hides since when other roles work, but not how many transactions began since. */
 const OLD_TRANSACTIONS = 100_000;
 
+const ADVICE: Advice = {
+  commitDurably: `ALTER ROLE CURRENT_USER SET synchronous_commit = on`,
+  readCommitted: `ALTER ROLE CURRENT_USER SET default_transaction_isolation = "read committed"`,
+  standbys: `SELECT application_name, client_addr, sync_state FROM pg_stat_replication`,
+  primary: `SELECT sender_host, sender_port FROM pg_stat_wal_receiver`,
+  whyReadOnly: `SELECT name, setting, source FROM pg_settings WHERE name ~ $$_read_only$$`,
+  activityOf: (pid) => `SELECT query FROM pg_stat_activity WHERE pid = ${pid}`,
+  terminate: (pid) => `SELECT pg_terminate_backend(${pid})`,
+};
+
 /** @param oldS the age from which a snapshot counts as old */
 export async function serverHealth(client: Client, oldS = OLD_S): Promise<ServerHealth> {
   // `reset_val` is the default that programs get, and that our own connection has overridden.
-  const settings = await client.value<Omit<ServerHealth, "isPooled" | "oldSnapshot">>(
+  const settings = await client.value<Omit<ServerHealth, "isPooled" | "oldSnapshot" | "advice">>(
     `SELECT json_build_object(
        'isStandby', pg_is_in_recovery(),
        'isReadOnly', current_setting('transaction_read_only') = 'on',
@@ -25,7 +35,12 @@ export async function serverHealth(client: Client, oldS = OLD_S): Promise<Server
            SELECT FROM pg_stat_replication r JOIN pg_stat_activity a USING (pid)
            WHERE a.datid IS NULL AND r.application_name <> 'pg_basebackup'))`,
   );
-  return { ...settings, isPooled: client.isPooled, oldSnapshot: await oldSnapshot(client, oldS) };
+  return {
+    ...settings,
+    isPooled: client.isPooled,
+    oldSnapshot: await oldSnapshot(client, oldS),
+    advice: ADVICE,
+  };
 }
 
 /** A vacuum has a snapshot too, but keeps no rows with it. */

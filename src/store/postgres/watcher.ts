@@ -20,12 +20,11 @@ export class ServerWatcher {
   private readonly onChange: () => void;
   private readonly closing = new AbortController();
   private readonly timer: Timer;
-  private readonly token = crypto.randomUUID();
   private connection: Connection | null = null;
   private hasEcho = false;
   private onEcho = (): void => {};
-  /** When to check the connection next, on the monotonic clock. */
-  private checkAtMs = 0;
+  /** The time until the next check of the connection. Infinite during one, and once deaf. */
+  private checkInMs = 0;
 
   /** @param terms null for a watcher that does not listen */
   constructor(address: string, onChange: () => void, terms: ListenTerms | null) {
@@ -42,7 +41,7 @@ export class ServerWatcher {
   /** The caller has connected anew, perhaps to another host. So this connection is in doubt. */
   opened(): void {
     this.hasEcho = false;
-    if (this.checkAtMs !== Infinity) this.checkAtMs = 0;
+    if (this.checkInMs !== Infinity) this.checkInMs = 0;
   }
 
   close(): void {
@@ -55,11 +54,12 @@ export class ServerWatcher {
   private tick(terms: ListenTerms | null): void {
     if (this.hasEcho && !this.isListening) this.opened();
     if (!this.isListening) this.onChange();
-    if (terms !== null && performance.now() >= this.checkAtMs) void this.check(terms);
+    this.checkInMs -= LOOK_MS;
+    if (terms !== null && this.checkInMs <= 0) void this.check(terms);
   }
 
   private async check(terms: ListenTerms): Promise<void> {
-    this.checkAtMs = Infinity;
+    this.checkInMs = Infinity;
     // The store of the caller meets the same errors, and reports them.
     const result = await this.echo(terms).catch(() => "away");
     if (this.closing.signal.aborted) return;
@@ -71,7 +71,7 @@ export class ServerWatcher {
         `database ${this.address} is behind a pooler that passes no notifications on, ` +
           "so the runner looks four times a second",
       );
-    else this.checkAtMs = performance.now() + (this.hasEcho ? ECHO_AGAIN_MS : RECONNECT_MS);
+    else this.checkInMs = this.hasEcho ? ECHO_AGAIN_MS : RECONNECT_MS;
   }
 
   /** Notifies itself, because behind a pooler LISTEN can succeed and then hear nothing. */
@@ -82,14 +82,14 @@ export class ServerWatcher {
       this.connection = await connect(server, this.closing.signal);
       await this.connection.listen(schema, (payload) => {
         if (payload === "") this.onChange();
-        else if (payload === this.token) this.onEcho();
+        else this.onEcho(); // that of another runner proves as much
       });
     }
     if (!this.connection.takesWrites) return "away";
     const echo = new Promise<"heard">((resolve) => {
       this.onEcho = () => resolve("heard");
     });
-    await this.connection.send(`NOTIFY "${schema}", '${this.token}'`);
+    await this.connection.send(`NOTIFY "${schema}", 'echo'`);
     const silence = this.connection.isPooled ? "swallowed" : "away";
     return within(ECHO_MS, echo).catch(() => silence);
   }

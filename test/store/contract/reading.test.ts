@@ -41,7 +41,8 @@ forEachEngine((open) => {
     await world.enter({ ack_required: true });
     const row = only(await world.claim());
     const hidden = { payload: undefined, ack_token: undefined, lock_token: undefined };
-    expect<unknown>(await world.store.list(ALL)).toEqual([{ ...row, ...hidden, ...FREE }]);
+    const listed: unknown = await world.store.list(ALL);
+    expect(listed).toEqual([{ ...row, ...hidden, ...FREE }]);
   });
 
   test("a list has what matches every filter", async () => {

@@ -29,7 +29,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true });
 });
 
-/** Bun reads this as 127.0.0.1, but an address counts it as another machine. */
+/** This leads to 127.0.0.1, but an address counts it as another machine. */
 const REMOTE = "[::ffff:127.0.0.1]";
 
 function addressOf(host: string, query: string, url = server.url): string {

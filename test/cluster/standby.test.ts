@@ -1,0 +1,68 @@
+/** An address with a standby and its primary: which host is used, and what `status` says. */
+import { expect, test } from "bun:test";
+import { rmSync } from "node:fs";
+import { serverHealth } from "../../src/store/postgres/health.ts";
+import { ServerWatcher } from "../../src/store/postgres/watcher.ts";
+import { ID, Place } from "../cli/outbox.ts";
+import { until } from "../cli/running.ts";
+import { clientAt, logIn } from "../fixtures/postgres/connecting.ts";
+import { uniqueName } from "../fixtures/postgres/database.ts";
+import { findPrograms, SERVER_USER } from "../fixtures/postgres/programs.ts";
+import { freePort, startServer } from "../fixtures/postgres/server.ts";
+
+const ENQUEUE = ["enqueue", "--kind", "k", "--to", "d", "--db"];
+
+/** Starts a standby, and returns its address. */
+async function standbyOf(primary: string, stack: AsyncDisposableStack): Promise<string> {
+  await using client = clientAt(primary);
+  const rules = Bun.file(await client.value<string>(`SHOW hba_file`));
+  await rules.write("host all,replication all 127.0.0.1/32 trust\n");
+  await client.run(`SELECT pg_reload_conf()`);
+  const { bin } = await findPrograms();
+  const [data, port] = [`/tmp/outbox-standby-${uniqueName()}`, String(freePort())];
+  stack.defer(() => rmSync(data, { recursive: true, force: true }));
+  const start = (program: string, ...args: string[]): Bun.Subprocess =>
+    Bun.spawn([`${bin}/${program}`, "-D", data, ...args], {
+      cwd: "/",
+      stderr: "ignore",
+      ...SERVER_USER,
+    });
+  expect(await start("pg_basebackup", "-d", primary, "-RN", "-c", "fast").exited).toBe(0);
+  const server = stack.use(
+    start("postgres", "-h", "127.0.0.1", "-p", port, "-k", "", "-N", "300", "-F"),
+  );
+  stack.defer(() => server.kill("SIGQUIT"));
+  const address = `postgres://postgres@127.0.0.1:${port}/postgres`;
+  await until(async () => (await logIn(address)) === "ok");
+  return address;
+}
+
+test("writers and the watcher pass a standby over, until it is promoted", async () => {
+  await using stack = new AsyncDisposableStack();
+  const place = stack.use(new Place());
+  const server = stack.use(await startServer());
+  const primary = `${server.url}/postgres`;
+  await place.here(["migrate", "--install", "--db", primary], { stdout: /has schema/ });
+  const standby = await standbyOf(primary, stack);
+  const both = primary.replace("@", `@${new URL(standby).host},`);
+  const [writer, follower] = [stack.use(clientAt(both)), stack.use(clientAt(standby))];
+  const watcher = new ServerWatcher(both, () => {}, { credentials: () => ({}) });
+  stack.defer(() => watcher.close());
+
+  await until(async () => (await serverHealth(writer)).hasAsynchronousStandby);
+  await place.here(["status", "--db", both], { stdout: /the server waits for no standby/ });
+  await place.here(["status", "--db", standby], { code: 1, stdout: /the server is a standby/ });
+  const { advice } = await serverHealth(follower);
+  expect([await writer.run(advice.standbys), await follower.run(advice.primary)]).toEqual([1, 1]);
+  await place.here([...ENQUEUE, standby], { code: 75, stderr: /takes no writes/ });
+  await place.here([...ENQUEUE, both], { stdout: ID });
+  await until(async () => (await place.look(["ls", "--db", standby])).length === 1);
+  await until(() => watcher.isListening);
+
+  await server[Symbol.asyncDispose]();
+  await until(() => !watcher.isListening);
+  await follower.run(`SELECT pg_promote()`);
+  await until(() => watcher.isListening);
+  await place.here([...ENQUEUE, both], { stdout: ID });
+  expect(await writer.run(`TABLE outbox.dispatch_outbox`)).toBe(2);
+});

@@ -12,7 +12,5 @@ function inStep(path, locked) {
   return read(manifest).version === locked.version;
 }
 
-const wrong = Object.entries(read("package-lock.json").packages).find(
-  ([path, locked]) => path !== "" && !inStep(path, locked),
-);
+const wrong = Object.entries(read("package-lock.json").packages).find(([path, locked]) => path !== "" && !inStep(path, locked));
 process.exit(wrong === undefined ? 0 : 1);

@@ -29,39 +29,11 @@ import { type Id } from "./library/arguments.js";
 import type { AckOutcome, OperatorOutcome } from "./store/operations.js";
 import { type Listed } from "./store/view.js";
 export { OutboxError, type Trouble } from "./core/errors.js";
-export {
-  deliver,
-  type DeliverOptions,
-  type Delivery,
-  type Handler,
-  type HandlerInput,
-} from "./library/deliver.js";
-export {
-  cancel,
-  type OperatorOptions,
-  purge,
-  type PurgeOptions,
-  retry,
-  type RetryOptions,
-} from "./library/change.js";
+export { deliver, type DeliverOptions, type Delivery, type Handler, type HandlerInput, } from "./library/deliver.js";
+export { cancel, type OperatorOptions, purge, type PurgeOptions, retry, type RetryOptions, } from "./library/change.js";
 export * as inbox from "./library/inbox.js";
 export type { Begun, InboxClaim } from "./library/inbox.js";
-export type {
-  AckOutcome,
-  Answer,
-  Changed,
-  ChangeFilter,
-  Claim,
-  ClaimedAnswer,
-  ClaimOptions,
-  Dispatch,
-  EnqueueRequest,
-  Filter,
-  Id,
-  Listed,
-  OperatorOutcome,
-  Status,
-};
+export type { AckOutcome, Answer, Changed, ChangeFilter, Claim, ClaimedAnswer, ClaimOptions, Dispatch, EnqueueRequest, Filter, Id, Listed, OperatorOutcome, Status, };
 /**
  * Adds the outbox tables to a database that does not have them, and brings older ones up to date.
  * Changes nothing else in the file. A program may call it at every start.
@@ -86,27 +58,23 @@ export declare function install(db: Database): void;
  * @example const { claim, refusal } = enqueue(db, request, { claim: true })
  */
 export declare function enqueue(db: Database, request: EnqueueRequest): Answer;
-export declare function enqueue(
-  db: Database,
-  request: EnqueueRequest,
-  options: ClaimOptions,
-): ClaimedAnswer;
+export declare function enqueue(db: Database, request: EnqueueRequest, options: ClaimOptions): ClaimedAnswer;
 export interface RevivalOptions {
-  /**
-   * When the seats may work again, epoch seconds. 0 means unknown: the heartbeats then never
-   * expire.
-   */
-  readonly reset_epoch: number;
-  /** How many seconds after the reset a heartbeat expires; 3600 by default. */
-  readonly ttl_seconds?: number | undefined;
-  /** A text for the seats, besides the time of the reset. */
-  readonly text?: string | undefined;
-  readonly ack_required?: boolean | undefined;
-  readonly max_attempts?: number | undefined;
-  /**
-   * When the heartbeats are first sent, epoch seconds; at the reset by default. 0 means at once.
-   */
-  readonly not_before?: number | undefined;
+    /**
+     * When the seats may work again, epoch seconds. 0 means unknown: the heartbeats then never
+     * expire.
+     */
+    readonly reset_epoch: number;
+    /** How many seconds after the reset a heartbeat expires; 3600 by default. */
+    readonly ttl_seconds?: number | undefined;
+    /** A text for the seats, besides the time of the reset. */
+    readonly text?: string | undefined;
+    readonly ack_required?: boolean | undefined;
+    readonly max_attempts?: number | undefined;
+    /**
+     * When the heartbeats are first sent, epoch seconds; at the reset by default. 0 means at once.
+     */
+    readonly not_before?: number | undefined;
 }
 /**
  * Enqueues one `revival_ping` for each seat, all or none (docs/decisions.md#heartbeats). A second
@@ -115,11 +83,7 @@ export interface RevivalOptions {
  * @throws OutboxError as `enqueue`
  * @example revive(db, ["seat-1", "seat-2"], { reset_epoch: 1767225600 }).map((answer) => answer.id)
  */
-export declare function revive(
-  db: Database,
-  seats: readonly string[],
-  options: RevivalOptions,
-): Answer[];
+export declare function revive(db: Database, seats: readonly string[], options: RevivalOptions): Answer[];
 /**
  * Records that the consumer has received the message (docs/decisions.md#acknowledgement). A second
  * call with the right token returns `already_acked`.
@@ -137,11 +101,11 @@ export declare function ack(db: Database, id: Id, token: string): AckOutcome;
 export declare function get(db: Database, id: Id): Dispatch | null;
 /** Which dispatches `list` returns, and how many. */
 export interface ListFilter extends Filter {
-  /** The most dispatches to return; 50 by default. 0 means all. */
-  readonly limit?: number | undefined;
-  readonly oldest_first?: boolean | undefined;
-  /** Continues after this `seq`: the last one of the previous page. */
-  readonly after?: number | undefined;
+    /** The most dispatches to return; 50 by default. 0 means all. */
+    readonly limit?: number | undefined;
+    readonly oldest_first?: boolean | undefined;
+    /** Continues after this `seq`: the last one of the previous page. */
+    readonly after?: number | undefined;
 }
 /**
  * Lists dispatches in the order of their commits, newest first by default. Rows have no payload and

@@ -4,17 +4,14 @@ import { type CheckedRequest } from "./request.js";
 /** The kind of these messages. It selects their route. */
 export declare const ALERT_KIND = "dead_letter";
 export interface AlertTerms {
-  /** The destination of alerts. */
-  readonly to: string;
-  readonly maxAttempts: number;
-  /** How to name the messages of this database to people. */
-  readonly naming: Naming;
+    /** The destination of alerts. */
+    readonly to: string;
+    readonly maxAttempts: number;
+    /** How to name the messages of this database to people. */
+    readonly naming: Naming;
 }
 /** What an alert needs to know of the dispatch that died. */
-export type Dead = Pick<
-  Dispatch,
-  "seq" | "id" | "kind" | "deliver_to" | "attempt" | "reason_code" | "last_error"
->;
+export type Dead = Pick<Dispatch, "seq" | "id" | "kind" | "deliver_to" | "attempt" | "reason_code" | "last_error">;
 /**
  * Makes both alerts of the hour in which a dispatch died. `first` is due at once and tells of this
  * death. `more` is due when the hour is over and says that others died, too. The caller enqueues
@@ -22,11 +19,7 @@ export type Dead = Pick<
  * alerts at most.
  * @param now epoch seconds
  */
-export declare function alertsOf(
-  dead: Dead,
-  now: number,
-  { to, maxAttempts, naming }: AlertTerms,
-): {
-  readonly first: CheckedRequest;
-  readonly more: CheckedRequest;
+export declare function alertsOf(dead: Dead, now: number, { to, maxAttempts, naming }: AlertTerms): {
+    readonly first: CheckedRequest;
+    readonly more: CheckedRequest;
 };

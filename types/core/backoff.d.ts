@@ -1,8 +1,8 @@
 export interface Backoff {
-  readonly baseMs: number;
-  readonly maxMs: number;
-  /** From 0 to 1. Each wait is multiplied by a random factor in [1 - jitter, 1 + jitter]. */
-  readonly jitter: number;
+    readonly baseMs: number;
+    readonly maxMs: number;
+    /** From 0 to 1. Each wait is multiplied by a random factor in [1 - jitter, 1 + jitter]. */
+    readonly jitter: number;
 }
 /** The waits without jitter are 60, 120, 240, 480, 960 and 1800 s (docs/decisions.md#backoff). */
 export declare const DEFAULT_BACKOFF: Backoff;

@@ -7,36 +7,36 @@
  * machine sleeps, and nobody can set it.
  */
 export interface MachineTime {
-  /** Identifies the boot from which `s` counts. No two machines share one. */
-  readonly boot: string;
-  readonly s: number;
+    /** Identifies the boot from which `s` counts. No two machines share one. */
+    readonly boot: string;
+    readonly s: number;
 }
 export interface Clock {
-  /** Wall clock in epoch seconds, to the millisecond. Due times and leases use it. */
-  now(): number;
-  /** Monotonic clock in milliseconds. Timeouts use it. */
-  monotonicMs(): number;
-  /** Leases use this clock beside the wall clock. Null if this machine does not have it. */
-  machine(): MachineTime | null;
-  /**
-   * Resolves after `ms` milliseconds, or at once when `signal` aborts. With 0 it resolves after one
-   * turn of the event loop. Never rejects.
-   */
-  sleep(ms: number, signal?: AbortSignal): Promise<void>;
+    /** Wall clock in epoch seconds, to the millisecond. Due times and leases use it. */
+    now(): number;
+    /** Monotonic clock in milliseconds. Timeouts use it. */
+    monotonicMs(): number;
+    /** Leases use this clock beside the wall clock. Null if this machine does not have it. */
+    machine(): MachineTime | null;
+    /**
+     * Resolves after `ms` milliseconds, or at once when `signal` aborts. With 0 it resolves after one
+     * turn of the event loop. Never rejects.
+     */
+    sleep(ms: number, signal?: AbortSignal): Promise<void>;
 }
 /** Local time. `utcOffsetS` returns the seconds to add to UTC at an instant in epoch seconds. */
 export interface Zone {
-  utcOffsetS(epochS: number): number;
+    utcOffsetS(epochS: number): number;
 }
 export interface Entropy {
-  /** A time-ordered UUID in 32 hex digits: the id of a dispatch. */
-  id(): string;
-  /** A random UUID with hyphens: the id of the envelope. */
-  signalId(): string;
-  /** 128 random bits in 32 hex digits: a lock token or an acknowledgement token. */
-  token(): string;
-  /** Uniform in [0, 1). */
-  random(): number;
+    /** A time-ordered UUID in 32 hex digits: the id of a dispatch. */
+    id(): string;
+    /** A random UUID with hyphens: the id of the envelope. */
+    signalId(): string;
+    /** 128 random bits in 32 hex digits: a lock token or an acknowledgement token. */
+    token(): string;
+    /** Uniform in [0, 1). */
+    random(): number;
 }
 /**
  * What this process can find out about another one. `unknown`: the other process has another host
@@ -45,8 +45,8 @@ export interface Entropy {
 export type Standing = "alive" | "gone" | "unknown";
 /** One moment on both clocks. Waits use the monotonic time, due times the wall clock. */
 export interface Moment {
-  readonly monotonicMs: number;
-  readonly epochS: number;
+    readonly monotonicMs: number;
+    readonly epochS: number;
 }
 export declare function momentOf(clock: Clock): Moment;
 /** Whether somebody set the wall clock, or the machine slept, between two moments. */

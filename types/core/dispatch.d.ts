@@ -5,80 +5,78 @@
 import type { Status } from "./lifecycle.js";
 /** A row of `dispatch_outbox`. Times are epoch seconds. */
 export interface Dispatch {
-  /** Number in the order of insertion. People type it as the ID. */
-  readonly seq: number;
-  /** 32 hex digits that begin with the time. */
-  readonly id: string;
-  readonly kind: string;
-  readonly deliver_to: string;
-  /** The envelope. Every attempt sends the same bytes (docs/decisions.md#envelope). */
-  readonly payload: string;
-  readonly dedup_key: string | null;
-  readonly ordering_key: string | null;
-  readonly status: Status;
-  readonly attempt: number;
-  readonly max_attempts: number;
-  /** Due time of a pending row; end of the lease of a delivering one. */
-  readonly next_attempt_at: number;
-  readonly ack_required: number;
-  readonly ack_token: string | null;
-  readonly lock_token: string | null;
-  /** Host, PID namespace, pid and start time of the process that claimed the row. */
-  readonly holder: string | null;
-  /** How many attempts in a row found no route for the kind. */
-  readonly unresolved: number;
-  readonly session_id: string | null;
-  readonly schedule_run_id: string | null;
-  readonly tenant_id: string | null;
-  readonly user_id: string | null;
-  readonly user_roles: string | null;
-  readonly correlation_id: string | null;
-  readonly last_error: string | null;
-  readonly created_at: number;
-  readonly expires_at: number | null;
-  /**
-   * Time of the last transition. The fields `reason_code` to `metadata` below describe the same
-   * transition.
-   */
-  readonly updated_at: number;
-  readonly reason_code: string;
-  readonly reason_summary: string;
-  readonly source: string;
-  readonly actor: string;
-  readonly metadata: string;
+    /** Number in the order of insertion. People type it as the ID. */
+    readonly seq: number;
+    /** 32 hex digits that begin with the time. */
+    readonly id: string;
+    readonly kind: string;
+    readonly deliver_to: string;
+    /** The envelope. Every attempt sends the same bytes (docs/decisions.md#envelope). */
+    readonly payload: string;
+    readonly dedup_key: string | null;
+    readonly ordering_key: string | null;
+    readonly status: Status;
+    readonly attempt: number;
+    readonly max_attempts: number;
+    /** Due time of a pending row; end of the lease of a delivering one. */
+    readonly next_attempt_at: number;
+    readonly ack_required: number;
+    readonly ack_token: string | null;
+    readonly lock_token: string | null;
+    /** Host, PID namespace, pid and start time of the process that claimed the row. */
+    readonly holder: string | null;
+    /** How many attempts in a row found no route for the kind. */
+    readonly unresolved: number;
+    readonly session_id: string | null;
+    readonly schedule_run_id: string | null;
+    readonly tenant_id: string | null;
+    readonly user_id: string | null;
+    readonly user_roles: string | null;
+    readonly correlation_id: string | null;
+    readonly last_error: string | null;
+    readonly created_at: number;
+    readonly expires_at: number | null;
+    /**
+     * Time of the last transition. The fields `reason_code` to `metadata` below describe the same
+     * transition.
+     */
+    readonly updated_at: number;
+    readonly reason_code: string;
+    readonly reason_summary: string;
+    readonly source: string;
+    readonly actor: string;
+    readonly metadata: string;
 }
 /** One row of `status_transitions` (docs/decisions.md#lifecycle). */
 export interface Transition {
-  readonly id: number;
-  readonly entity_type: string;
-  readonly entity_id: string;
-  readonly previous_status: Status | null;
-  readonly status: Status;
-  readonly reason_code: string;
-  readonly reason_summary: string;
-  readonly evidence_refs: string;
-  readonly source: string;
-  readonly actor: string;
-  readonly created_at: number;
-  readonly metadata: string;
+    readonly id: number;
+    readonly entity_type: string;
+    readonly entity_id: string;
+    readonly previous_status: Status | null;
+    readonly status: Status;
+    readonly reason_code: string;
+    readonly reason_summary: string;
+    readonly evidence_refs: string;
+    readonly source: string;
+    readonly actor: string;
+    readonly created_at: number;
+    readonly metadata: string;
 }
 /** One row of `admin_events`: what an operator did. */
 export interface AdminEvent {
-  readonly id: number;
-  readonly created_at: number;
-  readonly action: string;
-  readonly target_id: string | null;
-  readonly details: string;
-  readonly actor: string;
+    readonly id: number;
+    readonly created_at: number;
+    readonly action: string;
+    readonly target_id: string | null;
+    readonly details: string;
+    readonly actor: string;
 }
 /** What people type to name a dispatch: its id, or the number that `ls` prints. */
-export type DispatchRef =
-  | {
-      readonly id: string;
-    }
-  | {
-      readonly seq: number;
-    };
+export type DispatchRef = {
+    readonly id: string;
+} | {
+    readonly seq: number;
+};
 /**
  * Reads an ID that a person typed. Null if the text is neither an id nor a number.
  * @example parseRef("417") // { seq: 417 }
@@ -86,75 +84,75 @@ export type DispatchRef =
 export declare function parseRef(text: string): DispatchRef | null;
 /** What `enqueue` answers, in the library and as `enqueue --json`. */
 export interface Answer {
-  readonly id: string;
-  readonly seq: number;
-  readonly outcome: "created" | "duplicate";
-  readonly status: Status;
-  readonly attempt: number;
-  readonly next_attempt_at: number;
-  readonly expires_at: number | null;
-  readonly ack_token: string | null;
-  /**
-   * Names of the fields in which a duplicate asks for something else than the first row has. Empty
-   * when created.
-   */
-  readonly differs: readonly string[];
+    readonly id: string;
+    readonly seq: number;
+    readonly outcome: "created" | "duplicate";
+    readonly status: Status;
+    readonly attempt: number;
+    readonly next_attempt_at: number;
+    readonly expires_at: number | null;
+    readonly ack_token: string | null;
+    /**
+     * Names of the fields in which a duplicate asks for something else than the first row has. Empty
+     * when created.
+     */
+    readonly differs: readonly string[];
 }
 /** What the transport saw of a command that started. The history keeps it as `metadata`. */
 export interface Report {
-  /** Exit code; null when it died by a signal. */
-  readonly exit: number | null;
-  /** Signal name, for example `SIGKILL`; null when it exited. */
-  readonly signal: string | null;
-  /** How long it ran, in milliseconds. */
-  readonly durationMs: number;
-  /** First bytes of its output as text without NUL. Stdout and stderr are mixed as they arrived. */
-  readonly head: string;
-  /** Last bytes of its output; empty when `head` holds everything. */
-  readonly tail: string;
+    /** Exit code; null when it died by a signal. */
+    readonly exit: number | null;
+    /** Signal name, for example `SIGKILL`; null when it exited. */
+    readonly signal: string | null;
+    /** How long it ran, in milliseconds. */
+    readonly durationMs: number;
+    /** First bytes of its output as text without NUL. Stdout and stderr are mixed as they arrived. */
+    readonly head: string;
+    /** Last bytes of its output; empty when `head` holds everything. */
+    readonly tail: string;
 }
 /** How an attempt ended. The transport reports it, and `move.ts` decides what follows. */
-export type Outcome =
-  /** The command exited with 0. That means only that it took the message. */
-  | {
-      readonly kind: "ok";
-      readonly report: Report;
-    }
-  /**
-   * The command started and failed: by exit code, signal or timeout. `retryAfterMs` is the wait
-   * that the command asked for.
-   */
-  | {
-      readonly kind: "failed";
-      readonly report: Report;
-      readonly error: string;
-      readonly retryAfterMs: number | null;
-    }
-  /**
-   * No attempt can ever succeed. With a report: the exit code is a permanent one. Without: the
-   * arguments can never be executed.
-   */
-  | {
-      readonly kind: "rejected";
-      readonly report: Report | null;
-      readonly error: string;
-    }
-  /** The settings are at fault: the command is missing or not executable. It never started. */
-  | {
-      readonly kind: "fault";
-      readonly error: string;
-    }
-  /** The settings name no command for this kind. Nothing started. */
-  | {
-      readonly kind: "unresolvable";
-      readonly error: string;
-    }
-  /**
-   * The command never started, because of a shutdown or because the machine is out of resources.
-   * The latter sets `exhausted`.
-   */
-  | {
-      readonly kind: "released";
-      readonly error: string;
-      readonly exhausted: boolean;
-    };
+export type Outcome = 
+/** The command exited with 0. That means only that it took the message. */
+{
+    readonly kind: "ok";
+    readonly report: Report;
+}
+/**
+ * The command started and failed: by exit code, signal or timeout. `retryAfterMs` is the wait
+ * that the command asked for.
+ */
+ | {
+    readonly kind: "failed";
+    readonly report: Report;
+    readonly error: string;
+    readonly retryAfterMs: number | null;
+}
+/**
+ * No attempt can ever succeed. With a report: the exit code is a permanent one. Without: the
+ * arguments can never be executed.
+ */
+ | {
+    readonly kind: "rejected";
+    readonly report: Report | null;
+    readonly error: string;
+}
+/** The settings are at fault: the command is missing or not executable. It never started. */
+ | {
+    readonly kind: "fault";
+    readonly error: string;
+}
+/** The settings name no command for this kind. Nothing started. */
+ | {
+    readonly kind: "unresolvable";
+    readonly error: string;
+}
+/**
+ * The command never started, because of a shutdown or because the machine is out of resources.
+ * The latter sets `exhausted`.
+ */
+ | {
+    readonly kind: "released";
+    readonly error: string;
+    readonly exhausted: boolean;
+};

@@ -5,45 +5,45 @@
  */
 export type Trouble = "no" | "usage" | "data" | "bug" | "io" | "busy" | "permission" | "settings";
 /** Why a database cannot be opened, in parts from which `status` makes its own words. */
-export type About =
-  /**
-   * `sudo`: the user, as `sudo -u` needs it. `takeBack`: the command by which the caller becomes
-   * the owner again; null if the database does not lie in a directory of the caller.
-   */
-  | {
-      readonly is: "of another user";
-      readonly name: string;
-      readonly sudo: string;
-      readonly takeBack: string | null;
-    }
-  /** `remedy`: the command that keeps others out. Null if there is none without side effects. */
-  | {
-      readonly is: "open to others";
-      readonly path: string;
-      readonly remedy: string | null;
-    }
-  /** The schema is older or newer than the one of this program. */
-  | {
-      readonly is: "older" | "newer";
-    };
+export type About = 
+/**
+ * `sudo`: the user, as `sudo -u` needs it. `takeBack`: the command by which the caller becomes
+ * the owner again; null if the database does not lie in a directory of the caller.
+ */
+{
+    readonly is: "of another user";
+    readonly name: string;
+    readonly sudo: string;
+    readonly takeBack: string | null;
+}
+/** `remedy`: the command that keeps others out. Null if there is none without side effects. */
+ | {
+    readonly is: "open to others";
+    readonly path: string;
+    readonly remedy: string | null;
+}
+/** The schema is older or newer than the one of this program. */
+ | {
+    readonly is: "older" | "newer";
+};
 export interface OutboxErrorOptions extends ErrorOptions {
-  readonly about?: About | undefined;
-  /**
-   * `this write`: other writes may succeed. `this moment`: a later try may succeed. Without this,
-   * the error lasts until somebody mends its cause.
-   */
-  readonly limitedTo?: "this write" | "this moment" | undefined;
+    readonly about?: About | undefined;
+    /**
+     * `this write`: other writes may succeed. `this moment`: a later try may succeed. Without this,
+     * the error lasts until somebody mends its cause.
+     */
+    readonly limitedTo?: "this write" | "this moment" | undefined;
 }
 /** A situation that a person can mend. The message says what was attempted and with what. */
 export declare class OutboxError extends Error {
-  readonly name = "OutboxError";
-  readonly kind: Trouble;
-  /** What to do next, in the imperative. Empty when the message already says it. */
-  readonly hint: string;
-  /** See `OutboxErrorOptions`. */
-  readonly limitedTo: OutboxErrorOptions["limitedTo"];
-  readonly about: About | undefined;
-  constructor(kind: Trouble, message: string, hint?: string, options?: OutboxErrorOptions);
+    readonly name = "OutboxError";
+    readonly kind: Trouble;
+    /** What to do next, in the imperative. Empty when the message already says it. */
+    readonly hint: string;
+    /** See `OutboxErrorOptions`. */
+    readonly limitedTo: OutboxErrorOptions["limitedTo"];
+    readonly about: About | undefined;
+    constructor(kind: Trouble, message: string, hint?: string, options?: OutboxErrorOptions);
 }
 /**
  * Whether a sound database refuses one write. The cause may be a row that somebody changed by hand,

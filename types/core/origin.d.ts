@@ -1,17 +1,12 @@
 /** The user for whom a message is sent, and the operation that it belongs to. */
 export interface Origin {
-  readonly tenant_id: string | null;
-  readonly user_id: string | null;
-  /** Separated by commas. */
-  readonly user_roles: string | null;
-  readonly correlation_id: string | null;
+    readonly tenant_id: string | null;
+    readonly user_id: string | null;
+    /** Separated by commas. */
+    readonly user_roles: string | null;
+    readonly correlation_id: string | null;
 }
-export declare const ORIGIN_FIELDS: readonly [
-  "tenant_id",
-  "user_id",
-  "user_roles",
-  "correlation_id",
-];
+export declare const ORIGIN_FIELDS: readonly ["tenant_id", "user_id", "user_roles", "correlation_id"];
 /**
  * Returns what is wrong with the value of a field, or null. Only the first role must fit, because
  * longer lists are cut.

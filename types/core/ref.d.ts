@@ -6,22 +6,22 @@
 import { type DispatchRef } from "./dispatch.js";
 /** An ID that somebody typed. */
 export interface GivenRef {
-  /** The source before the colon; null if there is none. */
-  readonly source: string | null;
-  /** Null if no message can have this name. */
-  readonly ref: DispatchRef | null;
+    /** The source before the colon; null if there is none. */
+    readonly source: string | null;
+    /** Null if no message can have this name. */
+    readonly ref: DispatchRef | null;
 }
 /** @example readRef("shop:417") // { source: "shop", ref: { seq: 417 } } */
 export declare function readRef(text: string): GivenRef;
 /** How output names the messages of one database, so that readers can find them again. */
 export interface Naming {
-  /** The source to write before each number; null if the bare number is enough. */
-  readonly source: string | null;
-  /**
-   * Flags that a command needs besides, such as ` --db /srv/o.db`. Empty if the settings name the
-   * database.
-   */
-  readonly flags: string;
+    /** The source to write before each number; null if the bare number is enough. */
+    readonly source: string | null;
+    /**
+     * Flags that a command needs besides, such as ` --db /srv/o.db`. Empty if the settings name the
+     * database.
+     */
+    readonly flags: string;
 }
 /** @example refOf(417, naming) === "shop:417" */
 export declare function refOf(seq: number, { source }: Naming): string;

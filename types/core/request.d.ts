@@ -1,66 +1,68 @@
 import { type Origin } from "./origin.js";
 export interface EnqueueRequest {
-  readonly kind: string;
-  readonly deliver_to: string;
-  /** A plain object. Without it, or with null, the body is `{}`. */
-  readonly body?: object | null | undefined;
-  readonly dedup_key?: string | null | undefined;
-  /** Dispatches with the same key are sent one after the other, in the order of their commits. */
-  readonly ordering_key?: string | null | undefined;
-  readonly ack_required?: boolean | null | undefined;
-  readonly max_attempts?: number | null | undefined;
-  /** Epoch seconds. */
-  readonly expires_at?: number | null | undefined;
-  /** Epoch seconds. */
-  readonly not_before?: number | null | undefined;
-  readonly session_id?: string | null | undefined;
-  readonly schedule_run_id?: string | null | undefined;
-  readonly emitter_role?: string | null | undefined;
-  /** Tenant of the user for whom the message is sent. At most 64 characters. */
-  readonly tenant_id?: string | null | undefined;
-  /** The user for whom the message is sent. At most 64 characters. */
-  readonly user_id?: string | null | undefined;
-  /**
-   * Roles of that user, separated by commas. At most 512 characters are kept, and only whole roles.
-   */
-  readonly user_roles?: string | null | undefined;
-  /** Id of the operation that the message is a part of. At most 64 characters. */
-  readonly correlation_id?: string | null | undefined;
+    readonly kind: string;
+    readonly deliver_to: string;
+    /** A plain object. Without it, or with null, the body is `{}`. */
+    readonly body?: object | null | undefined;
+    readonly dedup_key?: string | null | undefined;
+    /** Dispatches with the same key are sent one after the other, in the order of their commits. */
+    readonly ordering_key?: string | null | undefined;
+    readonly ack_required?: boolean | null | undefined;
+    readonly max_attempts?: number | null | undefined;
+    /** Epoch seconds. */
+    readonly expires_at?: number | null | undefined;
+    /** Epoch seconds. */
+    readonly not_before?: number | null | undefined;
+    readonly session_id?: string | null | undefined;
+    readonly schedule_run_id?: string | null | undefined;
+    readonly emitter_role?: string | null | undefined;
+    /** Tenant of the user for whom the message is sent. At most 64 characters. */
+    readonly tenant_id?: string | null | undefined;
+    /** The user for whom the message is sent. At most 64 characters. */
+    readonly user_id?: string | null | undefined;
+    /**
+     * Roles of that user, separated by commas. At most 512 characters are kept, and only whole roles.
+     */
+    readonly user_roles?: string | null | undefined;
+    /** Id of the operation that the message is a part of. At most 64 characters. */
+    readonly correlation_id?: string | null | undefined;
 }
 /** A request that can be stored as it is. `body` is JSON text. */
 export interface CheckedRequest extends Origin {
-  readonly kind: string;
-  readonly deliver_to: string;
-  readonly body: string;
-  readonly dedup_key: string | null;
-  readonly ordering_key: string | null;
-  readonly ack_required: boolean;
-  readonly max_attempts: number;
-  readonly expires_at: number | null;
-  readonly not_before: number | null;
-  readonly session_id: string | null;
-  readonly schedule_run_id: string | null;
-  readonly emitter_role: string | null;
-  /** The fields that the caller set. A duplicate is compared by these. */
-  readonly asked: ReadonlySet<string>;
+    readonly kind: string;
+    readonly deliver_to: string;
+    readonly body: string;
+    readonly dedup_key: string | null;
+    readonly ordering_key: string | null;
+    readonly ack_required: boolean;
+    readonly max_attempts: number;
+    readonly expires_at: number | null;
+    readonly not_before: number | null;
+    /**
+     * `not_before` and `expires_at` in seconds from the enqueue, if they were asked for as durations.
+     * A database server adds them to its own time.
+     */
+    readonly delay_s?: number | undefined;
+    readonly expires_in_s?: number | undefined;
+    readonly session_id: string | null;
+    readonly schedule_run_id: string | null;
+    readonly emitter_role: string | null;
+    /** The fields that the caller set. A duplicate is compared by these. */
+    readonly asked: ReadonlySet<string>;
 }
 /** Limits of a request. The settings may change them; the library uses the defaults. */
 export interface RequestLimits {
-  /** Largest body, in bytes of UTF-8. */
-  readonly payloadBytes: number;
-  /** Attempts of a request that names no number. */
-  readonly maxAttempts: number;
+    /** Largest body, in bytes of UTF-8. */
+    readonly payloadBytes: number;
+    /** Attempts of a request that names no number. */
+    readonly maxAttempts: number;
 }
 export declare const DEFAULT_LIMITS: RequestLimits;
 /**
  * Checks a request. A body that is already JSON text comes as `bodyJson`.
  * @throws OutboxError `data`, naming the field
  */
-export declare function checkRequest(
-  request: EnqueueRequest,
-  limits?: RequestLimits,
-  bodyJson?: string,
-): CheckedRequest;
+export declare function checkRequest(request: EnqueueRequest, limits?: RequestLimits, bodyJson?: string): CheckedRequest;
 /** What is wrong with the name of a destination, or null. */
 export declare function destinationProblem(name: string): string | null;
 /** The consumer when nobody names one. Most messages have a single consumer. */

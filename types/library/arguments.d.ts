@@ -25,11 +25,7 @@ export declare const signal: Check;
  * @param what a name for messages: "the options of retry"
  * @throws OutboxError `data`, with the name of the wrong option
  */
-export declare function checkOptions(
-  what: string,
-  given: unknown,
-  checks: Readonly<Record<string, Check>>,
-): void;
+export declare function checkOptions(what: string, given: unknown, checks: Readonly<Record<string, Check>>): void;
 /**
  * Parses an id; null if no dispatch can have it.
  * @throws OutboxError `data` if the id is neither a string nor a number

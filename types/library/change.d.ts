@@ -4,16 +4,16 @@ import { type OperatorOutcome } from "../store/operations.js";
 import { type Id } from "./arguments.js";
 import { type Changed, type ChangeFilter } from "./filter.js";
 export interface OperatorOptions {
-  /** Who makes the change, for history and audit; `library` by default. */
-  readonly actor?: string | undefined;
-  /** Return what would happen, and change nothing. */
-  readonly dry_run?: boolean | undefined;
+    /** Who makes the change, for history and audit; `library` by default. */
+    readonly actor?: string | undefined;
+    /** Return what would happen, and change nothing. */
+    readonly dry_run?: boolean | undefined;
 }
 export interface RetryOptions extends OperatorOptions {
-  /** When the dispatch is due again, epoch seconds; at once by default. */
-  readonly not_before?: number | undefined;
-  /** A new expiry, epoch seconds. By default the old one stays, and must not have passed. */
-  readonly expires_at?: number | undefined;
+    /** When the dispatch is due again, epoch seconds; at once by default. */
+    readonly not_before?: number | undefined;
+    /** A new expiry, epoch seconds. By default the old one stays, and must not have passed. */
+    readonly expires_at?: number | undefined;
 }
 /**
  * Sends a dispatch now that waits, died or expired: it becomes pending again, at attempt 0 and
@@ -39,14 +39,10 @@ export declare function retry(db: Database, filter: ChangeFilter, options?: Retr
  * @example cancel(db, { kind: "heartbeat", before: yesterday })
  */
 export declare function cancel(db: Database, id: Id, options?: OperatorOptions): OperatorOutcome;
-export declare function cancel(
-  db: Database,
-  filter: ChangeFilter,
-  options?: OperatorOptions,
-): Changed;
+export declare function cancel(db: Database, filter: ChangeFilter, options?: OperatorOptions): Changed;
 export interface PurgeOptions extends OperatorOptions {
-  /** Also delete a dispatch whose command is running. */
-  readonly force?: boolean | undefined;
+    /** Also delete a dispatch whose command is running. */
+    readonly force?: boolean | undefined;
 }
 /**
  * Deletes a dispatch of any status, with its history and its dedup key. With a filter, deletes all

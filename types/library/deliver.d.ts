@@ -7,63 +7,63 @@ import type { Database } from "bun:sqlite";
 import type { Dispatch } from "../core/dispatch.js";
 import type { Claim } from "./claim.js";
 export interface HandlerInput {
-  /** The dispatch to deliver; `payload` is the envelope. */
-  readonly dispatch: Dispatch;
-  /**
-   * Aborts if the lease is lost, because another process may send the message then. Also aborts
-   * with the caller's own signal.
-   */
-  readonly signal: AbortSignal;
+    /** The dispatch to deliver; `payload` is the envelope. */
+    readonly dispatch: Dispatch;
+    /**
+     * Aborts if the lease is lost, because another process may send the message then. Also aborts
+     * with the caller's own signal.
+     */
+    readonly signal: AbortSignal;
 }
 /** Delivers the message. If it returns, the attempt succeeded; if it throws, the attempt failed. */
 export type Handler = (input: HandlerInput) => unknown;
 export interface DeliverOptions {
-  /**
-   * Passed on to the handler. If it has aborted before the handler starts, the handler does not
-   * start and the claim is released.
-   */
-  readonly signal?: AbortSignal | undefined;
+    /**
+     * Passed on to the handler. If it has aborted before the handler starts, the handler does not
+     * start and the claim is released.
+     */
+    readonly signal?: AbortSignal | undefined;
 }
 /** What became of the delivery. */
-export type Delivery =
-  /**
-   * The handler did not run. The claim was rolled back, is not committed yet, was delivered before,
-   * or belongs to another process by now.
-   */
-  | {
-      readonly outcome: "not_ours";
-    }
-  /**
-   * The handler did not run, because the caller's signal had aborted. A runner may send it at once.
-   */
-  | {
-      readonly outcome: "released";
-    }
-  /** The handler succeeded. `pending` means that the message waits for its acknowledgement. */
-  | {
-      readonly outcome: "delivered";
-      readonly status: "delivered" | "pending";
-    }
-  /** The consumer acknowledged the message while the handler ran. */
-  | {
-      readonly outcome: "acked";
-    }
-  /**
-   * The handler threw `error`. `pending` means that a runner may try again at once; `dead_letter`
-   * means that this was the last attempt.
-   */
-  | {
-      readonly outcome: "failed";
-      readonly status: "pending" | "dead_letter";
-      readonly error: unknown;
-    }
-  /**
-   * The lease was lost while the handler ran, so its result changes nothing. A handler that ignores
-   * its signal may still be running.
-   */
-  | {
-      readonly outcome: "lost";
-    };
+export type Delivery = 
+/**
+ * The handler did not run. The claim was rolled back, is not committed yet, was delivered before,
+ * or belongs to another process by now.
+ */
+{
+    readonly outcome: "not_ours";
+}
+/**
+ * The handler did not run, because the caller's signal had aborted. A runner may send it at once.
+ */
+ | {
+    readonly outcome: "released";
+}
+/** The handler succeeded. `pending` means that the message waits for its acknowledgement. */
+ | {
+    readonly outcome: "delivered";
+    readonly status: "delivered" | "pending";
+}
+/** The consumer acknowledged the message while the handler ran. */
+ | {
+    readonly outcome: "acked";
+}
+/**
+ * The handler threw `error`. `pending` means that a runner may try again at once; `dead_letter`
+ * means that this was the last attempt.
+ */
+ | {
+    readonly outcome: "failed";
+    readonly status: "pending" | "dead_letter";
+    readonly error: unknown;
+}
+/**
+ * The lease was lost while the handler ran, so its result changes nothing. A handler that ignores
+ * its signal may still be running.
+ */
+ | {
+    readonly outcome: "lost";
+};
 /**
  * Runs the program's handler for a committed claim. First renews the lease, and runs the handler
  * only if that succeeds. So the handler never runs after a rollback, before the commit, or after a
@@ -73,9 +73,4 @@ export type Delivery =
  *   over. If that happens after the handler, the message will be sent again.
  * @example await deliver(db, claim, ({ dispatch, signal }) => post(dispatch.payload, signal))
  */
-export declare function deliver(
-  db: Database,
-  claim: Claim,
-  handler: Handler,
-  options?: DeliverOptions,
-): Promise<Delivery>;
+export declare function deliver(db: Database, claim: Claim, handler: Handler, options?: DeliverOptions): Promise<Delivery>;

@@ -5,43 +5,41 @@ import { type Change } from "../store/operations.js";
 import type { Selection } from "../store/view.js";
 /** Selects dispatches. All given filters must match; for a list, any of its values. */
 export interface Filter {
-  readonly status?: Status | readonly Status[] | undefined;
-  readonly kind?: string | readonly string[] | undefined;
-  readonly deliver_to?: string | readonly string[] | undefined;
-  readonly dedup_key?: string | readonly string[] | undefined;
-  readonly ordering_key?: string | readonly string[] | undefined;
-  /** Last word of the latest reason, such as `max_attempts`. */
-  readonly reason?: string | readonly string[] | undefined;
-  /** Its latest transition was at this time or later, epoch seconds. */
-  readonly since?: number | undefined;
-  /** Its latest transition was before this time, epoch seconds. */
-  readonly before?: number | undefined;
+    readonly status?: Status | readonly Status[] | undefined;
+    readonly kind?: string | readonly string[] | undefined;
+    readonly deliver_to?: string | readonly string[] | undefined;
+    readonly dedup_key?: string | readonly string[] | undefined;
+    readonly ordering_key?: string | readonly string[] | undefined;
+    /** Last word of the latest reason, such as `max_attempts`. */
+    readonly reason?: string | readonly string[] | undefined;
+    /** Its latest transition was at this time or later, epoch seconds. */
+    readonly since?: number | undefined;
+    /** Its latest transition was before this time, epoch seconds. */
+    readonly before?: number | undefined;
 }
 /** Selects the dispatches to change. An empty filter is refused; `{ all: true }` selects all. */
-export type ChangeFilter =
-  | (Filter & {
-      readonly all?: undefined;
-    })
-  | {
-      readonly all: true;
-    };
+export type ChangeFilter = (Filter & {
+    readonly all?: undefined;
+}) | {
+    readonly all: true;
+};
 /** The result of a change by filter. */
 export interface Changed {
-  readonly changed: number;
-  /**
-   * How many matched but did not change: their command is running, or their expiry is too early.
-   */
-  readonly refused: number;
+    readonly changed: number;
+    /**
+     * How many matched but did not change: their command is running, or their expiry is too early.
+     */
+    readonly refused: number;
 }
 export declare const FILTERS: {
-  status: import("./arguments.js").Check;
-  kind: import("./arguments.js").Check;
-  deliver_to: import("./arguments.js").Check;
-  dedup_key: import("./arguments.js").Check;
-  ordering_key: import("./arguments.js").Check;
-  reason: import("./arguments.js").Check;
-  since: import("./arguments.js").Check;
-  before: import("./arguments.js").Check;
+    status: import("./arguments.js").Check;
+    kind: import("./arguments.js").Check;
+    deliver_to: import("./arguments.js").Check;
+    dedup_key: import("./arguments.js").Check;
+    ordering_key: import("./arguments.js").Check;
+    reason: import("./arguments.js").Check;
+    since: import("./arguments.js").Check;
+    before: import("./arguments.js").Check;
 };
 /**
  * Checks a filter. Refuses an empty list: if it counted as no filter, a change would hit too much.
@@ -49,16 +47,11 @@ export declare const FILTERS: {
  */
 export declare function selectionOf(filter: Filter): Selection;
 export interface ChangeOptions {
-  readonly actor?: string | undefined;
-  readonly dry_run?: boolean | undefined;
+    readonly actor?: string | undefined;
+    readonly dry_run?: boolean | undefined;
 }
 /**
  * Changes all that match, oldest first, in the caller's transaction or one of its own.
  * @throws OutboxError as `retry`
  */
-export declare function changeBy(
-  db: Database,
-  filter: ChangeFilter,
-  change: Change,
-  options: ChangeOptions,
-): Changed;
+export declare function changeBy(db: Database, filter: ChangeFilter, change: Change, options: ChangeOptions): Changed;

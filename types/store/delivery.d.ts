@@ -2,92 +2,94 @@
  * What a runner passes to a store, and what the store returns: claims, leases, outcomes, retention.
  */
 import type { AlertTerms } from "../core/alert.js";
-import type { Answer, Dispatch, Outcome } from "../core/dispatch.js";
+import type { Answer, Dispatch, Outcome, Report } from "../core/dispatch.js";
 import type { Move, Policy } from "../core/move.js";
 /** The work of one transaction of a runner. Each part may be empty. */
 export interface SettleAndClaimTerms {
-  /** The runner's host, PID namespace, process ID and start time. */
-  readonly holder: string;
-  readonly circuit: CircuitTerms;
-  /** How to report deaths; null or missing means not at all. */
-  readonly alerts?: AlertTerms | null;
-  /**
-   * Considers only dispatches that were due at this time of the database; null means now. A run
-   * that drains passes the time of its start.
-   */
-  readonly dueBy: number | null;
-  readonly settle: readonly Settlement[];
-  readonly renew: readonly Renewal[];
-  /** Which dispatches to claim; null claims none. */
-  readonly claim: ClaimLimits | null;
-  /**
-   * Registers the runner in the same transaction. Null or missing means that it is registered
-   * already.
-   */
-  readonly enter?: Entering | null;
+    /** The runner's host, PID namespace, process ID and start time. */
+    readonly holder: string;
+    readonly circuit: CircuitTerms;
+    /** How to report deaths; null or missing means not at all. */
+    readonly alerts?: AlertTerms | null;
+    /**
+     * Considers only dispatches that were due at this time of the database; null means now. A run
+     * that drains passes the time of its start.
+     */
+    readonly dueBy: number | null;
+    readonly settle: readonly Settlement[];
+    readonly renew: readonly Renewal[];
+    /** Which dispatches to claim; null claims none. */
+    readonly claim: ClaimLimits | null;
+    /**
+     * Registers the runner in the same transaction. Null or missing means that it is registered
+     * already.
+     */
+    readonly enter?: Entering | null;
 }
 /** How a runner registers itself in a database that it delivers from. */
 export interface Entering {
-  /** Whether the runner ends by itself, as `run --once` does. */
-  readonly once: boolean;
-  /** The version of outbox that the runner uses. */
-  readonly version: string;
-  /** The PATH in which the runner looks for commands. */
-  readonly path: string;
-  /** The holders of other runners that no longer live. Their entries are deleted. */
-  readonly gone: readonly string[];
+    /** Whether the runner ends by itself, as `run --once` does. */
+    readonly once: boolean;
+    /** The version of outbox that the runner uses. */
+    readonly version: string;
+    /** The PATH in which the runner looks for commands. */
+    readonly path: string;
+    /** The holders of other runners that no longer live. Their entries are deleted. */
+    readonly gone: readonly string[];
 }
 /** Which dispatches may be claimed, and how many. */
 export interface ClaimLimits {
-  readonly atMost: number;
-  /** The most live claims for one destination, over all runners. */
-  readonly perDestination: number;
-  /** The shortest time between two starts for one destination, over all runners; 0 by default. */
-  readonly paceS?: number;
-  /**
-   * The lease in seconds for each kind. Null means that the kind is not claimed; its dispatches can
-   * still expire or run out of attempts.
-   */
-  readonly kinds: ReadonlyMap<string, number | null>;
-  /** The lease for all other kinds. Null means that they are not claimed. */
-  readonly fallbackLeaseS: number | null;
-  /** `seq` of dispatches to leave out: this runner is sending them, or has sent them already. */
-  readonly inHand: readonly number[];
+    readonly atMost: number;
+    /** The most live claims for one destination, over all runners. */
+    readonly perDestination: number;
+    /** The shortest time between two starts for one destination, over all runners; 0 by default. */
+    readonly paceS?: number;
+    /**
+     * The lease in seconds for each kind. Null means that the kind is not claimed; its dispatches can
+     * still expire or run out of attempts.
+     */
+    readonly kinds: ReadonlyMap<string, number | null>;
+    /** The lease for all other kinds. Null means that they are not claimed. */
+    readonly fallbackLeaseS: number | null;
+    /** `seq` of dispatches to leave out: this runner is sending them, or has sent them already. */
+    readonly inHand: readonly number[];
 }
 export interface SettledAndClaimed {
-  /** One result for each settlement, in the same order. */
-  readonly settled: readonly {
-    readonly result: Settled;
-    readonly move: Move;
-    readonly circuit: CircuitChange;
-  }[];
-  /** For each renewal, in the same order: whether the claim still belongs to the runner. */
-  readonly renewed: readonly boolean[];
-  /** Dispatches that were claimed (`delivering`) or ended (`expired`, `dead_letter`). */
-  readonly taken: readonly Dispatch[];
-  /**
-   * How long a run that drains has to wait for the next dispatch that only the pace holds back;
-   * null if there is none.
-   */
-  readonly nextInPaceMs: number | null;
-  /**
-   * Whether the schema is newer than this program. The transaction then settles and renews, but
-   * claims nothing.
-   */
-  readonly outdated: boolean;
+    /** One result for each settlement, in the same order. */
+    readonly settled: readonly {
+        readonly result: Settled;
+        readonly move: Move;
+        readonly circuit: CircuitChange;
+    }[];
+    /** When the outcomes were written, on the clock of a server. A file has no clock of its own. */
+    readonly settledAt?: number;
+    /** For each renewal, in the same order: whether the claim still belongs to the runner. */
+    readonly renewed: readonly boolean[];
+    /** Dispatches that were claimed (`delivering`) or ended (`expired`, `dead_letter`). */
+    readonly taken: readonly Dispatch[];
+    /**
+     * How long a run that drains has to wait for the next dispatch that only the pace holds back;
+     * null if there is none.
+     */
+    readonly nextInPaceMs: number | null;
+    /**
+     * Whether the schema is newer than this program. The transaction then settles and renews, but
+     * claims nothing.
+     */
+    readonly outdated: boolean;
 }
 /** A finished attempt whose outcome is to be written. */
 export interface Settlement {
-  /** The dispatch as it was claimed, with its lock token. */
-  readonly claim: Dispatch;
-  readonly outcome: Outcome;
-  readonly policy: Policy;
+    /** The dispatch as it was claimed, with its lock token. */
+    readonly claim: Dispatch;
+    readonly outcome: Outcome;
+    readonly policy: Policy;
 }
 /** A claim whose lease is to be renewed. */
 export interface Renewal {
-  readonly seq: number;
-  readonly lockToken: string;
-  readonly leaseS: number;
+    readonly seq: number;
+    readonly lockToken: string;
+    readonly leaseS: number;
 }
 /**
  * The result of a settlement. `acked` means that the consumer acknowledged the message first.
@@ -98,60 +100,57 @@ export type Settled = "applied" | "acked" | "lost";
  * When the circuit of a destination opens, and for how long. With `failures` 0, circuits are off.
  */
 export interface CircuitTerms {
-  readonly failures: number;
-  /** Seconds from the opening to the next attempt. */
-  readonly cooldownS: number;
+    readonly failures: number;
+    /** Seconds from the opening to the next attempt. */
+    readonly cooldownS: number;
 }
 export type CircuitChange = "opened" | "closed" | "still open" | null;
 /** How many seconds to keep things after they ended. 0 means for ever. */
 export interface RetentionTerms {
-  /** For dispatches that are `delivered` or `acked`. */
-  readonly deliveredS: number;
-  /** For dispatches that are `dead_letter` or `expired`. */
-  readonly deadLetterS: number;
-  /** For completed entries in the inboxes of consumers. */
-  readonly inboxS: number;
+    /** For dispatches that are `delivered` or `acked`. */
+    readonly deliveredS: number;
+    /** For dispatches that are `dead_letter` or `expired`. */
+    readonly deadLetterS: number;
+    /** For completed entries in the inboxes of consumers. */
+    readonly inboxS: number;
 }
 export interface Swept {
-  /** How many dispatches and inbox entries this call deleted. */
-  readonly removed: number;
-  /** How many of them were dead letters. The runner warns about these. */
-  readonly deadLetters: number;
-  /** Whether there is more to delete. If so, call again. */
-  readonly more: boolean;
+    /** How many dispatches and inbox entries this call deleted. */
+    readonly removed: number;
+    /** How many of them were dead letters. The runner warns about these. */
+    readonly deadLetters: number;
+    /** Whether there is more to delete. If so, call again. */
+    readonly more: boolean;
 }
 /** What keeps a dispatch from being claimed. */
-export type Refusal =
-  | "not due"
-  | "expired"
-  | "no route"
-  | "held"
-  | "behind its key"
-  | "circuit open"
-  | "destination full"
-  | "too soon"
-  | "taken";
+export type Refusal = "not due" | "expired" | "no route" | "held" | "behind its key" | "circuit open" | "destination full" | "too soon" | "taken";
 /** How to claim a dispatch in the transaction that enqueues it. */
 export interface EnqueueClaimedTerms {
-  /** The host, PID namespace, process ID and start time of this process. */
-  readonly holder: string;
-  readonly leaseS: number;
-  /** The most live claims for one destination, over all runners. */
-  readonly perDestination: number;
-  /** The shortest time between two starts for one destination, over all runners; 0 by default. */
-  readonly paceS?: number;
-  readonly circuit: CircuitTerms;
+    /** The host, PID namespace, process ID and start time of this process. */
+    readonly holder: string;
+    readonly leaseS: number;
+    /** The most live claims for one destination, over all runners. */
+    readonly perDestination: number;
+    /** The shortest time between two starts for one destination, over all runners; 0 by default. */
+    readonly paceS?: number;
+    readonly circuit: CircuitTerms;
 }
 /** The result of an enqueue with a claim. */
 export interface EnqueuedClaimed {
-  readonly answer: Answer;
-  /** The dispatch as it was claimed. Null if it was not; a new dispatch then waits for a runner. */
-  readonly claim: Dispatch | null;
-  /** Why the dispatch was not claimed; null if it was. */
-  readonly refusal: Refusal | "duplicate" | null;
+    readonly answer: Answer;
+    /** The dispatch as it was claimed. Null if it was not; a new dispatch then waits for a runner. */
+    readonly claim: Dispatch | null;
+    /** Why the dispatch was not claimed; null if it was. */
+    readonly refusal: Refusal | "duplicate" | null;
 }
 /**
  * The topic of the notice that a circuit is open.
  * @param path the path of the database
  */
 export declare function circuitTopic(path: string, deliverTo: string): string;
+/** How often people are told of a trouble that lasts, in seconds. */
+export declare const NOTICE_AGAIN_S = 3600;
+/** The least time between two claims for one destination, in seconds. */
+export declare function claimGapS(paceS: number): number;
+/** The JSON that the history keeps of an attempt. */
+export declare function attemptMetadata(attempt: number, report: Report | null): string;

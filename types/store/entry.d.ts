@@ -6,10 +6,10 @@ import type { Clock, Entropy } from "../core/clock.js";
 import type { Answer, Dispatch } from "../core/dispatch.js";
 import type { Status } from "../core/lifecycle.js";
 import type { CheckedRequest } from "../core/request.js";
-import type { OpenTerms } from "./sqlite/open.js";
+import type { OpenTerms } from "./terms.js";
 export interface StoreDeps {
-  readonly clock: Clock;
-  readonly entropy: Entropy;
+    readonly clock: Clock;
+    readonly entropy: Entropy;
 }
 /**
  * Opens a database to enqueue into, and creates it if needed.
@@ -17,37 +17,35 @@ export interface StoreDeps {
  */
 export declare function openEntry(terms: OpenTerms, deps: StoreDeps): Promise<Entry>;
 /** The result of `enqueueNew`. */
-export type AllNew =
-  | {
-      readonly outcome: "created";
-      readonly answers: readonly Answer[];
-    }
-  /**
-   * A request that is not new. `at` is its index, `answer` the dispatch with the same dedup key.
-   * That dispatch may come from an earlier request of the same call.
-   */
-  | {
-      readonly outcome: "known";
-      readonly at: number;
-      readonly answer: Answer;
-    };
+export type AllNew = {
+    readonly outcome: "created";
+    readonly answers: readonly Answer[];
+}
+/**
+ * A request that is not new. `at` is its index, `answer` the dispatch with the same dedup key.
+ * That dispatch may come from an earlier request of the same call.
+ */
+ | {
+    readonly outcome: "known";
+    readonly at: number;
+    readonly answer: Answer;
+};
 /** A database that is open to enqueue into. */
 export interface Entry {
-  /** Enqueues all requests or none. Returns one answer for each, in order. */
-  enqueue(requests: readonly CheckedRequest[]): Promise<readonly Answer[]>;
-  /** Enqueues all requests if all are new, else none. */
-  enqueueNew(requests: readonly CheckedRequest[]): Promise<AllNew>;
-  /**
-   * Returns how the duplicates among these answers ended, by id. Duplicates that are still pending
-   * or claimed are missing.
-   */
-  endings(answers: readonly Answer[]): Promise<ReadonlyMap<string, Ending>>;
-  close(): Promise<void>;
+    /** Enqueues all requests or none. Returns one answer for each, in order. */
+    enqueue(requests: readonly CheckedRequest[]): Promise<readonly Answer[]>;
+    /** Enqueues all requests if all are new, else none. */
+    enqueueNew(requests: readonly CheckedRequest[]): Promise<AllNew>;
+    /**
+     * Returns how the duplicates among these answers ended, by id. Duplicates that are still pending
+     * or claimed are missing.
+     */
+    endings(answers: readonly Answer[]): Promise<ReadonlyMap<string, Ending>>;
+    /** The current time of the database, epoch seconds. */
+    now(): Promise<number>;
+    close(): Promise<void>;
 }
 /** How and when a dispatch ended. */
-export interface Ending extends Pick<
-  Dispatch,
-  "seq" | "id" | "reason_code" | "expires_at" | "updated_at"
-> {
-  readonly status: Exclude<Status, "pending" | "delivering">;
+export interface Ending extends Pick<Dispatch, "seq" | "id" | "reason_code" | "expires_at" | "updated_at"> {
+    readonly status: Exclude<Status, "pending" | "delivering">;
 }

@@ -1,96 +1,79 @@
 /** Changes by operators and consumers, and their results. */
 import type { Dispatch } from "../core/dispatch.js";
 import type { Status } from "../core/lifecycle.js";
-import type { Selection } from "./view.js";
+import type { HoldScope, Selection } from "./view.js";
 /** Who makes a change, and whether to change nothing and only return what would happen. */
 export interface OperatorTerms {
-  readonly actor: string;
-  readonly dryRun: boolean;
+    readonly actor: string;
+    readonly dryRun: boolean;
 }
 /** The result of a change of one dispatch. `row` is the dispatch before the change. */
-export type OperatorOutcome =
-  | {
-      readonly outcome: "changed";
-      readonly row: Dispatch;
-    }
-  | {
-      readonly outcome: "not_found";
-    }
-  /** This change is not possible from its status. */
-  | {
-      readonly outcome: "wrong_status";
-      readonly row: Dispatch;
-    }
-  /** Its command is running: the lease is not over. */
-  | {
-      readonly outcome: "live";
-      readonly row: Dispatch;
-    }
-  /** Its expiry has passed, and no new one was given. */
-  | {
-      readonly outcome: "past_expiry";
-      readonly row: Dispatch;
-    }
-  /** It would be due only at its expiry or later. */
-  | {
-      readonly outcome: "expires_first";
-      readonly row: Dispatch;
-    }
-  /** It is on its way to another database. */
-  | {
-      readonly outcome: "moving";
-      readonly row: Dispatch;
-    };
+export type OperatorOutcome = {
+    readonly outcome: "changed";
+    readonly row: Dispatch;
+} | {
+    readonly outcome: "not_found";
+}
+/** This change is not possible from its status. */
+ | {
+    readonly outcome: "wrong_status";
+    readonly row: Dispatch;
+}
+/** Its command is running: the lease is not over. */
+ | {
+    readonly outcome: "live";
+    readonly row: Dispatch;
+}
+/** Its expiry has passed, and no new one was given. */
+ | {
+    readonly outcome: "past_expiry";
+    readonly row: Dispatch;
+}
+/** It would be due only at its expiry or later. */
+ | {
+    readonly outcome: "expires_first";
+    readonly row: Dispatch;
+}
+/** It is on its way to another database. */
+ | {
+    readonly outcome: "moving";
+    readonly row: Dispatch;
+};
 /** Why a dispatch was not changed. */
 export type Objection = Exclude<OperatorOutcome["outcome"], "changed" | "not_found">;
 /** The result of an acknowledgement. */
-export type AckOutcome =
-  | "acked"
-  | "already_acked"
-  | "not_found"
-  | "not_requested"
-  | "mismatch"
-  | "wrong_status"
-  | "lost_race";
+export type AckOutcome = "acked" | "already_acked" | "not_found" | "not_requested" | "mismatch" | "wrong_status" | "lost_race";
 /** A change of many dispatches. Times are epoch seconds. */
-export type Change =
-  | {
-      readonly verb: "retry";
-      /** When the first one is due; null means at once. */
-      readonly dueAt: number | null;
-      /** Seconds from one due time to the next. */
-      readonly gapS: number;
-      /** The new expiry; null keeps the old ones. */
-      readonly expiresAt: number | null;
-    }
-  | {
-      readonly verb: "cancel";
-    }
-  | {
-      readonly verb: "purge";
-      readonly force: boolean;
-    };
+export type Change = {
+    readonly verb: "retry";
+    /** When the first one is due; null means at once. */
+    readonly dueAt: number | null;
+    /** Seconds from one due time to the next. */
+    readonly gapS: number;
+    /** The new expiry; null keeps the old ones. */
+    readonly expiresAt: number | null;
+} | {
+    readonly verb: "cancel";
+} | {
+    readonly verb: "purge";
+    readonly force: boolean;
+};
 /**
  * The statuses that each verb can change (`any`), and those that it changes if the filter names no
  * status (`byDefault`).
  */
-export declare const CHANGEABLE: Readonly<
-  Record<
-    Change["verb"],
-    {
-      readonly allowed: readonly Status[];
-      readonly byDefault: readonly Status[];
-    }
-  >
->;
+export declare const CHANGEABLE: Readonly<Record<Change["verb"], {
+    readonly allowed: readonly Status[];
+    readonly byDefault: readonly Status[];
+}>>;
 /** The status column has no value for cancelled dispatches: they are `expired`. */
 export declare function storedStatus(status: Status | "cancelled"): Status;
 /** How many dispatches changed, and how many did not, by cause. */
 export interface Tally {
-  readonly changed: number;
-  /** How many changed, by their status before the change. */
-  readonly statuses: Readonly<Partial<Record<Status, number>>>;
-  readonly refused: Readonly<Record<Objection, number>>;
+    readonly changed: number;
+    /** How many changed, by their status before the change. */
+    readonly statuses: Readonly<Partial<Record<Status, number>>>;
+    readonly refused: Readonly<Record<Objection, number>>;
 }
 /** Adds up the dispatches that were not changed. */
 export declare function countRefused(refused: Tally["refused"]): number;
@@ -99,37 +82,34 @@ export declare function countRefused(refused: Tally["refused"]): number;
  * from the start of the change; null keeps the old expiries.
  */
 export interface ManyTerms {
-  readonly selection: Selection;
-  readonly change:
-    | Exclude<
-        Change,
-        {
-          verb: "retry";
-        }
-      >
-    | {
+    readonly selection: Selection;
+    readonly change: Exclude<Change, {
+        verb: "retry";
+    }> | {
         readonly verb: "retry";
         readonly gapS: number;
         readonly expiresInS: number | null;
-      };
-  readonly actor: string;
-  readonly dryRun: boolean;
+    };
+    readonly actor: string;
+    readonly dryRun: boolean;
 }
 /** The sums of all batches so far. */
 export interface Step extends Tally {
-  readonly done: boolean;
-  /** When the last retried dispatch is due, epoch seconds; null if none was retried so far. */
-  readonly lastDueAt: number | null;
+    readonly done: boolean;
+    /** When the last retried dispatch is due, epoch seconds; null if none was retried so far. */
+    readonly lastDueAt: number | null;
 }
 /** A change of many dispatches, in batches. */
 export interface Many {
-  /** Changes the next batch. If this throws, the batch changed nothing and can be tried again. */
-  next(): Promise<Step>;
+    /** Changes the next batch. If this throws, the batch changed nothing and can be tried again. */
+    next(): Promise<Step>;
 }
 /** What `resume` ended. */
 export interface Resumed {
-  /** How many holds ended. */
-  readonly holds: number;
-  /** The destination whose circuit was closed; null if none was open. */
-  readonly circuit: string | null;
+    /** How many holds ended. */
+    readonly holds: number;
+    /** The destination whose circuit was closed; null if none was open. */
+    readonly circuit: string | null;
 }
+/** Returns the destination if the scope has nothing else; otherwise null. */
+export declare function destinationOf({ deliverTo, kind, orderingKey }: HoldScope): string | null;

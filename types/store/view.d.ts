@@ -10,273 +10,230 @@ export type Listed = Omit<Dispatch, "payload" | "ack_token" | "lock_token">;
  * values if it has one of them.
  */
 export interface Selection {
-  /** `expired` includes dispatches that an operator cancelled. `cancelled` selects only those. */
-  readonly status?: readonly (Status | "cancelled")[];
-  readonly kind?: readonly string[];
-  readonly to?: readonly string[];
-  readonly dedupKey?: readonly string[];
-  readonly orderingKey?: readonly string[];
-  /** The last word of the latest reason, such as `max_attempts`. */
-  readonly reason?: readonly string[];
-  /** The latest transition was at this time or later, epoch seconds. */
-  readonly since?: number;
-  /** The latest transition was before this time, epoch seconds. */
-  readonly before?: number;
+    /** `expired` includes dispatches that an operator cancelled. `cancelled` selects only those. */
+    readonly status?: readonly (Status | "cancelled")[];
+    readonly kind?: readonly string[];
+    readonly to?: readonly string[];
+    readonly dedupKey?: readonly string[];
+    readonly orderingKey?: readonly string[];
+    /** The last word of the latest reason, such as `max_attempts`. */
+    readonly reason?: readonly string[];
+    /** The latest transition was at this time or later, epoch seconds. */
+    readonly since?: number;
+    /** The latest transition was before this time, epoch seconds. */
+    readonly before?: number;
 }
 /** One page of a list. Dispatches are in the order in which they were committed. */
 export interface Page {
-  readonly selection: Selection;
-  /** The most rows of the page; 0 means all. */
-  readonly limit: number;
-  readonly oldestFirst: boolean;
-  /** The last `seq` of the previous page; null for the first page. */
-  readonly after: number | null;
+    readonly selection: Selection;
+    /** The most rows of the page; 0 means all. */
+    readonly limit: number;
+    readonly oldestFirst: boolean;
+    /** The last `seq` of the previous page; null for the first page. */
+    readonly after: number | null;
 }
+/** A place in the history. Only the store that returned it can read it. */
+export type Mark = number | string;
 /** The dispatches that had a transition between two calls. */
 export interface Moved {
-  readonly rows: readonly (Listed & Situation)[];
-  /** Pass this to the next call, which continues from here. */
-  readonly mark: number;
-  /** Whether there is more. If so, call again at once. */
-  readonly more: boolean;
+    readonly rows: readonly (Listed & Situation)[];
+    /** Pass this to the next call, which continues from here. */
+    readonly mark: Mark;
+    /** Whether there is more. If so, call again at once. */
+    readonly more: boolean;
 }
 /** The dispatches that are pending or claimed. */
 export interface Waiting {
-  /** How many dispatches are pending, for any cause. */
-  readonly count: number;
-  /** How many of them are due. */
-  readonly due: number;
-  /** When the next dispatch comes due that is not due yet, epoch seconds. Null if all are due. */
-  readonly nextDueAt: number | null;
-  /** The dispatches that runners have claimed. */
-  readonly claimed: readonly Claimed[];
+    /** How many dispatches are pending, for any cause. */
+    readonly count: number;
+    /** How many of them are due. */
+    readonly due: number;
+    /** When the next dispatch comes due that is not due yet, epoch seconds. Null if all are due. */
+    readonly nextDueAt: number | null;
+    /** The dispatches that runners have claimed. */
+    readonly claimed: readonly Claimed[];
 }
 export interface Claimed {
-  /** The process that claimed it. */
-  readonly holder: string;
-  /** Epoch seconds. */
-  readonly lease_ends_at: number;
+    /** The process that claimed it. */
+    readonly holder: string;
+    /** Epoch seconds. */
+    readonly lease_ends_at: number;
 }
 /** The kinds for which no command can start. */
 export interface GroupTerms {
-  readonly faultyKinds: readonly string[];
-  /** The kinds with their own route whose command exists. */
-  readonly soundKinds: readonly string[];
-  /** Whether no command can start for all other kinds. */
-  readonly isFallbackFaulty: boolean;
+    readonly faultyKinds: readonly string[];
+    /** The kinds with their own route whose command exists. */
+    readonly soundKinds: readonly string[];
+    /** Whether no command can start for all other kinds. */
+    readonly isFallbackFaulty: boolean;
 }
 /** Unfinished dispatches that wait for the same reason. */
 export interface WaitingGroup {
-  readonly count: number;
-  /** How many of them are due. */
-  readonly due: number;
-  /** How many have their last change in the future, because the clock was set back. */
-  readonly ahead: number;
-  /** The message that is due first. */
-  readonly first: Explainable;
+    readonly count: number;
+    /** How many of them are due. */
+    readonly due: number;
+    /** How many have their last change in the future, because the clock was set back. */
+    readonly ahead: number;
+    /** The message that is due first. */
+    readonly first: Explainable;
 }
 /** Dead letters with the same reason. */
 export interface DeadLetters {
-  /** The last word of the reason: `max_attempts`. */
-  readonly reason: string;
-  readonly count: number;
-  /** When the last of them died, epoch seconds. */
-  readonly newest: number;
+    /** The last word of the reason: `max_attempts`. */
+    readonly reason: string;
+    readonly count: number;
+    /** When the last of them died, epoch seconds. */
+    readonly newest: number;
 }
 /** What delays some dispatches. */
 export interface Obstacles {
-  readonly holds: readonly Hold[];
-  /** The first dispatch of each ordering key. */
-  readonly firsts: readonly Explainable[];
-  /** Destinations whose circuit is open. */
-  readonly destinations: readonly FailingDestination[];
+    readonly holds: readonly Hold[];
+    /** The first dispatch of each ordering key. */
+    readonly firsts: readonly Explainable[];
+    /** Destinations whose circuit is open. */
+    readonly destinations: readonly FailingDestination[];
+    /** Whether any dispatch is claimed. */
+    readonly isBusy: boolean;
 }
 /** Everything that is known about one dispatch. */
 export interface Found {
-  readonly row: Dispatch & Situation;
-  /** The hold that keeps it back; null if there is none. */
-  readonly hold: Hold | null;
-  readonly history: readonly Transition[];
-  readonly audit: readonly AdminEvent[];
+    readonly row: Dispatch & Situation;
+    /** The hold that keeps it back; null if there is none. */
+    readonly hold: Hold | null;
+    readonly history: readonly Transition[];
+    readonly audit: readonly AdminEvent[];
 }
 /** A circuit that is open. */
 export interface Circuit {
-  readonly deliver_to: string;
-  /** How many attempts have failed in a row. */
-  readonly failures: number;
-  /** When the first attempt since the last success failed, epoch seconds. */
-  readonly failing_since: number;
-  /** When the latest attempt failed, epoch seconds. */
-  readonly failed_at: number;
-  /** When the circuit opened, epoch seconds. */
-  readonly opened_at: number;
-  /**
-   * End of the cooldown, epoch seconds. After that, one claim at a time may try the destination.
-   */
-  readonly open_until: number;
+    readonly deliver_to: string;
+    /** How many attempts have failed in a row. */
+    readonly failures: number;
+    /** When the first attempt since the last success failed, epoch seconds. */
+    readonly failing_since: number;
+    /** When the latest attempt failed, epoch seconds. */
+    readonly failed_at: number;
+    /** When the circuit opened, epoch seconds. */
+    readonly opened_at: number;
+    /**
+     * End of the cooldown, epoch seconds. After that, one claim at a time may try the destination.
+     */
+    readonly open_until: number;
 }
 /**
  * What a hold applies to. All given fields must match; with none given, it applies to everything.
  */
 export interface HoldScope {
-  readonly deliverTo: string | null;
-  readonly kind: string | null;
-  readonly orderingKey: string | null;
+    readonly deliverTo: string | null;
+    readonly kind: string | null;
+    readonly orderingKey: string | null;
 }
 export interface Hold {
-  readonly id: number;
-  readonly deliver_to: string | null;
-  readonly kind: string | null;
-  readonly ordering_key: string | null;
-  readonly note: string | null;
-  readonly created_at: number;
-  readonly ends_at: number | null;
-  readonly actor: string;
-  /**
-   * For a hold of `outbox move`: the path of the database to which the held dispatches go. Its name
-   * is in `note`. Null for a hold that a person began.
-   */
-  readonly moving_to: string | null;
+    readonly id: number;
+    readonly deliver_to: string | null;
+    readonly kind: string | null;
+    readonly ordering_key: string | null;
+    readonly note: string | null;
+    readonly created_at: number;
+    readonly ends_at: number | null;
+    readonly actor: string;
+    /**
+     * For a hold of `outbox move`: the path of the database to which the held dispatches go. Its name
+     * is in `note`. Null for a hold that a person began.
+     */
+    readonly moving_to: string | null;
 }
 /** The numbers that `stats` shows. */
 export interface Figures {
-  /** How many dispatches are pending or claimed. */
-  readonly depth: number;
-  /** For how many seconds the longest due dispatch has been due; 0 if none is due. */
-  readonly oldest_due_age: number;
-  /** How many dispatches have each status. */
-  readonly status: Readonly<Record<Status, number>>;
-  /** How many circuits are open, including those whose cooldown is over. */
-  readonly open_circuits: number;
-  /** How many holds have not ended. */
-  readonly holds: number;
-  /**
-   * How many dead letters there are now, by the last word of their reason. Reasons without dead
-   * letters are missing.
-   */
-  readonly dead_letters: Readonly<Record<string, number>>;
-  /** How late claims were. */
-  readonly lag: Lag;
-  /**
-   * Attempts that ended since counting began, sorted by kind and result. `result` is the last word
-   * of the reason, or `lost` if the runner vanished. Only a hundred kinds are counted apart; the
-   * others share an empty kind.
-   */
-  readonly attempts: readonly {
-    readonly kind: string;
-    readonly result: string;
-    readonly count: number;
-  }[];
-  /**
-   * Dead letters since counting began, including those that were deleted or retried since. Kinds
-   * are as in `attempts`.
-   */
-  readonly dead_letters_total: readonly {
-    readonly kind: string;
-    readonly reason: string;
-    readonly count: number;
-  }[];
+    /** How many dispatches are pending or claimed. */
+    readonly depth: number;
+    /** For how many seconds the longest due dispatch has been due; 0 if none is due. */
+    readonly oldest_due_age: number;
+    /** How many dispatches have each status. */
+    readonly status: Readonly<Record<Status, number>>;
+    /** How many circuits are open, including those whose cooldown is over. */
+    readonly open_circuits: number;
+    /** How many holds have not ended. */
+    readonly holds: number;
+    /**
+     * How many dead letters there are now, by the last word of their reason. Reasons without dead
+     * letters are missing.
+     */
+    readonly dead_letters: Readonly<Record<string, number>>;
+    /** How late claims were. */
+    readonly lag: Lag;
+    /**
+     * Attempts that ended since counting began, sorted by kind and result. `result` is the last word
+     * of the reason, or `lost` if the runner vanished. Only a hundred kinds are counted apart; the
+     * others share an empty kind.
+     */
+    readonly attempts: readonly {
+        readonly kind: string;
+        readonly result: string;
+        readonly count: number;
+    }[];
+    /**
+     * Dead letters since counting began, including those that were deleted or retried since. Kinds
+     * are as in `attempts`.
+     */
+    readonly dead_letters_total: readonly {
+        readonly kind: string;
+        readonly reason: string;
+        readonly count: number;
+    }[];
 }
 /**
  * The delay of claims, in seconds: from the due time to the claim, or from the end of the previous
  * lease if that runner vanished.
  */
 export interface Lag {
-  /** How many claims were made since counting began. */
-  readonly count: number;
-  readonly sum: number;
-  /** For each `le`, how many claims were at most that many seconds late. Sorted by `le`. */
-  readonly buckets: readonly {
-    readonly le: number;
+    /** How many claims were made since counting began. */
     readonly count: number;
-  }[];
-}
-/**
- * The runners that have registered in a database. A killed runner stays registered. `standingOf` in
- * `host.ts` finds out whether a runner lives; call it outside of transactions.
- */
-export interface Runners {
-  /**
-   * Each `run` that has not recorded its end, oldest first. Ignore a runner for which `standingOf`
-   * returns `gone`: it was killed.
-   */
-  readonly running: readonly KnownRunner[];
-  /** The `run` that ended last, and when, epoch seconds. Null if none is recorded. */
-  readonly ended:
-    | (KnownRunner & {
-        readonly ended_at: number;
-      })
-    | null;
-  /** The runs of `run --once`. Null if none is recorded. */
-  readonly once: {
-    /**
-     * The latest recorded run. A run that finds something to do is always recorded. Of the others,
-     * one in ten minutes is.
-     */
-    readonly latest: KnownRunner;
-    /**
-     * When the latest run that found something to do began, epoch seconds. Null if none is
-     * recorded.
-     */
-    readonly claimed_at: number | null;
-    /**
-     * The median time between two recorded runs, in seconds; at least 60. Null if only one is
-     * recorded. Runs that find nothing to do are recorded only every ten minutes, which makes this
-     * longer.
-     */
-    readonly gap_s: number | null;
-  } | null;
-}
-/** A runner, as it registered itself. */
-export interface KnownRunner {
-  /** Its host, PID namespace, process ID and start time. `parseHolder` in `host.ts` splits them. */
-  readonly holder: string;
-  /** When it registered, epoch seconds. It does so with its first claim. */
-  readonly since: number;
-  /** The version of outbox that it uses. It may be older than the version that reads this. */
-  readonly version: string;
-  /** The PATH in which it looks for commands. */
-  readonly path: string;
+    readonly sum: number;
+    /** For each `le`, how many claims were at most that many seconds late. Sorted by `le`. */
+    readonly buckets: readonly {
+        readonly le: number;
+        readonly count: number;
+    }[];
 }
 /** How much happened in a period. */
 export interface Happened {
-  /** Attempts that succeeded. */
-  readonly delivered: number;
-  /** Attempts that failed, including those whose runner vanished. */
-  readonly failed: number;
-  /** Messages that became dead letters, including those that were retried or deleted since. */
-  readonly died: number;
-  /** Messages that were not delivered before their expiry. */
-  readonly expired: number;
+    /** Attempts that succeeded. */
+    readonly delivered: number;
+    /** Attempts that failed, including those whose runner vanished. */
+    readonly failed: number;
+    /** Messages that became dead letters, including those that were retried or deleted since. */
+    readonly died: number;
+    /** Messages that were not delivered before their expiry. */
+    readonly expired: number;
 }
 /** How much happened in the last hour, day and week. */
 export interface Samples {
-  readonly hour: Happened;
-  readonly day: Happened;
-  readonly week: Happened;
-  /**
-   * The last week in periods, oldest first: minutes for the last day, quarters of an hour before
-   * that. Periods in which nothing happened are missing. `at` is the start of a period, epoch
-   * seconds.
-   */
-  readonly series: readonly (Happened & {
-    readonly at: number;
-  })[];
+    readonly hour: Happened;
+    readonly day: Happened;
+    readonly week: Happened;
+    /**
+     * The last week in periods, oldest first: minutes for the last day, quarters of an hour before
+     * that. Periods in which nothing happened are missing. `at` is the start of a period, epoch
+     * seconds.
+     */
+    readonly series: readonly (Happened & {
+        readonly at: number;
+    })[];
 }
 /** A destination whose latest attempt failed. */
 export interface Failing {
-  readonly deliver_to: string;
-  /** The first failure since the last success, epoch seconds. */
-  readonly failing_since: number;
+    readonly deliver_to: string;
+    /** The first failure since the last success, epoch seconds. */
+    readonly failing_since: number;
 }
 /** Dead letters with the same reason and the same destination. */
 export interface Deaths {
-  /** The last word of the reason, such as `max_attempts`. */
-  readonly reason: string;
-  readonly deliver_to: string;
-  readonly count: number;
-  /** The `seq` of the one that died last. */
-  readonly seq: number;
-  /** When that one died, epoch seconds. */
-  readonly died_at: number;
+    /** The last word of the reason, such as `max_attempts`. */
+    readonly reason: string;
+    readonly deliver_to: string;
+    readonly count: number;
+    /** The `seq` of the one that died last. */
+    readonly seq: number;
+    /** When that one died, epoch seconds. */
+    readonly died_at: number;
 }

@@ -1,41 +1,34 @@
 import { OutboxError } from "../../core/errors.js";
+import type { CommonTerms } from "../terms.js";
 import { type Handle, type inWriteTransaction } from "./sqlite.js";
-export interface OpenTerms {
-  /** Absolute. */
-  readonly path: string;
-  /** What to do if there is no database: create it (`enqueue`, `revive`, `run`), or throw `no`. */
-  readonly missing: "make" | "refuse";
-  /** Whether the directory may be created too: only at the default path. */
-  readonly mayMakeDirectory: boolean;
-  /** What to do with an older schema. */
-  readonly older: "bring forward" | "refuse";
-  /**
-   * Whether to check the file system of an existing file, and to restore its WAL mode if that was
-   * lost (`run`). The file system of a new file is always checked.
-   */
-  readonly checkFileSystem: boolean;
-  readonly allowNetworkFs: boolean;
-  /** Whether to accept a directory in which others could change the messages. */
-  readonly allowSharedDir: boolean;
-  /**
-   * Opens the file for reading. No byte of it changes, not even when it is closed. `missing` and
-   * `older` must be "refuse".
-   */
-  readonly readOnly?: true;
-  /** How long SQLite waits for a lock, in milliseconds. The wait blocks the thread. */
-  readonly busyMs: number;
-  /** Called after the schema was brought forward, with the name of the copy made before. */
-  readonly onCopy?: (copy: string) => void;
-  /**
-   * Called when code of others, such as a trigger, runs with our statements. Such code may block
-   * this thread for ever. A store also calls it for code that appears while the database is open.
-   * @param name the name of that code
-   * @param longestS more processor time than any statement of ours takes, in seconds
-   * @returns a function that is called before each later statement
-   */
-  readonly onForeignCode?: (name: string, longestS: number) => Promise<() => void>;
-  /** The user ID of this process. */
-  readonly uid: number;
+export interface OpenTerms extends CommonTerms {
+    /** Whether the directory may be created too: only at the default path. */
+    readonly mayMakeDirectory: boolean;
+    /**
+     * Whether to check the file system of an existing file, and to restore its WAL mode if that was
+     * lost (`run`). The file system of a new file is always checked.
+     */
+    readonly checkFileSystem: boolean;
+    readonly allowNetworkFs: boolean;
+    /** Whether to accept a directory in which others could change the messages. */
+    readonly allowSharedDir: boolean;
+    /**
+     * Opens the file for reading. No byte of it changes, not even when it is closed. `missing` and
+     * `older` must be "refuse".
+     */
+    readonly readOnly?: true;
+    /** Called after the schema was brought forward, with the name of the copy made before. */
+    readonly onCopy?: (copy: string) => void;
+    /**
+     * Called when code of others, such as a trigger, runs with our statements. Such code may block
+     * this thread for ever. A store also calls it for code that appears while the database is open.
+     * @param name the name of that code
+     * @param longestS more processor time than any statement of ours takes, in seconds
+     * @returns a function that is called before each later statement
+     */
+    readonly onForeignCode?: (name: string, longestS: number) => Promise<() => void>;
+    /** The user ID of this process. */
+    readonly uid: number;
 }
 /**
  * Opens an outbox database, or creates it.
@@ -49,12 +42,7 @@ export declare function openDatabase(terms: OpenTerms, steps?: readonly string[]
  * compares the schema version. If that is new, the schema is checked and the transaction starts
  * again.
  */
-export declare function checkedTransaction<T>(
-  db: Handle,
-  terms: OpenTerms,
-  transaction: typeof inWriteTransaction,
-  body: () => T,
-): Promise<T>;
+export declare function checkedTransaction<T>(db: Handle, terms: OpenTerms, transaction: typeof inWriteTransaction, body: () => T): Promise<T>;
 /** Opens or creates a file, whatever its tables are, and sets the pragmas. @throws OutboxError */
 export declare function openAny(terms: OpenTerms): Promise<Handle>;
 /**

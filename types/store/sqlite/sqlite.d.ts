@@ -37,5 +37,4 @@ export declare function troubleOf(error: unknown, path: string): Promise<unknown
  * The columns of a dispatch that code outside of this directory gets. `ready` is not among them: it
  * is a cache for claims.
  */
-export declare const COLUMNS =
-  "seq, id, kind, deliver_to, payload, dedup_key, ordering_key,\n  status, attempt, max_attempts, next_attempt_at, ack_required, ack_token, lock_token, holder,\n  unresolved, session_id, schedule_run_id, tenant_id, user_id, user_roles, correlation_id,\n  last_error, created_at, expires_at, updated_at, reason_code, reason_summary, source, actor,\n  metadata";
+export declare const COLUMNS = "seq, id, kind, deliver_to, payload, dedup_key, ordering_key,\n  status, attempt, max_attempts, next_attempt_at, ack_required, ack_token, lock_token, holder,\n  unresolved, session_id, schedule_run_id, tenant_id, user_id, user_roles, correlation_id,\n  last_error, created_at, expires_at, updated_at, reason_code, reason_summary, source, actor,\n  metadata";

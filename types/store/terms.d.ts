@@ -1,0 +1,28 @@
+/** How a database is opened, whatever its engine is. */
+import type { OpenTerms as FileTerms } from "./sqlite/open.js";
+export interface CommonTerms {
+    /** The absolute path of a file, or the address of a server without its password. */
+    readonly path: string;
+    /** What to do if there is no database: create it (`enqueue`, `revive`, `run`), or throw `no`. */
+    readonly missing: "make" | "refuse";
+    /** What to do with an older schema. */
+    readonly older: "bring forward" | "refuse";
+    /** How long to wait for a lock, in milliseconds. With SQLite, the wait blocks the thread. */
+    readonly busyMs: number;
+}
+/** What a server needs for a login, beside the address. */
+export interface Credentials {
+    /** The password that stood in the address. */
+    readonly password?: string | null | undefined;
+    /** Of these variables, only PGPASSWORD, PGPASSFILE, HOME and USER count. */
+    readonly env?: Readonly<Record<string, string | undefined>>;
+}
+interface Patience {
+    /** `connectMs`: how long a server may take to accept a login, if not as long as usual. */
+    readonly limits?: {
+        readonly connectMs?: number;
+    };
+}
+/** Each engine ignores the terms of the other. */
+export type OpenTerms = FileTerms & Credentials & Patience;
+export {};

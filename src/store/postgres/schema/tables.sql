@@ -234,3 +234,9 @@ CREATE TABLE outbox.dispatch_told (
   since float8 NOT NULL,
   told_at float8 NOT NULL
 );
+
+-- An application may publish all tables for logical replication. The server then refuses to change
+-- a table without a primary key, unless the whole row identifies it.
+ALTER TABLE outbox.dispatch_schema REPLICA IDENTITY FULL;
+ALTER TABLE outbox.dispatch_marks REPLICA IDENTITY FULL;
+ALTER TABLE outbox.dispatch_uncounted REPLICA IDENTITY FULL;

@@ -78,19 +78,18 @@ export async function lookAround(
   const { commandFaults } = await import("./command_faults.ts");
   const faults = commandFaults(await onlooker.reading(), deliverer.path, io, view);
   const { isFallbackFaulty, soundKinds } = faults.groups;
-  const { status } = await store.figures();
   const common = {
     ...view,
     deliverer,
     canSend: !isFallbackFaulty || soundKinds.length > 0,
-    isBusy: status.delivering > 0,
     standingOf,
     faultOf: faults.faultOf,
   };
   const around = async (rows: readonly Explainable[]): Promise<Around> => {
-    const { holds, firsts, destinations } = await store.obstacles(rows);
+    const { holds, firsts, destinations, isBusy } = await store.obstacles(rows);
     return {
       ...common,
+      isBusy,
       holds: new Map(holds.map((hold) => [hold.id, hold])),
       firsts: new Map(firsts.map((row) => [row.seq, row])),
       destinations: new Map(destinations.map((each) => [each.deliver_to, each])),

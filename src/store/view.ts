@@ -100,6 +100,8 @@ export interface Obstacles {
   readonly firsts: readonly Explainable[];
   /** Destinations whose circuit is open. */
   readonly destinations: readonly FailingDestination[];
+  /** Whether any dispatch is claimed. */
+  readonly isBusy: boolean;
 }
 
 /** Everything that is known about one dispatch. */

@@ -10,6 +10,7 @@ import { OURS } from "./claim.ts";
 import { holds } from "./holds.ts";
 import { situated } from "./read.ts";
 import { type Handle, statement } from "./sqlite.ts";
+import { countClaimed } from "./stats.ts";
 
 /**
  * Nobody reads more reasons than these. Keys whose first message keeps failing are never left out.
@@ -121,6 +122,7 @@ export function obstacles(db: Handle, rows: readonly Explainable[], now: number)
     holds: holds(db),
     firsts,
     destinations: destinations.length === 0 ? [] : failing(db, [...new Set(destinations)]),
+    isBusy: countClaimed(db) > 0,
   };
 }
 

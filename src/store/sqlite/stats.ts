@@ -83,6 +83,11 @@ export function countPending(db: Handle): number {
   return pending + delivering;
 }
 
+/** How many dispatches are claimed. */
+export function countClaimed(db: Handle): number {
+  return counts(db).delivering;
+}
+
 function counts(db: Handle): Counts {
   const row = statement<Counts>(
     db,

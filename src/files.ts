@@ -43,6 +43,24 @@ export function plainFacts(path: string, kind: FileFacts["kind"], uid: number): 
   return (facts.uid === uid || facts.uid === 0) && (facts.mode & 0o022) === 0 ? facts : null;
 }
 
+/**
+ * Returns the first bytes of a file that this user may execute. Returns null for any other file,
+ * and if only node:fs could tell.
+ */
+export function programHead(path: string, atMost: number): Uint8Array | "missing" | null {
+  const c = libc();
+  if (c === null || path.includes("\0")) return null;
+  const facts = c.facts(path, "follow");
+  if (facts === "missing") return facts;
+  if (facts?.kind !== "file" || !c.mayExecute(path)) return null;
+  const descriptor = c.open(c.realpath(path) ?? path);
+  if (descriptor === null) return null;
+  const head = new Uint8Array(atMost);
+  const length = c.read(descriptor, head);
+  c.close(descriptor);
+  return length === null ? null : head.subarray(0, length);
+}
+
 /** Returns the users in /etc/passwd. */
 export function users(): readonly User[] {
   return usersIn(readText("/etc/passwd"));

@@ -3,6 +3,7 @@
  * current settings. Starts nothing.
  */
 import { type Cause, type CommandFault, noCommand, type View } from "../core/causes.ts";
+import { programHead } from "../files.ts";
 import { policyFor, type Reading, type Settings } from "../settings/settings.ts";
 import type { GroupTerms } from "../store/view.ts";
 import { find } from "../transport/look_up.ts";
@@ -68,7 +69,7 @@ function faultIn(
   if (program === undefined)
     return { is: "unset", kind: routes.size === 0 ? null : kind, hasFile: file !== null };
   const where = { ...env, ...(path === null ? {} : { PATH: path }), ...policy?.env };
-  const found = find(program, where);
+  const found = find(program, where, programHead);
   if (found.kind === "found") return null;
   const { reason, locked } = found;
   if (locked !== null) return { is: "locked", reason, file: locked };

@@ -60,3 +60,6 @@ export interface Explained {
     readonly remedies: readonly Remedy[];
 }
 export declare function explain(row: Explainable, around: Around): Explained;
+/** The part of an explanation that a table shows. */
+export type Summary = Pick<Explained, "tone" | "status" | "brief" | "said">;
+export declare function summarize(row: Explainable, around: Around): Summary;

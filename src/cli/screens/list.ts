@@ -3,7 +3,7 @@
  * one, the last error follows the reason.
  */
 import { lasting } from "../../core/causes.ts";
-import { explain, type Explained } from "../../core/explain.ts";
+import { summarize, type Summary } from "../../core/explain.ts";
 import { refOf } from "../../core/ref.ts";
 import { escapeControls, firstLine } from "../../core/text.ts";
 import type { Io, Terminal } from "../io.ts";
@@ -14,7 +14,7 @@ import { toned } from "./trouble_text.ts";
 import { type Column, cut, table } from "./text_table.ts";
 
 interface Shown extends Listing {
-  readonly explained: Explained;
+  readonly explained: Summary;
 }
 
 /** Adds its explanation to each message. */
@@ -24,13 +24,13 @@ export async function explained(
   onlooker: Onlooker,
 ): Promise<readonly Shown[]> {
   const byNaming = Map.groupBy(listings, ({ naming }) => naming);
-  const found = new Map<Listing, Explained>();
+  const found = new Map<Listing, Summary>();
   for (const { store, naming } of opened) {
     const own = byNaming.get(naming) ?? [];
     if (own.length === 0) continue;
     const rows = own.map(({ row }) => row);
     const around = await surroundingsOf(rows, store, naming, onlooker);
-    for (const listing of own) found.set(listing, explain(listing.row, around));
+    for (const listing of own) found.set(listing, summarize(listing.row, around));
   }
   return listings.flatMap((listing) => {
     const its = found.get(listing);

@@ -1,0 +1,66 @@
+/** An enqueue that claims its dispatch in the same commit. */
+import { expect, test } from "bun:test";
+import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { GUARDS, hold, openCircuit, STRICT } from "../../fixtures/store/guards.ts";
+import { CIRCUIT, request, type World } from "../../fixtures/store/world.ts";
+import { T0 } from "../../fixtures/world.ts";
+
+function deliverNow(world: World, otherwise: Parameters<typeof request>[0] = {}, limits = STRICT) {
+  const terms = { holder: "shop 7 7", leaseS: 30, circuit: CIRCUIT, ...limits };
+  return world.store.enqueueClaimed(request(otherwise), terms);
+}
+
+forEachEngine((open) => {
+  test.each([1, 1_000_000])("a body of %d letters enters with a lease", async (size) => {
+    await using world = await open();
+    const body = { text: "x".repeat(size) };
+    const { answer, claim, refusal } = await deliverNow(world, { body, ordering_key: "a" });
+    const leased = { status: "delivering", attempt: 1, next_attempt_at: T0 + 30 };
+    expect([claim, refusal]).toEqual([await world.row(1), null]);
+    expect(claim).toMatchObject({ ...leased, holder: "shop 7 7" });
+    expect(answer).toMatchObject({ ...leased, seq: 1, outcome: "created" });
+    expect(await world.count("status_transitions")).toBe(2);
+    expect(await world.claim()).toEqual([]);
+    await world.pass(30);
+    expect(await world.claimSeqs()).toEqual([1]);
+  });
+
+  test.each(GUARDS)("is refused as %s, and waits for a runner", async (refusal, guard) => {
+    await using world = await open();
+    await guard(world);
+    const got = await deliverNow(world, { ordering_key: "a" });
+    expect(got).toMatchObject({ claim: null, refusal, answer: { status: "pending" } });
+    expect(await world.row(got.answer.seq)).toMatchObject({ status: "pending", attempt: 0 });
+    expect(await world.breaches()).toEqual([]);
+  });
+
+  test.each([
+    ["not due", { not_before: T0 + 5 }],
+    ["expired", { expires_at: T0 - 5 }],
+    ["duplicate", { dedup_key: "k" }],
+  ])("is refused as %s", async (refusal, otherwise) => {
+    await using world = await open();
+    await world.enter({ dedup_key: "k" });
+    expect(await deliverNow(world, otherwise)).toMatchObject({ claim: null, refusal });
+    expect(await world.count("dispatch_outbox WHERE status <> 'pending'")).toBe(0);
+  });
+
+  test("passes a hold that is over and an older row, and is the only probe", async () => {
+    await using world = await open();
+    await openCircuit(world);
+    await hold(world, {}, 60);
+    await world.enter();
+    await world.pass(60);
+    const wide = { perDestination: 4, paceS: 0 };
+    expect((await deliverNow(world, {}, wide)).claim?.seq).toBe(3);
+    expect((await deliverNow(world, {}, wide)).refusal).toBe("circuit open");
+    expect(await world.claim()).toEqual([]);
+  });
+
+  test("counts for the pace", async () => {
+    await using world = await open();
+    await deliverNow(world);
+    await world.enter();
+    expect(await world.claim({ paceS: STRICT.paceS })).toEqual([]);
+  });
+});

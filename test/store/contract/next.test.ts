@@ -1,0 +1,97 @@
+/** What a runner asks when it has nothing to do. */
+import { expect, test } from "bun:test";
+import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { GUARDS, hold, openCircuit, STRICT } from "../../fixtures/store/guards.ts";
+import { claiming, FAILED, only, request } from "../../fixtures/store/world.ts";
+import { T0 } from "../../fixtures/world.ts";
+
+forEachEngine((open) => {
+  test("nothing is ahead but the end of a lease or of a wait", async () => {
+    await using world = await open();
+    const { store } = world;
+    expect(await store.nextInMs()).toBeNull();
+    await world.enter();
+    const claim = only(await world.claim());
+    expect(await store.nextInMs()).toBe(15_000);
+    await world.settle(claim, { ...FAILED, retryAfterMs: 40_000 });
+    expect(await store.nextInMs()).toBe(40_000);
+    await world.pass(40);
+    await world.settle(only(await world.claim()));
+    expect(await store.nextInMs()).toBeNull();
+  });
+
+  test.each(GUARDS)("what is due and kept back lets a runner sleep: %s", async (_, guard) => {
+    await using world = await open();
+    await guard(world);
+    await world.enter({ ordering_key: "a" });
+    await world.pass(1);
+    expect(await world.claim(STRICT)).toEqual([]);
+    expect((await world.store.nextInMs()) ?? Infinity).toBeGreaterThan(9_000);
+  });
+
+  test("what happens next: the row behind one that something keeps, the end of a hold, the expiry of what is held", async () => {
+    await using world = await open();
+    const { store } = world;
+    await store.enqueue([
+      request({ kind: "faulty" }),
+      request({ not_before: T0 + 40 }),
+      request({ deliver_to: "seat-2", expires_at: T0 + 30 }),
+    ]);
+    await store.hold(
+      { deliverTo: "seat-2", kind: null, orderingKey: null },
+      { actor: "anna", forS: 20, note: null },
+    );
+    expect(await store.nextInMs()).toBe(20_000);
+    await world.pass(20);
+    expect(await store.nextInMs()).toBe(10_000);
+    await world.pass(10);
+    expect(await store.nextInMs()).toBe(10_000);
+  });
+
+  test("what came due after the latest claim is ahead, since that claim may have missed it", async () => {
+    await using world = await open();
+    const { store } = world;
+    await store.enqueue([request({ not_before: T0 + 10 }), request({ not_before: T0 + 20 })]);
+    await world.pass(15);
+    expect(await store.nextInMs()).toBe(5_000);
+    await world.pass(-6);
+    expect((await store.settleAndClaim(claiming())).taken).toEqual([]);
+    expect(await store.nextInMs()).toBe(1_000);
+    await world.pass(6);
+    expect(await store.nextInMs()).toBe(0);
+    await world.pass(-3_600);
+    expect(await store.nextInMs()).toBe(3_595_000);
+  });
+
+  test("a store notices the commit of another", async () => {
+    await using world = await open();
+    const other = await world.connect();
+    expect(await other.changed()).toBe(true);
+    await world.enter();
+    expect(await other.changed()).toBe(true);
+    await hold(world, {});
+    expect(await other.changed()).toBe(true);
+  });
+
+  test("the due kinds are those that wait for nothing but a route", async () => {
+    await using world = await open();
+    await openCircuit(world);
+    await hold(world, { kind: "held" });
+    await hold(world, { orderingKey: "held" });
+    await world.enter({ kind: "failing" });
+    const waiting = [
+      { kind: "first", ordering_key: "a" },
+      { kind: "second", ordering_key: "a" },
+      { kind: "held" },
+      { kind: "held_key", ordering_key: "held" },
+      { kind: "known" },
+      { kind: "soon", not_before: T0 + 1 },
+      { kind: "later", not_before: T0 + 2 },
+    ];
+    await world.enterAll(waiting.map((each) => ({ ...each, deliver_to: "seat-2" })));
+    await world.pass(1);
+    await world.claim({ fallbackLeaseS: null });
+    const due = (dueBy: number | null) => world.store.dueKinds({ except: ["known"], dueBy });
+    expect([await due(null), await due(T0)]).toEqual([["first", "soon"], ["first"]]);
+  });
+});

@@ -91,9 +91,9 @@ SELECT seq, to_key, deliver_to, kind, ordering_key, next_attempt_at, attempt, ma
 FROM outbox.dispatch_outbox
 WHERE status IN ('pending', 'delivering') AND ready AND NOT is_later AND moving_hold IS NULL;
 
--- The lanes of the destinations after this one, in order. Each costs one step in the index, however
--- long it is. The planner inlines this function, so only the lanes that the caller reads are found.
-CREATE FUNCTION outbox.lanes_after(after_key text)
+-- The first lane of each destination after this one, in order. Each costs one step in the index.
+-- The planner inlines this function, so only the destinations that the caller reads are found.
+CREATE FUNCTION outbox.destinations_after(after_key text)
 RETURNS TABLE (to_key text, deliver_to text, kind text, due_at float8) LANGUAGE sql STABLE AS $$
   WITH RECURSIVE lane AS (
     (SELECT o.to_key, o.deliver_to, o.kind, o.next_attempt_at FROM outbox.dispatch_in_lane o
@@ -102,8 +102,21 @@ RETURNS TABLE (to_key text, deliver_to text, kind text, due_at float8) LANGUAGE 
     UNION ALL
     SELECT n.* FROM lane l CROSS JOIN LATERAL (
       SELECT o.to_key, o.deliver_to, o.kind, o.next_attempt_at FROM outbox.dispatch_in_lane o
-      WHERE (o.to_key, o.kind) > (l.to_key, l.kind)
+      WHERE o.to_key > l.to_key
       ORDER BY o.to_key, o.kind, o.next_attempt_at LIMIT 1) n)
+  SELECT * FROM lane
+$$;
+
+-- All lanes of a destination, given its first. Each costs one step, however long it is.
+CREATE FUNCTION outbox.lanes_of(key text, first_kind text, first_due_at float8)
+RETURNS TABLE (kind text, due_at float8) LANGUAGE sql STABLE AS $$
+  WITH RECURSIVE lane (kind, due_at) AS (
+    SELECT first_kind COLLATE "C", first_due_at
+    UNION ALL
+    SELECT n.* FROM lane l CROSS JOIN LATERAL (
+      SELECT o.kind, o.next_attempt_at FROM outbox.dispatch_in_lane o
+      WHERE o.to_key = key AND o.kind > l.kind
+      ORDER BY o.kind, o.next_attempt_at LIMIT 1) n)
   SELECT * FROM lane
 $$;
 
@@ -111,8 +124,9 @@ $$;
 -- claims, and among those to the dispatch that has been due for longest.
 --
 -- Lanes that are held, full, without a route or behind an open circuit are passed over whole. Of
--- the others it compares only some more than it needs. It begins after the destination `walked_to`
--- and returns where it stopped, so that thousands of destinations take turns at a fixed cost.
+-- the destinations that are left it compares only some more than it needs, each with all its lanes.
+-- It begins after `walked_to` and returns where it stopped, so that thousands of destinations take
+-- turns at a fixed cost.
 CREATE FUNCTION outbox.choose(t outbox.claim_terms, INOUT walked_to text, OUT chosen bigint[])
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
@@ -120,30 +134,30 @@ DECLARE
   has_holds constant boolean := EXISTS (SELECT FROM outbox.dispatch_holds);
   enough constant integer := t.at_most + cardinality(live.to_keys) + 8;
 BEGIN
-  WITH lane AS (
-    SELECT * FROM outbox.lanes_after(walked_to)
+  WITH walk AS (
+    SELECT * FROM outbox.destinations_after(walked_to)
     UNION ALL
-    SELECT * FROM outbox.lanes_after('') WHERE walked_to <> '' AND to_key <= walked_to COLLATE "C"
+    SELECT * FROM outbox.destinations_after('')
+    WHERE walked_to <> '' AND to_key <= walked_to COLLATE "C"
   ), open AS MATERIALIZED (
-    SELECT l.*, flight,
+    SELECT w.*, flight,
       least(
         outbox.limit_of(t, d.open_until) - flight,
         CASE WHEN t.pace_s = 0 THEN t.at_most WHEN d.paced_until > t.now THEN 0 ELSE 1 END) AS room
-    FROM lane l
-    CROSS JOIN LATERAL (SELECT cardinality(array_positions(live.to_keys, l.to_key)) AS flight) f
+    FROM walk w
+    CROSS JOIN LATERAL (SELECT cardinality(array_positions(live.to_keys, w.to_key)) AS flight) f
     LEFT JOIN LATERAL (
       SELECT open_until, paced_until FROM outbox.dispatch_destinations
-      WHERE to_key = l.to_key LIMIT 1) d ON true
-    WHERE outbox.lease_of(t, l.kind) IS NOT NULL
-      AND (NOT has_holds OR outbox.hold_on(l.deliver_to, l.kind, NULL, t.now) IS NULL)
+      WHERE to_key = w.to_key LIMIT 1) d ON true
   ), offer AS MATERIALIZED (
-    SELECT l.to_key, l.flight, l.room, first.seqs, first.due_ats
-    FROM open l
+    SELECT d.to_key, d.flight, d.room, first.seqs, first.due_ats
+    FROM open d
     CROSS JOIN LATERAL (
       SELECT array_agg(seq) AS seqs, array_agg(next_attempt_at) AS due_ats
-      FROM (
+      FROM outbox.lanes_of(d.to_key, d.kind, d.due_at) l
+      CROSS JOIN LATERAL (
         SELECT o.seq, o.next_attempt_at FROM outbox.dispatch_in_lane o
-        WHERE o.to_key = l.to_key AND o.kind = l.kind
+        WHERE o.to_key = d.to_key AND o.kind = l.kind
           AND o.next_attempt_at BETWEEN l.due_at AND t.due_by
           AND o.attempt < o.max_attempts AND (o.expires_at IS NULL OR o.expires_at > t.now)
           AND o.seq <> ALL (t.in_hand)
@@ -154,8 +168,10 @@ BEGIN
               NOT has_holds
               OR outbox.hold_on(o.deliver_to, o.kind, o.ordering_key, t.now) IS NULL)))
         ORDER BY o.next_attempt_at, o.seq
-        LIMIT l.room) o) first
-    WHERE l.room > 0 AND first.seqs IS NOT NULL
+        LIMIT d.room) o
+      WHERE outbox.lease_of(t, l.kind) IS NOT NULL
+        AND (NOT has_holds OR outbox.hold_on(d.deliver_to, l.kind, NULL, t.now) IS NULL)) first
+    WHERE d.room > 0 AND first.seqs IS NOT NULL
     LIMIT enough
   ), ranked AS (
     SELECT seq, due_at, flight, room,
@@ -171,14 +187,15 @@ BEGIN
 END $$;
 
 -- Chooses dispatches and locks them. If others have locked or changed some, it chooses again
--- without those.
+-- without those. Each choice is twice as wide, to get past a destination whose rows are all locked.
 CREATE FUNCTION outbox.choose_and_lock(
   t outbox.claim_terms, INOUT walked_to text, OUT chosen bigint[]
 ) LANGUAGE plpgsql AS $$
 DECLARE
+  wanted constant integer := t.at_most;
   choice record;
 BEGIN
-  FOR try IN 1..16 LOOP
+  FOR try IN 1..10 LOOP
     choice := outbox.choose(t, walked_to);
     chosen := ARRAY(
       SELECT o.seq FROM unnest(choice.chosen) c (seq) CROSS JOIN LATERAL (
@@ -186,8 +203,10 @@ BEGIN
         WHERE seq = c.seq LIMIT 1 FOR UPDATE SKIP LOCKED) o
       WHERE o.status IN ('pending', 'delivering')
         AND o.next_attempt_at <= t.due_by
-        AND o.moving_hold IS NULL);
-    EXIT WHEN chosen = choice.chosen;
+        AND o.moving_hold IS NULL
+      LIMIT wanted);
+    EXIT WHEN chosen = choice.chosen OR cardinality(chosen) = wanted;
+    t.at_most := t.at_most * 2;
     t.in_hand := t.in_hand || ARRAY(SELECT unnest(choice.chosen) EXCEPT SELECT unnest(chosen));
   END LOOP;
   walked_to := choice.walked_to;

@@ -75,6 +75,8 @@ DECLARE
   waiting bigint[];
 BEGIN
   t.pace_s := 0;
+  -- The oldest dispatch need not be the first that may start, so it looks at more than it needs.
+  IF t.at_most > 0 THEN t.at_most := 256; END IF;
   waiting := (outbox.choose(t, '')).chosen;
   RETURN (
     SELECT min(paced_until) - t.now FROM outbox.dispatch_destinations

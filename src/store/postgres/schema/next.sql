@@ -30,15 +30,16 @@ DECLARE
 BEGIN
   due_by := least(due_by, present);
   RETURN ARRAY(
-    SELECT DISTINCT l.kind FROM outbox.lanes_after('') l
+    SELECT DISTINCT l.kind
+    FROM outbox.destinations_after('') w CROSS JOIN outbox.lanes_of(w.to_key, w.kind, w.due_at) l
     WHERE l.due_at <= due_by AND l.kind <> ALL (known)
-      AND outbox.hold_on(l.deliver_to, l.kind, NULL, present) IS NULL
+      AND outbox.hold_on(w.deliver_to, l.kind, NULL, present) IS NULL
       AND NOT EXISTS (
         SELECT FROM outbox.dispatch_destinations d
-        WHERE d.to_key = l.to_key AND d.open_until > due_by)
+        WHERE d.to_key = w.to_key AND d.open_until > due_by)
       AND EXISTS (
         SELECT FROM outbox.dispatch_in_lane o
-        WHERE o.to_key = l.to_key AND o.kind = l.kind AND o.next_attempt_at <= due_by
+        WHERE o.to_key = w.to_key AND o.kind = l.kind AND o.next_attempt_at <= due_by
           AND outbox.hold_on(o.deliver_to, o.kind, o.ordering_key, present) IS NULL
         OFFSET 0)
     ORDER BY 1 LIMIT 10);

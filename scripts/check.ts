@@ -1,8 +1,8 @@
 /**
  * Checks everything that must hold before a commit: `bun run check`, or `npm test`, which installs
  * first. Checks types, lint, format and documents, builds the binary, and runs every test but
- * test/system and test/release. All steps run even if one fails; a failed step shows its output.
- * The last line is `N passed, N failed`.
+ * those of test/system, test/release and test/cluster. All steps run even if one fails; a failed
+ * step shows its output. The last line is `N passed, N failed`.
  */
 import {
   closeSync,
@@ -15,6 +15,7 @@ import {
 } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
+import { type Server, startServer } from "../test/fixtures/postgres/server.ts";
 import { sum, type Tally, tally } from "./tally.ts";
 
 const root = join(import.meta.dir, "..");
@@ -24,7 +25,7 @@ const SOURCES = ["src/**/*.ts", "test/**/*.ts", "scripts/**/*.ts"];
 /** A test that takes longer is ended as hanging. */
 const TEST_TIMEOUT_MS = 20_000;
 /**
- * A step that takes longer is ended as hanging. All steps together should take less than two
+ * A step that takes longer is ended as hanging. All steps together should take less than three
  * minutes.
  */
 const STEP_TIMEOUT_MS = 300_000;
@@ -50,6 +51,8 @@ const LONGEST: readonly string[] = [
   "types, lint",
   "cli",
   "store",
+  "postgres",
+  "store/contract",
   "test/docs",
   "sim",
   "unit",
@@ -81,6 +84,8 @@ const scratch = mkdtempSync(join(tmpdir(), "outbox-check-"));
 /** The directory for temporary files of the steps. */
 const temporary = join(scratch, "tmp");
 mkdirSync(temporary);
+/** It starts beside the build. Tests wait for it. */
+const server = sharedServer();
 try {
   const place = ({ name }: Step): number =>
     LONGEST.includes(name) ? LONGEST.indexOf(name) : LONGEST.length;
@@ -93,6 +98,27 @@ try {
   console.log(`${passed} passed, ${failed} failed`);
 } finally {
   rmSync(scratch, { recursive: true, force: true });
+  await (await server)?.[Symbol.asyncDispose]();
+}
+
+/**
+ * Starts one PostgreSQL server for all tests. Returns null if the caller names one, or if it does
+ * not start. Then the tests that need one try themselves, and fail if they cannot.
+ */
+async function sharedServer(): Promise<Server | null> {
+  if (process.env["TEST_POSTGRES_URL"] !== undefined) {
+    console.log("using   the server of TEST_POSTGRES_URL");
+    return null;
+  }
+  try {
+    const started = await startServer();
+    process.env["TEST_POSTGRES_URL"] = started.url;
+    console.log(`using   ${started.description}`);
+    return started;
+  } catch (error) {
+    console.log(String(error));
+    return null;
+  }
 }
 
 /** Returns the steps without tests. The tools run in this Bun, so Node is not needed. */
@@ -124,8 +150,8 @@ function build(): Step {
 }
 
 /**
- * Makes one run for each directory of test/, each file directly in test/, and each file that takes
- * long. It searches for the files, so that none is forgotten.
+ * Makes one run for each directory of test/, each file directly in test/, and each file or inner
+ * directory that takes long. It searches for the files, so that none is forgotten.
  */
 function testRuns(): Step[] {
   const files = [...new Bun.Glob("test/**/*.test.ts").scanSync({ cwd: root })].toSorted();
@@ -134,6 +160,8 @@ function testRuns(): Step[] {
   byRun.delete("system");
   // These tests need a release: `npm run test:release`.
   byRun.delete("release");
+  // These tests need root and Debian's server: `npm run test:postgres`.
+  byRun.delete("cluster");
   const early = ["tidy", "unit", "store", "sim"];
   // These directories must exist, so an empty one fails. All others run too.
   const named = [...early, "cli", "crash"];
@@ -142,7 +170,7 @@ function testRuns(): Step[] {
 }
 
 function runOf(file: string): string {
-  const [, directory, name] = /^test\/(\w+)\/(.*)\.test\.ts$/.exec(file) ?? [];
+  const [, directory, name] = /^test\/(\w+)\/([^/.]*)/.exec(file) ?? [];
   if (directory === undefined)
     return file === "test/tidy.test.ts" ? "tidy" : file.replace(".test.ts", "");
   return LONGEST.includes(`${directory}/${name}`) ? `${directory}/${name}` : directory;
@@ -199,6 +227,7 @@ function notRun(step: Step): Result {
 }
 
 async function runStep(step: Step): Promise<Result> {
+  if (step.tests !== undefined) await server;
   const started = performance.now();
   const output = join(scratch, `${step.name.replace("/", "-")}.txt`);
   // Without a file, `bun test` would run all tests and pass.
@@ -248,7 +277,7 @@ async function run({ command }: Step, output: string): Promise<number> {
  * outbox, and with a separate directory for temporary files.
  */
 function environment(): Record<string, string | undefined> {
-  const own = Object.entries(process.env).filter(([name]) => !name.startsWith("OUTBOX_"));
+  const own = Object.entries(process.env).filter(([name]) => !/^(?:OUTBOX_|PG[A-Z])/.test(name));
   return { ...Object.fromEntries(own), TZ: "UTC", TMPDIR: temporary };
 }
 

@@ -1,0 +1,201 @@
+/**
+ * Transactions that overlap in ways that a storm meets once in a million, played step by step. Each
+ * is a function, so that it can also be played on a schema with a planted fault.
+ */
+import { expect } from "bun:test";
+import type { SettleAndClaimTerms } from "../../src/store/delivery.ts";
+import { Claimant } from "../../src/store/postgres/settle_and_claim.ts";
+import type { Session } from "../fixtures/postgres/database.ts";
+import type { PostgresWorld } from "../fixtures/postgres/world.ts";
+import { hold, openCircuit, times } from "../fixtures/store/guards.ts";
+import {
+  CIRCUIT,
+  type Claim,
+  claiming,
+  only,
+  passTerms,
+  request,
+  settlement,
+} from "../fixtures/store/world.ts";
+
+const KEYED = { ordering_key: "a" };
+const ENQUEUE = `SELECT outbox.enqueue('ping', 'seat-1', ordering_key => 'a')`;
+const CANCEL = `UPDATE outbox.dispatch_outbox
+  SET status = 'expired', reason_code = 'dispatch.expired.cancelled' WHERE seq = $seq::bigint`;
+
+export const INTERLEAVINGS = {
+  "two claims keep one limit": async (world) => {
+    await world.enterAll(times(8, () => ({})));
+    expect(await secondClaim(world, { atMost: 3, perDestination: 4 })).toEqual([4]);
+  },
+
+  "two claims send one probe": async (world) => {
+    await openCircuit(world);
+    await world.enterAll([{}, {}]);
+    await world.pass(60);
+    expect(await secondClaim(world, {})).toEqual([]);
+  },
+
+  "two claims keep one pace": async (world) => {
+    await world.enterAll([{}, {}]);
+    expect(await secondClaim(world, { paceS: 1 })).toEqual([]);
+  },
+
+  "an enqueue that claims counts a claim that is not committed": async (world) => {
+    await world.enter();
+    const first = await uncommitted(world, claiming());
+    const terms = { holder: "shop 7 7", leaseS: 15, perDestination: 1, circuit: CIRCUIT };
+    const second = world.store.enqueueClaimed(request(), terms);
+    await waitsFor(world, first, second);
+    await first.run("COMMIT");
+    expect((await second).refusal).toBe("destination full");
+  },
+
+  "the next of a key commits while the settle of the first is open": async (world) => {
+    await world.enter(KEYED);
+    const settle = [settlement(only(await world.claim()))];
+    const settling = await uncommitted(world, { ...claiming(), settle });
+    await beside(world, settling, world.enter(KEYED));
+    await settling.run("COMMIT");
+    expect(await world.claimSeqs()).toEqual([2]);
+  },
+
+  "the first of a key is settled while the enqueue of the next is open": async (world) => {
+    await world.enter(KEYED);
+    const settle = [settlement(only(await world.claim()))];
+    const program = await world.begin();
+    await program.run(ENQUEUE);
+    expect(await beside(world, program, world.claim({}, { settle }))).toEqual([]);
+    await program.run("COMMIT");
+    expect(await world.claimSeqs()).toEqual([2]);
+  },
+
+  "two neighbours of a key end at once, and the third goes on": async (world) => {
+    await world.enterAll([KEYED, KEYED, KEYED]);
+    const settle = [settlement(only(await world.claim()))];
+    const operator = await world.begin();
+    await operator.run(CANCEL, { seq: 2 });
+    expect(await beside(world, operator, world.claim({}, { settle }))).toEqual([]);
+    await operator.run("COMMIT");
+    expect(await world.claimSeqs()).toEqual([3]);
+  },
+
+  "the first of a key is locked when its turn comes, and goes later": async (world) => {
+    await world.enterAll([KEYED, KEYED]);
+    const operator = await world.begin();
+    await operator.run(CANCEL, { seq: 1 });
+    expect(await beside(world, operator, world.claim())).toEqual([]);
+    await operator.run("ROLLBACK");
+    expect(await world.claimSeqs()).toEqual([1]);
+  },
+
+  "nothing of a key overtakes an open enqueue, and other keys go on": async (world) => {
+    const program = await world.begin();
+    await program.run(ENQUEUE);
+    await beside(world, program, world.enter({ ordering_key: "b" }));
+    const later = (await world.connect()).enqueue([request(KEYED)]);
+    await waitsFor(world, program, later);
+    const meanwhile = await world.claimSeqs();
+    await program.run("COMMIT");
+    expect([meanwhile, only(await later).seq, await world.claimSeqs()]).toEqual([[2], 3, [1]]);
+  },
+
+  "a claim waits for no locked row, and takes it later": async (world) => {
+    const soon = world.now + 1;
+    await world.enterAll([{}, { not_before: soon }, { expires_at: soon }, {}]);
+    await hold(world, {}, 1);
+    await world.pass(1);
+    const operator = await world.begin();
+    await operator.run(
+      `SELECT FROM outbox.dispatch_outbox, outbox.dispatch_holds WHERE seq < 4 FOR UPDATE`,
+    );
+    expect(await beside(world, operator, world.claimSeqs({ atMost: 1 }))).toEqual([4]);
+    await operator.run("ROLLBACK");
+    expect(await world.claimSeqs()).toEqual([3, 1, 2]);
+  },
+
+  "a locked backlog keeps no other destination waiting": async (world) => {
+    await world.enterAll(times(102, (n) => ({ deliver_to: n < 100 ? "locked" : `free-${n}` })));
+    const operator = await world.begin();
+    await operator.run(`SELECT FROM outbox.dispatch_outbox WHERE seq <= 100 FOR UPDATE`);
+    const claim = world.claimSeqs({ atMost: 1, perDestination: 4 });
+    expect(await beside(world, operator, claim)).toEqual([101]);
+  },
+
+  "a settle that waits for its row keeps no other claim waiting": async (world) => {
+    await world.enterAll([{}, {}]);
+    const claim = only(await world.claim({ atMost: 1 }));
+    const operator = await world.begin();
+    await operator.run(`DELETE FROM outbox.dispatch_outbox WHERE seq = 1`);
+    const settling = world.settle(claim);
+    expect(await waitsFor(world, operator, settling)).toBe(true);
+    const { taken } = await (await world.connect()).settleAndClaim(claiming());
+    await operator.run("COMMIT");
+    expect([only(taken).seq, (await settling).result]).toEqual([2, "lost"]);
+  },
+
+  "an outcome that meets an open takeover is lost": async (world) => {
+    await world.enter();
+    const late = only(await world.claim());
+    await world.pass(15);
+    const takeover = await uncommitted(world, claiming());
+    const settling = world.settle(late);
+    await waitsFor(world, takeover, settling);
+    await takeover.run("COMMIT");
+    expect((await settling).result).toBe("lost");
+    expect(await world.row(1)).toMatchObject({ status: "delivering", attempt: 2 });
+  },
+
+  "a claim is not taken over during its renewal": async (world) => {
+    await world.enter();
+    const renew = [{ seq: 1, lockToken: only(await world.claim()).lock_token ?? "", leaseS: 15 }];
+    await world.pass(14);
+    const renewing = await uncommitted(world, passTerms({ renew }));
+    await world.pass(1);
+    expect(await beside(world, renewing, world.claim())).toEqual([]);
+    await renewing.run("COMMIT");
+    expect(await world.claim()).toEqual([]);
+  },
+
+  "a lease begins when the claim has its turn": async (world) => {
+    const first = await uncommitted(world, claiming());
+    await world.enter();
+    const second = world.claim();
+    await waitsFor(world, first, second);
+    await world.pass(20);
+    await first.run("COMMIT");
+    expect(only(await second).next_attempt_at).toBe(world.now + 15);
+  },
+} satisfies Record<string, (world: PostgresWorld) => Promise<void>>;
+
+/** Makes the pass of a runner, and stops before its commit. */
+async function uncommitted(world: PostgresWorld, terms: SettleAndClaimTerms): Promise<Session> {
+  const session = await world.begin();
+  await new Claimant(session, world.deps.entropy).settleAndClaim({ ...terms, holder: "far 2 2" });
+  return session;
+}
+
+/** Returns what a claim takes that begins before an equal one has committed. */
+async function secondClaim(world: PostgresWorld, limits: Partial<Claim>): Promise<number[]> {
+  const first = await uncommitted(world, claiming(limits));
+  const second = world.claimSeqs(limits);
+  await waitsFor(world, first, second);
+  await first.run("COMMIT");
+  return second;
+}
+
+/** Returns the answer of a call that must not wait for an open transaction. */
+async function beside<T>(world: PostgresWorld, open: Session, call: Promise<T>): Promise<T> {
+  expect(await waitsFor(world, open, call)).toBe(false);
+  return call;
+}
+
+/** Goes on when a call has ended, or waits for an open transaction. Returns whether it waits. */
+async function waitsFor(world: PostgresWorld, open: Session, call: Promise<unknown>) {
+  const ended = Promise.allSettled([call]).then(() => true);
+  const pid = await open.value<number>(`SELECT pg_backend_pid()`);
+  const waiters = `pg_locks WHERE NOT granted AND ${pid} = ANY (pg_blocking_pids(pid))`;
+  while (!(await Promise.race([ended, Bun.sleep(5)])))
+    if ((await world.count(waiters)) > 0) return true;
+  return false;
+}

@@ -1,0 +1,41 @@
+/** The server of the tests, and what can only be seen on a server that nobody else uses. */
+import { expect, test } from "bun:test";
+import { existsSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { Client } from "../../src/store/postgres/client.ts";
+import { createStore } from "../../src/store/postgres/engine.ts";
+import { SCHEMA } from "../../src/store/postgres/schema.ts";
+import { claiming, request } from "../fixtures/store/world.ts";
+import { countedEntropy, handClock } from "../fixtures/world.ts";
+
+const STARTER = `
+  const { startServer } = await import("./server.ts");
+  globalThis.server = await startServer({ settings: { autovacuum: "off" } });
+  console.log(server.url);
+  await Bun.stdin.text();`;
+
+test("an idle runner changes nothing on a server, which ends when its tests are killed", async () => {
+  await using tests = Bun.spawn([process.execPath, "-e", STARTER], {
+    cwd: join(import.meta.dir, "../fixtures/postgres"),
+    stdin: "pipe",
+    detached: true,
+  });
+  const url = new TextDecoder().decode((await tests.stdout.getReader().read()).value).trim();
+  const client = new Client({ path: `${url}/postgres`, busyMs: 60_000 });
+  await client.run(`CREATE SCHEMA outbox; ${SCHEMA}`);
+  const store = createStore(client, { clock: handClock(), entropy: countedEntropy() });
+  await store.enqueue([request({ ordering_key: "a" }), request({ ordering_key: "a" })]);
+  const idle = claiming({ fallbackLeaseS: null });
+  await store.settleAndClaim(idle);
+  expect(await store.changed()).toBe(true);
+  await store.settleAndClaim(idle);
+  expect(await store.changed()).toBe(false);
+  await store.enqueue([request()]);
+  expect(await store.changed()).toBe(true);
+
+  const directory = dirname(await client.value<string>("SHOW data_directory"));
+  process.kill(-tests.pid, "SIGKILL");
+  while (existsSync(directory)) await Bun.sleep(25);
+  expect(await store.now().catch(() => "gone")).toBe("gone");
+  await store.close();
+}, 120_000);

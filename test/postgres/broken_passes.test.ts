@@ -23,6 +23,8 @@ async function broken(world: PostgresWorld, relay: Relay, cut: Mishap, terms: Se
   const sprung = relay.at(HOLDER, cut);
   expect(await store.settleAndClaim(terms).catch((error: unknown) => error)).toBeInstanceOf(Error);
   await sprung;
+  // The server answers just before it commits. Another claim waits for that commit.
+  await world.claim({ atMost: 0 }, OTHER);
   await store.close();
   return world.connect(relay.address);
 }

@@ -131,7 +131,7 @@ class Story {
     const taken = answer.taken.toSorted((one, other) => one.seq - other.seq);
     this.running.push(...taken.filter(({ status }) => status === "delivering"));
     const nextInPaceMs = answer.nextInPaceMs?.toFixed(0);
-    return { ...answer, taken, nextInPaceMs };
+    return { settledAt: now, ...answer, taken, nextInPaceMs };
   }
 
   private operate(): Promise<unknown> {

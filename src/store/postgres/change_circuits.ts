@@ -9,6 +9,11 @@ import type { Queries } from "./queries.ts";
 const END_NOTICES = `DELETE FROM outbox.dispatch_told
   WHERE substring(topic FROM '^circuit [^ ]+ (.*)') IN (SELECT deliver_to FROM closed)`;
 
+/** Neither a hold nor an earlier dispatch of its key keeps dispatch `o` back. */
+const MAY_GO = `o.moving_hold IS NULL
+  AND outbox.hold_on(o.deliver_to, o.kind, o.ordering_key, $now::float8) IS NULL
+  AND o.seq <= coalesce(outbox.first_of_key(o.ordering_key), o.seq)`;
+
 /**
  * Returns the due time that makes a dispatch the probe of its destination. Null if there is no
  * cooldown, or if a hold or an earlier dispatch of its key keeps this one back.
@@ -20,14 +25,17 @@ export async function dueAsProbe(
 ): Promise<number | null> {
   const probe = await db.get<{ due_at: number }>(
     `SELECT least($now::float8, (
-       SELECT coalesce(min(next_attempt_at), $now::float8) - 0.001 FROM outbox.dispatch_outbox
-       WHERE to_key = o.to_key AND status IN ('pending', 'delivering'))) AS due_at
+       SELECT coalesce(min(next_attempt_at), $now::float8) - 0.001
+       FROM (
+         SELECT next_attempt_at
+         FROM (
+           SELECT seq, deliver_to, kind, ordering_key, moving_hold, next_attempt_at
+           FROM outbox.dispatch_outbox
+           WHERE to_key = d.to_key AND status IN ('pending', 'delivering')
+           ORDER BY next_attempt_at OFFSET 0) o
+         WHERE ${MAY_GO} LIMIT 1) first)) AS due_at
      FROM outbox.dispatch_outbox o JOIN outbox.dispatch_destinations d ON d.to_key = o.to_key
-     WHERE o.seq = $seq::bigint
-       AND d.open_until > $now::float8
-       AND o.moving_hold IS NULL
-       AND outbox.hold_on(o.deliver_to, o.kind, o.ordering_key, $now::float8) IS NULL
-       AND o.seq <= coalesce(outbox.first_of_key(o.ordering_key), o.seq)`,
+     WHERE o.seq = $seq::bigint AND d.open_until > $now::float8 AND ${MAY_GO}`,
     { seq, now },
   );
   return probe?.due_at ?? null;

@@ -55,6 +55,13 @@ BEGIN
       AND (h.ends_at IS NULL OR h.ends_at > at));
 END $$;
 
+-- Deletes the holds whose time is over.
+CREATE FUNCTION outbox.end_holds(at float8) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+  DELETE FROM outbox.dispatch_holds WHERE id = ANY (ARRAY(
+    SELECT id FROM outbox.dispatch_holds WHERE ends_at <= at FOR UPDATE SKIP LOCKED));
+END $$;
+
 -- Makes the first dispatch of each marked key ready. If somebody has locked that dispatch, its key
 -- is marked again. Returns whether more marks wait.
 CREATE FUNCTION outbox.read_marks() RETURNS boolean LANGUAGE plpgsql AS $$

@@ -48,8 +48,7 @@ BEGIN
     PERFORM outbox.end_overdue(t, ended);
     IF alerts <> '{}' THEN PERFORM outbox.enter_alerts(t, ended, alerts); END IF;
   END IF;
-  DELETE FROM outbox.dispatch_holds WHERE id = ANY (ARRAY(
-    SELECT id FROM outbox.dispatch_holds WHERE ends_at <= t.now FOR UPDATE SKIP LOCKED));
+  PERFORM outbox.end_holds(t.now);
   PERFORM outbox.apply_terms(t);
   has_more := outbox.read_marks();
   has_more := outbox.fill_lanes(t.now) OR has_more;
@@ -129,6 +128,7 @@ DECLARE
 BEGIN
   IF answer.outcome = 'created' THEN
     t := outbox.begin_claim(t);
+    PERFORM outbox.end_holds(t.now);
     PERFORM outbox.apply_terms(t);
     SELECT outbox.obstacle(t, o) INTO refusal FROM outbox.dispatch_outbox o WHERE seq = answer.seq;
     IF refusal IS NULL THEN PERFORM outbox.claim(t, ARRAY[answer.seq]); END IF;

@@ -53,6 +53,7 @@ forEachEngine((open) => {
     await world.pass(60);
     const wide = { perDestination: 4, paceS: 0 };
     expect((await deliverNow(world, {}, wide)).claim?.seq).toBe(3);
+    expect(await world.count("dispatch_holds")).toBe(0);
     expect((await deliverNow(world, {}, wide)).refusal).toBe("circuit open");
     expect(await world.claim()).toEqual([]);
   });

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import type { Dispatch } from "../../../src/core/dispatch.ts";
 import { forEachEngine } from "../../fixtures/store/engines.ts";
-import { BY, hold, times } from "../../fixtures/store/guards.ts";
+import { hold, times } from "../../fixtures/store/guards.ts";
 import { claiming, settlement, type World } from "../../fixtures/store/world.ts";
 import { T0 } from "../../fixtures/world.ts";
 

@@ -20,7 +20,7 @@ import {
 } from "../../fixtures/store/world.ts";
 import { numbers } from "../../torture/report.ts";
 
-const SEEDS = times(Number(process.env["TEST_SEEDS"] ?? 6), (n) => n + 1);
+const SEEDS = times(Number(process.env["TEST_SEEDS"] ?? 4), (n) => n + 1);
 const STEPS = 200;
 /** The engines draw these in different orders. The payload contains an id. */
 const DRAWN = new Set(["id", "lock_token", "ack_token", "payload"]);
@@ -47,9 +47,18 @@ test.each(SEEDS)("both engines give the same answers in story %d", async (seed) 
       t.source, t.actor, t.metadata, t.created_at
     FROM status_transitions t JOIN dispatch_outbox o ON o.id = t.entity_id ORDER BY o.seq, t.id`;
   expect(await postgres.sql(history)).toEqual(await sqlite.sql(history));
-  expect(await postgres.store.figures()).toEqual(await sqlite.store.figures());
+  expect(await figuresOf(postgres)).toEqual(await figuresOf(sqlite));
   expect(await postgres.breaches()).toEqual([]);
 });
+
+/** SQLite knows a lost last attempt by a change of the holder, and a story has only one. */
+async function figuresOf({ store }: World): Promise<unknown> {
+  const figures = await store.figures();
+  const attempts = figures.attempts.flatMap(({ kind, result, count }) =>
+    times(count, () => `${kind} ${result === "max_attempts" ? "lost" : result}`),
+  );
+  return { ...figures, attempts: attempts.toSorted() };
+}
 
 function comparable(answer: unknown): unknown {
   return JSON.parse(

@@ -66,7 +66,7 @@ test("a runner says once that it hears nothing, and delivers each message once",
   const notes = (): string[] => place.lines("said").filter((line) => line.includes("pooler"));
   await until(() => notes().length > 0);
   await Promise.all(Array.from({ length: 10 }, () => place.enqueue({}, { ordering_key: "a" })));
-  await until(async () => (await place.look(["ls", "--status", "delivered"])).length === 20);
+  await until(() => place.lines("sent").length >= 20);
   await place.here(["status"], { stdout: /the server is behind a pooler/ });
   runner.kill();
   expect([await runner.exited, place.lines("sent").length, notes().length]).toEqual([0, 20, 1]);

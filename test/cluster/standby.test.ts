@@ -56,7 +56,8 @@ test("writers and the watcher pass a standby over, until it is promoted", async 
   expect([await writer.run(advice.standbys), await follower.run(advice.primary)]).toEqual([1, 1]);
   await place.here([...ENQUEUE, standby], { code: 75, stderr: /takes no writes/ });
   await place.here([...ENQUEUE, both], { stdout: ID });
-  await until(async () => (await place.look(["ls", "--db", standby])).length === 1);
+  await until(async () => (await follower.run(`TABLE outbox.dispatch_outbox`)) === 1);
+  expect(await place.look(["ls", "--db", standby])).toHaveLength(1);
   await until(() => watcher.isListening);
 
   await server[Symbol.asyncDispose]();

@@ -59,12 +59,13 @@ export async function enqueueNow(
   // releases its claim.
   const { stop, now } = io.interrupts();
   const beforeClaim = momentOf(io.clock);
-  const { entered, endings } = await withStore(terms, io, async (store) => {
+  const { entered, ...known } = await withStore(terms, io, async (store) => {
+    const at = await store.now();
     const entered = await enter(store, request, { plan, holder, fault });
-    return { entered, endings: await store.endings([entered.answer]) };
+    return { entered, now: at, endings: await store.endings([entered.answer]) };
   });
   const { answer, claim } = entered;
-  const submitted = { requests: [request], answers: [answer], endings };
+  const submitted = { requests: [request], answers: [answer], ...known };
   if (mustBeNew && answer.outcome === "duplicate") {
     await printEndings(submitted, context);
     refuseDuplicate(request, answer, io);

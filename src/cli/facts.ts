@@ -88,7 +88,8 @@ export async function gatherFacts(args: Args, io: Io, asked: FactsTerms): Promis
   const looked = await Promise.all(
     all.map((source) => factsOf(source, onlooker, all.length === 1, asked)),
   );
-  const isMissing = ({ error }: SourceFacts): boolean => error?.kind === "no";
+  const isMissing = ({ source, error }: SourceFacts): boolean =>
+    error?.kind === "no" && !isAddress(source.path);
   // The default database is not shown beside other sources until somebody uses it.
   const isUnused = (each: SourceFacts): boolean => each.source.isDefault && isMissing(each);
   const sources = looked.length > 1 ? looked.filter((each) => !isUnused(each)) : looked;
@@ -104,7 +105,7 @@ export async function gatherFacts(args: Args, io: Io, asked: FactsTerms): Promis
   const isUnborn = sources.length > 0 && sources.every(isMissing);
   const isFresh = common.length === 0 && isUnborn;
   // With wrong settings no runner can start, so a missing runner is no separate trouble. The first
-  // message makes a missing database.
+  // message makes a missing file.
   const found = sources
     .flatMap(({ troubles }) => troubles)
     .filter(({ cause }) => common.length === 0 || (cause?.is !== "no runner" && !isUnborn));

@@ -31,6 +31,8 @@ export interface Submitted {
    * for a message that has not ended.
    */
   readonly endings: ReadonlyMap<string, Ending>;
+  /** The time of the database just before the commit, epoch seconds. */
+  readonly now: number;
 }
 
 /** Commits the requests, all or none, and prints an id for each. */
@@ -38,9 +40,9 @@ export async function submit(
   requests: readonly CheckedRequest[],
   context: SubmitContext,
 ): Promise<number> {
-  const submitted = await withEntry(context, async (entry) => {
+  const submitted = await withEntry(context, async (entry, now) => {
     const answers = await entry.enqueue(requests);
-    return { requests, answers, endings: await entry.endings(answers) };
+    return { requests, answers, now, endings: await entry.endings(answers) };
   });
   const code = await printAnswers(submitted, context);
   await printEndings(submitted, context);
@@ -63,20 +65,20 @@ export async function submitNew(
   { requests, lines }: Requests,
   context: SubmitContext,
 ): Promise<number> {
-  const { result, endings } = await withEntry(context, async (entry) => {
+  const { result, ...known } = await withEntry(context, async (entry, now) => {
     const result = await entry.enqueueNew(requests);
     const duplicates = result.outcome === "known" ? [result.answer] : [];
-    return { result, endings: await entry.endings(duplicates) };
+    return { result, now, endings: await entry.endings(duplicates) };
   });
   if (result.outcome === "created") {
-    const code = await printAnswers({ requests, answers: result.answers, endings }, context);
+    const code = await printAnswers({ requests, answers: result.answers, ...known }, context);
     await printHint(result.answers, context);
     return code;
   }
   const { at, answer } = result;
   const request = requests[at];
   invariant(request !== undefined, "a duplicate was asked for");
-  await printEndings({ requests: [request], answers: [answer], endings }, context);
+  await printEndings({ requests: [request], answers: [answer], ...known }, context);
   if (lines === null) refuseDuplicate(request, answer, context.io);
   const earlier = requests.slice(0, at).findIndex((each) => each.dedup_key === request.dedup_key);
   const owner =
@@ -93,12 +95,12 @@ export async function submitNew(
 /** Opens the database only to submit, and closes it after the work. */
 async function withEntry<T>(
   { args, io, settings }: SubmitContext,
-  work: (entry: Entry) => Promise<T>,
+  work: (entry: Entry, now: number) => Promise<T>,
 ): Promise<T> {
   const database = databaseOf(args, io, settings);
   const entry = await openEntry(submitTerms(database, io, args.on("allow-network-fs")), io);
   try {
-    return await work(entry);
+    return await work(entry, await entry.now());
   } finally {
     await entry.close();
   }
@@ -123,7 +125,7 @@ export function refuseDuplicate(request: CheckedRequest, answer: Answer, io: Io)
  * @returns the exit code, once the ids are written
  */
 export function printAnswers(
-  { requests, answers }: Submitted,
+  { requests, answers, now }: Submitted,
   { args, io, settings }: SubmitContext,
   write: (text: string) => void | Promise<void> = (text) => io.out(text),
 ): Promise<number> {
@@ -131,7 +133,6 @@ export function printAnswers(
   const code = args.on("quiet")
     ? Promise.resolve(OK)
     : printIds(lines.join(""), answers, io, write);
-  const now = io.clock.now();
   // On a terminal, the hint says the same about a single message.
   const isHinted = io.terminal().stderr && requests.length === 1;
   const warnings = requests.flatMap((request, at) => {
@@ -203,6 +204,14 @@ function duplicateWarnings(request: CheckedRequest, answer: Answer): readonly st
   ];
 }
 
+/** Returns in how many seconds a request expires; null if it does not. */
+export function lifetimeS(
+  { expires_at, expires_in_s }: CheckedRequest,
+  now: number,
+): number | null {
+  return expires_in_s ?? (expires_at === null ? null : expires_at - now);
+}
+
 function createdWarnings(
   settings: Settings,
   request: CheckedRequest,
@@ -210,7 +219,8 @@ function createdWarnings(
   isHinted: boolean,
 ): readonly string[] {
   const warnings: string[] = [];
-  if (request.expires_at !== null && request.expires_at <= now)
+  const leftS = lifetimeS(request, now);
+  if (leftS !== null && leftS <= 0)
     warnings.push("the expiry has passed already; the message will end expired and not be sent");
   const policy = policyFor(settings, request.kind);
   const isLeftToOthers = settings.dispatch.routes.get(request.kind) === null;

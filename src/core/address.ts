@@ -62,6 +62,11 @@ export function addressIdentity(text: string): string {
   return `postgres://${servers.toSorted().join(",")}/${database}?schema=${schema}`;
 }
 
+/** Returns the address for psql and pg_dump, which do not know the parameter `schema`. */
+export function withoutSchema(address: string): string {
+  return address.replace(/(?<=[?&])schema=[^&]*&?/, "").replace(/[?&]$/, "");
+}
+
 export function isSocket({ name }: Pick<Host, "name">): boolean {
   return name.startsWith("/");
 }

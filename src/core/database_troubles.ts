@@ -5,7 +5,7 @@
 import { editSettings, type View } from "./causes.ts";
 import type { OutboxError } from "./errors.ts";
 import { inShell, type Remedy } from "./remedies.ts";
-import { quoted } from "./text.ts";
+import { isAddress, quoted } from "./text.ts";
 import { type Trouble, trouble } from "./troubles.ts";
 
 export interface DatabaseView extends View {
@@ -64,6 +64,10 @@ function reasonOf(error: OutboxError, view: DatabaseView): Consequence {
       return { isStopped: "sent", then: "Install a newer outbox.", remedies };
     }
     case undefined:
+      if (error.kind === "no" && isAddress(path)) {
+        const install = `outbox migrate --install --db ${quoted(path)}`;
+        return { then: "", remedies: [inShell("Install one", install)] };
+      }
       if (error.kind === "no") return { then: "", remedies: [editSettings(view)] };
       return hint === "" ? {} : { then: sentence(hint) };
     default:
@@ -83,7 +87,7 @@ export function whyUnopened(error: OutboxError, path: string): string {
       return `the database is ${error.about.is} than this outbox`;
     case undefined:
       return error.kind === "no"
-        ? `there is no database at ${path}`
+        ? `there is no ${isAddress(path) ? "outbox" : "database"} at ${path}`
         : withoutPath(error.message, path);
     default:
       return error.about satisfies never;

@@ -84,6 +84,16 @@ export function delivererOf(
   return { is: "none", last: last ?? null, path: last?.path ?? null };
 }
 
+/** Returns the host of each runner that gives signs of life. Only a server records those. */
+export function hostsAtWork(
+  { running }: EnteredRunners,
+  { standingOf, parseHolder }: Processes,
+): readonly string[] {
+  return running
+    .filter(({ holder, seen }) => seen?.isFresh === true && standingOf(holder) !== "gone")
+    .map(({ holder }) => parseHolder(holder)?.host ?? holder);
+}
+
 /** The default of `run.interval`, in seconds. */
 const INTERVAL_S = 30;
 

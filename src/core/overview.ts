@@ -100,6 +100,18 @@ export function dueText(
   return count === 1 ? next : `the next is ${next}`;
 }
 
+/** The most hosts that a line names. The others are counted. */
+const MOST_HOSTS = 3;
+
+/** @param hosts the host of each of several runners */
+export function runnersText(hosts: readonly string[]): string {
+  const all = [...new Set(hosts)].toSorted();
+  const names = all.slice(0, MOST_HOSTS);
+  const last = all.length > MOST_HOSTS ? `${all.length - MOST_HOSTS} more` : names.pop();
+  const where = names.length === 0 ? last : `${names.join(", ")} and ${last}`;
+  return `${hosts.length} runners are at work on ${where}.`;
+}
+
 /** @param sentAt when `run --once` last found a due message, epoch seconds; null if never */
 export function delivererText(
   deliverer: Deliverer,

@@ -1,4 +1,5 @@
 /** What a person should know about the PostgreSQL server of an outbox. Pure. */
+import { withoutSchema } from "./address.ts";
 import type { DatabaseView } from "./database_troubles.ts";
 import { shortDuration } from "./duration.ts";
 import { inShell, type Remedy } from "./remedies.ts";
@@ -121,8 +122,6 @@ function serverOf({ source }: Where): string {
   return source === null ? "the server" : `the server of ${source}`;
 }
 
-/** psql does not know the parameter `schema`. */
 function inPsql(what: string, statement: string, { path }: Where): Remedy {
-  const address = path.replace(/(?<=[?&])schema=[^&]*&?/, "").replace(/[?&]$/, "");
-  return inShell(what, `psql ${quoted(address)} -c ${quoted(statement)}`);
+  return inShell(what, `psql ${quoted(withoutSchema(path))} -c ${quoted(statement)}`);
 }

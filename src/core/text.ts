@@ -105,7 +105,7 @@ export function isForeignAddress(text: string): boolean {
 export function hidePasswords(text: string): string {
   // A number after the colon is a port, unless an @ follows in the same word.
   return text
-    .replace(/(?<!https?)(:\/+[^\s:/[]*:)(?:\S{0,999}|(?!\d+\b).{0,999}?)@/g, "$1…@")
+    .replace(/(?<=\w)(?<!https?)(:\/+[^\s:/[]*:)(?:\S{0,999}|(?!\d+\b).{0,999}?)@/g, "$1…@")
     .replace(/(\bpassword=)(?:'[^']*'|\S*[^\s";])/gi, "$1…");
 }
 

@@ -21,10 +21,10 @@ export type Foreground =
 export interface ForegroundTerms {
   /** Element 0 is the program: a path, or a name to look up in PATH. */
   readonly argv: readonly string[];
-  /**
-   * The environment of this process. Its PATH finds the program; the command inherits it unchanged.
-   */
+  /** The environment of the command. Its PATH finds the program. */
   readonly env: Readonly<Record<string, string | undefined>>;
+  /** Whether `env` differs from the environment of this process. */
+  readonly isEnvChanged?: boolean;
   /** Registers a listener for every later signal to this process. */
   readonly onSignal: (listener: (signal: Signal) => void) => void;
   /** Whether this process ignores SIGHUP, as under `nohup`. The command then ignores it too. */
@@ -41,6 +41,7 @@ const IMMUNE = ["/bin/sh", "-c", "trap '' HUP; exec \"$@\"", "sh"];
 export async function runForeground({
   argv,
   env,
+  isEnvChanged = false,
   onSignal,
   ignoresHangup,
 }: ForegroundTerms): Promise<Foreground> {
@@ -53,9 +54,10 @@ export async function runForeground({
   try {
     // Without `env`, the command inherits the original environment, including values that are not
     // UTF-8.
+    const options = isEnvChanged ? { ...streams, env } : streams;
     child = ignoresHangup
-      ? Bun.spawn([...IMMUNE, found.path, ...rest], streams)
-      : Bun.spawn([found.path, ...rest], { argv0: name, ...streams });
+      ? Bun.spawn([...IMMUNE, found.path, ...rest], options)
+      : Bun.spawn([found.path, ...rest], { argv0: name, ...options });
   } catch (error) {
     return unstarted(error, found.path);
   }

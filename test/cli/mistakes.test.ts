@@ -12,9 +12,12 @@ const ENQUEUE = ["enqueue", "--kind", "ping", "--to", "seat-1"];
 
 test.each([
   [":memory:", "--db :memory: is a database in memory, which nobody could read again"],
-  ["file:x?mode=memory", "--db file:x?mode=memory is an address"],
-  ["FILE:x", "--db FILE:x is an address"],
-  ["mysql://host/x", "--db postgres://host/x is an address"],
+  [
+    "file:x?mode=memory",
+    "--db file:x?mode=memory is an address that does not begin with postgres://",
+  ],
+  ["FILE:x", "--db FILE:x is an address that does not begin with postgres://"],
+  ["mysql://host/x", "--db mysql://host/x is an address that does not begin with postgres://"],
 ])("a database is a file, not %s", async (name, said) => {
   using place = new Place();
   const refused = {

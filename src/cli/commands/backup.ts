@@ -1,7 +1,7 @@
 /** `outbox backup FILE`: copies a database that is in use, and prints how to restore the copy. */
 import { realpathSync } from "node:fs";
 import { basename, dirname } from "node:path";
-import { parseAddress } from "../../core/address.ts";
+import { parseAddress, withoutSchema } from "../../core/address.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { commandIn } from "../../core/ref.ts";
 import { escapeControls, isAddress, quoted } from "../../core/text.ts";
@@ -39,13 +39,11 @@ export async function run(args: Args, io: Io): Promise<number> {
 }
 
 function usePgDump(address: string, file: string): OutboxError {
-  // pg_dump knows every parameter but this one.
-  const server = address.replace(/(?<=[?&])schema=[^&]*&?/, "").replace(/[?&]$/, "");
   const { schema } = parseAddress(address);
   return new OutboxError(
     "usage",
     "backup copies files, and this database is on a server",
-    `use pg_dump --schema ${schema} --file ${quoted(file)} ${quoted(server)}`,
+    `use pg_dump --schema ${schema} --file ${quoted(file)} ${quoted(withoutSchema(address))}`,
   );
 }
 

@@ -29,9 +29,11 @@ export async function run(args: Args, io: Io): Promise<number> {
   const database = await findDatabase(args, io, source);
   const terms = existingTerms(database, io);
 
-  const begun = await withInbox(terms, io, (inbox) =>
-    inbox.begin(consumer, ref, { holder: ownHolder(), standing: standingOf }),
-  );
+  const begun = await withInbox(terms, io, async (inbox) => {
+    const answer = await inbox.begin(consumer, ref, { holder: ownHolder(), standing: standingOf });
+    if (answer?.outcome === "held") throw busyError(answer, { name, consumer }, await inbox.now());
+    return answer;
+  });
   if (begun === null)
     throw new OutboxError(
       "no",
@@ -39,14 +41,14 @@ export async function run(args: Args, io: Io): Promise<number> {
       `see ${commandIn("ls", database.naming)}`,
     );
   if (begun.outcome === "duplicate") return OK;
-  if (begun.outcome === "held") throw busyError(begun, { name, consumer }, io);
   // The command may take long. The database is closed meanwhile, because an open one counts as in
   // use.
   await io.clock.sleep(0); // lets pending signals arrive
   const env = inheritedEnv(io.env, database.path);
+  const isEnvChanged = env["OUTBOX_DB"] !== io.env["OUTBOX_DB"];
   const code =
     first.signal === null
-      ? await runCommand({ argv: args.rest, env, onSignal, ignoresHangup }, io)
+      ? await runCommand({ argv: args.rest, env, isEnvChanged, onSignal, ignoresHangup }, io)
       : SIGNALLED[first.signal];
   return record(begun.claim, code, terms, io);
 }
@@ -89,11 +91,11 @@ function consumerOf(args: Args): string {
 function busyError(
   begun: Begun & { readonly outcome: "held" },
   { name, consumer }: { readonly name: string; readonly consumer: string },
-  io: Io,
+  now: number,
 ): OutboxError {
   const holder = parseHolder(begun.holder);
   const who = holder === null ? begun.holder : `process ${holder.pid} of ${holder.host}`;
-  const since = relative(begun.begun_at, io.clock.now());
+  const since = relative(begun.begun_at, now);
   return new OutboxError(
     "busy",
     `message ${name} is in work for consumer ${consumer}: ${who} began ${since}`,

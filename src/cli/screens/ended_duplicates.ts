@@ -9,7 +9,7 @@ import type { CheckedRequest } from "../../core/request.ts";
 import type { Ending } from "../../store/entry.ts";
 import type { Io } from "../io.ts";
 import { count } from "../output.ts";
-import type { Submitted } from "../submit.ts";
+import { lifetimeS, type Submitted } from "../submit.ts";
 import { type Note, printNotes } from "./trouble_text.ts";
 
 export interface EndedDuplicate {
@@ -33,7 +33,7 @@ const MOST_REASONS = 10;
 
 /** Returns whether it printed a note. */
 export function printEndedDuplicates(
-  { requests, answers, endings }: Submitted,
+  { requests, answers, endings, now }: Submitted,
   naming: Naming,
   io: Io,
 ): boolean {
@@ -42,7 +42,7 @@ export function printEndedDuplicates(
     return ending === undefined ? [] : [{ request, ending }];
   });
   const isForPerson = io.terminal().stderr;
-  const reasons = reasonsFor(duplicates, { now: io.clock.now(), naming, isForPerson });
+  const reasons = reasonsFor(duplicates, { now, naming, isForPerson });
   printNotes(reasons, io);
   return reasons.length > 0;
 }
@@ -77,15 +77,15 @@ function reasonFor(
     `message ${refOf(seq, naming)} has this dedup key and ${end} ${ago}`;
   if (status === "delivered" || status === "acked")
     return isForPerson ? { why, remedies: [] } : null;
-  const isRequestExpired = request.expires_at !== null && request.expires_at <= now;
+  const askedS = lifetimeS(request, now);
+  const isRequestExpired = askedS !== null && askedS <= 0;
   // The new message has expired too, so it would not be sent either.
   if (end === "expired" && isRequestExpired) return null;
   const command = commandFor("retry", seq, naming);
   if (ending.expires_at === null || ending.expires_at > now)
     return { why, remedies: [{ label: "Send it again", command: command }] };
   // The first message needs a new expiry: that of the request, otherwise a day from now.
-  const leftS =
-    request.expires_at === null || isRequestExpired ? 86_400 : Math.ceil(request.expires_at - now);
+  const leftS = askedS === null || isRequestExpired ? 86_400 : Math.ceil(askedS);
   return {
     why,
     remedies: [

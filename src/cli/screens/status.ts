@@ -3,10 +3,12 @@
  * prompt. The last lines name what was left out.
  */
 import { death, lasting } from "../../core/causes.ts";
-import { delivererText, headline, type Totals } from "../../core/overview.ts";
+import { hostsAtWork } from "../../core/deliverer.ts";
+import { delivererText, headline, runnersText, type Totals } from "../../core/overview.ts";
 import { runnerFlags } from "../../core/remedies.ts";
 import { escapeControls } from "../../core/text.ts";
 import { needsPerson, type Trouble } from "../../core/troubles.ts";
+import { parseHolder, standingOf } from "../../host.ts";
 import { type Content, type Facts, type SourceFacts, sumOf } from "../facts.ts";
 import type { Terminal } from "../io.ts";
 import { bold } from "../output.ts";
@@ -120,6 +122,10 @@ function totalsOf(all: readonly Content[]): Totals {
 
 /** Says who delivers. One runner serves all sources, so one source is enough. */
 function who(read: readonly Content[]): readonly string[] {
+  const team = read
+    .map(({ runners }) => hostsAtWork(runners, { standingOf, parseHolder }))
+    .find((hosts) => hosts.length > 1);
+  if (team !== undefined) return [escapeControls(runnersText(team))];
   const found =
     read.find(({ deliverer }) => deliverer.is === "running") ??
     read.find(({ deliverer }) => deliverer.is === "cron") ??

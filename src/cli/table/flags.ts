@@ -12,7 +12,7 @@ export const COMMON: Readonly<Record<string, FlagSpec>> = {
   db: {
     kind: "string",
     value: "PATH",
-    about: "Database, instead of $OUTBOX_DB and the settings",
+    about: "Database, instead of $OUTBOX_DB and the settings: a file, or postgres://USER@HOST/DB",
     group: "Common",
   },
   source: {

@@ -94,7 +94,7 @@ const backup: CommandSpec = {
   summary: "Copy the database to a file while others work",
   usage: "backup FILE",
   about: [
-    "The copy is whole or not there at all, and only you can read it. An older backup of that name is replaced, and nothing else is. Says how to put it back.",
+    "The copy is whole or not there at all, and only you can read it. An older backup of that name is replaced, and nothing else is. Says how to put it back. For PostgreSQL it names the pg_dump to use instead.",
   ],
   words: [{ name: "FILE", about: "Where the copy goes", min: 1, max: 1 }],
   flags: {

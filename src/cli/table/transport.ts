@@ -34,6 +34,10 @@ export const GIVEN: readonly Given[] = [
   given(null, "OUTBOX_TENANT_ID", "for which tenant it is sent"),
   given(null, "OUTBOX_USER_ID", "for which user"),
   given(null, "OUTBOX_USER_ROLES", "the roles of that user"),
-  given(null, "OUTBOX_DB", "the path of its database: an outbox within the command uses it too"),
+  given(
+    null,
+    "OUTBOX_DB",
+    "its database, without a password: an outbox within the command uses it too",
+  ),
   given(null, "OUTBOX_CONFIG", "the path of the settings file"),
 ];

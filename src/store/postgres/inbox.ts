@@ -22,6 +22,7 @@ export function createInbox(client: Client, { entropy }: StoreDeps): Inbox {
     },
     complete: (claim) => askAgainIfCut((isRepeat) => complete(client, claim, isRepeat)),
     abandon: (claim) => askAgainIfCut(() => abandon(client, claim)),
+    now: () => client.now(),
     close: () => void client.close(),
   };
 }

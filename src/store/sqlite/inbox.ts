@@ -249,6 +249,7 @@ export async function openSqliteInbox(
     },
     complete: (claim) => transact(() => complete(db, claim, clock.now())),
     abandon: (claim) => transact(() => abandon(db, claim)),
+    now: async () => clock.now(),
     close: () => db.close(),
   };
 }

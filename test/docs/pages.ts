@@ -12,7 +12,7 @@ export const PAGES: readonly string[] = [
 ];
 
 /** The pages that need a PostgreSQL server. test/docs/server.ts follows them. */
-export const SERVER_PAGES: readonly string[] = ["docs/postgres-programs.md"];
+export const SERVER_PAGES: readonly string[] = ["docs/postgres-programs.md", "docs/team.md"];
 
 export const LOCAL_PAGES: readonly string[] = PAGES.filter((page) => !SERVER_PAGES.includes(page));
 

@@ -2,9 +2,13 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { readerOf, SERVER_PAGES } from "../docs/pages.ts";
 import { deliveredOrders, firstWrongOnServer } from "../docs/server.ts";
-import { freshDatabase } from "../fixtures/postgres/database.ts";
+import { admin, freshDatabase } from "../fixtures/postgres/database.ts";
 
 setDefaultTimeout(120_000);
+
+// docs/team.md gives rights to these roles. The server may have them from an earlier run.
+for (const role of ["shop", "support", "sender"])
+  await admin.run(`DO 'BEGIN CREATE ROLE ${role}; EXCEPTION WHEN duplicate_object THEN END'`);
 
 test.each(SERVER_PAGES)("the examples of %s, in order, but for those in python", async (page) => {
   await using database = await freshDatabase();

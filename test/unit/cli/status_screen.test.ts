@@ -69,11 +69,13 @@ function source(name: string, content: Partial<Content> | null): SourceFacts {
       path: `/${name}.db`,
       isDefault: false,
       allowSharedDir: false,
+      password: null,
       naming: VIEW.naming,
     },
     error: null,
     troubles: [],
     content: content && {
+      now: NOW,
       figures: {
         depth: 0,
         oldest_due_age: 0,

@@ -1,0 +1,229 @@
+/** A password opens the database from each place where it may stand, and shows nowhere. */
+import { describe, expect, test } from "bun:test";
+import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { inProcess } from "../cli/in_process.ts";
+import { BINARY } from "../cli/outbox.ts";
+import { sh, until } from "../cli/running.ts";
+import { freshRole, freshSchema } from "../fixtures/postgres/database.ts";
+import { DISPATCH, Host, TERMINAL } from "./team.ts";
+
+/** Both ends of the password have this, so that half of it is noticed too. */
+const SECRET = "xyzzy";
+const PASSWORD = `${SECRET}@/?${SECRET}`;
+const ROLE = await freshRole({ password: PASSWORD, isSuperuser: true });
+
+function withLogin(address: string, login: string): string {
+  return address.replace("//postgres@", `//${login}@`);
+}
+
+/** Returns all that a command prints, into a pipe and on a terminal, whatever its exit code. */
+async function outputOf(host: Host, args: readonly string[], env = {}): Promise<string> {
+  let text = "";
+  for (const terminal of [{}, TERMINAL]) {
+    const result = await inProcess(args, { cwd: host.home, env: host.env(env), terminal });
+    expect(result.stderr).not.toContain("this should not happen");
+    text += result.stdout + result.stderr;
+  }
+  return text;
+}
+
+/** Notes what it and its runner show, and uses the outbox in all three ways. */
+const COMMAND = sh(`set -e; cat > /dev/null; env > env; ps -ww -o args= -p $PPID -p $$ > ps
+  '${BINARY}' inbox run -- '${BINARY}' enqueue --kind next --to me --delay 1h; '${BINARY}' ack`);
+
+test.each(["settings", "OUTBOX_DB", "PGPASSWORD", "PGPASSFILE", "~/.pgpass"])(
+  "an outbox within a command finds a password from %s",
+  async (place) => {
+    await using server = await freshSchema();
+    const plain = withLogin(server.address, ROLE);
+    const whole = withLogin(server.address, `${ROLE}:${PASSWORD}`);
+    using host = new Host().settings({ database: plain });
+    await host.type("ls", { code: 77 });
+    const database = place === "settings" ? whole : plain;
+    host.settings({ database, dispatch: { notify_template: COMMAND, timeout: "1m" } });
+    mkdirSync(host.file("work"));
+    const file = host.file(place === "~/.pgpass" ? ".pgpass" : "work/logins");
+    writeFileSync(file, `*:*:*:${ROLE}:${PASSWORD}\n`, { mode: 0o600 });
+    const variables: Record<string, string> = {
+      OUTBOX_DB: whole,
+      PGPASSWORD: PASSWORD,
+      PGPASSFILE: "logins",
+    };
+    const value = variables[place];
+    writeFileSync(
+      host.file("work/variable"),
+      value === undefined ? "" : `export ${place}='${value}'`,
+    );
+
+    await host.type(`enqueue --kind a --to me --ack --db ${server.address}`);
+    expect(await host.sh("cd work; . ./variable; outbox run --once")).toEqual({
+      code: 0,
+      stdout: "",
+      stderr: "",
+    });
+    expect(await host.listed("status", `--db ${server.address}`)).toEqual(["acked", "pending"]);
+    const isInherited = place === "OUTBOX_DB" || place === "PGPASSWORD";
+    expect(host.lines("env").filter((line) => line.includes(SECRET))).toEqual(
+      isInherited ? [`PGPASSWORD=${PASSWORD}`] : [],
+    );
+    expect(host.lines("env")).toContain(`OUTBOX_DB=${plain}`);
+    expect(host.lines("ps")).toContain("outbox run --once");
+    expect(host.lines("ps").join()).not.toContain(SECRET);
+  },
+);
+
+const LINES = [
+  "enqueue --kind a --to bad --dedup-key k",
+  "enqueue --kind a --to me --now",
+  "revive seat-1 --reset-epoch 0",
+  "run --dry-run",
+  "run --once",
+  "ls",
+  "show 1",
+  "status",
+  "status --json",
+  "stats --prometheus -",
+  "hold --all",
+  "resume --all",
+  "retry 1",
+  "move --all --into own",
+  "move --all --source own --into default",
+  "cancel --all",
+  "purge 2",
+  "ack 1 token",
+  "inbox run 99 -- true",
+  "test me",
+  "migrate",
+  "backup copy",
+  "config check",
+  "config show",
+  "service cron",
+  "service systemd",
+  "service launchd",
+];
+
+test.each([
+  ["right", PASSWORD],
+  ["wrong", SECRET],
+])("no output and no row has a password that is %s", async (_, password) => {
+  await using server = await freshSchema();
+  const database = withLogin(server.address, `${ROLE}:${password}`);
+  using host = new Host().settings({ database, sources: { own: "~/own.db" }, dispatch: DISPATCH });
+  let text = "";
+  for (const line of LINES) text += await outputOf(host, line.split(" "), { OUTBOX_DB: database });
+  expect(text).toContain(withLogin(server.address, ROLE));
+  expect(text.includes("moved to default")).toBe(password === PASSWORD);
+  expect(text).not.toContain(SECRET);
+  const rows = await server.db.value<string>(
+    `SELECT schema_to_xml('${server.name}', false, false, '')::text`,
+  );
+  expect(rows + readFileSync(host.file("own.db"), "latin1")).not.toContain(SECRET);
+});
+
+test("the log of a runner has no password, of a source that works or one that does not", async () => {
+  await using server = await freshSchema();
+  using host = new Host().settings({
+    database: withLogin(server.address, `${ROLE}:${PASSWORD}`),
+    sources: { away: `postgres://me@127.0.0.1:1/app?password=${SECRET}` },
+    dispatch: DISPATCH,
+    log: { level: "debug", format: "json" },
+  });
+  const runner = host.background("run");
+  await host.enqueue({});
+  await until(() => ["delivered", "127.0.0.1:1/app"].every((text) => runner.said().includes(text)));
+  expect(runner.said()).not.toContain(SECRET);
+});
+
+test("the command of inbox run gets the password of OUTBOX_DB as PGPASSWORD alone", async () => {
+  await using server = await freshSchema();
+  using host = new Host();
+  const env = { OUTBOX_DB: withLogin(server.address, `${ROLE}:${PASSWORD}`) };
+  const { stdout } = await host.start(["inbox", "run", "0a".repeat(16), "--", "env"], { env });
+  expect(stdout.split("\n").filter((line) => line.includes(SECRET))).toEqual([
+    `PGPASSWORD=${PASSWORD}`,
+  ]);
+});
+
+describe("a password in the wrong place", () => {
+  const ADDRESS = `postgres://me:${PASSWORD}@127.0.0.1:1/app`;
+  const WRITTEN = [
+    ADDRESS,
+    `${ADDRESS}?shema=x`,
+    `postgres://me:${SECRET.repeat(20)} ${SECRET}@127.0.0.1:1`,
+    `postgres://127.0.0.1:1/app?password=${SECRET}`,
+    ADDRESS.replace("//", "/"),
+    ADDRESS.replace("postgres", "postgers"),
+    `jdbc:postgresql://127.0.0.1:1/app?user=me&password=${SECRET}`,
+    `host=127.0.0.1 password=${SECRET}`,
+  ];
+
+  test("is refused in --db, with the places where it may stand", async () => {
+    using host = new Host();
+    expect(await host.type(`ls --db ${ADDRESS}`, { code: 2 })).toBe(
+      "outbox: --db has a password, which ps shows to every user; put it into ~/.pgpass or " +
+        "PGPASSWORD, or the whole address into the settings or OUTBOX_DB",
+    );
+  });
+
+  test.each(WRITTEN)("is not repeated by an error about the command line: %s", async (text) => {
+    using host = new Host();
+    const before = [
+      "",
+      "ls",
+      "ls --db",
+      "ls --source",
+      "ls --config",
+      "status --db",
+      "service cron --db",
+      "migrate",
+      "move --all --into",
+    ];
+    const lines = [
+      ...before.map((words) => [words.match(/\S+/g) ?? [], text].flat()),
+      ["ls", `--database=${text}`],
+    ];
+    for (const args of lines) expect(await outputOf(host, args)).not.toContain(SECRET);
+    for (const args of [["status"], ["config", "show"], ["service", "cron"]])
+      expect(await outputOf(host, args, { OUTBOX_DB: text })).not.toContain(SECRET);
+  });
+
+  test.each(WRITTEN)("is not repeated by an error about the settings: %s", async (text) => {
+    using host = new Host();
+    const files = [
+      "%",
+      "database: %",
+      "database:%",
+      "databse: %",
+      'database: "%',
+      "sources: %",
+      "sources: { % }",
+      "sources: [%]",
+      "sources: { a: %, a: % }",
+      "run: { interval: % }",
+      "database: | %",
+    ];
+    for (const file of files) {
+      host.settingsText(file.replaceAll("%", text));
+      for (const args of [["config", "check"], ["status"]])
+        expect(await outputOf(host, args)).not.toContain(SECRET);
+    }
+  });
+
+  test("gets a warning in a settings file that others can read", async () => {
+    using host = new Host().settings({ database: ADDRESS, dispatch: DISPATCH });
+    expect(await host.type("config check")).toEndWith(": ok");
+    for (const name of ["", ".config", ".config/outbox"]) chmodSync(host.file(name), 0o755);
+    chmodSync(host.settingsFile, 0o644);
+    expect(await host.type("config check")).toEndWith(
+      ":1: others can read the password of postgres://me@127.0.0.1:1/app; " +
+        `to keep them out: chmod go-r ${host.settingsFile}`,
+    );
+  });
+
+  test("gets a warning in a variable that a service will not have", async () => {
+    using host = new Host();
+    const text = await host.type("service systemd", { env: { OUTBOX_DB: ADDRESS } });
+    expect(text).toContain("OUTBOX_DB=postgres://me@127.0.0.1:1/app");
+    expect(text).toEndWith("does not get the password of this shell; put it into ~/.pgpass");
+  });
+});

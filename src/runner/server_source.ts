@@ -27,6 +27,8 @@ export class ServerSource extends Source {
   private isBack = false;
   /** Whether the latest pass took more than a moment. The runner does not wait for the next. */
   private isSlow = false;
+  /** When the latest pass began, on the monotonic clock. */
+  private beganMs = 0;
   /** A slow server gets no claim before this time, on the monotonic clock. */
   private restsUntilMs = 0;
   /** How long the next claim keeps its slots from other sources; 0 if the latest found nothing. */
@@ -78,17 +80,26 @@ export class ServerSource extends Source {
     return new OutboxError("busy", `database ${this.path} does not answer`, "check its server");
   }
 
+  /** Leaves out the words of the server, which name another statement or file at each try. */
+  protected override gistOf({ message }: OutboxError): string {
+    return message.split(" (")[0] ?? message;
+  }
+
+  protected override get silentMs(): number {
+    return this.nowMs - this.beganMs;
+  }
+
   protected override async dueInMs(): Promise<number | null> {
     return this.isSlow ? this.restsUntilMs - this.nowMs : this.errand.run(() => super.dueInMs());
   }
 
   private async timedPass(plan: Plan, slots: number): Promise<PassResult> {
-    const beganMs = this.nowMs;
-    this.kept = { slots, untilMs: beganMs + this.keepsSlotsMs };
+    this.beganMs = this.nowMs;
+    this.kept = { slots, untilMs: this.beganMs + this.keepsSlotsMs };
     const passed = await super.pass(plan, slots);
     this.kept = null;
     if (passed.result === "skipped") return passed;
-    const tookMs = this.nowMs - beganMs;
+    const tookMs = this.silentMs;
     const isEmpty = passed.result === "idle" && this.hasLooked;
     this.isSlow = tookMs >= MOMENT_MS;
     if (passed.result === "moved" && this.hasLooked) this.keepsSlotsMs = 2 * tookMs + MOMENT_MS;

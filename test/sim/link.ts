@@ -44,7 +44,7 @@ export class Link {
     this.isSilent ||= name === this.breaksAt;
     if (this.isSilent) {
       await this.clock.sleep(DEADLINE_MS);
-      throw new OutboxError("busy", "the server does not answer", "");
+      throw new OutboxError("busy", `the server is silent (call ${this.calls.length})`, "");
     }
     await this.clock.sleep(this.ms / 2);
     const answer = await work();

@@ -80,6 +80,7 @@ describe("a server that falls silent", () => {
     await place.pass(0.5);
     expect(place.fates()).toEqual(["delivered 1"]);
     expect((await place.clock.until(ran)).trouble?.kind).toBe("busy");
+    expect(place.clock.monotonicMs()).toBeLessThan(32_000);
   });
 
   test.each([...CALLS, "leave", "close"])("at %s delays a stop by 6 s at most", async (call) => {

@@ -61,6 +61,8 @@ export interface Processes {
 }
 /** @param now epoch seconds */
 export declare function delivererOf({ running, ended, once }: EnteredRunners, now: number, { standingOf, parseHolder }: Processes): Deliverer;
+/** Returns the host of each runner that gives signs of life. Only a server records those. */
+export declare function hostsAtWork({ running }: EnteredRunners, { standingOf, parseHolder }: Processes): readonly string[];
 /** Returns how many seconds a message may be due: twice the usual time between two looks. */
 export declare function patienceS(deliverer: Deliverer): number;
 export {};

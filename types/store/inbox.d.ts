@@ -59,5 +59,7 @@ export interface Inbox {
     complete(claim: InboxClaim): Promise<"completed" | "lost">;
     /** Gives up the work, so that it can be begun again. */
     abandon(claim: InboxClaim): Promise<"abandoned" | "lost">;
+    /** The current time of the database, epoch seconds. */
+    now(): Promise<number>;
     close(): void;
 }

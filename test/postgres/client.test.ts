@@ -43,7 +43,7 @@ test("the address holds against the environment, and a silent host keeps no proc
   const script = `
     import { clientAt } from "../fixtures/postgres/connecting.ts";
     await using client = clientAt("${address}", { env: process.env });
-    console.log(await client.value("SELECT concat(user, current_catalog, current_schema)"));`;
+    console.log(await client.value("SELECT concat(user, current_catalog, current_setting('my.x', true))"));`;
   const env = {
     PGHOST: "/nowhere",
     PGPORT: "1",
@@ -51,12 +51,12 @@ test("the address holds against the environment, and a silent host keeps no proc
     PGDATABASE: "no",
     PGSSLMODE: "verify-full",
     PGCHANNELBINDING: "require",
-    PGOPTIONS: "-c search_path=no",
-    DATABASE_URL: "postgres://no@127.0.0.1:1/no?sslmode=require&search_path=no",
+    PGOPTIONS: "-c my.x=no",
+    DATABASE_URL: "postgres://no@127.0.0.1:1/no?sslmode=require&my.x=no",
     TLS_DATABASE_URL: "postgres://no@127.0.0.1:1/no",
   };
   await using child = Bun.spawn([process.execPath, "-e", script], { env, cwd: import.meta.dir });
-  expect([await child.stdout.text(), await child.exited]).toEqual(["postgrespostgrespublic\n", 0]);
+  expect([await child.stdout.text(), await child.exited]).toEqual(["postgrespostgres\n", 0]);
 });
 
 test("a login says what is wrong", async () => {

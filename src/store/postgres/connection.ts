@@ -110,11 +110,13 @@ export class Connection {
       // The other values are durable, and say how long a commit waits for standbys.
       synchronous_commit: `replace(current_setting('synchronous_commit'), 'off', 'on')`,
       extra_float_digits: `'3'`, // fewer would round times
+      // A function that somebody put into `public` could run in place of one of the system.
+      search_path: `'pg_catalog, pg_temp'`,
       standard_conforming_strings: `'on'`,
       jit: `'off'`, // compiling takes longer than our statements do
     };
     const calls = Object.entries(settings).map(
-      ([name, value]) => `set_config('${name}', ${value}, ${this.isPooled}) AS ${name}`,
+      ([name, value]) => `pg_catalog.set_config('${name}', ${value}, ${this.isPooled}) AS ${name}`,
     );
     return `SELECT ${calls.join(", ")}`;
   }

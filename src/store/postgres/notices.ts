@@ -8,8 +8,8 @@ export async function beginNotice(
   text: string,
 ): Promise<"tell" | "quiet"> {
   const changed = await db.run(
-    `INSERT INTO outbox.dispatch_told AS told (topic, text, since, told_at)
-     VALUES ($topic, $text, outbox.clock(), outbox.clock())
+    `INSERT INTO outbox.dispatch_told AS told (topic_key, topic, text, since, told_at)
+     VALUES (outbox.short_key($topic), $topic, $text, outbox.clock(), outbox.clock())
      ON CONFLICT (topic_key) DO UPDATE SET text = excluded.text, told_at = excluded.told_at
      WHERE told.text <> excluded.text OR abs(excluded.told_at - told.told_at) >= $again::float8`,
     { topic, text, again: NOTICE_AGAIN_S },

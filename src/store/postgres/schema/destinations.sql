@@ -7,8 +7,8 @@ LANGUAGE plpgsql AS $$
 DECLARE
   d outbox.dispatch_destinations;
 BEGIN
-  INSERT INTO outbox.dispatch_destinations AS known (deliver_to, failing_since)
-  VALUES (destination, t.now)
+  INSERT INTO outbox.dispatch_destinations AS known (to_key, deliver_to, failing_since)
+  VALUES (outbox.short_key(destination), destination, t.now)
   ON CONFLICT (to_key) DO UPDATE SET failing_since = coalesce(known.failing_since, t.now)
   RETURNING * INTO d;
   IF t.failures = 0 THEN RETURN NULL; END IF;
@@ -40,8 +40,9 @@ END $$;
 CREATE FUNCTION outbox.note_starts(t outbox.claim_terms, seqs bigint[]) RETURNS void
 LANGUAGE plpgsql AS $$
 BEGIN
-  INSERT INTO outbox.dispatch_destinations (deliver_to, paced_at, paced_until)
-  SELECT deliver_to, t.now, t.now + t.pace_s FROM outbox.dispatch_outbox WHERE seq = ANY (seqs)
+  INSERT INTO outbox.dispatch_destinations (to_key, deliver_to, paced_at, paced_until)
+  SELECT to_key, deliver_to, t.now, t.now + t.pace_s
+  FROM outbox.dispatch_outbox WHERE seq = ANY (seqs)
   ON CONFLICT (to_key) DO UPDATE SET paced_at = t.now, paced_until = t.now + t.pace_s;
 END $$;
 

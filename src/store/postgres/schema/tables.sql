@@ -178,7 +178,7 @@ CREATE TABLE outbox.dispatch_holds (
 --
 --   paced_at   the last start, if the settings have a pace
 CREATE TABLE outbox.dispatch_destinations (
-  to_key text COLLATE "C" GENERATED ALWAYS AS (outbox.short_key(deliver_to)) STORED PRIMARY KEY,
+  to_key text COLLATE "C" PRIMARY KEY,
   deliver_to text COLLATE "C" NOT NULL,
   failures integer NOT NULL DEFAULT 0,
   failing_since float8,
@@ -228,7 +228,7 @@ CREATE TABLE outbox.dispatch_runners (
 
 -- The notices that people got, for all runners together.
 CREATE TABLE outbox.dispatch_told (
-  topic_key text COLLATE "C" GENERATED ALWAYS AS (outbox.short_key(topic)) STORED PRIMARY KEY,
+  topic_key text COLLATE "C" PRIMARY KEY,
   topic text COLLATE "C" NOT NULL,
   text text NOT NULL,
   since float8 NOT NULL,
@@ -236,7 +236,8 @@ CREATE TABLE outbox.dispatch_told (
 );
 
 -- An application may publish all tables for logical replication. The server then refuses to change
--- a table without a primary key, unless the whole row identifies it.
+-- a table without a primary key, unless the whole row identifies it. Since version 18 it also
+-- refuses a generated primary key, so writers fill `to_key` and `topic_key` with `short_key`.
 ALTER TABLE outbox.dispatch_schema REPLICA IDENTITY FULL;
 ALTER TABLE outbox.dispatch_marks REPLICA IDENTITY FULL;
 ALTER TABLE outbox.dispatch_uncounted REPLICA IDENTITY FULL;

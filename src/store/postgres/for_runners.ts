@@ -3,6 +3,7 @@ import type { StoreDeps } from "../entry.ts";
 import type { ForRunners } from "../store.ts";
 import type { Client } from "./client.ts";
 import { enqueueClaimed } from "./deliver_now.ts";
+import { unlessLocked } from "./locked_outcomes.ts";
 import { beginNotice, endNotice, noticeTopics } from "./notices.ts";
 import type { Queries } from "./queries.ts";
 import { FOLD_EVERY, Retention } from "./retention.ts";
@@ -26,7 +27,7 @@ export function forRunners(db: Client, { clock, entropy }: StoreDeps): ForRunner
     settleAndClaim: async (terms) => {
       await retention.foldIfDue();
       passedMs = clock.monotonicMs();
-      const passed = await claimant.settleAndClaim(terms);
+      const passed = await unlessLocked(db, terms.settle, () => claimant.settleAndClaim(terms));
       retention.noteTaken(passed.taken.length);
       return passed;
     },

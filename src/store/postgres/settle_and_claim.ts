@@ -38,7 +38,7 @@ interface Reply extends Taken {
   readonly settled_at: number;
   readonly results: readonly Settled[] | null;
   readonly circuits: readonly CircuitChange[] | null;
-  readonly renewed: readonly boolean[] | null;
+  readonly renewed: SettledAndClaimed["renewed"] | null;
   readonly is_outdated: boolean;
   readonly claimed_at: number;
   readonly walked_to: string;

@@ -80,7 +80,8 @@ BEGIN
   END LOOP;
 END $$;
 
--- Renews leases. Returns for each whether the claim still belongs to the caller.
+-- Renews leases. Returns for each whether the claim still belongs to the caller; null if others
+-- have locked the dispatch. Nobody can take it over meanwhile.
 CREATE FUNCTION outbox.renew(renewals jsonb) RETURNS boolean[] LANGUAGE plpgsql AS $$
 DECLARE
   r record;
@@ -89,8 +90,14 @@ BEGIN
   FOR r IN SELECT * FROM jsonb_to_recordset(renewals) AS (seq bigint, token text, lease_s float8)
   LOOP
     UPDATE outbox.dispatch_outbox SET next_attempt_at = outbox.clock() + r.lease_s
-    WHERE seq = r.seq AND lock_token = r.token;
-    renewed := renewed || FOUND;
+    WHERE seq = (
+      SELECT seq FROM outbox.dispatch_outbox WHERE seq = r.seq AND lock_token = r.token
+      FOR NO KEY UPDATE SKIP LOCKED);
+    renewed := array_append(renewed, CASE
+      WHEN FOUND THEN true
+      WHEN NOT EXISTS (
+        SELECT FROM outbox.dispatch_outbox WHERE seq = r.seq AND lock_token = r.token) THEN false
+      END);
   END LOOP;
   RETURN renewed;
 END $$;

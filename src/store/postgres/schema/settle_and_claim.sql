@@ -80,7 +80,7 @@ DECLARE
   has_more boolean := false;
   next_in_pace_s float8;
 BEGIN
-  -- These two may wait for a row that others have locked, so they come before the lock.
+  -- An outcome may wait for a row that others have locked, so it comes before the lock.
   t.now := settled_at;
   IF cardinality(settlements) > 0 THEN written := outbox.settle(t, settlements); END IF;
   IF call -> 'renew' <> '[]' THEN renewed := outbox.renew(call -> 'renew'); END IF;

@@ -40,12 +40,16 @@ export async function moved(db: Queries, selection: Selection, mark: Mark | null
   };
 }
 
-/** Reads what the transactions wrote that were open at `since`, and those that began later. */
+/**
+ * Reads what the transactions wrote that were open at `since`, and those that began later. A row
+ * that is older than its `written_by` was restored from another server, and is no news.
+ */
 function writtenAfter(db: Queries, { since, until, after }: Place): Promise<Written[]> {
   const next = (transactions: string): string =>
     `SELECT written_by, id, entity_id FROM outbox.status_transitions
      WHERE ${transactions} AND (written_by, id) > ($written_by::xid8, $id::bigint)
        AND pg_visible_in_snapshot(written_by, $until::pg_snapshot)
+       AND age(xmin) <= age(written_by::xid)
      ORDER BY written_by, id LIMIT ${MOVES_AT_ONCE}`;
   const later = `written_by >= pg_snapshot_xmax($since::pg_snapshot)
     AND written_by < pg_snapshot_xmax($until::pg_snapshot)`;

@@ -40,6 +40,8 @@ export interface Io {
    * the name of the signal. SIGHUP counts as a first SIGTERM, and is ignored under `nohup`.
    */
   interrupts(): Interrupts;
+  /** Whether a signal has come. Asking does not change how signals are handled. */
+  isInterrupted?(): boolean;
 }
 
 /** Which streams are terminals, and what stdout can show. */

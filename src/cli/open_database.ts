@@ -87,6 +87,7 @@ export function existingTerms(database: Database, io: Io): OpenTerms {
     password: database.password,
     env: io.env,
     limits: database.isOneOfSeveral === true ? { connectMs: BRIEF_CONNECT_MS } : {},
+    isInterrupted: () => io.isInterrupted?.() ?? false,
     missing: "refuse",
     mayMakeDirectory: false,
     older: "refuse",

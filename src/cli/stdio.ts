@@ -77,6 +77,10 @@ export class Stdio implements Io {
     return { ...known, columns: columns === 0 ? 80 : columns, rows: rows === 0 ? 24 : rows };
   }
 
+  isInterrupted(): boolean {
+    return this.signals?.stop.aborted ?? false;
+  }
+
   interrupts(): Interrupts {
     return (this.signals ??= this.handleSignals());
   }

@@ -77,7 +77,11 @@ export class ServerSource extends Source {
     const isGivenUp =
       this.isLate && running.count === 0 && deps.signals.isOutOfPatience(running.lastFinishedMs);
     if (!isGivenUp) return super.ending();
-    return new OutboxError("busy", `database ${this.path} does not answer`, "check its server");
+    const message = `database ${this.path} does not answer`;
+    const error = new OutboxError("busy", message, "check its server");
+    if (this.outage.current === null) this.outage.failed(error, REST_MS, this.silentMs);
+    // A `run` that has written all outcomes ends in order, as it does if the server is gone.
+    return this.drain === null && this.unwritten.length === 0 ? "done" : error;
   }
 
   /** Leaves out the words of the server, which name another statement or file at each try. */

@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { sh, until } from "../cli/running.ts";
 import { freshDatabase, freshSchema, Session } from "../fixtures/postgres/database.ts";
 import { PostgresWorld } from "../fixtures/postgres/world.ts";
+import { Relay } from "../fixtures/postgres/relay.ts";
 import { passTerms } from "../fixtures/store/world.ts";
 import { DISPATCH, Host } from "./team.ts";
 
@@ -61,4 +62,40 @@ test("a function in the schema public never runs in place of one of the system",
   await host.enqueue({});
   await host.type("run --once");
   expect(await host.listed("status")).toEqual(["delivered"]);
+});
+
+test("a runner leaves room for the restore of a schema that was dropped under it", async () => {
+  await using server = await freshDatabase({ install: true });
+  using host = new Host().settings({ database: server.address, dispatch: DISPATCH });
+  await host.enqueue({});
+  const runner = host.background("run");
+  await until(() => runner.said().includes("delivered"));
+  await server.db.run(`ALTER SCHEMA outbox RENAME TO dumped`);
+  await until(() => /no outbox in|answers again/.test(runner.said()));
+  await server.db.run(`ALTER SCHEMA dumped RENAME TO outbox`);
+  await host.enqueue({});
+  await until(() => host.lines("sent").length === 2);
+});
+
+test("history from another server is no news when this one reaches its transactions", async () => {
+  await using world = await PostgresWorld.open();
+  await world.enter();
+  const { mark } = await world.store.moved({}, null);
+  await world.sql(
+    `UPDATE status_transitions SET written_by = (pg_current_xact_id()::text::bigint + 1)::text::xid8`,
+  );
+  await world.enter();
+  expect((await world.store.moved({}, mark)).rows.map(({ seq }) => seq)).toEqual([2]);
+});
+
+test("Ctrl-C ends the wait for a silent server", async () => {
+  await using server = await freshSchema();
+  using relay = await Relay.to(server.address);
+  using host = new Host().settings({ database: relay.address, dispatch: DISPATCH });
+  const frozen = relay.at("seat-7", "freeze answer");
+  const command = host.background("enqueue", "--kind", "a", "--to", "seat-7", "--now");
+  await frozen;
+  command.kill("SIGINT");
+  expect(await command.exited).toBe(75);
+  expect(command.said()).toContain("interrupted while it did not answer");
 });

@@ -123,7 +123,7 @@ export class Connection {
 
   private async answer<T>(ms: number, answer: Promise<T>): Promise<T> {
     try {
-      return await within(ms, answer);
+      return await within(ms, answer, this.limits.isInterrupted);
     } catch (error) {
       if (endsConnection(error)) this.close();
       throw asTrouble(error, this.address);

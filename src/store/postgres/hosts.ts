@@ -2,13 +2,14 @@
 import type { SQL } from "bun";
 import { type Address, type Host, isSocket, parseAddress } from "../../core/address.ts";
 import { isLasting, OutboxError, refusedWords } from "../../core/errors.ts";
-import type { CommonTerms, Credentials } from "../terms.ts";
+import type { CommonTerms, Credentials, Patience } from "../terms.ts";
 import { Connection } from "./connection.ts";
 import { asTrouble } from "./errors.ts";
 import { type Limits, limitsFor, within } from "./limits.ts";
 import { passwordFor } from "./password.ts";
 
-export interface ServerTerms extends Credentials, Pick<CommonTerms, "path" | "busyMs"> {
+export interface ServerTerms
+  extends Credentials, Pick<CommonTerms, "path" | "busyMs">, Pick<Patience, "isInterrupted"> {
   /** Replaces limits that follow from `busyMs`. */
   readonly limits?: Partial<Limits>;
 }
@@ -24,7 +25,11 @@ const HEAD_START_MS = 500;
  */
 export async function connect(terms: ServerTerms, stop: AbortSignal): Promise<Connection> {
   const address = parseAddress(terms.path);
-  const limits = { ...limitsFor(terms.busyMs), ...terms.limits };
+  const limits = {
+    ...limitsFor(terms.busyMs),
+    ...terms.limits,
+    isInterrupted: terms.isInterrupted,
+  };
   const tried: Connection[] = [];
   const errors: OutboxError[] = [];
   const found = Promise.withResolvers<void>();

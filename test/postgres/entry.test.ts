@@ -1,6 +1,7 @@
 /** Enqueues from a host with another clock, over a bad network, or with few rights. */
 import { expect, test } from "bun:test";
 import { Place } from "../cli/outbox.ts";
+import { Workstation } from "../cli/running.ts";
 import { freshRole, freshSchema, Session } from "../fixtures/postgres/database.ts";
 import { callEnqueue, resultOf } from "../fixtures/postgres/program.ts";
 import { Relay } from "../fixtures/postgres/relay.ts";
@@ -55,6 +56,18 @@ test("if the server cannot be asked again, the error says that it may be stored"
     kind: "busy",
     hint: expect.stringContaining("may be stored"),
   });
+});
+
+test("enqueue --now that loses its answer says that the message may be stored", async () => {
+  await using world = await PostgresWorld.open();
+  using relay = await Relay.to(world.path);
+  using place = new Workstation().settings({ dispatch: { notify_template: ["true"] } });
+  void relay.at("only once", "cut answer");
+  await place.here([...ENQUEUE, "--text", "only once", "--now", "--db", relay.address], {
+    code: 75,
+    stderr: /may be stored/,
+  });
+  expect(await world.sql("SELECT seq FROM dispatch_outbox")).toHaveLength(1);
 });
 
 test("a role that may only enqueue can do so in every way, and reads no message", async () => {

@@ -2,6 +2,7 @@
 import type { Entropy } from "../../core/clock.ts";
 import type { CheckedRequest } from "../../core/request.ts";
 import type { EnqueueClaimedTerms, EnqueuedClaimed } from "../delivery.ts";
+import { isCut, mayBeStored } from "./ask_again.ts";
 import { claimTerms, dispatchesOf, newSeed, type Taken } from "./claim.ts";
 import { toEnter } from "./enqueue.ts";
 import { jsonOf, type Queries } from "./queries.ts";
@@ -17,12 +18,20 @@ export async function enqueueClaimed(
   const entering = jsonOf(toEnter(request, entropy));
   const seed = newSeed(entropy);
   const one = { ...limits, atMost: 1, kinds: new Map(), fallbackLeaseS: leaseS, inHand: [] };
-  const { answer, refusal, dispatches } = await db.value<Reply>(
-    `SELECT outbox.enqueue_claimed($entering::jsonb, $terms::jsonb)`,
-    { entering, terms: jsonOf(claimTerms({ holder, circuit, dueBy: null, claim: one }, seed)) },
-  );
+  const terms = jsonOf(claimTerms({ holder, circuit, dueBy: null, claim: one }, seed));
+  const { answer, refusal, dispatches } = await db
+    .value<Reply>(`SELECT outbox.enqueue_claimed($entering::jsonb, $terms::jsonb)`, {
+      entering,
+      terms,
+    })
+    .catch((error: unknown) => {
+      throw isCut(error) ? mayBeStored(error) : error;
+    });
   if (refusal !== null) return { answer, claim: null, refusal };
-  const [claim] = await dispatchesOf(db, { taken: [answer.seq], dispatches }, { seed, holder });
+  const taken = { taken: [answer.seq], dispatches };
+  const [claim] = await dispatchesOf(db, taken, { seed, holder }).catch((error: unknown) => {
+    throw mayBeStored(error);
+  });
   if (claim === undefined) return { answer, claim: null, refusal: "taken" };
   const { status, attempt, next_attempt_at } = claim;
   return { answer: { ...answer, status, attempt, next_attempt_at }, claim, refusal };

@@ -2,11 +2,9 @@
 import type { Answer } from "../../core/dispatch.ts";
 import type { CheckedRequest } from "../../core/request.ts";
 import type { AllNew, Ending, Entry, StoreDeps } from "../entry.ts";
-import { askAgainIfCut } from "./ask_again.ts";
+import { askAgainIfCut, mayBeStored } from "./ask_again.ts";
 import type { Client } from "./client.ts";
 import { enterAll, enterBatch, toEnter } from "./enqueue.ts";
-
-const IN_DOUBT = "it may be stored all the same: without a dedup key, look before you try again";
 
 export function createEntry(client: Client, { entropy }: StoreDeps): Entry {
   const enter = (requests: readonly CheckedRequest[], onlyNew: boolean): Promise<Answer[]> => {
@@ -15,7 +13,7 @@ export function createEntry(client: Client, { entropy }: StoreDeps): Entry {
       entering.length <= 1
         ? enterAll(client, entering)
         : enterBatch(client, entering, (answers) => !(onlyNew && answers.some(isDuplicate)));
-    return askAgainIfCut(write, IN_DOUBT);
+    return askAgainIfCut(write, mayBeStored);
   };
   return {
     enqueue: (requests) => enter(requests, false),

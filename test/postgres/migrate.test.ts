@@ -26,6 +26,17 @@ test("only an empty database gets an outbox without being asked, and only once",
   expect(await place.look(["ls", ...second])).toHaveLength(1);
 });
 
+test("a role that may create no schema learns what to ask for", async () => {
+  await using database = await freshDatabase();
+  using place = new Place();
+  const role = await freshRole();
+  const install = ["migrate", "--install", "--db", asUser(role, database.address)];
+  const remedy = `CREATE SCHEMA outbox AUTHORIZATION ${role}`;
+  await place.here(install, { code: 77, stderr: new RegExp(`${remedy}\n$`) });
+  await database.db.run(remedy);
+  await place.here(install, { stdout: /has schema 1/ });
+});
+
 test.each(["dispatch_outbox", "dispatch_schema"])("a foreign table %s is refused", async (name) => {
   await using schema = await freshSchema(`CREATE TABLE outbox.${name} AS SELECT 1 AS version`);
   using place = new Place();

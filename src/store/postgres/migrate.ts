@@ -96,8 +96,20 @@ async function createSchema(db: Queries, address: string, { missing }: Terms): P
   if (missing === "refuse") throw new OutboxError("no", `no outbox in database ${address}`, hint);
   // IF NOT EXISTS needs the right to create schemas. An owner who was given one may lack that.
   const sql = `SELECT 1 FROM pg_namespace WHERE nspname = $schema`;
-  if ((await db.get(sql, { schema: db.schema })) === null)
-    await db.run(`CREATE SCHEMA "${db.schema}"`);
+  if ((await db.get(sql, { schema: db.schema })) !== null) return;
+  await checkMayCreate(db, address);
+  await db.run(`CREATE SCHEMA "${db.schema}"`);
+}
+
+async function checkMayCreate(db: Queries, address: string): Promise<void> {
+  const refused = await db.get<{ remedy: string }>(
+    `SELECT format('CREATE SCHEMA %I AUTHORIZATION %I', $schema, current_user) AS remedy
+     WHERE NOT has_database_privilege(current_database(), 'CREATE')`,
+    { schema: db.schema },
+  );
+  if (refused === null) return;
+  const message = `database ${address} does not let this role create a schema`;
+  throw new OutboxError("permission", message, `ask its administrator to run: ${refused.remedy}`);
 }
 
 /** Tables of the system, of extensions and of other outboxes do not count. */

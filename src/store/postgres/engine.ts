@@ -34,6 +34,5 @@ export function createStore(client: Client, deps: StoreDeps): Store {
     path: client.address,
     health: () => serverHealth(client),
     isOverwritten: async () => false,
-    close: () => client.close(),
   };
 }

@@ -5,14 +5,10 @@ import type { ForMoves } from "../store.ts";
 import type { Client } from "./client.ts";
 import { foresee, takeIn } from "./move_in.ts";
 import { bySeqs, letGo, movable, setAside, setAsideFor } from "./move_out.ts";
-import { preferIndexes } from "./planner.ts";
+import { indexedRead, preferIndexes } from "./planner.ts";
 
 export function forMoves(client: Client, { entropy }: StoreDeps): ForMoves {
-  const read: Client["read"] = (body) =>
-    client.read(async (db) => {
-      await preferIndexes(db);
-      return body(db);
-    });
+  const read = indexedRead(client);
   const write: Client["write"] = (body) =>
     client.write(async (db) => {
       await preferIndexes(db);

@@ -9,16 +9,12 @@ import { dryRun } from "./dry_run.ts";
 import { figures, samples, waiting } from "./figures.ts";
 import { moved } from "./moved.ts";
 import { names, obstacles, setBackS, waitingGroups } from "./obstacles.ts";
-import { preferIndexes } from "./planner.ts";
+import { indexedRead } from "./planner.ts";
 import type { Queries } from "./queries.ts";
 import { find, holds, list, situated } from "./read.ts";
 
 export function forReaders(client: Client, { entropy }: StoreDeps): ForReaders {
-  const read = <T>(body: (db: Queries) => Promise<T>): Promise<T> =>
-    client.read(async (db) => {
-      await preferIndexes(db);
-      return body(db);
-    });
+  const read = indexedRead(client);
   return {
     find: (ref) => read((db) => find(db, ref)),
     list: (page) => read(async (db) => situated(db, await list(db, page))),

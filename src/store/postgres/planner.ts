@@ -1,5 +1,15 @@
 /** Keeps statements quick whatever the statistics of the server say. */
+import type { Client } from "./client.ts";
 import type { Queries } from "./queries.ts";
+
+/** Returns the client's `read`, with indexes preferred. */
+export function indexedRead(client: Client): Client["read"] {
+  return (body) =>
+    client.read(async (db) => {
+      await preferIndexes(db);
+      return body(db);
+    });
+}
 
 /**
  * Makes the planner use indexes and hashes until the transaction ends. Its statistics may be from a

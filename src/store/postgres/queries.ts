@@ -2,7 +2,7 @@
 import { invariant } from "../../core/errors.ts";
 
 /**
- * Named parameters, without `$`. All travel as text, so a statement casts those that are none:
+ * Named parameters, without `$`. All travel as text, so a statement casts other types:
  * `$seq::bigint`, `$kinds::text[]`.
  */
 export type Params = Readonly<Record<string, Value | readonly Value[]>>;
@@ -63,12 +63,12 @@ export class Queries {
 }
 
 /** @param schema a name without quotes in it */
-export function inSchema(sql: string, schema: string): string {
+function inSchema(sql: string, schema: string): string {
   return sql.replace(/\boutbox\.(?=[a-z])/g, `"${schema}".`);
 }
 
 /** Replaces what no text of PostgreSQL can hold: NUL, and halves of characters. */
-export function storable(text: string): string {
+function storable(text: string): string {
   return text.replaceAll("\0", "\uFFFD").toWellFormed();
 }
 

@@ -5,7 +5,7 @@
 import { ELEMENT_LIMIT, overlongElement } from "../core/command.ts";
 import type { Answer } from "../core/dispatch.ts";
 import { invariant, OutboxError } from "../core/errors.ts";
-import type { CheckedRequest } from "../core/request.ts";
+import { type CheckedRequest, lifetimeS } from "../core/request.ts";
 import { policyFor, type Settings } from "../settings/settings.ts";
 import { type Ending, type Entry, openEntry } from "../store/entry.ts";
 import type { Args } from "./args.ts";
@@ -202,14 +202,6 @@ function duplicateWarnings(request: CheckedRequest, answer: Answer): readonly st
     `dedup key "${request.dedup_key}" belongs to ${answer.id}, ` +
       `which has another ${differing.join(" and ")}; the first one stands`,
   ];
-}
-
-/** Returns in how many seconds a request expires; null if it does not. */
-export function lifetimeS(
-  { expires_at, expires_in_s }: CheckedRequest,
-  now: number,
-): number | null {
-  return expires_in_s ?? (expires_at === null ? null : expires_at - now);
 }
 
 function createdWarnings(

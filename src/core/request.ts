@@ -259,3 +259,11 @@ const CONSUMER_LIMIT = 255;
 export function consumerProblem(name: string): string | null {
   return nameProblem(name, CONSUMER_LIMIT);
 }
+
+/** Returns in how many seconds a request expires; null if it does not. */
+export function lifetimeS(
+  { expires_at, expires_in_s }: CheckedRequest,
+  now: number,
+): number | null {
+  return expires_in_s ?? (expires_at === null ? null : expires_at - now);
+}

@@ -69,3 +69,5 @@ export declare function destinationProblem(name: string): string | null;
 export declare const DEFAULT_CONSUMER = "default";
 /** Returns what is wrong with the name of a consumer, or null. */
 export declare function consumerProblem(name: string): string | null;
+/** Returns in how many seconds a request expires; null if it does not. */
+export declare function lifetimeS({ expires_at, expires_in_s }: CheckedRequest, now: number): number | null;

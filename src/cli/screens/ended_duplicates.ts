@@ -5,11 +5,11 @@
 import { formatDuration, shortDuration } from "../../core/duration.ts";
 import { shortReason } from "../../core/lifecycle.ts";
 import { commandFor, type Naming, refOf } from "../../core/ref.ts";
-import type { CheckedRequest } from "../../core/request.ts";
+import { type CheckedRequest, lifetimeS } from "../../core/request.ts";
 import type { Ending } from "../../store/entry.ts";
 import type { Io } from "../io.ts";
 import { count } from "../output.ts";
-import { lifetimeS, type Submitted } from "../submit.ts";
+import type { Submitted } from "../submit.ts";
 import { type Note, printNotes } from "./trouble_text.ts";
 
 export interface EndedDuplicate {

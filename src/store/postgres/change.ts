@@ -5,7 +5,7 @@ import { againstAck, type Operation, type PurgeTerms, type RetryTerms } from "..
 import type { AckOutcome } from "../operations.ts";
 import { record } from "./audit.ts";
 import { dueAsProbe, endCooldown, forgetDestinations } from "./change_circuits.ts";
-import { end, putBack, remove } from "./change_rows.ts";
+import { cancelAll, putBack, remove } from "./change_rows.ts";
 import type { Queries } from "./queries.ts";
 
 export interface Target {
@@ -45,7 +45,7 @@ export async function retry(db: Queries, row: Dispatch, terms: RetryTerms): Prom
 }
 
 export async function cancel(db: Queries, row: Dispatch, terms: Operation): Promise<void> {
-  await end(db, [row.seq], terms);
+  await cancelAll(db, [row.seq], terms);
   await record(db, [cancelEntry(row)], terms);
 }
 

@@ -18,7 +18,7 @@ import { amend, isRecorded, record } from "./audit.ts";
 import { forgetDestinations } from "./change_circuits.ts";
 import {
   AMONG_SEQS,
-  end,
+  cancelAll,
   lockDispatches,
   putBack,
   remove,
@@ -72,7 +72,7 @@ export class ChangeByFilter implements Many {
     if (after.auditId !== null) await amend(db, after.auditId, entry);
     const progress = { ...after, auditId: after.auditId ?? (await record(db, [entry], by)) };
     if (terms.change.verb === "retry") await putBack(db, rows, by, "keep the error");
-    else if (terms.change.verb === "cancel") await end(db, seqsOf(rows), by);
+    else if (terms.change.verb === "cancel") await cancelAll(db, seqsOf(rows), by);
     else {
       await remove(db, seqsOf(rows));
       await forgetDestinations(db, rows);

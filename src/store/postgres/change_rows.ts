@@ -33,7 +33,7 @@ export async function putBack(
   if (rows.length === 0) return;
   // The lifecycle cannot reset the attempts of a claimed dispatch. So it first expires.
   const claimed = rows.filter(({ status }) => status === "delivering");
-  await end(db, seqsOf(claimed), { now, actor });
+  await cancelAll(db, seqsOf(claimed), { now, actor });
   await db.run(
     `UPDATE outbox.dispatch_outbox
      SET status = 'pending', reason_code = 'dispatch.pending.operator_retry',
@@ -62,7 +62,7 @@ export async function putBack(
 }
 
 /** Ends dispatches as cancelled. */
-export async function end(
+export async function cancelAll(
   db: Queries,
   seqs: readonly number[],
   { now, actor }: Operation,

@@ -5,7 +5,7 @@
 import type { SQL } from "bun";
 import { OutboxError } from "../../core/errors.ts";
 import { asTrouble, endsConnection, sqlState } from "./errors.ts";
-import { type Limits, within } from "./limits.ts";
+import { type Limits, within } from "./timeouts.ts";
 import type { Rows } from "./queries.ts";
 
 /** A setting in the login. It reaches the server only if no pooler stands between. */
@@ -54,9 +54,9 @@ export class Connection {
   }
 
   /** Bun listens on a second connection to the same host, which closes with this one. */
-  async listen(channel: string, onNotice: (payload: string) => void): Promise<void> {
+  async listen(channel: string, onNotify: (payload: string) => void): Promise<void> {
     if (this.pool === null) throw this.lost();
-    await this.answer(this.limits.connectMs, this.pool.listen(channel, onNotice));
+    await this.answer(this.limits.connectMs, this.pool.listen(channel, onNotify));
   }
 
   /** Hangs up at once. The server rolls back what is not committed. */
@@ -90,9 +90,15 @@ export class Connection {
     const [server = {}] = await this.send(GREETING);
     const [encoding, version] = [String(server["encoding"]), Number(server["version"])];
     if (encoding !== "UTF8")
-      throw this.unfit(`has the encoding ${encoding}`, "name a database with the encoding UTF8");
+      throw this.unsupported(
+        `has the encoding ${encoding}`,
+        "name a database with the encoding UTF8",
+      );
     if (version < OLDEST_SERVER)
-      throw this.unfit(`runs on PostgreSQL ${version}`, `use version ${OLDEST_SERVER} or later`);
+      throw this.unsupported(
+        `runs on PostgreSQL ${version}`,
+        `use version ${OLDEST_SERVER} or later`,
+      );
     this.takesWrites = server["takes_writes"] === true;
     return server["is_direct"] === true;
   }
@@ -141,7 +147,7 @@ export class Connection {
     return asTrouble(new Error("the connection was closed"), this.address);
   }
 
-  private unfit(what: string, hint: string): OutboxError {
+  private unsupported(what: string, hint: string): OutboxError {
     return new OutboxError("settings", `database ${this.address} ${what}`, hint);
   }
 }

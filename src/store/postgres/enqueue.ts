@@ -6,7 +6,7 @@ import type { Client } from "./client.ts";
 import { jsonOf, type Queries } from "./queries.ts";
 
 /** A request with its random values. It makes one dispatch, however often it is sent. */
-export interface Entering extends Omit<CheckedRequest, "asked"> {
+export interface RequestToEnter extends Omit<CheckedRequest, "asked"> {
   readonly id: string;
   readonly ack_token: string | null;
   readonly signal_id: string;
@@ -14,7 +14,7 @@ export interface Entering extends Omit<CheckedRequest, "asked"> {
 }
 
 /** Returns a request as `outbox.enter` takes it. */
-export function toEnter(request: CheckedRequest, entropy: Entropy): Entering {
+export function toEnter(request: CheckedRequest, entropy: Entropy): RequestToEnter {
   return {
     ...request,
     id: entropy.id(),
@@ -25,7 +25,7 @@ export function toEnter(request: CheckedRequest, entropy: Entropy): Entering {
 }
 
 /** Enters requests with one statement. */
-export function enterAll(db: Queries, requests: readonly Entering[]): Promise<Answer[]> {
+export function enterAll(db: Queries, requests: readonly RequestToEnter[]): Promise<Answer[]> {
   return db.value(`SELECT outbox.enter_all($requests::jsonb)`, { requests: jsonOf(requests) });
 }
 
@@ -42,7 +42,7 @@ const TIDY_LOCKS = `SET CONSTRAINTS outbox.dispatch_unlocks IMMEDIATE;
  */
 export function enterBatch(
   client: Client,
-  requests: readonly Entering[],
+  requests: readonly RequestToEnter[],
   isKept: (answers: readonly Answer[]) => boolean,
 ): Promise<Answer[]> {
   const allKeys = keysOf(requests);
@@ -66,7 +66,7 @@ export function enterBatch(
  * Returns what a batch locks first, in the order of `outbox.lock_keys`. Dedup keys count too: two
  * batches that insert them in opposite orders would wait for each other.
  */
-function keysOf(requests: readonly Entering[]): string[] {
+function keysOf(requests: readonly RequestToEnter[]): string[] {
   const keys = new Set<string>();
   for (const { ordering_key, dedup_key } of requests) {
     if (ordering_key !== null) keys.add(ordering_key);

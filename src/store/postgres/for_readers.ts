@@ -7,7 +7,7 @@ import type { Client } from "./client.ts";
 import { deadLetters, deathsSeenAt, newDeaths } from "./deaths.ts";
 import { dryRun } from "./dry_run.ts";
 import { figures, samples, waiting } from "./figures.ts";
-import { moved } from "./moved.ts";
+import { moved } from "./follow_history.ts";
 import { names, obstacles, setBackS, waitingGroups } from "./obstacles.ts";
 import { indexedRead } from "./planner.ts";
 import type { Queries } from "./queries.ts";

@@ -5,7 +5,7 @@ import { isLasting, OutboxError, refusedWords } from "../../core/errors.ts";
 import type { CommonTerms, Credentials, Patience } from "../terms.ts";
 import { Connection } from "./connection.ts";
 import { asTrouble } from "./errors.ts";
-import { type Limits, limitsFor, within } from "./limits.ts";
+import { type Limits, limitsFor, within } from "./timeouts.ts";
 import { passwordFor } from "./password.ts";
 
 export interface ServerTerms

@@ -46,7 +46,7 @@ function begin(client: Client, claim: InboxClaim, terms: BeginTerms): Promise<Be
        ON CONFLICT (consumer, dispatch_id) DO UPDATE
        SET begun_at = excluded.begun_at, holder = excluded.holder, token = excluded.token
        WHERE i.token = $token OR (i.holder = $other
-         AND ($standing = 'gone' OR ($standing = 'unknown' AND outbox.is_forsaken(i.begun_at))))`,
+         AND ($standing = 'gone' OR ($standing = 'unknown' AND outbox.may_take_over(i.begun_at))))`,
       { ...claim, ...terms },
     );
     if (written === 1) return { outcome: "begun", claim };

@@ -6,7 +6,7 @@ import { parseAddress } from "../../core/address.ts";
 import type { ListenTerms } from "../watcher.ts";
 import type { Connection } from "./connection.ts";
 import { connect } from "./hosts.ts";
-import { within } from "./limits.ts";
+import { within } from "./timeouts.ts";
 
 const LOOK_MS = 250;
 const RECONNECT_MS = 1_000;

@@ -84,7 +84,7 @@ BEGIN
   VALUES (who, message, now, now)
   ON CONFLICT ON CONSTRAINT dispatch_inbox_pkey DO UPDATE
   SET begun_at = now, done_at = now, holder = NULL, token = NULL
-  WHERE i.done_at IS NULL AND outbox.is_forsaken(i.begun_at);
+  WHERE i.done_at IS NULL AND outbox.may_take_over(i.begun_at);
   IF FOUND THEN RETURN; END IF;
   PERFORM FROM outbox.dispatch_inbox i
   WHERE i.consumer = who AND i.dispatch_id = message AND i.done_at IS NOT NULL;

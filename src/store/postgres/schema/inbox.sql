@@ -17,6 +17,6 @@ CREATE INDEX dispatch_inbox_age ON outbox.dispatch_inbox (coalesce(done_at, begu
 CREATE INDEX dispatch_inbox_begun ON outbox.dispatch_inbox (begun_at) WHERE holder IS NOT NULL;
 
 -- Whether work is old enough to be taken from a process that cannot be looked for: a day.
-CREATE FUNCTION outbox.is_forsaken(begun_at float8) RETURNS boolean LANGUAGE sql AS $$
+CREATE FUNCTION outbox.may_take_over(begun_at float8) RETURNS boolean LANGUAGE sql AS $$
   SELECT outbox.clock() - begun_at >= 86400
 $$;

@@ -36,7 +36,7 @@ DECLARE
   entries constant tid[] := ARRAY(
     SELECT ctid FROM outbox.dispatch_inbox i
     WHERE coalesce(done_at, begun_at) <= before
-      AND (holder IS NULL OR (holder = ANY (unseen) AND outbox.is_forsaken(begun_at)))
+      AND (holder IS NULL OR (holder = ANY (unseen) AND outbox.may_take_over(begun_at)))
       AND (
         SELECT status IN ('pending', 'delivering') FROM outbox.dispatch_outbox
         WHERE id = i.dispatch_id) IS NOT TRUE

@@ -39,7 +39,7 @@ export type Deliverer =
       /** The last runner and its end; null if there never was one. */
       readonly last: {
         readonly how: "run" | "run --once" | "killed" | "silent";
-        /** Epoch seconds. Of a killed runner its beginning, of a silent one its last sign. */
+        /** Epoch seconds. When a killed runner began, or a silent one was last heard of. */
         readonly endedAt: number;
       } | null;
       readonly path: string | null;

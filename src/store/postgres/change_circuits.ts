@@ -5,7 +5,7 @@
 import type { Dispatch } from "../../core/dispatch.ts";
 import type { Queries } from "./queries.ts";
 
-/** Ends the notices of the `closed` circuits. Each host may spell the address in its own way. */
+/** Ends the notices of the `closed` circuits. `circuitTopic` makes their topics. */
 const END_NOTICES = `DELETE FROM outbox.dispatch_told
   WHERE substring(topic FROM '^circuit [^ ]+ (.*)') IN (SELECT deliver_to FROM closed)`;
 

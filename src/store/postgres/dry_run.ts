@@ -82,7 +82,7 @@ function moves(db: Queries, results: readonly Result[]): Promise<DryMove[]> {
   );
 }
 
-/** Counts what stays, by cause. Of dispatches that must have the same cause, it asks for one. */
+/** Counts what stays, by cause. It asks once for each group that must share its cause. */
 async function left(db: Queries, terms: DryRunTerms, dueBy: number): Promise<readonly Left[]> {
   const claim = { ...terms, paceS: 0, atMost: 1, inHand: [] };
   const asked = claimTerms({ holder: HOLDER, circuit: terms.circuit, dueBy, claim }, "");
@@ -108,8 +108,8 @@ async function left(db: Queries, terms: DryRunTerms, dueBy: number): Promise<rea
      SELECT why, sum(count)::bigint AS count,
        CASE WHEN why = 'no route' THEN kind END AS kind,
        CASE WHEN why IN ('circuit open', 'destination full') THEN deliver_to END AS deliver_to,
-       CASE WHEN why = 'held'
-         THEN coalesce(moving_hold, outbox.hold_on(deliver_to, kind, ordering_key, now)) END AS hold,
+       CASE WHEN why = 'held' THEN
+         coalesce(moving_hold, outbox.hold_on(deliver_to, kind, ordering_key, now)) END AS hold,
        CASE WHEN why = 'behind its key' THEN coalesce(
          (SELECT min(p.seq) FROM outbox.dispatch_outbox p
           WHERE p.status = 'delivering' AND p.next_attempt_at > s.now

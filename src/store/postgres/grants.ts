@@ -76,11 +76,11 @@ async function checkRoles(db: Queries, address: string, role: string): Promise<v
     );
 }
 
-/** Writes all signs of a name as codes, so that none is read as a quote or a parameter. */
+/** Escapes the special characters of a name, so that none is read as a quote or a parameter. */
 function identifier(name: string): string {
   const coded = name.replace(
     /\W/g,
-    (sign) => `\\${sign.charCodeAt(0).toString(16).padStart(4, "0")}`,
+    (char) => `\\${char.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );
   return `U&"${coded}"`;
 }

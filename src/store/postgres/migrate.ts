@@ -34,6 +34,8 @@ export async function migrate(client: Client, missing: Terms["missing"]): Promis
   if (lost !== undefined) throw notWhole(client.address, `${lost} is missing`);
   return STEPS.length;
 }
+
+/** Matches the name of each thing that the schema creates. */
 const PART = /(?<=^CREATE (?:\w+ )?(?:(?:TABLE|VIEW|FUNCTION) outbox\.|INDEX |TRIGGER ))[a-z]\w+/gm;
 
 /**

@@ -76,7 +76,7 @@ async function earlierVerdicts(
   return new Map(found.map(({ token, verdict }) => [token, verdict]));
 }
 
-/** Returns the twins by the ids of the arriving dispatches. */
+/** Finds the dispatches here with the id or dedup key of an arriving one, by the arriving id. */
 async function twinsOf(db: Queries, moving: readonly Moving[]): Promise<Map<string, Twin>> {
   const found = await db.all<Twin & { arriving: string }>(
     `SELECT arriving, twin.*

@@ -137,7 +137,7 @@ export async function bySeqs(db: Queries, seqs: readonly number[]): Promise<Movi
 /**
  * Carries out decisions, and returns those. A dispatch that was acknowledged since it was read
  * stays set aside, because the other database has to learn of that first.
- * @param inDoubt what a call carried out whose commit got no answer. It counts if it is done.
+ * @param inDoubt the decisions of a commit that got no answer. They count if it went through.
  */
 export async function letGo(
   db: Queries,

@@ -20,6 +20,7 @@ export async function openClient(terms: CommonTerms & ServerTerms): Promise<Clie
   }
 }
 
+/** The cast fails without dispatch_marks. Others may have a table dispatch_schema too. */
 async function isCurrent(client: Client): Promise<boolean> {
   try {
     const row = await client.get<{ version?: unknown }>(

@@ -15,7 +15,7 @@ export interface Limits extends Pick<Patience, "isInterrupted"> {
 }
 
 /**
- * A runner waits briefly for locks, and so gives up a silent server within its lease of 15 s.
+ * A runner waits briefly for locks, and so gives up a silent server within a usual lease of 15 s.
  * @param busyMs how long the caller wants to wait for a lock
  */
 export function limitsFor(busyMs: number): Limits {

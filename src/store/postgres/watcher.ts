@@ -82,7 +82,7 @@ export class ServerWatcher {
       this.connection = await connect(server, this.closing.signal);
       await this.connection.listen(schema, (payload) => {
         if (payload === "") this.onChange();
-        else this.onEcho(); // that of another runner proves as much
+        else this.onEcho(); // another runner's echo also proves that notifications arrive
       });
     }
     if (!this.connection.takesWrites) return "away";

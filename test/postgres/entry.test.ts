@@ -1,7 +1,7 @@
 /** Enqueues from a host with another clock, over a bad network, or with few rights. */
 import { expect, test } from "bun:test";
 import { Place } from "../cli/outbox.ts";
-import { Workstation } from "../cli/running.ts";
+import { until, Workstation } from "../cli/running.ts";
 import { freshRole, freshSchema, Session } from "../fixtures/postgres/database.ts";
 import { callEnqueue, resultOf } from "../fixtures/postgres/program.ts";
 import { Relay } from "../fixtures/postgres/relay.ts";
@@ -67,7 +67,7 @@ test("enqueue --now that loses its answer says that the message may be stored", 
     code: 75,
     stderr: /may be stored/,
   });
-  expect(await world.sql("SELECT seq FROM dispatch_outbox")).toHaveLength(1);
+  await until(async () => (await world.sql("SELECT seq FROM dispatch_outbox")).length === 1);
 });
 
 test("a role that may only enqueue can do so in every way, and reads no message", async () => {

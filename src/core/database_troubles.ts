@@ -5,7 +5,7 @@
 import { editSettings, type View } from "./causes.ts";
 import type { OutboxError } from "./errors.ts";
 import { inShell, type Remedy } from "./remedies.ts";
-import { isAddress, quoted } from "./text.ts";
+import { quoted } from "./text.ts";
 import { type Trouble, trouble } from "./troubles.ts";
 
 export interface DatabaseView extends View {
@@ -63,11 +63,11 @@ function reasonOf(error: OutboxError, view: DatabaseView): Consequence {
       const remedies = [inShell("See this one", "outbox version")];
       return { isStopped: "sent", then: "Install a newer outbox.", remedies };
     }
+    case "not installed": {
+      const install = `outbox migrate --install --db ${quoted(path)}`;
+      return { then: "", remedies: [inShell("Install one", install)] };
+    }
     case undefined:
-      if (error.kind === "no" && isAddress(path)) {
-        const install = `outbox migrate --install --db ${quoted(path)}`;
-        return { then: "", remedies: [inShell("Install one", install)] };
-      }
       if (error.kind === "no") return { then: "", remedies: [editSettings(view)] };
       return hint === "" ? {} : { then: sentence(hint) };
     default:
@@ -85,9 +85,11 @@ export function whyUnopened(error: OutboxError, path: string): string {
     case "older":
     case "newer":
       return `the database is ${error.about.is} than this outbox`;
+    case "not installed":
+      return `there is no outbox at ${path}`;
     case undefined:
       return error.kind === "no"
-        ? `there is no ${isAddress(path) ? "outbox" : "database"} at ${path}`
+        ? `there is no database at ${path}`
         : withoutPath(error.message, path);
     default:
       return error.about satisfies never;

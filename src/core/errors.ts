@@ -28,6 +28,8 @@ export type About =
     }
   /** `remedy`: the command that keeps others out. Null if there is none without side effects. */
   | { readonly is: "open to others"; readonly path: string; readonly remedy: string | null }
+  /** A database on a server has no outbox. */
+  | { readonly is: "not installed" }
   /** The schema is older or newer than the one of this program. */
   | { readonly is: "older" | "newer" };
 

@@ -21,6 +21,7 @@ test("only an empty database gets an outbox without being asked, and only once",
   await database.db.run(`CREATE TABLE orders ()`);
   const second = ["--db", `${database.address}?schema=order`];
   await place.here([...ENQUEUE, ...second], { code: 74, stderr: /other tables.*--install/s });
+  await place.here(["status", ...second], { code: 1, stdout: /Install one:\s+outbox migrate/ });
   await place.here(["migrate", "--install", ...second], { stdout: `${second[1]} has schema 1\n` });
   await place.here([...ENQUEUE, ...second], { stdout: ID });
   expect(await place.look(["ls", ...second])).toHaveLength(1);

@@ -22,6 +22,10 @@ export type About =
     readonly path: string;
     readonly remedy: string | null;
 }
+/** A database on a server has no outbox. */
+ | {
+    readonly is: "not installed";
+}
 /** The schema is older or newer than the one of this program. */
  | {
     readonly is: "older" | "newer";

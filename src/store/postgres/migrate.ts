@@ -93,9 +93,11 @@ async function namesIn(db: Queries): Promise<readonly string[]> {
 
 async function createSchema(db: Queries, address: string, { missing }: Terms): Promise<void> {
   const hint = `check the address, or run: outbox migrate --install --db ${quoted(address)}`;
+  const why = { about: { is: "not installed" } } as const;
   if (missing !== "install" && (await hasTablesOfOthers(db)))
-    throw new OutboxError("io", `database ${address} has other tables, and no outbox`, hint);
-  if (missing === "refuse") throw new OutboxError("no", `no outbox in database ${address}`, hint);
+    throw new OutboxError("io", `database ${address} has other tables, and no outbox`, hint, why);
+  if (missing === "refuse")
+    throw new OutboxError("no", `no outbox in database ${address}`, hint, why);
   // IF NOT EXISTS needs the right to create schemas. An owner who was given one may lack that.
   const sql = `SELECT 1 FROM pg_namespace WHERE nspname = $schema`;
   if ((await db.get(sql, { schema: db.schema })) !== null) return;

@@ -1,6 +1,7 @@
 /** The pages of the documentation, and a reader for each. */
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { hostClock } from "../../src/host.ts";
 import { type Block, blocksOf, stepsOf } from "./markdown.ts";
 import { writeRelease } from "../fixtures/release.ts";
 import { Reader, ROOT } from "./reader.ts";
@@ -38,10 +39,9 @@ export function readerOf(page: string, machine = false): Reader {
   const reader = new Reader(machine);
   if (page === "README.md" || page === "docs/install.md") writeFirstRelease(reader);
   if (page === "README.md") return reader;
-  readmeDatabase ??= databaseOfReadme();
   writeFirstSettings(reader);
   mkdirSync(dirname(reader.path(DATABASE)), { recursive: true, mode: 0o700 });
-  writeFileSync(reader.path(DATABASE), readmeDatabase, { mode: 0o600 });
+  writeFileSync(reader.path(DATABASE), recentDatabase(), { mode: 0o600 });
   for (const directory of ["~/.local/bin", "~/shop"])
     mkdirSync(reader.path(directory), { mode: 0o700 });
   symlinkSync(join(ROOT, "dist/outbox"), reader.path("~/.local/bin/outbox"));
@@ -55,7 +55,15 @@ function writeFirstRelease(reader: Reader): void {
 }
 
 const DATABASE = "~/.local/state/outbox/outbox.db";
-let readmeDatabase: Uint8Array | null = null;
+const REUSE_MS = 5_000;
+let latest: { readonly bytes: Uint8Array; readonly madeMs: number } | null = null;
+
+/** The pages expect that the failed message of the README still waits. In an old copy it is due. */
+function recentDatabase(): Uint8Array {
+  if (latest === null || hostClock.monotonicMs() - latest.madeMs > REUSE_MS)
+    latest = { bytes: databaseOfReadme(), madeMs: hostClock.monotonicMs() };
+  return latest.bytes;
+}
 
 function databaseOfReadme(): Uint8Array {
   using reader = new Reader();

@@ -63,8 +63,11 @@ export interface SettledAndClaimed {
     }[];
     /** When the outcomes were written, on the clock of a server. A file has no clock of its own. */
     readonly settledAt?: number;
-    /** For each renewal, in the same order: whether the claim still belongs to the runner. */
-    readonly renewed: readonly boolean[];
+    /**
+     * For each renewal, in the same order: whether the claim still belongs to the runner. Null if
+     * that is unknown, because others have locked the dispatch.
+     */
+    readonly renewed: readonly (boolean | null)[];
     /** Dispatches that were claimed (`delivering`) or ended (`expired`, `dead_letter`). */
     readonly taken: readonly Dispatch[];
     /**

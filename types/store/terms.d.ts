@@ -17,12 +17,13 @@ export interface Credentials {
     /** Of these variables, only PGPASSWORD, PGPASSFILE, HOME and USER count. */
     readonly env?: Readonly<Record<string, string | undefined>>;
 }
-interface Patience {
+export interface Patience {
     /** `connectMs`: how long a server may take to accept a login, if not as long as usual. */
     readonly limits?: {
         readonly connectMs?: number;
     };
+    /** While this returns true, a server has only a few seconds for each answer. */
+    readonly isInterrupted?: (() => boolean) | undefined;
 }
 /** Each engine ignores the terms of the other. */
 export type OpenTerms = FileTerms & Credentials & Patience;
-export {};

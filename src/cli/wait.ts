@@ -85,6 +85,10 @@ export async function waitFor(
       }
       await changes.next(leftMs);
     }
+  } catch (error) {
+    // A signal also ends the wait for a silent server.
+    if (!stop.aborted) throw error;
+    return end(interruptedCode(stop));
   } finally {
     changes.close();
   }

@@ -94,7 +94,9 @@ export function copyable(command: string): string {
 export function isForeignAddress(text: string): boolean {
   return (
     !isAddress(text) &&
-    /^[\s"']*[a-z][\w+.:-]*:\/\/|^postgres(?:ql)?:|^[^/]*\bpassword=/i.test(text)
+    /^[\s"']*[a-z][\w+.:-]*:\/\/|^postgres(?:ql)?:|^host=\S* |^[^/]*\b(?:password|dbname)=/i.test(
+      text,
+    )
   );
 }
 

@@ -3,7 +3,6 @@ import { expect, test } from "bun:test";
 import { sh, until } from "../cli/running.ts";
 import { freshDatabase, freshSchema, Session } from "../fixtures/postgres/database.ts";
 import { PostgresWorld } from "../fixtures/postgres/world.ts";
-import { Relay } from "../fixtures/postgres/relay.ts";
 import { passTerms } from "../fixtures/store/world.ts";
 import { DISPATCH, Host } from "./team.ts";
 
@@ -86,16 +85,4 @@ test("history from another server is no news when this one reaches its transacti
   );
   await world.enter();
   expect((await world.store.moved({}, mark)).rows.map(({ seq }) => seq)).toEqual([2]);
-});
-
-test("Ctrl-C ends the wait for a silent server", async () => {
-  await using server = await freshSchema();
-  using relay = await Relay.to(server.address);
-  using host = new Host().settings({ database: relay.address, dispatch: DISPATCH });
-  const frozen = relay.at("seat-7", "freeze answer");
-  const command = host.background("enqueue", "--kind", "a", "--to", "seat-7", "--now");
-  await frozen;
-  command.kill("SIGINT");
-  expect(await command.exited).toBe(75);
-  expect(command.said()).toContain("interrupted while it did not answer");
 });

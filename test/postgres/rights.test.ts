@@ -72,6 +72,18 @@ test("the functions for programs are open to enqueue, and closed to look", async
   }
 });
 
+test.each([
+  [{ body: "[1]" }, "body is not a JSON object"],
+  [{ delay_s: 9e14 }, "not_before is not a time"],
+  [{ expires_in_s: -9e14 }, "expires_at is not a time"],
+])("a role that calls the function of the command line cannot enter %j", async (wrong, text) => {
+  await using program = clientAt(asUser(roles.enqueue, schema.address));
+  const fine = { id: "a".repeat(32), signal_id: "s", kind: "k", deliver_to: "d", max_attempts: 1 };
+  const all = JSON.stringify([{ ...fine, body: "{}", ...wrong }]);
+  const entering = program.run(`SELECT outbox.enter_all($all::jsonb)`, { all });
+  expect((await failureOf(entering)).message).toContain(text);
+});
+
 test("a grant takes any name of a role, and refuses what is none", async () => {
   const role = `${uniqueName()} "Ü"; --`;
   await admin.run(`CREATE ROLE "${role.replaceAll('"', '""')}" LOGIN`);

@@ -12,11 +12,12 @@ import type { Rows } from "./queries.ts";
 const DIRECT = "outbox.direct";
 const OLDEST_SERVER = 15;
 
+/** It runs before the search path is ours. So it qualifies its functions, and has no operator. */
 const GREETING = `
-  SELECT current_setting('${DIRECT}', true) IS NOT NULL AS is_direct,
-    current_setting('transaction_read_only') = 'off' AS takes_writes,
-    current_setting('server_encoding') AS encoding,
-    current_setting('server_version_num')::integer / 10000 AS version`;
+  SELECT pg_catalog.current_setting('${DIRECT}', true) IS NOT NULL AS is_direct,
+    pg_catalog.current_setting('transaction_read_only') AS read_only,
+    pg_catalog.current_setting('server_encoding') AS encoding,
+    pg_catalog.current_setting('server_version_num') AS version`;
 
 export class Connection {
   /** Whether each transaction may run in another session, which other programs use too. */
@@ -88,7 +89,8 @@ export class Connection {
     this.pool = pool;
     this.session = await pool.reserve();
     const [server = {}] = await this.send(GREETING);
-    const [encoding, version] = [String(server["encoding"]), Number(server["version"])];
+    const encoding = String(server["encoding"]);
+    const version = Math.floor(Number(server["version"]) / 10_000);
     if (encoding !== "UTF8")
       throw this.unsupported(
         `has the encoding ${encoding}`,
@@ -99,7 +101,7 @@ export class Connection {
         `runs on PostgreSQL ${version}`,
         `use version ${OLDEST_SERVER} or later`,
       );
-    this.takesWrites = server["takes_writes"] === true;
+    this.takesWrites = server["read_only"] === "off";
     return server["is_direct"] === true;
   }
 
@@ -114,7 +116,8 @@ export class Connection {
       tcp_user_timeout: `'${idleMs}'`,
       default_transaction_isolation: `'read committed'`,
       // The other values are durable, and say how long a commit waits for standbys.
-      synchronous_commit: `replace(current_setting('synchronous_commit'), 'off', 'on')`,
+      synchronous_commit: `pg_catalog.replace(
+        pg_catalog.current_setting('synchronous_commit'), 'off', 'on')`,
       extra_float_digits: `'3'`, // fewer would round times
       // A function that somebody put into `public` could run in place of one of the system.
       search_path: `'pg_catalog, pg_temp'`,

@@ -56,15 +56,20 @@ END $$;
 CREATE FUNCTION outbox.insert_request(r outbox.request, due_by float8) RETURNS outbox.answer
 LANGUAGE plpgsql AS $$
 DECLARE
-  wrong constant text := outbox.request_problem(r);
+  wrong text := outbox.request_problem(r);
   now constant float8 := round(outbox.clock() * 1000) / 1000;
   due_at float8;
   o outbox.dispatch_outbox;
   answer outbox.answer;
 BEGIN
-  IF wrong IS NOT NULL THEN PERFORM outbox.refuse(wrong); END IF;
   r.not_before := coalesce(now + r.delay_s, r.not_before);
   r.expires_at := coalesce(now + r.expires_in_s, r.expires_at);
+  -- A role that may enqueue can call `enter_all` with values that no program has checked.
+  wrong := coalesce(
+    wrong, 'not_before ' || outbox.time_problem(r.not_before),
+    'expires_at ' || outbox.time_problem(r.expires_at),
+    CASE WHEN NOT starts_with(r.body, '{') THEN 'body is not a JSON object' END);
+  IF wrong IS NOT NULL THEN PERFORM outbox.refuse(wrong); END IF;
   due_at := least(greatest(r.not_before, now), r.expires_at, due_by);
   -- The second round finds the winner of a race. A third is needed only if that was deleted.
   FOR round IN 1..10 LOOP

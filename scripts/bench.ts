@@ -8,14 +8,16 @@
  *   npm run bench -- --only 1,2,4       only these goals
  *   npm run bench -- --growth           growth to 5 million rows: takes minutes more, and 15 GB
  *   npm run bench -- --only 6 --growth --sizes 1000,100000
+ *   npm run bench -- postgres           the goals of PostgreSQL, on servers that it starts itself
  *
- * Other options: --rounds N (30), --json, --save FILE (the output of --json), --svg FILE
- * (dist/growth.svg).
+ * Other options: --rounds N (30; 15 for postgres), --json, --save FILE (the output of --json),
+ * --svg FILE (dist/growth.svg).
  */
 import { writeFileSync } from "node:fs";
-import { arch, cpus, totalmem } from "node:os";
+import { arch, cpus, loadavg, totalmem } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { findPrograms } from "../test/fixtures/postgres/programs.ts";
 import { blocked } from "./bench/claim.ts";
 import { commits } from "./bench/commits.ts";
 import { crowd, losses } from "./bench/crowd.ts";
@@ -23,13 +25,23 @@ import { drain } from "./bench/drain.ts";
 import { type Growth, growth, growthLines, SIZES } from "./bench/growth.ts";
 import { picture } from "./bench/picture.ts";
 import { benchPlace, type Place } from "./bench/place.ts";
+import {
+  DESTINATIONS,
+  FINISHED,
+  flatness,
+  IN_THE_WAY,
+  peersBehindKey,
+} from "./bench/postgres/flat.ts";
+import { drainRates, enqueueRates } from "./bench/postgres/rates.ts";
+import { idleToStart, takeover } from "./bench/postgres/runners.ts";
 import { isMet, type Line, table } from "./bench/report.ts";
 import { starts } from "./bench/start.ts";
 import { waking } from "./bench/wake.ts";
 
-const { values } = parseArgs({
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
   options: {
-    rounds: { type: "string", default: "30" },
+    rounds: { type: "string" },
     only: { type: "string" },
     growth: { type: "boolean", default: false },
     sizes: { type: "string" },
@@ -38,14 +50,19 @@ const { values } = parseArgs({
     json: { type: "boolean", default: false },
   },
 });
-const ROUNDS = Number(values.rounds);
+const isPostgres = positionals.join(" ") === "postgres";
+if (positionals.length > 0 && !isPostgres) {
+  tell(`there is no benchmark "${positionals.join(" ")}"; say "postgres", or nothing for SQLite`);
+  process.exit(64);
+}
+const ROUNDS = Number(values.rounds ?? (isPostgres ? 15 : 30));
 
 interface Measurement {
   readonly goals: readonly number[];
   readonly measure: (place: Place) => readonly Line[] | Promise<readonly Line[]>;
 }
 
-const MEASUREMENTS: readonly Measurement[] = [
+const ON_SQLITE: readonly Measurement[] = [
   { goals: [1, 2, 3, 4], measure: (place) => starts(place, ROUNDS) },
   { goals: [5], measure: (place) => drain(place, Math.ceil(ROUNDS / 6)) },
   { goals: [6], measure: grow },
@@ -55,6 +72,19 @@ const MEASUREMENTS: readonly Measurement[] = [
   { goals: [1, 10], measure: (place) => crowd(place, Math.ceil(ROUNDS / 6)) },
   { goals: [10], measure: (place) => losses(place, ROUNDS) },
 ];
+
+const ON_POSTGRES: readonly Measurement[] = [
+  { goals: [1], measure: () => enqueueRates(ROUNDS) },
+  { goals: [2], measure: () => drainRates(ROUNDS) },
+  { goals: [3], measure: () => flatness(3, IN_THE_WAY, ROUNDS) },
+  { goals: [4], measure: () => flatness(4, [FINISHED], ROUNDS) },
+  { goals: [5], measure: () => flatness(5, [DESTINATIONS], ROUNDS) },
+  { goals: [6], measure: peersBehindKey },
+  { goals: [7], measure: idleToStart },
+  { goals: [8], measure: takeover },
+];
+
+const MEASUREMENTS = isPostgres ? ON_POSTGRES : ON_SQLITE;
 
 let curves: Growth | null = null;
 const asked = values.only?.split(",").map(Number) ?? MEASUREMENTS.flatMap(({ goals }) => goals);
@@ -71,6 +101,7 @@ lines.sort((one, other) => one.goal - other.goal);
 const raw = JSON.stringify(
   {
     ...where(),
+    ...(isPostgres && { server: (await findPrograms()).description, load: loadavg()[1] }),
     rounds: ROUNDS,
     lines: lines.map((line) => ({ ...line, met: isMet(line) })),
     ...(curves === null ? {} : { growth: curves }),

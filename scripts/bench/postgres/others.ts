@@ -1,0 +1,97 @@
+/** What outbox is compared with: other queues on Node, and a bare table in pgbench. */
+import { cpSync, existsSync } from "node:fs";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { Readable } from "node:stream";
+import { findPrograms, installPackages } from "../../../test/fixtures/postgres/programs.ts";
+import { execute, type Lab } from "./lab.ts";
+import { BATCH, BODY, type Queue } from "./ours.ts";
+
+const HOME = join(import.meta.dir, "..", "..", "..", "dist", "postgres-peers");
+const OLDEST_NODE = 22;
+const PEER_TIMEOUT_MS = 600_000;
+
+export interface Peer extends Queue {
+  readonly address: string;
+  /** Puts so many jobs behind one busy key. */
+  block(count: number): Promise<unknown>;
+}
+
+/**
+ * Starts a queue that peers/peer.mjs knows, in a database of its own.
+ * @throws Error if Node or the packages cannot be had
+ */
+export async function startPeer(lab: Lab, name: string): Promise<Peer> {
+  cpSync(join(import.meta.dir, "peers"), HOME, { recursive: true });
+  const node = await findNode();
+  if (!existsSync(join(HOME, "node_modules", ".package-lock.json"))) await installPackages(HOME);
+  const address = await lab.database();
+  const child = lab.keep(
+    Bun.spawn([node, join(HOME, "peer.mjs"), name, address], {
+      env: { NODE_NO_WARNINGS: "1" },
+      stdio: ["pipe", "pipe", "inherit"],
+      timeout: PEER_TIMEOUT_MS,
+    }),
+  );
+  const answers = createInterface({ input: Readable.from(child.stdout) })[Symbol.asyncIterator]();
+  const ask = (verb: string) => async (count: number) => {
+    await child.stdin.write(`${verb} ${count}\n`);
+    await child.stdin.flush();
+    const rate = Number((await answers.next()).value);
+    if (Number.isNaN(rate)) throw new Error(`${name} did not ${verb}`);
+    return rate;
+  };
+  return { name, address, enqueue: ask("enqueue"), drain: ask("drain"), block: ask("block") };
+}
+
+async function findNode(): Promise<string> {
+  const version = await Bun.$`node -p process.versions.node`.nothrow().text();
+  const installed = Bun.which("node");
+  if (installed !== null && Number.parseInt(version, 10) >= OLDEST_NODE) return installed;
+  const prefix = join(HOME, "node");
+  const fetched = join(prefix, "bin", "node");
+  if (existsSync(fetched)) return fetched;
+  if (Bun.which("micromamba") === null)
+    throw new Error(`needs Node ${OLDEST_NODE} or later on the PATH, or micromamba to fetch it`);
+  const options = ["--yes", "--override-channels", "--channel=conda-forge", "--prefix", prefix];
+  await Bun.$`micromamba create ${options} nodejs=${OLDEST_NODE}`.quiet();
+  return fetched;
+}
+
+const BARE_TABLE = `
+  CREATE TABLE q (id bigserial PRIMARY KEY, status text NOT NULL DEFAULT 'pending', payload text);
+  CREATE INDEX ON q (id) WHERE status = 'pending';
+  CREATE INDEX ON q (id) WHERE status = 'running'`;
+const BARE_INSERT = `INSERT INTO q (payload) SELECT '${JSON.stringify(BODY)}'`;
+const BARE_TURN = `
+  WITH settled AS (UPDATE q SET status = 'done' WHERE status = 'running')
+  UPDATE q SET status = 'running' WHERE id = ANY (ARRAY(
+    SELECT id FROM q WHERE status = 'pending' ORDER BY id LIMIT ${BATCH} FOR UPDATE SKIP LOCKED))
+  RETURNING id, payload`;
+
+/**
+ * The least that a queue can do: no history, keys, limits or leases.
+ * @throws Error if there is no pgbench
+ */
+export async function startFloor(lab: Lab): Promise<Queue> {
+  const PATH = `${(await findPrograms()).bin}:${process.env["PATH"]}`;
+  const pgbench = Bun.which("pgbench", { PATH });
+  if (pgbench === null) throw new Error("needs pgbench on the PATH");
+  const address = await lab.database();
+  await execute(address, BARE_TABLE);
+  const repeat = async (statement: string, times: number): Promise<number> => {
+    const options = ["--no-vacuum", "--protocol=prepared", "--file=-", `--transactions=${times}`];
+    const said = await Bun.$`${pgbench} ${options} ${address} < ${Buffer.from(statement)}`
+      .env({ PGOPTIONS: "-c enable_seqscan=off -c enable_bitmapscan=off" })
+      .text();
+    return Number(/tps = ([\d.]+)/.exec(said)?.[1]);
+  };
+  return {
+    name: "a bare table in pgbench",
+    enqueue: (count) => repeat(BARE_INSERT, count),
+    drain: async (count) => {
+      await execute(address, `${BARE_INSERT} FROM generate_series(1, ${count})`);
+      return BATCH * (await repeat(BARE_TURN, count / BATCH));
+    },
+  };
+}

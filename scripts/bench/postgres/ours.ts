@@ -1,0 +1,90 @@
+/** Drives the store as a runner does, but starts no commands. */
+import type { Dispatch } from "../../../src/core/dispatch.ts";
+import { checkRequest } from "../../../src/core/request.ts";
+import { hostClock, hostEntropy } from "../../../src/host.ts";
+import { openPostgres } from "../../../src/store/postgres/engine.ts";
+import type { Store } from "../../../src/store/store.ts";
+import { passTerms, settlement } from "../../../test/fixtures/store/world.ts";
+import type { Lab } from "./lab.ts";
+
+export const BATCH = 8;
+export const BODY = { text: "x".repeat(200) };
+const DESTINATIONS = 50;
+/** Longer than the benchmark, so that a claim or an open circuit stays in the way. */
+export const HOUR_S = 3_600;
+
+/** Both methods return messages a second. */
+export interface Queue {
+  readonly name: string;
+  /** Adds messages one after the other, with a commit each. */
+  enqueue(count: number): Promise<number>;
+  /** Adds messages, which is not timed. Then claims and settles as many. */
+  drain(count: number): Promise<number>;
+}
+
+export class Ours implements Queue, AsyncDisposable {
+  readonly name = "outbox";
+  readonly store: Store;
+
+  static async start(lab: Lab): Promise<Ours> {
+    const path = await lab.database();
+    const terms = { path, missing: "make", older: "refuse", busyMs: 60_000 } as const;
+    const store = await openPostgres(terms, { clock: hostClock, entropy: hostEntropy });
+    return lab.keep(new Ours(store));
+  }
+
+  constructor(store: Store) {
+    this.store = store;
+  }
+
+  async enqueue(count: number): Promise<number> {
+    const began = performance.now();
+    for (let at = 0; at < count; at += 1) await this.store.enqueue([message(at)]);
+    return perSecond(count, began);
+  }
+
+  async drain(count: number): Promise<number> {
+    await this.store.enqueue(Array.from({ length: count + BATCH }, (_, at) => message(at)));
+    let inHand = await this.turn([]);
+    const began = performance.now();
+    let done = 0;
+    while (done < count) {
+      if (inHand.length === 0) throw new Error(`only ${done} of ${count} messages were claimed`);
+      done += inHand.length;
+      inHand = await this.turn(inHand);
+    }
+    const rate = perSecond(done, began);
+    await this.store.settleAndClaim(passTerms({ settle: inHand.map((each) => settlement(each)) }));
+    return rate;
+  }
+
+  /** Settles these as delivered, and claims the next ones. */
+  async turn(delivered: readonly Dispatch[]): Promise<readonly Dispatch[]> {
+    const { taken } = await this.store.settleAndClaim(
+      passTerms({
+        circuit: { failures: 5, cooldownS: HOUR_S },
+        settle: delivered.map((each) => settlement(each)),
+        claim: {
+          atMost: BATCH,
+          perDestination: 4,
+          kinds: new Map(),
+          fallbackLeaseS: HOUR_S,
+          inHand: [],
+        },
+      }),
+    );
+    return taken;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.store.close();
+  }
+}
+
+function message(at: number) {
+  return checkRequest({ kind: "ping", deliver_to: `seat-${at % DESTINATIONS}`, body: BODY });
+}
+
+export function perSecond(count: number, beganMs: number): number {
+  return (count / (performance.now() - beganMs)) * 1_000;
+}

@@ -1,0 +1,66 @@
+/** Compares the rates of outbox with those of other queues on the same server (goals 1 and 2). */
+import { connectTo } from "../../../test/fixtures/postgres/server.ts";
+import type { Line } from "../report.ts";
+import { compared, inTurns, type Lab, startLab } from "./lab.ts";
+import { startFloor, startPeer } from "./others.ts";
+import { BATCH, BODY, Ours, perSecond, type Queue } from "./ours.ts";
+
+export async function enqueueRates(rounds: number): Promise<readonly Line[]> {
+  await using lab = await startLab();
+  const [ours, program] = [await Ours.start(lab), await startProgram(lab)];
+  const { peers, others, missing } = await startOthers(lab, 1, ["pg-boss", "graphile-worker"]);
+  const ratesOf = await inTurns([ours, program, ...others], rounds, (side) => side.enqueue(400));
+  const lines = [ours, program].flatMap((side) =>
+    others.map((other) => ({
+      goal: 1,
+      what: `${side === ours ? "enqueue" : "outbox.enqueue()"}, a commit each: of ${other.name}`,
+      ...compared(ratesOf(side), ratesOf(other)),
+      ...(peers.includes(other) && { atLeast: 1 }),
+    })),
+  );
+  return [...lines, ...missing];
+}
+
+export async function drainRates(rounds: number): Promise<readonly Line[]> {
+  await using lab = await startLab();
+  const ours = await Ours.start(lab);
+  const names = ["pg-boss", "graphile-worker", "graphile-worker in batches"];
+  const { peers, others, missing } = await startOthers(lab, 2, names);
+  const ratesOf = await inTurns([ours, ...others], rounds, (side) => side.drain(1_600));
+  const lines = others.map((other) => ({
+    goal: 2,
+    what: `claim and settle, ${BATCH} at a time: of ${other.name}`,
+    ...compared(ratesOf(ours), ratesOf(other)),
+    ...(peers.includes(other) && { atLeast: 0.95 }),
+  }));
+  return [...lines, ...missing];
+}
+
+/** A program that calls the SQL function, which also checks the body and draws the ids. */
+async function startProgram(lab: Lab): Promise<Pick<Queue, "enqueue">> {
+  const sql = lab.keep(connectTo((await Ours.start(lab)).store.path));
+  return {
+    enqueue: async (count) => {
+      const began = performance.now();
+      for (let at = 0; at < count; at += 1)
+        await sql`SELECT * FROM outbox.enqueue('ping', 'seat', ${JSON.stringify(BODY)}::text)`;
+      return perSecond(count, began);
+    },
+  };
+}
+
+/** Starts the peers and the floor. For each that cannot start, a line says why. */
+async function startOthers(lab: Lab, goal: number, names: readonly string[]) {
+  const missing: Line[] = [];
+  const tried = async (what: string, start: Promise<Queue>): Promise<Queue[]> => {
+    try {
+      return [await start];
+    } catch (error) {
+      missing.push({ goal, what, value: null, unit: "", note: `not measured: ${String(error)}` });
+      return [];
+    }
+  };
+  const peers: Queue[] = [];
+  for (const name of names) peers.push(...(await tried(name, startPeer(lab, name))));
+  return { peers, others: [...peers, ...(await tried("pgbench", startFloor(lab)))], missing };
+}

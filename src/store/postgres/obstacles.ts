@@ -24,11 +24,11 @@ import { holds, situated } from "./read.ts";
  */
 const PLACED = `SELECT seq, status, kind, to_key, ordering_key, holder, attempt, max_attempts,
     next_attempt_at, expires_at, updated_at, reason_code, last_error,
-    coalesce(moving_hold, (
+    coalesce(moving_hold, CASE WHEN EXISTS (SELECT FROM standing) THEN (
       SELECT min(h.id) FROM standing h
       WHERE (h.deliver_to IS NULL OR h.deliver_to = o.deliver_to)
         AND (h.kind IS NULL OR h.kind = o.kind)
-        AND (h.ordering_key IS NULL OR h.ordering_key = o.ordering_key))) AS held_by,
+        AND (h.ordering_key IS NULL OR h.ordering_key = o.ordering_key)) END) AS held_by,
     ((
       SELECT jsonb_object_agg(to_key, open_until) FROM outbox.dispatch_destinations
       WHERE open_until IS NOT NULL) -> to_key)::float8 AS open_until,

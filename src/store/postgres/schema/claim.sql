@@ -132,6 +132,7 @@ LANGUAGE plpgsql STABLE AS $$
 DECLARE
   live constant record := outbox.live_claims(t.now);
   has_holds constant boolean := EXISTS (SELECT FROM outbox.dispatch_holds);
+  has_circuits constant boolean := EXISTS (SELECT FROM outbox.dispatch_destinations);
   enough constant integer := t.at_most + cardinality(live.to_keys) + 8;
 BEGIN
   WITH walk AS (
@@ -148,7 +149,7 @@ BEGIN
     CROSS JOIN LATERAL (SELECT cardinality(array_positions(live.to_keys, w.to_key)) AS flight) f
     LEFT JOIN LATERAL (
       SELECT open_until, paced_until FROM outbox.dispatch_destinations
-      WHERE to_key = w.to_key LIMIT 1) d ON true
+      WHERE has_circuits AND to_key = w.to_key LIMIT 1) d ON true
   ), offer AS MATERIALIZED (
     SELECT d.to_key, d.flight, d.room, first.seqs, first.due_ats
     FROM open d
@@ -186,6 +187,24 @@ BEGIN
   INTO walked_to, chosen;
 END $$;
 
+-- Chooses by the same rule, but reads less where many destinations wait. There, those without a
+-- live claim fill all slots with one dispatch each.
+CREATE FUNCTION outbox.choose_quickly(
+  t outbox.claim_terms, INOUT walked_to text, OUT chosen bigint[]
+) LANGUAGE plpgsql STABLE AS $$
+DECLARE
+  one_each outbox.claim_terms := t;
+  choice record;
+BEGIN
+  IF walked_to <> '' THEN one_each.per_destination := 1; END IF;
+  choice := outbox.choose(one_each, walked_to);
+  IF walked_to <> '' AND cardinality(choice.chosen) < t.at_most THEN
+    choice := outbox.choose(t, walked_to);
+  END IF;
+  walked_to := choice.walked_to;
+  chosen := choice.chosen;
+END $$;
+
 -- Chooses dispatches and locks them. If others have locked or changed some, it chooses again
 -- without those. Each choice is twice as wide, to get past a destination whose rows are all locked.
 CREATE FUNCTION outbox.choose_and_lock(
@@ -196,7 +215,7 @@ DECLARE
   choice record;
 BEGIN
   FOR try IN 1..10 LOOP
-    choice := outbox.choose(t, walked_to);
+    choice := outbox.choose_quickly(t, walked_to);
     chosen := ARRAY(
       SELECT o.seq FROM unnest(choice.chosen) c (seq) CROSS JOIN LATERAL (
         SELECT seq, status, next_attempt_at, moving_hold FROM outbox.dispatch_outbox

@@ -72,6 +72,7 @@ DECLARE
   key text;
   first bigint;
 BEGIN
+  IF NOT EXISTS (SELECT FROM outbox.dispatch_marks) THEN RETURN false; END IF;
   WITH read AS (
     DELETE FROM outbox.dispatch_marks
     WHERE ctid = ANY (ARRAY(SELECT ctid FROM outbox.dispatch_marks LIMIT at_most))

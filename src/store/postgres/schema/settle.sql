@@ -70,6 +70,16 @@ DECLARE
   is_written boolean;
   result text;
 BEGIN
+  -- As a rule all have succeeded, and no destination has failed before.
+  IF cardinality(written) = cardinality(settlements) AND NOT EXISTS (
+    SELECT FROM unnest(settlements) u
+    WHERE NOT u.is_success OR (
+      SELECT coalesce(failing_since, open_until) IS NOT NULL FROM outbox.dispatch_destinations
+      WHERE to_key = outbox.short_key(u.deliver_to)))
+  THEN
+    results := array_fill('applied'::text, ARRAY[cardinality(written)]);
+    RETURN;
+  END IF;
   FOREACH s IN ARRAY settlements LOOP
     is_written := s.lock_token = ANY (written);
     result := CASE WHEN is_written THEN 'applied' ELSE outbox.why_unwritten(s) END;

@@ -75,8 +75,8 @@ export const DESTINATIONS: Burden = {
 };
 
 /**
- * Compares each burden with an outbox that has none, and reports the worse of two cases: the planner
- * has no statistics, or it has some in which the burden is nearly all there is.
+ * Compares each burden with an outbox that has none, and reports the worse of two cases: the
+ * planner has no statistics, or it has some in which the burden is nearly all there is.
  */
 export async function flatness(
   goal: number,

@@ -122,6 +122,13 @@ forEachEngine((open) => {
       }
       expect(served.size).toBe(60);
     });
+
+    test("to a destination twice, when many have been served once", async () => {
+      await using world = await open();
+      await world.enterAll(times(40, (n) => ({ deliver_to: `seat-${n % 20}` })));
+      expect(await world.claim({ atMost: 1, perDestination: 2 })).toHaveLength(1);
+      expect(await world.claim({ atMost: 30, perDestination: 2 })).toHaveLength(30);
+    });
   });
 
   describe("a pace", () => {

@@ -1,0 +1,70 @@
+/** A pass does not walk through the rows that are in its way, whatever the statistics say. */
+import { expect, test } from "bun:test";
+import type { Dispatch } from "../../src/core/dispatch.ts";
+import { hostEntropy } from "../../src/host.ts";
+import type { Queries } from "../../src/store/postgres/queries.ts";
+import { Claimant } from "../../src/store/postgres/settle_and_claim.ts";
+import { freshSchema } from "../fixtures/postgres/database.ts";
+import { claiming, settlement } from "../fixtures/store/world.ts";
+
+const MANY = 500;
+
+/** The columns in which each sort of row is special, as SQL. `n` numbers the rows. */
+const SORTS = {
+  finished: { status: "'delivered'" },
+  "behind a key": { ordering_key: "'key'", ready: "n = 1" },
+  "each with a key": { deliver_to: "'b'", ordering_key: "n" },
+  "for one destination": { deliver_to: "'c'", expires_at: "1e11" },
+  held: { kind: "'held'" },
+  "behind a circuit": { deliver_to: "'down'" },
+  "due later": { next_attempt_at: "1e11", is_later: "true" },
+  "for many destinations": { deliver_to: "'seat-' || n" },
+};
+
+function load(special: Record<string, string>, count = MANY): string {
+  const plain = { kind: "'ping'", deliver_to: "'a'", next_attempt_at: "n" };
+  const columns = { ...plain, ...special };
+  return `INSERT INTO outbox.dispatch_outbox (
+      id, payload, created_at, updated_at, ${Object.keys(columns).join()})
+    SELECT gen_random_uuid(), '{}', n, n, ${Object.values(columns).join()}
+    FROM generate_series(1, ${count}) n;`;
+}
+
+/** The rows and index entries of dispatches that the open transaction has read. */
+function readSoFar(db: Queries): Promise<number> {
+  return db.value(
+    `SELECT (pg_stat_get_xact_tuples_returned(indrelid)
+       + sum(pg_stat_get_xact_tuples_returned(indexrelid)))::bigint
+     FROM pg_index WHERE indrelid = 'outbox.dispatch_outbox'::regclass GROUP BY indrelid`,
+  );
+}
+
+test.each([
+  ["no row", ""],
+  ["only finished rows", load(SORTS.finished)],
+  ["only one key", load(SORTS["behind a key"])],
+  ["only one destination", load(SORTS["for one destination"])],
+])("a pass reads few rows if the planner has seen %s", async (_, seen) => {
+  await using schema = await freshSchema();
+  const { db } = schema;
+  const pass = async (done: readonly Dispatch[]): Promise<readonly Dispatch[]> => {
+    const settle = done.map((claim) => settlement(claim));
+    const terms = { ...claiming({ atMost: 8, perDestination: 4 }), settle };
+    return (await new Claimant(db, hostEntropy).settleAndClaim(terms)).taken;
+  };
+  await db.run(
+    `BEGIN; ALTER TABLE outbox.dispatch_outbox DISABLE TRIGGER dispatch_enters;
+     INSERT INTO outbox.dispatch_holds (kind, created_at, actor) VALUES ('held', 0, 'test');
+     INSERT INTO outbox.dispatch_destinations (deliver_to, open_until) VALUES ('down', 1e11);
+     ${seen} ANALYZE outbox.dispatch_outbox; ${load({ ordering_key: "'early'" }, 1)}`,
+  );
+  // The plans are made now, and kept while the table grows.
+  await pass(await pass([]));
+  for (const special of Object.values(SORTS)) await db.run(load(special));
+  for (const plans of ["kept", "new"]) {
+    if (plans === "new") await db.run("DISCARD PLANS");
+    const before = await readSoFar(db);
+    expect(await pass(await pass([]))).toHaveLength(8);
+    expect((await readSoFar(db)) - before, `with ${plans} plans`).toBeWithin(16, MANY);
+  }
+});

@@ -55,7 +55,8 @@ test.each([
   await db.run(
     `BEGIN; ALTER TABLE outbox.dispatch_outbox DISABLE TRIGGER dispatch_enters;
      INSERT INTO outbox.dispatch_holds (kind, created_at, actor) VALUES ('held', 0, 'test');
-     INSERT INTO outbox.dispatch_destinations (deliver_to, open_until) VALUES ('down', 1e11);
+     INSERT INTO outbox.dispatch_destinations (to_key, deliver_to, open_until)
+     VALUES ('down', 'down', 1e11);
      ${seen} ANALYZE outbox.dispatch_outbox; ${load({ ordering_key: "'early'" }, 1)}`,
   );
   // The plans are made now, and kept while the table grows.

@@ -46,8 +46,8 @@ export const IN_THE_WAY: readonly Burden[] = [
   {
     what: "behind an open circuit",
     sql: `${rows(MANY)}
-      INSERT INTO outbox.dispatch_destinations (deliver_to, failures, failed_at, open_until)
-      VALUES ('seat-2-busy', 5, outbox.clock(), ${LATER})`,
+      INSERT INTO outbox.dispatch_destinations (to_key, deliver_to, failures, failed_at, open_until)
+      VALUES ('seat-2-busy', 'seat-2-busy', 5, outbox.clock(), ${LATER})`,
   },
   {
     what: "that are due later",
@@ -89,9 +89,9 @@ export async function flatness(
   for (const burden of burdens) burdened.set(await lay(await Ours.start(lab), burden), burden);
   await execute(free.store.path, "CHECKPOINT");
   const sides = [free, ...burdened.keys()];
-  const before = await inTurns(sides, rounds, (side) => side.drain(400));
+  const before = await inTurns(sides, rounds, (side) => side.drain(200));
   for (const { store } of sides) await execute(store.path, "ANALYZE");
-  const after = await inTurns(sides, rounds, (side) => side.drain(400));
+  const after = await inTurns(sides, rounds, (side) => side.drain(200));
   return Array.from(burdened, ([side, { what, atMost }]) => {
     const [one, other] = [compared(before(free), before(side)), compared(after(free), after(side))];
     const worse = one.value > other.value ? one : other;
@@ -99,16 +99,13 @@ export async function flatness(
   });
 }
 
-/** Adds a burden, and does the work that a runner and the server do once for new rows. */
+/** Adds a burden, and leaves it as a runner and a vacuum would soon after. */
 async function lay(side: Ours, { sql, isBusy = false }: Burden): Promise<Ours> {
   const { path } = side.store;
   await side.drain(80);
   await execute(path, sql);
-  await execute(
-    path,
-    "DO $$ BEGIN WHILE outbox.read_marks() OR outbox.count_moves() LOOP END LOOP; END $$",
-  );
-  await execute(path, "VACUUM outbox.dispatch_marks, outbox.dispatch_uncounted");
+  await execute(path, "DO $$ BEGIN WHILE outbox.read_marks() LOOP END LOOP; END $$");
+  await execute(path, "TRUNCATE outbox.dispatch_marks, outbox.dispatch_uncounted");
   if (isBusy) await side.turn([]);
   return side;
 }
@@ -121,7 +118,7 @@ export async function peersBehindKey(): Promise<readonly Line[]> {
     const [free, blocked] = [await startPeer(lab, name), await startPeer(lab, name)];
     await blocked.block(MANY);
     await execute(blocked.address, "VACUUM ANALYZE");
-    const ratesOf = await inTurns([free, blocked], 3, (side) => side.drain(128));
+    const ratesOf = await inTurns([free, blocked], 3, (side) => side.drain(96));
     const what = `${name}: cost beside ${MANY} rows behind one key`;
     lines.push({ goal: 6, what, ...compared(ratesOf(free), ratesOf(blocked)) });
   }

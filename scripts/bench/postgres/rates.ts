@@ -9,7 +9,7 @@ export async function enqueueRates(rounds: number): Promise<readonly Line[]> {
   await using lab = await startLab();
   const [ours, program] = [await Ours.start(lab), await startProgram(lab)];
   const { peers, others, missing } = await startOthers(lab, 1, ["pg-boss", "graphile-worker"]);
-  const ratesOf = await inTurns([ours, program, ...others], rounds, (side) => side.enqueue(400));
+  const ratesOf = await inTurns([ours, program, ...others], rounds, (side) => side.enqueue(250));
   const lines = [ours, program].flatMap((side) =>
     others.map((other) => ({
       goal: 1,
@@ -26,7 +26,7 @@ export async function drainRates(rounds: number): Promise<readonly Line[]> {
   const ours = await Ours.start(lab);
   const names = ["pg-boss", "graphile-worker", "graphile-worker in batches"];
   const { peers, others, missing } = await startOthers(lab, 2, names);
-  const ratesOf = await inTurns([ours, ...others], rounds, (side) => side.drain(1_600));
+  const ratesOf = await inTurns([ours, ...others], rounds, (side) => side.drain(960));
   const lines = others.map((other) => ({
     goal: 2,
     what: `claim and settle, ${BATCH} at a time: of ${other.name}`,

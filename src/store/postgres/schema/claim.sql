@@ -80,7 +80,9 @@ DECLARE
     LIMIT at_most
     FOR UPDATE SKIP LOCKED);
 BEGIN
-  IF due <> '{}' THEN UPDATE outbox.dispatch_outbox SET is_later = false WHERE seq = ANY (due); END IF;
+  IF due <> '{}' THEN
+    UPDATE outbox.dispatch_outbox SET is_later = false WHERE seq = ANY (due);
+  END IF;
   RETURN cardinality(due) = at_most;
 END $$;
 

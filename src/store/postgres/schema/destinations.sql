@@ -82,5 +82,6 @@ BEGIN
   RETURN (
     SELECT min(paced_until) - t.now FROM outbox.dispatch_destinations
     WHERE paced_until > t.now
-      AND to_key = ANY (ARRAY(SELECT to_key FROM outbox.dispatch_outbox WHERE seq = ANY (waiting))));
+      AND to_key = ANY (ARRAY(
+        SELECT to_key FROM outbox.dispatch_outbox WHERE seq = ANY (waiting))));
 END $$;

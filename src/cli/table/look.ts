@@ -1,4 +1,4 @@
-/** `status`, `ls` and `show`: commands that change nothing. */
+/** `status`, `ls`, `show` and `web`: commands that show what is there. */
 import { FILTERS, IDS, JSON_FLAG, NETWORK_FS } from "./flags.ts";
 import type { CommandSpec } from "./spec.ts";
 
@@ -156,6 +156,35 @@ const stats: CommandSpec = {
   load: () => import("../commands/stats.ts"),
 };
 
-export const LOOK: readonly CommandSpec[] = [status, ls, show];
+const web: CommandSpec = {
+  name: "web",
+  group: GROUP,
+  summary: "Show all of this in a browser, live",
+  usage: "web [--port N | --socket PATH] [--origin URL] [--open] [--read-only]",
+  about: [
+    "Serves a page on 127.0.0.1 until Ctrl-C, and prints its address. The page can also retry, cancel, hold, resume and purge. It sends nothing: that needs a runner.",
+    "The address holds a secret that is new at each start. A socket has none: whoever may open it may use the page.",
+  ],
+  words: [],
+  flags: {
+    port: { kind: "string", value: "N", about: "Listen on this port (a free one)" },
+    socket: { kind: "string", value: "PATH", about: "Listen on a socket that only you can open" },
+    origin: { kind: "string", value: "URL", about: "The address of the page at a reverse proxy" },
+    open: { kind: "boolean", about: "Open the page in a browser" },
+    "read-only": { kind: "boolean", about: "Refuse every change" },
+  },
+  excludes: [["port", "socket"]],
+  examples: [
+    { line: "outbox web --open", about: "Look at it now" },
+    {
+      line: "outbox web --socket web.sock --origin https://example.org/outbox",
+      about: "Behind a proxy, which decides who may come",
+    },
+  ],
+  exits: [65, 74, 75, 77, 78],
+  load: () => import("../commands/web.ts"),
+};
+
+export const LOOK: readonly CommandSpec[] = [status, ls, show, web];
 /** Old names of commands, which scripts may still use. */
 export const OLD_NAMES: readonly CommandSpec[] = [stats];

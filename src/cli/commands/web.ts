@@ -1,0 +1,73 @@
+/** `outbox web`: serves the page until a signal comes. */
+import { resolve } from "node:path";
+import { OutboxError } from "../../core/errors.ts";
+import { escapeControls } from "../../core/text.ts";
+import { openBrowser } from "../../transport/browser.ts";
+import { type Endpoint, listen } from "../../web/listen.ts";
+import { pageFiles } from "../../web/page_files.ts";
+import { routesOf } from "../../web/routes.ts";
+import { answer } from "../../web/server.ts";
+import type { Args } from "../args.ts";
+import { lenientSettings } from "../context.ts";
+import { OK } from "../exit.ts";
+import type { Io } from "../io.ts";
+import { shortened, warn } from "../output.ts";
+import { sourcesOf } from "../sources.ts";
+import { exactText, wholeNumber } from "../values.ts";
+
+export async function run(args: Args, io: Io): Promise<number> {
+  const endpoint = endpointOf(args, io);
+  const origin = originOf(args);
+  // A source that does not exist is told here, and not first by the page.
+  sourcesOf(args, io, (await lenientSettings(args, io)).settings);
+  const { stop } = io.interrupts();
+  const stopped = new Promise((done) => stop.addEventListener("abort", done));
+  const token = "port" in endpoint ? io.entropy.token() : null;
+  const site = { access: { token, origin }, files: await pageFiles(), routes: routesOf(args, io) };
+  const server = await listen(endpoint, io.uid, (request, self) => answer(site, request, self));
+  using cleanUp = new DisposableStack();
+  try {
+    const own = "port" in endpoint ? `http://127.0.0.1:${server.port}/` : endpoint.socket;
+    const address = `${origin?.href ?? own}${token === null ? "" : `#${token}`}`;
+    await io.outAsync(`${escapeControls(address)}\n`);
+    if (origin !== null) warn(io, `the proxy finds the page at ${own}`);
+    if (io.terminal().stderr) io.err(greeting(token !== null, args.on("read-only")));
+    const tell = (why: string): void =>
+      warn(io, `cannot open a browser: ${why}; open the address yourself`);
+    if (args.on("open")) cleanUp.defer(openBrowser(address, io.env, tell));
+    await stopped;
+    return OK;
+  } finally {
+    await server.stop(true);
+  }
+}
+
+function greeting(hasToken: boolean, isReadOnly: boolean): string {
+  const who = hasToken ? "has this address" : "reaches the socket";
+  return `Whoever ${who} can ${isReadOnly ? "read" : "read and change"} messages. Ctrl-C ends it.`;
+}
+
+function endpointOf(args: Args, io: Io): Endpoint {
+  const socket = exactText(args, "socket", "name another path");
+  if (socket === undefined) return { port: wholeNumber(args, "port", 0, 65_535) ?? 0 };
+  if (args.on("open") && args.text("origin") === undefined)
+    throw new OutboxError(
+      "usage",
+      "--open: a browser cannot open a socket",
+      "give the address of its proxy with --origin, or leave --socket out",
+    );
+  return { socket: resolve(io.cwd, socket) };
+}
+
+function originOf(args: Args): URL | null {
+  const text = args.text("origin");
+  if (text === undefined) return null;
+  const url = URL.parse(text.endsWith("/") ? text : `${text}/`);
+  if (url !== null && /^https?:$/.test(url.protocol) && url.href === url.origin + url.pathname)
+    return url;
+  throw new OutboxError(
+    "usage",
+    `--origin "${shortened(text)}" is not the address of a page`,
+    "write it like https://example.org/outbox, without user, query or #",
+  );
+}

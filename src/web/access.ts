@@ -1,0 +1,97 @@
+/** Decides who gets an answer. */
+import { OutboxError } from "../core/errors.ts";
+
+export interface Access {
+  /** Null on a socket: whoever may open it may look. */
+  readonly token: string | null;
+  /** The address of the page at a proxy. Its path ends with a slash. */
+  readonly origin: URL | null;
+}
+
+/** A request that the server does not serve. */
+export class Refusal extends OutboxError {
+  /** The HTTP status. */
+  readonly status: number;
+
+  constructor(status: number, message: string, hint = "") {
+    super("no", message, hint);
+    this.status = status;
+  }
+}
+
+/** Every answer has these. They keep stored text from running, and other sites from looking. */
+export const SAFE_HEADERS: Readonly<Record<string, string>> = {
+  "content-security-policy": [
+    "default-src 'none'",
+    "script-src 'self'",
+    "style-src 'self'",
+    "connect-src 'self'",
+    "img-src 'self'",
+    "base-uri 'none'",
+    "form-action 'none'",
+    "frame-ancestors 'none'",
+    "require-trusted-types-for 'script'",
+    "trusted-types 'none'",
+  ].join("; "),
+  "x-content-type-options": "nosniff",
+  "referrer-policy": "no-referrer",
+  "cross-origin-opener-policy": "same-origin",
+  "cross-origin-resource-policy": "same-origin",
+  "cache-control": "no-store",
+};
+
+/** Any port is right, because `ssh -L` changes it. */
+const LOOPBACK = /^(?:127\.0\.0\.1|localhost|\[::1\])(?::\d{1,5})?$/;
+
+/**
+ * Checks Host and Origin. Any site can make its own name lead to the loopback, and can make a
+ * browser send a request there.
+ * @throws Refusal
+ */
+export function checkSite({ headers, method }: Request, { origin }: Access): void {
+  const host = (headers.get("host") ?? "").toLowerCase();
+  const isLoopback = LOOPBACK.test(host);
+  // Some proxies pass the name on without its port.
+  if (!isLoopback && host !== origin?.host && host !== origin?.hostname)
+    throw new Refusal(
+      421,
+      "the page is not served under this name",
+      "behind a proxy, give its address to outbox web --origin",
+    );
+  const from = headers.get("origin");
+  const fits =
+    from === null
+      ? method === "GET" || method === "HEAD"
+      : from === origin?.origin || (isLoopback && from === `http://${host}`);
+  if (!fits) throw notFromPage();
+}
+
+/**
+ * Checks a request for data or for a change. The token counts only as a header: a cookie would go
+ * to every port of the loopback, and a query into logs.
+ * @throws Refusal
+ */
+export function checkCaller({ headers }: Request, { token }: Access): void {
+  // The images and links of another site come without an Origin, and a socket has no token.
+  if (["cross-site", "same-site"].includes(headers.get("sec-fetch-site") ?? ""))
+    throw notFromPage();
+  if (token !== null && !isSame(headers.get("authorization") ?? "", `Bearer ${token}`))
+    throw new Refusal(
+      401,
+      "the token is missing or wrong",
+      "open the address that outbox web has printed",
+    );
+}
+
+function notFromPage(): Refusal {
+  return new Refusal(
+    403,
+    "this request does not come from the page",
+    "behind a proxy, give its address to outbox web --origin",
+  );
+}
+
+/** Compares in a time that does not tell how much of the secret was right. */
+function isSame(given: string, secret: string): boolean {
+  return crypto.timingSafeEqual(Bun.SHA256.hash(given), Bun.SHA256.hash(secret));
+}

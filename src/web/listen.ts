@@ -1,0 +1,68 @@
+/** Listens on a port of the loopback, or on a socket that only its owner can open. */
+import { lstatSync, rmSync } from "node:fs";
+import { connect } from "node:net";
+import { isDenied, OutboxError, refusedCode, refusedWords } from "../core/errors.ts";
+
+/** Port 0 is any free port. The path of a socket is absolute. */
+export type Endpoint = { readonly port: number } | { readonly socket: string };
+
+type Server = Bun.Server<undefined>;
+type Fetch = (request: Request, server: Server) => Promise<Response>;
+
+/** The longest request names a few filters. */
+const MAX_BODY_BYTES = 65_536;
+/** The limit of macOS. Linux allows four more. */
+const MAX_SOCKET_BYTES = 103;
+
+/** @throws OutboxError `usage`, `busy`, `permission`, `io` */
+export async function listen(endpoint: Endpoint, uid: number, fetch: Fetch): Promise<Server> {
+  const options = { fetch, development: false, maxRequestBodySize: MAX_BODY_BYTES };
+  try {
+    if ("port" in endpoint)
+      return Bun.serve({ ...options, ...endpoint, hostname: "127.0.0.1", reusePort: false });
+    await freeSocket(endpoint.socket, uid);
+    // A chmod afterwards would leave a moment in which others can connect.
+    const mask = process.umask(0o177);
+    try {
+      return Bun.serve({ ...options, unix: endpoint.socket });
+    } finally {
+      process.umask(mask);
+    }
+  } catch (error) {
+    if (error instanceof OutboxError) throw error;
+    if (refusedCode(error) === "EADDRINUSE") throw cannotListen(endpoint, "busy", IN_USE);
+    throw cannotListen(endpoint, isDenied(error) ? "permission" : "io", refusedWords(error));
+  }
+}
+
+const IN_USE = "another program listens there";
+
+/** Removes a socket that a killed server of this user has left, and nothing else. */
+async function freeSocket(socket: string, uid: number): Promise<void> {
+  if (Buffer.byteLength(socket) > MAX_SOCKET_BYTES)
+    throw cannotListen({ socket }, "usage", `a path has at most ${MAX_SOCKET_BYTES} bytes`);
+  const found = lstatSync(socket, { throwIfNoEntry: false });
+  if (found === undefined) return;
+  if (!found.isSocket()) throw cannotListen({ socket }, "io", "it exists and is no socket");
+  if (found.uid !== uid) throw cannotListen({ socket }, "permission", "it belongs to another user");
+  if (!(await isAbandoned(socket))) throw cannotListen({ socket }, "busy", IN_USE);
+  rmSync(socket, { force: true });
+}
+
+function isAbandoned(socket: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    const probe = connect(socket, () => {
+      probe.destroy();
+      resolve(false);
+    });
+    probe.on("error", (error) => resolve(["ECONNREFUSED", "ENOENT"].includes(refusedCode(error))));
+  });
+}
+
+function cannotListen(endpoint: Endpoint, kind: OutboxError["kind"], why: string): OutboxError {
+  const [where, hint] =
+    "port" in endpoint
+      ? [`port ${endpoint.port}`, "name another --port, or leave it out for a free one"]
+      : [endpoint.socket, "name another --socket"];
+  return new OutboxError(kind, `cannot listen on ${where}: ${why}`, hint);
+}

@@ -1,0 +1,69 @@
+/** Answers the requests of a browser: checks who asks, and finds the file or the route. */
+import { errorText } from "../cli/output.ts";
+import { OutboxError } from "../core/errors.ts";
+import { escapeControls } from "../core/text.ts";
+import { type Access, checkCaller, checkSite, Refusal, SAFE_HEADERS } from "./access.ts";
+
+/** Returns a response, or a value that travels as JSON. */
+export type Route = (query: URLSearchParams, request: Request) => Promise<unknown>;
+
+export interface Site {
+  readonly access: Access;
+  /** By name. They hold no data, so they need no token. */
+  readonly files: ReadonlyMap<string, Blob>;
+  /** By method and path: `GET api/overview`. */
+  readonly routes: ReadonlyMap<string, Route>;
+}
+
+/** Never rejects. */
+export async function answer(
+  site: Site,
+  request: Request,
+  server: Bun.Server<undefined>,
+): Promise<Response> {
+  const response = await find(site, request, server).catch(failure);
+  for (const [name, value] of Object.entries(SAFE_HEADERS)) response.headers.set(name, value);
+  return response;
+}
+
+async function find(
+  { access, files, routes }: Site,
+  request: Request,
+  server: Bun.Server<undefined>,
+): Promise<Response> {
+  checkSite(request, access);
+  const { pathname, search, searchParams } = new URL(request.url, "http://localhost");
+  const base = access.origin?.pathname ?? "/";
+  // The links of the page are relative, so its address must end with a slash.
+  if (`${pathname}/` === base)
+    return new Response(null, { status: 308, headers: { location: base + search } });
+  // Some proxies remove their part of the path, and others pass it on.
+  const path = pathname.slice(pathname.startsWith(base) ? base.length : 1);
+  const file = files.get(path);
+  if (file !== undefined && ["GET", "HEAD"].includes(request.method))
+    return new Response(file, { headers: { "content-type": file.type } });
+  const route = routes.get(`${request.method} ${path}`);
+  if (route === undefined) throw new Refusal(404, "there is nothing at this address");
+  checkCaller(request, access);
+  // Events and large changes are silent for longer than Bun's ten seconds.
+  server.timeout(request, 0);
+  const result = await route(searchParams, request);
+  return result instanceof Response ? result : Response.json(result);
+}
+
+const STATUS: Readonly<Record<OutboxError["kind"], number>> = {
+  no: 404,
+  usage: 400,
+  data: 400,
+  bug: 500,
+  io: 503,
+  busy: 503,
+  permission: 503,
+  settings: 503,
+};
+
+function failure(error: unknown): Response {
+  const kind = error instanceof OutboxError ? error.kind : "bug";
+  const status = error instanceof Refusal ? error.status : STATUS[kind];
+  return Response.json({ error: escapeControls(errorText(error)) }, { status });
+}

@@ -1,0 +1,44 @@
+/**
+ * What travels when the page steps in, and while it waits for news.
+ *
+ * `GET api/preview?verb=VERB&...` returns a `Preview`. The other parameters are `id`, or flags of
+ * the command by their names; `all` has no value. Without `source`, a filter means every source.
+ *
+ * `POST api/change?plan=PLAN` does what the preview said, and returns a `ChangeReport`.
+ *
+ * `GET api/events` never ends. It says `data: changed` after a change, at most twice a second, and
+ * `data: tick` at once and every five seconds, because time alone changes what is true.
+ */
+
+/** `seen` is `outbox status --seen`. */
+export type Verb = "retry" | "cancel" | "purge" | "hold" | "resume" | "seen";
+
+export interface Preview {
+  /** @example "40 messages would be sent again" */
+  readonly title: string;
+  /** What becomes of them. */
+  readonly what: string;
+  /** How many messages would change. For a hold, how many wait in its scope now. */
+  readonly count: number;
+  /** To whom these go: the five most frequent destinations. */
+  readonly destinations: readonly { readonly to: string; readonly count: number }[];
+  readonly moreDestinations: number;
+  /** How many messages match, but cannot be changed so. */
+  readonly refused: number;
+  /** Sentences: why they are refused, and which source does not answer. */
+  readonly notes: readonly string[];
+  /** Does the same in a shell, one line for each source. It has no hidden characters. */
+  readonly command: string;
+  /** Whether nothing can undo it. */
+  readonly isFinal: boolean;
+  readonly isReadOnly: boolean;
+  /** It works once. Null if nothing would change, or if the server is read-only. */
+  readonly plan: string | null;
+}
+
+export interface ChangeReport {
+  /** False if something was refused or failed. The rest may have changed all the same. */
+  readonly isDone: boolean;
+  /** What the commands printed, line by line. */
+  readonly says: readonly string[];
+}

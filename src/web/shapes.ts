@@ -1,0 +1,214 @@
+/**
+ * What the server answers when the page looks at something.
+ *
+ *     GET api/overview?range=hour|day|week              Overview
+ *     GET api/messages?FILTER&after=PLACE&upto=PLACE    Messages
+ *     GET api/message?id=shop:12                        Message; 404 if there is none
+ *
+ * FILTER is the flags of `ls` by name, and they repeat as there: status, kind, to, reason,
+ * dedup-key, ordering-key, since, before, source. Times are epoch seconds by the clock of the
+ * server's machine. In all text, control characters are written out. Only terms and choices
+ * have exact values, because they go back to the server.
+ */
+
+export type Range = "hour" | "day" | "week";
+/** `lost` is red and `blocked` is amber. `waits` is as intended, and `over` has ended. */
+export type Tone = "lost" | "blocked" | "waits" | "over";
+export type Verb = "retry" | "cancel" | "purge" | "hold" | "resume";
+/** `id` for one message, or flags by name. A flag without a value has "". */
+export type Terms = Readonly<Record<string, string>>;
+
+export interface Remedy {
+  readonly label: string;
+  readonly command: string;
+  /** False if a character of the command was written out, so that a copy would differ. */
+  readonly isCopyable: boolean;
+  /** Null if only a person at a shell can do it. */
+  readonly verb: Verb | null;
+  readonly terms: Terms;
+}
+
+export interface Trouble {
+  readonly tone: Tone;
+  /** `14 messages wait: nothing gets through to https://pager.example.com`. */
+  readonly why: string;
+  /** What happens without any action. May be empty. */
+  readonly then: string;
+  /** The last error, or the note of a hold. */
+  readonly said: string | null;
+  /** The message or the filter that shows it. Null if it concerns no messages. */
+  readonly look: Terms | null;
+  readonly remedies: readonly Remedy[];
+}
+
+/** What every view has. */
+export interface Frame {
+  readonly now: number;
+  readonly isReadOnly: boolean;
+  /** The names of all sources. */
+  readonly sources: readonly string[];
+}
+
+export interface Overview extends Frame {
+  /** `fresh`: there is no database yet. `stopped`: nothing is being sent. */
+  readonly state: "fresh" | "stopped" | "troubled" | "well";
+  /** `5 troubles need a person.` */
+  readonly headline: string;
+  /** What waits, and who delivers. */
+  readonly line: string;
+  /** The commands that lead to a first delivery. Empty unless the state is `fresh`. */
+  readonly firstSteps: readonly Remedy[];
+  readonly troubles: readonly Trouble[];
+  /** Null if no database could be read. */
+  readonly figures: Figures | null;
+  /** Those with the most waiting messages come first. */
+  readonly destinations: readonly Destination[];
+  readonly hasMoreDestinations: boolean;
+  readonly dead: readonly Dead[];
+}
+
+export interface Bucket {
+  /** How many waited at the end of the period. Null if that was not recorded. */
+  readonly waiting: number | null;
+  readonly delivered: number;
+  readonly failed: number;
+  readonly died: number;
+  readonly expired: number;
+}
+
+export interface Figures {
+  readonly range: Range;
+  /** When the first bucket begins. */
+  readonly from: number;
+  readonly stepS: number;
+  /** Null is a gap: nothing was recorded, and no runner is known to have been at work. */
+  readonly buckets: readonly (Bucket | null)[];
+  /** What `status` prints for this range, and how many wait now. */
+  readonly totals: Bucket & { readonly waiting: number };
+  /** The filter that shows the messages behind each total. */
+  readonly looks: Readonly<Record<keyof Bucket, Terms>>;
+}
+
+export interface Destination {
+  readonly to: string;
+  /** Null if there is only one source. */
+  readonly source: string | null;
+  readonly look: Terms;
+  readonly waiting: number;
+  readonly running: number;
+  /** Among its latest messages in the range. */
+  readonly delivered: number;
+  readonly failed: number;
+  /** The usual time from enqueueing to delivery: `297ms`. */
+  readonly delay: string | null;
+  readonly tone: Tone;
+  /** `failing 2h`, `held`. May be empty. */
+  readonly state: string;
+}
+
+/** Dead letters with the same reason. */
+export interface Dead {
+  /** `every attempt failed`. */
+  readonly why: string;
+  readonly count: number;
+  /** `1d2h ago`. */
+  readonly newest: string;
+  /** The destination and the last error of one of them. */
+  readonly example: string | null;
+  readonly look: Terms;
+}
+
+export interface Row {
+  /** `417` or `shop:417`. */
+  readonly ref: string;
+  /** As `ls` prints it: pending, delivering, delivered, acked, dead_letter, expired, cancelled. */
+  readonly status: string;
+  readonly tone: Tone;
+  readonly kind: string;
+  readonly to: string;
+  readonly attempt: number;
+  readonly maxAttempts: number;
+  readonly createdAt: number;
+  readonly updatedAt: number;
+  /** `failed 6 of 8 times; again in 9m23s`. */
+  readonly brief: string;
+  /** The first line of the last error. */
+  readonly said: string | null;
+}
+
+export interface Count {
+  readonly count: number;
+  /** Whether counting stopped early, so that there are more than `count`. */
+  readonly isMore: boolean;
+}
+
+/** A value that a filter offers. */
+export interface Choice {
+  readonly label: string;
+  readonly value: string;
+}
+
+export interface Messages extends Frame {
+  /** The newest first. */
+  readonly rows: readonly Row[];
+  readonly total: Count;
+  /** By status, and `all`: within the other filters. `expired` includes cancelled messages. */
+  readonly counts: Readonly<Record<string, Count>>;
+  /** Send it back as `upto`. Then new messages stay out of `rows`, and `newer` counts them. */
+  readonly top: string;
+  readonly newer: Count;
+  /** Send it as `after` for the next page. Null on the last page. */
+  readonly next: string | null;
+  /** Null if there are too many to offer. */
+  readonly kinds: readonly Choice[] | null;
+  readonly destinations: readonly Choice[] | null;
+  readonly reasons: readonly Choice[];
+  /** Why the list may be incomplete: sources that do not answer, wrong settings. */
+  readonly troubles: readonly Trouble[];
+}
+
+export interface Attempt {
+  readonly number: string;
+  readonly startedAt: number;
+  /** Null while it runs, or if its runner vanished. */
+  readonly tookMs: number | null;
+  readonly tone: Tone;
+  /** `exit 7`, `runs`. */
+  readonly result: string;
+  /** Its output, with line breaks. If `tail` is not empty, something between the two is missing. */
+  readonly head: string;
+  readonly tail: string;
+}
+
+export interface Field {
+  readonly label: string;
+  readonly value: string;
+  /** The message that it names, or the filter for messages with the same value. */
+  readonly look: Terms | null;
+}
+
+export interface Message extends Frame, Row {
+  /** `Message 2871 waits: nothing gets through to its destination`. */
+  readonly why: string;
+  readonly then: readonly string[];
+  readonly remedies: readonly Remedy[];
+  readonly fields: readonly Field[];
+  readonly dueAt: number | null;
+  readonly expiresAt: number | null;
+  readonly attempts: readonly Attempt[];
+  /** Both are indented, with line breaks. */
+  readonly body: string;
+  readonly envelope: string;
+  readonly history: readonly {
+    readonly at: number;
+    readonly status: string;
+    readonly what: string;
+    readonly who: string;
+  }[];
+  readonly audit: readonly {
+    readonly at: number;
+    readonly action: string;
+    readonly who: string;
+    readonly details: string;
+  }[];
+}

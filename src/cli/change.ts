@@ -13,7 +13,7 @@ import { changeByFilter } from "./change_by_filter.ts";
 import { printResult, refusalText } from "./change_result.ts";
 import { exitCode, OK } from "./exit.ts";
 import { selectionToChange } from "./filters.ts";
-import type { Io } from "./io.ts";
+import { actorOf, type Io } from "./io.ts";
 import { type MessageId, withMessageIds } from "./message_ids.ts";
 import { printObstacles } from "./obstacles.ts";
 import { shortened, warn } from "./output.ts";
@@ -58,7 +58,7 @@ export async function changeMessages(args: Args, io: Io, change: Change): Promis
 
 function changeByIds(args: Args, io: Io, change: Change): Promise<number> {
   return withMessageIds(args, io, async (ids) => {
-    const terms = { actor: `uid ${io.uid}`, dryRun: args.on("dry-run") };
+    const terms = { actor: actorOf(io), dryRun: args.on("dry-run") };
     const statuses: Partial<Record<Status, number>> = {};
     let [changed, refused] = [0, 0];
     let lastDueAt: number | null = null;
@@ -128,7 +128,7 @@ async function inOrder(all: readonly MessageId[], change: Change): Promise<reado
     .map(({ id }) => id);
 }
 
-function refusalOf(
+export function refusalOf(
   result: Exclude<OperatorOutcome, { outcome: "changed" }>,
   change: Change,
 ): string {

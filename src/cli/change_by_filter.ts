@@ -12,7 +12,7 @@ import { type Database, databaseOf, type Source } from "./database.ts";
 import { clockAheadS } from "./database_clock.ts";
 import { exitCode, interruptedCode, OK } from "./exit.ts";
 import { type Filter, selectionIn } from "./filters.ts";
-import type { Io } from "./io.ts";
+import { actorOf, type Io } from "./io.ts";
 import { existingTerms, withStore } from "./open_database.ts";
 import { count, warn } from "./output.ts";
 import { sourcesToLookAt } from "./sources.ts";
@@ -86,7 +86,7 @@ async function changeIn(
   before: Step,
 ): Promise<Step> {
   const { stop } = io.interrupts();
-  const asked = { change: change.many, actor: `uid ${io.uid}`, dryRun };
+  const asked = { change: change.many, actor: actorOf(io), dryRun };
   let step = NOTHING;
   let aheadS = 0;
   try {
@@ -169,7 +169,7 @@ async function tellOthers(
     );
 }
 
-function checkStatuses({ verb, wrongStatus }: Change, { status = [] }: Filter): void {
+export function checkStatuses({ verb, wrongStatus }: Change, { status = [] }: Filter): void {
   const { allowed } = CHANGEABLE[verb];
   const wrong = status.find((each) => !allowed.includes(storedStatus(each)));
   if (wrong !== undefined)
@@ -202,7 +202,7 @@ function isBusy(error: unknown): boolean {
 }
 
 /** Returns a line for each reason. */
-function refusalLines(
+export function refusalLines(
   refused: Step["refused"],
   change: Change,
   dryRun: boolean,

@@ -29,7 +29,8 @@ export async function runCommandLine(argv: readonly string[], io: Io): Promise<n
 /** These commands work whatever `OUTBOX_DB` says. */
 const WITHOUT_DATABASE = new Set(["help", "version", "completion"]);
 
-async function runParsed(argv: readonly string[], io: Io): Promise<number> {
+/** Like `runCommandLine`, but leaves errors to the caller. */
+export async function runParsed(argv: readonly string[], io: Io): Promise<number> {
   const parsed = parse(argv, { ...(await commandsFor(argv[0])), common: COMMON });
   switch (parsed.what) {
     case "run": {

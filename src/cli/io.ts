@@ -10,6 +10,8 @@ export interface Io {
   readonly cwd: string;
   /** The user who runs this process. */
   readonly uid: number;
+  /** Whether the command runs for the page, in the process of `outbox web`. */
+  readonly isForPage?: boolean;
   readonly clock: Clock;
   readonly entropy: Entropy;
   readonly zone: Zone;
@@ -42,6 +44,11 @@ export interface Io {
   interrupts(): Interrupts;
   /** Whether a signal has come. Asking does not change how signals are handled. */
   isInterrupted?(): boolean;
+}
+
+/** Returns who makes a change, for the history and the audit. */
+export function actorOf({ uid, isForPage = false }: Io): string {
+  return `${isForPage ? "web " : ""}uid ${uid}`;
 }
 
 /** Which streams are terminals, and what stdout can show. */

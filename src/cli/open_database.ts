@@ -74,6 +74,8 @@ export async function findDatabase(
 
 /** How long a command waits for a lock (docs/decisions.md#locks). */
 const BUSY_MS = 30_000;
+/** While SQLite waits for a lock, `outbox web` answers nobody. */
+const PAGE_BUSY_MS = 200;
 /** How long a silent server may keep a command from showing the other sources. */
 const BRIEF_CONNECT_MS = 3_000;
 
@@ -94,7 +96,7 @@ export function existingTerms(database: Database, io: Io): OpenTerms {
     checkFileSystem: false,
     allowNetworkFs: true,
     allowSharedDir: database.allowSharedDir,
-    busyMs: BUSY_MS,
+    busyMs: io.isForPage === true && !isAddress(database.path) ? PAGE_BUSY_MS : BUSY_MS,
     uid: io.uid,
     onForeignCode: guardIn(database.path),
     onCopy: (copy) => {

@@ -47,8 +47,9 @@ export function onlookerOf(args: Args, io: Io, known?: Reading<Settings>): Onloo
 
 /** @example personOf("uid 1002") === "mira" */
 export function personOf(actor: string): string {
-  const [, uid] = /^uid (\d+)$/.exec(actor) ?? [];
-  return uid === undefined ? actor : nameOf(Number(uid), users());
+  const [, web, uid] = /^(web )?uid (\d+)$/.exec(actor) ?? [];
+  if (uid === undefined) return actor;
+  return `${nameOf(Number(uid), users())}${web === undefined ? "" : " (web)"}`;
 }
 
 export interface Surroundings {

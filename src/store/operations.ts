@@ -98,6 +98,8 @@ export interface ManyTerms {
     | { readonly verb: "retry"; readonly gapS: number; readonly expiresInS: number | null };
   readonly actor: string;
   readonly dryRun: boolean;
+  /** In a dry run, called with the destination of each dispatch that would change. */
+  readonly onWouldChange?: (deliverTo: string) => void;
 }
 
 /** The sums of all batches so far. */

@@ -19,11 +19,8 @@ import {
 } from "./operations.ts";
 import type { Selection } from "./view.ts";
 
-export interface ChangeTerms {
+export interface ChangeTerms extends Omit<ManyTerms, "change"> {
   readonly change: Change;
-  readonly selection: Selection;
-  readonly actor: string;
-  readonly dryRun: boolean;
 }
 
 /**

@@ -1,15 +1,19 @@
 /** `outbox cancel`: ends messages that wait, or whose runner vanished. They are `expired` then. */
 import type { Args } from "../args.ts";
-import { changeMessages } from "../change.ts";
+import { type Change, changeMessages } from "../change.ts";
 import type { Io } from "../io.ts";
 
 export function run(args: Args, io: Io): Promise<number> {
-  return changeMessages(args, io, {
+  return changeMessages(args, io, changeOf());
+}
+
+export function changeOf(): Change {
+  return {
     verb: "cancel",
     participle: "cancelled",
     wrongStatus: "only messages that wait can be cancelled",
     gapS: 0,
     one: (store, ref, terms) => store.cancel(ref, terms),
     many: { verb: "cancel" },
-  });
+  };
 }

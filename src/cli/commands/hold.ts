@@ -11,7 +11,7 @@ import type { Store } from "../../store/store.ts";
 import type { Args } from "../args.ts";
 import { OK } from "../exit.ts";
 import { hasScope, missingScope, scopeOf, scopeText } from "../hold_scope.ts";
-import type { Io } from "../io.ts";
+import { actorOf, type Io } from "../io.ts";
 import { withDatabase } from "../open_database.ts";
 import { currentHolds, isCovered, scopeCommand, tellOtherSources } from "../other_holds.ts";
 import { count, jsonLine, relative, warn } from "../output.ts";
@@ -21,13 +21,7 @@ import { duration, exactText } from "../values.ts";
 
 export function run(args: Args, io: Io): Promise<number> {
   const scope = scopeOf(args);
-  const forMs = duration(args, "for");
-  if (forMs === 0)
-    throw new OutboxError(
-      "usage",
-      "--for 0 would be over at once",
-      "give a longer time, or leave it out: until resumed",
-    );
+  const forMs = durationOfHold(args);
   const note = exactText(args, "note", "convert it") ?? null;
   const dryRun = args.on("dry-run");
   if (scope === null && (forMs !== undefined || note !== null || dryRun))
@@ -46,7 +40,7 @@ export function run(args: Args, io: Io): Promise<number> {
       return OK;
     }
     const forS = forMs === undefined ? null : forMs / 1_000;
-    const terms = { actor: `uid ${io.uid}`, forS, note };
+    const terms = { actor: actorOf(io), forS, note };
     const hold = dryRun ? await plannedHold(store, scope, terms) : await store.hold(scope, terms);
     if (args.on("json")) io.out(jsonLine(hold));
     else {
@@ -68,6 +62,18 @@ export function run(args: Args, io: Io): Promise<number> {
     );
     return OK;
   });
+}
+
+/** Reads `--for`, in milliseconds. */
+export function durationOfHold(args: Args): number | undefined {
+  const forMs = duration(args, "for");
+  if (forMs === 0)
+    throw new OutboxError(
+      "usage",
+      "--for 0 would be over at once",
+      "give a longer time, or leave it out: until resumed",
+    );
+  return forMs;
 }
 
 /** Returns what `store.hold()` would return. A new hold has no number yet. */

@@ -18,7 +18,7 @@ import { databaseOf, namingOf, type Source, sourceNamed } from "../database.ts";
 import { clockAheadS } from "../database_clock.ts";
 import { exitCode, interruptedCode, OK } from "../exit.ts";
 import { type Filter, selectionIn, selectionOf, selectionToChange } from "../filters.ts";
-import type { Io } from "../io.ts";
+import { actorOf, type Io } from "../io.ts";
 import { type MessageId, withMessageIds } from "../message_ids.ts";
 import { existingTerms, withStore } from "../open_database.ts";
 import { tellLostHolds } from "../other_holds.ts";
@@ -153,7 +153,7 @@ class Mover {
     if (identityOf(from.path) === identityOf(target.path))
       throw new OutboxError("usage", `they are in ${target.name} already`, "name another source");
     const dryRun = args.on("dry-run");
-    const move = new Move(from, into, { route, which, actor: `uid ${io.uid}`, dryRun });
+    const move = new Move(from, into, { route, which, actor: actorOf(io), dryRun });
     if (which !== null) await tellLostHolds({ from, which }, { into, naming: target.naming }, io);
     let step: Moved = { moved: 0, refused: new Map(), done: false };
     try {

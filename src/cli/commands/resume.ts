@@ -11,7 +11,7 @@ import { type Store } from "../../store/store.ts";
 import type { Args } from "../args.ts";
 import { exitCode, OK } from "../exit.ts";
 import { hasScope, missingScope, scopeOf, scopeText } from "../hold_scope.ts";
-import type { Io } from "../io.ts";
+import { actorOf, type Io } from "../io.ts";
 import { withDatabase } from "../open_database.ts";
 import { scopeCommand, tellOtherSources } from "../other_holds.ts";
 import { count, jsonLine, warn } from "../output.ts";
@@ -24,7 +24,7 @@ export function run(args: Args, io: Io): Promise<number> {
   return withDatabase(args, io, async (store, naming) => {
     const resumed = dryRun
       ? await plannedResume(store, scope)
-      : await store.resume(scope, { actor: `uid ${io.uid}` });
+      : await store.resume(scope, { actor: actorOf(io) });
     const changed = resumed.holds + (resumed.circuit === null ? 0 : 1);
     if (changed === 0) {
       const why =
@@ -52,7 +52,7 @@ export function run(args: Args, io: Io): Promise<number> {
 }
 
 /** Returns what `store.resume()` would return. */
-async function plannedResume(store: Store, scope: HoldScope | "all"): Promise<Resumed> {
+export async function plannedResume(store: Store, scope: HoldScope | "all"): Promise<Resumed> {
   const holds = (await store.holds()).filter(({ moving_to }) => moving_to === null);
   if (scope === "all") return { holds: holds.length, circuit: null };
   const destination = destinationOf(scope);
@@ -64,7 +64,7 @@ async function plannedResume(store: Store, scope: HoldScope | "all"): Promise<Re
 }
 
 /** Returns what was resumed, as subjects of a sentence. */
-function partsOf({ holds, circuit }: Resumed): readonly string[] {
+export function partsOf({ holds, circuit }: Resumed): readonly string[] {
   if (circuit === null) return [count(holds, "hold")];
   const pause = escapeControls(`the pause after failures of ${circuit}`);
   return holds === 0 ? [pause] : [count(holds, "hold"), pause];

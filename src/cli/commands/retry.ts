@@ -1,14 +1,18 @@
 /** `outbox retry`: sends waiting, dead or expired messages again, at once or spread over time. */
 import type { Args } from "../args.ts";
-import { changeMessages } from "../change.ts";
+import { type Change, changeMessages } from "../change.ts";
 import type { Io } from "../io.ts";
 import { duration, rate } from "../values.ts";
 
 export function run(args: Args, io: Io): Promise<number> {
+  return changeMessages(args, io, changeOf(args));
+}
+
+export function changeOf(args: Args): Change {
   const expiresInMs = duration(args, "expires-in");
   const expiresInS = expiresInMs === undefined ? null : expiresInMs / 1_000;
   const gapS = rate(args, "rate") ?? 0;
-  return changeMessages(args, io, {
+  return {
     verb: "retry",
     participle: "put back",
     wrongStatus: "only messages that wait, died or expired can be sent again",
@@ -16,5 +20,5 @@ export function run(args: Args, io: Io): Promise<number> {
     one: (store, ref, terms, before) =>
       store.retry(ref, { ...terms, dueInS: before * gapS, expiresInS }),
     many: { verb: "retry", gapS, expiresInS },
-  });
+  };
 }

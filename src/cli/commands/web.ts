@@ -5,7 +5,7 @@ import { escapeControls } from "../../core/text.ts";
 import { openBrowser } from "../../transport/browser.ts";
 import { type Endpoint, listen } from "../../web/listen.ts";
 import { pageFiles } from "../../web/page_files.ts";
-import { routesOf } from "../../web/routes.ts";
+import { Routes } from "../../web/routes.ts";
 import { answer } from "../../web/server.ts";
 import type { Args } from "../args.ts";
 import { lenientSettings } from "../context.ts";
@@ -23,7 +23,8 @@ export async function run(args: Args, io: Io): Promise<number> {
   const { stop } = io.interrupts();
   const stopped = new Promise((done) => stop.addEventListener("abort", done));
   const token = "port" in endpoint ? io.entropy.token() : null;
-  const site = { access: { token, origin }, files: await pageFiles(), routes: routesOf(args, io) };
+  await using routes = new Routes(args, io);
+  const site = { access: { token, origin }, files: await pageFiles(), routes: routes.byName };
   const server = await listen(endpoint, io.uid, (request, self) => answer(site, request, self));
   using cleanUp = new DisposableStack();
   try {

@@ -121,7 +121,9 @@ async function decide(
     const own = nextTerms(terms, after, now);
     const objection = against(terms.change, row, own, row.is_moving);
     after = counted(after, row, objection);
-    if (objection === null) rows.push({ ...row, ...own });
+    if (objection !== null) continue;
+    if (terms.dryRun) terms.onWouldChange?.(row.deliver_to);
+    else rows.push({ ...row, ...own });
   }
   return { after, rows };
 }

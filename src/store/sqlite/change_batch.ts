@@ -80,8 +80,9 @@ export function go(
       const own = nextTerms(terms, next, now);
       const objection = against(change, row, own, isMoving(db, row));
       next = counted(next, row, objection);
-      if (objection !== null || dryRun) continue;
-      if (change.verb === "retry") putBack(db, row, own, "keep the error");
+      if (objection !== null) continue;
+      if (dryRun) terms.onWouldChange?.(to);
+      else if (change.verb === "retry") putBack(db, row, own, "keep the error");
       else if (change.verb === "cancel") end(db, row, own);
       else {
         removeDispatch(db, row);

@@ -1,0 +1,178 @@
+/** Finds what a change would do in one source, by the dry runs of the commands. */
+import { type Change, refusalOf } from "../cli/change.ts";
+import { checkStatuses, refusalLines, whenUnlocked } from "../cli/change_by_filter.ts";
+import { changeOf as cancel } from "../cli/commands/cancel.ts";
+import { durationOfHold } from "../cli/commands/hold.ts";
+import { changeOf as purge } from "../cli/commands/purge.ts";
+import { partsOf, plannedResume } from "../cli/commands/resume.ts";
+import { changeOf as retry } from "../cli/commands/retry.ts";
+import { clockAheadS } from "../cli/database_clock.ts";
+import { type Filter, selectionIn, selectionToChange } from "../cli/filters.ts";
+import { missingScope, scopeOf } from "../cli/hold_scope.ts";
+import { actorOf, type Io } from "../cli/io.ts";
+import { OutboxError } from "../core/errors.ts";
+import { readRef } from "../core/ref.ts";
+import { parseTime } from "../core/time.ts";
+import { countRefused, type Step } from "../store/operations.ts";
+import type { Store } from "../store/store.ts";
+import type { HoldScope, Selection } from "../store/view.ts";
+import type { ChangeRequest, Flag, Line } from "./change_request.ts";
+
+export interface Effect {
+  /** Makes this change and no larger one, also when it runs later. */
+  readonly line: Line;
+  /** Whether anything would change. A hold does so even if no message waits. */
+  readonly changes: boolean;
+  /** How many messages would change, by destination. */
+  readonly counts: ReadonlyMap<string, number>;
+  readonly refused: number;
+  readonly notes: readonly string[];
+  /** For a line that cannot have `--before`: whether it still means what was shown. */
+  readonly isCurrent?: (store: Store) => Promise<boolean>;
+}
+
+interface Asked extends ChangeRequest {
+  readonly io: Io;
+  /** Aborted when nobody waits for the answer any more. */
+  readonly stop: AbortSignal;
+}
+
+/**
+ * Checks the request, and returns the function that looks at one database.
+ * @throws OutboxError `usage`, `data`
+ */
+export function effectOf(asked: Asked): (store: Store) => Promise<Effect> {
+  const { verb, args, io } = asked;
+  if (verb === "seen") return onDeaths;
+  if (verb === "hold" || verb === "resume") {
+    const scope = scopeOf(args);
+    if (scope === null) throw missingScope(verb);
+    if (verb === "hold") durationOfHold(args);
+    return (store) => onScope(store, scope, asked);
+  }
+  const change = { retry, cancel, purge }[verb](args);
+  const filter = selectionToChange(args, io, verb);
+  if (filter === null) return (store) => onMessage(store, change, asked);
+  checkStatuses(change, filter);
+  return (store) => onFilter(store, change, filter, asked);
+}
+
+async function onMessage(store: Store, change: Change, asked: Asked): Promise<Effect> {
+  const { verb, flags, args, io, stop } = asked;
+  const [id = ""] = args.words;
+  const { ref } = readRef(id);
+  const terms = { actor: actorOf(io), dryRun: true };
+  const result = ref && (await whenUnlocked(io, stop, () => change.one(store, ref, terms, 0)));
+  if (result === null || result.outcome === "not_found")
+    throw new OutboxError("no", `cannot ${verb} ${id}: there is no such message`);
+  const { row } = result;
+  const changes = result.outcome === "changed";
+  return {
+    line: { verb, seq: row.seq, flags },
+    changes,
+    counts: new Map(changes ? [[row.deliver_to, 1]] : []),
+    refused: changes ? 0 : 1,
+    notes: changes ? [] : [`cannot ${verb} ${id}: ${refusalOf(result, change)}`],
+    isCurrent: async (later) => (await later.find({ id: row.id }))?.row.status === row.status,
+  };
+}
+
+/** Fixes the times of the filter, so that it leaves out what moves while a person reads. */
+async function onFilter(
+  store: Store,
+  change: Change,
+  filter: Filter,
+  asked: Asked,
+): Promise<Effect> {
+  const { verb, flags, io } = asked;
+  const given = selectionIn(filter, await clockAheadS(store, io));
+  const now = await store.now();
+  const times: readonly Flag[] = [
+    ...(given.since === undefined ? [] : [["since", exactly(given.since)] as const]),
+    ["before", exactly(Math.min(given.before ?? now, now))],
+  ];
+  const context = { now, zone: io.zone, past: true };
+  const fixed = Object.fromEntries(times.map(([name, text]) => [name, parseTime(text, context)]));
+  const { step, counts } = await dryRun(store, change, { ...given, ...fixed }, asked);
+  const others = flags.filter(([name]) => !["all", "since", "before"].includes(name));
+  return {
+    line: { verb, seq: null, flags: [...others, ...times] },
+    changes: step.changed > 0,
+    counts,
+    refused: countRefused(step.refused),
+    notes: refusalLines(step.refused, change, true),
+  };
+}
+
+function exactly(epochS: number): string {
+  return new Date(epochS * 1_000).toISOString();
+}
+
+async function onScope(store: Store, scope: HoldScope, asked: Asked): Promise<Effect> {
+  const { verb, flags, args } = asked;
+  const line = { verb, seq: null, flags };
+  const toEnd = args.on("all") ? "all" : scope;
+  const resumed = verb === "resume" ? await plannedResume(store, toEnd) : null;
+  if (resumed?.holds === 0 && resumed.circuit === null)
+    return { line, changes: false, counts: new Map(), refused: 0, notes: [] };
+  const only = (value: string | null): readonly string[] => (value === null ? [] : [value]);
+  const waiting: Selection = {
+    status: ["pending"],
+    to: only(scope.deliverTo),
+    kind: only(scope.kind),
+    orderingKey: only(scope.orderingKey),
+  };
+  // What waits is what could be cancelled.
+  const { counts } = await dryRun(store, cancel(), waiting, asked);
+  const effect = { line, changes: true, counts, refused: 0, notes: [] };
+  if (resumed === null) return effect;
+  return {
+    ...effect,
+    notes: [`${partsOf(resumed).join(" and ")} would be ended`],
+    isCurrent: async (later) => (await plannedResume(later, toEnd)).holds <= resumed.holds,
+  };
+}
+
+/** `status` asks for attention to the deaths of one day. */
+const DAY_S = 86_400;
+
+async function onDeaths(store: Store): Promise<Effect> {
+  const counts = new Map<string, number>();
+  let latest = 0;
+  for (const { deliver_to, count, died_at } of await store.newDeaths(DAY_S)) {
+    counts.set(deliver_to, (counts.get(deliver_to) ?? 0) + count);
+    latest = Math.max(latest, died_at);
+  }
+  return {
+    line: { verb: "seen", seq: null, flags: [] },
+    changes: counts.size > 0,
+    counts,
+    refused: 0,
+    notes: [],
+    isCurrent: async (later) =>
+      (await later.newDeaths(DAY_S)).every(({ died_at }) => died_at <= latest),
+  };
+}
+
+async function dryRun(
+  store: Store,
+  { many }: Change,
+  selection: Selection,
+  { io, stop }: Asked,
+): Promise<{ readonly step: Step; readonly counts: Effect["counts"] }> {
+  const counts = new Map<string, number>();
+  const batches = store.changeMany({
+    selection,
+    change: many,
+    actor: actorOf(io),
+    dryRun: true,
+    onWouldChange: (to) => counts.set(to, (counts.get(to) ?? 0) + 1),
+  });
+  while (!stop.aborted) {
+    const step = await whenUnlocked(io, stop, () => batches.next());
+    if (step.done) return { step, counts };
+    // Other requests get their turn.
+    await io.clock.sleep(0);
+  }
+  throw new OutboxError("busy", "the count was interrupted");
+}

@@ -1,0 +1,126 @@
+/** Tells open pages when to ask again. While no page listens, no database is open. */
+import { Changes } from "../cli/changes.ts";
+import type { Source } from "../cli/database.ts";
+import type { Io } from "../cli/io.ts";
+import { existingTerms, withStore } from "../cli/open_database.ts";
+import { isAddress } from "../core/text.ts";
+import { Refusal } from "./access.ts";
+
+/** The least time between two events. A busy runner commits thousands of times a second. */
+export const GAP_MS = 500;
+/** A killed runner or a mistake in the settings changes no database. */
+export const TICK_MS = 5_000;
+export const MAX_LISTENERS = 200;
+
+type Listener = ReadableStreamDefaultController<string>;
+
+export class Events {
+  private readonly io: Io;
+  private readonly sources: () => Promise<readonly Source[]>;
+  private readonly listeners = new Set<Listener>();
+  /** Aborted when the last listener leaves. */
+  private watching = new AbortController();
+  /** Whether something changed that the listeners have not heard of. */
+  private hasNews = false;
+  /** Whether the latest change was told less than `GAP_MS` ago. */
+  private isResting = false;
+
+  constructor(io: Io, sources: () => Promise<readonly Source[]>) {
+    this.io = io;
+    this.sources = sources;
+  }
+
+  /** @throws Refusal if too many pages listen */
+  listen(): Response {
+    if (this.listeners.size >= MAX_LISTENERS)
+      throw new Refusal(429, `${MAX_LISTENERS} pages are open already`, "close some of them");
+    let listener: Listener;
+    const stream = new ReadableStream<string>({
+      start: (controller) => this.add((listener = controller)),
+      cancel: () => this.remove(listener),
+    });
+    // Without the second header, nginx collects the events instead of passing them on.
+    const headers = { "content-type": "text/event-stream", "x-accel-buffering": "no" };
+    return new Response(stream, { headers });
+  }
+
+  close(): void {
+    this.watching.abort();
+  }
+
+  private add(listener: Listener): void {
+    this.listeners.add(listener);
+    send([listener], "tick");
+    if (this.listeners.size > 1) return;
+    this.watching = new AbortController();
+    void this.watchAll(this.watching.signal);
+  }
+
+  private remove(listener: Listener): void {
+    this.listeners.delete(listener);
+    if (this.listeners.size === 0) this.close();
+  }
+
+  /** Each source has a loop of its own, so that a silent server delays no other. */
+  private async watchAll(stop: AbortSignal): Promise<void> {
+    const watched = new Map<string, AbortController>();
+    while (!stop.aborted) {
+      // The views say what is wrong with the settings.
+      const sources = await this.sources().catch(() => []);
+      for (const [path, watch] of watched) {
+        if (sources.some((source) => source.path === path)) continue;
+        watch.abort();
+        watched.delete(path);
+      }
+      for (const source of sources.filter(({ path }) => !watched.has(path))) {
+        const watch = new AbortController();
+        watched.set(source.path, watch);
+        void this.watch(source, AbortSignal.any([stop, watch.signal]));
+      }
+      await this.io.clock.sleep(TICK_MS, stop);
+      if (!stop.aborted) send(this.listeners, "tick");
+    }
+  }
+
+  /** Tries again if the database is missing, replaced or out of reach. The views say why. */
+  private async watch(source: Source, stop: AbortSignal): Promise<void> {
+    while (!stop.aborted) {
+      await this.watchOpen(source, stop).catch(() => undefined);
+      await this.io.clock.sleep(isAddress(source.path) ? TICK_MS : GAP_MS, stop);
+    }
+  }
+
+  private watchOpen(source: Source, stop: AbortSignal): Promise<void> {
+    const { io } = this;
+    return withStore(existingTerms(source, io), io, async (store) => {
+      const changes = new Changes([source.path], io.clock, stop);
+      try {
+        while (!stop.aborted) {
+          if (await store.changed()) void this.tell();
+          await changes.next(GAP_MS);
+        }
+      } finally {
+        changes.close();
+      }
+    });
+  }
+
+  /** Tells of a change at once, or at the end of the gap. */
+  private async tell(): Promise<void> {
+    this.hasNews = true;
+    if (this.isResting) return;
+    this.isResting = true;
+    while (this.hasNews) {
+      this.hasNews = false;
+      send(this.listeners, "changed");
+      await this.io.clock.sleep(GAP_MS, this.watching.signal);
+    }
+    this.isResting = false;
+  }
+}
+
+/** A listener that has not read its last event needs no second one. */
+function send(listeners: Iterable<Listener>, event: "changed" | "tick"): void {
+  for (const listener of listeners)
+    if ((listener.desiredSize ?? 0) > 0) listener.enqueue(`data: ${event}\n\n`);
+}

@@ -1,0 +1,52 @@
+/** Puts into words what a change would do in all its sources. */
+import { count } from "../cli/output.ts";
+import { escapeControls } from "../core/text.ts";
+import type { Preview, Verb } from "./change_shapes.ts";
+import type { Effect } from "./effect.ts";
+
+const MOST_DESTINATIONS = 5;
+
+/** `done` ends "2 messages would be ...". `what` fits any number of them. */
+const WORDS: Readonly<Record<Verb, { readonly done: string; readonly what: string }>> = {
+  retry: {
+    done: "sent again",
+    what: "Attempts begin anew. Whoever has received a message already gets it a second time.",
+  },
+  cancel: { done: "cancelled", what: "A cancelled message is not sent, unless it is retried." },
+  purge: { done: "deleted for good", what: "Content and history go too. An audit entry stays." },
+  hold: {
+    done: "held",
+    what: "What comes later is held too. A held message spends no attempt, but it still expires.",
+  },
+  resume: { done: "free to go on", what: "What waits for another reason keeps waiting." },
+  seen: {
+    done: "left dead",
+    what: "A dead letter that was seen is no trouble any more. It can still be sent again.",
+  },
+};
+
+export function summaryOf(
+  verb: Verb,
+  effects: readonly Effect[],
+): Omit<Preview, "notes" | "command" | "isReadOnly" | "plan"> {
+  const counts = new Map<string, number>();
+  for (const effect of effects)
+    for (const [to, number] of effect.counts) counts.set(to, (counts.get(to) ?? 0) + number);
+  const total = counts.values().reduce((sum, each) => sum + each, 0);
+  const destinations = [...counts]
+    .toSorted(([, one], [, other]) => other - one)
+    .slice(0, MOST_DESTINATIONS)
+    .map(([to, number]) => ({ to: escapeControls(to), count: number }));
+  const { done, what } = WORDS[verb];
+  const which = total === 0 ? "Future messages" : count(total, "message");
+  const changes = effects.some((effect) => effect.changes);
+  return {
+    title: changes ? `${which} would be ${done}` : "Nothing would change",
+    what,
+    count: total,
+    destinations,
+    moreDestinations: counts.size - destinations.length,
+    refused: effects.reduce((sum, { refused }) => sum + refused, 0),
+    isFinal: verb === "purge",
+  };
+}

@@ -1,8 +1,8 @@
 /**
  * Checks everything that must hold before a commit: `bun run check`, or `npm test`, which installs
  * first. Checks types, lint, format and documents, builds the binary, and runs every test but
- * those of test/system, test/release and test/cluster. All steps run even if one fails; a failed
- * step shows its output. The last line is `N passed, N failed`.
+ * those of test/system, test/release, test/cluster and test/browser. All steps run even if one
+ * fails; a failed step shows its output. The last line is `N passed, N failed`.
  */
 import {
   closeSync,
@@ -134,6 +134,8 @@ function looks(): Step[] {
         "--type-check",
         "--type-aware",
         "--deny-warnings",
+        // `npm run test:web` installs the packages that these files import, and checks them.
+        "--ignore-pattern=test/browser",
         "src",
         "test",
         "scripts",
@@ -162,6 +164,8 @@ function testRuns(): Step[] {
   byRun.delete("release");
   // These tests need root and Debian's server: `npm run test:postgres`.
   byRun.delete("cluster");
+  // These tests need browsers: `npm run test:web`.
+  byRun.delete("browser");
   const early = ["tidy", "unit", "store", "sim"];
   // These directories must exist, so an empty one fails. All others run too.
   const named = [...early, "cli", "crash"];

@@ -1,0 +1,57 @@
+/**
+ * Shows the page, from its sources, with a week of invented messages.
+ *
+ *     bun test/browser/look.ts serve [STATE]
+ *     bun test/browser/look.ts shots FOLDER [PATTERN]
+ *
+ * The pattern selects pictures by their names, which are like `overview-1440-light`.
+ */
+import { once } from "node:events";
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { homeIn, type State, STATES } from "../fixtures/web/week.ts";
+import { serveBy } from "./served.ts";
+import { SCHEMES, WIDTHS } from "./tab.ts";
+import { openView, type View, VIEWS } from "./views.ts";
+
+const WEB = [process.execPath, join(import.meta.dir, "../../src/main.ts"), "web"];
+
+const [verb, word, pattern = ""] = process.argv.slice(2);
+const named = STATES.find((state) => state === (word ?? "busy"));
+if (verb === "serve" && named !== undefined) await serveState(named);
+else if (verb === "shots" && word !== undefined) await takePictures(word, new RegExp(pattern));
+else {
+  console.error(`usage: look.ts serve [${STATES.join("|")}], or look.ts shots FOLDER [PATTERN]`);
+  process.exitCode = 64;
+}
+
+async function serveState(state: State): Promise<void> {
+  using home = await homeIn(state);
+  await using served = await serveBy(home, WEB);
+  console.log(`${served.address()}\nHOME=${home.home}`);
+  await Promise.race([once(process, "SIGINT"), once(process, "SIGTERM")]);
+}
+
+async function takePictures(folder: string, wanted: RegExp): Promise<void> {
+  const picturesOf = (view: View) =>
+    WIDTHS.flatMap((width) =>
+      SCHEMES.map((scheme) => ({ width, scheme, name: `${view.name}-${width}-${scheme}` })),
+    ).filter(({ name }) => wanted.test(name));
+  mkdirSync(folder, { recursive: true });
+  await using browser = await (await import("./browsers.ts")).chromium();
+  for (const state of STATES) {
+    const views = VIEWS[state].filter((view) => picturesOf(view).length > 0);
+    if (views.length === 0) continue;
+    using home = await homeIn(state);
+    await using served = await serveBy(home, WEB);
+    for (const view of views) {
+      await using tab = await openView(browser, { home, served }, view);
+      for (const { width, scheme, name } of picturesOf(view)) {
+        await tab.prefer(scheme);
+        await tab.resize(width);
+        await tab.page.screenshot({ path: `${folder}/${name}.png`, fullPage: !view.button });
+      }
+      console.log(view.name, ...tab.complaints);
+    }
+  }
+}

@@ -9,8 +9,8 @@ export type Endpoint = { readonly port: number } | { readonly socket: string };
 type Server = Bun.Server<undefined>;
 type Fetch = (request: Request, server: Server) => Promise<Response>;
 
-/** The longest request names a few filters. */
-const MAX_BODY_BYTES = 65_536;
+/** No request of the page has a body. */
+const MAX_BODY_BYTES = 1_024;
 /** The limit of macOS. Linux allows four more. */
 const MAX_SOCKET_BYTES = 103;
 

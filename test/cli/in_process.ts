@@ -21,11 +21,15 @@ interface Surroundings {
   readonly terminal?: Partial<Terminal> | undefined;
   /** Without it, the clock of this machine. */
   readonly clock?: Clock;
+  /** Stands for the first signal. */
+  readonly stop?: AbortSignal;
+  /** Hears what a command prints while it keeps running. */
+  readonly onOut?: (text: string) => void;
 }
 
 export async function inProcess(
   args: readonly string[],
-  { cwd, env, stdin = "", terminal, clock = hostClock }: Surroundings,
+  { cwd, env, stdin = "", terminal, clock = hostClock, stop, onOut }: Surroundings,
 ): Promise<Result> {
   const written = { stdout: "", stderr: "" };
   const io: Io = {
@@ -36,7 +40,10 @@ export async function inProcess(
     entropy: hostEntropy,
     zone: { utcOffsetS: (epochS) => offsetIn(env["TZ"] ?? "UTC", epochS) },
     out: (text) => void (written.stdout += text.toWellFormed()),
-    outAsync: async (text) => void (written.stdout += text.toWellFormed()),
+    outAsync: async (text) => {
+      written.stdout += text.toWellFormed();
+      onOut?.(text);
+    },
     err: (line) => void (written.stderr += `${line.toWellFormed()}\n`),
     stdin: () => new Blob([stdin]).stream(),
     terminal: () => ({
@@ -50,7 +57,7 @@ export async function inProcess(
     interrupts: () => {
       const never = new AbortController().signal;
       return {
-        stop: never,
+        stop: stop ?? never,
         now: never,
         onReload: () => undefined,
         onContinue: () => undefined,

@@ -1,0 +1,181 @@
+/** The page changes what its dialogue showed, as the command does. */
+import { Database } from "bun:sqlite";
+import { expect, test } from "bun:test";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
+import { MAX_PLANS } from "../../src/web/change_plans.ts";
+import { until } from "../cli/running.ts";
+import { freshSchema } from "../fixtures/postgres/database.ts";
+import { DISPATCH, Host } from "../postgres/team.ts";
+import { Serving } from "./serving.ts";
+
+const ODD = "-x '$(touch owned)' \u202e<b>";
+const UID = `uid ${process.getuid?.()}`;
+const POST = { method: "POST" };
+
+/** 1 and 2 are dead, 3 is delivered, 4 and 5 wait, and 4 is held. */
+const PREPARED = await (async () => {
+  using host = new Host().settings({ dispatch: DISPATCH });
+  await host.enqueue({ deliver_to: "bad" }, { deliver_to: "bad" }, { deliver_to: "me" });
+  await host.start(["run", "--once"]);
+  await host.enqueue({ deliver_to: "me" }, { deliver_to: ODD });
+  await host.type("hold --to me");
+  await host.type("backup copy.db");
+  return await Bun.file(host.file("copy.db")).bytes();
+})();
+
+function prepared(): Host {
+  const host = new Host();
+  mkdirSync(dirname(host.database), { recursive: true, mode: 0o700 });
+  writeFileSync(host.database, PREPARED, { mode: 0o600 });
+  host.sql("PRAGMA journal_mode = WAL");
+  return host;
+}
+
+/** `--before` leaves out what has moved in the current millisecond. */
+async function nextMillisecond(): Promise<void> {
+  const now = Date.now();
+  await until(() => Date.now() > now + 1);
+}
+
+function stateOf(host: Host): unknown {
+  return [
+    "SELECT id, status, reason_code, attempt, last_error, expires_at > 0 FROM dispatch_outbox",
+    "SELECT entity_id, reason_code FROM status_transitions",
+    "SELECT deliver_to, kind, note, ends_at > 0 FROM dispatch_holds",
+    "SELECT action, target_id, details -> 'filter', details -> 'changed' FROM admin_events",
+    "SELECT seen_until > 0 FROM dispatch_figures",
+  ].map((statement) => host.sql(statement));
+}
+
+test.each([
+  ["verb=retry&id=1&expires-in=1d", "1 message would be sent again"],
+  ["verb=retry&status=dead_letter&since=1d", "2 messages would be sent again"],
+  ["verb=cancel&id=4", "1 message would be cancelled"],
+  [`verb=cancel&to=${encodeURIComponent(ODD)}&to=me`, "2 messages would be cancelled"],
+  ["verb=purge&id=5", "1 message would be deleted for good"],
+  ["verb=purge&all", "3 messages would be deleted for good"],
+  ["verb=hold&to=bad&for=1h&note=--db", "Future messages would be held"],
+  ["verb=resume&to=me", "1 message would be free to go on"],
+  ["verb=seen", "2 messages would be left dead"],
+])("%s does what its command does on a copy", async (query, title) => {
+  using host = prepared();
+  using copy = prepared();
+  await using web = await Serving.start(host);
+  const preview = await web.preview(query);
+  expect(preview.title).toBe(title);
+  expect(JSON.stringify(preview)).not.toContain("\u202e");
+  expect(stateOf(host)).toEqual(stateOf(copy));
+  expect(await web.change(preview)).toMatchObject({ isDone: true });
+  expect(stateOf(host)).not.toEqual(stateOf(copy));
+  writeFileSync(copy.file("pasted"), preview.command);
+  expect(await copy.sh("bash pasted")).toMatchObject({ code: 0 });
+  expect(stateOf(host)).toEqual(stateOf(copy));
+  expect(host.sql("SELECT actor FROM admin_events ORDER BY id").at(-1)).toEqual({
+    actor: query === "verb=seen" ? UID : `web ${UID}`,
+  });
+});
+
+test("a filter covers both engines, and leaves out what came while a person read", async () => {
+  await using team = await freshSchema();
+  using host = prepared();
+  writeFileSync(host.file("junk.db"), "no database".repeat(100), { mode: 0o600 });
+  host.settings({ sources: { team: team.address, junk: host.file("junk.db") } });
+  await host.type("enqueue --kind note --to me --source team");
+  await using web = await Serving.start(host);
+  await nextMillisecond();
+  const preview = await web.preview("verb=cancel&to=me");
+  expect(preview.destinations).toEqual([{ to: "me", count: 2 }]);
+  expect(preview.notes).toEqual([expect.stringMatching(/^In junk: left out: /)]);
+  expect(preview.command.replaceAll(/\S+Z/g, "T")).toBe(
+    "outbox cancel --to me --before T\noutbox cancel --to me --before T --source team",
+  );
+  await nextMillisecond();
+  for (const name of ["default", "team"])
+    await host.type(`enqueue --kind note --to me --source ${name}`);
+  expect(await web.change(preview)).toEqual({
+    isDone: true,
+    says: ["In default: 1 message cancelled", "In team: 1 message cancelled"],
+  });
+  expect(await host.listed("status", "--source team")).toEqual(["expired", "pending"]);
+  await web.change(await web.preview("verb=purge&id=team:1"));
+  expect(await host.listed("status", "--source team")).toEqual(["pending"]);
+  expect(host.rows()).toHaveLength(6);
+  await web.change(await web.preview("verb=hold&all&source=team"));
+  expect(await host.type("hold --source team")).toContain(" (web)");
+});
+
+test.each(["--db", "--source", "OUTBOX_DB"])("%s names the database that changes", async (how) => {
+  using shop = prepared();
+  using host = prepared().settings({ sources: how === "--source" ? { shop: shop.database } : {} });
+  await using web = await (how === "OUTBOX_DB"
+    ? Serving.start(host, [], { [how]: shop.database })
+    : Serving.start(host, [how, how === "--db" ? shop.database : "shop"]));
+  await web.change(await web.preview("verb=purge&id=1"));
+  await host.sh((await web.preview("verb=purge&id=2")).command);
+  expect([host.rows().length, shop.rows().length]).toEqual([5, 3]);
+});
+
+test("refusals are told before and after", async () => {
+  using host = prepared();
+  host.sql("UPDATE dispatch_outbox SET expires_at = updated_at WHERE seq = 1");
+  await using web = await Serving.start(host);
+  expect(await web.preview("verb=cancel&id=3")).toMatchObject({
+    title: "Nothing would change",
+    notes: ["Cannot cancel 3: it is delivered; only messages that wait can be cancelled"],
+    plan: null,
+  });
+  const why = "put back: its expiry has passed; give a new one with --expires-in";
+  const preview = await web.preview("verb=retry&all");
+  expect(preview).toMatchObject({ count: 1, refused: 1, notes: [`1 message would not be ${why}`] });
+  expect(await web.change(preview)).toEqual({
+    isDone: false,
+    says: [`1 message was not ${why}`, "1 message is due now."],
+  });
+});
+
+test.each([
+  ["verb=purge&id=1", "outbox retry 1"],
+  ["verb=resume&all", "outbox hold --to other"],
+  ["verb=seen", "outbox retry 1; outbox run --once"],
+])("%s does nothing after %s", async (query, meanwhile) => {
+  using host = prepared().settings({ dispatch: DISPATCH });
+  await using web = await Serving.start(host);
+  const preview = await web.preview(query);
+  await host.sh(meanwhile);
+  const before = stateOf(host);
+  expect(await web.change(preview)).toEqual({
+    isDone: false,
+    says: ["Nothing was done: what you saw has changed since; look again"],
+  });
+  expect(stateOf(host)).toEqual(before);
+});
+
+test("a plan works once, and old plans are forgotten", async () => {
+  using host = prepared();
+  await using web = await Serving.start(host);
+  const paths: string[] = [];
+  while (paths.length <= MAX_PLANS)
+    paths.push(`api/change?plan=${(await web.preview("verb=seen")).plan}`);
+  const [oldest = "", next = ""] = paths;
+  expect(await web.status(oldest, {}, POST)).toBe(409);
+  expect(await web.status(next, {}, POST)).toBe(200);
+  expect(await web.status(next, {}, POST)).toBe(409);
+});
+
+test.each(["verb=retry&id=1", "verb=retry&all", "verb=hold&all"])(
+  "the server answers while %s waits for a lock",
+  async (query) => {
+    using host = prepared();
+    await using web = await Serving.start(host);
+    const preview = await web.preview(query);
+    using other = new Database(host.database);
+    other.run("BEGIN IMMEDIATE");
+    const { begun } = web.sleeps;
+    const report = web.change(preview);
+    await until(() => web.sleeps.begun > begun);
+    expect(await web.status("")).toBe(200);
+    other.run("ROLLBACK");
+    expect(await report).toMatchObject({ isDone: true });
+  },
+);

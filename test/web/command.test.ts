@@ -1,0 +1,95 @@
+/** How `outbox web` starts and ends. */
+import { expect, test } from "bun:test";
+import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
+import { listen } from "../../src/web/listen.ts";
+import { until } from "../cli/running.ts";
+import { Host } from "../postgres/team.ts";
+import { Serving } from "./serving.ts";
+
+test("the executable contains the page, and Ctrl-C ends it while a page listens", async () => {
+  using host = new Host();
+  const unix = host.file("web.sock");
+  const child = host.spawn(["web", "--socket", "web.sock"], { stdout: "pipe", stderr: "pipe" });
+  await (child.stdout as ReadableStream).getReader().read();
+  expect(statSync(unix).mode & 0o777).toBe(0o600);
+  const get = (path: string) => fetch(`http://localhost/${path}`, { unix });
+  const types: string[] = [];
+  for (const [, link = ""] of (await (await get("")).text()).matchAll(/(?:src|href)="(.*?)"/g)) {
+    const { status, headers } = await get(link);
+    expect([link, status]).toEqual([expect.stringMatching(/^\.\//), 200]);
+    types.push(headers.get("content-type") ?? "");
+  }
+  expect(types).toContain("text/javascript;charset=utf-8");
+  const events = (await get("api/events")).text().catch(() => "");
+  child.kill("SIGINT");
+  expect(await child.exited).toBe(0);
+  await events;
+  expect(existsSync(unix)).toBe(false);
+  expect(existsSync(host.database)).toBe(false);
+});
+
+test("a socket is taken over only from a killed server of the same user", async () => {
+  using host = new Host();
+  const socket = host.file("web.sock");
+  const child = host.spawn(["web", "--socket", socket], { stdout: "pipe", stderr: "pipe" });
+  await (child.stdout as ReadableStream).getReader().read();
+  expect(await host.type("web --socket web.sock", { code: 75 })).toBe(
+    `outbox: cannot listen on ${socket}: another program listens there; name another --socket`,
+  );
+  child.kill("SIGKILL");
+  await child.exited;
+  const asOther = listen({ socket }, statSync(socket).uid + 1, async () => new Response());
+  expect(await asOther.catch(String)).toEndWith("it belongs to another user");
+  await using web = await Serving.start(host, ["--socket", socket]);
+  expect(await web.status("")).toBe(200);
+});
+
+test("it listens on 127.0.0.1 alone, and shares its port with nobody", async () => {
+  using host = new Host();
+  await using server = await listen({ port: 0 }, 0, async () => new Response());
+  expect(server.hostname).toBe("127.0.0.1");
+  expect(await host.type(`web --port ${server.port}`, { code: 75 })).toBe(
+    `outbox: cannot listen on port ${server.port}: another program listens there; ` +
+      "name another --port, or leave it out for a free one",
+  );
+});
+
+test.each([
+  ["--port 65536", 2, "from 0 to 65535"],
+  ["--port 1 --socket s", 2, "exclude each other"],
+  ["--socket s --open", 2, "a browser cannot open a socket"],
+  [`--socket ${"s".repeat(104)}`, 2, "a path has at most 103 bytes"],
+  ["--socket precious", 74, "it exists and is no socket"],
+  ["--socket nowhere/s", 74, "there is no such file or directory"],
+  ["--origin example.org", 2, "is not the address of a page"],
+  ["--origin ftp://example.org", 2, "is not the address of a page"],
+  ["--origin https://example.org/?a", 2, "is not the address of a page"],
+  ["--source shop", 2, "shop"],
+])("web %s is refused", async (flags, code, why) => {
+  using host = new Host();
+  writeFileSync(host.file("precious"), "kept\n");
+  expect(await host.type(`web ${flags}`, { code })).toContain(why);
+  expect(host.lines("precious")).toEqual(["kept"]);
+});
+
+test("--open gives the browser a private file, and not the token", async () => {
+  using host = new Host();
+  writeFileSync(host.file("browser"), '#!/bin/sh\necho "$*" > "$HOME/argv"\n', { mode: 0o700 });
+  const env = { BROWSER: host.file("browser"), TMPDIR: host.home };
+  await using web = await Serving.start(host, ["--open"], env);
+  await until(() => host.lines("argv").length > 0);
+  const [file = ""] = host.lines("argv");
+  expect(file).not.toContain(web.token);
+  expect(readFileSync(file, "utf8")).toContain(`url=${web.address}"`);
+  expect(statSync(file).mode & 0o777).toBe(0o600);
+  await web.stop();
+  expect(existsSync(dirname(file))).toBe(false);
+});
+
+test("--open without a browser says so, and the page is served", async () => {
+  using host = new Host();
+  await using web = await Serving.start(host, ["--open"], { PATH: host.home });
+  expect(await web.status("")).toBe(200);
+  expect((await web.stop())?.stderr).toMatch(/^outbox: cannot open a browser: .* yourself\n$/);
+});

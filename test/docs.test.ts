@@ -404,7 +404,7 @@ test("every command that prints data takes --json", () => {
     COMMANDS.filter((command) => !Object.hasOwn(command.flags, "json")).map(
       (command) => command.name,
     ),
-  ).toEqual(["inbox run", "service", "completion", "help"]);
+  ).toEqual(["web", "inbox run", "service", "completion", "help"]);
 });
 
 describe("what the documents warn of is so", () => {

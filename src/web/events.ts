@@ -11,6 +11,7 @@ export const GAP_MS = 500;
 /** A killed runner or a mistake in the settings changes no database. */
 export const TICK_MS = 5_000;
 export const MAX_LISTENERS = 200;
+const MAX_UNREAD = 8;
 
 type Listener = ReadableStreamDefaultController<string>;
 
@@ -35,10 +36,13 @@ export class Events {
     if (this.listeners.size >= MAX_LISTENERS)
       throw new Refusal(429, `${MAX_LISTENERS} pages are open already`, "close some of them");
     let listener: Listener;
-    const stream = new ReadableStream<string>({
-      start: (controller) => this.add((listener = controller)),
-      cancel: () => this.remove(listener),
-    });
+    const stream = new ReadableStream<string>(
+      {
+        start: (controller) => this.add((listener = controller)),
+        cancel: () => this.remove(listener),
+      },
+      { highWaterMark: MAX_UNREAD },
+    );
     // Without the second header, nginx collects the events instead of passing them on.
     const headers = { "content-type": "text/event-stream", "x-accel-buffering": "no" };
     return new Response(stream, { headers });
@@ -119,7 +123,7 @@ export class Events {
   }
 }
 
-/** A listener that has not read its last event needs no second one. */
+/** A listener with many unread events needs no further one. */
 function send(listeners: Iterable<Listener>, event: "changed" | "tick"): void {
   for (const listener of listeners)
     if ((listener.desiredSize ?? 0) > 0) listener.enqueue(`data: ${event}\n\n`);

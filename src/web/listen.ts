@@ -1,6 +1,5 @@
 /** Listens on a port of the loopback, or on a socket that only its owner can open. */
 import { lstatSync, rmSync } from "node:fs";
-import { connect } from "node:net";
 import { isDenied, OutboxError, refusedCode, refusedWords } from "../core/errors.ts";
 
 /** Port 0 is any free port. The path of a socket is absolute. */
@@ -49,14 +48,14 @@ async function freeSocket(socket: string, uid: number): Promise<void> {
   rmSync(socket, { force: true });
 }
 
-function isAbandoned(socket: string): Promise<boolean> {
-  return new Promise((resolve) => {
-    const probe = connect(socket, () => {
-      probe.destroy();
-      resolve(false);
-    });
-    probe.on("error", (error) => resolve(["ECONNREFUSED", "ENOENT"].includes(refusedCode(error))));
-  });
+/** The bytecode of node:net would add a third of a megabyte to the executable. */
+async function isAbandoned(unix: string): Promise<boolean> {
+  try {
+    (await Bun.connect({ unix, socket: { data: () => undefined } })).end();
+    return false;
+  } catch (error) {
+    return ["ECONNREFUSED", "ENOENT"].includes(refusedCode(error));
+  }
 }
 
 function cannotListen(endpoint: Endpoint, kind: OutboxError["kind"], why: string): OutboxError {

@@ -11,7 +11,7 @@ export interface Site {
   readonly access: Access;
   /** By name. They hold no data, so they need no token. */
   readonly files: ReadonlyMap<string, Blob>;
-  /** By method and path: `GET api/overview`. */
+  /** By method and path: `GET api/overview`. Each path begins with `api/`. */
   readonly routes: ReadonlyMap<string, Route>;
 }
 
@@ -42,9 +42,9 @@ async function find(
   const file = files.get(path);
   if (file !== undefined && ["GET", "HEAD"].includes(request.method))
     return new Response(file, { headers: { "content-type": file.type } });
+  if (path.startsWith("api/")) checkCaller(request, access);
   const route = routes.get(`${request.method} ${path}`);
   if (route === undefined) throw new Refusal(404, "there is nothing at this address");
-  checkCaller(request, access);
   // Events and large changes are silent for longer than Bun's ten seconds.
   server.timeout(request, 0);
   const result = await route(searchParams, request);

@@ -1,6 +1,6 @@
 /** When open pages are told to ask again. */
+import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
-import { existsSync } from "node:fs";
 import { GAP_MS, MAX_LISTENERS } from "../../src/web/events.ts";
 import { until } from "../cli/running.ts";
 import { freshDatabase } from "../fixtures/postgres/database.ts";
@@ -37,8 +37,17 @@ async function checkWatching(host: Host, isOpen: () => Promise<boolean>): Promis
 test.concurrent("a change of a file is told, and it is closed when nobody looks", async () => {
   using host = new Host();
   await host.type(ENQUEUE);
-  // The last connection removes the log.
-  await checkWatching(host, async () => existsSync(`${host.database}-wal`));
+  await checkWatching(host, async () => {
+    // Only the sole connection gets this lock.
+    using db = new Database(host.database);
+    try {
+      db.run("PRAGMA locking_mode = EXCLUSIVE");
+      db.run("BEGIN EXCLUSIVE");
+      return false;
+    } catch {
+      return true;
+    }
+  });
 });
 
 test.concurrent("a change on a server is told, and it is left when nobody looks", async () => {

@@ -159,7 +159,7 @@ const stats: CommandSpec = {
 const web: CommandSpec = {
   name: "web",
   group: GROUP,
-  summary: "Show all of this in a browser, live",
+  summary: "Watch and change messages in a browser",
   usage: "web [--port N | --socket PATH] [--origin URL] [--open] [--read-only]",
   about: [
     "Serves a page on 127.0.0.1 until Ctrl-C, and prints its address. The page can also retry, cancel, hold, resume and purge. It sends nothing: that needs a runner.",

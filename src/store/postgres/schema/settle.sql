@@ -70,6 +70,7 @@ DECLARE
   is_written boolean;
   result text;
 BEGIN
+  IF cardinality(settlements) = 0 THEN RETURN; END IF;
   -- As a rule all have succeeded, and no destination has failed before.
   IF cardinality(written) = cardinality(settlements) AND NOT EXISTS (
     SELECT FROM unnest(settlements) u

@@ -3,6 +3,7 @@
  */
 import { bound, figure, type Line, verdict } from "./bench/report.ts";
 import { table } from "./docs-sections.ts";
+import onPostgres from "../test/fixtures/bench/postgres.json" with { type: "json" };
 import benchmark from "../test/fixtures/bench/results.json" with { type: "json" };
 import tortured from "../test/fixtures/torture/results.json" with { type: "json" };
 
@@ -21,10 +22,27 @@ interface Torture {
 
 /** A table of all results that have a goal. */
 export function performanceTable(): string {
-  const { date, machine, bun, rounds, lines } = benchmark as Benchmark;
-  const rows = lines
-    .filter(({ met }) => met !== null)
-    .map((each) => [each.what, figure(each), bound(each), verdict(each), each.note]);
+  const all = benchmark as Benchmark;
+  return resultsTable({ ...all, lines: all.lines.filter(({ met }) => met !== null) });
+}
+
+/** A table of all results on PostgreSQL. */
+export function postgresTable(): string {
+  const { machine, load, server } = onPostgres;
+  return resultsTable({
+    ...(onPostgres as Benchmark),
+    machine: `${machine}, load ${load},\n${server}`,
+  });
+}
+
+function resultsTable({ date, machine, bun, rounds, lines }: Benchmark): string {
+  const rows = lines.map((each) => [
+    each.what,
+    figure(each),
+    bound(each),
+    verdict(each),
+    each.note,
+  ]);
   const where = `Measured on ${date}: ${machine}, Bun ${bun}.`;
   const how = `Medians of ${rounds} rounds. In each of them every side runs once, in a new order.`;
   return `${where}\n${how}\n\n${table(["what", "is", "goal", "", "both sides"], rows)}`;

@@ -92,6 +92,8 @@ export interface ManyTerms {
     };
     readonly actor: string;
     readonly dryRun: boolean;
+    /** In a dry run, called with the destination of each dispatch that would change. */
+    readonly onWouldChange?: (deliverTo: string) => void;
 }
 /** The sums of all batches so far. */
 export interface Step extends Tally {

@@ -81,7 +81,9 @@ export function runnersOf(rows: readonly RunnerRow[], now: number): Runners {
   });
   const forever = rows.filter(({ once }) => once === 0);
   const starts = rows.filter(({ once }) => once === 1);
-  const ended = forever.findLast(({ ended_at }) => ended_at !== null);
+  const ended = forever
+    .toSorted((one, other) => (one.ended_at ?? 0) - (other.ended_at ?? 0))
+    .at(-1);
   const latest = starts.at(-1);
   const claimed = starts.findLast((start) => start.claimed === 1);
   return {

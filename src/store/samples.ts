@@ -11,6 +11,7 @@ export const WEEK_S = 7 * DAY_S;
 export interface Sample extends Happened {
   /** The start of a minute, in epoch seconds. */
   readonly at: number;
+  readonly waiting: number;
 }
 
 export const NOTHING: Happened = { delivered: 0, failed: 0, died: 0, expired: 0 };

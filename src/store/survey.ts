@@ -5,6 +5,7 @@
  */
 import type { Situation } from "../core/explain.ts";
 import type { Status } from "../core/lifecycle.ts";
+import type { ManyTerms, Tally } from "./operations.ts";
 import type { Listed, Selection } from "./view.ts";
 
 export interface Survey {
@@ -21,6 +22,11 @@ export interface Survey {
     readonly withinS: number;
     readonly atMost: number;
   }): Promise<readonly Traffic[]>;
+  /**
+   * Counts what a change by filter would do. It is exact, and so has no limit. It takes all retries
+   * to be due at once.
+   */
+  foresee(terms: Pick<ManyTerms, "selection" | "change">): Promise<Foreseen>;
   /** Returns the dead letter that died last of each reason. */
   deadExamples(): Promise<readonly DeadExample[]>;
   /**
@@ -53,7 +59,7 @@ export interface Count {
   readonly isMore: boolean;
 }
 
-/** What goes to one destination. Of finished dispatches, only the latest of the database count. */
+/** What goes to one destination. Of finished dispatches, the latest 2,000 of each status count. */
 export interface Traffic {
   readonly deliver_to: string;
   /** Pending dispatches. */
@@ -64,6 +70,11 @@ export interface Traffic {
   readonly failed: number;
   /** The median seconds from enqueueing to delivery; null if none was delivered. */
   readonly delay_s: number | null;
+}
+
+export interface Foreseen extends Pick<Tally, "refused"> {
+  /** How many dispatches would change, by destination. */
+  readonly changed: ReadonlyMap<string, number>;
 }
 
 export interface DeadExample extends Pick<Listed, "seq" | "deliver_to" | "last_error"> {

@@ -85,7 +85,7 @@ describe("the last hour, day and week", () => {
       hour: all,
       day: all,
       week: all,
-      series: [{ at: T0, ...all }],
+      series: [{ at: T0, ...all, waiting: 2 }],
     });
   });
 

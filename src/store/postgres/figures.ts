@@ -69,7 +69,8 @@ export async function waiting(db: Queries): Promise<Waiting> {
 
 export async function samples(db: Queries): Promise<Samples> {
   const series = await db.all<Sample>(
-    `SELECT at, delivered, failed, died, expired FROM outbox.dispatch_series
+    `SELECT at, delivered, failed, died, expired, coalesce(waiting, 0) AS waiting
+     FROM outbox.dispatch_series
      WHERE delivered + failed + died + expired > 0 ORDER BY at`,
   );
   return samplesOf(series, await db.now());

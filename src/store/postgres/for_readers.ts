@@ -34,6 +34,7 @@ export function forReaders(client: Client, { entropy }: StoreDeps): ForReaders {
     holds: () => holds(client),
     circuits: (atMost) => openCircuits(client, atMost),
     failing: () => failing(client),
+    survey: async (reach) => (await import("./survey.ts")).survey(read, reach),
   };
 }
 

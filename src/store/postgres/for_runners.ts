@@ -1,5 +1,6 @@
 /** The part of the store for runners, over PostgreSQL. */
 import type { StoreDeps } from "../entry.ts";
+import { WEEK_S } from "../samples.ts";
 import type { ForRunners } from "../store.ts";
 import type { Client } from "./client.ts";
 import { enqueueClaimed } from "./deliver_now.ts";
@@ -69,7 +70,8 @@ async function leave(db: Queries, holder: string): Promise<void> {
        WHERE holder = $holder AND once = 0 RETURNING id
      ), awake AS (DELETE FROM outbox.dispatch_sleepers WHERE holder = $holder)
      DELETE FROM outbox.dispatch_runners
-     WHERE ended_at IS NOT NULL AND holder <> $holder AND EXISTS (SELECT FROM ended)`,
+     WHERE (ended_at < outbox.clock() - ${WEEK_S} OR ended_at >= outbox.clock())
+       AND holder <> $holder AND EXISTS (SELECT FROM ended)`,
     { holder },
   );
 }

@@ -2,10 +2,12 @@
 import { invariant } from "../../core/errors.ts";
 import { type Status, STATUSES } from "../../core/lifecycle.ts";
 import type { Selection } from "../view.ts";
-import type { Params } from "./queries.ts";
 
 /** Makes a condition on the columns of `dispatch_outbox`. Its parameters begin with `filter`. */
-export function whereOf(selection: Selection): { readonly where: string; readonly params: Params } {
+export function whereOf(selection: Selection): {
+  readonly where: string;
+  readonly params: Readonly<Record<string, string | number>>;
+} {
   const terms: string[] = [];
   const params: Record<string, string | number> = {};
   const bind = (value: string | number): string => {
@@ -13,13 +15,13 @@ export function whereOf(selection: Selection): { readonly where: string; readonl
     params[name] = value;
     return `$${name}`;
   };
-  const anyOf = (expression: string, values: readonly string[] = []): void => {
-    if (values.length > 0) terms.push(`${expression} IN (${values.map(bind).join(", ")})`);
+  const anyOf = (expression: string, values: readonly string[] = [], sqlOf = bind): void => {
+    if (values.length > 0) terms.push(`${expression} IN (${values.map(sqlOf).join(", ")})`);
   };
   const { status = [], since, before } = selection;
   if (status.length > 0) terms.push(`(${status.map(hasStatus).join(" OR ")})`);
   anyOf("kind", selection.kind);
-  anyOf("deliver_to", selection.to);
+  anyOf("to_key", selection.to, (to) => `outbox.short_key(${bind(to)})`);
   anyOf("dedup_key", selection.dedupKey);
   anyOf("ordering_key", selection.orderingKey);
   anyOf("split_part(reason_code, '.', 3)", selection.reason);

@@ -7,9 +7,8 @@ export function deadLetters(db: Handle): DeadLetters[] {
   return statement<DeadLetters>(
     db,
     `SELECT c.reason, c.n AS count, (
-       SELECT o.updated_at FROM main.dispatch_outbox o INDEXED BY dispatch_finished
-       WHERE o.status NOT IN ('pending', 'delivering') AND o.status = 'dead_letter'
-         AND o.reason_code = c.reason
+       SELECT o.updated_at FROM main.dispatch_outbox o INDEXED BY dispatch_dead
+       WHERE o.status = 'dead_letter' AND o.reason_code = c.reason
        ORDER BY o.updated_at DESC LIMIT 1) AS newest
      FROM main.dispatch_counters c WHERE c.kind = '' AND c.name = 'dead' AND c.n > 0
      ORDER BY c.n DESC, c.reason`,

@@ -8,8 +8,10 @@ export function newDeaths(db: Handle, since: number): Deaths[] {
   return statement<Deaths>(
     db,
     `SELECT reason_code AS reason, deliver_to, count(*) AS count, seq, max(updated_at) AS died_at
-     FROM main.dispatch_outbox INDEXED BY dispatch_finished
-     WHERE status NOT IN ('pending', 'delivering') AND status = 'dead_letter'
+     FROM main.dispatch_outbox INDEXED BY dispatch_dead
+     WHERE status = 'dead_letter'
+       AND reason_code IN (
+         SELECT reason FROM main.dispatch_counters WHERE kind = '' AND name = 'dead')
        AND updated_at >
          max($since, coalesce((SELECT seen_until FROM main.dispatch_figures), $since))
      GROUP BY reason_code, deliver_to

@@ -5,6 +5,7 @@
  */
 import type { Entering } from "../delivery.ts";
 import { type RunnerRow, type Runners, runnersOf, STARTS } from "../runners.ts";
+import { WEEK_S } from "../samples.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
 /**
@@ -43,7 +44,8 @@ export function enter(
        AND (
          holder IN (SELECT value FROM json_each($gone))
          OR id NOT IN (
-           SELECT id FROM main.dispatch_runners WHERE once = 0 ORDER BY id DESC LIMIT ${RUNNERS}))`,
+           SELECT id FROM main.dispatch_runners WHERE once = 0
+           ORDER BY ended_at IS NULL DESC, id DESC LIMIT ${RUNNERS}))`,
   ).run({ gone: JSON.stringify(gone) });
 }
 
@@ -77,7 +79,7 @@ function noteOnce(
   ).run({});
 }
 
-/** Records the end of a `run`, and deletes the records of those that ended before. */
+/** Records the end of a `run`. Earlier ends stay for a week: they tell when nobody ran. */
 export function leave(db: Handle, holder: string, now: number): void {
   const { changes } = statement(
     db,
@@ -86,8 +88,9 @@ export function leave(db: Handle, holder: string, now: number): void {
   if (changes === 0) return;
   statement(
     db,
-    `DELETE FROM main.dispatch_runners WHERE ended_at IS NOT NULL AND holder <> $holder`,
-  ).run({ holder });
+    `DELETE FROM main.dispatch_runners
+     WHERE holder <> $holder AND (ended_at < $now - ${WEEK_S} OR ended_at >= $now)`,
+  ).run({ holder, now });
 }
 
 /** @param now epoch seconds */

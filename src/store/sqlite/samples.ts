@@ -10,6 +10,8 @@ import type { Happened, Samples } from "../view.ts";
 import { forgetAhead } from "./deaths.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
+type Totals = Omit<Sample, "at">;
+
 /**
  * Runs a body that may raise the totals, in the caller's transaction. If this is the first rise in
  * a minute, it stores the totals from before. Looking for that row takes 2 µs each time.
@@ -17,12 +19,20 @@ import { type Handle, statement } from "./sqlite.ts";
  */
 export function sampled<T>(db: Handle, now: number, body: () => T): T {
   const minute = Math.floor(now / MINUTE_S) * MINUTE_S;
-  if (latest(db) === minute) return body();
-  const before = totals(db);
+  const { at, changes } = latest(db);
+  const before = at === minute ? null : totals(db);
   const answer = body();
-  if (!hasRisen(before, totals(db))) return answer;
-  keep(db, minute, before);
-  forgetAhead(db, now);
+  if (before !== null) {
+    if (!hasRisen(before, totals(db))) return answer;
+    keep(db, minute, before);
+    forgetAhead(db, now);
+  }
+  // Each move writes the page of the figures anyway. A body that changed nothing writes nothing.
+  statement(
+    db,
+    `UPDATE main.dispatch_figures SET pending_sampled = pending
+     WHERE one = 1 AND pending_sampled <> pending AND total_changes() > $changes`,
+  ).run({ changes });
   return answer;
 }
 
@@ -30,19 +40,23 @@ export function sampled<T>(db: Handle, now: number, body: () => T): T {
 export function samples(db: Handle, now: number): Samples {
   const rows = statement<Sample>(
     db,
-    `SELECT at, delivered, failed, died, expired FROM main.dispatch_samples ORDER BY at`,
+    `SELECT at, delivered, failed, died, expired, waiting FROM main.dispatch_samples ORDER BY at`,
   ).all({});
   const ends = [...rows.slice(1), totals(db)];
-  const series = rows.map((row, index) => ({ at: row.at, ...rise(row, ends[index] ?? row) }));
+  const series = rows.map((row, index) => {
+    const end = ends[index] ?? row;
+    return { at: row.at, ...rise(row, end), waiting: end.waiting };
+  });
   return samplesOf(series, now);
 }
 
-function latest(db: Handle): number | null {
+/** The latest minute that has a row, and how many rows this connection has changed so far. */
+function latest(db: Handle): { readonly at: number | null; readonly changes: number } {
   return (
-    statement<{ at: number }>(
+    statement<{ at: number; changes: number }>(
       db,
-      `SELECT at FROM main.dispatch_samples ORDER BY at DESC LIMIT 1`,
-    ).get({})?.at ?? null
+      `SELECT at, total_changes() AS changes FROM main.dispatch_samples ORDER BY at DESC LIMIT 1`,
+    ).get({}) ?? { at: null, changes: 0 }
   );
 }
 
@@ -50,9 +64,9 @@ function latest(db: Handle): number | null {
  * The totals now. An attempt that was released, or that a fault of the settings stopped, does not
  * count as failed.
  */
-function totals(db: Handle): Happened {
+function totals(db: Handle): Totals {
   return (
-    statement<Happened>(
+    statement<Totals>(
       db,
       `SELECT
          coalesce(sum(n) FILTER (
@@ -66,9 +80,10 @@ function totals(db: Handle): Happened {
                'dispatch.pending.released', 'dispatch.pending.config_fault')
          ), 0) AS failed,
          coalesce(sum(n) FILTER (WHERE name = 'dead_letters'), 0) AS died,
-         (SELECT expired_ever FROM main.dispatch_figures WHERE one = 1) AS expired
+         (SELECT expired_ever FROM main.dispatch_figures WHERE one = 1) AS expired,
+         (SELECT pending_sampled FROM main.dispatch_figures WHERE one = 1) AS waiting
        FROM main.dispatch_counters`,
-    ).get({}) ?? NOTHING
+    ).get({}) ?? { ...NOTHING, waiting: 0 }
   );
 }
 
@@ -76,17 +91,17 @@ function totals(db: Handle): Happened {
  * Stores the totals from before this minute. Later rows are from before the clock was set back.
  * They are deleted, and what happened since the first of them counts for this minute.
  */
-function keep(db: Handle, minute: number, before: Happened): void {
+function keep(db: Handle, minute: number, before: Totals): void {
   const ahead = statement<Sample>(
     db,
     `DELETE FROM main.dispatch_samples WHERE at > $minute
-     RETURNING at, delivered, failed, died, expired`,
+     RETURNING at, delivered, failed, died, expired, waiting`,
   ).all({ minute });
   const [first = before] = ahead.toSorted((one, other) => one.at - other.at);
   statement(
     db,
-    `INSERT INTO main.dispatch_samples (at, delivered, failed, died, expired)
-     VALUES ($at, $delivered, $failed, $died, $expired) ON CONFLICT (at) DO NOTHING`,
+    `INSERT INTO main.dispatch_samples (at, delivered, failed, died, expired, waiting)
+     VALUES ($at, $delivered, $failed, $died, $expired, $waiting) ON CONFLICT (at) DO NOTHING`,
   ).run({ ...first, at: minute });
   statement(
     db,

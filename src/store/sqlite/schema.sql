@@ -202,6 +202,12 @@ CREATE INDEX main.dispatch_spent ON dispatch_outbox (next_attempt_at)
 CREATE INDEX main.dispatch_finished ON dispatch_outbox (status, updated_at)
   WHERE status NOT IN ('pending', 'delivering');
 
+-- This finds the newest dead letter of a reason. Dead letters lie scattered over the table, so it
+-- also has the columns by which they are counted.
+CREATE INDEX main.dispatch_dead
+  ON dispatch_outbox (reason_code, updated_at, deliver_to, kind, expires_at, status)
+  WHERE status = 'dead_letter';
+
 -- A new dispatch cannot replace another one. OR REPLACE would delete the old row without history.
 CREATE TRIGGER main.dispatch_never_replaces BEFORE INSERT ON dispatch_outbox
 BEGIN
@@ -647,6 +653,7 @@ END;
 --   lag_100ms ... lag_1d  how many claims were at most this late
 --   expired_ever          how many dispatches have expired; the runner that ends them counts them
 --   seen_until            a person knows of all deaths until then, so `status` does not report them
+--   pending_sampled       how many were pending at the end of the latest minute in dispatch_samples
 CREATE TABLE main.dispatch_figures (
   one INTEGER PRIMARY KEY DEFAULT 1,
   pending INTEGER NOT NULL DEFAULT 0,
@@ -671,6 +678,7 @@ CREATE TABLE main.dispatch_figures (
   lag_1d INTEGER NOT NULL DEFAULT 0,
   expired_ever INTEGER NOT NULL DEFAULT 0,
   seen_until REAL,
+  pending_sampled INTEGER NOT NULL DEFAULT 0,
 
   CONSTRAINT there_is_one_row CHECK (one = 1)
 ) STRICT;
@@ -878,12 +886,14 @@ CREATE TABLE main.dispatch_runners (
 --   failed      attempts that failed
 --   died        dispatches that died
 --   expired     dispatches that were not delivered in time
+--   waiting     dispatches that were pending at the end of the previous row's period
 CREATE TABLE main.dispatch_samples (
   at INTEGER NOT NULL PRIMARY KEY,
   delivered INTEGER NOT NULL,
   failed INTEGER NOT NULL,
   died INTEGER NOT NULL,
-  expired INTEGER NOT NULL
+  expired INTEGER NOT NULL,
+  waiting INTEGER NOT NULL DEFAULT 0
 ) STRICT;
 
 

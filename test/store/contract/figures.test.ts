@@ -97,7 +97,21 @@ forEachEngine((open) => {
     await world.claim();
     await attempt(world, [{}], { kind: "released", error: "stopped", exhausted: false });
     await attempt(world, [{}], { kind: "fault", error: "no command" });
-    expect((await samples(world)).series).toEqual([{ ...NOTHING, at: T0 + 60, expired: 1 }]);
+    expect((await samples(world)).series).toEqual([
+      { ...NOTHING, at: T0 + 60, expired: 1, waiting: 2 },
+    ]);
+  });
+
+  test("a sample has how many waited at its end, whatever came later", async () => {
+    await using world = await open();
+    await attempt(world, [{}]);
+    await attempt(world, many(2), FAILED);
+    await world.pass(3_600);
+    await world.enterAll(many(5));
+    const waiting = async () => (await samples(world)).series.map((each) => each.waiting);
+    expect(await waiting()).toEqual([2]);
+    await attempt(world, []);
+    expect(await waiting()).toEqual([2, 0]);
   });
 
   test("samples are minutes for a day, and quarters of an hour for a week", async () => {
@@ -145,7 +159,7 @@ forEachEngine((open) => {
     await attempt(world, [{}], REJECTED);
     expect(seqsOf(await steady(world, (store) => store.newDeaths(60)))).toEqual([2]);
     expect((await samples(world)).series).toEqual([
-      { at: T0 - 3_600, delivered: 1, failed: 1, died: 1, expired: 0 },
+      { at: T0 - 3_600, delivered: 1, failed: 1, died: 1, expired: 0, waiting: 0 },
     ]);
   });
 });

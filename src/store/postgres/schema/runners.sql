@@ -26,7 +26,7 @@ BEGIN
       entering -> 'gone' ? holder
       OR id NOT IN (
         SELECT id FROM outbox.dispatch_runners WHERE once = is_once::integer
-        ORDER BY seen_at DESC, id DESC LIMIT kept))
+        ORDER BY ended_at IS NULL DESC, seen_at DESC, id DESC LIMIT kept))
     AND id IS DISTINCT FROM (SELECT max(id) FROM outbox.dispatch_runners WHERE claimed = 1);
 END $$;
 

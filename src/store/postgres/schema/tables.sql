@@ -116,8 +116,10 @@ CREATE INDEX dispatch_finished ON outbox.dispatch_outbox (status, updated_at)
 CREATE INDEX dispatch_moving ON outbox.dispatch_outbox (moving_hold, seq)
   WHERE moving_hold IS NOT NULL;
 
--- This finds the newest dead letter of a reason.
+-- This finds the newest dead letter of a reason. Dead letters lie scattered over the table, so it
+-- also has the columns by which they are counted.
 CREATE INDEX dispatch_dead ON outbox.dispatch_outbox (reason_code, updated_at)
+  INCLUDE (seq, expires_at, status, to_key, kind)
   WHERE status = 'dead_letter';
 
 -- The history: one row for each move. With `settled_token`, a runner whose connection broke during

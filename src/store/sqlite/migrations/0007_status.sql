@@ -35,18 +35,28 @@ CREATE TABLE main.dispatch_runners (
 --   failed      attempts that did not
 --   died        dispatches that died
 --   expired     dispatches that were not delivered in time
+--   waiting     dispatches that were pending at the end of the previous row's period
 CREATE TABLE main.dispatch_samples (
   at INTEGER NOT NULL PRIMARY KEY,
   delivered INTEGER NOT NULL,
   failed INTEGER NOT NULL,
   died INTEGER NOT NULL,
-  expired INTEGER NOT NULL
+  expired INTEGER NOT NULL,
+  waiting INTEGER NOT NULL DEFAULT 0
 ) STRICT;
 
 -- Until when deaths are known to a person: `status` asks for nobody because of them.
 ALTER TABLE main.dispatch_figures ADD COLUMN seen_until REAL;
 -- How many dispatches were ever not delivered in time. `expired` falls when they are deleted.
 ALTER TABLE main.dispatch_figures ADD COLUMN expired_ever INTEGER NOT NULL DEFAULT 0;
+-- How many were pending at the end of the latest minute in dispatch_samples.
+ALTER TABLE main.dispatch_figures ADD COLUMN pending_sampled INTEGER NOT NULL DEFAULT 0;
+
+-- This finds the newest dead letter of a reason. Dead letters lie scattered over the table, so it
+-- also has the columns by which they are counted.
+CREATE INDEX main.dispatch_dead
+  ON dispatch_outbox (reason_code, updated_at, deliver_to, kind, expires_at, status)
+  WHERE status = 'dead_letter';
 
 -- The first failure since the last success.
 ALTER TABLE main.dispatch_destinations ADD COLUMN failing_since REAL;

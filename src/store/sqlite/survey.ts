@@ -1,0 +1,26 @@
+/** The survey over SQLite. Each statement is a transaction of its own. */
+import type { Clock } from "../../core/clock.ts";
+import type { Survey } from "../survey.ts";
+import type { Params, Reach, Tables } from "../survey_tables.ts";
+import { surveyOver } from "../surveyor.ts";
+import type { Listed } from "../view.ts";
+import { situated, whereOf } from "./read.ts";
+import { type Handle, statement } from "./sqlite.ts";
+import { figures } from "./stats.ts";
+import type { Transaction } from "./transactions.ts";
+
+export function survey(db: Handle, clock: Clock, read: Transaction, reach?: Reach): Survey {
+  const tables: Tables = {
+    schema: "main",
+    by: (index) => `main.dispatch_outbox ${index === null ? "NOT INDEXED" : `INDEXED BY ${index}`}`,
+    destination: "deliver_to",
+    moving: `SELECT seq FROM main.dispatch_moving`,
+    whereOf,
+    all: <Row>(sql: string, params: Params = {}) => read(() => statement<Row>(db, sql).all(params)),
+    listed: (sql, params) =>
+      read(() => situated(db, statement<Listed>(db, sql).all(params), clock.now())),
+    totals: () => read(() => figures(db, clock.now()).status),
+    now: async () => clock.now(),
+  };
+  return surveyOver((body) => body(tables), reach);
+}

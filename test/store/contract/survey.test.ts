@@ -1,0 +1,159 @@
+/** What the page asks about many dispatches. A short reach stands for a large database. */
+import { expect, test } from "bun:test";
+import { STATUSES } from "../../../src/core/lifecycle.ts";
+import type { ManyTerms } from "../../../src/store/operations.ts";
+import type { Survey } from "../../../src/store/survey.ts";
+import type { Selection } from "../../../src/store/view.ts";
+import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { attempt, DAY_S, many, OPERATOR, REJECTED, seqsOf } from "../../fixtures/store/reading.ts";
+import { FAILED, type World } from "../../fixtures/store/world.ts";
+import { T0 } from "../../fixtures/world.ts";
+
+const SHORT = { near: 2, walked: 6, lookedUp: 3, dead: 5 };
+const LONG_NAME = "x".repeat(3_000);
+
+/** 1 to 5 are dead, 6 to 13 delivered; 14 runs, 15 is cancelled, 16 and 17 wait. */
+async function fill(world: World): Promise<void> {
+  await attempt(world, [{ max_attempts: 1, kind: "rare", ordering_key: "k" }], FAILED);
+  await attempt(world, [{ expires_at: T0 + 5 }, {}, { deliver_to: LONG_NAME }], REJECTED);
+  await world.pass(10);
+  await attempt(world, [{ deliver_to: "b" }], REJECTED);
+  await attempt(world, [{ kind: "rare", dedup_key: "d" }]);
+  await world.enterAll(many(7));
+  await world.pass(10);
+  await attempt(world, []);
+  await world.enter();
+  await world.claim();
+  await world.enterAll(many(3, () => ({ deliver_to: "b" })));
+  await world.store.cancel({ seq: 15 }, OPERATOR);
+}
+
+const SELECTIONS: readonly Selection[] = [
+  {},
+  { status: ["dead_letter", "pending"] },
+  { status: ["cancelled"] },
+  { status: ["dead_letter"], to: [LONG_NAME, "b"] },
+  { kind: ["rare"] },
+  { kind: ["none"] },
+  { dedupKey: ["d", "none"] },
+  { orderingKey: ["k"] },
+  { reason: ["rejected"] },
+  { reason: ["transport_ok", "cancelled"] },
+  { since: T0 + 10, before: T0 + 20 },
+];
+
+async function pages(
+  survey: Survey,
+  selection: Selection,
+  after: number | null,
+): Promise<object[]> {
+  const { rows, stoppedAt } = await survey.search({ selection, limit: 4, after });
+  const next = stoppedAt ?? rows[3]?.seq;
+  return [...rows, ...(next === undefined ? [] : await pages(survey, selection, next))];
+}
+
+forEachEngine((open) => {
+  test("searches and counts agree with the list, whatever their reach", async () => {
+    await using world = await open();
+    await fill(world);
+    for (const reach of [SHORT, { ...SHORT, dead: 1 }, { ...SHORT, lookedUp: 8 }]) {
+      const survey = await world.store.survey(reach);
+      for (const selection of SELECTIONS) {
+        const all = await world.store.list({
+          selection,
+          limit: 0,
+          oldestFirst: false,
+          after: null,
+        });
+        expect(await pages(survey, selection, null)).toEqual([...all]);
+        const counts = await survey.counts(selection);
+        for (const status of STATUSES) {
+          const { length } = all.filter((row) => row.status === status);
+          const { count, isMore } = counts[status];
+          if (isMore && reach.lookedUp < 8) expect(count).toBeLessThanOrEqual(length);
+          else expect({ count, isMore }).toEqual({ count: length, isMore: false });
+        }
+      }
+    }
+  });
+
+  test("an answer stops at its reach and says so, unless an index or a counter has it", async () => {
+    await using world = await open();
+    const survey = await world.store.survey(SHORT);
+    expect(await survey.top()).toBe(0);
+    await fill(world);
+    const first = (selection: Selection) => survey.search({ selection, limit: 9, after: null });
+    expect(await first({ kind: ["rare"] })).toEqual({ rows: [], stoppedAt: 12 });
+    expect(seqsOf((await first({ kind: ["rare"], status: ["dead_letter"] })).rows)).toEqual([1]);
+    expect(seqsOf((await first({ dedupKey: ["d"] })).rows)).toEqual([6]);
+    expect((await survey.counts({})).delivered).toEqual({ count: 8, isMore: false });
+    expect(await survey.counts({ kind: ["ping"] })).toMatchObject({
+      delivered: { count: 3, isMore: true },
+      dead_letter: { count: 4, isMore: false },
+    });
+    expect(await survey.top()).toBe(17);
+    expect(await survey.newer({ status: ["pending"] }, 14)).toEqual({ count: 2, isMore: false });
+    expect(await survey.newer({}, 13)).toEqual({ count: 3, isMore: true });
+  });
+
+  test("destinations and reasons of death are summed up", async () => {
+    await using world = await open();
+    await fill(world);
+    const survey = await world.store.survey();
+    expect(await survey.destinations({ withinS: 10, atMost: 9 })).toEqual([
+      { deliver_to: "b", waiting: 2, running: 0, delivered: 0, failed: 1, delay_s: null },
+      { deliver_to: "seat-1", waiting: 0, running: 1, delivered: 8, failed: 0, delay_s: 10 },
+    ]);
+    expect(await survey.destinations({ withinS: 20, atMost: 2 })).toMatchObject([
+      {},
+      { failed: 3 },
+    ]);
+    expect(await survey.deadExamples()).toEqual([
+      { reason: "max_attempts", seq: 1, deliver_to: "seat-1", last_error: "exit 1" },
+      { reason: "rejected", seq: 5, deliver_to: "b", last_error: "refused" },
+    ]);
+  });
+
+  test("a change is foreseen as its dry run counts it", async () => {
+    await using world = await open();
+    await fill(world);
+    const route = { from: "here", into: "there", name: "there" };
+    await world.store.setAside([17], { ...OPERATOR, route, which: [17] });
+    const survey = await world.store.survey();
+    const retry = { verb: "retry", gapS: 0, expiresInS: null } as const;
+    const { changed: to } = await survey.foresee({ selection: {}, change: retry });
+    expect(Object.fromEntries(to)).toEqual({ "seat-1": 2, b: 2, [LONG_NAME]: 1 });
+    const cases: readonly Pick<ManyTerms, "selection" | "change">[] = [
+      ...SELECTIONS.map((selection) => ({ selection, change: retry })),
+      { selection: {}, change: { ...retry, expiresInS: 60 } },
+      { selection: {}, change: { verb: "cancel" } },
+      { selection: { status: STATUSES }, change: { verb: "purge", force: false } },
+      { selection: { status: STATUSES }, change: { verb: "purge", force: true } },
+    ];
+    for (const terms of cases) {
+      const { changed, refused } = await survey.foresee(terms);
+      const step = await world.store.changeMany({ ...terms, ...OPERATOR, dryRun: true }).next();
+      const total = changed.values().reduce((sum, each) => sum + each, 0);
+      expect(step).toMatchObject({ changed: total, refused, done: true });
+    }
+  });
+
+  test("the shifts of runners that have ended are kept for a week", async () => {
+    await using world = await open();
+    const enter = { once: false, version: "1.2.3", path: "/bin", gone: [] };
+    await world.claim({}, { holder: "lives", enter });
+    for (const holder of ["a", "b", "c"]) {
+      await world.claim({}, { holder, enter });
+      await world.pass(DAY_S);
+      await world.store.leave(holder);
+      await world.pass(3 * DAY_S);
+    }
+    await world.claim({}, { holder: "cron", enter: { ...enter, once: true } });
+    expect(await (await world.store.survey()).shifts()).toEqual([
+      { from: T0 + 4 * DAY_S, until: T0 + 5 * DAY_S },
+      { from: T0 + 8 * DAY_S, until: T0 + 9 * DAY_S },
+      { from: T0 + 12 * DAY_S, until: T0 + 12 * DAY_S },
+    ]);
+    expect((await world.store.runners()).ended?.holder).toBe("c");
+  });
+});

@@ -1,4 +1,58 @@
-/** Starts the page. */
-import { render } from "preact";
+/** Chooses the view that the address names, and puts around it what all views share. */
+import { useLayoutEffect, useState } from "preact/hooks";
+import { type Place, placeOf } from "./address.ts";
+import { Dialogue, type Done } from "./dialogue.tsx";
+import { Header } from "./header.tsx";
+import { MessageView } from "./message/message.tsx";
+import { MessagesView } from "./messages/messages.tsx";
+import { focusContent, useSearch } from "./navigation.tsx";
+import { OverviewView } from "./overview/overview.tsx";
+import { Steering } from "./parts/remedies.tsx";
+import { useConnection } from "./server/hooks.ts";
+import { DoneBanner, NeedsToken, StoppedBanner } from "./states.tsx";
+import type { Step } from "./steps.ts";
 
-render(<h1>outbox</h1>, document.body);
+export function App() {
+  const search = useSearch();
+  const place = placeOf(search);
+  const { state, isReadOnly } = useConnection();
+  const [step, setStep] = useState<Step | null>(null);
+  const [done, setDone] = useState<Done | null>(null);
+
+  useLayoutEffect(() => {
+    setStep(null);
+    setDone(null);
+  }, [search]);
+
+  const closeDialogue = (result: Done | null) => {
+    setStep(null);
+    setDone(result);
+    // The button that opened the dialogue may go away with its messages.
+    if (result !== null) focusContent();
+  };
+  const closeBanner = () => {
+    setDone(null);
+    focusContent();
+  };
+
+  if (state === "refused") return <NeedsToken />;
+  return (
+    <Steering.Provider value={{ isReadOnly, propose: state === "open" ? setStep : null }}>
+      <Header view={place.view} isReadOnly={isReadOnly} />
+      {state === "stopped" && <StoppedBanner />}
+      <div class={state}>
+        <ViewOf place={place} />
+      </div>
+      <div role="status" class="report">
+        {done && <DoneBanner done={done} onClose={closeBanner} />}
+      </div>
+      {step && <Dialogue step={step} onClose={closeDialogue} />}
+    </Steering.Provider>
+  );
+}
+
+function ViewOf({ place }: { place: Place }) {
+  if (place.view === "overview") return <OverviewView range={place.range} />;
+  if (place.view === "message") return <MessageView key={place.id} id={place.id} />;
+  return <MessagesView filter={place.filter} after={place.after} />;
+}

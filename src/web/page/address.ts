@@ -1,0 +1,70 @@
+/**
+ * Reads and writes the addresses of the views. They differ only in the query, so a proxy may serve
+ * the page under any path.
+ */
+import type { Range, Terms } from "../shapes.ts";
+
+/** Flags of `ls` with their values. A flag may repeat. */
+export type Filter = readonly (readonly [name: string, value: string])[];
+
+export type Place =
+  | { readonly view: "overview"; readonly range: Range }
+  | { readonly view: "messages"; readonly filter: Filter; readonly after: string | null }
+  | { readonly view: "message"; readonly id: string };
+
+export const RANGES: readonly Range[] = ["hour", "day", "week"];
+
+/** Only these pass from an address to a change, so a link cannot smuggle in another flag. */
+const FILTER_NAMES = [
+  "status",
+  "source",
+  "kind",
+  "to",
+  "reason",
+  "dedup-key",
+  "ordering-key",
+  "since",
+  "before",
+];
+
+export function placeOf(search: string): Place {
+  const query = new URLSearchParams(search);
+  const id = query.get("id");
+  if (id) return { view: "message", id };
+  if (query.get("view") === "messages") {
+    const filter = [...query].filter(
+      ([name, value]) => FILTER_NAMES.includes(name) && value !== "",
+    );
+    return { view: "messages", filter, after: query.get("after") || null };
+  }
+  return { view: "overview", range: RANGES.find((range) => range === query.get("range")) ?? "day" };
+}
+
+export function listAddress(filter: Filter): string {
+  return `?${queryOf([["view", "messages"], ...filter])}`;
+}
+
+/** Returns the address of the message or the list that the terms name. */
+export function addressOf(terms: Terms): string {
+  const id = terms["id"];
+  return id === undefined ? listAddress(Object.entries(terms)) : `?${queryOf([["id", id]])}`;
+}
+
+/** Leaves colons and slashes as they are, because people read these addresses. */
+export function queryOf(filter: Filter): string {
+  const query = new URLSearchParams();
+  for (const [name, value] of filter) query.append(name, value);
+  return query.toString().replaceAll(/%3A|%2F/g, decodeURIComponent);
+}
+
+/** Returns the value of a flag, or "" unless it has exactly one. */
+export function onlyValue(filter: Filter, name: string): string {
+  const [first, second] = filter.filter(([each]) => each === name);
+  return first !== undefined && second === undefined ? first[1] : "";
+}
+
+/** Replaces all values of a flag. The empty value removes it. */
+export function withValue(filter: Filter, name: string, value: string): Filter {
+  const others = filter.filter(([each]) => each !== name);
+  return value === "" ? others : [...others, [name, value]];
+}

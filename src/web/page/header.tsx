@@ -1,0 +1,51 @@
+/** The line above every view. */
+import { useState } from "preact/hooks";
+import { addressOf, listAddress, type Place } from "./address.ts";
+import { focusContent, go, Link } from "./navigation.tsx";
+
+export function Header({ view, isReadOnly }: { view: Place["view"]; isReadOnly: boolean }) {
+  return (
+    <header class="top">
+      {/* This is no link, because whatever stands behind the # counts as a token. */}
+      <button type="button" class="skip" onClick={focusContent}>
+        Skip to the content
+      </button>
+      <b>outbox</b>
+      <nav class="tabs" aria-label="Views">
+        <Link to="./" isCurrent={view === "overview"}>
+          Overview
+        </Link>
+        <Link to={listAddress([])} isCurrent={view !== "overview"}>
+          Messages
+        </Link>
+      </nav>
+      {isReadOnly && <span class="note wide">read-only</span>}
+      <Search />
+    </header>
+  );
+}
+
+function Search() {
+  const [typed, setTyped] = useState("");
+  const find = (event: Event) => {
+    event.preventDefault();
+    if (typed.trim() === "") return;
+    focusContent();
+    go(addressOf({ id: typed.trim() }));
+    setTyped("");
+  };
+  return (
+    <form role="search" onSubmit={find}>
+      <input
+        type="search"
+        name="id"
+        aria-label="Find a message by its number or id"
+        placeholder="Number or id"
+        autocomplete="off"
+        spellcheck={false}
+        value={typed}
+        onInput={(event) => setTyped(event.currentTarget.value)}
+      />
+    </form>
+  );
+}

@@ -1,0 +1,99 @@
+/** The attempts of a message on a time line, and what each of them printed. */
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { shortDuration } from "../../../core/duration.ts";
+import type { Attempt, Message } from "../../shapes.ts";
+import { Clipped, Stored, Time } from "../parts/text.tsx";
+import { Section } from "../parts/view.tsx";
+import { age, counted, lastLine, momentOf } from "../words.ts";
+
+export function Attempts({ message }: { message: Message }) {
+  const { attempts, attempt, maxAttempts, now } = message;
+  return (
+    <Section title="Attempts" aside={`${attempt} of ${maxAttempts}`}>
+      {attempts.length === 0 ? (
+        <p class="soft">{attempt === 0 ? "None." : "None was recorded."}</p>
+      ) : (
+        <>
+          <TimeLine message={message} />
+          <ol class="attempts">
+            {attempts.toReversed().map((each, index) => (
+              <Item
+                key={`${each.number} ${each.startedAt}`}
+                attempt={each}
+                isLatest={index === 0}
+                now={now}
+              />
+            ))}
+          </ol>
+        </>
+      )}
+    </Section>
+  );
+}
+
+/** The scale is true, because the growing gaps explain the backoff better than words. */
+function TimeLine({ message }: { message: Message }) {
+  const { status, createdAt, updatedAt, dueAt, attempts, now } = message;
+  const isUnderWay = status === "pending" || status === "delivering";
+  const reached = isUnderWay ? now : updatedAt;
+  const next = status === "pending" && dueAt !== null && dueAt > now ? dueAt : null;
+  const spanS = Math.max(0.001, (next ?? reached) - createdAt);
+  const x = (at: number) => `${Math.min(1, Math.max(0, (at - createdAt) / spanS)) * 100}%`;
+  const ending = isUnderWay ? "now" : momentOf(reached, now);
+  return (
+    <svg
+      class="time-line"
+      role="img"
+      aria-label={`${counted(attempts.length, "attempt")} in ${age(reached - createdAt)}`}
+    >
+      <line x2={x(reached)} y1={12} y2={12} />
+      <line y1={6} y2={18} />
+      <line x1={x(reached)} x2={x(reached)} y1={6} y2={18} />
+      {next !== null && <line class="ahead" x1={x(now)} x2="100%" y1={12} y2={12} />}
+      {next !== null && <circle class="waits" cx="100%" cy={12} r={4} />}
+      {attempts.map(({ startedAt, tone }, index) => (
+        <circle key={index} class={tone} cx={x(startedAt)} cy={12} r={5} />
+      ))}
+      <text y={36} dx={-4}>
+        sent in {momentOf(createdAt, now)}
+      </text>
+      <text x="100%" y={36} dx={4} text-anchor="end">
+        {next === null ? ending : `due ${momentOf(next, now)}`}
+      </text>
+    </svg>
+  );
+}
+
+function Item({ attempt, isLatest, now }: { attempt: Attempt; isLatest: boolean; now: number }) {
+  const { number, startedAt, tookMs, tone, result, head, tail } = attempt;
+  // An output that somebody reads stays open when the next attempt begins.
+  const [isOpen, setOpen] = useState(isLatest && head.trim().includes("\n"));
+  const output = useRef<HTMLPreElement>(null);
+  // What went wrong stands at the end of an output.
+  useLayoutEffect(() => {
+    if (output.current !== null) output.current.scrollTop = output.current.scrollHeight;
+  }, [isOpen]);
+  return (
+    <li>
+      <details open={isOpen} onToggle={(event) => setOpen(event.currentTarget.open)}>
+        <summary>
+          <b class="figure">{number}</b>
+          <Time at={startedAt} text={momentOf(startedAt, now)} />
+          <span class="figure">{tookMs !== null && shortDuration(tookMs)}</span>
+          <span class={tone}>
+            <Stored text={result} />
+          </span>
+          <span class="output soft">
+            <Clipped text={lastLine(tail || head)} />
+          </span>
+        </summary>
+        <pre ref={output} tabIndex={0} role="group" aria-label={`Output of attempt ${number}`}>
+          {head + tail === "" && <span class="soft">No output was recorded.</span>}
+          <Stored text={head} />
+          {tail !== "" && <span class="soft">{"\n\n… what lay between was not kept …\n\n"}</span>}
+          <Stored text={tail} />
+        </pre>
+      </details>
+    </li>
+  );
+}

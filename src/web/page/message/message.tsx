@@ -1,0 +1,148 @@
+/** One message: why it is where it is, what was tried, and what is in it. */
+import { escapeControls } from "../../../core/text.ts";
+import type { Message } from "../../shapes.ts";
+import { queryOf } from "../address.ts";
+import { RemedyButtons, RemedyCommands } from "../parts/remedies.tsx";
+import { Lines, Linked, Stored, Time } from "../parts/text.tsx";
+import { Section, View } from "../parts/view.tsx";
+import { useLive } from "../server/hooks.ts";
+import { counted, momentOf, statusWord } from "../words.ts";
+import { Attempts } from "./attempts.tsx";
+
+interface Props {
+  readonly message: Message;
+}
+
+export function MessageView({ id }: { id: string }) {
+  const live = useLive<Message>(`api/message?${queryOf([["id", id]])}`);
+  return (
+    <View title={`Message ${escapeControls(id)}`} live={live}>
+      {(message) => (
+        <>
+          <Reason message={message} />
+          <Attempts message={message} />
+          <div class="columns">
+            <Content message={message} />
+            <Particulars message={message} />
+          </div>
+          <History message={message} />
+          {message.audit.length > 0 && <Audit message={message} />}
+        </>
+      )}
+    </View>
+  );
+}
+
+function Reason({ message }: Props) {
+  const { status, tone, kind, to, why, then, said, remedies } = message;
+  return (
+    <header class="lead">
+      <p class="soft clipped">
+        <span class={tone}>{statusWord(status)}</span> · <Stored text={kind} /> to{" "}
+        <Stored text={to} />
+      </p>
+      <h1 id="why">
+        <Stored text={why} />
+      </h1>
+      <Lines of={then} />
+      {said !== null && (
+        <p class="output">
+          <Stored text={said} />
+        </p>
+      )}
+      <RemedyCommands of={remedies} />
+      <RemedyButtons of={remedies} subject="why" />
+    </header>
+  );
+}
+
+function Content({ message }: Props) {
+  return (
+    <Section title="Content">
+      <pre tabIndex={0} role="group" aria-label="Body">
+        <Stored text={message.body} />
+      </pre>
+      <details class="envelope">
+        <summary>Envelope, as the command gets it</summary>
+        <pre tabIndex={0} role="group" aria-label="Envelope">
+          <Stored text={message.envelope} />
+        </pre>
+      </details>
+    </Section>
+  );
+}
+
+function Particulars({ message }: Props) {
+  return (
+    <Section title="Particulars">
+      <dl class="particulars">
+        {message.fields.map(({ label, value, look }) => (
+          <div key={label}>
+            <dt class="soft">{label}</dt>
+            <dd>
+              <Linked text={value} look={look} />
+            </dd>
+          </div>
+        ))}
+      </dl>
+    </Section>
+  );
+}
+
+function History({ message: { history, now } }: Props) {
+  return (
+    <Section title="History" aside={counted(history.length, "move")}>
+      <Log heads={["Became", "Why"]} entries={history} now={now} />
+    </Section>
+  );
+}
+
+function Audit({ message: { audit, now } }: Props) {
+  const entries = audit.map(({ at, action, details, who }) => ({
+    at,
+    status: action,
+    what: details,
+    who,
+  }));
+  return (
+    <Section title="Audit">
+      <Log heads={["Action", "Details"]} entries={entries} now={now} />
+    </Section>
+  );
+}
+
+interface LogProps {
+  readonly heads: readonly [status: string, what: string];
+  readonly entries: Message["history"];
+  readonly now: number;
+}
+
+function Log({ heads, entries, now }: LogProps) {
+  return (
+    <table class="log">
+      <thead>
+        <tr>
+          {["Time", ...heads, "By"].map((head) => (
+            <th key={head}>{head}</th>
+          ))}
+        </tr>
+      </thead>
+      <tbody>
+        {entries.map(({ at, status, what, who }, index) => (
+          <tr key={index}>
+            <td>
+              <Time at={at} text={momentOf(at, now)} />
+            </td>
+            <td>{statusWord(status)}</td>
+            <td class="what">
+              <Stored text={what} />
+            </td>
+            <td class="who soft">
+              <Stored text={who} />
+            </td>
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}

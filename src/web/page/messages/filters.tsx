@@ -1,0 +1,147 @@
+/** The controls above the list. Every part of the filter shows in one of them, or as a chip. */
+import { useLayoutEffect, useState } from "preact/hooks";
+import { escapeControls } from "../../../core/text.ts";
+import type { Choice, Messages } from "../../shapes.ts";
+import { type Filter, listAddress, onlyValue, withValue } from "../address.ts";
+import { go, Link } from "../navigation.tsx";
+import { Clipped } from "../parts/text.tsx";
+import { cappedFigure, momentOf, statusWord } from "../words.ts";
+
+const STATUSES = ["pending", "delivering", "delivered", "acked", "dead_letter", "expired"];
+
+const SPANS: readonly Choice[] = [
+  { label: "last hour", value: "1h" },
+  { label: "last day", value: "1d" },
+  { label: "last week", value: "7d" },
+];
+
+/** A browser makes an open list as wide as its longest entry. */
+const MAX_LABEL_LENGTH = 80;
+
+export function StatusTabs({ filter, counts }: { filter: Filter; counts: Messages["counts"] }) {
+  const current = filter.some(([name]) => name === "status") ? onlyValue(filter, "status") : "all";
+  return (
+    <nav class="tabs statuses" aria-label="Status">
+      {["all", ...STATUSES].map((status) => {
+        const address = listAddress(withValue(filter, "status", status === "all" ? "" : status));
+        const count = counts[status];
+        return (
+          <Link key={status} to={address} isCurrent={status === current}>
+            {statusWord(status)} <span>{count ? cappedFigure(count) : 0}</span>
+          </Link>
+        );
+      })}
+    </nav>
+  );
+}
+
+interface Control {
+  readonly name: string;
+  readonly label: string;
+  /** Null if there are too many, so that the value must be typed. */
+  readonly choices: readonly Choice[] | null;
+}
+
+export function Filters({ filter, list }: { filter: Filter; list: Messages }) {
+  const controls = controlsOf(filter, list);
+  const isShown = (name: string) =>
+    name === "status"
+      ? STATUSES.includes(onlyValue(filter, name))
+      : controls.some((control) => control.name === name && valueIn(control, filter) !== "");
+  const chips = filter.filter(([name]) => !isShown(name));
+  return (
+    <div class="filters">
+      {controls.map((control) => {
+        const Field = control.choices === null ? TextField : ChoiceField;
+        const change = (value: string) => go(listAddress(withValue(filter, control.name, value)));
+        return (
+          <label key={control.name}>
+            <span class="note">{control.label}</span>
+            <Field {...control} value={valueIn(control, filter)} onChange={change} />
+          </label>
+        );
+      })}
+      {chips.map((term) => (
+        <Chip
+          key={term.join("=")}
+          text={termText(term, list)}
+          onRemove={() => go(listAddress(filter.filter((other) => other !== term)))}
+        />
+      ))}
+    </div>
+  );
+}
+
+function controlsOf(
+  filter: Filter,
+  { sources, kinds, destinations, reasons }: Messages,
+): Control[] {
+  const controls: Control[] = [
+    { name: "kind", label: "Kind", choices: kinds },
+    { name: "to", label: "Destination", choices: destinations },
+    { name: "since", label: "Last moved", choices: SPANS },
+  ];
+  if (sources.length > 1) {
+    const choices = sources.map((value) => ({ label: value, value }));
+    controls.push({ name: "source", label: "Source", choices });
+  }
+  if (onlyValue(filter, "status") === "dead_letter")
+    controls.push({ name: "reason", label: "Reason", choices: reasons });
+  return controls;
+}
+
+/** Returns "" if the control cannot show what the filter says. */
+function valueIn({ name, choices }: Control, filter: Filter): string {
+  const value = onlyValue(filter, name);
+  const fits = choices?.some((choice) => choice.value === value) ?? escapeControls(value) === value;
+  return fits ? value : "";
+}
+
+function termText([name, value]: Filter[number], { now }: Messages): string {
+  const isEpoch = ["since", "before"].includes(name) && /^\d{9,11}(\.\d{1,9})?$/.test(value);
+  return `${name.replace("-", " ")}: ${isEpoch ? momentOf(Number(value), now) : escapeControls(value)}`;
+}
+
+interface FieldProps extends Control {
+  readonly value: string;
+  readonly onChange: (value: string) => void;
+}
+
+function ChoiceField({ name, choices, value, onChange }: FieldProps) {
+  return (
+    <select name={name} value={value} onChange={(event) => onChange(event.currentTarget.value)}>
+      <option value="">any</option>
+      {choices?.map((choice) => (
+        <option key={choice.value} value={choice.value}>
+          {choice.label.slice(0, MAX_LABEL_LENGTH)}
+        </option>
+      ))}
+    </select>
+  );
+}
+
+/** Keeps what is typed to itself until Enter, so that news from the server cannot erase it. */
+function TextField({ name, value, onChange }: FieldProps) {
+  const [typed, setTyped] = useState(value);
+  useLayoutEffect(() => setTyped(value), [value]);
+  return (
+    <input
+      name={name}
+      placeholder="any"
+      spellcheck={false}
+      value={typed}
+      onInput={(event) => setTyped(event.currentTarget.value)}
+      onChange={(event) => onChange(event.currentTarget.value)}
+    />
+  );
+}
+
+function Chip({ text, onRemove }: { text: string; onRemove: () => void }) {
+  return (
+    <button type="button" class="chip" onClick={onRemove}>
+      <span class="spoken">Remove the filter </span>
+      <Clipped text={text} />
+      <span aria-hidden="true">×</span>
+    </button>
+  );
+}

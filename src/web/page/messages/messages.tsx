@@ -1,0 +1,83 @@
+/** Lists messages by the filters of `ls`. They stand in the address, so a view can be sent. */
+import type { Messages } from "../../shapes.ts";
+import { type Filter, listAddress, queryOf, withValue } from "../address.ts";
+import { focusContent, Link } from "../navigation.tsx";
+import { StepButtons } from "../parts/remedies.tsx";
+import { Troubles } from "../parts/troubles.tsx";
+import { View } from "../parts/view.tsx";
+import { useLive } from "../server/hooks.ts";
+import { stepsFor } from "../steps.ts";
+import { cappedFigure, counted } from "../words.ts";
+import { Filters, StatusTabs } from "./filters.tsx";
+import { Table } from "./table.tsx";
+
+export function MessagesView({ filter, after }: { filter: Filter; after: string | null }) {
+  const page = withValue(filter, "after", after ?? "");
+  const pathUpto = (top: string) => `api/messages?${queryOf(withValue(page, "upto", top))}`;
+  // Once there are rows, newer messages wait behind a button and do not push them down.
+  const live = useLive<Messages>(pathUpto(""), ({ rows, top }) =>
+    rows.length > 0 && after === null ? pathUpto(top) : null,
+  );
+  const showNewer = () => {
+    live.restart();
+    focusContent();
+  };
+  return (
+    <View title="Messages" live={live}>
+      {(list) => (
+        <>
+          <h1 class="spoken">Messages</h1>
+          <StatusTabs filter={filter} counts={list.counts} />
+          <Filters filter={filter} list={list} />
+          <Troubles of={list.troubles} />
+          <Summary filter={filter} list={list} onNewer={showNewer} />
+          {list.rows.length > 0 && <Table key={live.path} {...list} />}
+          {list.total.count === 0 && <NoMatch isFiltered={filter.length > 0} />}
+          <nav class="pages" aria-label="Pages">
+            {after !== null && <Link to={listAddress(filter)}>Newest</Link>}
+            {list.next !== null && (
+              <Link key={after} to={listAddress(withValue(filter, "after", list.next))}>
+                Older
+              </Link>
+            )}
+          </nav>
+        </>
+      )}
+    </View>
+  );
+}
+
+function Summary({
+  filter,
+  list,
+  onNewer,
+}: {
+  filter: Filter;
+  list: Messages;
+  onNewer: () => void;
+}) {
+  const { total, newer } = list;
+  return (
+    <div class="title summary">
+      <h2 id="total">
+        {total.isMore && "More than "}
+        {counted(total.count, "message")}
+      </h2>
+      {newer.count > 0 && (
+        <button type="button" class="quiet" onClick={onNewer}>
+          {cappedFigure(newer)} newer
+        </button>
+      )}
+      {total.count > 0 && <StepButtons of={stepsFor(filter)} subject="total" />}
+    </div>
+  );
+}
+
+function NoMatch({ isFiltered }: { isFiltered: boolean }) {
+  if (!isFiltered) return <p class="no-match">There are no messages.</p>;
+  return (
+    <p class="no-match">
+      No message matches. <Link to={listAddress([])}>Show all</Link>
+    </p>
+  );
+}

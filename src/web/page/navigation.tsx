@@ -1,0 +1,59 @@
+/** Goes from view to view without loading the page again. */
+import type { ComponentChildren } from "preact";
+import { useLayoutEffect, useState } from "preact/hooks";
+
+/** Remembers how far the reader had scrolled, for the way back. */
+export function go(address: string, { keepsScroll = false } = {}): void {
+  if (new URL(address, location.href).href === location.href) return;
+  history.replaceState({ top: scrollY }, "");
+  history.pushState({ top: keepsScroll ? scrollY : 0 }, "", address);
+  dispatchEvent(new PopStateEvent("popstate"));
+}
+
+/** Does what a browser does after loading. It cannot know when our content has come. */
+export function arrive(): void {
+  const state = history.state as { top: number } | null;
+  if (state === null) return;
+  scrollTo(0, state.top);
+  if (document.activeElement === document.body) focusContent();
+}
+
+export function focusContent(): void {
+  document.querySelector("main")?.focus({ preventScroll: true });
+}
+
+/** Returns the query of the address, and follows it. */
+export function useSearch(): string {
+  const [search, setSearch] = useState(location.search);
+  useLayoutEffect(() => {
+    const read = () => setSearch(location.search);
+    addEventListener("popstate", read);
+    return () => removeEventListener("popstate", read);
+  }, []);
+  return search;
+}
+
+/** With a modifier, a key or a click belongs to the browser. */
+export function hasModifier(event: MouseEvent | KeyboardEvent): boolean {
+  return event.metaKey || event.ctrlKey || event.shiftKey || event.altKey;
+}
+
+interface LinkProps {
+  readonly to: string;
+  readonly isCurrent?: boolean;
+  readonly keepsScroll?: boolean;
+  readonly children: ComponentChildren;
+}
+
+export function Link({ to, isCurrent = false, keepsScroll = false, children }: LinkProps) {
+  const follow = (event: MouseEvent) => {
+    if (hasModifier(event)) return;
+    event.preventDefault();
+    go(to, { keepsScroll });
+  };
+  return (
+    <a href={to} onClick={follow} aria-current={isCurrent ? "page" : undefined}>
+      {children}
+    </a>
+  );
+}

@@ -1,0 +1,174 @@
+/** Draws the figures as strips over one time axis. The pointer or the arrow keys choose a time. */
+import { useState } from "preact/hooks";
+import type { Figures } from "../../shapes.ts";
+import { addressOf } from "../address.ts";
+import { go, hasModifier, Link } from "../navigation.tsx";
+import { figure, minuteOf, weekdayOf } from "../words.ts";
+import { gapsOf, heightsOf, type Series, ticksOf } from "./scale.ts";
+
+const LABELS: Readonly<Record<Series, string>> = {
+  waiting: "Waiting",
+  delivered: "Delivered",
+  failed: "Failed attempts",
+  died: "Died",
+  expired: "Expired",
+};
+
+const KEY_STEPS: Readonly<Record<string, number>> = {
+  ArrowLeft: -1,
+  ArrowRight: 1,
+  PageDown: -8,
+  PageUp: 8,
+  Home: -Infinity,
+  End: Infinity,
+};
+
+export function Chart({ figures }: { figures: Figures }) {
+  const [chosen, setChosen] = useState<number | null>(null);
+  const shown = chosen === null ? figures.totals : figures.buckets[chosen];
+  const hint = "Point at a time for its figures, click for its messages.";
+  return (
+    <div class="chart">
+      <ul class="totals">
+        {seriesOf(figures).map((series) => (
+          <li key={series}>
+            <Link to={addressOf(figures.looks[series])}>
+              {LABELS[series]} <Total count={shown?.[series] ?? null} />
+            </Link>
+          </li>
+        ))}
+      </ul>
+      <Plot figures={figures} chosen={chosen} onChoose={setChosen} />
+      <p class="caption note">
+        <span>{chosen === null ? hint : periodOf(figures, chosen)}</span>
+        {figures.buckets.includes(null) && <span class="legend">nothing recorded</span>}
+      </p>
+    </div>
+  );
+}
+
+function Total({ count }: { count: number | null }) {
+  return count ? <b>{figure(count)}</b> : <span class="soft">{count ?? "–"}</span>;
+}
+
+interface PlotProps {
+  readonly figures: Figures;
+  /** The index of a bucket. */
+  readonly chosen: number | null;
+  readonly onChoose: (index: number | null) => void;
+}
+
+function Plot({ figures, chosen, onChoose }: PlotProps) {
+  const { buckets, from, stepS } = figures;
+  const last = buckets.length - 1;
+  const within = (index: number) => Math.min(last, Math.max(0, index));
+  const indexUnder = (event: MouseEvent) => {
+    const { left, width } = (event.currentTarget as Element).getBoundingClientRect();
+    return within(Math.floor(((event.clientX - left) / width) * buckets.length));
+  };
+  const open = (index: number) => {
+    const since = Math.round(from + index * stepS);
+    go(addressOf({ since: String(since), before: String(since + stepS) }));
+  };
+  const press = (event: KeyboardEvent) => {
+    if (event.key === "Enter") open(chosen ?? last);
+    if (event.key === "Escape") onChoose(null);
+    const step = KEY_STEPS[event.key];
+    if (step === undefined || hasModifier(event)) return;
+    event.preventDefault();
+    onChoose(within((chosen ?? buckets.length) + step));
+  };
+  return (
+    <div
+      class="plot"
+      role="slider"
+      tabIndex={0}
+      aria-label="Time in the chart"
+      aria-valuemin={0}
+      aria-valuemax={last}
+      aria-valuenow={chosen ?? last}
+      aria-valuetext={spoken(figures, chosen ?? last)}
+      onKeyDown={press}
+      onPointerMove={(event) => onChoose(indexUnder(event))}
+      onPointerLeave={() => onChoose(null)}
+      onBlur={() => onChoose(null)}
+      onClick={(event) => open(indexUnder(event))}
+    >
+      {seriesOf(figures).map((series) => (
+        <Strip key={series} buckets={buckets} series={series} chosen={chosen} />
+      ))}
+      <Axis {...figures} />
+    </div>
+  );
+}
+
+interface StripProps {
+  readonly buckets: Figures["buckets"];
+  readonly series: Series;
+  readonly chosen: number | null;
+}
+
+function Strip({ buckets, series, chosen }: StripProps) {
+  // What waits is a level, so its bars join to an area.
+  const inset = series === "waiting" ? 0 : 0.1;
+  const bars = heightsOf(buckets, series).map((height, index) =>
+    height === 0 ? "" : `M${index + inset} 100v${-height}H${index + 1 - inset}V100Z`,
+  );
+  return (
+    <svg
+      class={`strip ${series}`}
+      viewBox={`0 0 ${buckets.length} 100`}
+      preserveAspectRatio="none"
+      aria-hidden="true"
+    >
+      {gapsOf(buckets).map(({ start, length }) => (
+        <rect key={start} class="gap" x={start} width={length} height={100} />
+      ))}
+      {chosen !== null && <rect class="cursor" x={chosen} width={1} height={100} />}
+      <path d={bars.join("")} />
+    </svg>
+  );
+}
+
+function Axis({ range, from, stepS, buckets }: Figures) {
+  const spanS = buckets.length * stepS;
+  const write = range === "week" ? weekdayOf : minuteOf;
+  // A label at the very end would reach beyond the chart.
+  const ticks = ticksOf(range, { from, to: from + spanS * 0.92 });
+  return (
+    <svg class="axis" aria-hidden="true">
+      {ticks.map((tick) => {
+        const x = `${((tick - from) / spanS) * 100}%`;
+        return (
+          <g key={tick}>
+            <line x1={x} x2={x} y2={5} />
+            <text x={x} y={18}>
+              {write(tick)}
+            </text>
+          </g>
+        );
+      })}
+    </svg>
+  );
+}
+
+/** Most outboxes let nothing expire, and need no strip for it. */
+function seriesOf({ totals }: Figures): readonly Series[] {
+  return (Object.keys(LABELS) as Series[]).filter(
+    (each) => each !== "expired" || totals.expired > 0,
+  );
+}
+
+function periodOf({ range, from, stepS }: Figures, index: number): string {
+  const start = from + index * stepS;
+  const day = range === "hour" ? "" : `${weekdayOf(start)}, `;
+  return `${day}${minuteOf(start)} to ${minuteOf(start + stepS)}`;
+}
+
+function spoken(figures: Figures, index: number): string {
+  const bucket = figures.buckets[index];
+  const counts = bucket
+    ? seriesOf(figures).map((each) => `${LABELS[each].toLowerCase()} ${bucket[each] ?? "unknown"}`)
+    : ["nothing recorded"];
+  return `${periodOf(figures, index)}: ${counts.join(", ")}`;
+}

@@ -1,0 +1,77 @@
+/** The first view. It says whether a person is needed, and what for. */
+import type { Figures, Overview, Range, Remedy } from "../../shapes.ts";
+import { RANGES } from "../address.ts";
+import { Link } from "../navigation.tsx";
+import { Command } from "../parts/command.tsx";
+import { Stored } from "../parts/text.tsx";
+import { Troubles } from "../parts/troubles.tsx";
+import { Section, View } from "../parts/view.tsx";
+import { useLive } from "../server/hooks.ts";
+import { Chart } from "./chart.tsx";
+import { DeadLetters, Destinations } from "./tables.tsx";
+
+export function OverviewView({ range }: { range: Range }) {
+  const live = useLive<Overview>(`api/overview?range=${range}`);
+  return (
+    <View title="Overview" live={live}>
+      {(overview) => <Content {...overview} />}
+    </View>
+  );
+}
+
+function Content(overview: Overview) {
+  const { state, headline, line, troubles, firstSteps, figures } = overview;
+  return (
+    <>
+      <header class="lead">
+        <h1 aria-live="polite">
+          <Stored text={headline} />
+        </h1>
+        <p>
+          <Stored text={line} />
+        </p>
+      </header>
+      <Troubles of={troubles} />
+      {state === "fresh" && <FirstSteps of={firstSteps} />}
+      {state !== "fresh" && figures !== null && (
+        <>
+          <FiguresByTime figures={figures} />
+          <div class="columns">
+            <Destinations of={overview.destinations} hasMore={overview.hasMoreDestinations} />
+            <DeadLetters of={overview.dead} />
+          </div>
+        </>
+      )}
+    </>
+  );
+}
+
+function FiguresByTime({ figures }: { figures: Figures }) {
+  const ranges = (
+    <nav class="ranges" aria-label="Range of the chart">
+      {RANGES.map((range) => (
+        <Link key={range} to={`?range=${range}`} isCurrent={range === figures.range} keepsScroll>
+          {range}
+        </Link>
+      ))}
+    </nav>
+  );
+  return (
+    <Section title={`Last ${figures.range}`} aside={ranges}>
+      <Chart key={figures.range} figures={figures} />
+    </Section>
+  );
+}
+
+function FirstSteps({ of }: { of: readonly Remedy[] }) {
+  return (
+    <ol class="first-steps">
+      {of.map(({ label, command, isCopyable }) => (
+        <li key={command}>
+          <h2>{label}</h2>
+          <Command text={command} isCopyable={isCopyable} />
+        </li>
+      ))}
+    </ol>
+  );
+}

@@ -1,0 +1,56 @@
+/** The geometry of the chart. A bucket is 1 wide, and a strip is 100 high. */
+import type { Bucket, Figures, Range } from "../../shapes.ts";
+
+export type Series = keyof Bucket;
+
+/** With a lower top, a single message on a quiet day would fill its strip. */
+const LOWEST_TOP = 10;
+const LOWEST_MARK = 8;
+
+/**
+ * Returns the height of each bucket in a strip. All strips have one scale, or three failures would
+ * look like a disaster. Only a backlog that exceeds it gets its own, so it cannot flatten the rest.
+ */
+export function heightsOf(buckets: Figures["buckets"], series: Series): readonly number[] {
+  const values = buckets.map((bucket) => bucket?.[series] ?? 0);
+  const moves = buckets.flatMap((bucket) =>
+    bucket === null ? [] : [bucket.delivered, bucket.failed, bucket.died, bucket.expired],
+  );
+  const top = Math.max(LOWEST_TOP, ...moves, ...values);
+  return values.map((value) => (value === 0 ? 0 : Math.max(LOWEST_MARK, (value * 100) / top)));
+}
+
+export interface Gap {
+  readonly start: number;
+  readonly length: number;
+}
+
+/** Returns each run of buckets in which nothing was recorded. */
+export function gapsOf(buckets: Figures["buckets"]): readonly Gap[] {
+  return buckets.flatMap((bucket, start) => {
+    if (bucket !== null || buckets[start - 1] === null) return [];
+    const length = buckets.slice(start).findIndex((later) => later !== null);
+    return [{ start, length: length === -1 ? buckets.length - start : length }];
+  });
+}
+
+const TICK_MINUTES: Readonly<Record<Range, number>> = { hour: 10, day: 180, week: 1_440 };
+/** Every zone differs from UTC by a multiple of this. */
+const PROBE_S = 300;
+
+/** Returns the round times of the reader's clock, also where summer time begins or ends. */
+export function ticksOf(
+  range: Range,
+  { from, to }: { from: number; to: number },
+  minuteOfDay = localMinuteOfDay,
+): readonly number[] {
+  const ticks: number[] = [];
+  for (let at = Math.ceil(from / PROBE_S) * PROBE_S; at < to; at += PROBE_S)
+    if (minuteOfDay(at) % TICK_MINUTES[range] === 0) ticks.push(at);
+  return ticks;
+}
+
+function localMinuteOfDay(at: number): number {
+  const date = new Date(at * 1_000);
+  return date.getHours() * 60 + date.getMinutes();
+}

@@ -1,0 +1,92 @@
+/** The two tables below the chart: who gets the messages, and what has died. */
+import type { Dead, Destination } from "../../shapes.ts";
+import { useSteadyRows } from "../parts/steady_rows.ts";
+import { Clipped, Linked, Stored } from "../parts/text.tsx";
+import { Section } from "../parts/view.tsx";
+import { figure } from "../words.ts";
+
+const keyOf = ({ source, to }: Destination) => `${source}:${to}`;
+
+export function Destinations({ of, hasMore }: { of: readonly Destination[]; hasMore: boolean }) {
+  const { rows, handlers } = useSteadyRows(of, keyOf);
+  if (of.length === 0)
+    return (
+      <Section title="Destinations">
+        <p class="soft">None in this time.</p>
+      </Section>
+    );
+  return (
+    <Section title="Destinations" aside={`${hasMore ? "the first " : ""}${of.length}`}>
+      <table class="destinations">
+        <thead>
+          <tr>
+            <th class="to">Destination</th>
+            <th class="figure">Waiting</th>
+            <th class="figure wide">Running</th>
+            <th class="figure">Delivered</th>
+            <th class="figure">Failed</th>
+            <th class="figure wide">Delay</th>
+            <th class="state">State</th>
+          </tr>
+        </thead>
+        <tbody {...handlers}>
+          {rows.map(({ row }) => (
+            <DestinationRow key={keyOf(row)} row={row} />
+          ))}
+        </tbody>
+      </table>
+      <p class="note">Delivered, failed and delay are those of a destination's latest messages.</p>
+    </Section>
+  );
+}
+
+function DestinationRow({ row }: { row: Destination }) {
+  // Zero is a dash, so that the other figures stand out.
+  const dash = <span class="soft">–</span>;
+  const cell = (count: number) => (count === 0 ? dash : figure(count));
+  return (
+    <tr>
+      <th scope="row" class="to" title={row.to}>
+        {row.source !== null && <span class="soft">{row.source}: </span>}
+        <Linked text={row.to} look={row.look} />
+      </th>
+      <td class="figure">{cell(row.waiting)}</td>
+      <td class="figure wide">{cell(row.running)}</td>
+      <td class="figure">{cell(row.delivered)}</td>
+      <td class="figure">{cell(row.failed)}</td>
+      <td class="figure wide">{row.delay ?? dash}</td>
+      <td class={`state ${row.tone}`}>
+        <Stored text={row.state} />
+      </td>
+    </tr>
+  );
+}
+
+export function DeadLetters({ of }: { of: readonly Dead[] }) {
+  if (of.length === 0)
+    return (
+      <Section title="Dead letters">
+        <p class="soft">None.</p>
+      </Section>
+    );
+  return (
+    <Section title="Dead letters" aside={figure(of.reduce((sum, { count }) => sum + count, 0))}>
+      <ul class="dead-letters">
+        {of.map(({ why, count, newest, example, look }) => (
+          <li key={JSON.stringify(look)}>
+            <b class="figure">{figure(count)}</b>
+            <div>
+              <Linked text={why} look={look} />
+              <span class="soft">, last {newest}</span>
+              {example !== null && (
+                <p class="soft">
+                  <Clipped text={example} />
+                </p>
+              )}
+            </div>
+          </li>
+        ))}
+      </ul>
+    </Section>
+  );
+}

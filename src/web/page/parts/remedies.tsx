@@ -1,0 +1,60 @@
+/** Shows a remedy as a button if the page can apply it, and else as a command. */
+import { createContext } from "preact";
+import { useContext } from "preact/hooks";
+import type { Remedy } from "../../shapes.ts";
+import type { Step } from "../steps.ts";
+import { Command } from "./command.tsx";
+import { Stored } from "./text.tsx";
+
+export const Steering = createContext<{
+  readonly isReadOnly: boolean;
+  /** Opens the dialogue. Null while the server is away. */
+  readonly propose: ((step: Step) => void) | null;
+}>({ isReadOnly: true, propose: null });
+
+/** @param subject the id of the element that tells a screen reader what the buttons are about */
+export function StepButtons({ of, subject }: { of: readonly Step[]; subject: string }) {
+  const { isReadOnly, propose } = useContext(Steering);
+  if (isReadOnly || of.length === 0) return null;
+  return (
+    <div class="buttons">
+      {of.map((step) => (
+        <button
+          type="button"
+          key={step.label}
+          disabled={propose === null}
+          aria-haspopup="dialog"
+          aria-describedby={subject}
+          onClick={() => propose?.(step)}
+        >
+          {step.label}…
+        </button>
+      ))}
+    </div>
+  );
+}
+
+export function RemedyButtons({ of, subject }: { of: readonly Remedy[]; subject: string }) {
+  const steps = of.flatMap(({ label, verb, terms }) =>
+    verb === null ? [] : [{ label, verb, terms: Object.entries(terms) }],
+  );
+  return <StepButtons of={steps} subject={subject} />;
+}
+
+export function RemedyCommands({ of }: { of: readonly Remedy[] }) {
+  const { isReadOnly } = useContext(Steering);
+  const remedies = of.filter(({ verb }) => isReadOnly || verb === null);
+  if (remedies.length === 0) return null;
+  return (
+    <ul class="commands">
+      {remedies.map(({ label, command, isCopyable }) => (
+        <li key={command}>
+          <span class="soft">
+            <Stored text={label} />
+          </span>
+          <Command text={command} isCopyable={isCopyable} />
+        </li>
+      ))}
+    </ul>
+  );
+}

@@ -1,0 +1,58 @@
+/** Shows text that others have written, and times. */
+import type { Terms } from "../../shapes.ts";
+import { addressOf } from "../address.ts";
+import { Link } from "../navigation.tsx";
+import { fullTimeOf } from "../words.ts";
+
+/** How the server writes out a control character. */
+const ESCAPE = /(\\x[\da-f]{2}|\\u\{[\da-f]{1,6}\})/;
+
+/** Keeps the direction of a stored text from reordering its neighbours, or its own escapes. */
+export function Stored({ text }: { text: string }) {
+  const parts = text.split(ESCAPE).map((part, index) =>
+    index % 2 === 0 ? (
+      part
+    ) : (
+      <bdi key={index} class="soft">
+        {part}
+      </bdi>
+    ),
+  );
+  return <bdi dir="ltr">{parts}</bdi>;
+}
+
+/** Takes one line at most. Pointing at it shows the rest. */
+export function Clipped({ text }: { text: string }) {
+  return (
+    <span class="clipped" title={text}>
+      <Stored text={text} />
+    </span>
+  );
+}
+
+/** Leads to the messages that the text speaks of, if there are any. */
+export function Linked({ text, look }: { text: string; look: Terms | null }) {
+  const stored = <Stored text={text} />;
+  return look === null ? stored : <Link to={addressOf(look)}>{stored}</Link>;
+}
+
+export function Lines({ of }: { of: readonly string[] }) {
+  return (
+    <>
+      {of.map((line, index) => (
+        <p key={index}>
+          <Stored text={line} />
+        </p>
+      ))}
+    </>
+  );
+}
+
+/** Pointing at it shows the full date and time. */
+export function Time({ at, text }: { at: number; text: string }) {
+  return (
+    <time dateTime={new Date(at * 1_000).toISOString()} title={fullTimeOf(at)}>
+      {text}
+    </time>
+  );
+}

@@ -1,0 +1,47 @@
+/** Lists what is in the way, each with its reason and its remedies. */
+import { useId } from "preact/hooks";
+import type { Trouble } from "../../shapes.ts";
+import { RemedyButtons, RemedyCommands } from "./remedies.tsx";
+import { Linked, Stored } from "./text.tsx";
+
+export function Troubles({ of }: { of: readonly Trouble[] }) {
+  if (of.length === 0) return null;
+  return (
+    <ul class="troubles" aria-label="Troubles">
+      {of.map((trouble) => (
+        <Item key={identityOf(trouble)} trouble={trouble} />
+      ))}
+    </ul>
+  );
+}
+
+/** The sentence changes with its figures. If it were the key, a button would lose the focus. */
+function identityOf({ look, why }: Trouble): string {
+  return JSON.stringify(look ?? why.replaceAll(/\d/g, ""));
+}
+
+function Item({ trouble }: { trouble: Trouble }) {
+  const { tone, why, then, said, look, remedies } = trouble;
+  const id = useId();
+  return (
+    <li class={tone}>
+      <h2 id={id}>
+        <Linked text={why} look={look} />
+      </h2>
+      <div class="reason">
+        {then !== "" && (
+          <p>
+            <Stored text={then} />
+          </p>
+        )}
+        {said !== null && (
+          <p class="output soft" title={said}>
+            <Stored text={said} />
+          </p>
+        )}
+        <RemedyCommands of={remedies} />
+      </div>
+      <RemedyButtons of={remedies} subject={id} />
+    </li>
+  );
+}

@@ -1,0 +1,73 @@
+/** The frame of a view: its title, its sections, and what stands there if it has no content. */
+import type { ComponentChildren } from "preact";
+import { useId, useLayoutEffect } from "preact/hooks";
+import { listAddress } from "../address.ts";
+import { arrive, Link } from "../navigation.tsx";
+import type { Failure } from "../server/connection.ts";
+import { type Live, useConnection } from "../server/hooks.ts";
+import { capitalized } from "../words.ts";
+import { Stored } from "./text.tsx";
+
+export function useTitle(title: string): void {
+  useLayoutEffect(() => {
+    document.title = `${title} – outbox`;
+  }, [title]);
+}
+
+interface ViewProps<T> {
+  readonly title: string;
+  readonly live: Live<T>;
+  readonly children: (value: T) => ComponentChildren;
+}
+
+export function View<T>({ title, live, children }: ViewProps<T>) {
+  const { path, value, failure, isLoading } = live;
+  const isOpen = useConnection().state === "open";
+  useTitle(title);
+  useLayoutEffect(arrive, [path]);
+  return (
+    <main tabIndex={-1} aria-label={title} aria-busy={isLoading}>
+      {value !== null && failure !== null && isOpen && (
+        <p class="outdated blocked" role="alert">
+          This may be out of date: <Stored text={failure.text} />
+        </p>
+      )}
+      {value === null ? <NoContent failure={failure} /> : children(value)}
+    </main>
+  );
+}
+
+function NoContent({ failure }: { failure: Failure | null }) {
+  if (failure === null) return <p class="loading soft">Reading…</p>;
+  return (
+    <header class="lead">
+      <h1>{failure.status === 404 ? "There is no such message" : "This cannot be shown"}</h1>
+      <p>
+        <Stored text={capitalized(failure.text)} />
+      </p>
+      <p>
+        <Link to={listAddress([])}>Show all messages</Link>
+      </p>
+    </header>
+  );
+}
+
+interface SectionProps {
+  readonly title: string;
+  /** Stands beside the title. */
+  readonly aside?: ComponentChildren;
+  readonly children: ComponentChildren;
+}
+
+export function Section({ title, aside, children }: SectionProps) {
+  const id = useId();
+  return (
+    <section aria-labelledby={id}>
+      <div class="title">
+        <h2 id={id}>{title}</h2>
+        {aside}
+      </div>
+      {children}
+    </section>
+  );
+}

@@ -1,0 +1,107 @@
+/** Asks the server, and listens to it while somebody looks. */
+import type { Frame } from "../../shapes.ts";
+import { Token } from "./token.ts";
+
+export interface Failure {
+  /** The HTTP status. Null if no answer of our server has come. */
+  readonly status: number | null;
+  readonly text: string;
+}
+
+export type Answer<T> =
+  | { readonly value: T; readonly failure: null }
+  | { readonly value: null; readonly failure: Failure };
+
+const RETRY_MS = 2_000;
+/** The server speaks every five seconds. A tunnel that has died just stays silent. */
+const SILENCE_MS = 30_000;
+
+/** Dispatches `state` when a public field changes, and `news` when the views should ask again. */
+class Connection extends EventTarget {
+  /** `refused`: the token is wrong or missing. */
+  state: "open" | "stopped" | "refused" = "open";
+  isReadOnly = false;
+  private readonly token = new Token();
+  /** Ends the current request for events. */
+  private listening = new AbortController();
+  /** Starts the next request for events. */
+  private timer: number | undefined;
+
+  async start(): Promise<void> {
+    const listen = () => void this.listen();
+    await this.token.find(listen);
+    document.addEventListener("visibilitychange", listen);
+    listen();
+  }
+
+  /** Never rejects. */
+  async ask<T>(path: string, method = "GET"): Promise<Answer<T>> {
+    try {
+      const response = await fetch(path, { method, headers: this.token.headers() });
+      const body = (await response.json()) as T & { error?: string };
+      if (response.ok) return { value: body, failure: null };
+      return {
+        value: null,
+        failure: { status: response.status, text: body.error ?? response.statusText },
+      };
+    } catch {
+      return { value: null, failure: { status: null, text: "the server does not answer" } };
+    }
+  }
+
+  refreshViews(): void {
+    this.dispatchEvent(new Event("news"));
+  }
+
+  noteFrame({ isReadOnly }: Frame): void {
+    if (isReadOnly === this.isReadOnly) return;
+    this.isReadOnly = isReadOnly;
+    this.dispatchEvent(new Event("state"));
+  }
+
+  private async listen(): Promise<void> {
+    this.listening.abort();
+    clearTimeout(this.timer);
+    if (document.hidden) return;
+    this.listening = new AbortController();
+    const { signal } = this.listening;
+    const ending = await this.readEvents(signal).catch(() => "stopped" as const);
+    if (signal.aborted) return;
+    clearTimeout(this.timer);
+    this.enter(ending);
+    if (ending === "refused") this.token.noteRefused();
+    else this.listenAgainAfter(RETRY_MS);
+  }
+
+  /** Uses `fetch`, because an EventSource cannot send the token. Every event means the same. */
+  private async readEvents(signal: AbortSignal): Promise<"stopped" | "refused"> {
+    this.listenAgainAfter(SILENCE_MS);
+    const response = await fetch("api/events", { headers: this.token.headers(), signal });
+    if (response.status === 401) return "refused";
+    if (!response.ok || response.body === null) return "stopped";
+    this.token.noteAccepted();
+    this.enter("open");
+    const events = response.body.getReader();
+    while (!(await events.read()).done) {
+      this.listenAgainAfter(SILENCE_MS);
+      this.refreshViews();
+    }
+    return "stopped";
+  }
+
+  private listenAgainAfter(ms: number): void {
+    clearTimeout(this.timer);
+    this.timer = window.setTimeout(() => {
+      this.enter("stopped");
+      void this.listen();
+    }, ms);
+  }
+
+  private enter(state: Connection["state"]): void {
+    if (state === this.state) return;
+    this.state = state;
+    this.dispatchEvent(new Event("state"));
+  }
+}
+
+export const connection = new Connection();

@@ -1,0 +1,66 @@
+/** Gives components what the server says, and keeps it fresh. */
+import { useLayoutEffect, useState } from "preact/hooks";
+import type { Frame } from "../../shapes.ts";
+import { connection, type Failure } from "./connection.ts";
+import { oneAtATime } from "./one_at_a_time.ts";
+
+export function useConnection(): Pick<typeof connection, "state" | "isReadOnly"> {
+  const read = () => ({ state: connection.state, isReadOnly: connection.isReadOnly });
+  const [fields, setFields] = useState(read);
+  useLayoutEffect(() => {
+    const update = () => setFields(read());
+    connection.addEventListener("state", update);
+    return () => connection.removeEventListener("state", update);
+  }, []);
+  return fields;
+}
+
+interface Loaded<T> {
+  /** What was asked for. Empty before the first answer. */
+  readonly path: string;
+  /** It stays while the next answer is on its way, and if asking for it again fails. */
+  readonly value: T | null;
+  readonly failure: Failure | null;
+}
+
+export interface Live<T> extends Loaded<T> {
+  /** Whether the answer to the current path has yet to come. */
+  readonly isLoading: boolean;
+  /** Asks as if for the first time. */
+  readonly restart: () => void;
+}
+
+/**
+ * Asks for a view, and again after every change.
+ * @param pin returns the path that replaces `path` from this answer on, or null for none yet
+ */
+export function useLive<T extends Frame>(path: string, pin?: (value: T) => string | null): Live<T> {
+  const [loaded, setLoaded] = useState<Loaded<T>>({ path: "", value: null, failure: null });
+  const [restarts, setRestarts] = useState(0);
+
+  useLayoutEffect(() => {
+    let isWanted = true;
+    let pinned: string | null = null;
+    let latest: T | null = null;
+    const load = oneAtATime(async () => {
+      if (!isWanted || document.hidden) return;
+      const { value, failure } = await connection.ask<T>(pinned ?? path);
+      // The connection finds a wrong token too, and the whole page then says so.
+      if (!isWanted || failure?.status === 401) return;
+      if (value !== null) {
+        connection.noteFrame(value);
+        pinned ??= pin?.(value) ?? null;
+      }
+      if (failure === null || failure.status === 404) latest = value;
+      setLoaded({ path, value: latest, failure });
+    });
+    load();
+    connection.addEventListener("news", load);
+    return () => {
+      isWanted = false;
+      connection.removeEventListener("news", load);
+    };
+  }, [path, restarts]);
+
+  return { ...loaded, isLoading: loaded.path !== path, restart: () => setRestarts(restarts + 1) };
+}

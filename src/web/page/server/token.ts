@@ -1,0 +1,90 @@
+/**
+ * Keeps the token of this tab, and shares it with other tabs of the same address. A cookie would
+ * do that too, but it would go to every port of the loopback.
+ */
+
+const NAME = `outbox token ${location.pathname}`;
+/** A tab posts this to ask for a token. Everything else on the channel is a token. */
+const REQUEST = "?";
+/** A new tab waits so long for the others. A later answer still counts. */
+const PATIENCE_MS = 250;
+
+export class Token {
+  /** Null if there is none. A server on a socket needs none. */
+  private value: string | null = null;
+  /** Only a token that has worked goes to other tabs. */
+  private hasWorked = false;
+  /** A hidden tab may still offer the token of an earlier server. */
+  private readonly refused = new Set<string | null>();
+  private readonly channel = new BroadcastChannel(NAME);
+  private onNew = () => {};
+
+  /** Looks in the address, in this tab and in the others. `onNew` tells of each later token. */
+  async find(onNew: () => void): Promise<void> {
+    this.channel.addEventListener("message", ({ data }) => this.hear(String(data)));
+    addEventListener("hashchange", () => this.takeFromAddress());
+    this.value = storage()?.getItem(NAME) ?? null;
+    this.takeFromAddress();
+    if (this.value === null)
+      await new Promise<void>((resolve) => {
+        this.onNew = resolve;
+        setTimeout(resolve, PATIENCE_MS);
+        this.post(REQUEST);
+      });
+    this.onNew = onNew;
+  }
+
+  headers(): Record<string, string> {
+    return this.value === null ? {} : { authorization: `Bearer ${this.value}` };
+  }
+
+  noteAccepted(): void {
+    this.hasWorked = true;
+    this.offer();
+  }
+
+  noteRefused(): void {
+    this.hasWorked = false;
+    this.refused.add(this.value);
+    this.post(REQUEST);
+  }
+
+  /** Removes the token from the address, so that the address can be shown and sent. */
+  private takeFromAddress(): void {
+    const given = location.hash.slice(1);
+    if (given === "") return;
+    history.replaceState(history.state, "", location.pathname + location.search);
+    this.keep(given);
+  }
+
+  private hear(message: string): void {
+    if (message === REQUEST) this.offer();
+    else if (!this.hasWorked && message !== this.value && !this.refused.has(message))
+      this.keep(message);
+  }
+
+  private keep(value: string): void {
+    this.value = value;
+    this.hasWorked = false;
+    storage()?.setItem(NAME, value);
+    this.onNew();
+  }
+
+  private offer(): void {
+    if (this.hasWorked && this.value !== null) this.post(this.value);
+  }
+
+  private post(message: string): void {
+    // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a channel takes none
+    this.channel.postMessage(message);
+  }
+}
+
+/** A browser that blocks all cookies also throws here. The token then lasts until a reload. */
+function storage(): Storage | null {
+  try {
+    return sessionStorage;
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,52 @@
+/** The changes that the page proposes. The server decides what each of them would do. */
+import type { Preview, Verb } from "../change_shapes.ts";
+import { type Filter, onlyValue } from "./address.ts";
+
+export interface Step {
+  readonly label: string;
+  readonly verb: Verb;
+  readonly terms: Filter;
+}
+
+const HOLD_SCOPES = ["to", "kind", "ordering-key"];
+
+/** Returns the buttons above a list. Each acts on the whole filter, not on the rows that show. */
+export function stepsFor(filter: Filter): readonly Step[] {
+  const step = (label: string, verb: Verb, terms = filter): Step => ({ label, verb, terms });
+  const purge = step("Delete", "purge");
+  switch (onlyValue(filter, "status")) {
+    case "pending":
+      return [step("Send now", "retry"), ...holdOf(filter), step("Cancel", "cancel")];
+    case "dead_letter":
+    case "cancelled":
+      return [step("Send again", "retry"), purge];
+    case "expired":
+      return [step("Send again", "retry", [...filter, ["expires-in", "1d"]]), purge];
+    case "delivered":
+    case "acked":
+      return [purge];
+    default:
+      return filter.some(([name]) => HOLD_SCOPES.includes(name)) ? holdOf(filter) : [];
+  }
+}
+
+/** A hold knows fewer flags than a filter. There is none if it would have to ignore one. */
+function holdOf(filter: Filter): readonly Step[] {
+  const terms = filter.filter(([name]) => name !== "status");
+  const scope = terms.filter(([name]) => name !== "source");
+  if (!scope.every(([name]) => HOLD_SCOPES.includes(name) && onlyValue(scope, name) !== ""))
+    return [];
+  return [
+    { label: "Hold", verb: "hold", terms: scope.length > 0 ? terms : [...terms, ["all", ""]] },
+  ];
+}
+
+/** Whoever deletes several messages types their number, and so has read it. */
+export function needsNumber({ isFinal, count }: Pick<Preview, "isFinal" | "count">): boolean {
+  return isFinal && count > 1;
+}
+
+/** Accepts the number with or without the marks between its thousands. */
+export function isNumberOf(typed: string, count: number): boolean {
+  return typed.replaceAll(/[\s,]/g, "") === String(count);
+}

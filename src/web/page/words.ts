@@ -1,0 +1,55 @@
+/** Writes figures and times. Times are epoch seconds, and show in the reader's own zone. */
+import { shortDuration } from "../../core/duration.ts";
+import type { Count } from "../shapes.ts";
+
+/** Puts a thin space between the thousands. */
+export function figure(count: number): string {
+  return count.toLocaleString("en").replaceAll(",", "\u202f");
+}
+
+export function counted(count: number, noun: string): string {
+  return `${figure(count)} ${noun}${count === 1 ? "" : "s"}`;
+}
+
+/** A plus says that the server has stopped counting. */
+export function cappedFigure({ count, isMore }: Count): string {
+  return `${figure(count)}${isMore ? "+" : ""}`;
+}
+
+export function statusWord(status: string): string {
+  return status.replace("_", " ");
+}
+
+export function capitalized(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}
+
+/** Leaves out the seconds after a minute, or a column of ages would never stand still. */
+export function age(seconds: number): string {
+  if (seconds < 1) return "0s";
+  return shortDuration((seconds - (seconds % (seconds < 60 ? 1 : 60))) * 1_000);
+}
+
+export function lastLine(text: string): string {
+  return text.trimEnd().split("\n").at(-1) ?? "";
+}
+
+function timeWriter(options: Intl.DateTimeFormatOptions): (at: number) => string {
+  const format = new Intl.DateTimeFormat("en-GB", options);
+  return (at) => format.format(at * 1_000);
+}
+
+export const minuteOf = timeWriter({ timeStyle: "short" });
+export const weekdayOf = timeWriter({ weekday: "short", day: "numeric" });
+export const fullTimeOf = timeWriter({ dateStyle: "medium", timeStyle: "long" });
+const secondOf = timeWriter({ timeStyle: "medium" });
+const dayOf = timeWriter({ day: "numeric", month: "short" });
+const dateOf = timeWriter({ dateStyle: "medium" });
+
+const HALF_YEAR_S = 182 * 86_400;
+
+/** Names the day unless it is today, and the year if one could mistake it. */
+export function momentOf(at: number, now: number): string {
+  if (dateOf(at) === dateOf(now)) return secondOf(at);
+  return `${Math.abs(now - at) > HALF_YEAR_S ? dateOf(at) : dayOf(at)} ${secondOf(at)}`;
+}

@@ -23,7 +23,7 @@ import {
 import { SettingsError } from "../settings/mistakes.ts";
 import type { Store } from "../store/store.ts";
 import type { Runners } from "../store/runners.ts";
-import type { DeadLetters, Figures, Happened, Samples } from "../store/view.ts";
+import type { DeadLetters, Figures, Happened, Samples, WaitingGroup } from "../store/view.ts";
 import type { Args } from "./args.ts";
 import { isDatabaseKnown } from "./context.ts";
 import { namingByPath, type Source } from "./database.ts";
@@ -59,6 +59,8 @@ export interface SourceFacts {
 export interface Content {
   readonly figures: Figures;
   readonly happened: Pick<Samples, "hour" | "day" | "week">;
+  readonly series: Samples["series"];
+  readonly groups: readonly WaitingGroup[];
   readonly deadLetters: readonly DeadLetters[];
   readonly runners: Runners;
   readonly deliverer: Deliverer;
@@ -75,6 +77,14 @@ export interface FactsTerms {
   readonly shown?: View["shown"];
   /** How long to wait for a locked source; by default, as long as every other command. */
   readonly busyMs?: number;
+  /** Opens a source for some work, if the caller has its own way to do that. */
+  readonly read?: (source: Source, work: (store: Store) => Promise<Read>) => Promise<Read>;
+}
+
+/** What a source that answers adds to the facts. */
+interface Read {
+  readonly content: Content;
+  readonly troubles: readonly Trouble[];
 }
 
 export async function gatherFacts(args: Args, io: Io, asked: FactsTerms): Promise<Facts> {
@@ -122,7 +132,7 @@ export async function gatherFacts(args: Args, io: Io, asked: FactsTerms): Promis
 /** If the settings do not tell the database for certain, `enqueue` refuses too. */
 const NOTHING_STORED = "No message is stored and no runner starts before this is corrected.";
 
-function wrongSettings(
+export function wrongSettings(
   wrong: OutboxError,
   runner: "at work" | "none" | "unknown",
   view: View,
@@ -152,7 +162,7 @@ async function factsOf(
   source: Source,
   onlooker: Onlooker,
   isOnly: boolean,
-  { allowNetworkFs, busyMs }: FactsTerms,
+  { allowNetworkFs, busyMs, read }: FactsTerms,
 ): Promise<SourceFacts> {
   const { io } = onlooker;
   const { path, naming } = source;
@@ -162,10 +172,9 @@ async function factsOf(
   // The database is opened read-only, so that a full or read-only disk does not prevent it.
   const usual = existingTerms(source, io);
   const terms = { ...usual, readOnly: true, busyMs: busyMs ?? usual.busyMs } as const;
+  const work = (store: Store): Promise<Read> => contentOf(store, source, onlooker, isOnly);
   try {
-    const { content, troubles } = await withStore(terms, io, (store) =>
-      contentOf(store, source, onlooker, isOnly),
-    );
+    const { content, troubles } = await (read?.(source, work) ?? withStore(terms, io, work));
     return { source, content, error: null, troubles: [...diskTroubles, ...troubles] };
   } catch (caught) {
     if (!(caught instanceof OutboxError)) throw caught;
@@ -182,7 +191,7 @@ async function factsOf(
  * Returns the error for a missing database whose directory is missing too. Only the default
  * directory is made by the first message. Any other may be on a disk that is not mounted.
  */
-function unmounted({ kind }: OutboxError, { path, isDefault }: Source): OutboxError | null {
+export function unmounted({ kind }: OutboxError, { path, isDefault }: Source): OutboxError | null {
   const directory = dirname(path);
   if (kind !== "no" || isDefault || isAddress(path) || existsSync(directory)) return null;
   const what = `database ${path}: there is no directory ${directory}`;
@@ -194,7 +203,7 @@ async function contentOf(
   { naming, name, path }: Source,
   onlooker: Onlooker,
   isOnly: boolean,
-): Promise<{ readonly content: Content; readonly troubles: readonly Trouble[] }> {
+): Promise<Read> {
   const { view, runners, deliverer, faults, around } = await lookAround(store, naming, onlooker);
   const groups = await store.waitingGroups(faults.groups);
   const surroundings = await around(groups.map(({ first }) => first));
@@ -203,7 +212,7 @@ async function contentOf(
   const seenAt = seen !== null && seen > view.now - DAY_S ? seen : null;
   const died = diedTrouble(await store.newDeaths(DAY_S), seenAt, isOnly, view);
   const figures = await store.figures();
-  const { hour, day, week } = await store.samples();
+  const { series, ...happened } = await store.samples();
   const coming = withClaimed(await store.waiting(), surroundings);
   const keeping = new Set(groups.map(({ first }) => first.held_by));
   const idle = [...surroundings.holds]
@@ -225,13 +234,22 @@ async function contentOf(
     nextDueAt:
       isLater && coming.due === 0 ? await byOwnClock(coming.nextDueAt, store, onlooker.io) : null,
   };
-  const happened = { hour, day, week };
   const deadLetters = await store.deadLetters();
   const health = await store.health();
   const server =
     health === null ? [] : serverTroubles(health, { path, source: isOnly ? null : name });
   return {
-    content: { figures, happened, deadLetters, runners, deliverer, now: view.now, totals },
+    content: {
+      figures,
+      happened,
+      series,
+      groups,
+      deadLetters,
+      runners,
+      deliverer,
+      now: view.now,
+      totals,
+    },
     troubles: [...troubles, ...server],
   };
 }

@@ -36,7 +36,8 @@ export async function* readChunks(
   }
   let chunk: Listing[] = [];
   let left = page.limit === 0 ? Number.POSITIVE_INFINITY : page.limit;
-  for await (const listing of merged(sources, page)) {
+  const lists = sources.map((source) => rowsOf(source, page));
+  for await (const listing of merged(lists, page)) {
     if (left === 0) break;
     left -= 1;
     chunk.push(listing);
@@ -68,11 +69,13 @@ async function* chunksOf(
  * Merges the lists of all databases. Each time, it yields the oldest of their next rows, or the
  * newest if the page begins with the newest.
  */
-async function* merged(sources: readonly OpenSource[], page: AskedPage): AsyncGenerator<Listing> {
-  const lists = sources.map((source) => rowsOf(source, page));
-  const heads = await Promise.all(lists.map((list) => list.next()));
+export async function* merged<L extends Listing>(
+  lists: readonly (AsyncIterator<L, undefined> | Iterator<L, undefined>)[],
+  page: Pick<Page, "oldestFirst">,
+): AsyncGenerator<L> {
+  const heads = await Promise.all(lists.map(async (list) => list.next()));
   for (;;) {
-    let first: { readonly at: number; readonly listing: Listing } | null = null;
+    let first: { readonly at: number; readonly listing: L } | null = null;
     for (const [at, { done, value }] of heads.entries()) {
       if (done === true) continue;
       const [one, other] = [value.createdAt, first?.listing.createdAt];

@@ -2,6 +2,7 @@
 import type { DispatchRef } from "../core/dispatch.ts";
 import { type GivenRef, type Naming, readRef, refOf } from "../core/ref.ts";
 import type { Store } from "../store/store.ts";
+import type { Found } from "../store/view.ts";
 import type { Args } from "./args.ts";
 import { lenientSettings } from "./context.ts";
 import { databaseOf, namingOf, type Source } from "./database.ts";
@@ -119,10 +120,14 @@ async function placesOf({ ref }: GivenRef, sources: readonly OpenSource[]): Prom
   for (const source of sources) {
     const found = ref === null ? null : await source.store.find(ref);
     if (found === null) continue;
-    const isLeaving = (found.hold?.moving_to ?? null) !== null;
-    (isLeaving ? leaving : places).push(source);
+    (isLeaving(found) ? leaving : places).push(source);
   }
   return places.length > 0 ? places : leaving;
+}
+
+/** Whether `outbox move` has set this message aside for another database. */
+export function isLeaving({ hold }: Found): boolean {
+  return (hold?.moving_to ?? null) !== null;
 }
 
 /** Asks for a source, because several databases have this message: one is a copy of another. */

@@ -167,14 +167,19 @@ function causeOfAll(cause: Cause, { count, first }: Group, around: Around): Caus
 export function merged(troubles: readonly Trouble[]): readonly Trouble[] {
   const found = new Map<string, Trouble>();
   for (const each of troubles) {
-    const { cause, remedies } = each;
-    const name = JSON.stringify([cause?.named ?? each.why, remedies]);
+    const { cause } = each;
+    const name = troubleKey(each);
     const before = found.get(name);
     const count = each.count + (before?.count ?? 0);
     const why = cause === null ? each.why : `${waiting(count)}: ${cause.named}`;
     found.set(name, { ...(before ?? each), count, why });
   }
   return [...found.values()];
+}
+
+/** Returns the same text for troubles that are merged. */
+export function troubleKey({ cause, why, remedies }: Trouble): string {
+  return JSON.stringify([cause?.named ?? why, remedies]);
 }
 
 /** Dead letters with the same reason and destination. */

@@ -29,10 +29,17 @@ interface Surroundings {
 
 export async function inProcess(
   args: readonly string[],
-  { cwd, env, stdin = "", terminal, clock = hostClock, stop, onOut }: Surroundings,
+  surroundings: Surroundings,
 ): Promise<Result> {
   const written = { stdout: "", stderr: "" };
-  const io: Io = {
+  return { code: await runCommandLine(args, ioIn(surroundings, written)), ...written };
+}
+
+export function ioIn(
+  { cwd, env, stdin = "", terminal, clock = hostClock, stop, onOut }: Surroundings,
+  written = { stdout: "", stderr: "" },
+): Io {
+  return {
     env,
     cwd,
     uid: process.getuid?.() ?? 0,
@@ -66,7 +73,6 @@ export async function inProcess(
       };
     },
   };
-  return { code: await runCommandLine(args, io), ...written };
 }
 
 /**

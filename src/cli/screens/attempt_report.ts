@@ -1,6 +1,49 @@
 /** Reads how an attempt ended from the history of a message. */
 import type { Transition } from "../../core/dispatch.ts";
+import { shortReason } from "../../core/lifecycle.ts";
 import { nested } from "../dispatch_json.ts";
+
+/** One run of the command for the message. */
+export interface Attempt {
+  readonly number: string;
+  /** Epoch seconds. */
+  readonly startedAt: number;
+  /** Null if it is still running, or if unknown. */
+  readonly tookMs: number | null;
+  readonly result: string;
+  /** The beginning of its output, and the end. `tail` is empty if `head` has all of it. */
+  readonly head: string;
+  readonly tail: string;
+}
+
+/** Each claim begins an attempt, and the next transition has its result. */
+export function attemptsOf(history: readonly Transition[], isRunning: boolean): readonly Attempt[] {
+  return history.flatMap((claim, at) => {
+    if (shortReason(claim.reason_code) !== "attempt") return [];
+    const { attempt } = reportOf(claim);
+    const end = history[at + 1];
+    const begun = {
+      number: typeof attempt === "number" ? String(attempt) : "?",
+      startedAt: claim.created_at,
+      head: "",
+      tail: "",
+    };
+    if (end === undefined)
+      return { ...begun, tookMs: null, result: isRunning ? "runs" : "unknown" };
+    // The command never started: its runner was stopped, or the command is missing.
+    if (["released", "config_fault"].includes(shortReason(end.reason_code))) return [];
+    const report = reportOf(end);
+    if (typeof report.duration_ms !== "number")
+      return { ...begun, tookMs: null, result: "unknown" };
+    return {
+      ...begun,
+      tookMs: report.duration_ms,
+      result: resultOf(report, end),
+      head: typeof report.head === "string" ? report.head : "",
+      tail: typeof report.tail === "string" ? report.tail : "",
+    };
+  });
+}
 
 /** The metadata of a transition. Other programs may write there too, so every type is checked. */
 export interface Report {

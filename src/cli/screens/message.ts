@@ -2,14 +2,12 @@
  * Formats a message for a terminal: first its explanation, then as many details as there is room
  * for. The last lines name what was left out.
  */
-import { reportOf, resultOf } from "./attempt_report.ts";
+import { type Attempt, attemptsOf } from "./attempt_report.ts";
 import { inLocalTime, lasting, whenText } from "../../core/causes.ts";
 import { ahead } from "../../core/causes.ts";
-import type { Transition } from "../../core/dispatch.ts";
 import { shortDuration } from "../../core/duration.ts";
 import { rawBody } from "../../core/envelope.ts";
 import { compactJson } from "../../core/json.ts";
-import { shortReason } from "../../core/lifecycle.ts";
 import { commandFor } from "../../core/ref.ts";
 import { escapeControls, firstLine } from "../../core/text.ts";
 import type { Found } from "../../store/view.ts";
@@ -29,7 +27,7 @@ const USUAL_ROWS = 24;
 export function messageScreen({ row, history }: Found, view: PageView): string {
   const { terminal } = view;
   const attempts = attemptsOf(history, view.explained.is === "running");
-  const output = attempts.at(-1)?.output ?? [];
+  const output = attempts.slice(-1).flatMap(linesOf);
   const end = output.length > 1 ? output.slice(-OUTPUT_LINES) : [];
   const blocks = [[...explanationLines(view.explained, terminal)], fieldLines(row, view)];
   const taken = blocks.reduce((sum, lines) => sum + lines.length + 1, 0) - 1;
@@ -46,9 +44,10 @@ export function messageScreen({ row, history }: Found, view: PageView): string {
   if (end.length > 0)
     blocks.push(["The end of its last output:", ...end.map((line) => saidLine(line, terminal))]);
   const hidden = attempts.length - shown.length;
-  const lines = attempts.reduce((sum, each) => sum + each.output.length, 0);
+  const lines = attempts.reduce((sum, each) => sum + linesOf(each).length, 0);
   // The table has one line of output for each attempt.
-  const left = lines - Math.max(end.length, shown.filter((each) => each.output.length > 0).length);
+  const left =
+    lines - Math.max(end.length, shown.filter((each) => linesOf(each).length > 0).length);
   blocks.push([
     `Left out: ${[
       ...(hidden > 0 ? [count(hidden, "attempt")] : []),
@@ -89,48 +88,8 @@ function expiryText({ expires_at, status }: Found["row"], view: PageView): strin
   return expires_at > view.now ? `${when}, in ${ahead(expires_at, view)}` : when;
 }
 
-/** One run of the command for the message. */
-interface Attempt {
-  readonly number: string;
-  /** Epoch seconds. */
-  readonly startedAt: number;
-  /** Null if it is still running, or if unknown. */
-  readonly tookMs: number | null;
-  readonly result: string;
-  /** The lines of its output that were kept. */
-  readonly output: readonly string[];
-}
-
-/** Each claim begins an attempt, and the next transition has its result. */
-function attemptsOf(history: readonly Transition[], isRunning: boolean): readonly Attempt[] {
-  return history.flatMap((claim, at) => {
-    if (shortReason(claim.reason_code) !== "attempt") return [];
-    const { attempt } = reportOf(claim);
-    const end = history[at + 1];
-    const begun = {
-      number: typeof attempt === "number" ? String(attempt) : "?",
-      startedAt: claim.created_at,
-      output: [],
-    };
-    if (end === undefined)
-      return { ...begun, tookMs: null, result: isRunning ? "runs" : "unknown" };
-    // The command never started: its runner was stopped, or the command is missing.
-    if (["released", "config_fault"].includes(shortReason(end.reason_code))) return [];
-    const report = reportOf(end);
-    if (typeof report.duration_ms !== "number")
-      return { ...begun, tookMs: null, result: "unknown" };
-    return {
-      ...begun,
-      tookMs: report.duration_ms,
-      result: resultOf(report, end),
-      output: [...linesOf(report.head), ...linesOf(report.tail)],
-    };
-  });
-}
-
-function linesOf(output: unknown): readonly string[] {
-  if (typeof output !== "string") return [];
-  return output.split(/\r?\n/).filter((line) => line.trim() !== "");
+function linesOf({ head, tail }: Pick<Attempt, "head" | "tail">): readonly string[] {
+  return `${head}\n${tail}`.split(/\r?\n/).filter((line) => line.trim() !== "");
 }
 
 /** Rows for a blank line and the titles. */
@@ -145,12 +104,12 @@ const COLUMNS: readonly Column[] = [
 
 function attemptLines(attempts: readonly Attempt[], view: PageView): string[] {
   const isToday = attempts.every(({ startedAt }) => whenText(startedAt, view).length === 8);
-  const rows = attempts.map(({ number, startedAt, tookMs, result, output }) => [
+  const rows = attempts.map(({ number, startedAt, tookMs, result, ...output }) => [
     number,
     isToday ? inLocalTime(startedAt, view) : whenText(startedAt, view),
     tookMs === null ? "-" : shortDuration(tookMs),
     result,
-    firstLine(output.at(-1) ?? ""),
+    firstLine(linesOf(output).at(-1) ?? ""),
   ]);
   return table(COLUMNS, rows, view.terminal).trimEnd().split("\n");
 }

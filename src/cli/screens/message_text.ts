@@ -55,6 +55,17 @@ function section(title: string, lines: readonly string[], { terminal }: PageView
 }
 
 function rowLines(row: Found["row"], hold: Hold | null, view: PageView): readonly string[] {
+  return fieldsOf(row, hold, view).map(
+    ([label, value]) => `${INDENT}${label.padEnd(13)}${escapeControls(value)}`,
+  );
+}
+
+/** Returns the fields of a message that have a value. */
+export function fieldsOf(
+  row: Found["row"],
+  hold: Hold | null,
+  view: Pick<PageView, "now" | "zone">,
+): readonly (readonly [label: string, value: string])[] {
   const at = (epochS: number): string =>
     `${formatTime(epochS, view.zone)}, ${relative(epochS, view.now)}`;
   const isOpen = row.status === "pending" || row.status === "delivering";
@@ -80,7 +91,7 @@ function rowLines(row: Found["row"], hold: Hold | null, view: PageView): readonl
     holder: row.holder,
   };
   return Object.entries(fields).flatMap(([label, value]) =>
-    value === null ? [] : [`${INDENT}${label.padEnd(13)}${escapeControls(value)}`],
+    value === null ? [] : [[label, value] as const],
   );
 }
 
@@ -93,7 +104,7 @@ function holdText(
 }
 
 /** Returns the envelope, indented. `--json` has the exact text. */
-function envelopeLines(payload: string): readonly string[] {
+export function envelopeLines(payload: string): readonly string[] {
   const text = typeof nested(payload) === "string" ? payload : indentJson(payload);
   return text.split("\n").map(escapeControls);
 }

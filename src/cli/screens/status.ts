@@ -2,16 +2,11 @@
  * Draws the screen of `status`. On a terminal it leaves two rows free, for the command and the next
  * prompt. The last lines name what was left out.
  */
-import { death, lasting } from "../../core/causes.ts";
-import { hostsAtWork } from "../../core/deliverer.ts";
-import { delivererText, headline, runnersText, type Totals } from "../../core/overview.ts";
-import { runnerFlags } from "../../core/remedies.ts";
-import { escapeControls } from "../../core/text.ts";
 import { needsPerson, type Trouble } from "../../core/troubles.ts";
-import { parseHolder, standingOf } from "../../host.ts";
 import { type Content, type Facts, type SourceFacts, sumOf } from "../facts.ts";
 import type { Terminal } from "../io.ts";
 import { bold } from "../output.ts";
+import { deadByReason, firstSteps, headlineOf, whoDelivers } from "../summary.ts";
 import { remedyLines, troubleLines } from "./trouble_text.ts";
 import { type Column, table } from "./text_table.ts";
 
@@ -68,13 +63,16 @@ function screen(
   terminal: Terminal,
   command: string,
 ): readonly string[] {
-  if (facts.isFresh) return firstSteps(facts);
-  const { troubles, view } = facts;
+  if (facts.isFresh) return [headlineOf(facts).join(" "), "", ...remedyLines(firstSteps(facts))];
+  const { troubles } = facts;
   const read = facts.sources.flatMap(({ content }) => content ?? []);
-  const [first, rest] = headline(troubles, read.length === 0 ? null : totalsOf(read), view);
+  const [first, rest] = headlineOf(facts);
   const style = { columns: terminal.columns, color: terminal.color };
   const blocks = [
-    [`${terminal.color ? bold(first) : first}${rest === "" ? "" : ` ${rest}`}`, ...who(read)],
+    [
+      `${terminal.color ? bold(first) : first}${rest === "" ? "" : ` ${rest}`}`,
+      ...whoDelivers(read),
+    ],
     troubleLines(troubles.slice(0, parts.troubles), style, parts),
     parts.figures ? figureLines(facts.sources, terminal) : [],
     parts.dead ? deadLines(read, terminal) : [],
@@ -83,62 +81,6 @@ function screen(
   return blocks
     .filter((lines) => lines.length > 0)
     .flatMap((lines, at) => (at === 0 ? lines : ["", ...lines]));
-}
-
-/** Returns the commands that lead to a first delivery. For an outbox without any message. */
-function firstSteps({ hasSettings, view }: Facts): readonly string[] {
-  const { configFlag, naming } = view;
-  const steps = [
-    ...(hasSettings ? [] : [["Say what delivers", `outbox init${configFlag}`] as const]),
-    [
-      "Enqueue a message",
-      `outbox enqueue --kind test --to me --text hello${naming.flags}`,
-    ] as const,
-    ["Deliver it", `outbox run${runnerFlags(view)}`] as const,
-  ];
-  const count = hasSettings ? "Two" : "Three";
-  return [
-    `No message yet. ${count} commands deliver a first one.`,
-    "",
-    ...remedyLines(steps.map(([label, command]) => ({ label, command }))),
-  ];
-}
-
-function totalsOf(all: readonly Content[]): Totals {
-  const sum = (of: (totals: Totals) => number): number =>
-    all.reduce((total, { totals }) => total + of(totals), 0);
-  const waiting = all.filter(({ totals }) => totals.waiting > 0);
-  const nextDueAt = waiting.map(({ totals }) => totals.nextDueAt);
-  const isLater = nextDueAt.length > 0 && nextDueAt.every((at) => at !== null);
-  return {
-    waiting: sum((totals) => totals.waiting),
-    sending: sum(({ sending }) => sending),
-    due: sum(({ due }) => due),
-    held: sum(({ held }) => held),
-    dead: sum(({ dead }) => dead),
-    nextDueAt: isLater ? Math.min(...nextDueAt) : null,
-  };
-}
-
-/** Says who delivers. One runner serves all sources, so one source is enough. */
-function who(read: readonly Content[]): readonly string[] {
-  const team = read
-    .map(({ runners }) => hostsAtWork(runners, { standingOf, parseHolder }))
-    .find((hosts) => hosts.length > 1);
-  if (team !== undefined) return [escapeControls(runnersText(team))];
-  const found =
-    read.find(({ deliverer }) => deliverer.is === "running") ??
-    read.find(({ deliverer }) => deliverer.is === "cron") ??
-    read.find(hadRunner) ??
-    read[0];
-  if (found === undefined) return [];
-  const { deliverer, runners, now } = found;
-  return [escapeControls(delivererText(deliverer, runners.once?.claimed_at ?? null, { now }))];
-}
-
-/** Whether a runner was at work that has ended. */
-function hadRunner({ deliverer }: Content): boolean {
-  return deliverer.is === "none" && deliverer.last !== null;
 }
 
 /** Shows 0 as a dash, so that the other numbers stand out. */
@@ -186,25 +128,8 @@ function tableLines(
 }
 
 function deadLines(read: readonly Content[], terminal: Terminal): readonly string[] {
-  const reasons = Map.groupBy(
-    read.flatMap(({ deadLetters, now }) =>
-      deadLetters.map(({ reason, count, newest }) => ({ reason, count, ageS: now - newest })),
-    ),
-    ({ reason }) => reason,
-  );
-  if (reasons.size === 0) return [];
-  const rows = [...reasons]
-    .map(([reason, alike]) => ({
-      reason,
-      count: alike.reduce((sum, { count }) => sum + count, 0),
-      ageS: Math.min(...alike.map(({ ageS }) => ageS)),
-    }))
-    .toSorted((one, other) => other.count - one.count)
-    .map(({ reason, count, ageS }) => [
-      String(count),
-      death(reason),
-      `${lasting(0, { now: ageS })} ago`,
-    ]);
+  const rows = deadByReason(read).map(({ count, why, newest }) => [String(count), why, newest]);
+  if (rows.length === 0) return [];
   const columns: readonly Column[] = [
     { title: "DEAD", right: true },
     { title: "WHY", elastic: true },

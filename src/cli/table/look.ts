@@ -172,6 +172,7 @@ const web: CommandSpec = {
     origin: { kind: "string", value: "URL", about: "The address of the page at a reverse proxy" },
     open: { kind: "boolean", about: "Open the page in a browser" },
     "read-only": { kind: "boolean", about: "Refuse every change" },
+    ...NETWORK_FS,
   },
   excludes: [["port", "socket"]],
   examples: [

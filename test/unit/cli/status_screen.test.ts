@@ -88,6 +88,8 @@ function source(name: string, content: Partial<Content> | null): SourceFacts {
         dead_letters_total: [],
       },
       happened: { hour: happened(0, 0), day: happened(0, 0), week: happened(0, 0) },
+      series: [],
+      groups: [],
       deadLetters: [],
       runners: { running: [], ended: null, once: null },
       deliverer: AT_WORK,

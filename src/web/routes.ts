@@ -8,6 +8,10 @@ import { ChangePlans } from "./change_plans.ts";
 import { Events } from "./events.ts";
 import { pageIo } from "./page_io.ts";
 import type { Route } from "./server.ts";
+import { messageView } from "./views/message.ts";
+import { messagesView } from "./views/messages.ts";
+import { overviewView } from "./views/overview.ts";
+import { Reader } from "./views/reader.ts";
 
 export class Routes implements AsyncDisposable {
   /** By method and path. */
@@ -22,7 +26,11 @@ export class Routes implements AsyncDisposable {
       sourcesOf(args, io, (await lenientSettings(args, io)).settings);
     this.events = new Events(io, sources);
     this.plans = new ChangePlans(args, io, sources);
+    const reader = new Reader(args, io);
     this.byName = new Map<string, Route>([
+      ["GET api/overview", (query) => overviewView(reader, query)],
+      ["GET api/messages", (query) => messagesView(reader, query)],
+      ["GET api/message", (query) => messageView(reader, query)],
       ["GET api/events", async () => this.events.listen()],
       ["GET api/preview", (query, { signal }) => this.plans.preview(query, signal)],
       ["POST api/change", (query) => this.plans.change(query.get("plan") ?? "")],

@@ -10,11 +10,11 @@
  * server's machine. In all text, control characters are written out. Only terms and choices
  * have exact values, because they go back to the server.
  */
+import type { Verb } from "./change_shapes.ts";
 
 export type Range = "hour" | "day" | "week";
 /** `lost` is red and `blocked` is amber. `waits` is as intended, and `over` has ended. */
 export type Tone = "lost" | "blocked" | "waits" | "over";
-export type Verb = "retry" | "cancel" | "purge" | "hold" | "resume";
 /** `id` for one message, or flags by name. A flag without a value has "". */
 export type Terms = Readonly<Record<string, string>>;
 
@@ -138,7 +138,7 @@ export interface Row {
 
 export interface Count {
   readonly count: number;
-  /** Whether counting stopped early, so that there are more than `count`. */
+  /** Whether counting stopped early, so that there are at least `count`. */
   readonly isMore: boolean;
 }
 
@@ -157,7 +157,7 @@ export interface Messages extends Frame {
   /** Send it back as `upto`. Then new messages stay out of `rows`, and `newer` counts them. */
   readonly top: string;
   readonly newer: Count;
-  /** Send it as `after` for the next page. Null on the last page. */
+  /** Send it as `after` for the next page. Null on the last. A long search has short pages. */
   readonly next: string | null;
   /** Null if there are too many to offer. */
   readonly kinds: readonly Choice[] | null;

@@ -1,0 +1,86 @@
+/** The table of destinations: what waits for each, and whether anything gets through. */
+import type { Content } from "../../cli/facts.ts";
+import type { OpenSource } from "../../cli/open_sources.ts";
+import { type Onlooker, surroundingsOf } from "../../cli/surroundings.ts";
+import { causeOf } from "../../core/cause_of.ts";
+import { lasting } from "../../core/causes.ts";
+import { shortDuration } from "../../core/duration.ts";
+import { escapeControls } from "../../core/text.ts";
+import type { Store } from "../../store/store.ts";
+import type { Destination, Overview } from "../shapes.ts";
+import { scopeOf } from "./troubles.ts";
+
+const MOST_DESTINATIONS = 20;
+
+export async function destinationsOf(
+  source: OpenSource,
+  content: Content,
+  withinS: number,
+  onlooker: Onlooker,
+): Promise<readonly Destination[]> {
+  const survey = await source.store.survey();
+  const traffic = await survey.destinations({ withinS, atMost: MOST_DESTINATIONS + 1 });
+  const stateOf = await statesIn(source.store, content.now);
+  const abandoned = await abandonedIn(source, content, onlooker);
+  return traffic.map(({ deliver_to: to, waiting, running, delivered, failed, delay_s }) => {
+    const left = Math.min(running, abandoned.filter((each) => each === to).length);
+    return {
+      to: escapeControls(to),
+      source: source.isOneOfSeveral === true ? source.name : null,
+      look: { to, ...scopeOf(source) },
+      waiting: waiting + left,
+      running: running - left,
+      delivered,
+      failed,
+      delay: delay_s === null ? null : shortDuration(Math.max(0, delay_s) * 1_000),
+      ...stateOf(to),
+    };
+  });
+}
+
+/** Chooses among the destinations of all sources. */
+export function busiest(
+  all: readonly Destination[],
+): Pick<Overview, "destinations" | "hasMoreDestinations"> {
+  const sorted = all.toSorted(
+    (one, other) =>
+      other.waiting - one.waiting || other.running - one.running || other.delivered - one.delivered,
+  );
+  return {
+    destinations: sorted.slice(0, MOST_DESTINATIONS),
+    hasMoreDestinations: all.length > MOST_DESTINATIONS,
+  };
+}
+
+type State = Pick<Destination, "tone" | "state">;
+
+async function statesIn(store: Store, now: number): Promise<(to: string) => State> {
+  const holds = (await store.holds()).filter(
+    ({ kind, ordering_key, moving_to, ends_at }) =>
+      (kind ?? ordering_key ?? moving_to) === null && (ends_at ?? Infinity) > now,
+  );
+  const circuits = await store.circuits();
+  const failing = await store.failing();
+  return (to) => {
+    if (holds.some(({ deliver_to }) => (deliver_to ?? to) === to))
+      return { tone: "waits", state: "held" };
+    const circuit = circuits.find(({ deliver_to }) => deliver_to === to);
+    const failure = circuit ?? failing.find(({ deliver_to }) => deliver_to === to);
+    if (failure === undefined) return { tone: "waits", state: "" };
+    const how = circuit === undefined ? "failing" : "stopped";
+    return { tone: "blocked", state: `${how} ${lasting(failure.failing_since, { now })}` };
+  };
+}
+
+/** Returns the destination of each message whose runner vanished. `status` counts it as waiting. */
+async function abandonedIn(
+  { store, naming }: OpenSource,
+  { figures, totals }: Content,
+  onlooker: Onlooker,
+): Promise<readonly string[]> {
+  if (figures.status.delivering <= totals.sending) return [];
+  const selection = { status: ["delivering"] } as const;
+  const rows = await store.list({ selection, limit: 0, oldestFirst: false, after: null });
+  const around = await surroundingsOf(rows, store, naming, onlooker);
+  return rows.filter((row) => causeOf(row, around).is === "vanished").map((row) => row.deliver_to);
+}

@@ -1,0 +1,72 @@
+/** Lays what happened in all sources on one time axis. */
+import { type Content, sumOf } from "../../cli/facts.ts";
+import { totalsOf } from "../../cli/summary.ts";
+import { samplesOf } from "../../store/samples.ts";
+import type { Shift } from "../../store/survey.ts";
+import type { Bucket, Figures, Range } from "../shapes.ts";
+
+export const RANGES = {
+  hour: { spanS: 3_600, stepS: 60, since: "1h" },
+  day: { spanS: 86_400, stepS: 900, since: "1d" },
+  week: { spanS: 604_800, stepS: 7_200, since: "7d" },
+} as const;
+
+export interface Timed extends Content {
+  /** By how many seconds the clock of its database is ahead. */
+  readonly aheadS: number;
+  readonly shifts: readonly Shift[];
+}
+
+type Axis = Pick<Figures, "range" | "from" | "stepS"> & { readonly length: number };
+
+export function figuresOf(read: readonly Timed[], range: Range, now: number): Figures {
+  const { spanS, stepS, since } = RANGES[range];
+  const from = Math.floor((now - spanS) / stepS) * stepS;
+  // The first and the last bucket lie only partly in the range.
+  const length = spanS / stepS + 1;
+  const strips = read.map((content) => bucketsOf(content, { range, from, stepS, length }));
+  const { waiting } = totalsOf(read);
+  return {
+    range,
+    from,
+    stepS,
+    buckets: Array.from({ length }, (_, at) => added(strips.flatMap((strip) => strip[at] ?? []))),
+    totals: { waiting, ...sumOf(read.map(({ happened }) => happened[range])) },
+    looks: {
+      waiting: { status: "pending" },
+      delivered: { reason: "transport_ok", since },
+      failed: { reason: "retry_backoff", since },
+      died: { status: "dead_letter", since },
+      expired: { status: "expired", reason: "deadline", since },
+    },
+  };
+}
+
+function bucketsOf(content: Timed, { range, from, stepS, length }: Axis): (Bucket | null)[] {
+  const placeOf = (epochS: number): number => Math.floor((epochS - content.aheadS - from) / stepS);
+  // `samplesOf` decides which samples beyond the ends count, as it does for `status`.
+  const samples = Map.groupBy(content.series, ({ at }) =>
+    Math.max(0, Math.min(placeOf(at), length - 1)),
+  );
+  const { deliverer, now, totals } = content;
+  const present = deliverer.is === "none" ? [] : [{ from: deliverer.since, until: now }];
+  const shifts = [...content.shifts, ...present];
+  // An idle runner records no sample, so the last figure stands until a gap.
+  let waiting: number | null = null;
+  return Array.from({ length }, (_, at) => {
+    const own = samples.get(at) ?? [];
+    const happened = samplesOf(own, now)[range];
+    const hasRun =
+      Object.values(happened).some((count) => count !== 0) ||
+      shifts.some((shift) => placeOf(shift.from) <= at && at <= placeOf(shift.until));
+    waiting = hasRun ? (own.at(-1)?.waiting ?? waiting) : null;
+    return hasRun ? { ...happened, waiting: at === length - 1 ? totals.waiting : waiting } : null;
+  });
+}
+
+function added(buckets: readonly Bucket[]): Bucket | null {
+  if (buckets.length === 0) return null;
+  const known = buckets.flatMap(({ waiting }) => waiting ?? []);
+  const waiting = known.length === 0 ? null : known.reduce((sum, count) => sum + count);
+  return { ...sumOf(buckets), waiting };
+}

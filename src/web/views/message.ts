@@ -1,0 +1,143 @@
+/** The view of one message: what `show` prints, without the token. */
+import type { Source } from "../../cli/database.ts";
+import { isLeaving } from "../../cli/message_ids.ts";
+import type { OpenSource } from "../../cli/open_sources.ts";
+import { shortened } from "../../cli/output.ts";
+import { attemptsOf } from "../../cli/screens/attempt_report.ts";
+import { envelopeLines, fieldsOf } from "../../cli/screens/message_text.ts";
+import { type Onlooker, onlookerOf, surroundingsOf } from "../../cli/surroundings.ts";
+import { ALERT_KIND } from "../../core/alert.ts";
+import type { View } from "../../core/causes.ts";
+import { rawBody } from "../../core/envelope.ts";
+import { OutboxError } from "../../core/errors.ts";
+import { explain, type Explained } from "../../core/explain.ts";
+import { commandFor, type GivenRef, readRef, refOf } from "../../core/ref.ts";
+import { inShell } from "../../core/remedies.ts";
+import { escapeControls } from "../../core/text.ts";
+import type { Found } from "../../store/view.ts";
+import type { Field, Frame, Message, Remedy, Tone } from "../shapes.ts";
+import type { Reader } from "./reader.ts";
+import { rowOf } from "./row.ts";
+import { shownError, shownOutput, withoutSecrets, withoutToken } from "./secrets.ts";
+import { scopeOf, shownRemedy } from "./troubles.ts";
+
+/** @throws OutboxError `no` if there is no such message; another kind if its source is away */
+export async function messageView(reader: Reader, query: URLSearchParams): Promise<Message> {
+  const text = (query.get("id") ?? "").trim();
+  const given = readRef(text);
+  const onlooker = onlookerOf(reader.args, reader.io);
+  const sources = await reader.sources(onlooker);
+  const { wrong } = await onlooker.reading();
+  if (sources.length === 0 && wrong !== null) throw wrong;
+  const { answers, unopened } = await reader.readAll(
+    sources.filter((source) => mayHave(source, given)),
+    async (source) => {
+      const found = given.ref === null ? null : await source.store.find(given.ref);
+      return found === null ? [] : [{ found, message: await messageOf(found, source, onlooker) }];
+    },
+  );
+  const places = answers.flat();
+  const staying = places.filter(({ found }) => !isLeaving(found));
+  if (staying.length > 1) {
+    const refs = staying.map(({ message }) => message.ref).join(" and ");
+    throw new OutboxError(
+      "no",
+      `${text} is in ${staying.length} sources: ${refs}`,
+      "name one of them",
+    );
+  }
+  const place = staying[0] ?? places[0];
+  if (place !== undefined) return { ...reader.frame(sources), ...place.message };
+  const away = unopened.find(({ error }) => error.kind !== "no");
+  throw away?.error ?? new OutboxError("no", `there is no message ${shortened(text)}`, "");
+}
+
+function mayHave({ name, naming, isOneOfSeveral }: Source, { source, ref }: GivenRef): boolean {
+  if (source !== null) return source === (naming.source ?? name);
+  return isOneOfSeveral !== true || name === "default" || (ref !== null && "id" in ref);
+}
+
+/** Every other result of an attempt is a failure. */
+const TONES: Readonly<Record<string, Tone>> = { "exit 0": "over", runs: "waits" };
+
+async function messageOf(
+  found: Found,
+  source: OpenSource,
+  onlooker: Onlooker,
+): Promise<Omit<Message, keyof Frame>> {
+  const { store, naming, aheadS } = source;
+  const row = { ...found.row, ack_token: null };
+  const around = await surroundingsOf([row], store, naming, onlooker);
+  const explained = explain(row, around);
+  const shown = (text: string): string => escapeControls(withoutSecrets(text, row.id));
+  // An alert quotes the last error of another message.
+  const payload = withoutToken(
+    row.kind === ALERT_KIND ? withoutSecrets(row.payload, row.id) : row.payload,
+  );
+  return {
+    ...rowOf(row, explained, source),
+    why: escapeControls(explained.why),
+    then: explained.then.map(shown),
+    remedies: remediesOf(row.seq, explained, source),
+    fields: linkedFields({ ...found, row }, source, around),
+    dueAt: row.status === "pending" ? row.next_attempt_at - aheadS : null,
+    expiresAt: row.expires_at === null ? null : row.expires_at - aheadS,
+    attempts: attemptsOf(found.history, explained.is === "running").map((attempt) => ({
+      ...attempt,
+      startedAt: attempt.startedAt - aheadS,
+      tone: TONES[attempt.result] ?? "blocked",
+      result: shown(attempt.result),
+      head: shownOutput(attempt.head, row.id),
+      tail: shownOutput(attempt.tail, row.id),
+    })),
+    body: envelopeLines(rawBody(payload) ?? "{}").join("\n"),
+    envelope: envelopeLines(payload).join("\n"),
+    history: found.history.map((each) => ({
+      at: each.created_at - aheadS,
+      status: shown(each.status),
+      what: shown(each.reason_summary),
+      who: shown(each.source),
+    })),
+    audit: found.audit.map((each) => ({
+      at: each.created_at - aheadS,
+      action: shown(each.action),
+      who: shown(around.personOf(each.actor)),
+      details: shown(each.details),
+    })),
+  };
+}
+
+function remediesOf(seq: number, { is, remedies }: Explained, source: Source): readonly Remedy[] {
+  const { naming } = source;
+  // The command that acknowledges has the token in it, so only a terminal shows it.
+  const show = inShell("See how to acknowledge it", commandFor("show", seq, naming));
+  const purge = {
+    label: "Delete it",
+    command: commandFor("purge", seq, naming),
+    verb: "purge",
+    terms: { id: refOf(seq, naming) },
+  } as const;
+  return [
+    ...(is === "unacknowledged" ? [show] : []),
+    ...remedies,
+    ...(is === null ? [purge] : []),
+  ].map((remedy) => shownRemedy(remedy, scopeOf(source)));
+}
+
+/** The fields by which `ls` can filter. */
+const FILTERED = new Set(["kind", "to", "dedup key", "ordering key"]);
+
+function linkedFields({ row, hold }: Found, source: Source, view: View): readonly Field[] {
+  const last_error = shownError(row.last_error, row.id);
+  const fields = fieldsOf({ ...row, last_error }, hold, view).map(([label, value]) => ({
+    label,
+    value: escapeControls(value),
+    look: FILTERED.has(label) ? { [label.replace(" ", "-")]: value, ...scopeOf(source) } : null,
+  }));
+  const first = row.waits_for === null ? null : refOf(row.waits_for, source.naming);
+  return [
+    ...fields,
+    ...(first === null ? [] : [{ label: "waits for", value: first, look: { id: first } }]),
+    { label: "id", value: escapeControls(row.id), look: null },
+  ];
+}

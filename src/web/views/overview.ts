@@ -1,0 +1,84 @@
+/** The first view: what `status` prints, with figures by time and by destination. */
+import { type Content, type Facts, gatherFacts } from "../../cli/facts.ts";
+import { shortened } from "../../cli/output.ts";
+import { deadByReason, firstSteps, headlineOf, whoDelivers } from "../../cli/summary.ts";
+import { onlookerOf } from "../../cli/surroundings.ts";
+import { OutboxError } from "../../core/errors.ts";
+import { escapeControls } from "../../core/text.ts";
+import { needsPerson } from "../../core/troubles.ts";
+import type { DeadExample } from "../../store/survey.ts";
+import type { Dead, Destination, Overview, Range } from "../shapes.ts";
+import { busiest, destinationsOf } from "./destinations.ts";
+import { figuresOf, RANGES, type Timed } from "./figures.ts";
+import type { Reader } from "./reader.ts";
+import { shownError } from "./secrets.ts";
+import { shownRemedy, troublesOf } from "./troubles.ts";
+
+/** What the page shows of a source, which is more than `status` has room for. */
+interface Detailed extends Timed {
+  readonly destinations: readonly Destination[];
+  readonly examples: readonly DeadExample[];
+}
+
+export async function overviewView(reader: Reader, query: URLSearchParams): Promise<Overview> {
+  const { args, io } = reader;
+  const range = rangeOf(query.get("range") ?? "day");
+  const onlooker = onlookerOf(args, io);
+  const details = new Map<Content | null, Detailed>();
+  const facts = await gatherFacts(args, io, {
+    allowNetworkFs: args.on("allow-network-fs"),
+    read: (source, work) =>
+      reader.read(source, async (open) => {
+        const { content, troubles } = await work(open.store);
+        const survey = await open.store.survey();
+        details.set(content, {
+          ...content,
+          aheadS: open.aheadS,
+          shifts: await survey.shifts(),
+          destinations: await destinationsOf(open, content, RANGES[range].spanS, onlooker),
+          examples: await survey.deadExamples(),
+        });
+        return { content, troubles };
+      }),
+  });
+  const read = facts.sources.flatMap(({ content }) => details.get(content) ?? []);
+  const frame = reader.frame(facts.sources.map(({ source }) => source));
+  const [headline, rest] = headlineOf(facts);
+  return {
+    ...frame,
+    state: stateOf(facts),
+    headline,
+    line: [rest, ...whoDelivers(read)].join(" "),
+    firstSteps: facts.isFresh ? firstSteps(facts).map((step) => shownRemedy(step)) : [],
+    troubles: troublesOf(facts),
+    figures: read.length === 0 ? null : figuresOf(read, range, frame.now),
+    ...busiest(read.flatMap(({ destinations }) => destinations)),
+    dead: deadOf(read),
+  };
+}
+
+function rangeOf(text: string): Range {
+  if (text === "hour" || text === "day" || text === "week") return text;
+  throw new OutboxError("usage", `"${shortened(text)}" is no range`, "one of hour, day, week");
+}
+
+function stateOf({ isFresh, troubles }: Facts): Overview["state"] {
+  if (isFresh) return "fresh";
+  if (troubles.some(({ weight }) => weight === "stops")) return "stopped";
+  return troubles.some(needsPerson) ? "troubled" : "well";
+}
+
+function deadOf(read: readonly Detailed[]): readonly Dead[] {
+  const examples = read.flatMap((each) => each.examples);
+  return deadByReason(read).map(({ reason, why, count, newest }) => {
+    const row = examples.find((each) => each.reason === reason);
+    const example = row === undefined ? null : exampleText(row);
+    const look = { status: "dead_letter", reason };
+    return { why: escapeControls(why), count, newest, example, look };
+  });
+}
+
+function exampleText({ deliver_to, last_error }: DeadExample): string {
+  const said = shownError(last_error);
+  return `${escapeControls(deliver_to)}${said === null ? "" : `: ${said}`}`;
+}

@@ -1,0 +1,69 @@
+/** Cuts the lists of several sources into pages, in the order of `ls`. */
+import type { Source } from "../../cli/database.ts";
+import { type Listing, merged } from "../../cli/merged_list.ts";
+import { shortened } from "../../cli/output.ts";
+import { OutboxError } from "../../core/errors.ts";
+import { readRef, refOf } from "../../core/ref.ts";
+import type { Row } from "../shapes.ts";
+
+export const PAGE_ROWS = 50;
+
+export interface Entry extends Listing {
+  /** Null for the first message that a search did not reach. A page must end before it. */
+  readonly shown: Row | null;
+}
+
+/**
+ * Takes the newest entries of all lists, and moves `after` behind them.
+ * @param lists of each source more entries than a page, or all that its search found
+ */
+export async function pageOf(
+  lists: readonly (readonly Entry[])[],
+  after: Place,
+): Promise<{ readonly rows: readonly Row[]; readonly next: string | null }> {
+  const rows: Row[] = [];
+  for await (const entry of merged(
+    lists.map((list) => list.values()),
+    { oldestFirst: false },
+  )) {
+    if (entry.shown === null || rows.length === PAGE_ROWS) {
+      after.set(entry, entry.row.seq + 1);
+      return { rows, next: after.toString() };
+    }
+    rows.push(entry.shown);
+    after.set(entry, entry.row.seq);
+  }
+  return { rows, next: null };
+}
+
+/** A place in the merged list: one number for each source, written `417,shop:12`. */
+export class Place {
+  /** By the source as IDs name it. */
+  private readonly seqs = new Map<string | null, number>();
+
+  /** @throws OutboxError `usage` */
+  constructor(text: string | null) {
+    for (const id of text?.match(/[^,]+/g) ?? []) {
+      const { source, ref } = readRef(id);
+      if (ref === null || !("seq" in ref))
+        throw new OutboxError(
+          "usage",
+          `"${shortened(id)}" is no place in the list`,
+          "begin at its top",
+        );
+      this.seqs.set(source, ref.seq);
+    }
+  }
+
+  get({ naming }: Pick<Source, "naming">): number | undefined {
+    return this.seqs.get(naming.source);
+  }
+
+  set({ naming }: Pick<Source, "naming">, seq: number): void {
+    this.seqs.set(naming.source, seq);
+  }
+
+  toString(): string {
+    return Array.from(this.seqs, ([source, seq]) => refOf(seq, { source, flags: "" })).join(",");
+  }
+}

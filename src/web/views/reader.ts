@@ -1,0 +1,105 @@
+/**
+ * Reads the sources for the views. Each view reads the settings and opens the databases anew, so it
+ * follows changed settings and replaced files, and nothing stays open between two views.
+ */
+import type { Args } from "../../cli/args.ts";
+import { isDatabaseKnown } from "../../cli/context.ts";
+import type { Source } from "../../cli/database.ts";
+import { clockAheadS } from "../../cli/database_clock.ts";
+import { unmounted } from "../../cli/facts.ts";
+import type { Io } from "../../cli/io.ts";
+import { existingTerms, withStore } from "../../cli/open_database.ts";
+import type { OpenSource, Unopened } from "../../cli/open_sources.ts";
+import { sourcesOf } from "../../cli/sources.ts";
+import type { Onlooker } from "../../cli/surroundings.ts";
+import { OutboxError } from "../../core/errors.ts";
+import { isAddress } from "../../core/text.ts";
+import type { Frame } from "../shapes.ts";
+
+/** A server that takes this long to fail counts as silent. */
+const SILENT_MS = 1_000;
+
+type Work<T> = (source: OpenSource) => Promise<T>;
+
+export class Reader {
+  readonly args: Args;
+  readonly io: Io;
+  /** The last error of each silent server, by its address, and whether it is being asked again. */
+  private readonly silent = new Map<string, { readonly error: OutboxError; isAsked: boolean }>();
+
+  constructor(args: Args, io: Io) {
+    this.args = args;
+    this.io = io;
+  }
+
+  /** Returns no source if the settings are too wrong to tell. */
+  async sources(onlooker: Onlooker): Promise<readonly Source[]> {
+    const { args, io } = this;
+    const reading = await onlooker.reading();
+    return isDatabaseKnown(args, io, reading, null) ? sourcesOf(args, io, reading.settings) : [];
+  }
+
+  frame(sources: readonly Source[]): Frame {
+    return {
+      now: this.io.clock.now(),
+      isReadOnly: this.args.on("read-only"),
+      sources: sources.map(({ name }) => name),
+    };
+  }
+
+  /** Does the same work in all sources that answer. */
+  async readAll<T>(
+    sources: readonly Source[],
+    work: Work<T>,
+  ): Promise<{ readonly answers: readonly T[]; readonly unopened: readonly Unopened[] }> {
+    const all = await Promise.all(
+      sources.map(async (source): Promise<{ readonly answer: T } | Unopened> => {
+        try {
+          return { answer: await this.read(source, work) };
+        } catch (error) {
+          if (!(error instanceof OutboxError)) throw error;
+          return { source, error: unmounted(error, source) ?? error };
+        }
+      }),
+    );
+    return {
+      answers: all.filter((each) => "answer" in each).map(({ answer }) => answer),
+      unopened: all.filter((each) => "error" in each),
+    };
+  }
+
+  /**
+   * Does some work in a source. Once a server has been silent, no view waits for it: it gets the
+   * last error at once, while the server is asked again in the background.
+   * @throws OutboxError
+   */
+  async read<T>(source: Source, work: Work<T>): Promise<T> {
+    const silence = this.silent.get(source.path);
+    if (silence === undefined) return this.ask(source, work);
+    if (!silence.isAsked) void this.ask(source, work).catch(() => undefined);
+    silence.isAsked = true;
+    throw silence.error;
+  }
+
+  private async ask<T>(source: Source, work: Work<T>): Promise<T> {
+    const { io } = this;
+    const terms = {
+      ...existingTerms({ ...source, isOneOfSeveral: true }, io),
+      readOnly: true,
+    } as const;
+    const askedAtMs = io.clock.monotonicMs();
+    try {
+      const answer = await withStore(terms, io, async (store) =>
+        work({ ...source, store, aheadS: await clockAheadS(store, io) }),
+      );
+      this.silent.delete(source.path);
+      return answer;
+    } catch (error) {
+      const isSilent = isAddress(source.path) && io.clock.monotonicMs() - askedAtMs >= SILENT_MS;
+      if (isSilent && error instanceof OutboxError)
+        this.silent.set(source.path, { error, isAsked: false });
+      else this.silent.delete(source.path);
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,24 @@
+/** One message as a line of a list. */
+import type { OpenSource } from "../../cli/open_sources.ts";
+import type { Summary } from "../../core/explain.ts";
+import { refOf } from "../../core/ref.ts";
+import { escapeControls } from "../../core/text.ts";
+import type { Listed } from "../../store/view.ts";
+import type { Row } from "../shapes.ts";
+import { shownError } from "./secrets.ts";
+
+export function rowOf(row: Listed, summary: Summary, { naming, aheadS }: OpenSource): Row {
+  return {
+    ref: refOf(row.seq, naming),
+    status: summary.status,
+    tone: summary.tone,
+    kind: escapeControls(row.kind),
+    to: escapeControls(row.deliver_to),
+    attempt: row.attempt,
+    maxAttempts: row.max_attempts,
+    createdAt: row.created_at - aheadS,
+    updatedAt: row.updated_at - aheadS,
+    brief: escapeControls(summary.brief),
+    said: shownError(summary.said, row.id),
+  };
+}

@@ -1,0 +1,84 @@
+/** Gives the troubles of `status` what a page has and a terminal lacks: links and buttons. */
+import type { Source } from "../../cli/database.ts";
+import type { Facts } from "../../cli/facts.ts";
+import { refOf } from "../../core/ref.ts";
+import type { Remedy } from "../../core/remedies.ts";
+import { copyable, escapeControls } from "../../core/text.ts";
+import { MANY_FAILURES, type Trouble, troubleKey } from "../../core/troubles.ts";
+import type * as Shape from "../shapes.ts";
+import { shownError } from "./secrets.ts";
+
+export function troublesOf({ troubles, sources }: Facts): readonly Shape.Trouble[] {
+  const groups = sources.flatMap(({ content }) => content?.groups ?? []);
+  const keys = sources.map((each) => new Set(each.troubles.map(troubleKey)));
+  return troubles.map((trouble) => {
+    const [own, ...others] = sources.filter((_, at) => keys[at]?.has(troubleKey(trouble)) === true);
+    if (own === undefined) return shownTrouble(trouble);
+    const scope = others.length === 0 ? scopeOf(own.source) : {};
+    const isOneGroup = groups.some(
+      ({ first, count }) => first === trouble.first && count === trouble.count,
+    );
+    const look = lookOf(trouble, own.source, isOneGroup);
+    return { ...shownTrouble(trouble, scope), look: look === null ? null : within(scope, look) };
+  });
+}
+
+export function shownTrouble(
+  { tone, why, then, said, remedies }: Trouble,
+  scope: Shape.Terms = {},
+): Shape.Trouble {
+  return {
+    tone,
+    why: escapeControls(why),
+    then: escapeControls(then),
+    said: shownError(said),
+    look: null,
+    remedies: remedies
+      // The trouble itself is the link to that list.
+      .filter(({ command }) => !command.startsWith("outbox ls "))
+      .map((remedy) => shownRemedy(remedy, scope)),
+  };
+}
+
+export function shownRemedy(
+  { label, command, verb, terms }: Omit<Remedy, "verb"> & Pick<Shape.Remedy, "verb">,
+  scope: Shape.Terms = {},
+): Shape.Remedy {
+  const shown = copyable(command);
+  const offered = command.startsWith("outbox status --seen") ? "seen" : verb;
+  return {
+    label: escapeControls(label),
+    command: shown,
+    isCopyable: shown === command,
+    verb: offered,
+    terms: offered === null ? {} : within(scope, terms),
+  };
+}
+
+/** Returns the terms that keep a filter to one source. Without them it means all sources. */
+export function scopeOf({ name, isOneOfSeveral }: Source): Shape.Terms {
+  return isOneOfSeveral === true ? { source: name } : {};
+}
+
+/** An ID names its source itself. */
+function within(scope: Shape.Terms, terms: Shape.Terms): Shape.Terms {
+  return "id" in terms ? terms : { ...terms, ...scope };
+}
+
+/**
+ * Returns the message that explains a trouble, or the narrowest filter for its messages.
+ * @param isOneGroup whether all of them wait for the very same thing as the first one
+ */
+function lookOf(trouble: Trouble, { naming }: Source, isOneGroup: boolean): Shape.Terms | null {
+  const { cause, first, count, remedies } = trouble;
+  const { all: _, ...filter } = remedies[0]?.terms ?? {};
+  if (cause === null || first === null) return count === 0 ? null : filter;
+  if (cause.is === "key") return { id: refOf(first.waits_for ?? first.seq, naming) };
+  if (count === 1) return { id: refOf(first.seq, naming) };
+  const { status, kind, deliver_to: to } = first;
+  if (cause.is === "held") return { ...filter, status };
+  if (cause.is === "no command" && isOneGroup) return { kind, status };
+  if (cause.is === "destination") return { to, status };
+  if (cause.is !== "failing") return { status };
+  return { ...(first.attempt >= MANY_FAILURES && { to }), status, reason: "retry_backoff" };
+}

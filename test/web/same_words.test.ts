@@ -1,0 +1,132 @@
+/** The page says what `status`, `ls` and `show` say, in the states of their screens. */
+import { expect, test } from "bun:test";
+import type { Remedy } from "../../src/web/shapes.ts";
+import { inProcess } from "../cli/in_process.ts";
+import type { Place } from "../cli/outbox.ts";
+import { build, NOW, STATES } from "../cli/states.ts";
+import { Looking, STOPPED } from "./looking.ts";
+
+const statesOf = (command: string): string[] =>
+  Object.keys(STATES).filter((name) => name.startsWith(command) && !name.endsWith("-160"));
+
+/** Joins texts without their layout. */
+const words = (...texts: readonly unknown[]): string =>
+  texts.flat(3).join(" ").replace(/\s+/g, " ").trim();
+
+const lines = (remedies: readonly Remedy[]): string[] =>
+  remedies.map(({ label, command }) => `${label}: ${command}`);
+
+const total = (counts: readonly number[]): number => counts.reduce((sum, each) => sum + each, 0);
+
+async function printed(place: Place, ...args: readonly string[]): Promise<string> {
+  return (await inProcess(args, { cwd: place.home, env: place.env(), ...STOPPED })).stdout;
+}
+
+test.each([...statesOf("status"), "ls-mix", "show-killed"])("the overview of %s", async (name) => {
+  using place = await build(STATES[name], NOW);
+  const page = new Looking(place, STOPPED);
+  const day = await page.overview();
+  const all = [await page.overview("hour"), day, await page.overview("week")];
+  const figures = all.flatMap((each) => each.figures ?? []);
+  const row = (key: "delivered" | "failed" | "died") =>
+    figures.map(({ totals }) => totals[key] || "-");
+  const status = (await printed(place, "status")).replace(
+    /^ +Look at (it|them):.*|^expired .*/gm,
+    "",
+  );
+  expect(
+    words(
+      [day.headline, day.line, lines(day.firstSteps)],
+      day.troubles.map(({ why, said, then, remedies }) => [why, said, then, lines(remedies)]),
+      day.figures && [
+        ["LAST HOUR LAST DAY LAST WEEK delivered", row("delivered")],
+        ["failed attempts", row("failed"), "died", row("died")],
+      ],
+      day.dead.length === 0 ? "" : "DEAD WHY NEWEST",
+      day.dead.map(({ count, why, newest }) => [count, why, newest]),
+    ),
+  ).toBe(words(status));
+
+  for (const { buckets, totals } of figures)
+    for (const key of ["delivered", "failed", "died", "expired"] as const)
+      expect(total(buckets.map((bucket) => bucket?.[key] ?? 0))).toBe(totals[key]);
+  for (const { look, count } of day.dead)
+    expect((await page.messages(look)).total).toEqual({ count, isMore: false });
+
+  const waiting = Number(/(\d+) messages? wait/.exec(day.line)?.[1] ?? 0);
+  expect(day.figures?.totals.waiting ?? 0).toBe(waiting);
+  expect(total(day.destinations.map((each) => each.waiting))).toBe(waiting);
+  // The message of a killed runner waits, but keeps its status.
+  const tab = name === "show-killed" ? "delivering" : "pending";
+  expect((await page.messages()).counts[tab]?.count).toBe(waiting);
+});
+
+test.each(["status-no-command", "status-circuit", "status-held", "status-dead"])(
+  "the trouble of %s leads to as many messages as it names",
+  async (name) => {
+    using place = await build(STATES[name], NOW);
+    const page = new Looking(place, STOPPED);
+    const [trouble] = (await page.overview()).troubles;
+    expect(trouble?.why).toStartWith(`${(await page.rows(trouble?.look ?? {})).length} messages `);
+  },
+);
+
+test.each(statesOf("ls"))("the list of %s", async (name) => {
+  using place = await build(STATES[name], NOW);
+  const rows = await new Looking(place, STOPPED).rows();
+  const listed = (await printed(place, "ls", "--limit", "0")).split("\n").slice(1, -1);
+  expect(
+    rows.map(({ ref, status, brief, said, to, kind, attempt, maxAttempts }) =>
+      words(
+        ref,
+        status,
+        said === null ? brief : `${brief}: ${said}`,
+        to,
+        kind,
+        attempt,
+        "of",
+        maxAttempts,
+      ),
+    ),
+  ).toEqual(listed.map((line) => words(line.replace(/\S+$/, ""))));
+});
+
+test.each([...statesOf("show"), "ls-mix"])("the messages of %s", async (name) => {
+  using place = await build(STATES[name], NOW);
+  const page = new Looking(place, STOPPED);
+  const { rows } = await page.messages();
+  expect(rows).not.toBeEmpty();
+  for (const row of rows.slice(0, 12)) {
+    const message = await page.message(row.ref);
+    expect(message).toMatchObject(row);
+    const text = await printed(place, "show", row.ref);
+    const [explanation] = text.replace(/^ +Acknowledge it:.*\n/m, "").split("\n\n");
+    const shared = message.remedies.filter(({ command }) => !/^outbox (purge|show)/.test(command));
+    expect(words(message.why, message.then, lines(shared))).toBe(words(explanation));
+    for (const { number, result, tookMs } of message.attempts)
+      if (tookMs !== null) expect(text).toContain(`attempt ${number}: ${result} after`);
+  }
+});
+
+test("the figures have a gap where nobody ran, and zeros where a runner was idle", async () => {
+  using place = await build({ scene: (past) => past.runner("50m", "40m").cron("20m", "10m") }, NOW);
+  const { figures } = await new Looking(place, STOPPED).overview("hour");
+  expect(figures?.buckets.map((bucket) => bucket?.delivered ?? "-").join("")).toMatch(
+    /^-{10}0{11}-{19}0-{9}0{11}$/,
+  );
+});
+
+test("a destination tells whether it is held, stopped or failing", async () => {
+  using place = await build(STATES["ls-mix"], NOW);
+  place.sql(
+    `UPDATE dispatch_destinations SET failures = 1, failing_since = ${NOW - 540}, failed_at = ${NOW}
+     WHERE deliver_to LIKE '%orders'`,
+  );
+  const { destinations } = await new Looking(place, STOPPED).overview();
+  expect(Object.fromEntries(destinations.map(({ to, state }) => [to, state]))).toMatchObject({
+    "bank.example.com": "held",
+    "https://pager.example.com/v2/enqueue": "stopped 34m",
+    "https://erp.example.com/orders": "failing 9m",
+    "seat-4": "",
+  });
+});

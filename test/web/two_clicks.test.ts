@@ -1,0 +1,69 @@
+/** What goes wrong at night has its reason and its remedy within two clicks of the overview. */
+import { expect, spyOn, test } from "bun:test";
+import fs from "node:fs";
+import { build, NOW, type State, STATES } from "../cli/states.ts";
+import { Looking, STOPPED } from "./looking.ts";
+
+/** Returns each explanation that a person finds, with its commands, as one line. */
+async function found(page: Looking): Promise<string> {
+  const { troubles, figures } = await page.overview();
+  const totals = (["waiting", "expired"] as const).filter((key) => figures?.totals[key] !== 0);
+  const links = [...troubles.map(({ look }) => look), ...totals.map((key) => figures?.looks[key])];
+  const messages = [];
+  for (const look of links.filter((each) => each != null)) {
+    const id = look["id"] ?? (await page.messages(look)).rows[0]?.ref;
+    if (id !== undefined) messages.push(await page.message(id));
+  }
+  return [...troubles, ...messages]
+    .map(({ why, said, remedies }) =>
+      [why, said, ...remedies.map((each) => each.command)].join(" "),
+    )
+    .join("\n");
+}
+
+const TIMED_OUT: State = {
+  scene: (past) =>
+    past
+      .message(1, { to: "me", ago: "5m" })
+      .fails(1, { ago: "1m", exit: 1, output: "timed out after 10s", againIn: "1m" })
+      .runner("1h"),
+};
+
+const CAUSES: readonly (readonly [string, State | undefined, RegExp])[] = [
+  ["a wrong command", STATES["status-no-command"], /notify-phone.* outbox config edit/],
+  ["no runner", STATES["status-no-runner"], /no runner is at work.* outbox run/],
+  ["a timeout", TIMED_OUT, /timed out after 10s.* outbox config edit/],
+  ["a failing first of a key", STATES["status-key"], /same key.*77-B.* outbox cancel 2867/],
+  ["a hold", STATES["status-held"], /held by.*bank holiday.* outbox resume --to bank/],
+  ["no acknowledgement yet", STATES["show-unacknowledged"], /not acknowledged.* outbox retry 2873/],
+  ["no acknowledgement ever", STATES["status-dead"], /never acknowledged.* outbox retry/],
+  ["a killed runner", STATES["show-killed"], /runner vanished.* outbox run/],
+  ["a typo in the settings", STATES["status-typo"], /time_out.* outbox config edit/],
+];
+
+test.each(CAUSES)("%s", async (_, state, wanted) => {
+  using place = await build(state, NOW);
+  expect(await found(new Looking(place, STOPPED))).toMatch(wanted);
+});
+
+test("an expired message", async () => {
+  using place = await build({ scene: null }, NOW);
+  await place.enqueue({});
+  place.sql("UPDATE dispatch_outbox SET expires_at = created_at");
+  await place.here(["run", "--once"], { stdout: /^/, stderr: /^/ });
+  expect(await found(new Looking(place))).toMatch(/1 expired.* outbox retry 1 --expires-in/);
+});
+
+test("a full disk", async () => {
+  using place = await build(STATES["status-well-runner"], NOW);
+  const full = Object.assign(fs.statfsSync(place.home), { bavail: 0, bfree: 0 });
+  using _ = spyOn(fs, "statfsSync").mockReturnValue(full);
+  expect(await found(new Looking(place, STOPPED))).toMatch(/the disk is full.* du -xh/);
+});
+
+test("somebody else's database", async () => {
+  using place = await build({ scene: () => undefined, settings: null }, NOW);
+  const page = new Looking(place, { uid: 54_321 }, ["--db", place.database]);
+  expect(await found(page)).toMatch(/the database belongs to.* sudo -u/);
+  expect((await page.messages()).troubles[0]?.why).toContain("the database belongs to");
+});

@@ -13,7 +13,13 @@ export function counted(count: number, noun: string): string {
 
 /** A plus says that the server has stopped counting. */
 export function cappedFigure({ count, isMore }: Count): string {
-  return `${figure(count)}${isMore ? "+" : ""}`;
+  if (!isMore) return figure(count);
+  return count === 0 ? "" : `${figure(count)}+`;
+}
+
+export function totalOf({ count, isMore }: Count): string {
+  if (!isMore) return counted(count, "message");
+  return count === 0 ? "None found so far" : `At least ${counted(count, "message")}`;
 }
 
 export function statusWord(status: string): string {

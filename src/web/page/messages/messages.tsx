@@ -1,25 +1,23 @@
 /** Lists messages by the filters of `ls`. They stand in the address, so a view can be sent. */
 import type { Messages } from "../../shapes.ts";
-import { type Filter, listAddress, queryOf, withValue } from "../address.ts";
-import { focusContent, Link } from "../navigation.tsx";
+import { type Filter, listAddress, withValue } from "../address.ts";
+import { focusContent, go, Link } from "../navigation.tsx";
 import { StepButtons } from "../parts/remedies.tsx";
 import { Troubles } from "../parts/troubles.tsx";
 import { View } from "../parts/view.tsx";
 import { useLive } from "../server/hooks.ts";
 import { stepsFor } from "../steps.ts";
-import { cappedFigure, counted } from "../words.ts";
+import { cappedFigure, totalOf } from "../words.ts";
 import { Filters, StatusTabs } from "./filters.tsx";
+import { listPath, listReader } from "./reader.ts";
 import { Table } from "./table.tsx";
 
 export function MessagesView({ filter, after }: { filter: Filter; after: string | null }) {
   const page = withValue(filter, "after", after ?? "");
-  const pathUpto = (top: string) => `api/messages?${queryOf(withValue(page, "upto", top))}`;
-  // Once there are rows, newer messages wait behind a button and do not push them down.
-  const live = useLive<Messages>(pathUpto(""), ({ rows, top }) =>
-    rows.length > 0 && after === null ? pathUpto(top) : null,
-  );
+  const live = useLive(listPath(page), listReader(page));
   const showNewer = () => {
-    live.restart();
+    if (after === null) live.restart();
+    else go(listAddress(filter));
     focusContent();
   };
   return (
@@ -32,7 +30,9 @@ export function MessagesView({ filter, after }: { filter: Filter; after: string 
           <Troubles of={list.troubles} />
           <Summary filter={filter} list={list} onNewer={showNewer} />
           {list.rows.length > 0 && <Table key={live.path} {...list} />}
-          {list.total.count === 0 && <NoMatch isFiltered={filter.length > 0} />}
+          {list.total.count === 0 && !list.total.isMore && (
+            <NoMatch isFiltered={filter.length > 0} />
+          )}
           <nav class="pages" aria-label="Pages">
             {after !== null && <Link to={listAddress(filter)}>Newest</Link>}
             {list.next !== null && (
@@ -59,10 +59,7 @@ function Summary({
   const { total, newer } = list;
   return (
     <div class="title summary">
-      <h2 id="total">
-        {total.isMore && "More than "}
-        {counted(total.count, "message")}
-      </h2>
+      <h2 id="total">{totalOf(total)}</h2>
       {newer.count > 0 && (
         <button type="button" class="quiet" onClick={onNewer}>
           {cappedFigure(newer)} newer

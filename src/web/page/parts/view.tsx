@@ -3,7 +3,7 @@ import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect } from "preact/hooks";
 import { listAddress } from "../address.ts";
 import { arrive, Link } from "../navigation.tsx";
-import type { Failure } from "../server/connection.ts";
+import type { Failure } from "../server/answer.ts";
 import { type Live, useConnection } from "../server/hooks.ts";
 import { capitalized } from "../words.ts";
 import { Stored } from "./text.tsx";

@@ -1,16 +1,7 @@
 /** Asks the server, and listens to it while somebody looks. */
 import type { Frame } from "../../shapes.ts";
+import type { Answer } from "./answer.ts";
 import { Token } from "./token.ts";
-
-export interface Failure {
-  /** The HTTP status. Null if no answer of our server has come. */
-  readonly status: number | null;
-  readonly text: string;
-}
-
-export type Answer<T> =
-  | { readonly value: T; readonly failure: null }
-  | { readonly value: null; readonly failure: Failure };
 
 const RETRY_MS = 2_000;
 /** The server speaks every five seconds. A tunnel that has died just stays silent. */

@@ -1,7 +1,8 @@
 /** Gives components what the server says, and keeps it fresh. */
 import { useLayoutEffect, useState } from "preact/hooks";
 import type { Frame } from "../../shapes.ts";
-import { connection, type Failure } from "./connection.ts";
+import type { Answer, Ask, Failure, Reader } from "./answer.ts";
+import { connection } from "./connection.ts";
 import { oneAtATime } from "./one_at_a_time.ts";
 
 export function useConnection(): Pick<typeof connection, "state" | "isReadOnly"> {
@@ -30,27 +31,31 @@ export interface Live<T> extends Loaded<T> {
   readonly restart: () => void;
 }
 
+const NOT_ASKED: Answer<never> = { value: null, failure: { status: null, text: "nobody looks" } };
+
 /**
  * Asks for a view, and again after every change.
- * @param pin returns the path that replaces `path` from this answer on, or null for none yet
+ * @param read the one that comes with a new path, or with a restart, stays in use
  */
-export function useLive<T extends Frame>(path: string, pin?: (value: T) => string | null): Live<T> {
+export function useLive<T extends Frame>(
+  path: string,
+  read: Reader<T> = (ask) => ask(path),
+): Live<T> {
   const [loaded, setLoaded] = useState<Loaded<T>>({ path: "", value: null, failure: null });
   const [restarts, setRestarts] = useState(0);
 
   useLayoutEffect(() => {
     let isWanted = true;
-    let pinned: string | null = null;
     let latest: T | null = null;
+    const ask: Ask<T> = async (each) =>
+      isWanted && !document.hidden ? connection.ask<T>(each) : NOT_ASKED;
     const load = oneAtATime(async () => {
-      if (!isWanted || document.hidden) return;
-      const { value, failure } = await connection.ask<T>(pinned ?? path);
+      const answer = await read(ask);
+      if (!isWanted || answer === NOT_ASKED) return;
+      const { value, failure } = answer;
       // The connection finds a wrong token too, and the whole page then says so.
-      if (!isWanted || failure?.status === 401) return;
-      if (value !== null) {
-        connection.noteFrame(value);
-        pinned ??= pin?.(value) ?? null;
-      }
+      if (failure?.status === 401) return;
+      if (value !== null) connection.noteFrame(value);
       if (failure === null || failure.status === 404) latest = value;
       setLoaded({ path, value: latest, failure });
     });

@@ -1,0 +1,165 @@
+/** The parts of the page that need no browser. */
+import { describe, expect, test } from "bun:test";
+import fc from "fast-check";
+import {
+  addressOf,
+  type Filter,
+  listAddress,
+  placeOf,
+  queryOf,
+} from "../../src/web/page/address.ts";
+import { listReader } from "../../src/web/page/messages/reader.ts";
+import { gapsOf, heightsOf, ticksOf } from "../../src/web/page/overview/scale.ts";
+import { inPlace } from "../../src/web/page/parts/steady_rows.ts";
+import type { Ask } from "../../src/web/page/server/answer.ts";
+import { oneAtATime } from "../../src/web/page/server/one_at_a_time.ts";
+import { isNumberOf, stepsFor } from "../../src/web/page/steps.ts";
+import { age, cappedFigure, momentOf, totalOf } from "../../src/web/page/words.ts";
+import type { Bucket, Messages, Row } from "../../src/web/shapes.ts";
+
+describe("an address", () => {
+  test("carries any value unchanged, also of a flag that repeats", () => {
+    const text = fc.oneof(fc.string({ minLength: 1, unit: "binary" }), fc.constant("%2F &id=#+"));
+    const through = (address: string) => placeOf(new URL(address, "http://localhost/a/").search);
+    fc.assert(
+      fc.property(text, text, (one, other) => {
+        const filter: Filter = [
+          ["to", one],
+          ["to", other],
+        ];
+        expect(through(listAddress(filter))).toEqual({ view: "messages", filter, after: null });
+        expect(through(addressOf({ id: one }))).toEqual({ view: "message", id: one });
+      }),
+    );
+  });
+
+  test("passes on nothing but filters", () => {
+    const place = placeOf("?view=messages&verb=purge&all=1&db=x&kind=&to=me&after=7");
+    expect(place).toEqual({ view: "messages", filter: [["to", "me"]], after: "7" });
+  });
+
+  test("that names nothing known leads to the last day", () => {
+    expect(placeOf("?view=x&range=year")).toEqual({ view: "overview", range: "day" });
+  });
+});
+
+describe("stepping in", () => {
+  test.each([
+    ["", []],
+    ["status=pending&status=acked", []],
+    ["status=dead_letter&to=a", ["retry status=dead_letter&to=a", "purge status=dead_letter&to=a"]],
+    ["status=expired", ["retry status=expired&expires-in=1d", "purge status=expired"]],
+    ["status=pending", ["retry status=pending", "hold all=", "cancel status=pending"]],
+    ["to=a&source=shop", ["hold to=a&source=shop"]],
+    ["to=a&to=b", []],
+    ["to=a&since=1h", []],
+  ])("the list of %j offers %j", (query, offered) => {
+    const steps = stepsFor([...new URLSearchParams(query)]);
+    expect(steps.map(({ verb, terms }) => `${verb} ${queryOf(terms)}`)).toEqual(offered);
+  });
+
+  test("only the number itself confirms", () => {
+    const right = ["1200", "1 200", "1\u202f200", "1,200"];
+    const wrong = ["", "120", "12e2", "1200x"];
+    expect([...right, ...wrong].filter((typed) => isNumberOf(typed, 1_200))).toEqual(right);
+  });
+});
+
+describe("the chart", () => {
+  const QUIET: Bucket = { waiting: 0, delivered: 0, failed: 0, died: 0, expired: 0 };
+
+  test("has one scale, on which a single death shows and which a backlog leaves alone", () => {
+    const buckets = [{ waiting: 9_000, delivered: 400, failed: 100, died: 1, expired: 0 }, null];
+    const strips = ["waiting", "delivered", "failed", "died", "expired"] as const;
+    expect(strips.map((series) => heightsOf(buckets, series)[0])).toEqual([100, 100, 25, 8, 0]);
+  });
+
+  test("tells gaps from quiet times", () => {
+    expect(gapsOf([null, null, QUIET, null])).toEqual([
+      { start: 0, length: 2 },
+      { start: 3, length: 1 },
+    ]);
+  });
+
+  test("marks the reader's midnights, also when summer time begins", () => {
+    const minuteOfDay = (at: number) => (at / 60 + (at < 30 * 3_600 ? 60 : 120)) % 1_440;
+    const ticks = ticksOf("week", { from: 1, to: 72 * 3_600 }, minuteOfDay);
+    expect(ticks.map((at) => at / 3_600)).toEqual([23, 46, 70]);
+  });
+});
+
+describe("the list", () => {
+  const ROW = { ref: "1" } as Row;
+
+  /** Gives these answers in turn, and the last one for ever. */
+  function serverOf(...answers: Partial<Messages>[]) {
+    const queries: string[] = [];
+    const ask: Ask<Messages> = async (path) => {
+      const given = answers[queries.length] ?? answers.at(-1);
+      queries.push(path.replace("api/messages?", ""));
+      const value = { rows: [], top: "9", next: null, total: { count: 0, isMore: true }, ...given };
+      return { value: value as Messages, failure: null };
+    };
+    return { ask, queries };
+  }
+
+  test("keeps newer messages out until its last row has left", async () => {
+    const { ask, queries } = serverOf({}, { rows: [ROW] }, { rows: [ROW] }, {});
+    const read = listReader([]);
+    for (let time = 0; time < 4; time++) await read(ask);
+    expect(queries).toEqual(["", "", "upto=9", "upto=9", ""]);
+  });
+
+  test("searches on after a short page, and then knows the number", async () => {
+    const { ask, queries } = serverOf({ next: "6" }, { rows: [ROW], next: "3" }, { rows: [ROW] });
+    const { value } = await listReader([["to", "a"]])(ask);
+    expect(queries).toEqual(["to=a", "to=a&after=6", "to=a&after=3"]);
+    expect(value).toMatchObject({ rows: [ROW, ROW], total: { count: 2, isMore: false } });
+  });
+
+  test("does not search for ever", async () => {
+    const { value } = await listReader([])(serverOf({ next: "6" }).ask);
+    expect(value).toMatchObject({ next: "6", total: { isMore: true } });
+  });
+
+  test("changes rows in their places while somebody aims", () => {
+    const shown = ["a1", "b1"].map((row) => ({ row, isGone: false }));
+    expect(inPlace(shown, ["b2", "c2"], (row) => row.charAt(0))).toEqual([
+      { row: "a1", isGone: true },
+      { row: "b2", isGone: false },
+    ]);
+  });
+});
+
+test("all news during a request lead to one more request, after it", async () => {
+  const answer = Promise.withResolvers<void>();
+  let requests = 0;
+  const load = oneAtATime(() => {
+    requests++;
+    return answer.promise;
+  });
+  for (let time = 0; time < 5; time++) load();
+  expect(requests).toBe(1);
+  answer.resolve();
+  await new Promise((resolve) => setImmediate(resolve));
+  expect(requests).toBe(2);
+});
+
+test.each([
+  [1, false, "1", "1 message"],
+  [10_000, true, "10\u202f000+", "At least 10\u202f000 messages"],
+  [0, true, "", "None found so far"],
+])("a count of %d (unfinished: %p) claims no more than is known", (count, isMore, tab, total) => {
+  expect([cappedFigure({ count, isMore }), totalOf({ count, isMore })]).toEqual([tab, total]);
+});
+
+test("an age has seconds only in its first minute", () => {
+  expect([-3, 5.7, 119, 4_000].map(age)).toEqual(["0s", "5s", "1m", "1h6m"]);
+});
+
+test("a time names its day and its year only where they are needed", () => {
+  const now = 1_781_524_800;
+  expect(momentOf(now, now)).toMatch(/^[\d:]{8}$/);
+  expect(momentOf(now - 86_400, now)).toMatch(/^1\d Jun [\d:]{8}$/);
+  expect(momentOf(now - 365 * 86_400, now)).toMatch(/^1\d Jun 2025 [\d:]{8}$/);
+});

@@ -2,7 +2,7 @@
  * What the server answers when the page looks at something.
  *
  *     GET api/overview?range=hour|day|week              Overview
- *     GET api/messages?FILTER&after=PLACE&upto=PLACE    Messages
+ *     GET api/messages?FILTER&after=CURSOR&upto=CURSOR  Messages
  *     GET api/message?id=shop:12                        Message; 404 if there is none
  *
  * FILTER is the flags of `ls` by name, and they repeat as there: status, kind, to, reason,

@@ -1,6 +1,6 @@
 /** A search that stops early neither loses messages nor changes their order. */
 import { expect, test } from "bun:test";
-import { type Entry, pageOf, Place } from "../../src/web/views/paging.ts";
+import { type Entry, pageOf, Cursor } from "../../src/web/views/paging.ts";
 
 function entry(source: string, seq: number, createdAt: number, isReached = true): Entry {
   const shown = isReached ? { ref: `${source}:${seq}` } : null;
@@ -10,7 +10,7 @@ function entry(source: string, seq: number, createdAt: number, isReached = true)
 test("a page ends where the search of one source stopped, and the next goes on there", async () => {
   const stopped = [entry("a", 900, 9), entry("a", 500, 5, false)];
   const whole = [entry("b", 2, 7), entry("b", 1, 3)];
-  expect(await pageOf([stopped, whole], new Place("away:7"))).toMatchObject({
+  expect(await pageOf([stopped, whole], new Cursor("away:7"))).toMatchObject({
     rows: [{ ref: "a:900" }, { ref: "b:2" }],
     next: "away:7,a:501,b:2",
   });

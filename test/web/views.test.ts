@@ -40,8 +40,10 @@ describe.each(["SQLite", "PostgreSQL"])("with a second source in %s", (engine) =
     ]) {
       const listed = await host.type(`ls --limit 0 --${filter.replace("&", " --")}`);
       const refs = Array.from(listed.matchAll(/^ *((?:shop:)?\d+) /gm), ([, ref = ""]) => ref);
-      expect((await page.rows(filter)).map(({ ref }) => ref)).toEqual(refs);
-      expect((await page.messages(filter)).total.count).toBe(refs.length);
+      const { rows, total, next } = await page.messages(filter);
+      const rest = next === null ? [] : await page.rows(`${filter}&after=${next}`);
+      expect([...rows, ...rest].map(({ ref }) => ref)).toEqual(refs);
+      expect(total.count).toBe(refs.length);
     }
     expect((await page.messages("to=-you&status=expired")).counts).toMatchObject({
       all: { count: 35 },

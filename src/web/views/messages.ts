@@ -15,7 +15,7 @@ import { REASONS, shortReason, type Status, STATUSES } from "../../core/lifecycl
 import { escapeControls, isAddress } from "../../core/text.ts";
 import type { Searched } from "../../store/survey.ts";
 import type { Choice, Count, Messages, Trouble } from "../shapes.ts";
-import { type Entry, PAGE_ROWS, pageOf, Place } from "./paging.ts";
+import { type Entry, PAGE_ROWS, pageOf, Cursor } from "./paging.ts";
 import type { Reader } from "./reader.ts";
 import { rowOf } from "./row.ts";
 import { shownTrouble } from "./troubles.ts";
@@ -25,8 +25,8 @@ const MOST_CHOICES = 200;
 
 interface Asked {
   readonly filter: Filter;
-  readonly after: Place;
-  readonly upto: Place;
+  readonly after: Cursor;
+  readonly upto: Cursor;
 }
 
 /** What one source adds to the list. */
@@ -44,7 +44,7 @@ interface Part {
 /** @throws OutboxError `usage` for a filter that `ls` refuses too */
 export async function messagesView(reader: Reader, query: URLSearchParams): Promise<Messages> {
   const filter = selectionOf(filterFlags(query), reader.io);
-  const [after, upto] = [new Place(query.get("after")), new Place(query.get("upto"))];
+  const [after, upto] = [new Cursor(query.get("after")), new Cursor(query.get("upto"))];
   const onlooker = onlookerOf(reader.args, reader.io);
   const sources = await reader.sources(onlooker);
   const { answers: parts, unopened } = await reader.readAll(

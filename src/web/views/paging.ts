@@ -19,7 +19,7 @@ export interface Entry extends Listing {
  */
 export async function pageOf(
   lists: readonly (readonly Entry[])[],
-  after: Place,
+  after: Cursor,
 ): Promise<{ readonly rows: readonly Row[]; readonly next: string | null }> {
   const rows: Row[] = [];
   for await (const entry of merged(
@@ -37,7 +37,7 @@ export async function pageOf(
 }
 
 /** A place in the merged list: one number for each source, written `417,shop:12`. */
-export class Place {
+export class Cursor {
   /** By the source as IDs name it. */
   private readonly seqs = new Map<string | null, number>();
 

@@ -116,7 +116,7 @@ test("the figures have a gap where nobody ran, and zeros where a runner was idle
   );
 });
 
-test("a destination tells whether it is held, stopped or failing", async () => {
+test("a destination tells what is in its way", async () => {
   using place = await build(STATES["ls-mix"], NOW);
   place.sql(
     `UPDATE dispatch_destinations SET failures = 1, failing_since = ${NOW - 540}, failed_at = ${NOW}
@@ -127,6 +127,7 @@ test("a destination tells whether it is held, stopped or failing", async () => {
     "bank.example.com": "held",
     "https://pager.example.com/v2/enqueue": "stopped 34m",
     "https://erp.example.com/orders": "failing 9m",
+    "seat-1": "not acknowledged",
     "seat-4": "",
   });
 });

@@ -5,12 +5,14 @@ import { type Onlooker, surroundingsOf } from "../../cli/surroundings.ts";
 import { causeOf } from "../../core/cause_of.ts";
 import { lasting } from "../../core/causes.ts";
 import { shortDuration } from "../../core/duration.ts";
+import { shortReason } from "../../core/lifecycle.ts";
 import { escapeControls } from "../../core/text.ts";
 import type { Store } from "../../store/store.ts";
 import type { Destination, Overview } from "../shapes.ts";
 import { scopeOf } from "./troubles.ts";
 
 const MOST_DESTINATIONS = 20;
+const MOST_UNACKNOWLEDGED = 200;
 
 export async function destinationsOf(
   source: OpenSource,
@@ -20,7 +22,7 @@ export async function destinationsOf(
 ): Promise<readonly Destination[]> {
   const survey = await source.store.survey();
   const traffic = await survey.destinations({ withinS, atMost: MOST_DESTINATIONS + 1 });
-  const stateOf = await statesIn(source.store, content.now);
+  const stateOf = await statesIn(source.store, content);
   const abandoned = await abandonedIn(source, content, onlooker);
   return traffic.map(({ deliver_to: to, waiting, running, delivered, failed, delay_s }) => {
     const left = Math.min(running, abandoned.filter((each) => each === to).length);
@@ -54,22 +56,34 @@ export function busiest(
 
 type State = Pick<Destination, "tone" | "state">;
 
-async function statesIn(store: Store, now: number): Promise<(to: string) => State> {
+async function statesIn(store: Store, { now, groups }: Content): Promise<(to: string) => State> {
   const holds = (await store.holds()).filter(
     ({ kind, ordering_key, moving_to, ends_at }) =>
       (kind ?? ordering_key ?? moving_to) === null && (ends_at ?? Infinity) > now,
   );
   const circuits = await store.circuits();
   const failing = await store.failing();
+  const unacknowledged = await unacknowledgedIn(store, groups);
   return (to) => {
     if (holds.some(({ deliver_to }) => (deliver_to ?? to) === to))
       return { tone: "waits", state: "held" };
     const circuit = circuits.find(({ deliver_to }) => deliver_to === to);
     const failure = circuit ?? failing.find(({ deliver_to }) => deliver_to === to);
-    if (failure === undefined) return { tone: "waits", state: "" };
+    if (failure === undefined)
+      return { tone: "waits", state: unacknowledged.has(to) ? "not acknowledged" : "" };
     const how = circuit === undefined ? "failing" : "stopped";
     return { tone: "blocked", state: `${how} ${lasting(failure.failing_since, { now })}` };
   };
+}
+
+/** Returns who owes an acknowledgement. That is no trouble yet, so nothing else points to it. */
+async function unacknowledgedIn(store: Store, groups: Content["groups"]): Promise<Set<string>> {
+  const reason = "transport_ok";
+  if (!groups.some(({ first }) => shortReason(first.reason_code) === reason)) return new Set();
+  const survey = await store.survey();
+  const selection = { status: ["pending"], reason: [reason] } as const;
+  const { rows } = await survey.search({ selection, limit: MOST_UNACKNOWLEDGED, after: null });
+  return new Set(rows.map(({ deliver_to }) => deliver_to));
 }
 
 /** Returns the destination of each message whose runner vanished. `status` counts it as waiting. */

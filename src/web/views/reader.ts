@@ -18,6 +18,8 @@ import type { Frame } from "../shapes.ts";
 
 /** A server that takes this long to fail counts as silent. */
 const SILENT_MS = 1_000;
+/** The longest wait for a lock. It also decides how long a server may take for an answer. */
+const BUSY_MS = 2_000;
 
 type Work<T> = (source: OpenSource) => Promise<T>;
 
@@ -83,10 +85,8 @@ export class Reader {
 
   private async ask<T>(source: Source, work: Work<T>): Promise<T> {
     const { io } = this;
-    const terms = {
-      ...existingTerms({ ...source, isOneOfSeveral: true }, io),
-      readOnly: true,
-    } as const;
+    const usual = existingTerms({ ...source, isOneOfSeveral: true }, io);
+    const terms = { ...usual, readOnly: true, busyMs: Math.min(usual.busyMs, BUSY_MS) } as const;
     const askedAtMs = io.clock.monotonicMs();
     try {
       const answer = await withStore(terms, io, async (store) =>

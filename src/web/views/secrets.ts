@@ -1,4 +1,4 @@
-/** Keeps tokens and passwords off the page, which more people may see than can open the database. */
+/** Keeps tokens and passwords off the page. More people may see it than can open the database. */
 import { escapeControls, firstLine, hidePasswords } from "../../core/text.ts";
 
 const HIDDEN = "[hidden]";
@@ -6,7 +6,7 @@ const HIDDEN = "[hidden]";
 const TOKEN_LIKE = /[0-9a-f]{16,}/g;
 
 /**
- * Hides what may be a secret in the words of a command. The tokens themselves are not at hand: lists
+ * Hides what may be a secret in the words of a command. The tokens are not at hand: lists
  * do not read them, and an error may be that of another message.
  * @param id the id of the message, which only looks like a token
  */

@@ -214,10 +214,12 @@ export interface Samples {
     /**
      * The last week in periods, oldest first: minutes for the last day, quarters of an hour before
      * that. Periods in which nothing happened are missing. `at` is the start of a period, epoch
-     * seconds.
+     * seconds. `waiting` is how many dispatches were pending at its end; in a file, after the last
+     * change by a runner or an operator in it.
      */
     readonly series: readonly (Happened & {
         readonly at: number;
+        readonly waiting: number;
     })[];
 }
 /** A destination whose latest attempt failed. */

@@ -9,9 +9,10 @@
  *   npm run bench -- --growth           growth to 5 million rows: takes minutes more, and 15 GB
  *   npm run bench -- --only 6 --growth --sizes 1000,100000
  *   npm run bench -- postgres           the goals of PostgreSQL, on servers that it starts itself
+ *   npm run bench -- web                the page with a million messages: 1 SQLite, 2 PostgreSQL
  *
- * Other options: --rounds N (30; 15 for postgres), --json, --save FILE (the output of --json),
- * --svg FILE (dist/growth.svg).
+ * Other options: --rounds N (30; 15 for postgres, 7 for web), --json, --save FILE (the output of
+ * --json), --svg FILE (dist/growth.svg).
  */
 import { writeFileSync } from "node:fs";
 import { arch, cpus, loadavg, totalmem } from "node:os";
@@ -37,6 +38,7 @@ import { idleToStart, takeover } from "./bench/postgres/runners.ts";
 import { isMet, type Line, table } from "./bench/report.ts";
 import { starts } from "./bench/start.ts";
 import { waking } from "./bench/wake.ts";
+import { viewsOfFile, viewsOfServer } from "./bench/web/views.ts";
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -51,11 +53,12 @@ const { values, positionals } = parseArgs({
   },
 });
 const isPostgres = positionals.join(" ") === "postgres";
-if (positionals.length > 0 && !isPostgres) {
-  tell(`there is no benchmark "${positionals.join(" ")}"; say "postgres", or nothing for SQLite`);
+const isWeb = positionals.join(" ") === "web";
+if (positionals.length > 0 && !isPostgres && !isWeb) {
+  tell(`there is no benchmark "${positionals.join(" ")}"; say "postgres", "web", or nothing`);
   process.exit(64);
 }
-const ROUNDS = Number(values.rounds ?? (isPostgres ? 15 : 30));
+const ROUNDS = Number(values.rounds ?? (isPostgres ? 15 : isWeb ? 7 : 30));
 
 interface Measurement {
   readonly goals: readonly number[];
@@ -84,7 +87,12 @@ const ON_POSTGRES: readonly Measurement[] = [
   { goals: [8], measure: takeover },
 ];
 
-const MEASUREMENTS = isPostgres ? ON_POSTGRES : ON_SQLITE;
+const OF_THE_PAGE: readonly Measurement[] = [
+  { goals: [1], measure: (place) => viewsOfFile(place, ROUNDS) },
+  { goals: [2], measure: (place) => viewsOfServer(place, ROUNDS) },
+];
+
+const MEASUREMENTS = isPostgres ? ON_POSTGRES : isWeb ? OF_THE_PAGE : ON_SQLITE;
 
 let curves: Growth | null = null;
 const asked = values.only?.split(",").map(Number) ?? MEASUREMENTS.flatMap(({ goals }) => goals);
@@ -101,7 +109,7 @@ lines.sort((one, other) => one.goal - other.goal);
 const raw = JSON.stringify(
   {
     ...where(),
-    ...(isPostgres && { server: (await findPrograms()).description, load: loadavg()[1] }),
+    ...((isPostgres || isWeb) && { server: (await findPrograms()).description, load: loadavg()[1] }),
     rounds: ROUNDS,
     lines: lines.map((line) => ({ ...line, met: isMet(line) })),
     ...(curves === null ? {} : { growth: curves }),

@@ -1,5 +1,5 @@
 /** The ways in which a survey reaches its rows. Both engines have these indexes and this SQL. */
-import { type Status, STATUSES } from "../core/lifecycle.ts";
+import { EDGES, shortReason, type Status, STATUSES } from "../core/lifecycle.ts";
 import { storedStatus } from "./operations.ts";
 import type { Searched } from "./survey.ts";
 import type { Selection } from "./view.ts";
@@ -53,8 +53,11 @@ export function isGiven(values: readonly string[] | undefined): boolean {
   return values !== undefined && values.length > 0;
 }
 
-export function statusesOf({ status = [] }: Selection): readonly Status[] {
-  return STATUSES.filter((each) => status.length === 0 || status.map(storedStatus).includes(each));
+/** The statuses that a selection allows. A reason leads to only one or two. */
+export function statusesOf({ status = [], reason = [] }: Selection): readonly Status[] {
+  const named = status.length === 0 ? STATUSES : status.map(storedStatus);
+  const edges = EDGES.filter((edge) => reason.length === 0 || reason.includes(shortReason(edge.reason)));
+  return STATUSES.filter((each) => named.includes(each) && edges.some(({ to }) => to === each));
 }
 
 /** Chooses the index that leads to the fewest rows of the table. */

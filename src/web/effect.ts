@@ -13,8 +13,9 @@ import { actorOf, type Io } from "../cli/io.ts";
 import { OutboxError } from "../core/errors.ts";
 import { readRef } from "../core/ref.ts";
 import { parseTime } from "../core/time.ts";
-import { countRefused, type Step } from "../store/operations.ts";
+import { countRefused } from "../store/operations.ts";
 import type { Store } from "../store/store.ts";
+import type { Foreseen } from "../store/survey.ts";
 import type { HoldScope, Selection } from "../store/view.ts";
 import type { ChangeRequest, Flag, Line } from "./change_request.ts";
 
@@ -93,14 +94,14 @@ async function onFilter(
   ];
   const context = { now, zone: io.zone, past: true };
   const fixed = Object.fromEntries(times.map(([name, text]) => [name, parseTime(text, context)]));
-  const { step, counts } = await dryRun(store, change, { ...given, ...fixed }, asked);
+  const { refused, changed: counts } = await dryRun(store, change, { ...given, ...fixed }, asked);
   const others = flags.filter(([name]) => !["all", "since", "before"].includes(name));
   return {
     line: { verb, seq: null, flags: [...others, ...times] },
-    changes: step.changed > 0,
+    changes: counts.size > 0,
     counts,
-    refused: countRefused(step.refused),
-    notes: refusalLines(step.refused, change, true),
+    refused: countRefused(refused),
+    notes: refusalLines(refused, change, true),
   };
 }
 
@@ -123,7 +124,7 @@ async function onScope(store: Store, scope: HoldScope, asked: Asked): Promise<Ef
     orderingKey: only(scope.orderingKey),
   };
   // What waits is what could be cancelled.
-  const { counts } = await dryRun(store, cancel(), waiting, asked);
+  const { changed: counts } = await dryRun(store, cancel(), waiting, asked);
   const effect = { line, changes: true, counts, refused: 0, notes: [] };
   if (resumed === null) return effect;
   return {
@@ -159,7 +160,12 @@ async function dryRun(
   { many }: Change,
   selection: Selection,
   { io, stop }: Asked,
-): Promise<{ readonly step: Step; readonly counts: Effect["counts"] }> {
+): Promise<Foreseen> {
+  if (many.verb !== "retry" || many.gapS === 0) {
+    const survey = await store.survey();
+    return whenUnlocked(io, stop, () => survey.foresee({ selection, change: many }));
+  }
+  // With a rate, each message is due at its own time, and may expire before that.
   const counts = new Map<string, number>();
   const batches = store.changeMany({
     selection,
@@ -170,7 +176,7 @@ async function dryRun(
   });
   while (!stop.aborted) {
     const step = await whenUnlocked(io, stop, () => batches.next());
-    if (step.done) return { step, counts };
+    if (step.done) return { refused: step.refused, changed: counts };
     // Other requests get their turn.
     await io.clock.sleep(0);
   }

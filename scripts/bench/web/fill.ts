@@ -1,0 +1,75 @@
+/**
+ * Fills an empty outbox with a bad day: 1,000,000 delivered messages, 100,000 dead ones scattered
+ * among them, and 1,000 that wait. The triggers are off meanwhile, so only those have a history.
+ */
+import { Database } from "bun:sqlite";
+import { execute } from "../postgres/lab.ts";
+
+const FINISHED = 1_100_000;
+
+/** Returns an INSERT for both engines. `id` is SQL that turns the number `n` into an ID. */
+function rows(table: string, id: string, isFinished: boolean): string {
+  const [first, last] = isFinished ? [1, FINISHED] : [FINISHED + 1, FINISHED + 1_000];
+  const at = `${Math.floor(Date.now() / 1_000)} - (${last} - n) * 0.07`;
+  const ifDead = (dead: string, otherwise: string): string =>
+    `CASE WHEN n % 11 = 0 THEN ${dead} ELSE ${otherwise} END`;
+  const death = `'dispatch.dead_letter.' || CASE n WHEN 11 THEN 'rejected' ELSE 'max_attempts' END`;
+  const columns = {
+    id,
+    kind: `CASE WHEN n < 12 THEN 'rare' ELSE 'kind-' || (n % 7) END`,
+    deliver_to: `'https://example.com/hooks/' || (n % 50)`,
+    dedup_key: `CASE WHEN n % 100 = 0 THEN 'once-' || n END`,
+    ordering_key: `CASE WHEN n % 10 = 0 THEN 'order-' || (n / 100) END`,
+    payload: `'{"body":{"text":"${"x".repeat(300)}"}}'`,
+    next_attempt_at: at,
+    created_at: at,
+    updated_at: at,
+    ...(isFinished && {
+      status: ifDead("'dead_letter'", "'delivered'"),
+      reason_code: ifDead(death, "'dispatch.delivered.transport_ok'"),
+      attempt: ifDead("8", "1"),
+      last_error: ifDead("'exit 7: could not connect'", "NULL"),
+    }),
+  };
+  return `INSERT INTO ${table} (${Object.keys(columns).join()})
+    WITH RECURSIVE g (n) AS (SELECT ${first} UNION ALL SELECT n + 1 FROM g WHERE n < ${last})
+    SELECT ${Object.values(columns).join()} FROM g`;
+}
+
+function countDead(schema: string): string {
+  return `INSERT INTO ${schema}.dispatch_counters (name, kind, reason, n)
+    SELECT 'dead', '', reason_code, count(*) FROM ${schema}.dispatch_outbox
+    WHERE status = 'dead_letter' GROUP BY reason_code`;
+}
+
+export function fillFile(path: string): void {
+  using db = new Database(path);
+  const id = "printf('%032x', n)";
+  const triggers = db
+    .query<{ name: string; sql: string }, []>(`SELECT * FROM sqlite_schema WHERE type = 'trigger'`)
+    .all();
+  db.run("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA ignore_check_constraints = ON");
+  for (const { name } of triggers) db.run(`DROP TRIGGER ${name}`);
+  db.run(rows("dispatch_outbox", id, true));
+  db.run(countDead("main"));
+  db.run(`UPDATE dispatch_figures SET delivered = 1000000, dead_letter = 100000`);
+  for (const { sql } of triggers) db.run(sql);
+  db.run(rows("dispatch_outbox", id, false));
+  db.run("PRAGMA journal_mode = WAL");
+}
+
+export async function fillServer(address: string): Promise<void> {
+  const id = "lpad(to_hex(n), 32, '0')";
+  await execute(
+    address,
+    `SET session_replication_role = replica;
+     ${rows("outbox.dispatch_outbox", id, true)};
+     ${countDead("outbox")};
+     INSERT INTO outbox.dispatch_counters (name, kind, reason, n)
+     VALUES ('status', '', 'delivered', 1000000), ('status', '', 'dead_letter', 100000);
+     RESET session_replication_role;
+     ${rows("outbox.dispatch_outbox", id, false)};
+     SELECT outbox.count_moves()`,
+  );
+  await execute(address, "VACUUM ANALYZE");
+}

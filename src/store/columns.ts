@@ -1,4 +1,5 @@
 /** The columns that readers get. They have the same names in every engine. */
+import { REASONS, shortReason } from "../core/lifecycle.ts";
 
 /** Of a `Listed`. */
 export const LISTED = `seq, id, kind, deliver_to, dedup_key, ordering_key, status, attempt,
@@ -9,3 +10,8 @@ export const LISTED = `seq, id, kind, deliver_to, dedup_key, ordering_key, statu
 /** Of an `Explainable`, without its situation. */
 export const EXPLAINABLE = `seq, kind, deliver_to, status, attempt, max_attempts, next_attempt_at,
   ack_required, expires_at, reason_code, last_error, updated_at, actor, holder`;
+
+/** Returns the values of `reason_code` with these last words. An unknown word matches no row. */
+export function reasonCodes(words: readonly string[] = []): string[] {
+  return words.map((word) => REASONS.find((code) => shortReason(code) === word) ?? "");
+}

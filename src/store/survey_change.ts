@@ -5,14 +5,17 @@ import type { Foreseen } from "./survey.ts";
 import { filterOf, type Part, partOf, statusesOf, type Tables } from "./survey_tables.ts";
 import type { Selection } from "./view.ts";
 
-/** Dispatches to one destination that are alike in all that an objection depends on. */
+/** Dispatches to one destination, counted by all that an objection depends on. */
 interface Group {
   readonly deliver_to: string;
+  /** Of claimed dispatches; 0 for the others. */
+  readonly lease_ends_at: number;
   readonly n: number;
-  /** A sum of `LIVE`, `LATE` and `MOVING`. */
-  readonly traits: number;
+  /** How many are past their expiry. */
+  readonly late: number;
+  readonly moving: number;
+  readonly late_moving: number;
 }
-const [LIVE, LATE, MOVING] = [1, 2, 4];
 
 export async function foresee(
   tables: Tables,
@@ -27,14 +30,11 @@ export async function foresee(
   const changed = new Map<string, number>();
   for (const status of statusesOf(selection)) {
     const part = partOf(tables, status, selection);
-    for (const { deliver_to, n, traits } of await groupsOf(tables, part, selection, now)) {
-      const has = (trait: number): boolean => (traits & trait) !== 0;
-      const times = {
-        next_attempt_at: has(LIVE) ? Infinity : now,
-        expires_at: has(LATE) ? now : null,
-      };
+    const groups = await groupsOf(tables, part, selection, now);
+    for (const { deliver_to, lease_ends_at, n, isLate, isMoving } of groups.flatMap(split)) {
+      const times = { next_attempt_at: lease_ends_at, expires_at: isLate ? now : null };
       const typical = { seq: 0, id: "", attempt: 0, status, ...times };
-      const objection = against(terms.change, typical, own, has(MOVING));
+      const objection = against(terms.change, typical, own, isMoving);
       if (objection === null) changed.set(deliver_to, (changed.get(deliver_to) ?? 0) + n);
       else refused[objection] += n;
     }
@@ -42,18 +42,31 @@ export async function foresee(
   return { changed, refused };
 }
 
+function split(group: Group): (Group & { isLate: boolean; isMoving: boolean })[] {
+  const { n, late, moving, late_moving: both } = group;
+  return [
+    { ...group, isLate: true, isMoving: true, n: both },
+    { ...group, isLate: true, isMoving: false, n: late - both },
+    { ...group, isLate: false, isMoving: true, n: moving - both },
+    { ...group, isLate: false, isMoving: false, n: n - late - moving + both },
+  ].filter((each) => each.n > 0);
+}
+
+/** Groups dead letters as their index does. Sorting them would take four times as long. */
 function groupsOf(tables: Tables, part: Part, selection: Selection, now: number): Promise<Group[]> {
   const { where, params } = filterOf(tables, selection);
-  const isLive = part.status === "delivering" ? `next_attempt_at > CAST($now AS float8)` : "FALSE";
+  const isClaimed = part.status === "delivering";
+  const isLate = `expires_at <= CAST($now AS float8)`;
+  const isMoving = `seq IN (${tables.moving})`;
   return tables.all(
-    `SELECT (SELECT deliver_to FROM ${tables.by(null)} WHERE seq = example) AS deliver_to, n, traits
+    `SELECT (SELECT deliver_to FROM ${tables.by(null)} WHERE seq = example) AS deliver_to, alike.*
      FROM (
-       SELECT max(seq) AS example, count(*) AS n,
-         CASE WHEN ${isLive} THEN ${LIVE} ELSE 0 END
-           + CASE WHEN expires_at <= CAST($now AS float8) THEN ${LATE} ELSE 0 END
-           + CASE WHEN seq IN (${tables.moving}) THEN ${MOVING} ELSE 0 END AS traits
+       SELECT max(seq) AS example, ${isClaimed ? "next_attempt_at" : "0"} AS lease_ends_at,
+         count(*) AS n, count(*) FILTER (WHERE ${isLate}) AS late,
+         count(*) FILTER (WHERE ${isMoving}) AS moving,
+         count(*) FILTER (WHERE ${isLate} AND ${isMoving}) AS late_moving
        FROM ${part.from} AND ${where}
-       GROUP BY ${tables.destination}, traits) alike`,
+       GROUP BY ${isClaimed ? "next_attempt_at" : "reason_code"}, ${tables.destination}) alike`,
     { ...params, ...part.params, now },
   );
 }

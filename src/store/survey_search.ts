@@ -2,14 +2,7 @@
 import { type Status, STATUSES } from "../core/lifecycle.ts";
 import { LISTED } from "./columns.ts";
 import type { Count, Searched, SearchTerms } from "./survey.ts";
-import {
-  filterOf,
-  isGiven,
-  measured,
-  type Reach,
-  statusesOf,
-  type Tables,
-} from "./survey_tables.ts";
+import { filterOf, measured, type Reach, statusesOf, type Tables } from "./survey_tables.ts";
 import type { Selection } from "./view.ts";
 
 const BETWEEN = `seq >= CAST($low AS bigint) AND seq <= CAST($high AS bigint)`;
@@ -86,7 +79,7 @@ export async function counts(
   const isNarrowed =
     named.includes("cancelled") ||
     (since ?? before) !== undefined ||
-    Object.values(lists).some(isGiven);
+    Object.values(lists).some((values) => values.length > 0);
   const totals = await tables.totals();
   const found = new Map<Status, Count>();
   for (const status of STATUSES) {

@@ -1,5 +1,6 @@
-/** The ways in which a survey reaches its rows. Both engines have these indexes and this SQL. */
+/** The ways in which a survey reaches its rows. Both engines understand this SQL. */
 import { EDGES, shortReason, type Status, STATUSES } from "../core/lifecycle.ts";
+import { reasonCodes } from "./columns.ts";
 import { storedStatus } from "./operations.ts";
 import type { Searched } from "./survey.ts";
 import type { Selection } from "./view.ts";
@@ -9,7 +10,7 @@ export type Params = Readonly<Record<string, string | number | null>>;
 /** What differs between the engines. */
 export interface Tables {
   readonly schema: string;
-  /** Names `dispatch_outbox`, to be read by this index; null means by `seq`. */
+  /** Names `dispatch_outbox`, to be read by this index of SQLite; null means by `seq`. */
   by(index: string | null): string;
   /** The column that stands for the destination in indexes. */
   readonly destination: string;
@@ -30,7 +31,7 @@ export const REACH = {
   walked: 50_000,
   /** Rows of one status that an index points to. */
   lookedUp: 10_000,
-  /** Entries of `dispatch_dead`, which has the columns of most filters. */
+  /** Entries of the index of dead letters, which has the columns of the filters. */
   dead: 200_000,
   /** The newest rows, among which most pages are found. */
   near: 2_000,
@@ -49,20 +50,18 @@ export interface Part {
   readonly order: string;
 }
 
-export function isGiven(values: readonly string[] | undefined): boolean {
-  return values !== undefined && values.length > 0;
-}
-
 /** The statuses that a selection allows. A reason leads to only one or two. */
 export function statusesOf({ status = [], reason = [] }: Selection): readonly Status[] {
   const named = status.length === 0 ? STATUSES : status.map(storedStatus);
-  const edges = EDGES.filter((edge) => reason.length === 0 || reason.includes(shortReason(edge.reason)));
+  const edges = EDGES.filter(
+    (edge) => reason.length === 0 || reason.includes(shortReason(edge.reason)),
+  );
   return STATUSES.filter((each) => named.includes(each) && edges.some(({ to }) => to === each));
 }
 
 /** Chooses the index that leads to the fewest rows of the table. */
 export function partOf(tables: Tables, status: Status, selection: Selection): Part {
-  const { dedupKey = [], orderingKey } = selection;
+  const { dedupKey = [] } = selection;
   if (dedupKey.length > 0) {
     const params = Object.fromEntries(dedupKey.map((key, place) => [`key${place}`, key]));
     const from = `${tables.by("dispatch_dedup")}
@@ -70,8 +69,10 @@ export function partOf(tables: Tables, status: Status, selection: Selection): Pa
         AND (status = '${status}') IS TRUE`;
     return { status, from, params, isCovered: false, order: "dedup_key" };
   }
-  if (status !== "dead_letter" || isGiven(orderingKey)) return byTime(tables, status, selection);
-  const from = `${tables.by("dispatch_dead")} WHERE status = 'dead_letter'`;
+  if (status !== "dead_letter") return byTime(tables, status, selection);
+  const codes = reasonCodes(selection.reason);
+  const from = `${tables.by("dispatch_dead_to")} WHERE status = 'dead_letter'
+    ${codes.length === 0 ? "" : `AND reason_code IN ('${codes.join("', '")}')`}`;
   return { status, from, params: {}, isCovered: true, order: "reason_code DESC" };
 }
 

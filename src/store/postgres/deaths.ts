@@ -17,15 +17,18 @@ export function deadLetters(db: Queries): Promise<DeadLetters[]> {
 
 export function newDeaths(db: Queries, withinS: number): Promise<Deaths[]> {
   return db.all(
-    `SELECT split_part(reason_code, '.', 3) AS reason,
-       (SELECT deliver_to FROM outbox.dispatch_outbox WHERE seq = last[2]::bigint) AS deliver_to,
-       count, last[2] AS seq, last[1] AS died_at
+    `SELECT split_part(reason_code, '.', 3) AS reason, deliver_to, count, seq, died_at
      FROM (
-       SELECT reason_code, count(*) AS count, max(ARRAY[updated_at, seq]) AS last
+       SELECT reason_code, to_key, count(*) AS count, max(updated_at) AS died_at
        FROM outbox.dispatch_outbox
        WHERE status = 'dead_letter' AND updated_at > (
          SELECT greatest(now - $withinS::float8, outbox.seen_until(now)) FROM outbox.clock() now)
        GROUP BY reason_code, to_key) alike
+     CROSS JOIN LATERAL (
+       SELECT seq, deliver_to FROM outbox.dispatch_outbox
+       WHERE status = 'dead_letter' AND reason_code = alike.reason_code AND updated_at = died_at
+         AND to_key = alike.to_key
+       ORDER BY seq + 0 DESC LIMIT 1) last
      ORDER BY count DESC, died_at DESC, reason_code, deliver_to`,
     { withinS },
   );

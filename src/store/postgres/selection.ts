@@ -1,6 +1,7 @@
 /** Turns the filters of a selection into SQL. */
 import { invariant } from "../../core/errors.ts";
 import { type Status, STATUSES } from "../../core/lifecycle.ts";
+import { reasonCodes } from "../columns.ts";
 import type { Selection } from "../view.ts";
 
 /** Makes a condition on the columns of `dispatch_outbox`. Its parameters begin with `filter`. */
@@ -24,7 +25,7 @@ export function whereOf(selection: Selection): {
   anyOf("to_key", selection.to, (to) => `outbox.short_key(${bind(to)})`);
   anyOf("dedup_key", selection.dedupKey);
   anyOf("ordering_key", selection.orderingKey);
-  anyOf("split_part(reason_code, '.', 3)", selection.reason);
+  anyOf("reason_code", reasonCodes(selection.reason));
   if (since !== undefined) terms.push(`updated_at >= ${bind(since)}::float8`);
   if (before !== undefined) terms.push(`updated_at < ${bind(before)}::float8`);
   return { where: terms.length === 0 ? "TRUE" : terms.join(" AND "), params };

@@ -7,13 +7,16 @@ import { type Handle, statement } from "./sqlite.ts";
 export function newDeaths(db: Handle, since: number): Deaths[] {
   return statement<Deaths>(
     db,
-    `SELECT reason_code AS reason, deliver_to, count(*) AS count, seq, max(updated_at) AS died_at
-     FROM main.dispatch_outbox INDEXED BY dispatch_dead
-     WHERE status = 'dead_letter'
+    `WITH unseen (since) AS (
+       SELECT max($since, coalesce((SELECT seen_until FROM main.dispatch_figures), $since)))
+     SELECT reason_code AS reason, deliver_to, count(*) AS count, seq, max(updated_at) AS died_at
+     FROM main.dispatch_outbox INDEXED BY dispatch_dead_to
+     WHERE status = 'dead_letter' AND updated_at > (SELECT since FROM unseen)
        AND reason_code IN (
-         SELECT reason FROM main.dispatch_counters WHERE kind = '' AND name = 'dead')
-       AND updated_at >
-         max($since, coalesce((SELECT seen_until FROM main.dispatch_figures), $since))
+         SELECT reason FROM main.dispatch_counters
+         WHERE kind = '' AND name = 'dead' AND (SELECT since FROM unseen) < (
+           SELECT max(updated_at) FROM main.dispatch_outbox INDEXED BY dispatch_dead
+           WHERE status = 'dead_letter' AND reason_code = reason))
      GROUP BY reason_code, deliver_to
      ORDER BY count DESC, died_at DESC`,
   )

@@ -4,7 +4,7 @@
 import type { Claimed, Listed, Page, Selection, Waiting } from "../view.ts";
 import type { AdminEvent, Dispatch, DispatchRef, Transition } from "../../core/dispatch.ts";
 import { FREE, type Situation } from "../../core/explain.ts";
-import { LISTED } from "../columns.ts";
+import { LISTED, reasonCodes } from "../columns.ts";
 import { nextStart, paceParams, type PaceTerms } from "./pace.ts";
 import { COLUMNS, type Handle, type Params, statement } from "./sqlite.ts";
 
@@ -274,12 +274,7 @@ export function whereOf(selection: Selection): { readonly where: string; readonl
   anyOf("deliver_to", "deliver_to", selection.to);
   anyOf("dedup_key", "dedup_key", selection.dedupKey);
   anyOf("ordering_key", "ordering_key", selection.orderingKey);
-  // A reason code is `dispatch.STATUS.WORD`. This takes the WORD, which has no dot.
-  anyOf(
-    "substr(reason_code, instr(substr(reason_code, 10), '.') + 10)",
-    "reason",
-    selection.reason,
-  );
+  anyOf("reason_code", "reason", reasonCodes(selection.reason));
   if (selection.since !== undefined) {
     terms.push("updated_at >= $since");
     params["since"] = selection.since;

@@ -202,10 +202,12 @@ CREATE INDEX main.dispatch_spent ON dispatch_outbox (next_attempt_at)
 CREATE INDEX main.dispatch_finished ON dispatch_outbox (status, updated_at)
   WHERE status NOT IN ('pending', 'delivering');
 
--- This finds the newest dead letter of a reason. Dead letters lie scattered over the table, so it
--- also has the columns by which they are counted.
-CREATE INDEX main.dispatch_dead
-  ON dispatch_outbox (reason_code, updated_at, deliver_to, kind, expires_at, status)
+-- The first finds the newest dead letter of a reason. The second counts dead letters without
+-- sorting them, and without reading the table, over which they lie scattered.
+CREATE INDEX main.dispatch_dead ON dispatch_outbox (reason_code, updated_at)
+  WHERE status = 'dead_letter';
+CREATE INDEX main.dispatch_dead_to
+  ON dispatch_outbox (reason_code, deliver_to, updated_at, expires_at, kind, ordering_key, status)
   WHERE status = 'dead_letter';
 
 -- A new dispatch cannot replace another one. OR REPLACE would delete the old row without history.

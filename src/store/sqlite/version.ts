@@ -31,7 +31,7 @@ export const TABLES: readonly string[] = [
  * brought forward from a release. A database with another sum may be sound too, but gets a slower
  * check. If the schema changes, a test fails and names the new sums.
  */
-export const SUMS: readonly (number | bigint)[] = [0x682b11246a164597n, 0x61db8b287c813047n];
+export const SUMS: readonly (number | bigint)[] = [0x898dede98d3cf1dn, 0x61b937313eb5f118n];
 
 export interface SchemaFacts {
   /** The version in `dispatch_schema`; null if that is not a table, or is empty. */

@@ -37,7 +37,7 @@ const SELECTIONS: readonly Selection[] = [
   { kind: ["none"] },
   { dedupKey: ["d", "none"] },
   { orderingKey: ["k"] },
-  { reason: ["rejected"] },
+  { reason: ["rejected", "it's unknown"] },
   { reason: ["transport_ok", "cancelled"] },
   { since: T0 + 10, before: T0 + 20 },
 ];
@@ -118,7 +118,9 @@ forEachEngine((open) => {
     await using world = await open();
     await fill(world);
     const route = { from: "here", into: "there", name: "there" };
-    await world.store.setAside([17], { ...OPERATOR, route, which: [17] });
+    await world.enter({ expires_at: world.now + 1 });
+    await world.store.setAside([17, 18], { ...OPERATOR, route, which: [17, 18] });
+    await world.pass(1);
     const survey = await world.store.survey();
     const retry = { verb: "retry", gapS: 0, expiresInS: null } as const;
     const { changed: to } = await survey.foresee({ selection: {}, change: retry });
@@ -136,6 +138,21 @@ forEachEngine((open) => {
       const total = changed.values().reduce((sum, each) => sum + each, 0);
       expect(step).toMatchObject({ changed: total, refused, done: true });
     }
+  });
+
+  test("a dispatch with the longest names can die, and is counted", async () => {
+    await using world = await open();
+    // Characters of four bytes in no order, which an index cannot compress.
+    const noise = (length: number): string =>
+      String.fromCodePoint(
+        ...Array.from(
+          { length },
+          (_, at) => 0x20000 + (Bun.hash.crc32(`${length} ${at}`) % 0xa000),
+        ),
+      );
+    const names = { kind: noise(63), deliver_to: noise(2_048), ordering_key: noise(256) };
+    await attempt(world, [{ ...names, expires_at: T0 + 60 }], REJECTED);
+    expect(await world.store.newDeaths(60)).toMatchObject([{ deliver_to: names.deliver_to }]);
   });
 
   test("the shifts of runners that have ended are kept for a week", async () => {

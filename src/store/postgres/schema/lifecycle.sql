@@ -17,6 +17,9 @@ DECLARE
       THEN 'id is not 32 lower-case hex digits'
     WHEN '' IN (NEW.kind, NEW.deliver_to, NEW.dedup_key, NEW.ordering_key)
       THEN 'kind, deliver_to and keys cannot be empty'
+    -- A row that is too large for the index dispatch_dead could never die.
+    WHEN octet_length(NEW.kind) > 255 OR octet_length(NEW.ordering_key) > 1024
+      THEN 'kind has at most 255 bytes, and ordering_key 1024'
     WHEN NEW.ack_required <> (NEW.ack_token IS NOT NULL)::integer
       THEN 'ack_required is 1 with an ack_token, and 0 without'
     WHEN json_typeof(NEW.payload::json) <> 'object' THEN 'payload is not a JSON object'

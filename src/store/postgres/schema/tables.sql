@@ -119,7 +119,7 @@ CREATE INDEX dispatch_moving ON outbox.dispatch_outbox (moving_hold, seq)
 -- This finds the newest dead letter of a reason. Dead letters lie scattered over the table, so it
 -- also has the columns by which they are counted.
 CREATE INDEX dispatch_dead ON outbox.dispatch_outbox (reason_code, updated_at)
-  INCLUDE (seq, expires_at, status, to_key, kind)
+  INCLUDE (seq, expires_at, status, to_key, kind, ordering_key)
   WHERE status = 'dead_letter';
 
 -- The history: one row for each move. With `settled_token`, a runner whose connection broke during

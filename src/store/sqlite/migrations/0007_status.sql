@@ -52,10 +52,12 @@ ALTER TABLE main.dispatch_figures ADD COLUMN expired_ever INTEGER NOT NULL DEFAU
 -- How many were pending at the end of the latest minute in dispatch_samples.
 ALTER TABLE main.dispatch_figures ADD COLUMN pending_sampled INTEGER NOT NULL DEFAULT 0;
 
--- This finds the newest dead letter of a reason. Dead letters lie scattered over the table, so it
--- also has the columns by which they are counted.
-CREATE INDEX main.dispatch_dead
-  ON dispatch_outbox (reason_code, updated_at, deliver_to, kind, expires_at, status)
+-- The first finds the newest dead letter of a reason. The second counts dead letters without
+-- sorting them, and without reading the table, over which they lie scattered.
+CREATE INDEX main.dispatch_dead ON dispatch_outbox (reason_code, updated_at)
+  WHERE status = 'dead_letter';
+CREATE INDEX main.dispatch_dead_to
+  ON dispatch_outbox (reason_code, deliver_to, updated_at, expires_at, kind, ordering_key, status)
   WHERE status = 'dead_letter';
 
 -- The first failure since the last success.

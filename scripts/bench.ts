@@ -109,7 +109,10 @@ lines.sort((one, other) => one.goal - other.goal);
 const raw = JSON.stringify(
   {
     ...where(),
-    ...((isPostgres || isWeb) && { server: (await findPrograms()).description, load: loadavg()[1] }),
+    ...((isPostgres || isWeb) && {
+      server: (await findPrograms()).description,
+      load: loadavg()[1],
+    }),
     rounds: ROUNDS,
     lines: lines.map((line) => ({ ...line, met: isMet(line) })),
     ...(curves === null ? {} : { growth: curves }),

@@ -1,5 +1,5 @@
 /**
- * Fills an empty outbox with a bad day: 1,000,000 delivered messages, 100,000 dead ones scattered
+ * Fills an outbox with a bad day: 1,000,000 delivered messages, 100,000 dead ones scattered
  * among them, and 1,000 that wait. The triggers are off meanwhile, so only those have a history.
  */
 import { Database } from "bun:sqlite";
@@ -48,7 +48,9 @@ export function fillFile(path: string): void {
   const triggers = db
     .query<{ name: string; sql: string }, []>(`SELECT * FROM sqlite_schema WHERE type = 'trigger'`)
     .all();
-  db.run("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA ignore_check_constraints = ON");
+  db.run(
+    "PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA ignore_check_constraints = ON",
+  );
   for (const { name } of triggers) db.run(`DROP TRIGGER ${name}`);
   db.run(rows("dispatch_outbox", id, true));
   db.run(countDead("main"));

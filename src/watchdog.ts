@@ -4,8 +4,6 @@
  * and no timers, so a second thread watches it. It measures processor time, so a process that waits
  * for a disk or was stopped does not count as busy.
  */
-import { once } from "node:events";
-import { isMainThread, Worker, workerData } from "node:worker_threads";
 import { endProcess } from "./libc.ts";
 
 const BEAT_MS = 500;
@@ -36,11 +34,14 @@ export async function guard(words: string, code: number, longestS: number): Prom
   Atomics.store(shared, LONGEST_S, longestS);
   const beat = (): void => void Atomics.add(shared, BEATS, 1);
   if (!isFirst) return beat;
-  const watcher = new Worker(new URL("./watchdog.ts", import.meta.url), {
-    workerData: { shared, words, code } satisfies Orders,
-  });
+  // This is not the Worker of node:worker_threads, which adds 190 kB to the executable.
+  const watcher = new Worker(new URL("./watchdog.ts", import.meta.url)) as Bun.Worker;
+  watcher.postMessage({ shared, words, code } satisfies Orders, []);
   setInterval(beat, BEAT_MS).unref();
-  await once(watcher, "online");
+  await new Promise((resolve, reject) => {
+    watcher.addEventListener("message", resolve, { once: true });
+    watcher.addEventListener("error", reject, { once: true });
+  });
   watcher.unref();
   return beat;
 }
@@ -57,4 +58,8 @@ function watch({ shared, words, code }: Orders): void {
   }, BEAT_MS);
 }
 
-if (!isMainThread) watch(workerData as Orders);
+if (!Bun.isMainThread)
+  addEventListener("message", ({ data }: MessageEvent<Orders>) => {
+    watch(data);
+    postMessage("watching");
+  });

@@ -45,7 +45,7 @@ export interface Runtime {
 }
 
 /** Code that runs in a thread needs its own entry point in the bundle. */
-const THREADS: readonly string[] = ["src/watchdog.ts"];
+const THREADS: readonly string[] = ["src/watchdog.ts", "src/command_thread.ts"];
 
 /**
  * Makes the executable. It contains its own name, so equal sources give equal files only under one

@@ -10,6 +10,7 @@ import { OK } from "../cli/exit.ts";
 import type { Io } from "../cli/io.ts";
 import { existingTerms, withStore } from "../cli/open_database.ts";
 import { errorText } from "../cli/output.ts";
+import { runInThread } from "../command_thread.ts";
 import { OutboxError } from "../core/errors.ts";
 import { escapeControls, isAddress } from "../core/text.ts";
 import { Refusal } from "./access.ts";
@@ -124,6 +125,7 @@ export class ChangePlans {
   /** @returns the exit code of the command */
   private run(part: Part, say: (text: string) => void): Promise<number> {
     const { line, source } = part;
+    const isLong = ["hold", "resume"].includes(line.verb) && !isAddress(source.path);
     let hasResult = false;
     const io = pageIo(this.io, {
       out: (text) => {
@@ -136,7 +138,7 @@ export class ChangePlans {
       // The lock came after the commit, and a second retry could send the message twice.
       if (hasResult) throw new OutboxError("io", "the database was locked after that");
       await this.checkCurrent(part);
-      return runParsed(argvOf(line, source, this.args, io), io);
+      return (isLong ? runInThread : runParsed)(argvOf(line, source, this.args, io), io);
     };
     // A change by filter waits for locks by itself, and so does a server.
     const isPatient = line.flags.some(([name]) => name === "before") || isAddress(source.path);

@@ -3,7 +3,7 @@ import type { Io } from "../cli/io.ts";
 
 /** Returns the process of the server without its streams. What is printed goes to the listeners. */
 export function pageIo(
-  io: Io,
+  io: Omit<Io, "out" | "outAsync" | "err" | "stdin" | "terminal">,
   { out, err }: Pick<Io, "out" | "err"> = { out: () => undefined, err: () => undefined },
 ): Io {
   return {
@@ -20,6 +20,6 @@ export function pageIo(
     stdin: () => new Blob([]).stream(),
     terminal: () => ({ stdout: false, stderr: false, columns: null, rows: null, color: false }),
     interrupts: () => io.interrupts(),
-    isInterrupted: () => io.interrupts().stop.aborted,
+    isInterrupted: () => io.isInterrupted?.() ?? false,
   };
 }

@@ -3,15 +3,27 @@ import { expect, test } from "bun:test";
 import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { listen } from "../../src/web/listen.ts";
-import { until } from "../cli/running.ts";
+import { type Background, until } from "../cli/running.ts";
 import { Host } from "../postgres/team.ts";
 import { Serving } from "./serving.ts";
+
+/** Starts the built program on `web.sock`, and waits until it answers. */
+async function startExecutable(host: Host): Promise<Background> {
+  const child = host.background("web", "--socket", "web.sock");
+  const unix = host.file("web.sock");
+  await until(() =>
+    fetch("http://localhost/", { unix }).then(
+      ({ ok }) => ok,
+      () => false,
+    ),
+  );
+  return child;
+}
 
 test("the executable contains the page, and Ctrl-C ends it while a page listens", async () => {
   using host = new Host();
   const unix = host.file("web.sock");
-  const child = host.spawn(["web", "--socket", "web.sock"], { stdout: "pipe", stderr: "pipe" });
-  await (child.stdout as ReadableStream).getReader().read();
+  const child = await startExecutable(host);
   expect(statSync(unix).mode & 0o777).toBe(0o600);
   const get = (path: string) => fetch(`http://localhost/${path}`, { unix });
   const types: string[] = [];
@@ -29,11 +41,26 @@ test("the executable contains the page, and Ctrl-C ends it while a page listens"
   expect(existsSync(host.database)).toBe(false);
 });
 
+test("the executable holds in a thread, also beside triggers of others", async () => {
+  using host = new Host();
+  await host.type("enqueue --kind note --to me");
+  host.sql("CREATE TRIGGER theirs AFTER INSERT ON dispatch_holds BEGIN SELECT 1; END");
+  const unix = host.file("web.sock");
+  await startExecutable(host);
+  const origin = "http://localhost";
+  const ask = async (method: string, path: string): Promise<unknown> =>
+    (await fetch(`${origin}/api/${path}`, { unix, method, headers: { origin } })).json();
+  const { plan } = (await ask("GET", "preview?verb=hold&to=me")) as { plan: string };
+  expect(await ask("POST", `change?plan=${plan}`)).toEqual({
+    isDone: true,
+    says: ["Messages to me are held until resumed"],
+  });
+});
+
 test("a socket is taken over only from a killed server of the same user", async () => {
   using host = new Host();
   const socket = host.file("web.sock");
-  const child = host.spawn(["web", "--socket", socket], { stdout: "pipe", stderr: "pipe" });
-  await (child.stdout as ReadableStream).getReader().read();
+  const child = await startExecutable(host);
   expect(await host.type("web --socket web.sock", { code: 75 })).toBe(
     `outbox: cannot listen on ${socket}: another program listens there; name another --socket`,
   );
@@ -47,7 +74,7 @@ test("a socket is taken over only from a killed server of the same user", async 
 
 test("it listens on 127.0.0.1 alone, and shares its port with nobody", async () => {
   using host = new Host();
-  await using server = await listen({ port: 0 }, 0, async () => new Response());
+  using server = await listen({ port: 0 }, 0, async () => new Response());
   expect(server.hostname).toBe("127.0.0.1");
   expect(await host.type(`web --port ${server.port}`, { code: 75 })).toBe(
     `outbox: cannot listen on port ${server.port}: another program listens there; ` +

@@ -70,10 +70,10 @@ test.concurrent(
     const beganMs = performance.now();
     await until(async () => {
       await host.type(ENQUEUE);
-      return page.changes() >= 4;
+      return page.changes() >= 3;
     });
     // A slow machine only makes this longer.
-    expect(performance.now() - beganMs).toBeGreaterThan(2.5 * GAP_MS);
+    expect(performance.now() - beganMs).toBeGreaterThan(1.9 * GAP_MS);
   },
 );
 

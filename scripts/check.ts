@@ -21,7 +21,7 @@ import { sum, type Tally, tally } from "./tally.ts";
 const root = join(import.meta.dir, "..");
 const bun = process.execPath;
 const OXLINT = "node_modules/oxlint/bin/oxlint";
-const SOURCES = ["src/**/*.ts", "src/**/*.tsx", "test/**/*.ts", "scripts/**/*.ts"];
+const SOURCES = ["src/**/*.ts", "src/**/*.tsx", "src/**/*.css", "test/**/*.ts", "scripts/**/*.ts"];
 /** A test that takes longer is ended as hanging. */
 const TEST_TIMEOUT_MS = 20_000;
 /**

@@ -1,6 +1,7 @@
 /** The parts of the page that need no browser. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
+import { formatTime } from "../../src/core/time.ts";
 import {
   addressOf,
   type Filter,
@@ -13,8 +14,8 @@ import { gapsOf, heightsOf, ticksOf } from "../../src/web/page/overview/scale.ts
 import { inPlace } from "../../src/web/page/parts/steady_rows.ts";
 import type { Ask } from "../../src/web/page/server/answer.ts";
 import { oneAtATime } from "../../src/web/page/server/one_at_a_time.ts";
-import { isNumberOf, stepsFor } from "../../src/web/page/steps.ts";
-import { age, cappedFigure, momentOf, totalOf } from "../../src/web/page/words.ts";
+import { isNumberOf, labelOn, stepsFor } from "../../src/web/page/steps.ts";
+import { age, cappedFigure, inOwnZone, momentOf, totalOf } from "../../src/web/page/words.ts";
 import type { Bucket, Messages, Row } from "../../src/web/shapes.ts";
 
 describe("an address", () => {
@@ -56,6 +57,14 @@ describe("stepping in", () => {
   ])("the list of %j offers %j", (query, offered) => {
     const steps = stepsFor([...new URLSearchParams(query)]);
     expect(steps.map(({ verb, terms }) => `${verb} ${queryOf(terms)}`)).toEqual(offered);
+  });
+
+  test("a button names its message unless that is the one on the screen", () => {
+    const remedy = { label: "Cancel it", terms: { id: "shop:7" } };
+    expect([labelOn("shop:7", remedy), labelOn("shop:9", remedy)]).toEqual([
+      "Cancel it",
+      "Cancel shop:7",
+    ]);
   });
 
   test("only the number itself confirms", () => {
@@ -156,6 +165,15 @@ test.each([
 test("an age has seconds only in its first minute", () => {
   expect([-3, 5.7, 119, 4_000].map(age)).toEqual(["0s", "5s", "1m", "1h6m"]);
 });
+
+test.each([0, 20_700, -28_800])(
+  "a time of a server %d s off UTC shows in the reader's zone",
+  (offsetS) => {
+    const at = 1_781_524_800;
+    const text = `${formatTime(at, { utcOffsetS: () => offsetS })}, 1m ago`;
+    expect(inOwnZone(text, at)).toBe(`${momentOf(at, at)}, 1m ago`);
+  },
+);
 
 test("a time names its day and its year only where they are needed", () => {
   const now = 1_781_524_800;

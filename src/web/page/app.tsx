@@ -19,10 +19,7 @@ export function App() {
   const [step, setStep] = useState<Step | null>(null);
   const [done, setDone] = useState<Done | null>(null);
 
-  useLayoutEffect(() => {
-    setStep(null);
-    setDone(null);
-  }, [search]);
+  useLayoutEffect(() => setDone(null), [search]);
 
   const closeDialogue = (result: Done | null) => {
     setStep(null);

@@ -1,5 +1,6 @@
 /** The changes that the page proposes. The server decides what each of them would do. */
 import type { Preview, Verb } from "../change_shapes.ts";
+import type { Remedy } from "../shapes.ts";
 import { type Filter, onlyValue } from "./address.ts";
 
 export interface Step {
@@ -39,6 +40,12 @@ function holdOf(filter: Filter): readonly Step[] {
   return [
     { label: "Hold", verb: "hold", terms: scope.length > 0 ? terms : [...terms, ["all", ""]] },
   ];
+}
+
+/** A remedy may act on the message that goes first. "Cancel it" would then mislead. */
+export function labelOn(ref: string, { label, terms }: Pick<Remedy, "label" | "terms">): string {
+  const target = terms["id"] ?? ref;
+  return target === ref ? label : label.replace(/\bit\b/, target);
 }
 
 /** Whoever deletes several messages types their number, and so has read it. */

@@ -59,3 +59,12 @@ export function momentOf(at: number, now: number): string {
   if (dateOf(at) === dateOf(now)) return secondOf(at);
   return `${Math.abs(now - at) > HALF_YEAR_S ? dateOf(at) : dayOf(at)} ${secondOf(at)}`;
 }
+
+/** Rewrites the time that begins a text of the server, so that a view has one zone. */
+export function inOwnZone(text: string, now: number): string {
+  return text.replace(
+    /^([\d-]{10}) ([\d:]{8}) ([+-]\d\d:\d\d)/,
+    (_, day: string, time: string, offset: string) =>
+      momentOf(Date.parse(`${day}T${time}${offset}`) / 1_000, now),
+  );
+}

@@ -55,7 +55,7 @@ function TimeLine({ message }: { message: Message }) {
         <circle key={index} class={tone} cx={x(startedAt)} cy={12} r={5} />
       ))}
       <text y={36} dx={-4}>
-        sent in {momentOf(createdAt, now)}
+        created {momentOf(createdAt, now)}
       </text>
       <text x="100%" y={36} dx={4} text-anchor="end">
         {next === null ? ending : `due ${momentOf(next, now)}`}

@@ -6,7 +6,8 @@ import { RemedyButtons, RemedyCommands } from "../parts/remedies.tsx";
 import { Lines, Linked, Stored, Time } from "../parts/text.tsx";
 import { Section, View } from "../parts/view.tsx";
 import { useLive } from "../server/hooks.ts";
-import { counted, momentOf, statusWord } from "../words.ts";
+import { labelOn } from "../steps.ts";
+import { capitalized, counted, inOwnZone, momentOf, statusWord } from "../words.ts";
 import { Attempts } from "./attempts.tsx";
 
 interface Props {
@@ -34,7 +35,8 @@ export function MessageView({ id }: { id: string }) {
 }
 
 function Reason({ message }: Props) {
-  const { status, tone, kind, to, why, then, said, remedies } = message;
+  const { status, tone, kind, to, why, then, said } = message;
+  const remedies = message.remedies.map((each) => ({ ...each, label: labelOn(message.ref, each) }));
   return (
     <header class="lead">
       <p class="soft clipped">
@@ -72,15 +74,20 @@ function Content({ message }: Props) {
   );
 }
 
+const TIMES = ["created", "last move", "due", "lease ends", "expires"];
+
 function Particulars({ message }: Props) {
   return (
     <Section title="Particulars">
       <dl class="particulars">
         {message.fields.map(({ label, value, look }) => (
           <div key={label}>
-            <dt class="soft">{label}</dt>
+            <dt class="soft">{capitalized(label)}</dt>
             <dd>
-              <Linked text={value} look={look} />
+              <Linked
+                text={TIMES.includes(label) ? inOwnZone(value, message.now) : value}
+                look={look}
+              />
             </dd>
           </div>
         ))}

@@ -108,7 +108,11 @@ interface StripProps {
   readonly chosen: number | null;
 }
 
+/** Keeps the highest bar off the strip above it. */
+const HEADROOM = 12;
+
 function Strip({ buckets, series, chosen }: StripProps) {
+  const column = { y: -HEADROOM, height: 100 + HEADROOM };
   // What waits is a level, so its bars join to an area.
   const inset = series === "waiting" ? 0 : 0.1;
   const bars = heightsOf(buckets, series).map((height, index) =>
@@ -117,14 +121,14 @@ function Strip({ buckets, series, chosen }: StripProps) {
   return (
     <svg
       class={`strip ${series}`}
-      viewBox={`0 0 ${buckets.length} 100`}
+      viewBox={`0 ${-HEADROOM} ${buckets.length} ${column.height}`}
       preserveAspectRatio="none"
       aria-hidden="true"
     >
       {gapsOf(buckets).map(({ start, length }) => (
-        <rect key={start} class="gap" x={start} width={length} height={100} />
+        <rect key={start} class="gap" x={start} width={length} {...column} />
       ))}
-      {chosen !== null && <rect class="cursor" x={chosen} width={1} height={100} />}
+      {chosen !== null && <rect class="cursor" x={chosen} width={1} {...column} />}
       <path d={bars.join("")} />
     </svg>
   );
@@ -134,7 +138,7 @@ function Axis({ range, from, stepS, buckets }: Figures) {
   const spanS = buckets.length * stepS;
   const write = range === "week" ? weekdayOf : minuteOf;
   // A label at the very end would reach beyond the chart.
-  const ticks = ticksOf(range, { from, to: from + spanS * 0.92 });
+  const ticks = ticksOf(range, { from, to: from + spanS * 0.98 });
   return (
     <svg class="axis" aria-hidden="true">
       {ticks.map((tick) => {

@@ -22,15 +22,17 @@ function identityOf({ look, why }: Trouble): string {
 
 function Item({ trouble }: { trouble: Trouble }) {
   const { tone, why, then, said, look, remedies } = trouble;
+  const source = look?.["source"];
   const id = useId();
   return (
     <li class={tone}>
-      <h2 id={id}>
-        <Linked text={why} look={look} />
-      </h2>
       <div class="reason">
+        <h2 id={id}>
+          <Linked text={why} look={look} />
+          {source !== undefined && <span class="source soft"> in {source}</span>}
+        </h2>
         {then !== "" && (
-          <p>
+          <p class="soft">
             <Stored text={then} />
           </p>
         )}

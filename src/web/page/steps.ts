@@ -22,7 +22,7 @@ export function stepsFor(filter: Filter): readonly Step[] {
     case "cancelled":
       return [step("Send again", "retry"), purge];
     case "expired":
-      return [step("Send again", "retry", [...filter, ["expires-in", "1d"]]), purge];
+      return [step("Send again for a day", "retry", [...filter, ["expires-in", "1d"]]), purge];
     case "delivered":
     case "acked":
       return [purge];

@@ -43,11 +43,12 @@ interface Control {
 }
 
 export function Filters({ filter, list }: { filter: Filter; list: Messages }) {
-  const controls = controlsOf(filter, list);
+  // A control that says "any" must not stand beside a chip that says otherwise.
+  const controls = controlsOf(filter, list).filter((control) => canShow(control, filter));
   const isShown = (name: string) =>
     name === "status"
       ? STATUSES.includes(onlyValue(filter, name))
-      : controls.some((control) => control.name === name && valueIn(control, filter) !== "");
+      : controls.some((control) => control.name === name);
   const chips = filter.filter(([name]) => !isShown(name));
   return (
     <div class="filters">
@@ -57,7 +58,7 @@ export function Filters({ filter, list }: { filter: Filter; list: Messages }) {
         return (
           <label key={control.name}>
             <span class="note">{control.label}</span>
-            <Field {...control} value={valueIn(control, filter)} onChange={change} />
+            <Field {...control} value={onlyValue(filter, control.name)} onChange={change} />
           </label>
         );
       })}
@@ -90,11 +91,10 @@ function controlsOf(
   return controls;
 }
 
-/** Returns "" if the control cannot show what the filter says. */
-function valueIn({ name, choices }: Control, filter: Filter): string {
+function canShow({ name, choices }: Control, filter: Filter): boolean {
   const value = onlyValue(filter, name);
-  const fits = choices?.some((choice) => choice.value === value) ?? escapeControls(value) === value;
-  return fits ? value : "";
+  if (value === "") return filter.every(([each]) => each !== name);
+  return choices?.some((choice) => choice.value === value) ?? escapeControls(value) === value;
 }
 
 function termText([name, value]: Filter[number], { now }: Messages): string {

@@ -1,7 +1,7 @@
 /** The two tables below the chart: who gets the messages, and what has died. */
 import type { Dead, Destination } from "../../shapes.ts";
 import { useSteadyRows } from "../parts/steady_rows.ts";
-import { Clipped, Linked, Stored } from "../parts/text.tsx";
+import { Clipped, Linked, Source, Stored } from "../parts/text.tsx";
 import { Section } from "../parts/view.tsx";
 import { figure } from "../words.ts";
 
@@ -22,7 +22,7 @@ export function Destinations({ of, hasMore }: { of: readonly Destination[]; hasM
           <tr>
             <th class="to">Destination</th>
             <th class="figure">Waiting</th>
-            <th class="figure wide">Running</th>
+            <th class="figure running">Running</th>
             <th class="figure">Delivered</th>
             <th class="figure">Failed</th>
             <th class="figure wide">Delay</th>
@@ -47,11 +47,11 @@ function DestinationRow({ row }: { row: Destination }) {
   return (
     <tr>
       <th scope="row" class="to" title={row.to}>
-        {row.source !== null && <span class="soft">{row.source}: </span>}
+        <Source name={row.source} />
         <Linked text={row.to} look={row.look} />
       </th>
       <td class="figure">{cell(row.waiting)}</td>
-      <td class="figure wide">{cell(row.running)}</td>
+      <td class="figure running">{cell(row.running)}</td>
       <td class="figure">{cell(row.delivered)}</td>
       <td class="figure">{cell(row.failed)}</td>
       <td class="figure wide">{row.delay ?? dash}</td>

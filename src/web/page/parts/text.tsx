@@ -36,6 +36,11 @@ export function Linked({ text, look }: { text: string; look: Terms | null }) {
   return look === null ? stored : <Link to={addressOf(look)}>{stored}</Link>;
 }
 
+/** Names a source before a text. As in the number of a message, the default one goes unnamed. */
+export function Source({ name }: { name: string | null }) {
+  return name === null || name === "default" ? null : <span class="source soft">{name}: </span>;
+}
+
 export function Lines({ of }: { of: readonly string[] }) {
   return (
     <>

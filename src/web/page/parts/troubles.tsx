@@ -2,7 +2,7 @@
 import { useId } from "preact/hooks";
 import type { Trouble } from "../../shapes.ts";
 import { RemedyButtons, RemedyCommands } from "./remedies.tsx";
-import { Linked, Stored } from "./text.tsx";
+import { Linked, Source, Stored } from "./text.tsx";
 
 export function Troubles({ of }: { of: readonly Trouble[] }) {
   if (of.length === 0) return null;
@@ -17,19 +17,18 @@ export function Troubles({ of }: { of: readonly Trouble[] }) {
 
 /** The sentence changes with its figures. If it were the key, a button would lose the focus. */
 function identityOf({ look, why }: Trouble): string {
-  return JSON.stringify(look ?? why.replaceAll(/\d/g, ""));
+  return JSON.stringify([look, why.replaceAll(/\d[\w.]*/g, "")]);
 }
 
 function Item({ trouble }: { trouble: Trouble }) {
   const { tone, why, then, said, look, remedies } = trouble;
-  const source = look?.["source"];
   const id = useId();
   return (
     <li class={tone}>
       <div class="reason">
         <h2 id={id}>
+          <Source name={look?.["source"] ?? null} />
           <Linked text={why} look={look} />
-          {source !== undefined && <span class="source soft"> in {source}</span>}
         </h2>
         {then !== "" && (
           <p class="soft">

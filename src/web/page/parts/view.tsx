@@ -39,11 +39,15 @@ export function View<T>({ title, live, children }: ViewProps<T>) {
 
 function NoContent({ failure }: { failure: Failure | null }) {
   if (failure === null) return <p class="loading soft">Reading…</p>;
+  const reason = <Stored text={capitalized(failure.text)} />;
+  const isMissing = failure.status === 404;
   return (
     <header class="lead">
-      <h1>{failure.status === 404 ? "There is no such message" : "This cannot be shown"}</h1>
+      <h1>{isMissing ? reason : "This cannot be shown"}</h1>
       <p>
-        <Stored text={capitalized(failure.text)} />
+        {isMissing
+          ? "A message that was deleted, or whose retention has ended, is not found."
+          : reason}
       </p>
       <p>
         <Link to={listAddress([])}>Show all messages</Link>

@@ -25,8 +25,12 @@ export interface Survey {
   /**
    * Counts what a change by filter would do. It is exact, and so has no limit. It takes all retries
    * to be due at once.
+   * @param pause called between its steps; it may throw to end the count
    */
-  foresee(terms: Pick<ManyTerms, "selection" | "change">): Promise<Foreseen>;
+  foresee(
+    terms: Pick<ManyTerms, "selection" | "change">,
+    pause?: () => Promise<void>,
+  ): Promise<Foreseen>;
   /** Returns the dead letter that died last of each reason. */
   deadExamples(): Promise<readonly DeadExample[]>;
   /**

@@ -2,7 +2,15 @@
 import type { ManyTerms } from "./operations.ts";
 import { against, changeAt, nextTerms, noProgress, targeted } from "./progress.ts";
 import type { Foreseen } from "./survey.ts";
-import { filterOf, type Part, partOf, statusesOf, type Tables } from "./survey_tables.ts";
+import { BETWEEN, topBelow } from "./survey_search.ts";
+import {
+  filterOf,
+  measured,
+  type Part,
+  type Reach,
+  statusesOf,
+  type Tables,
+} from "./survey_tables.ts";
 import type { Selection } from "./view.ts";
 
 /** Dispatches to one destination, counted by all that an objection depends on. */
@@ -20,6 +28,8 @@ interface Group {
 export async function foresee(
   tables: Tables,
   asked: Pick<ManyTerms, "selection" | "change">,
+  reach: Reach,
+  pause?: () => Promise<void>,
 ): Promise<Foreseen> {
   const now = await tables.now();
   const terms = changeAt(now, { ...asked, actor: "", dryRun: true });
@@ -28,18 +38,37 @@ export async function foresee(
   const own = nextTerms(terms, start, now);
   const refused = { ...start.refused };
   const changed = new Map<string, number>();
-  for (const status of statusesOf(selection)) {
-    const part = partOf(tables, status, selection);
+  for await (const part of slices(tables, selection, reach)) {
+    await pause?.();
     const groups = await groupsOf(tables, part, selection, now);
     for (const { deliver_to, lease_ends_at, n, isLate, isMoving } of groups.flatMap(split)) {
       const times = { next_attempt_at: lease_ends_at, expires_at: isLate ? now : null };
-      const typical = { seq: 0, id: "", attempt: 0, status, ...times };
+      const typical = { seq: 0, id: "", attempt: 0, status: part.status, ...times };
       const objection = against(terms.change, typical, own, isMoving);
       if (objection === null) changed.set(deliver_to, (changed.get(deliver_to) ?? 0) + n);
       else refused[objection] += n;
     }
   }
   return { changed, refused };
+}
+
+type Slice = Pick<Part, "status" | "from" | "params">;
+
+/** Cuts a selection so that no statement takes long. */
+async function* slices(tables: Tables, selection: Selection, reach: Reach): AsyncIterable<Slice> {
+  for (const status of statusesOf(selection)) {
+    const part = await measured(tables, status, selection, { ...reach, lookedUp: reach.walked });
+    if (part.isInReach) {
+      yield part;
+      continue;
+    }
+    const from = `${tables.by(null)} WHERE ${BETWEEN} AND (status = '${status}') IS TRUE`;
+    for (let high = await topBelow(tables, null); high > 0;) {
+      const low = high - reach.walked + 1;
+      yield { status, from, params: { low, high } };
+      high = await topBelow(tables, low);
+    }
+  }
 }
 
 function split(group: Group): (Group & { isLate: boolean; isMoving: boolean })[] {
@@ -52,8 +81,13 @@ function split(group: Group): (Group & { isLate: boolean; isMoving: boolean })[]
   ].filter((each) => each.n > 0);
 }
 
-/** Groups dead letters as their index does. Sorting them would take four times as long. */
-function groupsOf(tables: Tables, part: Part, selection: Selection, now: number): Promise<Group[]> {
+/** Groups dead letters as their index does. Sorting them would take twice as long. */
+function groupsOf(
+  tables: Tables,
+  part: Slice,
+  selection: Selection,
+  now: number,
+): Promise<Group[]> {
   const { where, params } = filterOf(tables, selection);
   const isClaimed = part.status === "delivering";
   const isLate = `expires_at <= CAST($now AS float8)`;

@@ -5,7 +5,7 @@ import type { Count, Searched, SearchTerms } from "./survey.ts";
 import { filterOf, measured, type Reach, statusesOf, type Tables } from "./survey_tables.ts";
 import type { Selection } from "./view.ts";
 
-const BETWEEN = `seq >= CAST($low AS bigint) AND seq <= CAST($high AS bigint)`;
+export const BETWEEN = `seq >= CAST($low AS bigint) AND seq <= CAST($high AS bigint)`;
 
 /** Returns the highest `seq` below this one; 0 if there is none. */
 export async function topBelow(tables: Tables, seq: number | null): Promise<number> {

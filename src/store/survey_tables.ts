@@ -60,7 +60,7 @@ export function statusesOf({ status = [], reason = [] }: Selection): readonly St
 }
 
 /** Chooses the index that leads to the fewest rows of the table. */
-export function partOf(tables: Tables, status: Status, selection: Selection): Part {
+function partOf(tables: Tables, status: Status, selection: Selection): Part {
   const { dedupKey = [] } = selection;
   if (dedupKey.length > 0) {
     const params = Object.fromEntries(dedupKey.map((key, place) => [`key${place}`, key]));

@@ -16,7 +16,7 @@ export function surveyOver(read: WithTables, reach = REACH): Survey {
     top: () => read((tables) => topBelow(tables, null)),
     newer: (selection, than) => read((tables) => newer(tables, selection, than, reach)),
     destinations: (terms) => read((tables) => destinations(tables, terms, reach)),
-    foresee: (terms) => read((tables) => foresee(tables, terms)),
+    foresee: (terms, pause) => read((tables) => foresee(tables, terms, reach, pause)),
     deadExamples: () => read(deadExamples),
     shifts: () =>
       read((tables) =>

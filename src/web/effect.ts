@@ -161,9 +161,14 @@ async function dryRun(
   selection: Selection,
   { io, stop }: Asked,
 ): Promise<Foreseen> {
+  // Other requests get their turn.
+  const pause = async (): Promise<void> => {
+    await io.clock.sleep(0);
+    if (stop.aborted) throw new OutboxError("busy", "the count was interrupted");
+  };
   if (many.verb !== "retry" || many.gapS === 0) {
     const survey = await store.survey();
-    return whenUnlocked(io, stop, () => survey.foresee({ selection, change: many }));
+    return whenUnlocked(io, stop, () => survey.foresee({ selection, change: many }, pause));
   }
   // With a rate, each message is due at its own time, and may expire before that.
   const counts = new Map<string, number>();
@@ -174,11 +179,9 @@ async function dryRun(
     dryRun: true,
     onWouldChange: (to) => counts.set(to, (counts.get(to) ?? 0) + 1),
   });
-  while (!stop.aborted) {
+  for (;;) {
     const step = await whenUnlocked(io, stop, () => batches.next());
     if (step.done) return { refused: step.refused, changed: counts };
-    // Other requests get their turn.
-    await io.clock.sleep(0);
+    await pause();
   }
-  throw new OutboxError("busy", "the count was interrupted");
 }

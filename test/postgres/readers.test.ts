@@ -158,6 +158,17 @@ test("a role that may only look gets the same answers as the owner", async () =>
     await store.deadLetters(),
     await store.newDeaths(60),
     await store.runners(),
+    await (await store.survey()).counts({ to: ["seat-1"] }),
   ];
   expect(await answers(await world.connect(address.href))).toEqual(await answers(world.store));
+});
+
+test("no row enters that is too large for the index of dead letters", async () => {
+  await using world = await PostgresWorld.open();
+  const entered = world.sql(
+    `INSERT INTO dispatch_outbox (
+       id, kind, deliver_to, ordering_key, payload, next_attempt_at, created_at, updated_at)
+     VALUES (repeat('a', 32), 'k', 'd', repeat('k', 1025), '{}', 0, 0, 0)`,
+  );
+  expect(await entered.catch(String)).toContain("ordering_key 1024");
 });

@@ -1,5 +1,6 @@
 /** What the page asks about many dispatches. A short reach stands for a large database. */
 import { expect, test } from "bun:test";
+import { OutboxError } from "../../../src/core/errors.ts";
 import { STATUSES } from "../../../src/core/lifecycle.ts";
 import type { ManyTerms } from "../../../src/store/operations.ts";
 import type { Survey } from "../../../src/store/survey.ts";
@@ -121,7 +122,7 @@ forEachEngine((open) => {
     await world.enter({ expires_at: world.now + 1 });
     await world.store.setAside([17, 18], { ...OPERATOR, route, which: [17, 18] });
     await world.pass(1);
-    const survey = await world.store.survey();
+    const survey = await world.store.survey(SHORT);
     const retry = { verb: "retry", gapS: 0, expiresInS: null } as const;
     const { changed: to } = await survey.foresee({ selection: {}, change: retry });
     expect(Object.fromEntries(to)).toEqual({ "seat-1": 2, b: 2, [LONG_NAME]: 1 });
@@ -138,6 +139,9 @@ forEachEngine((open) => {
       const total = changed.values().reduce((sum, each) => sum + each, 0);
       expect(step).toMatchObject({ changed: total, refused, done: true });
     }
+    const stop = new OutboxError("no", "nobody waits");
+    const stopped = survey.foresee({ selection: {}, change: retry }, () => Promise.reject(stop));
+    expect(await stopped.catch((error: unknown) => error)).toBe(stop);
   });
 
   test("a dispatch with the longest names can die, and is counted", async () => {

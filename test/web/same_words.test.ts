@@ -101,7 +101,13 @@ test.each([...statesOf("show"), "ls-mix"])("the messages of %s", async (name) =>
     expect(message).toMatchObject(row);
     const text = await printed(place, "show", row.ref);
     const [explanation] = text.replace(/^ +Acknowledge it:.*\n/m, "").split("\n\n");
-    const shared = message.remedies.filter(({ command }) => !/^outbox (purge|show)/.test(command));
+    const cancels = message.remedies.filter(
+      ({ verb, terms }) => verb === "cancel" && terms["id"] === row.ref,
+    );
+    if (row.status === "pending") expect(cancels).toHaveLength(1);
+    const shared = message.remedies.filter(
+      ({ label, command }) => label !== "Cancel this one" && !/^outbox (purge|show)/.test(command),
+    );
     expect(words(message.why, message.then, lines(shared))).toBe(words(explanation));
     for (const { number, result, tookMs } of message.attempts)
       if (tookMs !== null) expect(text).toContain(`attempt ${number}: ${result} after`);

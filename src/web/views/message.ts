@@ -12,7 +12,7 @@ import { rawBody } from "../../core/envelope.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { explain, type Explained } from "../../core/explain.ts";
 import { commandFor, type GivenRef, readRef, refOf } from "../../core/ref.ts";
-import { inShell } from "../../core/remedies.ts";
+import { inShell, onMessage } from "../../core/remedies.ts";
 import { escapeControls } from "../../core/text.ts";
 import type { Found } from "../../store/view.ts";
 import type { Field, Frame, Message, Remedy, Tone } from "../shapes.ts";
@@ -78,7 +78,7 @@ async function messageOf(
     ...rowOf(row, explained, source),
     why: escapeControls(explained.why),
     then: explained.then.map(shown),
-    remedies: remediesOf(row.seq, explained, source),
+    remedies: remediesOf(row, explained, source),
     fields: linkedFields({ ...found, row }, source, around),
     dueAt: row.status === "pending" ? row.next_attempt_at - aheadS : null,
     expiresAt: row.expires_at === null ? null : row.expires_at - aheadS,
@@ -107,7 +107,11 @@ async function messageOf(
   };
 }
 
-function remediesOf(seq: number, { is, remedies }: Explained, source: Source): readonly Remedy[] {
+function remediesOf(
+  { seq, status }: Found["row"],
+  { is, remedies }: Explained,
+  source: Source,
+): readonly Remedy[] {
   const { naming } = source;
   // The command that acknowledges has the token in it, so only a terminal shows it.
   const show = inShell("See how to acknowledge it", commandFor("show", seq, naming));
@@ -117,9 +121,14 @@ function remediesOf(seq: number, { is, remedies }: Explained, source: Source): r
     verb: "purge",
     terms: { id: refOf(seq, naming) },
   } as const;
+  // Behind another message, the remedies act on that one. A page has no shell to cancel this one.
+  const cancel = onMessage("Cancel this one", "cancel", seq, naming);
+  const lacksCancel =
+    status === "pending" && remedies.every(({ command }) => command !== cancel.command);
   return [
     ...(is === "unacknowledged" ? [show] : []),
     ...remedies,
+    ...(lacksCancel ? [cancel] : []),
     ...(is === null ? [purge] : []),
   ].map((remedy) => shownRemedy(remedy, scopeOf(source)));
 }

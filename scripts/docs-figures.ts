@@ -5,6 +5,7 @@ import { bound, figure, type Line, verdict } from "./bench/report.ts";
 import { table } from "./docs-sections.ts";
 import onPostgres from "../test/fixtures/bench/postgres.json" with { type: "json" };
 import benchmark from "../test/fixtures/bench/results.json" with { type: "json" };
+import ofThePage from "../test/fixtures/bench/web.json" with { type: "json" };
 import tortured from "../test/fixtures/torture/results.json" with { type: "json" };
 
 interface Benchmark {
@@ -28,14 +29,22 @@ export function performanceTable(): string {
 
 /** A table of all results on PostgreSQL. */
 export function postgresTable(): string {
-  const { machine, load, server } = onPostgres;
-  return resultsTable({
-    ...(onPostgres as Benchmark),
-    machine: `${machine}, load ${load},\n${server}`,
-  });
+  return resultsTable(withServer(onPostgres));
 }
 
-function resultsTable({ date, machine, bun, rounds, lines }: Benchmark): string {
+export function webTable(): string {
+  return resultsTable(withServer(ofThePage), "request");
+}
+
+function withServer(results: typeof onPostgres | typeof ofThePage): Benchmark {
+  const { machine, load, server } = results;
+  return { ...(results as Benchmark), machine: `${machine}, load ${load},\n${server}` };
+}
+
+function resultsTable(
+  { date, machine, bun, rounds, lines }: Benchmark,
+  note = "both sides",
+): string {
   const rows = lines.map((each) => [
     each.what,
     figure(each),
@@ -45,7 +54,7 @@ function resultsTable({ date, machine, bun, rounds, lines }: Benchmark): string 
   ]);
   const where = `Measured on ${date}: ${machine}, Bun ${bun}.`;
   const how = `Medians of ${rounds} rounds. In each of them every side runs once, in a new order.`;
-  return `${where}\n${how}\n\n${table(["what", "is", "goal", "", "both sides"], rows)}`;
+  return `${where}\n${how}\n\n${table(["what", "is", "goal", "", note], rows)}`;
 }
 
 /** A table of what the torture did, and how many violations it found. */

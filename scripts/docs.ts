@@ -6,7 +6,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { performanceTable, postgresTable, proofTable } from "./docs-figures.ts";
+import { performanceTable, postgresTable, proofTable, webTable } from "./docs-figures.ts";
 import {
   commandTable,
   cronSection,
@@ -33,7 +33,7 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, () => string>>>>
   "ARCHITECTURE.md": { "lifecycle-diagram": lifecycleDiagram },
   "docs/commands.md": { commands: commandTable, "exit-codes": exitCodeTable },
   "docs/cron.md": { crontab: cronSection, ping: pingSection },
-  "docs/performance.md": { performance: performanceTable, postgres: postgresTable },
+  "docs/performance.md": { performance: performanceTable, postgres: postgresTable, web: webTable },
   "docs/settings.md": { settings: settingsTable },
   "docs/remove-tables.md": { "drop-tables": dropStatements },
   "docs/systemd.md": { unit: unitSection },

@@ -13,7 +13,10 @@ const LINT = ["node_modules/oxlint/bin/oxlint", "--type-check", "--type-aware", 
 
 const missing = Object.entries(PROGRAMS).filter(([, path]) => path === null);
 for (const [name] of missing) console.error(`test:web cannot run: install ${name}`);
-if (missing.length > 0) process.exit(1);
+// Tests fill a disk, give a database to another user, and start an sshd.
+const isRoot = Bun.spawnSync(["sh", "-c", "unshare --mount true"]).success;
+if (!isRoot) console.error("test:web cannot run: run it as root on Linux, with the right to mount");
+if (missing.length > 0 || !isRoot) process.exit(1);
 
 for (const [name, version] of Object.entries(dependencies)) {
   const manifest = Bun.file(join(root, TESTS, "node_modules", name, "package.json"));

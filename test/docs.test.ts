@@ -105,6 +105,7 @@ test("every kind of example is there, and every page of those that leave somethi
     "crontab",
     "ini",
     "js",
+    "nginx",
     "python",
     "sh",
     "ts",

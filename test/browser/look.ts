@@ -3,13 +3,16 @@
  *
  *     bun test/browser/look.ts serve [STATE]
  *     bun test/browser/look.ts shots FOLDER [PATTERN]
+ *     bun test/browser/look.ts docs
  *
- * The pattern selects pictures by their names, which are like `overview-1440-light`.
+ * The pattern selects pictures by their names, which are like `overview-1440-light`. The
+ * packages must be there: `npm ci --prefix test/browser`.
  */
 import { once } from "node:events";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { homeIn, type State, STATES } from "../fixtures/web/week.ts";
+import { chromium } from "./browsers.ts";
 import { serveBy } from "./served.ts";
 import { SCHEMES, WIDTHS } from "./tab.ts";
 import { openView, type View, VIEWS } from "./views.ts";
@@ -20,8 +23,9 @@ const [verb, word, pattern = ""] = process.argv.slice(2);
 const named = STATES.find((state) => state === (word ?? "busy"));
 if (verb === "serve" && named !== undefined) await serveState(named);
 else if (verb === "shots" && word !== undefined) await takePictures(word, new RegExp(pattern));
+else if (verb === "docs") await illustrateDocs();
 else {
-  console.error(`usage: look.ts serve [${STATES.join("|")}], or look.ts shots FOLDER [PATTERN]`);
+  console.error(`usage: look.ts serve [${STATES.join("|")}], shots FOLDER [PATTERN], or docs`);
   process.exitCode = 64;
 }
 
@@ -38,7 +42,8 @@ async function takePictures(folder: string, wanted: RegExp): Promise<void> {
       SCHEMES.map((scheme) => ({ width, scheme, name: `${view.name}-${width}-${scheme}` })),
     ).filter(({ name }) => wanted.test(name));
   mkdirSync(folder, { recursive: true });
-  await using browser = await (await import("./browsers.ts")).chromium();
+  await using opened = new AsyncDisposableStack();
+  const browser = opened.adopt(await chromium(), (it) => it.close());
   for (const state of STATES) {
     const views = VIEWS[state].filter((view) => picturesOf(view).length > 0);
     if (views.length === 0) continue;
@@ -53,5 +58,25 @@ async function takePictures(folder: string, wanted: RegExp): Promise<void> {
       }
       console.log(view.name, ...tab.complaints);
     }
+  }
+}
+
+/** Writes the two pictures of docs/web.md. */
+async function illustrateDocs(): Promise<void> {
+  using home = await homeIn("busy");
+  await using served = await serveBy(home, WEB);
+  await using opened = new AsyncDisposableStack();
+  const browser = opened.adopt(await chromium(), (it) => it.close());
+  for (const view of [
+    { name: "overview", scheme: "light", height: 796 },
+    { name: "message", kind: "archive", scheme: "dark", height: 860 },
+  ] as const) {
+    await using tab = await openView(browser, { home, served }, view);
+    await tab.prefer(view.scheme);
+    await tab.resize(1100);
+    await tab.page.screenshot({
+      path: `${import.meta.dir}/../../docs/web-${view.name}.png`,
+      clip: { x: 0, y: 0, width: 1100, height: view.height },
+    });
   }
 }

@@ -14,7 +14,8 @@ export function serve(home: Place, ...flags: readonly string[]): Promise<Served>
 export async function serveBy(home: Place, command: readonly string[]): Promise<Served> {
   const child = Bun.spawn([...command], { cwd: home.home, env: home.env(), stderr: "pipe" });
   const { value } = await child.stdout.getReader().read();
-  if (value === undefined) throw new Error(`the page is not served: ${await child.stderr.text()}`);
+  if (value === undefined)
+    throw new Error(`the page is not served: ${await new Response(child.stderr).text()}`);
   const printed = new TextDecoder().decode(value).trim();
   const stop = async (): Promise<void> => {
     child.kill("SIGTERM");

@@ -88,6 +88,20 @@ export class Tab implements AsyncDisposable {
     await this.shows("outbox ", "dialog[open]");
   }
 
+  async confirm(): Promise<void> {
+    await this.page.click("dialog [type=submit]");
+    await this.shows("Done.", ".report");
+  }
+
+  /** Presses Tab until an element with this text has the focus. */
+  async tabTo(label: RegExp): Promise<void> {
+    for (let presses = 0; presses < 50; presses += 1) {
+      await this.page.keyboard.press("Tab");
+      if (label.test(await this.text(":focus"))) return;
+    }
+    throw new Error(`the keyboard does not reach ${label}`);
+  }
+
   [Symbol.asyncDispose](): Promise<void> {
     return this.page.close();
   }

@@ -8,6 +8,8 @@ import { Tab } from "./tab.ts";
 
 export interface View {
   readonly name: string;
+  /** The view must show this, so that a page of errors does not pass for it. */
+  readonly text?: string;
   readonly query?: string;
   /** The view shows the newest message of this kind. */
   readonly kind?: string;
@@ -15,39 +17,47 @@ export interface View {
   readonly button?: RegExp;
 }
 
-const LIST = "?view=messages";
-const DEAD = `${LIST}&status=dead_letter`;
+export const RETRY = /^Send.*…$/;
+export const CANCEL = /^Cancel.*…$/;
+export const PURGE = /^Delete.*…$/;
+
+export const LIST = "?view=messages";
+export const DEAD = `${LIST}&status=dead_letter`;
 
 export const VIEWS: Readonly<Record<State, readonly View[]>> = {
   busy: [
-    { name: "overview" },
-    { name: "hour", query: "?range=hour" },
-    { name: "week", query: "?range=week" },
-    { name: "list", query: LIST },
-    { name: "pending", query: `${LIST}&status=pending` },
-    { name: "no-match", query: `${LIST}&to=nobody` },
-    { name: "dead", kind: "archive" },
-    { name: "behind", kind: "order" },
-    { name: "delivered", kind: "backup" },
-    { name: "unacknowledged", kind: "shift" },
-    { name: "hostile", kind: HOSTILE.kind },
-    { name: "long", kind: "long" },
-    { name: "retry", query: DEAD, button: /^Send.*…$/ },
-    { name: "purge", query: DEAD, button: /^Delete.*…$/ },
+    { name: "overview", text: "nothing gets through" },
+    { name: "hour", text: "Last hour", query: "?range=hour" },
+    { name: "week", text: "Last week", query: "?range=week" },
+    { name: "list", text: "Older", query: LIST },
+    { name: "pending", text: "38 messages", query: `${LIST}&status=pending` },
+    { name: "no-match", text: "No message matches", query: `${LIST}&to=nobody` },
+    { name: "dead", text: "Broken pipe", kind: "archive" },
+    { name: "behind", text: "same key", kind: "order" },
+    { name: "delivered", text: "ops@example.com", kind: "backup" },
+    { name: "unacknowledged", text: "your turn", kind: "shift" },
+    { name: "hostile", text: "<marquee>", kind: HOSTILE.kind },
+    { name: "long", text: "a-very-long-path", kind: "long" },
+    { name: "retry", text: "24 messages", query: DEAD, button: RETRY },
+    { name: "purge", text: "24 messages", query: DEAD, button: PURGE },
   ],
-  sources: [{ name: "sources" }, { name: "sources-list", query: DEAD }],
-  calm: [{ name: "calm" }],
-  "no-runner": [{ name: "no-runner" }],
-  fresh: [{ name: "fresh" }],
+  sources: [
+    { name: "sources", text: "36 are dead" },
+    { name: "sources-list", text: "shop:", query: DEAD },
+  ],
+  calm: [{ name: "calm", text: "All is well" }],
+  "no-runner": [{ name: "no-runner", text: "Nothing is being sent" }],
+  fresh: [{ name: "fresh", text: "outbox init" }],
 };
 
 export async function openView(
   browser: Browser,
   { home, served }: { readonly home: Workstation; readonly served: Served },
-  { query, kind, button }: View,
+  { text = "", query, kind, button }: View,
 ): Promise<Tab> {
   const seq = kind && home.rows().findLast((row) => row.kind === kind)?.seq;
   const tab = await Tab.open(browser, served.address(kind === undefined ? query : `?id=${seq}`));
+  await tab.shows(text);
   if (button !== undefined) await tab.ask(button);
   return tab;
 }

@@ -15,7 +15,12 @@ export const PAGES: readonly string[] = [
 /** The pages that need a PostgreSQL server. test/docs/server.ts follows them. */
 export const SERVER_PAGES: readonly string[] = ["docs/postgres-programs.md", "docs/team.md"];
 
-export const LOCAL_PAGES: readonly string[] = PAGES.filter((page) => !SERVER_PAGES.includes(page));
+/** The page that needs a browser. test/browser/docs.test.ts follows it. */
+export const BROWSER_PAGE = "docs/web.md";
+
+export const LOCAL_PAGES: readonly string[] = PAGES.filter(
+  (page) => ![...SERVER_PAGES, BROWSER_PAGE].includes(page),
+);
 
 export function textOf(page: string): string {
   return readFileSync(join(ROOT, page), "utf8");

@@ -1,0 +1,157 @@
+/**
+ * What goes wrong at three in the morning. Each cause is brought about with the real program. The
+ * page must show its reason and its remedy within two clicks.
+ */
+import { expect, test } from "bun:test";
+import { chownSync, existsSync } from "node:fs";
+import { BINARY } from "../cli/outbox.ts";
+import { sh, until, WAITS, Workstation } from "../cli/running.ts";
+import { ALICE } from "../fixtures/system/users.ts";
+import { browserOfFile, REFUSING } from "./scene.ts";
+import { serveBy } from "./served.ts";
+import { Tab } from "./tab.ts";
+
+const browser = await browserOfFile();
+
+interface Cause {
+  readonly name: string;
+  readonly dispatch?: object;
+  readonly bringAbout: (home: Workstation) => Promise<unknown>;
+  /** Starts the server, if that needs more than `outbox web`. */
+  readonly server?: readonly string[];
+  readonly clicks: readonly [RegExp?, RegExp?];
+  readonly reason: RegExp;
+  readonly remedy: RegExp;
+}
+
+/** Enqueues messages, and starts a runner that stays. */
+async function run(home: Workstation, ...requests: readonly Record<string, unknown>[]) {
+  await home.enqueue(...requests);
+  const runner = home.background("run");
+  await until(() => home.sql("SELECT 1 FROM dispatch_runners").length > 0);
+  return runner;
+}
+
+/** The disk exists only for this shell and what it starts. */
+const ON_FULL_DISK = `mkdir disk && mount -t tmpfs -o size=2m,mode=700 tmpfs disk || exit
+  "$0" enqueue --db disk/outbox.db --kind ping --to ann >&2
+  head -c 3000000 /dev/zero > disk/filler
+  exec "$0" web --db disk/outbox.db`;
+
+const CAUSES: readonly Cause[] = [
+  {
+    name: "a wrong path of the command",
+    dispatch: { notify_template: ["/usr/bin/notify-phone"] },
+    bringAbout: (home) => run(home, {}),
+    clicks: [],
+    reason: /1 message waits.*\/usr\/bin\/notify-phone/,
+    remedy: /outbox config edit/,
+  },
+  {
+    name: "no runner",
+    bringAbout: (home) => home.enqueue({}),
+    clicks: [],
+    reason: /no runner/i,
+    remedy: /outbox run/,
+  },
+  {
+    name: "a timeout",
+    dispatch: { notify_template: sh("exec sleep 60"), timeout: "1s" },
+    bringAbout: (home) => run(home, {}),
+    clicks: [],
+    reason: /timed out/,
+    remedy: /Send it now/,
+  },
+  {
+    name: "a key behind a failing message",
+    dispatch: REFUSING,
+    bringAbout: (home) => run(home, { ordering_key: "a" }, { ordering_key: "a" }),
+    clicks: [],
+    reason: /message 1 of the same key goes first.*no such mailbox/i,
+    remedy: /Cancel it/,
+  },
+  {
+    name: "a hold",
+    bringAbout: async (home) => {
+      await home.enqueue({});
+      await home.start(["hold", "--to=seat-1", "--note=bank holiday"]);
+      await run(home, {});
+    },
+    clicks: [],
+    reason: /held by.*bank holiday/i,
+    remedy: /Resume/,
+  },
+  {
+    name: "an expiry",
+    dispatch: REFUSING,
+    bringAbout: async (home) => {
+      await run(home, { expires_at: Date.now() / 1_000 + 1 });
+      await until(() => home.row(1).status === "expired");
+    },
+    clicks: [/Expired/, /^1$/],
+    reason: /expired.*not delivered in time/,
+    remedy: /Send it again/,
+  },
+  {
+    name: "an acknowledgement that never comes",
+    dispatch: { backoff: { base: "100ms", max: "100ms" } },
+    bringAbout: (home) => run(home, { ack_required: true, max_attempts: 2 }),
+    clicks: [],
+    reason: /died.*never acknowledged/i,
+    remedy: /Send (it|them) again/,
+  },
+  {
+    name: "a killed runner",
+    dispatch: { notify_template: WAITS },
+    bringAbout: async (home) => {
+      const runner = await run(home.waits(), {});
+      await until(() => existsSync(home.file("log")));
+      runner.kill("SIGKILL");
+      await runner.exited;
+      home.letGo();
+    },
+    clicks: [],
+    reason: /was killed.*vanished while the command ran/,
+    remedy: /outbox run/,
+  },
+  {
+    name: "a full disk",
+    bringAbout: () => Promise.resolve(),
+    server: ["unshare", "--mount", "sh", "-c", ON_FULL_DISK, BINARY],
+    clicks: [],
+    reason: /the disk is full at/i,
+    remedy: /du -xh/,
+  },
+  {
+    name: "a typo in the settings",
+    bringAbout: async (home) => {
+      await run(home, {});
+      home.settingsText("dispatch:\n  notify_template: [cat]\n  time_out: 5s\n");
+    },
+    clicks: [],
+    reason: /line 3 has time_out, not timeout/i,
+    remedy: /outbox config edit/,
+  },
+  {
+    name: "the database of somebody else",
+    bringAbout: async (home) => {
+      await home.enqueue({});
+      chownSync(home.database, ALICE, ALICE);
+    },
+    clicks: [],
+    reason: /the database belongs to/i,
+    remedy: /sudo -u|chown/,
+  },
+];
+
+test.each([...CAUSES])("the page explains $name", async (cause) => {
+  using home = new Workstation();
+  home.settings({ dispatch: { notify_template: ["true"], ...cause.dispatch } });
+  await cause.bringAbout(home);
+  await using served = await serveBy(home, cause.server ?? [BINARY, "web"]);
+  await using tab = await Tab.open(browser, served.address());
+  for (const label of cause.clicks) if (label) await tab.click(label);
+  await tab.shows(cause.reason);
+  await tab.shows(cause.remedy);
+  expect(tab.complaints).toEqual([]);
+});

@@ -1,0 +1,83 @@
+/** Every verb goes through its dialogue, and changes what the dialogue has said. */
+import { expect, test } from "bun:test";
+import { addDead, browserOfFile, scene, seqsIn } from "./scene.ts";
+import { CANCEL, DEAD, LIST, PURGE, RETRY } from "./views.ts";
+
+const browser = await browserOfFile();
+const WAITING = `${LIST}&status=pending&to=ann`;
+
+test.each([
+  ["retry 1", "?id=1", RETRY, "1 message", "pending", [1, 4, 5]],
+  ["retry --", `${DEAD}&to=ann`, RETRY, "2 messages", "pending", [1, 2, 4, 5]],
+  ["retry --", "", /^Send them again/, "3 messages", "pending", [1, 2, 3, 4, 5]],
+  ["cancel 5", "?id=5", CANCEL, "1 message", "expired", [5]],
+  ["cancel --", WAITING, CANCEL, "1 message", "expired", [4]],
+  ["purge 2", "?id=2", PURGE, "1 message", "dead_letter", [1, 3]],
+])("%s from the view %p", async (command, query, button, count, status, seqs) => {
+  await using shown = await scene(browser, query);
+  const { tab, home } = shown;
+  const before = home.rows();
+  await tab.ask(button);
+  expect(await tab.text("dialog h2")).toStartWith(`${count} would be`);
+  expect(await tab.text("dialog code")).toStartWith(`outbox ${command}`);
+  expect(home.rows()).toEqual(before);
+  await tab.confirm();
+  expect(seqsIn(home, status)).toEqual(seqs);
+  expect(new URL(tab.page.url()).search).toBe(query);
+});
+
+test("a hold begins in the list and ends in the overview", async () => {
+  await using shown = await scene(browser, WAITING);
+  const { tab, home } = shown;
+  const holds = () => home.sql("SELECT deliver_to, actor FROM dispatch_holds");
+  await tab.ask(/^Hold/);
+  await tab.confirm();
+  expect(holds()).toEqual([{ deliver_to: "ann", actor: expect.stringContaining("web") }]);
+  await tab.click(/^Overview/, "header");
+  await tab.ask(/^Resume/);
+  await tab.confirm();
+  expect(holds()).toEqual([]);
+});
+
+test("dead letters that are left dead are no trouble any more", async () => {
+  await using shown = await scene(browser);
+  await shown.tab.ask(/^Leave them dead/);
+  await shown.tab.confirm();
+  await shown.tab.shows("All is well");
+  expect(seqsIn(shown.home, "dead_letter")).toEqual([1, 2, 3]);
+});
+
+test("several messages are deleted only after their number is typed", async () => {
+  await using shown = await scene(browser, `${DEAD}&to=ann`);
+  const { tab, home } = shown;
+  await tab.ask(PURGE);
+  await tab.page.keyboard.type("\n3\n");
+  await tab.shows("Delete 2", "dialog button:disabled");
+  expect(tab.requests.join()).not.toContain("api/change");
+  await tab.page.keyboard.press("Backspace");
+  await tab.page.keyboard.type("2");
+  await tab.confirm();
+  expect(home.rows().map(({ seq }) => seq)).toEqual([3, 4, 5]);
+});
+
+test("what dies while the dialogue is open is neither counted nor changed", async () => {
+  await using shown = await scene(browser, DEAD);
+  const { tab, home } = shown;
+  await tab.ask(RETRY);
+  await addDead(home, "ann");
+  await tab.shows("1 newer");
+  expect(await tab.text("dialog h2")).toStartWith("3 messages");
+  await tab.confirm();
+  expect(seqsIn(home, "dead_letter")).toEqual([6]);
+});
+
+test("a change that comes too late is not called done", async () => {
+  await using shown = await scene(browser, "?id=1");
+  const { tab, home } = shown;
+  await tab.ask(PURGE);
+  await home.start(["retry", "1"]);
+  await tab.page.click("dialog [type=submit]");
+  await tab.shows(/not/i, "dialog [role=alert] h2");
+  expect(await tab.text(".report")).toBe("");
+  expect(home.row(1).status).toBe("pending");
+});

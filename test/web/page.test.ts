@@ -11,7 +11,7 @@ import {
 } from "../../src/web/page/address.ts";
 import { listReader } from "../../src/web/page/messages/reader.ts";
 import { gapsOf, heightsOf, ticksOf } from "../../src/web/page/overview/scale.ts";
-import { inPlace } from "../../src/web/page/parts/steady_rows.ts";
+import { inPlace } from "../../src/web/page/parts/in_place.ts";
 import type { Ask } from "../../src/web/page/server/answer.ts";
 import { oneAtATime } from "../../src/web/page/server/one_at_a_time.ts";
 import { isNumberOf, labelOn, stepsFor } from "../../src/web/page/steps.ts";

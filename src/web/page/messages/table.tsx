@@ -2,7 +2,8 @@
 import type { Messages, Row } from "../../shapes.ts";
 import { addressOf } from "../address.ts";
 import { go, hasModifier, Link } from "../navigation.tsx";
-import { type Placed, useSteadyRows } from "../parts/steady_rows.ts";
+import type { Placed } from "../parts/in_place.ts";
+import { useSteadyRows } from "../parts/steady_rows.ts";
 import { Clipped, Stored, Time } from "../parts/text.tsx";
 import { age, statusWord } from "../words.ts";
 

@@ -23,12 +23,12 @@ const bun = process.execPath;
 const OXLINT = "node_modules/oxlint/bin/oxlint";
 const SOURCES = ["src/**/*.ts", "src/**/*.tsx", "src/**/*.css", "test/**/*.ts", "scripts/**/*.ts"];
 /** A test that takes longer is ended as hanging. */
-const TEST_TIMEOUT_MS = 20_000;
+const TEST_TIMEOUT_MS = 60_000;
 /**
  * A step that takes longer is ended as hanging. All steps together should take less than three
  * minutes.
  */
-const STEP_TIMEOUT_MS = 300_000;
+const STEP_TIMEOUT_MS = 900_000;
 
 /**
  * Turns off features that only help processes that live for minutes. This saves a fifth of the

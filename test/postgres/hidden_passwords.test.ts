@@ -1,10 +1,11 @@
 /** A password opens the database from each place where it may stand, and shows nowhere. */
 import { describe, expect, test } from "bun:test";
-import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { inProcess } from "../cli/in_process.ts";
 import { BINARY } from "../cli/outbox.ts";
 import { sh, until } from "../cli/running.ts";
 import { freshRole, freshSchema } from "../fixtures/postgres/database.ts";
+import { scratch } from "../fixtures/world.ts";
 import { DISPATCH, Host, TERMINAL } from "./team.ts";
 
 /** Both ends of the password have this, so that half of it is noticed too. */
@@ -212,11 +213,15 @@ describe("a password in the wrong place", () => {
   test("gets a warning in a settings file that others can read", async () => {
     using host = new Host().settings({ database: ADDRESS, dispatch: DISPATCH });
     expect(await host.type("config check")).toEndWith(": ok");
-    for (const name of ["", ".config", ".config/outbox"]) chmodSync(host.file(name), 0o755);
-    chmodSync(host.settingsFile, 0o644);
-    expect(await host.type("config check")).toEndWith(
+    // Others may be unable to enter this user's directory for temporary files.
+    using open = scratch(realpathSync("/tmp"));
+    const file = open.file("settings.yaml");
+    writeFileSync(file, readFileSync(host.settingsFile));
+    chmodSync(open.path, 0o755);
+    chmodSync(file, 0o644);
+    expect(await host.type(`config check --config ${file}`)).toEndWith(
       ":1: others can read the password of postgres://me@127.0.0.1:1/app; " +
-        `to keep them out: chmod go-r ${host.settingsFile}`,
+        `to keep them out: chmod go-r ${file}`,
     );
   });
 

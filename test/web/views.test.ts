@@ -176,3 +176,14 @@ test("a silent server is a trouble, is waited for only once, and comes back", as
   expect(await page.messages()).toMatchObject({ rows: [{ ref: "1" }], troubles: away });
   await until(async () => (await page.messages()).rows.length === 2);
 });
+
+test("hashes are shown, and so are all digits of a message without a token", async () => {
+  const [commit, trace] = ["c0".repeat(20), "7e".repeat(16)];
+  const script = `echo "${commit} ${trace} $OUTBOX_ID$OUTBOX_ACK_TOKEN" >&2; exit 1`;
+  using host = new Host().settings({ dispatch: { notify_template: sh(script) } });
+  for (const ack_required of [true, false]) await enqueue(host, "default", 1, { ack_required });
+  await host.type("run --once");
+  const page = new Looking(host);
+  expect((await page.message("1")).attempts[0]?.head).toBe(`${commit} [hidden] [hidden]\n`);
+  expect((await page.message("2")).attempts[0]?.head).toStartWith(`${commit} ${trace} `);
+});

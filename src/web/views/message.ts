@@ -13,12 +13,12 @@ import { OutboxError } from "../../core/errors.ts";
 import { explain, type Explained } from "../../core/explain.ts";
 import { commandFor, type GivenRef, readRef, refOf } from "../../core/ref.ts";
 import { inShell, onMessage } from "../../core/remedies.ts";
-import { escapeControls } from "../../core/text.ts";
+import { escapeControls, firstLine } from "../../core/text.ts";
 import type { Found } from "../../store/view.ts";
 import type { Field, Frame, Message, Remedy, Tone } from "../shapes.ts";
 import type { Reader } from "./reader.ts";
 import { rowOf } from "./row.ts";
-import { shownError, shownOutput, withoutSecrets, withoutToken } from "./secrets.ts";
+import { withoutPasswords, withoutSecrets, withoutToken } from "./secrets.ts";
 import { scopeOf, shownRemedy } from "./troubles.ts";
 
 /** @throws OutboxError `no` if there is no such message; another kind if its source is away */
@@ -69,17 +69,21 @@ async function messageOf(
   const row = { ...found.row, ack_token: null };
   const around = await surroundingsOf([row], store, naming, onlooker);
   const explained = explain(row, around);
-  const shown = (text: string): string => escapeControls(withoutSecrets(text, row.id));
+  const hide = (text: string): string =>
+    knowsToken(found.row) ? withoutSecrets(text, row.id) : withoutPasswords(text);
+  const shown = (text: string): string => escapeControls(hide(text));
+  const shownLines = (text: string): string =>
+    hide(text).split(/\r?\n/).map(escapeControls).join("\n");
+  const last_error = row.last_error === null ? null : firstLine(hide(row.last_error));
   // An alert quotes the last error of another message.
-  const payload = withoutToken(
-    row.kind === ALERT_KIND ? withoutSecrets(row.payload, row.id) : row.payload,
-  );
+  const payload = withoutToken(row.kind === ALERT_KIND ? hide(row.payload) : row.payload);
   return {
     ...rowOf(row, explained, source),
     why: escapeControls(explained.why),
-    then: explained.then.map(shown),
+    // These sentences may be about another message.
+    then: explained.then.map((text) => escapeControls(withoutSecrets(text, row.id))),
     remedies: remediesOf(row, explained, source),
-    fields: linkedFields({ ...found, row }, source, around),
+    fields: linkedFields({ ...found, row: { ...row, last_error } }, source, around),
     dueAt: row.status === "pending" ? row.next_attempt_at - aheadS : null,
     expiresAt: row.expires_at === null ? null : row.expires_at - aheadS,
     attempts: attemptsOf(found.history, explained.is === "running").map((attempt) => ({
@@ -87,8 +91,8 @@ async function messageOf(
       startedAt: attempt.startedAt - aheadS,
       tone: TONES[attempt.result] ?? "blocked",
       result: shown(attempt.result),
-      head: shownOutput(attempt.head, row.id),
-      tail: shownOutput(attempt.tail, row.id),
+      head: shownLines(attempt.head),
+      tail: shownLines(attempt.tail),
     })),
     body: envelopeLines(rawBody(payload) ?? "{}").join("\n"),
     envelope: envelopeLines(payload).join("\n"),
@@ -105,6 +109,11 @@ async function messageOf(
       details: shown(each.details),
     })),
   };
+}
+
+/** Whether its command was given a token, its own or a quoted one, and so could print it. */
+function knowsToken({ ack_token, kind, payload }: Found["row"]): boolean {
+  return ack_token !== null || kind === ALERT_KIND || withoutToken(payload) !== payload;
 }
 
 function remediesOf(
@@ -137,8 +146,7 @@ function remediesOf(
 const FILTERED = new Set(["kind", "to", "dedup key", "ordering key"]);
 
 function linkedFields({ row, hold }: Found, source: Source, view: View): readonly Field[] {
-  const last_error = shownError(row.last_error, row.id);
-  const fields = fieldsOf({ ...row, last_error }, hold, view).map(([label, value]) => ({
+  const fields = fieldsOf(row, hold, view).map(([label, value]) => ({
     label,
     value: escapeControls(value),
     look: FILTERED.has(label) ? { [label.replace(" ", "-")]: value, ...scopeOf(source) } : null,

@@ -126,6 +126,18 @@ describe("the list", () => {
     expect(value).toMatchObject({ rows: [ROW, ROW], total: { count: 2, isMore: false } });
   });
 
+  test.each([
+    [{ now: 29 }, ["upto=9", "upto=9&after=3"]],
+    [{ now: 30 }, ["upto=9", "upto=9&after=7"]],
+    [{ now: 1, total: { count: 1, isMore: true } }, ["upto=9", "upto=9&after=7"]],
+  ])("skips where it found nothing, for a while: after %j it asks %j", async (news, asked) => {
+    const read = listReader([]);
+    await read(serverOf({ now: 0, next: "6" }, { next: "3" }, { rows: [ROW] }).ask);
+    const { ask, queries } = serverOf({ ...news, next: "7" }, { rows: [ROW] });
+    expect((await read(ask)).value?.rows).toEqual([ROW]);
+    expect(queries).toEqual(asked);
+  });
+
   test("does not search for ever", async () => {
     const { value } = await listReader([])(serverOf({ next: "6" }).ask);
     expect(value).toMatchObject({ next: "6", total: { isMore: true } });

@@ -30,7 +30,7 @@ export function MessagesView({ filter, after }: { filter: Filter; after: string 
           <Troubles of={list.troubles} />
           <Summary filter={filter} list={list} onNewer={showNewer} />
           {list.rows.length > 0 && <Table key={live.path} {...list} />}
-          {list.total.count === 0 && !list.total.isMore && (
+          {list.total.count === 0 && !list.total.isMore && list.troubles.length === 0 && (
             <NoMatch isFiltered={filter.length > 0} />
           )}
           <nav class="pages" aria-label="Pages">

@@ -7,6 +7,8 @@ import type { Answer, Ask, Reader } from "../server/answer.ts";
 const ENOUGH_ROWS = 25;
 /** After so many requests, a link lets the reader search on. */
 const MAX_REQUESTS = 20;
+/** For so long, old messages among which nothing matched are not searched again. */
+const SKIP_S = 30;
 
 export function listPath(page: Filter): string {
   return `api/messages?${queryOf(page)}`;
@@ -15,8 +17,9 @@ export function listPath(page: Filter): string {
 /** While there are rows, newer messages stay out, so that they do not push those rows down. */
 export function listReader(page: Filter): Reader<Messages> {
   let upto = "";
+  const empty = new EmptyStretches();
   const read: Reader<Messages> = async (ask) => {
-    const answer = await search(withValue(page, "upto", upto), ask);
+    const answer = await search(withValue(page, "upto", upto), ask, empty);
     if (answer.value === null) return answer;
     const { rows, top } = answer.value;
     const hasEmptied = upto !== "" && rows.length === 0;
@@ -27,13 +30,24 @@ export function listReader(page: Filter): Reader<Messages> {
 }
 
 /** The server looks through a limited number of messages for each request. */
-async function search(page: Filter, ask: Ask<Messages>): Promise<Answer<Messages>> {
+async function search(
+  page: Filter,
+  ask: Ask<Messages>,
+  empty: EmptyStretches,
+): Promise<Answer<Messages>> {
   const first = await ask(listPath(page));
   if (first.value === null) return first;
-  let { rows, next } = first.value;
+  let { rows } = first.value;
+  let next = empty.begin(first.value);
   for (let asked = 1; next !== null && rows.length < ENOUGH_ROWS && asked < MAX_REQUESTS; asked++) {
+    const end = empty.ends.get(next);
+    if (end !== undefined) {
+      next = end;
+      continue;
+    }
     const more = await ask(listPath(withValue(page, "after", next)));
     if (more.value === null) return more;
+    if (more.value.rows.length === 0) empty.ends.set(next, more.value.next);
     rows = rows.concat(more.value.rows);
     next = more.value.next;
   }
@@ -42,4 +56,28 @@ async function search(page: Filter, ask: Ask<Messages>): Promise<Answer<Messages
   const isWhole = next === null && page.every(([name]) => name !== "after");
   const found = { count: Math.max(total.count, rows.length), isMore: total.isMore && !isWhole };
   return { value: { ...first.value, rows, next, total: found }, failure: null };
+}
+
+/** Remembers where a rare filter found nothing, or each refresh would read a million messages. */
+class EmptyStretches {
+  /** The end of each stretch, by its beginning. Null is the end of the list. */
+  readonly ends = new Map<string, string | null>();
+  private first: Messages | null = null;
+
+  /**
+   * Forgets the stretches if they are old, or if the first answer of a search hints at a change.
+   * @returns where to search on. New messages move that place, so the remembered one is kept.
+   */
+  begin(first: Messages): string | null {
+    const known = this.first;
+    const isRecent = known !== null && Math.abs(first.now - known.now) < SKIP_S;
+    if (isRecent && findingsOf(known) === findingsOf(first)) return known.next;
+    this.ends.clear();
+    this.first = first;
+    return first.next;
+  }
+}
+
+function findingsOf({ rows, total, next, troubles }: Messages): string {
+  return JSON.stringify([rows.map(({ ref }) => ref), total, next === null, troubles]);
 }

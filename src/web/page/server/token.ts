@@ -54,7 +54,8 @@ export class Token {
     const given = location.hash.slice(1);
     if (given === "") return;
     history.replaceState(history.state, "", location.pathname + location.search);
-    this.keep(given);
+    // A link with any other anchor must not cost the tab its token.
+    if (/^[0-9a-f]{32}$/.test(given)) this.keep(given);
   }
 
   private hear(message: string): void {

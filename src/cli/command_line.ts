@@ -36,7 +36,7 @@ export async function runParsed(argv: readonly string[], io: Io): Promise<number
     case "run": {
       const given = givenDatabase(parsed.args, io);
       if (given !== null && isAddress(given.text) && !WITHOUT_DATABASE.has(parsed.command.name))
-        (await import("./given_address.ts")).checkAddress(given);
+        (await import("./given_address.ts")).checkAddress(given, io);
       return (await parsed.command.load()).run(parsed.args, io);
     }
     case "help": {

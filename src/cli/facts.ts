@@ -209,8 +209,8 @@ async function contentOf(
   const surroundings = await around(groups.map(({ first }) => first));
   const setBackS = groups.some(({ ahead }) => ahead > 0) ? await store.setBackS() : 0;
   const seen = await store.deathsSeenAt();
-  const seenAt = seen !== null && seen > view.now - DAY_S ? seen : null;
-  const died = diedTrouble(await store.newDeaths(DAY_S), seenAt, isOnly, view);
+  const seenAt = seen !== null && seen > view.now - NEW_DEATH_S ? seen : null;
+  const died = diedTrouble(await store.newDeaths(NEW_DEATH_S), seenAt, isOnly, view);
   const figures = await store.figures();
   const { series, ...happened } = await store.samples();
   const coming = withClaimed(await store.waiting(), surroundings);
@@ -254,7 +254,8 @@ async function contentOf(
   };
 }
 
-const DAY_S = 86_400;
+/** For so long a death is a trouble, unless somebody has seen it. */
+export const NEW_DEATH_S = 86_400;
 /** Smaller corrections of a clock are normal. */
 const MOST_SKEW_S = 60;
 

@@ -3,10 +3,12 @@ import { parseAddress } from "../core/address.ts";
 import { OutboxError } from "../core/errors.ts";
 import { splitPassword } from "../core/text.ts";
 import type { GivenDatabase } from "./database.ts";
+import type { Io } from "./io.ts";
 
 /** @throws OutboxError `usage` */
-export function checkAddress({ from, text }: GivenDatabase): void {
-  if (from === "--db" && splitPassword(text).password !== null)
+export function checkAddress({ from, text }: GivenDatabase, { isForPage = false }: Io): void {
+  // The command lines of the page stay within its process.
+  if (from === "--db" && !isForPage && splitPassword(text).password !== null)
     throw new OutboxError(
       "usage",
       "--db has a password, which ps shows to every user",

@@ -40,6 +40,8 @@ export const SAFE_HEADERS: Readonly<Record<string, string>> = {
   "cache-control": "no-store",
 };
 
+const PROXY_HINT = "behind a proxy, give its address to outbox web --origin";
+
 /** Any port is right, because `ssh -L` changes it. */
 const LOOPBACK = /^(?:127\.0\.0\.1|localhost|\[::1\])(?::\d{1,5})?$/;
 
@@ -53,11 +55,7 @@ export function checkSite({ headers, method }: Request, { origin }: Access): voi
   const isLoopback = LOOPBACK.test(host);
   // Some proxies pass the name on without its port.
   if (!isLoopback && host !== origin?.host && host !== origin?.hostname)
-    throw new Refusal(
-      421,
-      "the page is not served under this name",
-      "behind a proxy, give its address to outbox web --origin",
-    );
+    throw new Refusal(421, "the page is not served under this name", PROXY_HINT);
   const from = headers.get("origin");
   const fits =
     from === null
@@ -84,11 +82,7 @@ export function checkCaller({ headers }: Request, { token }: Access): void {
 }
 
 function notFromPage(): Refusal {
-  return new Refusal(
-    403,
-    "this request does not come from the page",
-    "behind a proxy, give its address to outbox web --origin",
-  );
+  return new Refusal(403, "this request does not come from the page", PROXY_HINT);
 }
 
 /** Compares in a time that does not tell how much of the secret was right. */

@@ -125,7 +125,7 @@ export class ChangePlans {
   /** @returns the exit code of the command */
   private run(part: Part, say: (text: string) => void): Promise<number> {
     const { line, source } = part;
-    const isLong = ["hold", "resume"].includes(line.verb) && !isAddress(source.path);
+    const needsThread = ["hold", "resume"].includes(line.verb) && !isAddress(source.path);
     let hasResult = false;
     const io = pageIo(this.io, {
       out: (text) => {
@@ -138,7 +138,7 @@ export class ChangePlans {
       // The lock came after the commit, and a second retry could send the message twice.
       if (hasResult) throw new OutboxError("io", "the database was locked after that");
       await this.checkCurrent(part);
-      return (isLong ? runInThread : runParsed)(argvOf(line, source, this.args, io), io);
+      return (needsThread ? runInThread : runParsed)(argvOf(line, source, this.args, io), io);
     };
     // A change by filter waits for locks by itself, and so does a server.
     const isPatient = line.flags.some(([name]) => name === "before") || isAddress(source.path);

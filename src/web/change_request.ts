@@ -66,6 +66,9 @@ export function readChangeRequest(query: URLSearchParams, all: readonly Source[]
   const parsed = parse(argv, { commands: COMMANDS, common: COMMON });
   invariant(parsed.what === "run", "a change is a command that runs");
   const sources = named(id?.source == null ? query.getAll("source") : [id.source], all);
+  // A number without a source means the first one. A long id may be in any, or in two.
+  if (id !== undefined && "id" in id.ref && sources.length > 1)
+    throw new OutboxError("usage", `${ids[0]} names no source`, "give the number of the message");
   return { verb, flags, args: parsed.args, sources: id ? sources.slice(0, 1) : sources };
 }
 
@@ -90,8 +93,8 @@ function wordsOf({ verb, seq, flags }: Line): readonly string[] {
 }
 
 /**
- * Returns the arguments that the server runs. They name the database as its own did, because that
- * may include a password.
+ * Returns the arguments that the server runs. They name the database as the server was given it,
+ * because the path of a source lacks the password that `OUTBOX_DB` may have.
  */
 export function argvOf(line: Line, source: Source, own: Args, { env }: Io): readonly string[] {
   const isOfVariable = source.name === "default" && own.text("source") === undefined;

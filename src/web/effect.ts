@@ -7,8 +7,9 @@ import { changeOf as purge } from "../cli/commands/purge.ts";
 import { partsOf, plannedResume } from "../cli/commands/resume.ts";
 import { changeOf as retry } from "../cli/commands/retry.ts";
 import { clockAheadS } from "../cli/database_clock.ts";
+import { NEW_DEATH_S } from "../cli/facts.ts";
 import { type Filter, selectionIn, selectionToChange } from "../cli/filters.ts";
-import { missingScope, scopeOf } from "../cli/hold_scope.ts";
+import { hasScope, missingScope, scopeOf } from "../cli/hold_scope.ts";
 import { actorOf, type Io } from "../cli/io.ts";
 import { OutboxError } from "../core/errors.ts";
 import { readRef } from "../core/ref.ts";
@@ -28,7 +29,7 @@ export interface Effect {
   readonly counts: ReadonlyMap<string, number>;
   readonly refused: number;
   readonly notes: readonly string[];
-  /** For a line that cannot have `--before`: whether it still means what was shown. */
+  /** Whether the line still means no more than was shown. Without it, that is always so. */
   readonly isCurrent?: (store: Store) => Promise<boolean>;
 }
 
@@ -74,7 +75,12 @@ async function onMessage(store: Store, change: Change, asked: Asked): Promise<Ef
     counts: new Map(changes ? [[row.deliver_to, 1]] : []),
     refused: changes ? 0 : 1,
     notes: changes ? [] : [`cannot ${verb} ${id}: ${refusalOf(result, change)}`],
-    isCurrent: async (later) => (await later.find({ id: row.id }))?.row.status === row.status,
+    isCurrent: async (later) => {
+      const now = (await later.find({ seq: row.seq }))?.row;
+      if (now?.id !== row.id || now.status !== row.status) return false;
+      // A waiting message may fail once more. One that ended again was retried by somebody else.
+      return row.status === "pending" || now.updated_at === row.updated_at;
+    },
   };
 }
 
@@ -94,7 +100,8 @@ async function onFilter(
   ];
   const context = { now, zone: io.zone, past: true };
   const fixed = Object.fromEntries(times.map(([name, text]) => [name, parseTime(text, context)]));
-  const { refused, changed: counts } = await dryRun(store, change, { ...given, ...fixed }, asked);
+  const selection = { ...given, ...fixed };
+  const { refused, changed: counts } = await dryRun(store, change, selection, asked);
   const others = flags.filter(([name]) => !["all", "since", "before"].includes(name));
   return {
     line: { verb, seq: null, flags: [...others, ...times] },
@@ -102,6 +109,12 @@ async function onFilter(
     counts,
     refused: countRefused(refused),
     notes: refusalLines(refused, change, true),
+    // Old messages can join the filter too: a backup is put back, or what refused them is gone.
+    isCurrent: async (later) => {
+      const { stop } = io.interrupts();
+      const { changed } = await dryRun(later, change, selection, { io, stop });
+      return changed.entries().every(([to, count]) => count <= (counts.get(to) ?? 0));
+    },
   };
 }
 
@@ -127,20 +140,24 @@ async function onScope(store: Store, scope: HoldScope, asked: Asked): Promise<Ef
   const { changed: counts } = await dryRun(store, cancel(), waiting, asked);
   const effect = { line, changes: true, counts, refused: 0, notes: [] };
   if (resumed === null) return effect;
+  const shown = await holdsIn(store, toEnd);
   return {
     ...effect,
     notes: [`${partsOf(resumed).join(" and ")} would be ended`],
-    isCurrent: async (later) => (await plannedResume(later, toEnd)).holds <= resumed.holds,
+    isCurrent: async (later) => (await holdsIn(later, toEnd)).isSubsetOf(shown),
   };
 }
 
-/** `status` asks for attention to the deaths of one day. */
-const DAY_S = 86_400;
+/** Names each hold by all that it says, because a new hold may get the number of an ended one. */
+async function holdsIn(store: Store, scope: HoldScope | "all"): Promise<Set<string>> {
+  const holds = (await store.holds()).filter((hold) => scope === "all" || hasScope(hold, scope));
+  return new Set(holds.map((hold) => JSON.stringify(hold)));
+}
 
 async function onDeaths(store: Store): Promise<Effect> {
   const counts = new Map<string, number>();
   let latest = 0;
-  for (const { deliver_to, count, died_at } of await store.newDeaths(DAY_S)) {
+  for (const { deliver_to, count, died_at } of await store.newDeaths(NEW_DEATH_S)) {
     counts.set(deliver_to, (counts.get(deliver_to) ?? 0) + count);
     latest = Math.max(latest, died_at);
   }
@@ -151,7 +168,7 @@ async function onDeaths(store: Store): Promise<Effect> {
     refused: 0,
     notes: [],
     isCurrent: async (later) =>
-      (await later.newDeaths(DAY_S)).every(({ died_at }) => died_at <= latest),
+      (await later.newDeaths(NEW_DEATH_S)).every(({ died_at }) => died_at <= latest),
   };
 }
 
@@ -159,12 +176,13 @@ async function dryRun(
   store: Store,
   { many }: Change,
   selection: Selection,
-  { io, stop }: Asked,
+  { io, stop }: Pick<Asked, "io" | "stop">,
 ): Promise<Foreseen> {
   // Other requests get their turn.
   const pause = async (): Promise<void> => {
     await io.clock.sleep(0);
-    if (stop.aborted) throw new OutboxError("busy", "the count was interrupted");
+    if (stop.aborted)
+      throw new OutboxError("busy", "the count was interrupted, and nothing was done");
   };
   if (many.verb !== "retry" || many.gapS === 0) {
     const survey = await store.survey();

@@ -37,8 +37,13 @@ export class Routes implements AsyncDisposable {
     ]);
   }
 
+  /** Resolves when no change runs. */
+  settled(): Promise<void> {
+    return this.plans.settled();
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     this.events.close();
-    await this.plans.settled();
+    await this.settled();
   }
 }

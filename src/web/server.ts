@@ -32,7 +32,9 @@ async function find(
   server: Bun.Server<undefined>,
 ): Promise<Response> {
   checkSite(request, access);
-  const { pathname, search, searchParams } = new URL(request.url, "http://localhost");
+  const url = URL.parse(request.url, "http://localhost");
+  if (url === null) throw new Refusal(400, "this is no address");
+  const { pathname, search, searchParams } = url;
   const base = access.origin?.pathname ?? "/";
   // The links of the page are relative, so its address must end with a slash.
   if (`${pathname}/` === base)

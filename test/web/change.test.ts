@@ -1,7 +1,7 @@
 /** The page changes what its dialogue showed, as the command does. */
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { MAX_PLANS } from "../../src/web/change_plans.ts";
 import { until } from "../cli/running.ts";
@@ -98,6 +98,7 @@ test("a filter covers both engines, and leaves out what came while a person read
     says: ["In default: 1 message cancelled", "In team: 1 message cancelled"],
   });
   expect(await host.listed("status", "--source team")).toEqual(["expired", "pending"]);
+  expect(await web.status(`api/preview?verb=purge&id=${"a".repeat(32)}`)).toBe(400);
   await web.change(await web.preview("verb=purge&id=team:1"));
   expect(await host.listed("status", "--source team")).toEqual(["pending"]);
   expect(host.rows()).toHaveLength(6);
@@ -137,6 +138,8 @@ test("refusals are told before and after", async () => {
 test.each([
   ["verb=purge&id=1", "outbox retry 1"],
   ["verb=resume&all", "outbox hold --to other"],
+  ["verb=retry&id=1", "outbox retry 1; outbox run --once"],
+  ["verb=resume&all", "outbox resume --all; outbox hold --to other"],
   ["verb=seen", "outbox retry 1; outbox run --once"],
 ])("%s does nothing after %s", async (query, meanwhile) => {
   using host = prepared().settings({ dispatch: DISPATCH });
@@ -149,6 +152,29 @@ test.each([
     says: ["Nothing was done: what you saw has changed since; look again"],
   });
   expect(stateOf(host)).toEqual(before);
+});
+
+test("a filter does nothing if a backup has brought more messages back", async () => {
+  using host = prepared();
+  await host.type("purge 1");
+  await using web = await Serving.start(host);
+  const preview = await web.preview("verb=purge&all");
+  for (const end of ["", "-wal", "-shm"]) rmSync(host.database + end, { force: true });
+  writeFileSync(host.database, PREPARED, { mode: 0o600 });
+  expect((await web.change(preview)).says).toEqual([expect.stringMatching(/^Nothing was done/)]);
+  expect(host.rows()).toHaveLength(5);
+});
+
+test("a password in OUTBOX_DB serves a change, and is not shown", async () => {
+  await using team = await freshSchema();
+  using host = new Host().settings({ sources: { team: team.address } });
+  await host.type("enqueue --kind note --to me --source team");
+  const url = new URL(team.address);
+  url.password ||= "sesame";
+  await using web = await Serving.start(host, [], { OUTBOX_DB: url.href });
+  const preview = await web.preview("verb=cancel&id=1");
+  expect(JSON.stringify(preview)).not.toContain(`:${url.password}@`);
+  expect(await web.change(preview)).toEqual({ isDone: true, says: ["1 message cancelled"] });
 });
 
 test("a plan works once, and old plans are forgotten", async () => {
@@ -179,3 +205,16 @@ test.each(["verb=retry&id=1", "verb=retry&all", "verb=hold&all"])(
     expect(await report).toMatchObject({ isDone: true });
   },
 );
+
+test("a page hears how a change ended that Ctrl-C has interrupted", async () => {
+  using host = prepared();
+  await using web = await Serving.start(host);
+  const preview = await web.preview("verb=retry&id=1");
+  using other = new Database(host.database);
+  other.run("BEGIN IMMEDIATE");
+  const { begun } = web.sleeps;
+  const report = web.change(preview);
+  await until(() => web.sleeps.begun > begun);
+  await web.stop();
+  expect(await report).toMatchObject({ isDone: false });
+});

@@ -120,3 +120,20 @@ test("--open without a browser says so, and the page is served", async () => {
   expect(await web.status("")).toBe(200);
   expect((await web.stop())?.stderr).toMatch(/^outbox: cannot open a browser: .* yourself\n$/);
 });
+
+test("settings that name no database are a trouble on the page, until they are mended", async () => {
+  using host = new Host();
+  const file = host.file("own.yaml");
+  writeFileSync(file, "database: [", { mode: 0o600 });
+  await using web = await Serving.start(host, ["--config", file]);
+  expect(await (await web.ask("api/overview")).text()).toContain("The settings are wrong");
+  writeFileSync(file, "{}");
+  expect(await (await web.ask("api/overview")).json()).toMatchObject({ state: "fresh" });
+  expect((await web.stop())?.stderr).toContain("not YAML");
+});
+
+test("a port in Host that cannot exist is the mistake of the caller", async () => {
+  using host = new Host();
+  await using web = await Serving.start(host);
+  expect(await web.status("", { host: "localhost:99999", origin: null })).toBe(400);
+});

@@ -2,13 +2,14 @@
 import { resolve } from "node:path";
 import { OutboxError } from "../../core/errors.ts";
 import { escapeControls } from "../../core/text.ts";
+import { readSettings } from "../../settings/load.ts";
 import { openBrowser } from "../../transport/browser.ts";
 import { type Endpoint, listen } from "../../web/listen.ts";
 import { pageFiles } from "../../web/page_files.ts";
 import { Routes } from "../../web/routes.ts";
 import { answer } from "../../web/server.ts";
 import type { Args } from "../args.ts";
-import { lenientSettings } from "../context.ts";
+import { choiceOf, isDatabaseKnown, tellMistake } from "../context.ts";
 import { OK } from "../exit.ts";
 import type { Io } from "../io.ts";
 import { shortened, warn } from "../output.ts";
@@ -18,8 +19,7 @@ import { exactText, wholeNumber } from "../values.ts";
 export async function run(args: Args, io: Io): Promise<number> {
   const endpoint = endpointOf(args, io);
   const origin = originOf(args);
-  // A source that does not exist is told here, and not first by the page.
-  sourcesOf(args, io, (await lenientSettings(args, io)).settings);
+  await checkSources(args, io);
   const { stop } = io.interrupts();
   const stopped = new Promise((done) => stop.addEventListener("abort", done));
   const token = "port" in endpoint ? io.entropy.token() : null;
@@ -37,10 +37,20 @@ export async function run(args: Args, io: Io): Promise<number> {
       warn(io, `cannot open a browser: ${why}; open the address yourself`);
     if (args.on("open")) cleanUp.defer(openBrowser(address, io.env, tell));
     await stopped;
+    // A page that waits for a change must still hear how far it came.
+    await routes.settled();
+    await io.clock.sleep(0);
     return OK;
   } finally {
     await server.stop(true);
   }
+}
+
+/** Refuses an unknown source. Wrong settings stop nothing: the page says how to correct them. */
+async function checkSources(args: Args, io: Io): Promise<void> {
+  const reading = await readSettings(choiceOf(args, io));
+  if (reading.wrong !== null) tellMistake(reading.wrong, io);
+  if (isDatabaseKnown(args, io, reading, null)) sourcesOf(args, io, reading.settings);
 }
 
 function greeting(hasToken: boolean, isReadOnly: boolean): string {

@@ -72,6 +72,15 @@ test("the token leaves the address, outlasts a reload, and is in no cookie or qu
   expect(await tab.page.content()).not.toContain(token);
 });
 
+test("a link with another anchor leaves the tab its token", async () => {
+  await using shown = await scene(browser);
+  const { page } = shown.tab;
+  await page.evaluate('location.hash = "top"');
+  await page.waitForFunction(() => location.hash === "");
+  const kept = await page.evaluate(() => Object.values(sessionStorage).join());
+  expect(shown.served.address()).toEndWith(`#${kept}`);
+});
+
 test("a new tab gets the token from an open one", async () => {
   await using shown = await scene(browser, "?id=1");
   await using second = await Tab.open(browser, shown.tab.page.url());

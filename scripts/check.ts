@@ -56,6 +56,8 @@ const LONGEST: readonly string[] = [
   "test/docs",
   "sim",
   "unit",
+  "web",
+  "unit/transport",
   "cli/install",
   "cli/enqueue_now",
   "crash/runners",

@@ -38,6 +38,18 @@ export interface Survey {
    * end, and is missing. Of `run --once`, only the latest starts are known.
    */
   shifts(): Promise<readonly Shift[]>;
+  /** Counts the pending dispatches of a recent period by when they were enqueued, oldest first. */
+  arrivals(period: {
+    readonly spanS: number;
+    readonly stepS: number;
+  }): Promise<readonly Arrivals[]>;
+}
+
+/** The dispatches that were enqueued in one step of time and are pending now. */
+export interface Arrivals {
+  /** When the last of them was enqueued. */
+  readonly at: number;
+  readonly count: number;
 }
 
 export interface SearchTerms {

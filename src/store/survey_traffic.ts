@@ -1,6 +1,6 @@
-/** Adds up by destination what waits and what was sent lately. */
+/** Adds up what waits and what was sent lately, by destination or by time. */
 import { STATUSES } from "../core/lifecycle.ts";
-import type { Survey, Traffic } from "./survey.ts";
+import type { Arrivals, Survey, Traffic } from "./survey.ts";
 import { byTime, type Reach, type Tables } from "./survey_tables.ts";
 
 /** SQL for the failed attempts of a row. The last attempt may have succeeded, or still run. */
@@ -44,6 +44,20 @@ export async function destinations(
   )
     .toSorted(busiestFirst)
     .slice(0, atMost);
+}
+
+export async function arrivals(
+  tables: Tables,
+  { spanS, stepS }: Parameters<Survey["arrivals"]>[0],
+): Promise<Arrivals[]> {
+  const { from } = byTime(tables, "pending", {});
+  // Not every SQLite has `floor`, and the engines round an exact half differently.
+  return tables.all(
+    `SELECT max(created_at) AS at, count(*) AS count
+     FROM ${from} AND created_at >= CAST($since AS float8)
+     GROUP BY round(created_at / CAST($step AS float8) - 0.4999999) ORDER BY 1`,
+    { since: (await tables.now()) - spanS, step: stepS },
+  );
 }
 
 function trafficOf([deliver_to, rows]: readonly [string, readonly Row[]]): Traffic {

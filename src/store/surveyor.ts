@@ -4,7 +4,7 @@ import type { DeadExample, Survey } from "./survey.ts";
 import { foresee } from "./survey_change.ts";
 import { counts, newer, search, topBelow } from "./survey_search.ts";
 import { REACH, type Tables } from "./survey_tables.ts";
-import { destinations } from "./survey_traffic.ts";
+import { arrivals, destinations } from "./survey_traffic.ts";
 
 /** Runs the statements of one answer. */
 export type WithTables = <T>(body: (tables: Tables) => Promise<T>) => Promise<T>;
@@ -16,6 +16,7 @@ export function surveyOver(read: WithTables, reach = REACH): Survey {
     top: () => read((tables) => topBelow(tables, null)),
     newer: (selection, than) => read((tables) => newer(tables, selection, than, reach)),
     destinations: (terms) => read((tables) => destinations(tables, terms, reach)),
+    arrivals: (period) => read((tables) => arrivals(tables, period)),
     foresee: (terms, pause) => read((tables) => foresee(tables, terms, reach, pause)),
     deadExamples: () => read(deadExamples),
     shifts: () =>

@@ -159,6 +159,22 @@ forEachEngine((open) => {
     expect(await world.store.newDeaths(60)).toMatchObject([{ deliver_to: names.deliver_to }]);
   });
 
+  test("pending dispatches are counted by the minute in which they came", async () => {
+    await using world = await open();
+    await world.enter();
+    await world.pass(600 - (T0 % 60));
+    for (const seconds of [59, 1, 1, 1]) {
+      await world.enter();
+      await world.pass(seconds);
+    }
+    await world.store.cancel({ seq: 5 }, OPERATOR);
+    const minute = T0 + 600 - (T0 % 60);
+    expect(await (await world.store.survey()).arrivals({ spanS: 300, stepS: 60 })).toEqual([
+      { at: minute + 59, count: 2 },
+      { at: minute + 60, count: 1 },
+    ]);
+  });
+
   test("the shifts of runners that have ended are kept for a week", async () => {
     await using world = await open();
     const enter = { once: false, version: "1.2.3", path: "/bin", gone: [] };

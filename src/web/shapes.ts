@@ -83,6 +83,8 @@ export interface Figures {
   readonly stepS: number;
   /** Null is a gap: nothing was recorded, and no runner is known to have been at work. */
   readonly buckets: readonly (Bucket | null)[];
+  /** In a gap that lasts until now: how many of the waiting messages were there. Else null. */
+  readonly backlog: readonly (number | null)[];
   /** What `status` prints for this range, and how many wait now. */
   readonly totals: Bucket & { readonly waiting: number };
   /** The filter that shows the messages behind each total. */

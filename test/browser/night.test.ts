@@ -60,7 +60,7 @@ const CAUSES: readonly Cause[] = [
     bringAbout: (home) => run(home, {}),
     clicks: [],
     reason: /timed out/,
-    remedy: /Send it now/,
+    remedy: /Send message 1 now/,
   },
   {
     name: "a key behind a failing message",
@@ -68,7 +68,7 @@ const CAUSES: readonly Cause[] = [
     bringAbout: (home) => run(home, { ordering_key: "a" }, { ordering_key: "a" }),
     clicks: [],
     reason: /message 1 of the same key goes first.*no such mailbox/i,
-    remedy: /Cancel it/,
+    remedy: /Cancel message 1/,
   },
   {
     name: "a hold",

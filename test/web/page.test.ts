@@ -63,7 +63,7 @@ describe("stepping in", () => {
     const remedy = { label: "Cancel it", terms: { id: "shop:7" } };
     expect([labelOn("shop:7", remedy), labelOn("shop:9", remedy)]).toEqual([
       "Cancel it",
-      "Cancel shop:7",
+      "Cancel message shop:7",
     ]);
   });
 
@@ -80,7 +80,9 @@ describe("the chart", () => {
   test("has one scale, on which a single death shows and which a backlog leaves alone", () => {
     const buckets = [{ waiting: 9_000, delivered: 400, failed: 100, died: 1, expired: 0 }, null];
     const strips = ["waiting", "delivered", "failed", "died", "expired"] as const;
-    expect(strips.map((series) => heightsOf(buckets, series)[0])).toEqual([100, 100, 25, 8, 0]);
+    const heights = strips.map((series) => heightsOf({ buckets, backlog: [null, 4_500] }, series));
+    expect(heights.map(([recorded]) => recorded)).toEqual([100, 100, 25, 8, 0]);
+    expect(heights.map(([, inGap]) => inGap)).toEqual([50, 0, 0, 0, 0]);
   });
 
   test("tells gaps from quiet times", () => {

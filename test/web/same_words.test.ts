@@ -1,5 +1,6 @@
 /** The page says what `status`, `ls` and `show` say, in the states of their screens. */
 import { expect, test } from "bun:test";
+import { withoutAge } from "../../src/web/page/words.ts";
 import type { Remedy } from "../../src/web/shapes.ts";
 import { inProcess } from "../cli/in_process.ts";
 import type { Place } from "../cli/outbox.ts";
@@ -122,10 +123,32 @@ test("the figures have a gap where nobody ran, and zeros where a runner was idle
   );
 });
 
+test("what waits is seen to grow since the last runner ended", async () => {
+  using place = await build(
+    {
+      scene: (past) =>
+        past
+          .runner("50m", "40m")
+          .message(1, { to: "me", ago: "2h" })
+          .messages(5, 2, { to: "me", ago: "20m" }),
+    },
+    NOW,
+  );
+  const { figures } = await new Looking(place, STOPPED).overview("hour");
+  expect(figures?.backlog.map((count) => count ?? "-").join("")).toMatch(/^-{21}1{19}3{21}$/);
+});
+
+test("a row leaves its age to the last column, and keeps its reason", async () => {
+  using place = await build(STATES["ls-mix"], NOW);
+  const briefs = (await new Looking(place, STOPPED).rows()).map(withoutAge);
+  expect(briefs.filter((brief) => brief.endsWith(" ago"))).toEqual([]);
+  expect(briefs).toContain("not delivered in time");
+});
+
 test("a destination tells what is in its way", async () => {
   using place = await build(STATES["ls-mix"], NOW);
   place.sql(
-    `UPDATE dispatch_destinations SET failures = 1, failing_since = ${NOW - 540}, failed_at = ${NOW}
+    `UPDATE dispatch_destinations SET failures = 1, failing_since = ${NOW - 555}, failed_at = ${NOW}
      WHERE deliver_to LIKE '%orders'`,
   );
   const { destinations } = await new Looking(place, STOPPED).overview();

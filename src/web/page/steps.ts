@@ -43,9 +43,14 @@ function holdOf(filter: Filter): readonly Step[] {
 }
 
 /** A remedy may act on the message that goes first. "Cancel it" would then mislead. */
-export function labelOn(ref: string, { label, terms }: Pick<Remedy, "label" | "terms">): string {
-  const target = terms["id"] ?? ref;
-  return target === ref ? label : label.replace(/\bit\b/, target);
+export function labelOn(
+  ref: string | null,
+  { label, terms }: Pick<Remedy, "label" | "terms">,
+): string {
+  const target = terms["id"];
+  return target === undefined || target === ref
+    ? label
+    : label.replace(/\bit\b/, `message ${target}`);
 }
 
 /** Whoever deletes several messages types their number, and so has read it. */

@@ -3,11 +3,11 @@ import type { Content } from "../../cli/facts.ts";
 import type { OpenSource } from "../../cli/open_sources.ts";
 import { type Onlooker, surroundingsOf } from "../../cli/surroundings.ts";
 import { causeOf } from "../../core/cause_of.ts";
-import { lasting } from "../../core/causes.ts";
 import { shortDuration } from "../../core/duration.ts";
 import { shortReason } from "../../core/lifecycle.ts";
 import { escapeControls } from "../../core/text.ts";
 import type { Store } from "../../store/store.ts";
+import { age } from "../page/words.ts";
 import type { Destination, Overview } from "../shapes.ts";
 import { scopeOf } from "./troubles.ts";
 
@@ -72,7 +72,7 @@ async function statesIn(store: Store, { now, groups }: Content): Promise<(to: st
     if (failure === undefined)
       return { tone: "waits", state: unacknowledged.has(to) ? "not acknowledged" : "" };
     const how = circuit === undefined ? "failing" : "stopped";
-    return { tone: "blocked", state: `${how} ${lasting(failure.failing_since, { now })}` };
+    return { tone: "blocked", state: `${how} ${age(now - failure.failing_since)}` };
   };
 }
 

@@ -2,7 +2,7 @@
 import { type Content, sumOf } from "../../cli/facts.ts";
 import { totalsOf } from "../../cli/summary.ts";
 import { samplesOf } from "../../store/samples.ts";
-import type { Shift } from "../../store/survey.ts";
+import type { Arrivals, Shift } from "../../store/survey.ts";
 import type { Bucket, Figures, Range } from "../shapes.ts";
 
 export const RANGES = {
@@ -15,6 +15,8 @@ export interface Timed extends Content {
   /** By how many seconds the clock of its database is ahead. */
   readonly aheadS: number;
   readonly shifts: readonly Shift[];
+  /** Empty while a runner is at work, which records what waits. */
+  readonly arrivals: readonly Arrivals[];
 }
 
 type Axis = Pick<Figures, "range" | "from" | "stepS"> & { readonly length: number };
@@ -24,13 +26,21 @@ export function figuresOf(read: readonly Timed[], range: Range, now: number): Fi
   const from = Math.floor((now - spanS) / stepS) * stepS;
   // The first and the last bucket lie only partly in the range.
   const length = spanS / stepS + 1;
-  const strips = read.map((content) => bucketsOf(content, { range, from, stepS, length }));
+  const axis = { range, from, stepS, length };
+  const strips = read.map((content) => bucketsOf(content, axis));
+  const buckets = Array.from({ length }, (_, at) =>
+    added(strips.flatMap((strip) => strip[at] ?? [])),
+  );
+  const lastRecorded = buckets.findLastIndex((bucket) => bucket !== null);
   const { waiting } = totalsOf(read);
   return {
     range,
     from,
     stepS,
-    buckets: Array.from({ length }, (_, at) => added(strips.flatMap((strip) => strip[at] ?? []))),
+    buckets,
+    backlog: buckets.map((_, at) =>
+      at > lastRecorded ? Math.max(0, waiting - arrivedAfter(at, read, axis)) : null,
+    ),
     totals: { waiting, ...sumOf(read.map(({ happened }) => happened[range])) },
     looks: {
       waiting: { status: "pending" },
@@ -40,6 +50,14 @@ export function figuresOf(read: readonly Timed[], range: Range, now: number): Fi
       expired: { status: "expired", reason: "deadline", since },
     },
   };
+}
+
+/** Counts the waiting messages that were enqueued after a bucket. */
+function arrivedAfter(place: number, read: readonly Timed[], { from, stepS }: Axis): number {
+  const end = from + (place + 1) * stepS;
+  return read
+    .flatMap(({ arrivals, aheadS }) => arrivals.filter(({ at }) => at - aheadS >= end))
+    .reduce((sum, { count }) => sum + count, 0);
 }
 
 function bucketsOf(content: Timed, { range, from, stepS, length }: Axis): (Bucket | null)[] {

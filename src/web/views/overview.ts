@@ -35,6 +35,7 @@ export async function overviewView(reader: Reader, query: URLSearchParams): Prom
           ...content,
           aheadS: open.aheadS,
           shifts: await survey.shifts(),
+          arrivals: content.deliverer.is === "none" ? await survey.arrivals(RANGES[range]) : [],
           destinations: await destinationsOf(open, content, RANGES[range].spanS, onlooker),
           examples: await survey.deadExamples(),
         });

@@ -4,17 +4,20 @@ import { shortDuration } from "../../../core/duration.ts";
 import type { Attempt, Message } from "../../shapes.ts";
 import { Clipped, Stored, Time } from "../parts/text.tsx";
 import { Section } from "../parts/view.tsx";
-import { age, counted, lastLine, momentOf } from "../words.ts";
+import { age, counted, isUnderWay, lastLine, momentOf } from "../words.ts";
 
 export function Attempts({ message }: { message: Message }) {
   const { attempts, attempt, maxAttempts, now } = message;
+  if (attempt === 0 && attempts.length === 0) return null;
+  // A single attempt that ended the message has no gaps to show.
+  const hasTimeLine = attempts.length > 1 || isUnderWay(message.status);
   return (
     <Section title="Attempts" aside={`${attempt} of ${maxAttempts}`}>
       {attempts.length === 0 ? (
-        <p class="soft">{attempt === 0 ? "None." : "None was recorded."}</p>
+        <p class="soft">None was recorded.</p>
       ) : (
         <>
-          <TimeLine message={message} />
+          {hasTimeLine && <TimeLine message={message} />}
           <ol class="attempts">
             {attempts.toReversed().map((each, index) => (
               <Item
@@ -34,12 +37,11 @@ export function Attempts({ message }: { message: Message }) {
 /** The scale is true, because the growing gaps explain the backoff better than words. */
 function TimeLine({ message }: { message: Message }) {
   const { status, createdAt, updatedAt, dueAt, attempts, now } = message;
-  const isUnderWay = status === "pending" || status === "delivering";
-  const reached = isUnderWay ? now : updatedAt;
+  const reached = isUnderWay(status) ? now : updatedAt;
   const next = status === "pending" && dueAt !== null && dueAt > now ? dueAt : null;
   const spanS = Math.max(0.001, (next ?? reached) - createdAt);
   const x = (at: number) => `${Math.min(1, Math.max(0, (at - createdAt) / spanS)) * 100}%`;
-  const ending = isUnderWay ? "now" : momentOf(reached, now);
+  const ending = isUnderWay(status) ? "now" : momentOf(reached, now);
   return (
     <svg
       class="time-line"

@@ -5,7 +5,7 @@ import { go, hasModifier, Link } from "../navigation.tsx";
 import type { Placed } from "../parts/in_place.ts";
 import { useSteadyRows } from "../parts/steady_rows.ts";
 import { Clipped, Stored, Time } from "../parts/text.tsx";
-import { age, statusWord } from "../words.ts";
+import { age, statusWord, withoutAge } from "../words.ts";
 
 const KEY_STEPS: Readonly<Record<string, number>> = { ArrowDown: 1, j: 1, ArrowUp: -1, k: -1 };
 
@@ -63,7 +63,7 @@ function MessageRow({ row, isGone, now }: Placed<Row> & { now: number }) {
         <span class="soft">/{row.maxAttempts}</span>
       </td>
       <td class="brief" title={`${row.brief}\n${row.said ?? ""}`.trim()}>
-        <Stored text={isGone ? "has left this list" : row.brief} />
+        <Stored text={isGone ? "has left this list" : withoutAge(row)} />
         {!isGone && row.said !== null && (
           <span class="output soft">
             {" "}

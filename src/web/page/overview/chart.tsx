@@ -4,7 +4,7 @@ import type { Figures } from "../../shapes.ts";
 import { addressOf } from "../address.ts";
 import { go, hasModifier, Link } from "../navigation.tsx";
 import { figure, minuteOf, weekdayOf } from "../words.ts";
-import { gapsOf, heightsOf, type Series, ticksOf } from "./scale.ts";
+import { countAt, gapsOf, heightsOf, type Series, ticksOf } from "./scale.ts";
 
 const LABELS: Readonly<Record<Series, string>> = {
   waiting: "Waiting",
@@ -25,7 +25,8 @@ const KEY_STEPS: Readonly<Record<string, number>> = {
 
 export function Chart({ figures }: { figures: Figures }) {
   const [chosen, setChosen] = useState<number | null>(null);
-  const shown = chosen === null ? figures.totals : figures.buckets[chosen];
+  const shown = (series: Series) =>
+    chosen === null ? figures.totals[series] : countAt(figures, series, chosen);
   const hint = "Point at a time for its figures, click for its messages.";
   return (
     <div class="chart">
@@ -33,7 +34,7 @@ export function Chart({ figures }: { figures: Figures }) {
         {seriesOf(figures).map((series) => (
           <li key={series}>
             <Link to={addressOf(figures.looks[series])}>
-              {LABELS[series]} <Total count={shown?.[series] ?? null} />
+              {LABELS[series]} <Total count={shown(series)} />
             </Link>
           </li>
         ))}
@@ -95,7 +96,7 @@ function Plot({ figures, chosen, onChoose }: PlotProps) {
       onClick={(event) => open(indexUnder(event))}
     >
       {seriesOf(figures).map((series) => (
-        <Strip key={series} buckets={buckets} series={series} chosen={chosen} />
+        <Strip key={series} figures={figures} series={series} chosen={chosen} />
       ))}
       <Axis {...figures} />
     </div>
@@ -103,7 +104,7 @@ function Plot({ figures, chosen, onChoose }: PlotProps) {
 }
 
 interface StripProps {
-  readonly buckets: Figures["buckets"];
+  readonly figures: Figures;
   readonly series: Series;
   readonly chosen: number | null;
 }
@@ -111,11 +112,12 @@ interface StripProps {
 /** Keeps the highest bar off the strip above it. */
 const HEADROOM = 12;
 
-function Strip({ buckets, series, chosen }: StripProps) {
+function Strip({ figures, series, chosen }: StripProps) {
+  const { buckets } = figures;
   const column = { y: -HEADROOM, height: 100 + HEADROOM };
   // What waits is a level, so its bars join to an area.
   const inset = series === "waiting" ? 0 : 0.1;
-  const bars = heightsOf(buckets, series).map((height, index) =>
+  const bars = heightsOf(figures, series).map((height, index) =>
     height === 0 ? "" : `M${index + inset} 100v${-height}H${index + 1 - inset}V100Z`,
   );
   return (
@@ -171,8 +173,9 @@ function periodOf({ range, from, stepS }: Figures, index: number): string {
 
 function spoken(figures: Figures, index: number): string {
   const bucket = figures.buckets[index];
+  const waiting = countAt(figures, "waiting", index);
   const counts = bucket
     ? seriesOf(figures).map((each) => `${LABELS[each].toLowerCase()} ${bucket[each] ?? "unknown"}`)
-    : ["nothing recorded"];
+    : [waiting === null ? "nothing recorded" : `waiting ${waiting}, nothing else recorded`];
   return `${periodOf(figures, index)}: ${counts.join(", ")}`;
 }

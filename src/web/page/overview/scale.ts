@@ -7,13 +7,20 @@ export type Series = keyof Bucket;
 const LOWEST_TOP = 10;
 const LOWEST_MARK = 8;
 
+type Drawn = Pick<Figures, "buckets" | "backlog">;
+
+/** Returns the figure of a strip at one time; null if it is unknown. */
+export function countAt({ buckets, backlog }: Drawn, series: Series, index: number): number | null {
+  return buckets[index]?.[series] ?? (series === "waiting" ? backlog[index] : null) ?? null;
+}
+
 /**
  * Returns the height of each bucket in a strip. All strips have one scale, or three failures would
  * look like a disaster. Only a backlog that exceeds it gets its own, so it cannot flatten the rest.
  */
-export function heightsOf(buckets: Figures["buckets"], series: Series): readonly number[] {
-  const values = buckets.map((bucket) => bucket?.[series] ?? 0);
-  const moves = buckets.flatMap((bucket) =>
+export function heightsOf(figures: Drawn, series: Series): readonly number[] {
+  const values = figures.buckets.map((_, index) => countAt(figures, series, index) ?? 0);
+  const moves = figures.buckets.flatMap((bucket) =>
     bucket === null ? [] : [bucket.delivered, bucket.failed, bucket.died, bucket.expired],
   );
   const top = Math.max(LOWEST_TOP, ...moves, ...values);

@@ -1,6 +1,7 @@
 /** Lists what is in the way, each with its reason and its remedies. */
 import { useId } from "preact/hooks";
 import type { Trouble } from "../../shapes.ts";
+import { labelOn } from "../steps.ts";
 import { RemedyButtons, RemedyCommands } from "./remedies.tsx";
 import { Linked, Source, Stored } from "./text.tsx";
 
@@ -21,7 +22,9 @@ function identityOf({ look, why }: Trouble): string {
 }
 
 function Item({ trouble }: { trouble: Trouble }) {
-  const { tone, why, then, said, look, remedies } = trouble;
+  const { tone, why, then, said, look } = trouble;
+  // Beside "6 messages wait", "Cancel it" would not say which one.
+  const remedies = trouble.remedies.map((each) => ({ ...each, label: labelOn(null, each) }));
   const id = useId();
   return (
     <li class={tone}>

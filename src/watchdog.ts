@@ -35,7 +35,7 @@ export async function guard(words: string, code: number, longestS: number): Prom
   const beat = (): void => void Atomics.add(shared, BEATS, 1);
   if (!isFirst) return beat;
   // This is not the Worker of node:worker_threads, which adds 190 kB to the executable.
-  const watcher = new Worker(new URL("./watchdog.ts", import.meta.url)) as Bun.Worker;
+  const watcher = new Worker(new URL("./watchdog.ts", import.meta.url));
   watcher.postMessage({ shared, words, code } satisfies Orders, []);
   setInterval(beat, BEAT_MS).unref();
   await new Promise((resolve, reject) => {

@@ -12,6 +12,7 @@ import { breaches } from "../store/invariants.ts";
 import { MIGRATIONS } from "../../src/store/sqlite/migrate.ts";
 import { SCHEMA_VERSION } from "../../src/store/sqlite/version.ts";
 import { seqOf, STAGES, writeDatabase } from "../fixtures/store/stages.ts";
+import { Looking } from "../web/looking.ts";
 import { sh, until, Workstation } from "./running.ts";
 
 /**
@@ -56,6 +57,7 @@ const OPENS: Readonly<Record<string, readonly (readonly string[])[] | null>> = {
   hold: [["hold"], ["hold", "--all"]],
   resume: [["resume", "--all"]],
   migrate: [["migrate"], ["migrate", "--install"]],
+  web: [], // it starts anyway, and its page tells of the schema
   test: null,
   init: null,
   config: null,
@@ -132,6 +134,15 @@ describe("a database that is newer", () => {
     const said = `has schema ${SCHEMA_VERSION + 1}, this outbox knows up to ${SCHEMA_VERSION}; use the newer outbox; the file was left untouched\n`;
     const expected = { code: 78, stderr: new RegExp(`^[^\n]*${said}$`), stdout: pageOf(args) };
     await (isFirstOf(name, args) ? place.run(args, expected) : place.here(args, expected));
+    expect(files(place)).toEqual(before);
+  });
+
+  test.concurrent("is a trouble on the page, and stays untouched", async () => {
+    using place = workstation();
+    place.sql(`UPDATE dispatch_schema SET version = ${SCHEMA_VERSION + 1}`);
+    const before = files(place);
+    const { troubles } = await new Looking(place).overview();
+    expect(JSON.stringify(troubles)).toContain("newer");
     expect(files(place)).toEqual(before);
   });
 

@@ -15,21 +15,24 @@ export function deadLetters(db: Queries): Promise<DeadLetters[]> {
   );
 }
 
+/** Takes one reason at a time, because grouping by one text is quicker than by two. */
 export function newDeaths(db: Queries, withinS: number): Promise<Deaths[]> {
   return db.all(
-    `SELECT split_part(reason_code, '.', 3) AS reason, deliver_to, count, seq, died_at
+    `SELECT split_part(code, '.', 3) AS reason, deliver_to, count, seq, died_at
      FROM (
-       SELECT reason_code, to_key, count(*) AS count, max(updated_at) AS died_at
+       SELECT reason AS code FROM outbox.dispatch_totals WHERE name = 'dead' AND n > 0) reasons
+     CROSS JOIN LATERAL (
+       SELECT to_key, count(*) AS count, max(updated_at) AS died_at
        FROM outbox.dispatch_outbox
-       WHERE status = 'dead_letter' AND updated_at > (
+       WHERE status = 'dead_letter' AND reason_code = code AND updated_at > (
          SELECT greatest(now - $withinS::float8, outbox.seen_until(now)) FROM outbox.clock() now)
-       GROUP BY reason_code, to_key) alike
+       GROUP BY to_key) alike
      CROSS JOIN LATERAL (
        SELECT seq, deliver_to FROM outbox.dispatch_outbox
-       WHERE status = 'dead_letter' AND reason_code = alike.reason_code AND updated_at = died_at
+       WHERE status = 'dead_letter' AND reason_code = code AND updated_at = died_at
          AND to_key = alike.to_key
        ORDER BY seq + 0 DESC LIMIT 1) last
-     ORDER BY count DESC, died_at DESC, reason_code, deliver_to`,
+     ORDER BY count DESC, died_at DESC, code, deliver_to`,
     { withinS },
   );
 }

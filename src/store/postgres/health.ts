@@ -24,16 +24,15 @@ export async function serverHealth(client: Client, oldS = OLD_S): Promise<Server
     `SELECT json_build_object(
        'isStandby', pg_is_in_recovery(),
        'isReadOnly', current_setting('transaction_read_only') = 'on',
-       'isolation',
-         (SELECT reset_val FROM pg_settings WHERE name = 'default_transaction_isolation'),
-       'commitsEarly',
-         (SELECT reset_val = 'off' FROM pg_settings WHERE name = 'synchronous_commit'),
+       'isolation', max(reset_val) FILTER (WHERE name = 'default_transaction_isolation'),
+       'commitsEarly', bool_or(name = 'synchronous_commit' AND reset_val = 'off'),
        'hasAsynchronousStandby',
          (current_setting('synchronous_standby_names') = ''
            OR current_setting('synchronous_commit') = 'local')
          AND EXISTS (
            SELECT FROM pg_stat_replication r JOIN pg_stat_activity a USING (pid)
-           WHERE a.datid IS NULL AND r.application_name <> 'pg_basebackup'))`,
+           WHERE a.datid IS NULL AND r.application_name <> 'pg_basebackup'))
+     FROM pg_settings`,
   );
   return {
     ...settings,

@@ -27,10 +27,7 @@ export interface Survey {
    * to be due at once.
    * @param pause called between its steps; it may throw to end the count
    */
-  foresee(
-    terms: Pick<ManyTerms, "selection" | "change">,
-    pause?: () => Promise<void>,
-  ): Promise<Foreseen>;
+  foresee(terms: ForeseeTerms, pause?: () => Promise<void>): Promise<Foreseen>;
   /** Returns the dead letter that died last of each reason. */
   deadExamples(): Promise<readonly DeadExample[]>;
   /**
@@ -88,9 +85,16 @@ export interface Traffic {
   readonly delay_s: number | null;
 }
 
+export interface ForeseeTerms extends Pick<ManyTerms, "selection" | "change"> {
+  /** Whether dispatches may stay unread if counters tell their number. */
+  readonly maySample?: boolean;
+}
+
 export interface Foreseen extends Pick<Tally, "refused"> {
   /** How many dispatches would change, by destination. */
   readonly changed: ReadonlyMap<string, number>;
+  /** How many more would change, whose destinations were not read. */
+  readonly unread: number;
 }
 
 export interface DeadExample extends Pick<Listed, "seq" | "deliver_to" | "last_error"> {

@@ -1,7 +1,8 @@
 /** Counts what a change by filter would do. A dry run decides row by row; this decides by groups. */
-import type { ManyTerms } from "./operations.ts";
+import type { Status } from "../core/lifecycle.ts";
 import { against, changeAt, nextTerms, noProgress, targeted } from "./progress.ts";
-import type { Foreseen } from "./survey.ts";
+import type { Foreseen, ForeseeTerms } from "./survey.ts";
+import { sampleOfPurge } from "./survey_sample.ts";
 import { BETWEEN, topBelow } from "./survey_search.ts";
 import {
   filterOf,
@@ -27,7 +28,7 @@ interface Group {
 
 export async function foresee(
   tables: Tables,
-  asked: Pick<ManyTerms, "selection" | "change">,
+  { maySample = false, ...asked }: ForeseeTerms,
   reach: Reach,
   pause?: () => Promise<void>,
 ): Promise<Foreseen> {
@@ -38,25 +39,42 @@ export async function foresee(
   const own = nextTerms(terms, start, now);
   const refused = { ...start.refused };
   const changed = new Map<string, number>();
-  for await (const part of slices(tables, selection, reach)) {
+  const add = (to: string, n: number): void => void changed.set(to, (changed.get(to) ?? 0) + n);
+  const toRead: Status[] = [];
+  let unread = 0;
+  for (const status of statusesOf(selection)) {
+    const sample =
+      maySample && terms.change.verb === "purge"
+        ? await sampleOfPurge(tables, status, selection, reach)
+        : null;
+    if (sample === null) toRead.push(status);
+    for (const { deliver_to, n } of sample?.latest ?? []) add(deliver_to, n);
+    unread += sample?.unread ?? 0;
+  }
+  for await (const part of slices(tables, toRead, selection, reach)) {
     await pause?.();
     const groups = await groupsOf(tables, part, selection, now);
     for (const { deliver_to, lease_ends_at, n, isLate, isMoving } of groups.flatMap(split)) {
       const times = { next_attempt_at: lease_ends_at, expires_at: isLate ? now : null };
       const typical = { seq: 0, id: "", attempt: 0, status: part.status, ...times };
       const objection = against(terms.change, typical, own, isMoving);
-      if (objection === null) changed.set(deliver_to, (changed.get(deliver_to) ?? 0) + n);
+      if (objection === null) add(deliver_to, n);
       else refused[objection] += n;
     }
   }
-  return { changed, refused };
+  return { changed, unread, refused };
 }
 
 type Slice = Pick<Part, "status" | "from" | "params">;
 
 /** Cuts a selection so that no statement takes long. */
-async function* slices(tables: Tables, selection: Selection, reach: Reach): AsyncIterable<Slice> {
-  for (const status of statusesOf(selection)) {
+async function* slices(
+  tables: Tables,
+  statuses: readonly Status[],
+  selection: Selection,
+  reach: Reach,
+): AsyncIterable<Slice> {
+  for (const status of statuses) {
     const part = await measured(tables, status, selection, { ...reach, lookedUp: reach.walked });
     if (part.isInReach) {
       yield part;

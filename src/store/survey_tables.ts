@@ -22,6 +22,8 @@ export interface Tables {
   listed(sql: string, params: Params): Promise<Searched["rows"]>;
   /** Reads from counters how many dispatches have each status. */
   totals(): Promise<Readonly<Record<Status, number>>>;
+  /** Selects one of these totals, for a statement that must see it together with the rows. */
+  totalOf(status: Status): string;
   now(): Promise<number>;
 }
 

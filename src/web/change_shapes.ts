@@ -20,7 +20,7 @@ export interface Preview {
   readonly what: string;
   /** How many messages would change. For a hold, how many wait in its scope now. */
   readonly count: number;
-  /** To whom these go: the five most frequent destinations. */
+  /** To whom these go: the five most frequent destinations. A note says if they are a sample. */
   readonly destinations: readonly { readonly to: string; readonly count: number }[];
   readonly moreDestinations: number;
   /** How many messages match, but cannot be changed so. */

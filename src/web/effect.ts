@@ -11,12 +11,13 @@ import { NEW_DEATH_S } from "../cli/facts.ts";
 import { type Filter, selectionIn, selectionToChange } from "../cli/filters.ts";
 import { hasScope, missingScope, scopeOf } from "../cli/hold_scope.ts";
 import { actorOf, type Io } from "../cli/io.ts";
+import { count as counted } from "../cli/output.ts";
 import { OutboxError } from "../core/errors.ts";
 import { readRef } from "../core/ref.ts";
 import { parseTime } from "../core/time.ts";
 import { countRefused } from "../store/operations.ts";
 import type { Store } from "../store/store.ts";
-import type { Foreseen } from "../store/survey.ts";
+import type { Foreseen, ForeseeTerms } from "../store/survey.ts";
 import type { HoldScope, Selection } from "../store/view.ts";
 import type { ChangeRequest, Flag, Line } from "./change_request.ts";
 
@@ -27,6 +28,8 @@ export interface Effect {
   readonly changes: boolean;
   /** How many messages would change, by destination. */
   readonly counts: ReadonlyMap<string, number>;
+  /** How many more would change, whose destinations were not read. */
+  readonly unread?: number;
   readonly refused: number;
   readonly notes: readonly string[];
   /** Whether the line still means no more than was shown. Without it, that is always so. */
@@ -101,21 +104,36 @@ async function onFilter(
   const context = { now, zone: io.zone, past: true };
   const fixed = Object.fromEntries(times.map(([name, text]) => [name, parseTime(text, context)]));
   const selection = { ...given, ...fixed };
-  const { refused, changed: counts } = await dryRun(store, change, selection, asked);
+  const shown = await dryRun(store, change, selection, { ...asked, maySample: true });
+  const { refused, changed: counts, unread } = shown;
   const others = flags.filter(([name]) => !["all", "since", "before"].includes(name));
   return {
     line: { verb, seq: null, flags: [...others, ...times] },
     changes: counts.size > 0,
     counts,
+    unread,
     refused: countRefused(refused),
-    notes: refusalLines(refused, change, true),
+    notes: [...sampleLines(shown), ...refusalLines(refused, change, true)],
     // Old messages can join the filter too: a backup is put back, or what refused them is gone.
     isCurrent: async (later) => {
       const { stop } = io.interrupts();
       const { changed } = await dryRun(later, change, selection, { io, stop });
-      return changed.entries().every(([to, count]) => count <= (counts.get(to) ?? 0));
+      return isWithin(changed, shown);
     },
   };
+}
+
+function sampleLines({ changed, unread }: Foreseen): readonly string[] {
+  const read = changed.values().reduce((sum, each) => sum + each, 0);
+  return unread === 0
+    ? []
+    : [`the total is exact; the destinations are from a sample of ${counted(read, "message")}`];
+}
+
+/** Whether a full count finds no more than was shown. What was not read may go to anybody. */
+function isWithin(found: Foreseen["changed"], { changed, unread }: Foreseen): boolean {
+  const more = found.entries().map(([to, count]) => Math.max(0, count - (changed.get(to) ?? 0)));
+  return more.reduce((sum, each) => sum + each, 0) <= unread;
 }
 
 function exactly(epochS: number): string {
@@ -176,7 +194,7 @@ async function dryRun(
   store: Store,
   { many }: Change,
   selection: Selection,
-  { io, stop }: Pick<Asked, "io" | "stop">,
+  { io, stop, maySample = false }: Pick<Asked, "io" | "stop"> & Pick<ForeseeTerms, "maySample">,
 ): Promise<Foreseen> {
   // Other requests get their turn.
   const pause = async (): Promise<void> => {
@@ -186,7 +204,9 @@ async function dryRun(
   };
   if (many.verb !== "retry" || many.gapS === 0) {
     const survey = await store.survey();
-    return whenUnlocked(io, stop, () => survey.foresee({ selection, change: many }, pause));
+    return whenUnlocked(io, stop, () =>
+      survey.foresee({ selection, change: many, maySample }, pause),
+    );
   }
   // With a rate, each message is due at its own time, and may expire before that.
   const counts = new Map<string, number>();
@@ -199,7 +219,7 @@ async function dryRun(
   });
   for (;;) {
     const step = await whenUnlocked(io, stop, () => batches.next());
-    if (step.done) return { refused: step.refused, changed: counts };
+    if (step.done) return { refused: step.refused, changed: counts, unread: 0 };
     await pause();
   }
 }

@@ -32,7 +32,8 @@ export function summaryOf(
   const counts = new Map<string, number>();
   for (const effect of effects)
     for (const [to, number] of effect.counts) counts.set(to, (counts.get(to) ?? 0) + number);
-  const total = counts.values().reduce((sum, each) => sum + each, 0);
+  const unread = effects.reduce((sum, effect) => sum + (effect.unread ?? 0), 0);
+  const total = counts.values().reduce((sum, each) => sum + each, unread);
   const destinations = [...counts]
     .toSorted(([, one], [, other]) => other - one)
     .slice(0, MOST_DESTINATIONS)

@@ -165,6 +165,43 @@ test("a filter does nothing if a backup has brought more messages back", async (
   expect(host.rows()).toHaveLength(5);
 });
 
+test("a large purge shows a sample of its destinations, and counts the rows again", async () => {
+  using host = prepared();
+  using db = new Database(host.database);
+  const unguarded = db.transaction((statement: string) => {
+    const triggers = db
+      .query<{ name: string; sql: string }, []>(
+        "SELECT * FROM sqlite_schema WHERE type = 'trigger'",
+      )
+      .all();
+    for (const { name } of triggers) db.run(`DROP TRIGGER ${name}`);
+    db.run(statement);
+    for (const { sql } of triggers) db.run(sql);
+  });
+  const deliver = (first: number, last: number): string =>
+    `INSERT INTO dispatch_outbox (id, kind, deliver_to, payload, status, reason_code, attempt,
+       next_attempt_at, created_at, updated_at)
+     WITH RECURSIVE g (n) AS (SELECT ${first} UNION ALL SELECT n + 1 FROM g WHERE n < ${last})
+     SELECT printf('%032x', n), kind, iif(n < 3, 'old', 'me'), payload, status, reason_code, 1,
+       n, n, n
+     FROM g, dispatch_outbox WHERE seq = 3`;
+  db.run("PRAGMA ignore_check_constraints = ON");
+  unguarded(`${deliver(1, 50_000)}; UPDATE dispatch_figures SET delivered = 50001`);
+  await using web = await Serving.start(host);
+  const first = await web.preview("verb=purge&status=delivered");
+  const second = await web.preview("verb=purge&status=delivered");
+  expect(first).toMatchObject({
+    count: 50_001,
+    destinations: [{ to: "me", count: 2_000 }],
+    notes: ["The total is exact; the destinations are from a sample of 2000 messages"],
+  });
+  unguarded(deliver(50_001, 50_001));
+  expect((await web.change(first)).says).toEqual([expect.stringMatching(/^Nothing was done/)]);
+  unguarded("DELETE FROM dispatch_outbox WHERE deliver_to = 'me' AND seq > 5");
+  expect(await web.change(second)).toMatchObject({ isDone: true });
+  expect(host.rows()).toHaveLength(4);
+});
+
 test("a password in OUTBOX_DB serves a change, and is not shown", async () => {
   await using team = await freshSchema();
   using host = new Host().settings({ sources: { team: team.address } });

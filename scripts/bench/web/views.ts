@@ -45,6 +45,8 @@ const VIEWS: Readonly<Record<string, readonly string[]>> = {
     "preview?verb=seen",
   ],
   "dialogue, delete all delivered": ["preview?verb=purge&status=delivered"],
+  "dialogue, delete delivered by time": ["preview?verb=purge&status=delivered&before=10h"],
+  "dialogue, delete delivered by destination": [`preview?verb=purge&status=delivered&${TO}`],
 };
 
 export function viewsOfFile(place: Place, rounds: number): Promise<Line[]> {

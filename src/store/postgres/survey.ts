@@ -24,6 +24,8 @@ function tablesOf(db: Queries): Tables {
     all: (sql, params) => db.all(sql, params),
     listed: async (sql, params) => situated(db, await db.all<Listed>(sql, params)),
     totals: () => (counted ??= totals(db)),
+    totalOf: (status) =>
+      `SELECT sum(n) FROM outbox.dispatch_totals WHERE name = 'status' AND reason = '${status}'`,
     now: () => db.now(),
   };
 }

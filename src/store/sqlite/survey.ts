@@ -20,6 +20,7 @@ export function survey(db: Handle, clock: Clock, read: Transaction, reach?: Reac
     listed: (sql, params) =>
       read(() => situated(db, statement<Listed>(db, sql).all(params), clock.now())),
     totals: () => read(() => figures(db, clock.now()).status),
+    totalOf: (status) => `SELECT ${status} FROM main.dispatch_figures WHERE one = 1`,
     now: async () => clock.now(),
   };
   return surveyOver((body) => body(tables), reach);

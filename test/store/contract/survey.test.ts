@@ -144,6 +144,30 @@ forEachEngine((open) => {
     expect(await stopped.catch((error: unknown) => error)).toBe(stop);
   });
 
+  test("a large purge is counted from the totals, unless only the rows can tell", async () => {
+    await using world = await open();
+    await fill(world);
+    await world.pass(1);
+    await attempt(world, []);
+    const survey = await world.store.survey(SHORT);
+    const unreadOf = async (selection: Selection): Promise<number> => {
+      const terms = { selection, change: { verb: "purge", force: false } } as const;
+      const { changed, unread, refused } = await survey.foresee({ ...terms, maySample: true });
+      const step = await world.store.changeMany({ ...terms, ...OPERATOR, dryRun: true }).next();
+      const total = changed.values().reduce((sum, each) => sum + each, unread);
+      expect(step).toMatchObject({ changed: total, refused, done: true });
+      return unread;
+    };
+    expect(await unreadOf({ status: STATUSES })).toBe(8);
+    expect(await unreadOf({ status: ["delivered"], since: T0 + 20 })).toBe(7);
+    expect(await unreadOf({ status: ["delivered"], before: T0 + 21 })).toBe(6);
+    for (const selection of SELECTIONS.slice(1)) expect(await unreadOf(selection)).toBe(0);
+    await world.enter();
+    const route = { from: "here", into: "there", name: "there" };
+    await world.store.setAside([18], { ...OPERATOR, route, which: [18] });
+    expect(await unreadOf({ status: STATUSES })).toBe(0);
+  });
+
   test("a dispatch with the longest names can die, and is counted", async () => {
     await using world = await open();
     // Characters of four bytes in no order, which an index cannot compress.

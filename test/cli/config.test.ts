@@ -26,6 +26,13 @@ test("init writes the user's file, private, and it delivers at once", async () =
   expect((await place.look(["show", String(row?.["id"])]))[0]).toMatchObject({ max_attempts: 149 });
 });
 
+test("no variable makes the parser of YAML print the settings", async () => {
+  using place = new Place();
+  const file = settings(place, "dispatch: { notify_template: [cat] }\n");
+  const env = { LOG_STREAM: "1", LOG_TOKENS: "1" };
+  await place.run(["config", "check", "--config", file], { stdout: `${file}: ok\n` }, { env });
+});
+
 test("init tells a person where the messages go", async () => {
   using place = new Place();
   const terminal = { stderr: true };

@@ -33,7 +33,7 @@ export function postgresTable(): string {
 }
 
 export function webTable(): string {
-  return resultsTable(withServer(ofThePage), "request");
+  return resultsTable(withServer(ofThePage), "request").replaceAll(/to=https:[^&\s]+/g, "to=URL");
 }
 
 function withServer(results: typeof onPostgres | typeof ofThePage): Benchmark {

@@ -25,6 +25,9 @@ const DRAIN_MS = 200;
 const COLLECT_COMMANDS = 64;
 const COLLECT_BYTES = 16 * 1_048_576;
 
+/** How many turns of the event loop the exit of a killed command may take to arrive. */
+const EXIT_TURNS = 50;
+
 /** Makes the transport that starts commands on this machine. */
 export function createSpawnTransport(clock: Clock): Transport {
   let commands = 0;
@@ -132,6 +135,8 @@ async function untilEnded(
   if (hasEnded(child)) return null;
   const stopped = kill.aborted ? "kill" : "timeout";
   await endGroup(child.pid, () => now.aborted, clock);
+  // The command may be seen as a zombie before the event arrives that says how it ended.
+  for (let turn = 0; turn < EXIT_TURNS && !hasEnded(child); turn += 1) await clock.sleep(1);
   return stopped;
 }
 

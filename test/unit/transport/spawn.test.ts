@@ -253,6 +253,14 @@ describe("a command that is over its time", () => {
     expect(Buffer.byteLength(report.head)).toBe(4_096);
     expect(Buffer.byteLength(report.tail)).toBe(4_096);
   });
+  test("has its signal although the event loop was late while it died", async () => {
+    // The first wait after SIGTERM takes long, and lets no event in.
+    const sleep: typeof hostClock.sleep = async (ms, signal) =>
+      ms === 10 ? Bun.sleepSync(300) : hostClock.sleep(ms, signal);
+    const late = createSpawnTransport({ ...hostClock, sleep });
+    const hanging = job({ argv: ["sh", "-c", "exec sleep 30 >&- 2>&-"], timeoutMs: 300 });
+    expect(reportOf(await late.run(hanging, NEVER, NEVER)).signal).toBe("SIGTERM");
+  });
   test("has not timed out when only the event loop was late", async () => {
     const running = sh("exit 0", { timeoutMs: 200 });
     Bun.sleepSync(400);

@@ -187,13 +187,18 @@ function circuitLine(event: EventOf<"circuit open" | "circuit closed">, sources:
   const { source } = event;
   const destination = loggedDestination(event.deliverTo);
   const subject = `${sourcePrefix(source, sources)}${destination}`;
+  const fields = { source, deliver_to: destination };
+  if (event.kind === "circuit closed")
+    return {
+      level: "warn",
+      text: `${subject} takes messages again: its circuit is closed`,
+      fields,
+    };
+  const error = firstLine(event.error ?? "unknown");
   const text =
-    event.kind === "circuit open"
-      ? "keeps failing: its circuit is open, " +
-        `nothing is sent to it for ${shortDuration(event.cooldownMs)} ` +
-        "and no attempt is spent; then one dispatch tries"
-      : "takes messages again: its circuit is closed";
-  return { level: "warn", text: `${subject} ${text}`, fields: { source, deliver_to: destination } };
+    `${subject} keeps failing: its circuit is open, so delivery pauses for ` +
+    `${shortDuration(event.cooldownMs)} without using up attempts; last error: ${error}`;
+  return { level: "warn", text, fields: { ...fields, error } };
 }
 
 /**

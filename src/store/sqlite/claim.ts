@@ -209,7 +209,8 @@ const NEXT_IN_PACE = next(`d.next_at <= $now AND d.wake_at <= $due_by AND ${IN_P
 
 /**
  * Returns the milliseconds until the next row may start that only the pace keeps back; null if
- * there is none.
+ * there is none. A pace that has just ended gives 0, so that no row falls between this query and
+ * the claim before it.
  */
 export function nextInPaceMs(db: Handle, terms: ClaimTerms): number | null {
   const found = statement<{ at: number }>(
@@ -217,11 +218,11 @@ export function nextInPaceMs(db: Handle, terms: ClaimTerms): number | null {
     `SELECT ${nextStart("$now")} AS at
      FROM main.dispatch_destinations d INDEXED BY dispatch_paced
      CROSS JOIN main.dispatch_outbox o
-     WHERE d.paced_until IS NOT NULL AND NOT ${IN_PACE} AND d.wake_at <= $due_by
+     WHERE d.paced_until IS NOT NULL AND d.wake_at <= $due_by
        AND ${ROOM} AND o.seq = ${FIRST} AND ${LASTS}
      ORDER BY d.paced_until LIMIT 1`,
   ).get({ ...params(terms), ...gates(terms) });
-  return found === null ? null : (found.at - terms.now) * 1_000;
+  return found === null ? null : Math.max(0, found.at - terms.now) * 1_000;
 }
 
 /** Claims this row if it meets the conditions of every claim. Otherwise returns null. */

@@ -144,9 +144,12 @@ function take(
     const moment = time();
     return { ...fixed, ...moment, dueBy: dueBy ?? moment.now };
   };
+  // An empty pass ends `run --once`, so it must decide everything at one moment. Otherwise a row
+  // could be too early for `endNext`, too late for `claimNext`, and block its destination.
+  const first = fresh();
   const ended: Dispatch[] = [];
   while (ended.length < ENDED_AT_ONCE) {
-    const row = endNext(db, fresh());
+    const row = endNext(db, first);
     if (row === null) break;
     ended.push(row);
   }
@@ -162,15 +165,15 @@ function take(
   const startedMs = clock.monotonicMs();
   const isLate = (): boolean => clock.monotonicMs() - startedMs >= LONGEST_CLAIM_MS;
   while (claimed.length < wanted && (claimed.length === 0 || !isLate())) {
-    const now = fresh();
+    const now = ended.length + claimed.length === 0 ? first : fresh();
     const row = claimNext(db, now, entropy.token());
     if (row === null) break;
-    if (paceS > 0) noteStart(db, row.deliver_to, now);
+    if (paceS > 0) noteStart(db, row.deliver_to, fresh());
     claimed.push(row);
   }
   const taken = [...ended, ...claimed];
   const asksForPace = paceS > 0 && dueBy !== null && wanted > 0 && taken.length === 0;
-  return { taken, nextInPaceMs: asksForPace ? nextInPaceMs(db, fresh()) : null };
+  return { taken, nextInPaceMs: asksForPace ? nextInPaceMs(db, first) : null };
 }
 
 type Leases = Pick<ClaimLimits, "kinds" | "fallbackLeaseS">;

@@ -21,7 +21,7 @@ describe("the log", () => {
     const about = { source: "default", deliverTo };
     const lines = [
       lineFor(expired(deliverTo), SOURCES),
-      lineFor({ kind: "circuit open", ...about, cooldownMs: 60_000 }, SOURCES),
+      lineFor({ kind: "circuit open", ...about, cooldownMs: 60_000, error: "exit 1" }, SOURCES),
       lineFor({ kind: "circuit closed", ...about }, SOURCES),
     ];
     expect(lines[0]?.text).toBe("7 note to https://hooks.example.com expired: its time was over");

@@ -1,11 +1,11 @@
 /**
  * Keeps a bounded part of what a command prints: the beginning and end of both streams together,
- * the beginning of stderr for the error, and the last line of stdout for `retry-after`. Terminal
+ * both ends of stderr for the error, and the last line of stdout for `retry-after`. Terminal
  * sequences are removed.
  */
 import { SequenceFilter } from "./terminal_sequences.ts";
 
-/** Bytes of stderr that are kept for the error: enough for 2,000 characters of any script. */
+/** Bytes that are kept of each end of stderr: enough for 2,000 characters of any script. */
 const STDERR_LIMIT = 8_000;
 
 /** Bytes of stdout that are kept for its last line. A longer line cannot be a `retry-after`. */
@@ -17,7 +17,7 @@ export interface Captured {
   readonly head: string;
   /** The last half of the limit; empty if `head` is the whole output. */
   readonly tail: string;
-  /** The beginning of stderr, without the white space before it. */
+  /** Stderr, trimmed. If it is long, its beginning and its last whole lines. */
   readonly stderr: string;
   /** The last line of stdout that is not blank; empty if it is too long to be kept. */
   readonly lastLine: string;
@@ -35,6 +35,7 @@ export function createCapture(limit: number): Capture {
   const head = firstBytes(Math.ceil(limit / 2));
   const tail = lastBytes(Math.floor(limit / 2));
   const error = firstBytes(STDERR_LIMIT);
+  const errorEnd = lastBytes(STDERR_LIMIT);
   const line = lastBytes(LAST_LINE_LIMIT);
   const both = (chunk: Uint8Array): void => tail.take(chunk.subarray(head.take(chunk)));
   const stdout = new SequenceFilter((text) => {
@@ -43,7 +44,8 @@ export function createCapture(limit: number): Capture {
   });
   const stderr = new SequenceFilter((text) => {
     both(text);
-    error.take(error.empty() ? withoutLeadingSpace(text) : text);
+    const kept = error.empty() ? withoutLeadingSpace(text) : text;
+    errorEnd.take(kept.subarray(error.take(kept)));
   });
   return {
     stdout: (chunk) => stdout.write(chunk),
@@ -52,12 +54,15 @@ export function createCapture(limit: number): Capture {
       stdout.end();
       stderr.end();
       const whole = !tail.overflowed();
+      const errorText = errorEnd.overflowed()
+        ? decode(error.bytes(), "end") + decode(errorEnd.bytes()).replace(/^[^\n]*/, "")
+        : decode(join(error.bytes(), errorEnd.bytes()), "end");
       return {
         head: whole
           ? fit(decode(join(head.bytes(), tail.bytes())), limit, "start")
           : fit(decode(head.bytes(), "end"), Math.ceil(limit / 2), "start"),
         tail: whole ? "" : fit(decode(tail.bytes(), "start"), Math.floor(limit / 2), "end"),
-        stderr: decode(error.bytes(), "end").trim(),
+        stderr: errorText.trim(),
         lastLine: lastLineOf(decode(line.bytes(), "start"), line.overflowed()),
       };
     },

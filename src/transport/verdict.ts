@@ -1,8 +1,10 @@
 /**
  * Turns the end of a command into an outcome for its dispatch, from exit code, signal and output.
  */
-import { formatDuration, parseDuration } from "../core/duration.ts";
-import { cutError } from "../core/move.ts";
+import { formatDuration } from "../core/duration.ts";
+import { truncateError } from "../core/error_line.ts";
+import { LAST_ERROR_LIMIT } from "../core/move.ts";
+import { parseRetryAfter } from "../core/retry_after.ts";
 import type { Outcome, Report } from "../core/dispatch.ts";
 import type { Captured } from "./capture.ts";
 
@@ -35,12 +37,13 @@ export interface Terms {
  * ended.
  */
 export function verdict(ending: Ending, terms: Terms): Outcome {
-  const { exit, signal, durationMs, head, tail, stderr } = ending;
+  const { exit, signal, durationMs, head, tail } = ending;
+  const stderr = truncateError(ending.stderr, LAST_ERROR_LIMIT);
   const report: Report = { exit, signal, durationMs, head, tail };
   const failed = (error: string): Outcome => ({
     kind: "failed",
     report,
-    error: cutError(error),
+    error,
     retryAfterMs: retryAfterMs(ending.lastLine, ending.endedAt),
   });
   // The error is not stderr here, which may hold only a shell's remark about our signal. The report
@@ -58,7 +61,7 @@ export function verdict(ending: Ending, terms: Terms): Outcome {
   if (signal !== null) return failed(stderr || `signal ${signal}`);
   if (exit === 0) return { kind: "ok", report };
   if (exit !== null && terms.permanentExitCodes.includes(exit))
-    return { kind: "rejected", report, error: cutError(stderr || `exit ${exit}`) };
+    return { kind: "rejected", report, error: stderr || `exit ${exit}` };
   return failed(stderr || `exit ${exit ?? "unknown"}`);
 }
 
@@ -68,17 +71,6 @@ export function verdict(ending: Ending, terms: Terms): Outcome {
  * header unchanged.
  */
 function retryAfterMs(lastLine: string, now: number): number | null {
-  const wanted = /^retry-after:(.+)$/i.exec(lastLine)?.[1]?.trim();
-  if (wanted === undefined) return null;
-  if (HTTP_DATE.test(wanted)) {
-    const at = Date.parse(wanted);
-    return Number.isNaN(at) ? null : Math.max(0, Math.round(at - now * 1_000));
-  }
-  try {
-    return parseDuration(/^[0-9.]+$/.test(wanted) ? `${wanted}s` : wanted);
-  } catch {
-    // An unreadable value is no request to wait.
-    return null;
-  }
+  const value = /^retry-after:(.+)$/i.exec(lastLine)?.[1];
+  return value === undefined ? null : parseRetryAfter(value, now);
 }
-const HTTP_DATE = /^[A-Z][a-z]{2}, \d{2} [A-Z][a-z]{2} \d{4} \d{2}:\d{2}:\d{2} GMT$/;

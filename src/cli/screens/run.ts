@@ -5,7 +5,8 @@ import { shortDuration } from "../../core/duration.ts";
 import { shortReason } from "../../core/lifecycle.ts";
 import { dueText, withClaimed } from "../../core/overview.ts";
 import { refOf } from "../../core/ref.ts";
-import { escapeControls, firstLine } from "../../core/text.ts";
+import { errorLine } from "../../core/error_line.ts";
+import { escapeControls } from "../../core/text.ts";
 import { waiting } from "../../core/troubles.ts";
 import { standingOf } from "../../host.ts";
 import type { Event } from "../../runner/events.ts";
@@ -92,7 +93,7 @@ export function eventLines(
     `${time}  ${refOf(dispatch.seq, naming)}  ${told.what.padEnd(WHAT_WIDTH)}  ` +
     escapeControls(dispatch.deliver_to);
   const said =
-    told.said === null ? [] : [fitted(`${INDENT}${escapeControls(firstLine(told.said))}`)];
+    told.said === null ? [] : [fitted(`${INDENT}${escapeControls(errorLine(told.said))}`)];
   return [
     toned(fitted(line), told.tone, { color }),
     ...said.map((each) => toned(each, "over", { color })),

@@ -4,6 +4,7 @@ import { shortDuration } from "../../../core/duration.ts";
 import type { Attempt, Message } from "../../shapes.ts";
 import { Clipped, Stored, Time } from "../parts/text.tsx";
 import { Section } from "../parts/view.tsx";
+import { findError } from "../../../core/error_line.ts";
 import { age, counted, isUnderWay, lastLine, momentOf } from "../words.ts";
 
 export function Attempts({ message }: { message: Message }) {
@@ -86,7 +87,7 @@ function Item({ attempt, isLatest, now }: { attempt: Attempt; isLatest: boolean;
             <Stored text={result} />
           </span>
           <span class="output soft">
-            <Clipped text={lastLine(tail || head)} />
+            <Clipped text={findError(head + tail) ?? lastLine(tail || head)} />
           </span>
         </summary>
         <pre ref={output} tabIndex={0} role="group" aria-label={`Output of attempt ${number}`}>

@@ -25,8 +25,8 @@ import {
   writeFileSync,
   writeSync,
 } from "node:fs";
-import { open, rm } from "node:fs/promises";
 import { dirname } from "node:path";
+import { setImmediate as nextTurn } from "node:timers/promises";
 
 export interface CopyTerms {
   readonly target: string;
@@ -189,15 +189,29 @@ export function copyName(path: string, version: number): string {
  * @returns the paths of the removed copies
  */
 export async function removeCopies(path: string, before: number): Promise<readonly string[]> {
-  if (look(path, lstatSync) === null) return []; // a database in memory
   const removed: string[] = [];
+  // A copy may be large, and a runner must keep delivering.
+  for (const _ of removalSteps(path, before, removed)) await nextTurn();
+  return removed;
+}
+
+/** Like `removeCopies`, for copies of any age, and blocks until they are gone. */
+export function removeCopiesSync(path: string): readonly string[] {
+  const removed: string[] = [];
+  Array.from(removalSteps(path, Infinity, removed));
+  return removed;
+}
+
+/** Yields after each piece that it overwrites, and adds each removed copy to `removed`. */
+function* removalSteps(path: string, before: number, removed: string[]): Generator<void> {
+  if (look(path, lstatSync) === null) return; // a database in memory
   for (let version = 1; version < SCHEMA_VERSION; version++) {
     const copy = copyName(path, version);
     const stats = look(copy, lstatSync);
     if (stats === null || !stats.isFile() || stats.mtimeMs / 1_000 > before) continue;
     try {
-      await overwrite(copy);
-      await rm(copy);
+      yield* overwrite(copy);
+      rmSync(copy);
     } catch (error) {
       const what = `cannot remove ${copy}, a copy from before an upgrade: ${refusedWords(error)}`;
       throw new OutboxError(
@@ -210,25 +224,25 @@ export async function removeCopies(path: string, before: number): Promise<readon
     removed.push(copy);
   }
   if (removed.length > 0) sync(dirname(realpathSync(path)));
-  return removed;
 }
 
 /**
- * Overwrites a copy without blocking this thread, because it may be large. Others may have replaced
- * it with a link, or given another file this name too. So it follows no link, and leaves a file
- * with several names as it is.
+ * Overwrites a copy. Others may have replaced it with a link, or given another file this name too.
+ * So it follows no link, and leaves a file with several names as it is.
  */
-async function overwrite(copy: string): Promise<void> {
-  const file = await open(copy, constants.O_RDWR | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+function* overwrite(copy: string): Generator<void> {
+  const file = openSync(copy, constants.O_RDWR | constants.O_NOFOLLOW | constants.O_NONBLOCK);
   try {
-    const { nlink, size } = await file.stat();
+    const { nlink, size } = fstatSync(file);
     if (nlink !== 1) return;
     const zeros = new Uint8Array(PIECE_BYTES);
-    for (let at = 0; at < size; at += PIECE_BYTES)
-      await file.write(zeros, 0, Math.min(PIECE_BYTES, size - at), at);
-    await file.sync();
+    for (let at = 0; at < size; at += PIECE_BYTES) {
+      writeSync(file, zeros, 0, Math.min(PIECE_BYTES, size - at), at);
+      fsyncSync(file);
+      yield;
+    }
   } finally {
-    await file.close();
+    closeSync(file);
   }
 }
-const PIECE_BYTES = 1_048_576;
+const PIECE_BYTES = 4_194_304;

@@ -2,10 +2,11 @@
  * Changes messages, for `retry`, `cancel` and `purge`. Changes all that it can, and prints why it
  * refused the others.
  */
-import type { DispatchRef } from "../core/dispatch.ts";
+import type { Dispatch, DispatchRef } from "../core/dispatch.ts";
 import { OutboxError } from "../core/errors.ts";
 import type { Status } from "../core/lifecycle.ts";
-import { refOf } from "../core/ref.ts";
+import { commandFor, refOf } from "../core/ref.ts";
+import { quoted } from "../core/text.ts";
 import type { ManyTerms, OperatorOutcome, OperatorTerms } from "../store/operations.ts";
 import type { Store } from "../store/store.ts";
 import { type Args, withSource } from "./args.ts";
@@ -16,8 +17,7 @@ import { selectionToChange } from "./filters.ts";
 import { actorOf, type Io } from "./io.ts";
 import { type MessageId, withMessageIds } from "./message_ids.ts";
 import { printObstacles } from "./obstacles.ts";
-import { shortened, warn } from "./output.ts";
-import { printNotes } from "./screens/trouble_text.ts";
+import { relative, shortened, warn } from "./output.ts";
 
 /** The change that a command makes, and the words for it. */
 export interface Change {
@@ -63,7 +63,6 @@ function changeByIds(args: Args, io: Io, change: Change): Promise<number> {
     let [changed, refused] = [0, 0];
     let lastDueAt: number | null = null;
     const put: MessageId[] = [];
-    const sent: string[] = [];
     /**
      * The `seq` and the `id` of each message that was found. If both are given for one message, it
      * counts once.
@@ -81,8 +80,17 @@ function changeByIds(args: Args, io: Io, change: Change): Promise<number> {
         changed += 1;
         statuses[result.row.status] = (statuses[result.row.status] ?? 0) + 1;
         put.push(id);
-      } else if (result.outcome === "live" && change.verb === "retry") {
-        sent.push(refOf(result.row.seq, id.naming));
+      } else if (result.outcome === "live") {
+        const { seq } = result.row;
+        const lease = leaseText(result.row, await store.now());
+        const forced = `${commandFor(change.verb, seq, id.naming)} --force${expiryFlag(args, change)}`;
+        const advice = `${lease}; wait, or if that runner was killed: ${forced}`;
+        // A leased message is sent with or without the retry, so that is no refusal.
+        if (change.verb === "retry") warn(io, `message ${refOf(seq, id.naming)} is ${advice}`);
+        else {
+          refused += 1;
+          warn(io, `cannot ${change.verb} ${shortened(text)}: it is ${advice}`);
+        }
       } else {
         refused += 1;
         const why = refusalOf(result, change);
@@ -90,10 +98,6 @@ function changeByIds(args: Args, io: Io, change: Change): Promise<number> {
       }
     }
     await printResult(args, io, change, { changed, statuses, refused, lastDueAt });
-    printNotes(
-      sent.map((name) => ({ why: `Message ${name} is on its way`, remedies: [] })),
-      io,
-    );
     if (change.verb === "retry" && change.gapS === 0 && !terms.dryRun)
       await printObstacles(put, args, io);
     return refused > 0 ? exitCode("no") : OK;
@@ -128,11 +132,25 @@ async function inOrder(all: readonly MessageId[], change: Change): Promise<reado
     .map(({ id }) => id);
 }
 
+function expiryFlag(args: Args, { verb }: Change): string {
+  const expiry = verb === "retry" ? args.text("expires-in") : undefined;
+  return expiry === undefined ? "" : ` --expires-in ${quoted(expiry)}`;
+}
+
+/** A lease outlives a killed runner, so it does not prove that the command is running. */
+function leaseText({ next_attempt_at }: Dispatch, now: number): string {
+  return `claimed by a runner whose lease ends ${relative(next_attempt_at, now)}`;
+}
+
+/** @param now the time of the database, to say when a lease ends */
 export function refusalOf(
   result: Exclude<OperatorOutcome, { outcome: "changed" }>,
   change: Change,
+  now?: number,
 ): string {
   if (result.outcome === "not_found") return "there is no such message";
+  if (result.outcome === "live" && now !== undefined)
+    return `it is ${leaseText(result.row, now)}; wait, or use --force`;
   const status = result.outcome === "wrong_status" ? `it is ${result.row.status}; ` : "";
   return status + refusalText(result.outcome, 1, change);
 }

@@ -44,17 +44,17 @@ export async function printResult(
 export function refusalText(
   why: keyof Tally["refused"],
   number: number,
-  { verb, wrongStatus }: Pick<Change, "verb" | "wrongStatus">,
+  { wrongStatus }: Pick<Change, "wrongStatus">,
 ): string {
   const isOne = number === 1;
   switch (why) {
     case "wrong_status":
       return wrongStatus;
-    case "live": {
-      const what = isOne ? "its command is running" : "their commands are running";
-      if (verb === "purge") return `${what}; wait, or use --force`;
-      return `${what}; wait for ${isOne ? "it" : "them"}`;
-    }
+    case "live":
+      return (
+        `${isOne ? "it is" : "they are"} leased to a runner; ` +
+        "wait (outbox show ID says when a lease ends), or use --force"
+      );
     case "past_expiry":
       return `${isOne ? "its" : "their"} expiry has passed; give a new one with --expires-in`;
     case "expires_first":

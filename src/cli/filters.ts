@@ -3,6 +3,7 @@ import { OutboxError } from "../core/errors.ts";
 import { REASONS, shortReason, STATUSES } from "../core/lifecycle.ts";
 import { nearest } from "../core/text.ts";
 import { isAgo } from "../core/time.ts";
+import { WITHDRAWN } from "../store/operations.ts";
 import type { Selection } from "../store/view.ts";
 import type { Args } from "./args.ts";
 import type { Io } from "./io.ts";
@@ -70,8 +71,8 @@ export function selectionToChange(args: Args, io: Io, command: string): Filter |
   );
 }
 
-/** The statuses as lists print them. `cancelled` is stored as `expired`, with its own reason. */
-const SHOWN = [...STATUSES, "cancelled"] as const;
+/** The statuses as lists print them. */
+const SHOWN = [...STATUSES, ...WITHDRAWN] as const;
 
 /** Other words for a status, for the hint "did you mean". */
 const MEANT: Readonly<Record<string, string>> = {

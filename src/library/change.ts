@@ -3,6 +3,8 @@ import type { Database } from "bun:sqlite";
 import type { DispatchRef } from "../core/dispatch.ts";
 import { hostClock } from "../host.ts";
 import { cancel as end, purge as remove, retry as putBack } from "../store/sqlite/change.ts";
+import { erasePurged } from "../store/sqlite/erase.ts";
+import type { Operation } from "../store/objections.ts";
 import { type OperatorOutcome } from "../store/operations.ts";
 import { boolean, checkOptions, type Id, refOf, text, time } from "./arguments.ts";
 import { onOurs } from "./handle.ts";
@@ -13,6 +15,8 @@ export interface OperatorOptions {
   readonly actor?: string | undefined;
   /** Return what would happen, and change nothing. */
   readonly dry_run?: boolean | undefined;
+  /** Also change a leased dispatch. A command that is still running is not stopped. */
+  readonly force?: boolean | undefined;
 }
 
 export interface RetryOptions extends OperatorOptions {
@@ -22,13 +26,14 @@ export interface RetryOptions extends OperatorOptions {
   readonly expires_at?: number | undefined;
 }
 
-const OPERATOR_OPTIONS = { actor: text, dry_run: boolean };
+const OPERATOR_OPTIONS = { actor: text, dry_run: boolean, force: boolean };
 
 /**
  * Sends a dispatch now that waits, died or expired: it becomes pending again, at attempt 0 and
  * without its error (docs/decisions.md#operator-commands). With a filter, does so for all dead and
  * expired dispatches that match, and for pending ones if the filter names that status; oldest
- * first, in one transaction; they keep their errors. Writes an audit entry.
+ * first, in one transaction; they keep their errors. A filter skips cancelled and replaced
+ * dispatches unless its `status` or `reason` asks for them. Writes an audit entry.
  * @returns for an id: `changed` with the row as it was before, or why nothing changed (`live`: it
  *   is being sent); for a filter: how many changed
  * @throws OutboxError `data` if a filter or option is unknown or invalid, or the filter is empty;
@@ -48,9 +53,9 @@ export function retry(
     not_before: time,
     expires_at: time,
   });
-  const { not_before: dueAt = null, expires_at: expiresAt = null } = options;
+  const { not_before: dueAt = null, expires_at: expiresAt = null, force = false } = options;
   if (isFilter(which))
-    return changeBy(db, which, { verb: "retry", dueAt, gapS: 0, expiresAt }, options);
+    return changeBy(db, which, { verb: "retry", dueAt, gapS: 0, expiresAt, force }, options);
   return operate(db, which, options, (ref, operation) =>
     putBack(db, ref, { ...operation, ...(dueAt === null ? {} : { dueAt }), expiresAt }),
   );
@@ -73,7 +78,8 @@ export function cancel(
   options: OperatorOptions = {},
 ): OperatorOutcome | Changed {
   checkOptions("the options of cancel", options, OPERATOR_OPTIONS);
-  if (isFilter(which)) return changeBy(db, which, { verb: "cancel" }, options);
+  if (isFilter(which))
+    return changeBy(db, which, { verb: "cancel", force: options.force === true }, options);
   return operate(db, which, options, (ref, operation) => end(db, ref, operation));
 }
 
@@ -86,6 +92,9 @@ export interface PurgeOptions extends OperatorOptions {
  * Deletes a dispatch of any status, with its history and its dedup key. With a filter, deletes all
  * that match; without a status in the filter, only those that are delivered, acked, dead or
  * expired. Writes an audit entry.
+ *
+ * The payload is erased from the file, the write-ahead log and pre-upgrade copies. Inside your own
+ * transaction the copies stay, and you run `PRAGMA wal_checkpoint(TRUNCATE)` after the commit.
  * @returns for an id: `changed` with the row as it was before, or why nothing changed; for a
  *   filter: how many changed
  * @throws OutboxError as `retry`
@@ -99,21 +108,19 @@ export function purge(
   which: Id | ChangeFilter,
   options: PurgeOptions = {},
 ): OperatorOutcome | Changed {
-  checkOptions("the options of purge", options, { ...OPERATOR_OPTIONS, force: boolean });
+  checkOptions("the options of purge", options, OPERATOR_OPTIONS);
   const force = options.force === true;
-  if (isFilter(which)) return changeBy(db, which, { verb: "purge", force }, options);
-  return operate(db, which, options, (ref, operation) => remove(db, ref, { ...operation, force }));
+  const result = isFilter(which)
+    ? changeBy(db, which, { verb: "purge", force }, options)
+    : operate(db, which, options, (ref, operation) => remove(db, ref, operation));
+  const hasChanged = "outcome" in result ? result.outcome === "changed" : result.changed > 0;
+  if (hasChanged && options.dry_run !== true) erasePurged(db, hostClock.now());
+  return result;
 }
 
 /** Lists and null are no filters: `refOf` refuses them as ids. */
 function isFilter(which: Id | ChangeFilter): which is ChangeFilter {
   return typeof which === "object" && which !== null && !Array.isArray(which);
-}
-
-interface Operation {
-  readonly now: number;
-  readonly actor: string;
-  readonly dryRun: boolean;
 }
 
 function operate(
@@ -123,8 +130,10 @@ function operate(
   change: (ref: DispatchRef, operation: Operation) => OperatorOutcome,
 ): OperatorOutcome {
   const ref = refOf(id);
-  const { actor = "library", dry_run: dryRun = false } = options;
+  const { actor = "library", dry_run: dryRun = false, force = false } = options;
   return onOurs(db, () =>
-    ref === null ? { outcome: "not_found" } : change(ref, { now: hostClock.now(), actor, dryRun }),
+    ref === null
+      ? { outcome: "not_found" }
+      : change(ref, { now: hostClock.now(), actor, dryRun, force }),
   );
 }

@@ -3,7 +3,13 @@ import type { Database } from "bun:sqlite";
 import { OutboxError } from "../core/errors.ts";
 import { REASONS, shortReason, STATUSES, type Status } from "../core/lifecycle.ts";
 import { hostClock } from "../host.ts";
-import { type Change, CHANGEABLE, countRefused, storedStatus } from "../store/operations.ts";
+import {
+  type Change,
+  CHANGEABLE,
+  countRefused,
+  storedStatus,
+  type Withdrawn,
+} from "../store/operations.ts";
 import { changeAll } from "../store/sqlite/change_batch.ts";
 import type { Selection } from "../store/view.ts";
 import { bad, boolean, checkOptions, number, texts } from "./arguments.ts";
@@ -11,7 +17,8 @@ import { onOurs } from "./handle.ts";
 
 /** Selects dispatches. All given filters must match; for a list, any of its values. */
 export interface Filter {
-  readonly status?: Status | readonly Status[] | undefined;
+  /** `cancelled` and `replaced` select the expired dispatches with that reason. */
+  readonly status?: Status | Withdrawn | readonly (Status | Withdrawn)[] | undefined;
   readonly kind?: string | readonly string[] | undefined;
   readonly deliver_to?: string | readonly string[] | undefined;
   readonly dedup_key?: string | readonly string[] | undefined;
@@ -67,7 +74,7 @@ export function selectionOf(filter: Filter): Selection {
   } = filter;
   const statuses = several(status);
   for (const given of statuses)
-    if (!STATUSES.includes(given))
+    if (!STATUSES.includes(storedStatus(given)))
       throw new OutboxError(
         "data",
         `"${given}" is no status`,

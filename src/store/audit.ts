@@ -13,12 +13,29 @@ export interface AuditEntry {
   readonly details: object;
 }
 
-export function retryEntry({ id, status, attempt, last_error }: Dispatch): AuditEntry {
-  return { action: "dispatch.retry", target: id, details: { status, attempt, last_error } };
+type Forcible = Pick<Change, "force">;
+
+function forcedMark({ force }: Forcible): object {
+  return force === true ? { forced: true } : {};
 }
 
-export function cancelEntry({ id, status, attempt }: Dispatch): AuditEntry {
-  return { action: "dispatch.cancel", target: id, details: { status, attempt } };
+export function retryEntry(
+  { id, status, attempt, last_error }: Dispatch,
+  terms: Forcible,
+): AuditEntry {
+  return {
+    action: "dispatch.retry",
+    target: id,
+    details: { status, attempt, last_error, ...forcedMark(terms) },
+  };
+}
+
+export function cancelEntry({ id, status, attempt }: Dispatch, terms: Forcible): AuditEntry {
+  return {
+    action: "dispatch.cancel",
+    target: id,
+    details: { status, attempt, ...forcedMark(terms) },
+  };
 }
 
 export function purgeEntry(row: Dispatch, forced: boolean): AuditEntry {
@@ -54,7 +71,7 @@ export function manyEntry(
   now: number,
 ): AuditEntry {
   const totals = { changed, refused: countRefused(refused), ended_at: now };
-  const details = { ...filterOf(selection), ...how(change), ...totals };
+  const details = { ...filterOf(selection), ...how(change), ...forcedMark(change), ...totals };
   return { action: `dispatch.${change.verb}`, target: null, details };
 }
 
@@ -74,8 +91,7 @@ function filterOf(selection: Selection): object {
 }
 
 function how(change: Change): object {
-  if (change.verb === "cancel") return {};
-  if (change.verb === "purge") return change.force ? { forced: true } : {};
+  if (change.verb !== "retry") return {};
   const { dueAt, gapS, expiresAt } = change;
   return {
     ...(dueAt === null ? {} : { due_at: dueAt }),

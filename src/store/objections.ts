@@ -10,6 +10,8 @@ export interface Operation {
   readonly actor: string;
   /** Whether to change nothing and only return what would happen. */
   readonly dryRun?: boolean;
+  /** Also changes a leased dispatch. The outcome of its running attempt is then discarded. */
+  readonly force?: boolean;
 }
 
 export interface RetryTerms extends Operation {
@@ -47,7 +49,7 @@ export function retryAt(
 }
 
 export function againstRetry(row: Operable, terms: RetryTerms): Objection | null {
-  if (isLive(row, terms.now)) return "live";
+  if (isLive(row, terms.now) && terms.force !== true) return "live";
   if (row.status === "delivered" || row.status === "acked") return "wrong_status";
   const expiresAt = terms.expiresAt ?? row.expires_at;
   if (expiresAt === null) return null;
@@ -61,10 +63,10 @@ export function againstRetry(row: Operable, terms: RetryTerms): Objection | null
  */
 export function againstCancel(
   row: Operable,
-  { now }: Operation,
+  { now, force }: Operation,
   isMoving: boolean,
 ): Objection | null {
-  if (isLive(row, now)) return "live";
+  if (isLive(row, now) && force !== true) return "live";
   if (row.status !== "pending" && row.status !== "delivering") return "wrong_status";
   return isMoving ? "moving" : null;
 }

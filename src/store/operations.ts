@@ -7,6 +7,8 @@ import type { HoldScope, Selection } from "./view.ts";
 export interface OperatorTerms {
   readonly actor: string;
   readonly dryRun: boolean;
+  /** Also changes a leased dispatch, whose command may still be running. */
+  readonly force?: boolean;
 }
 
 /** The result of a change of one dispatch. `row` is the dispatch before the change. */
@@ -47,8 +49,9 @@ export type Change =
       readonly gapS: number;
       /** The new expiry; null keeps the old ones. */
       readonly expiresAt: number | null;
+      readonly force?: boolean;
     }
-  | { readonly verb: "cancel" }
+  | { readonly verb: "cancel"; readonly force?: boolean }
   | { readonly verb: "purge"; readonly force: boolean };
 
 /**
@@ -61,7 +64,10 @@ export const CHANGEABLE: Readonly<
     { readonly allowed: readonly Status[]; readonly byDefault: readonly Status[] }
   >
 > = {
-  retry: { allowed: ["pending", "dead_letter", "expired"], byDefault: ["dead_letter", "expired"] },
+  retry: {
+    allowed: ["pending", "delivering", "dead_letter", "expired"],
+    byDefault: ["dead_letter", "expired"],
+  },
   cancel: { allowed: ["pending", "delivering"], byDefault: ["pending", "delivering"] },
   purge: {
     allowed: ["pending", "delivering", "delivered", "acked", "dead_letter", "expired"],
@@ -69,9 +75,16 @@ export const CHANGEABLE: Readonly<
   },
 };
 
-/** The status column has no value for cancelled dispatches: they are `expired`. */
-export function storedStatus(status: Status | "cancelled"): Status {
-  return status === "cancelled" ? "expired" : status;
+/** Reasons that lists and filters treat as statuses. Such dispatches are stored as `expired`. */
+export const WITHDRAWN = ["cancelled", "replaced"] as const;
+export type Withdrawn = (typeof WITHDRAWN)[number];
+
+export function isWithdrawn(status: string): status is Withdrawn {
+  return WITHDRAWN.some((each) => each === status);
+}
+
+export function storedStatus(status: Status | Withdrawn): Status {
+  return isWithdrawn(status) ? "expired" : status;
 }
 
 /** How many dispatches changed, and how many did not, by cause. */
@@ -95,7 +108,12 @@ export interface ManyTerms {
   readonly selection: Selection;
   readonly change:
     | Exclude<Change, { verb: "retry" }>
-    | { readonly verb: "retry"; readonly gapS: number; readonly expiresInS: number | null };
+    | {
+        readonly verb: "retry";
+        readonly gapS: number;
+        readonly expiresInS: number | null;
+        readonly force?: boolean;
+      };
   readonly actor: string;
   readonly dryRun: boolean;
   /** In a dry run, called with the destination of each dispatch that would change. */

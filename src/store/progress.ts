@@ -16,6 +16,7 @@ import {
   type Step,
   storedStatus,
   type Tally,
+  WITHDRAWN,
 } from "./operations.ts";
 import type { Selection } from "./view.ts";
 
@@ -38,13 +39,15 @@ export interface Progress extends Tally {
 /** Turns the durations of a change into times. */
 export function changeAt(now: number, { change, ...terms }: ManyTerms): ChangeTerms {
   if (change.verb !== "retry") return { ...terms, change };
-  const expiresAt = change.expiresInS === null ? null : now + change.expiresInS;
-  return { ...terms, change: { verb: "retry", dueAt: null, gapS: change.gapS, expiresAt } };
+  const { expiresInS, ...rest } = change;
+  const expiresAt = expiresInS === null ? null : now + expiresInS;
+  return { ...terms, change: { ...rest, dueAt: null, expiresAt } };
 }
 
 /** A selection that names its statuses. */
 export type Targeted = Selection & { readonly status: NonNullable<Selection["status"]> };
 
+/** Applies the defaults of a verb. A retry skips withdrawn messages unless the filter names them. */
 export function targeted({ change, selection }: ChangeTerms): Targeted {
   const { allowed, byDefault } = CHANGEABLE[change.verb];
   const named = selection.status ?? [];
@@ -52,7 +55,9 @@ export function targeted({ change, selection }: ChangeTerms): Targeted {
     named.every((each) => allowed.includes(storedStatus(each))),
     `${change.verb} is told only of statuses that it can change`,
   );
-  return { ...selection, status: named.length > 0 ? named : byDefault };
+  const asked = new Set([...named, ...(selection.reason ?? [])]);
+  const exceptReason = change.verb === "retry" ? WITHDRAWN.filter((word) => !asked.has(word)) : [];
+  return { ...selection, status: named.length > 0 ? named : byDefault, exceptReason };
 }
 
 export function noProgress(candidates: readonly number[], startedAt: number): Progress {
@@ -66,10 +71,11 @@ export function nextTerms(
   { changed, startedAt }: Progress,
   now: number,
 ): RetryTerms {
-  if (change.verb !== "retry") return { now, actor };
+  const by = { now, actor, force: change.force === true };
+  if (change.verb !== "retry") return by;
   const isSpread = change.gapS > 0 || change.dueAt !== null;
   const due = isSpread ? { dueAt: (change.dueAt ?? startedAt) + changed * change.gapS } : {};
-  return { now, actor, ...due, expiresAt: change.expiresAt };
+  return { ...by, ...due, expiresAt: change.expiresAt };
 }
 
 export function against(
@@ -84,7 +90,7 @@ export function against(
     case "cancel":
       return againstCancel(row, terms, isMoving);
     case "purge":
-      return againstPurge(row, { ...terms, force: change.force }, isMoving);
+      return againstPurge(row, terms, isMoving);
     default:
       return change satisfies never;
   }

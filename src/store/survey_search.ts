@@ -1,4 +1,5 @@
 /** Finds and counts the dispatches of a selection, and reads a limited number of rows for it. */
+import { isWithdrawn } from "./operations.ts";
 import { type Status, STATUSES } from "../core/lifecycle.ts";
 import { LISTED } from "./columns.ts";
 import type { Count, Searched, SearchTerms } from "./survey.ts";
@@ -77,7 +78,7 @@ export async function counts(
 ): Promise<Record<Status, Count>> {
   const { status: named = [], since, before, ...lists } = selection;
   const isNarrowed =
-    named.includes("cancelled") ||
+    named.some(isWithdrawn) ||
     (since ?? before) !== undefined ||
     Object.values(lists).some((values) => values.length > 0);
   const totals = await tables.totals();

@@ -180,13 +180,16 @@ test("purge refuses a message whose command runs, unless forced", async () => {
   await place.here(["cancel", "1"], {
     code: 1,
     stdout: /^0 /,
-    stderr: "outbox: cannot cancel 1: its command is running; wait for it\n",
+    stderr: /cannot cancel 1: .*lease ends in (9|10)m.*: outbox cancel 1 --force\n$/,
   });
   await place.here(["purge", "1"], {
     code: 1,
     stdout: /^0 /,
-    stderr: "outbox: cannot purge 1: its command is running; wait, or use --force\n",
+    stderr: /cannot purge 1: .*: outbox purge 1 --force\n$/,
   });
+  for (const verb of ["retry", "cancel"])
+    for (const which of [["1"], ["--status", "delivering"]])
+      await place.here([verb, ...which, "--force", "--dry-run"], { stdout: /^1 message/ });
   await place.here(["purge", "1", "--force"], { stdout: "1 message purged: 1 delivering\n" });
 });
 

@@ -50,7 +50,7 @@ describe("what is named", () => {
     await place.here(["retry", "--status", "acked"], {
       code: 2,
       stderr:
-        "outbox: --status acked: only messages that wait, died or expired can be sent again; the statuses are pending, dead_letter, expired\n",
+        "outbox: --status acked: only messages that wait, died or expired can be sent again; the statuses are pending, delivering, dead_letter, expired\n",
     });
     await place.here(["cancel", "--status", "acked"], {
       code: 2,
@@ -125,12 +125,12 @@ describe("what was refused", () => {
     await place.here(["cancel", "--all"], {
       code: 1,
       stdout: "1 message cancelled\n",
-      stderr: "outbox: 1 message was not cancelled: its command is running; wait for it\n",
+      stderr: /1 message was not cancelled: .*leased.*--force/,
     });
     await place.here(["purge", "--status", "delivering"], {
       code: 1,
       stdout: "0 messages purged\n",
-      stderr: "outbox: 1 message was not purged: its command is running; wait, or use --force\n",
+      stderr: /1 message was not purged: .*leased.*--force/,
     });
     await place.here(["purge", "--status", "delivering", "--force"], {
       stdout: "1 message purged: 1 delivering\n",

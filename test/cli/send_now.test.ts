@@ -92,7 +92,7 @@ test.concurrent("one whose command runs is on its way, exit 0", async () => {
   await until(() => place.row(1).status === "delivering");
   await place.here(["retry", "1"], {
     stdout: "0 messages are due now.\n",
-    stderr: "outbox: message 1 is on its way\n",
+    stderr: /lease ends in \d.*: outbox retry 1 --force\n$/,
   });
   place.letGo();
   expect(await runner.exited).toBe(0);

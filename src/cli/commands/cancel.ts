@@ -4,16 +4,17 @@ import { type Change, changeMessages } from "../change.ts";
 import type { Io } from "../io.ts";
 
 export function run(args: Args, io: Io): Promise<number> {
-  return changeMessages(args, io, changeOf());
+  return changeMessages(args, io, changeOf(args));
 }
 
-export function changeOf(): Change {
+export function changeOf(args?: Args): Change {
+  const force = args?.on("force") ?? false;
   return {
     verb: "cancel",
     participle: "cancelled",
     wrongStatus: "only messages that wait can be cancelled",
     gapS: 0,
-    one: (store, ref, terms) => store.cancel(ref, terms),
-    many: { verb: "cancel" },
+    one: (store, ref, terms) => store.cancel(ref, { ...terms, force }),
+    many: { verb: "cancel", force },
   };
 }

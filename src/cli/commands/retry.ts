@@ -12,13 +12,14 @@ export function changeOf(args: Args): Change {
   const expiresInMs = duration(args, "expires-in");
   const expiresInS = expiresInMs === undefined ? null : expiresInMs / 1_000;
   const gapS = rate(args, "rate") ?? 0;
+  const force = args.on("force");
   return {
     verb: "retry",
     participle: "put back",
     wrongStatus: "only messages that wait, died or expired can be sent again",
     gapS,
     one: (store, ref, terms, before) =>
-      store.retry(ref, { ...terms, dueInS: before * gapS, expiresInS }),
-    many: { verb: "retry", gapS, expiresInS },
+      store.retry(ref, { ...terms, dueInS: before * gapS, expiresInS, force }),
+    many: { verb: "retry", gapS, expiresInS, force },
   };
 }

@@ -9,14 +9,22 @@ const BY_FILTER = [
   "A filter changes what is there when it begins, in small steps beside whatever else works. Exit 0 also when nothing matches, 1 when something that matches was refused. Interrupted, it ends between two steps and says how many were changed.",
 ];
 
+const FORCE = {
+  force: { kind: "boolean", about: "Also change a message that is leased to a runner" },
+} as const satisfies Record<string, FlagSpec>;
+
+const LEASED =
+  "A message stays leased for a while after its runner is killed. --force revokes the lease. It does not stop a command that is still running, and that command's result is discarded.";
+
 const retry: CommandSpec = {
   name: "retry",
   group: GROUP,
   summary: "Send messages now, or again",
   usage: "retry ID... | filters | --all [flags]",
   about: [
-    "Messages that wait, died or expired are due now, in their place and with all attempts, or spread with --rate, the oldest first. Filters mean what died or expired, unless --status says pending. One whose expiry has passed needs a new one. The last error is cleared for an ID and kept for a filter.",
+    "Messages that wait, died or expired are due now, in their place and with all attempts, or spread with --rate, the oldest first. Without --status, filters and --all select dead-lettered and expired messages. They skip cancelled and replaced messages unless --status or --reason names them. A message whose expiry has passed needs a new one. The last error is cleared for an ID and kept for a filter.",
     "Where a destination that keeps failing is left alone, the message that an ID names is the one that tries.",
+    LEASED,
     ...BY_FILTER,
   ],
   words: [IDS_OR_FILTER],
@@ -28,6 +36,7 @@ const retry: CommandSpec = {
       about: "New expiry, this long from now; one that --rate would make due after it is refused",
     },
     rate: { kind: "string", value: "N/UNIT", about: "Spread their due times: 5/s, 10/m, 100/h" },
+    ...FORCE,
     ...DRY_RUN,
     ...JSON_FLAG,
   },
@@ -49,11 +58,12 @@ const cancel: CommandSpec = {
   summary: "Stop messages that wait to be sent",
   usage: "cancel ID... | filters | --all [flags]",
   about: [
-    "They end as expired and can be retried. One whose command is running is refused.",
+    "Cancelled messages are stored as expired. To undo, retry them by ID or with --status cancelled.",
+    LEASED,
     ...BY_FILTER,
   ],
   words: [IDS_OR_FILTER],
-  flags: { ...FILTERS_OR_ALL, ...DRY_RUN, ...JSON_FLAG },
+  flags: { ...FILTERS_OR_ALL, ...FORCE, ...DRY_RUN, ...JSON_FLAG },
   examples: [
     { line: "outbox cancel 417", about: "Do not send it" },
     { line: "outbox cancel --kind heartbeat --dry-run", about: "How many heartbeats wait" },
@@ -75,7 +85,7 @@ const purge: CommandSpec = {
   words: [IDS_OR_FILTER],
   flags: {
     ...FILTERS_OR_ALL,
-    force: { kind: "boolean", about: "Also one whose command is running" },
+    ...FORCE,
     ...DRY_RUN,
     ...JSON_FLAG,
   },

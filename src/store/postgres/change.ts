@@ -40,13 +40,13 @@ export async function retry(db: Queries, row: Dispatch, terms: RetryTerms): Prom
   const first = terms.dueAt === undefined ? await dueAsProbe(db, row, terms.now) : null;
   const times = first === null ? terms : { ...terms, dueAt: first };
   await putBack(db, [{ ...row, ...times }], terms, "clear the error");
-  await record(db, [retryEntry(row)], terms);
+  await record(db, [retryEntry(row, terms)], terms);
   if (first !== null) await endCooldown(db, row.deliver_to, terms.now);
 }
 
 export async function cancel(db: Queries, row: Dispatch, terms: Operation): Promise<void> {
   await cancelAll(db, [row.seq], terms);
-  await record(db, [cancelEntry(row)], terms);
+  await record(db, [cancelEntry(row, terms)], terms);
 }
 
 export async function purge(db: Queries, row: Dispatch, terms: PurgeTerms): Promise<void> {

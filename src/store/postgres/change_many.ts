@@ -67,7 +67,7 @@ export class ChangeByFilter implements Many {
 
     const { after, rows } = await decide(db, terms, before, now);
     if (!needsAudit(before, after)) return after;
-    const by = { now, actor: terms.actor };
+    const by = { now, actor: terms.actor, force: terms.change.force === true };
     const entry = manyEntry(terms, after, now);
     if (after.auditId !== null) await amend(db, after.auditId, entry);
     const progress = { ...after, auditId: after.auditId ?? (await record(db, [entry], by)) };

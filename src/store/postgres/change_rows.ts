@@ -27,13 +27,13 @@ export type Retried = Pick<Operable, "seq" | "status"> & Pick<RetryTerms, "dueAt
 export async function putBack(
   db: Queries,
   rows: readonly Retried[],
-  { now, actor }: Operation,
+  { now, actor, force = false }: Operation,
   error: "clear the error" | "keep the error",
 ): Promise<void> {
   if (rows.length === 0) return;
   // The lifecycle cannot reset the attempts of a claimed dispatch. So it first expires.
   const claimed = rows.filter(({ status }) => status === "delivering");
-  await cancelAll(db, seqsOf(claimed), { now, actor });
+  await cancelAll(db, seqsOf(claimed), { now, actor, force });
   await db.run(
     `UPDATE outbox.dispatch_outbox
      SET status = 'pending', reason_code = 'dispatch.pending.operator_retry',
@@ -65,9 +65,16 @@ export async function putBack(
 export async function cancelAll(
   db: Queries,
   seqs: readonly number[],
-  { now, actor }: Operation,
+  { now, actor, force }: Operation,
 ): Promise<void> {
   if (seqs.length === 0) return;
+  // The lifecycle trigger rejects the transition while the lease lasts.
+  if (force === true)
+    await db.run(
+      `UPDATE outbox.dispatch_outbox SET next_attempt_at = $now::float8
+       WHERE ${AMONG_SEQS} AND (status = 'delivering') IS TRUE`,
+      { seqs, now },
+    );
   await db.run(
     `UPDATE outbox.dispatch_outbox
      SET status = 'expired', reason_code = 'dispatch.expired.cancelled',

@@ -2,6 +2,7 @@
 import { invariant } from "../../core/errors.ts";
 import { type Status, STATUSES } from "../../core/lifecycle.ts";
 import { reasonCodes } from "../columns.ts";
+import { isWithdrawn, type Withdrawn } from "../operations.ts";
 import type { Selection } from "../view.ts";
 
 /** Makes a condition on the columns of `dispatch_outbox`. Its parameters begin with `filter`. */
@@ -26,15 +27,16 @@ export function whereOf(selection: Selection): {
   anyOf("dedup_key", selection.dedupKey);
   anyOf("ordering_key", selection.orderingKey);
   anyOf("reason_code", reasonCodes(selection.reason));
+  anyOf("reason_code NOT", reasonCodes(selection.exceptReason));
   if (since !== undefined) terms.push(`updated_at >= ${bind(since)}::float8`);
   if (before !== undefined) terms.push(`updated_at < ${bind(before)}::float8`);
   return { where: terms.length === 0 ? "TRUE" : terms.join(" AND "), params };
 }
 
 /** The status is a literal, so that every plan can use the partial index for it. */
-function hasStatus(status: Status | "cancelled"): string {
-  if (status === "cancelled") {
-    return `status = 'expired' AND reason_code = 'dispatch.expired.cancelled'`;
+function hasStatus(status: Status | Withdrawn): string {
+  if (isWithdrawn(status)) {
+    return `status = 'expired' AND reason_code = 'dispatch.expired.${status}'`;
   }
   invariant(STATUSES.includes(status), "a selection has only known statuses");
   return `status = '${status}'`;

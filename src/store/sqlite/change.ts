@@ -7,6 +7,7 @@ import {
   againstCancel,
   againstPurge,
   againstRetry,
+  isLive,
   keptByTrigger,
   type Operable,
   type Operation,
@@ -32,7 +33,7 @@ export function retry(db: Handle, ref: DispatchRef, terms: RetryTerms): Operator
   if (terms.dryRun === true) return { outcome: "changed", row };
   const first = terms.dueAt === undefined ? becomeProbe(db, row, terms.now) : null;
   putBack(db, row, first === null ? terms : { ...terms, dueAt: first }, "clear the error");
-  record(db, retryEntry(row), terms);
+  record(db, retryEntry(row, terms), terms);
   return { outcome: "changed", row };
 }
 
@@ -106,11 +107,17 @@ export function cancel(db: Handle, ref: DispatchRef, terms: Operation): Operator
   if (objection !== null) return { outcome: objection, row };
   if (terms.dryRun === true) return { outcome: "changed", row };
   end(db, row, terms);
-  record(db, cancelEntry(row), terms);
+  record(db, cancelEntry(row, terms), terms);
   return { outcome: "changed", row };
 }
 
 export function end(db: Handle, row: Operable, terms: Operation): void {
+  // The lifecycle trigger rejects the transition while the lease lasts.
+  if (terms.force === true && isLive(row, terms.now))
+    statement(db, `UPDATE main.dispatch_outbox SET next_attempt_at = $now WHERE seq = $seq`).run({
+      seq: row.seq,
+      now: terms.now,
+    });
   statement(
     db,
     `UPDATE main.dispatch_outbox

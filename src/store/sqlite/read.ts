@@ -5,6 +5,7 @@ import type { Claimed, Listed, Page, Selection, Waiting } from "../view.ts";
 import type { AdminEvent, Dispatch, DispatchRef, Transition } from "../../core/dispatch.ts";
 import { FREE, type Situation } from "../../core/explain.ts";
 import { LISTED, reasonCodes } from "../columns.ts";
+import { isWithdrawn } from "../operations.ts";
 import { nextStart, paceParams, type PaceTerms } from "./pace.ts";
 import { COLUMNS, type Handle, type Params, statement } from "./sqlite.ts";
 
@@ -262,11 +263,12 @@ export function whereOf(selection: Selection): { readonly where: string; readonl
     params[name] = JSON.stringify(values);
   };
   const { status = [] } = selection;
-  if (status.includes("cancelled")) {
+  const withdrawn = reasonCodes(status.filter(isWithdrawn));
+  if (withdrawn.length > 0) {
     terms.push(
       `(
         status IN (SELECT value FROM json_each($status))
-        OR (status = 'expired' AND reason_code = 'dispatch.expired.cancelled'))`,
+        OR (status = 'expired' AND reason_code IN ('${withdrawn.join("', '")}')))`,
     );
     params["status"] = JSON.stringify(status);
   } else anyOf("status", "status", status);
@@ -275,6 +277,7 @@ export function whereOf(selection: Selection): { readonly where: string; readonl
   anyOf("dedup_key", "dedup_key", selection.dedupKey);
   anyOf("ordering_key", "ordering_key", selection.orderingKey);
   anyOf("reason_code", "reason", reasonCodes(selection.reason));
+  anyOf("reason_code NOT", "except_reason", reasonCodes(selection.exceptReason));
   if (selection.since !== undefined) {
     terms.push("updated_at >= $since");
     params["since"] = selection.since;

@@ -1,0 +1,60 @@
+/** Forced changes of leased messages, and the messages that a bulk retry leaves out. */
+import { expect, test } from "bun:test";
+import type { Selection } from "../../../src/store/view.ts";
+import { audit, BY, finish, FIRST, RETRY, RETRY_ALL } from "../../fixtures/store/changes.ts";
+import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { FAILED, only } from "../../fixtures/store/world.ts";
+
+forEachEngine((open) => {
+  test("a filter retries cancelled messages only if it asks for them", async () => {
+    await using world = await open();
+    const { store } = world;
+    await world.enter({ max_attempts: 1 });
+    await world.settle(only(await world.claim()), FAILED);
+    await world.enter({ dedup_key: "k" });
+    await store.cancel({ seq: 2 }, BY);
+    const survey = await store.survey();
+    const cases: readonly [Selection, number][] = [
+      [{}, 1],
+      [{ to: ["seat-1"] }, 1],
+      [{ dedupKey: ["k"] }, 0],
+      [{ status: ["expired"] }, 0],
+      [{ status: ["cancelled"] }, 1],
+      [{ reason: ["cancelled"] }, 1],
+      [{ status: ["cancelled", "dead_letter"] }, 2],
+    ];
+    for (const [selection, count] of cases) {
+      const dryRun = await finish(store.changeMany({ ...RETRY_ALL, selection, dryRun: true }));
+      const preview = await survey.foresee({ selection, change: RETRY_ALL.change });
+      const counts = [dryRun.changed, preview.changed.get("seat-1") ?? 0];
+      expect({ selection, counts }).toEqual({ selection, counts: [count, count] });
+    }
+    await finish(store.changeMany(RETRY_ALL));
+    expect(only(await world.claim()).seq).toBe(1);
+    expect((await store.retry({ seq: 2 }, RETRY)).outcome).toBe("changed");
+  });
+
+  test.each([
+    ["retry", "ID", 1],
+    ["retry", "filter", 1],
+    ["cancel", "ID", 2],
+    ["cancel", "filter", 2],
+  ] as const)("a forced %s by %s revokes the lease", async (verb, by, next) => {
+    await using world = await open();
+    const { store } = world;
+    await world.enter({ ordering_key: "k" });
+    await world.enter({ ordering_key: "k" });
+    const revoked = only(await world.claim());
+    const changes = async (force: boolean): Promise<boolean> => {
+      if (by === "ID") return (await store[verb](FIRST, { ...RETRY, force })).outcome === "changed";
+      const change = { verb, force, gapS: 0, expiresInS: null };
+      const steps = store.changeMany({ ...BY, selection: { status: ["delivering"] }, change });
+      return (await finish(steps)).changed === 1;
+    };
+    expect([await changes(false), await changes(true)]).toEqual([false, true]);
+    expect(only(await world.claim())).toMatchObject({ seq: next, attempt: 1 });
+    expect((await world.settle(revoked)).result).toBe("lost");
+    expect(await audit(world)).toMatchObject([[`dispatch.${verb}`, { forced: true }]]);
+    expect(await world.breaches()).toEqual([]);
+  });
+});

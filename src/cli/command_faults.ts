@@ -47,10 +47,11 @@ export function commandFaults(
     found.set(kind, cause);
     return cause;
   };
-  const kinds = Map.groupBy(routes.keys(), (kind) => faultOf(kind) !== null);
+  const kinds = Map.groupBy(routes.keys(), (kind) => faultOf(kind)?.tone);
   const groups = {
-    faultyKinds: kinds.get(true) ?? [],
-    soundKinds: kinds.get(false) ?? [],
+    faultyKinds: kinds.get("blocked") ?? [],
+    delegatedKinds: kinds.get("waits") ?? [],
+    soundKinds: kinds.get(undefined) ?? [],
     isFallbackFaulty: faultOf(ANY_OTHER) !== null,
   };
   return { faultOf, groups };

@@ -5,6 +5,7 @@ import type { View } from "../core/causes.ts";
 import { diskTrouble, sentence, unopenedTrouble } from "../core/database_troubles.ts";
 import type { Deliverer } from "../core/deliverer.ts";
 import { OutboxError } from "../core/errors.ts";
+import { type Missed, missedTroubles } from "../core/missed.ts";
 import { type Totals, withClaimed } from "../core/overview.ts";
 import { inShell } from "../core/remedies.ts";
 import { serverTroubles } from "../core/server_troubles.ts";
@@ -16,6 +17,7 @@ import {
   inOrder,
   merged,
   settingsTrouble,
+  stoppedCronTrouble,
   type Trouble,
   trouble,
   waitingTroubles,
@@ -219,10 +221,16 @@ async function contentOf(
     .filter(([id, { moving_to }]) => !keeping.has(id) && moving_to === null)
     .map(([, hold]) => hold)
     .filter(({ ends_at }) => ends_at === null || ends_at > view.now);
+  const delays = waitingTroubles(groups, surroundings);
+  const usedCron = deliverer.is === "none" && deliverer.last?.how === "run --once";
+  const isUnnoticed = coming.waiting > 0 && delays.every(({ cause }) => cause?.is !== "no runner");
+  const stoppedGapS = usedCron && isUnnoticed ? runners.once?.gap_s : null;
   const troubles = [
+    ...(stoppedGapS == null ? [] : [stoppedCronTrouble(stoppedGapS, view)]),
     ...(setBackS > MOST_SKEW_S ? [clockTrouble(setBackS, timeCommand())] : []),
     ...(died === null ? [] : [died]),
-    ...waitingTroubles(groups, surroundings),
+    ...(figures.status.expired > 0 ? missedTroubles(await unseenMissed(store), isOnly, view) : []),
+    ...delays,
     ...idle.map((hold) => idleHold(hold, surroundings)),
   ];
   const held = groups.filter(({ first }) => surroundings.holds.has(first.held_by ?? 0));
@@ -254,7 +262,13 @@ async function contentOf(
   };
 }
 
-/** For so long a death is a trouble, unless somebody has seen it. */
+/** Returns the expiries of the last day that need attention and are not marked as seen. */
+export async function unseenMissed(store: Store): Promise<readonly Missed[]> {
+  const since = Math.max((await store.now()) - NEW_DEATH_S, (await store.deathsSeenAt()) ?? 0);
+  return (await store.survey()).missed(since);
+}
+
+/** For so long a dead letter or an expiry is a problem, unless somebody has seen it. */
 export const NEW_DEATH_S = 86_400;
 /** Smaller corrections of a clock are normal. */
 const MOST_SKEW_S = 60;

@@ -17,21 +17,29 @@ import { sourcesOf } from "./sources.ts";
 import { duration, wholeNumber } from "./values.ts";
 import { replaceFile } from "./write_file.ts";
 
+const LIMIT_FLAGS = ["max-age", "max-dead", "max-pending"];
+
 /** Whether the flags ask for the output for programs. */
 export function isForProgram(args: Args): boolean {
-  const flags = ["max-age", "max-dead", "max-pending"];
-  const isAsked = ["json", "prometheus", "check"].some((flag) => args.on(flag));
-  return isAsked || args.words.length > 0 || flags.some((flag) => args.text(flag) !== undefined);
+  return ["json", "prometheus", "check"].some((flag) => args.on(flag)) || hasLimitOrFile(args);
 }
 
-/**
- * @param more returns more keys of a source for `--json`
- * @returns the exit code
- */
+export function hasLimitOrFile(args: Args): boolean {
+  return args.words.length > 0 || LIMIT_FLAGS.some((flag) => args.text(flag) !== undefined);
+}
+
+interface Extras {
+  /** Returns more keys of a source for `--json`. */
+  readonly extraKeys?: (source: string) => object;
+  /** Whether each source needs attention, for `--prometheus`. */
+  readonly verdicts?: ReadonlyMap<string, boolean>;
+}
+
+/** @returns the exit code */
 export async function printFigures(
   args: Args,
   io: Io,
-  extraKeys: (source: string) => object = () => ({}),
+  { extraKeys = () => ({}), verdicts }: Extras = {},
 ): Promise<number> {
   const limits = limitsOf(args);
   const file = fileOf(args, io);
@@ -48,8 +56,8 @@ export async function printFigures(
   const exceeded = limits === null ? [] : all.flatMap((each) => limitLines(each, limits));
   try {
     if (limits !== null) io.out(exceeded.map((line) => `${escapeControls(line)}\n`).join(""));
-    else if (file !== null) replaceFile(file, prometheus(all, unread), io.entropy.id());
-    else if (args.on("prometheus")) io.out(prometheus(all, unread));
+    else if (file !== null) replaceFile(file, prometheus(all, unread, verdicts), io.entropy.id());
+    else if (args.on("prometheus")) io.out(prometheus(all, unread, verdicts));
     else io.out(all.map((each) => jsonOf(each, extraKeys(each.source))).join(""));
   } catch (error) {
     // A reader that stops early still gets the exit code.
@@ -110,7 +118,7 @@ async function figuresOf(source: Source, io: Io): Promise<SourceFigures | Unread
  * For a monitor, exit 1 means that a limit is exceeded. So a missing database has another exit
  * code.
  */
-function unreadableError(error: OutboxError): OutboxError {
+export function unreadableError(error: OutboxError): OutboxError {
   return error.kind === "no" ? new OutboxError("io", error.message, error.hint) : error;
 }
 
@@ -128,13 +136,12 @@ export interface Limits {
   readonly pending?: number | undefined;
 }
 
-/** The limits of `--check` without flags. They suit a runner that cron starts each minute. */
+/** The limits of `stats --check` without flags. They suit a runner that cron starts each minute. */
 const DEFAULT_LIMITS: Limits = { ageMs: 15 * 60_000 };
 
 /** Returns null without `--check`. */
 function limitsOf(args: Args): Limits | null {
-  const flags = ["max-age", "max-dead", "max-pending"];
-  const given = flags.find((flag) => args.text(flag) !== undefined);
+  const given = LIMIT_FLAGS.find((flag) => args.text(flag) !== undefined);
   if (!args.on("check")) {
     if (given === undefined) return null;
     throw new OutboxError("usage", `--${given} is a limit of --check`, "add --check");

@@ -35,6 +35,12 @@ const SOURCE_UP: Heading = {
   help: "1 for each database that could be read, 0 for each that could not.",
 };
 
+const NEEDS_ATTENTION: Heading = {
+  name: "outbox_needs_attention",
+  type: "gauge",
+  help: "1 if outbox status reports a problem that needs attention, else 0.",
+};
+
 const METRICS: readonly Metric[] = [
   {
     name: "outbox_dispatches",
@@ -105,10 +111,12 @@ const METRICS: readonly Metric[] = [
  * Returns the page for these sources. Each metric appears once, with the values of all sources. A
  * metric without values is left out.
  * @param unread sources that could not be read
+ * @param verdicts whether each source needs attention
  */
 export function prometheus(
   sources: readonly PageFigures[],
   unread: readonly Pick<PageFigures, "source">[] = [],
+  verdicts: ReadonlyMap<string, boolean> = new Map(),
 ): string {
   const up: readonly Sample[] = [
     ...sources.map(({ source }) => ["", { source }, 1] as const),
@@ -122,6 +130,10 @@ export function prometheus(
     );
   return [
     section(SOURCE_UP, up),
+    section(
+      NEEDS_ATTENTION,
+      [...verdicts].map(([source, needs]) => ["", { source }, Number(needs)]),
+    ),
     ...METRICS.map((metric) => section(metric, samplesOf(metric))),
   ].join("");
 }

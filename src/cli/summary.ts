@@ -52,8 +52,8 @@ export function whoDelivers(read: readonly Content[]): readonly string[] {
     read.find(hadRunner) ??
     read[0];
   if (found === undefined) return [];
-  const { deliverer, runners, now } = found;
-  return [escapeControls(delivererText(deliverer, runners.once?.claimed_at ?? null, { now }))];
+  const { deliverer, now } = found;
+  return [escapeControls(delivererText(deliverer, { now }))];
 }
 
 /** Whether a runner was at work that has ended. */

@@ -83,7 +83,7 @@ export async function lookAround(
   const faults = isElsewhere
     ? NO_FAULTS
     : commandFaults(await onlooker.reading(), deliverer.path, io, view);
-  const { isFallbackFaulty, soundKinds } = faults.groups;
+  const { isFallbackFaulty, soundKinds, delegatedKinds = [] } = faults.groups;
   const common = {
     ...view,
     deliverer,
@@ -96,12 +96,21 @@ export async function lookAround(
     return {
       ...common,
       isBusy,
+      claimedKinds: new Set(isBusy ? await claimedAmong(delegatedKinds, store, view.now) : []),
       holds: new Map(holds.map((hold) => [hold.id, hold])),
       firsts: new Map(firsts.map((row) => [row.seq, row])),
       destinations: new Map(destinations.map((each) => [each.deliver_to, each])),
     };
   };
   return { view, runners, deliverer, faults, around };
+}
+
+/** Returns those of these kinds that a runner is sending now. */
+async function claimedAmong(kind: readonly string[], store: Store, now: number): Promise<string[]> {
+  if (kind.length === 0) return [];
+  const selection = { status: ["delivering"], kind } as const;
+  const rows = await store.list({ selection, limit: 0, oldestFirst: false, after: null });
+  return rows.filter((row) => row.next_attempt_at > now).map((row) => row.kind);
 }
 
 /** Whether the runner that delivers, or did so last, is on another host. */

@@ -8,15 +8,16 @@ import {
   heldBy,
   lasting,
   noRunner,
-  startRunner,
+  runOnce,
   type View,
+  whenText,
 } from "./causes.ts";
-import { patienceS } from "./deliverer.ts";
+import { CRON_TICK_S, patienceS } from "./deliverer.ts";
 import type { Around, Explainable } from "./explain.ts";
 import { shortReason } from "./lifecycle.ts";
 import { isTimeout } from "./move.ts";
 import { refOf } from "./ref.ts";
-import { inShell, runnerFlags, onMessage, type Remedy, sendAgain } from "./remedies.ts";
+import { inShell, NEW_EXPIRY, runnerFlags, onMessage, type Remedy, sendAgain } from "./remedies.ts";
 import { firstLine } from "./text.ts";
 
 /** Returns why the message waits, or that its command is running. */
@@ -33,6 +34,8 @@ export function causeOf(row: Explainable, around: Around): Cause {
   const sendNow = onMessage("Send it now", "retry", row.seq, naming);
   const isAhead = row.next_attempt_at > now;
   const reason = shortReason(row.reason_code);
+  const ifDue = isAhead ? null : due(row, around);
+  if (ifDue?.tone === "blocked") return { ...ifDue, said: row.last_error };
   if (reason === "transport_ok") {
     if (expiresFirst(row)) return unacknowledged(row, `expires in ${dueIn}`, around);
     const left = row.max_attempts - row.attempt;
@@ -46,23 +49,36 @@ export function causeOf(row: Explainable, around: Around): Cause {
       remedies: [...acknowledge(row, around), sendNow],
     });
   }
-  if (!isAhead) return due(row, around);
   if (reason !== "retry_backoff") {
+    const usual = ifDue ?? around.faultOf(row.kind);
+    if (usual !== null) return usual;
     const isFault = reason === "config_fault" && row.last_error !== null;
     const why = isFault ? firstLine(row.last_error) : `due in ${dueIn}`;
     return cause({ is: "later", tone: isFault ? "blocked" : "waits", why, remedies: [sendNow] });
   }
   const failed = `failed ${row.attempt} of ${row.max_attempts} times`;
+  const when = isAhead ? `in ${dueIn}` : around.deliverer.is === "cron" ? "at the next run" : "now";
+  // `retry` does not start a message that is due already.
+  const send = isAhead ? [sendNow] : runUnlessRunning(around);
   return cause({
     is: "failing",
     tone: "blocked",
-    brief: `${failed}; ${expiresFirst(row) ? "expires" : "again"} in ${dueIn}`,
+    brief: `${failed}; ${expiresFirst(row) ? "expires" : "again"} ${when}`,
     why: failed,
     named: `${failed}, to ${around.shown(row.deliver_to)}`,
     said: row.last_error,
-    then: `${expiresFirst(row) ? "It expires" : "Again"} in ${dueIn}.`,
-    remedies: [...changeCommand(row.last_error, around), sendNow],
+    then: `${expiresFirst(row) ? "It expires" : "Again"} ${when}.`,
+    remedies: [...changeCommand(row.last_error, around), ...send],
   });
+}
+
+function runUnlessRunning(around: Around): readonly Remedy[] {
+  return around.deliverer.is === "running" ? [] : [runOnce(around)];
+}
+
+/** Whether the expiry of this message needs attention: it is a revival ping, or it was tried. */
+export function isMissed(row: Pick<Explainable, "kind" | "attempt" | "last_error">): boolean {
+  return row.kind === "revival_ping" || row.attempt > 0 || row.last_error !== null;
 }
 
 /** Offers the settings if the error says that the command in them cannot succeed. */
@@ -83,7 +99,7 @@ export function expiresFirst(row: Pick<Explainable, "expires_at" | "next_attempt
 /** Returns what delays the message, apart from its due time. Null if nothing does. */
 function blocked(row: Explainable, around: Around): Cause | null {
   const fault = around.faultOf(row.kind);
-  if (fault !== null) return fault;
+  if (fault?.tone === "blocked") return fault;
   if (row.held_by !== null) {
     const hold = around.holds.get(row.held_by);
     return hold === undefined
@@ -110,9 +126,11 @@ export const PACED_S = 60;
 /** For a due message without an obstacle. */
 function due(row: Explainable, around: Around): Cause {
   const { deliverer, isBusy, now } = around;
+  const delegated = around.faultOf(row.kind);
+  if (delegated !== null) return dueElsewhere(row, delegated, around);
   if (deliverer.is === "none")
     return noRunner(`It has been due for ${lasting(row.next_attempt_at, around)}.`, around);
-  if (row.paced_until !== null && row.paced_until > now - PACED_S)
+  if (isPaced(row, now))
     return cause({
       is: "due",
       tone: "waits",
@@ -131,6 +149,25 @@ function due(row: Explainable, around: Around): Cause {
   });
 }
 
+function isPaced({ paced_until }: Explainable, now: number): boolean {
+  return paced_until !== null && paced_until > now - PACED_S;
+}
+
+/** For a due message whose route is null. The runner that takes its kind may be a cron job. */
+function dueElsewhere(row: Explainable, delegated: Cause, around: Around): Cause {
+  const { deliverer, claimedKinds, now } = around;
+  const graceS = deliverer.is === "none" ? 0 : Math.max(patienceS(deliverer), 2 * CRON_TICK_S);
+  const isTaken = claimedKinds?.has(row.kind) === true || isPaced(row, now);
+  if (isTaken || now - row.next_attempt_at < graceS) return delegated;
+  return cause({
+    is: "no command",
+    tone: "blocked",
+    why: `no runner is taking kind ${row.kind}`,
+    then: `Due for ${lasting(row.next_attempt_at, around)}. Its route is null or empty, which leaves it to other runners.`,
+    remedies: delegated.remedies,
+  });
+}
+
 function underWay(row: Explainable, around: Around): Cause {
   const hasVanished = row.holder !== null && around.standingOf(row.holder) === "gone";
   if (row.next_attempt_at > around.now && !hasVanished)
@@ -142,7 +179,13 @@ function underWay(row: Explainable, around: Around): Cause {
   const isLate = row.expires_at !== null && row.expires_at <= around.now;
   const isNobodyThere = around.deliverer.is === "none";
   const isAhead = row.next_attempt_at > around.now;
-  const when = isAhead ? ` in ${ahead(row.next_attempt_at, around)}` : "";
+  const leaseEnd = `lease ends in ${ahead(row.next_attempt_at, around)}`;
+  const lease = isAhead ? `Its ${leaseEnd}, at ${whenText(row.next_attempt_at, around)}. ` : "";
+  const when = isAhead ? " then" : "";
+  const retryFlags = { ...(isAhead && FORCE), ...(isLate && NEW_EXPIRY) };
+  const retry = onMessage("Send it again", "retry", row.seq, around.naming, retryFlags);
+  const cancel = onMessage("Cancel it", "cancel", row.seq, around.naming, FORCE);
+  const afterLease = isLate || row.attempt >= row.max_attempts ? [retry] : runUnlessRunning(around);
   const next = isLate
     ? "It is not sent again, since its time is over."
     : row.attempt >= row.max_attempts
@@ -155,11 +198,13 @@ function underWay(row: Explainable, around: Around): Cause {
     // A runner that lives without renewing its lease is stopped, or cannot reach the database.
     why: hasVanished ? `its runner ${VANISHED}` : `no sign of its runner ${silence}`,
     named: hasVanished ? `a runner ${VANISHED}` : `no sign of a runner ${silence}`,
-    then: `It may have arrived. ${next}`,
-    remedies: isNobodyThere ? startRunner(around).slice(0, 1) : [],
+    ...(isAhead && { brief: `runner vanished; ${leaseEnd}` }),
+    then: `It may have arrived. ${lease}${next}`,
+    remedies: isAhead ? [retry, cancel] : afterLease,
   });
 }
 
+const FORCE = { force: "" };
 const VANISHED = "vanished while the command ran";
 
 /** For a message without an attempt left. */
@@ -189,7 +234,8 @@ function unacknowledged(row: Explainable, end: string, around: Around): Cause {
 /** For a message that the next runner ends instead of sending it. */
 function ending(row: Explainable, why: string, around: Around): Cause {
   const then = "It is not sent again unless you say so.";
-  return cause({ is: "ended", tone: "blocked", why, then, remedies: [sendAgain(row, around)] });
+  const remedies = [sendAgain(row, around)];
+  return cause({ is: "ended", tone: "blocked", why, said: row.last_error, then, remedies });
 }
 
 function acknowledge({ seq, ack_token }: Explainable, { naming }: View): readonly Remedy[] {

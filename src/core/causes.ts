@@ -4,6 +4,7 @@
  * reason. Pure.
  */
 import type { Zone } from "./clock.ts";
+import type { Deliverer } from "./deliverer.ts";
 import { shortDuration } from "./duration.ts";
 import { commandIn, type Naming, refOf } from "./ref.ts";
 import { byFilter, inShell, onMessage, type Remedy, runnerFlags } from "./remedies.ts";
@@ -244,23 +245,30 @@ export function cutOff(
   });
 }
 
-export function noRunner(then: string, view: View): Cause {
-  const why = "no runner is at work";
+export function noRunner(then: string, view: View & { readonly deliverer?: Deliverer }): Cause {
+  const { deliverer } = view;
+  const flags = runnerFlags(view);
+  const usedCron = deliverer?.is === "none" && deliverer.last?.how === "run --once";
   return cause({
     is: "no runner",
     tone: "blocked",
-    why,
+    why: "no runner is at work",
     then,
-    remedies: startRunner(view),
+    remedies: usedCron
+      ? [runOnce(view), printCronLine(view)]
+      : [
+          inShell("Deliver now", `outbox run${flags}`),
+          inShell("Deliver always", `outbox service ${view.service}${flags}`),
+        ],
   });
 }
 
-export function startRunner(view: View): readonly Remedy[] {
-  const flags = runnerFlags(view);
-  return [
-    inShell("Deliver now", `outbox run${flags}`),
-    inShell("Deliver always", `outbox service ${view.service}${flags}`),
-  ];
+export function runOnce(view: View): Remedy {
+  return inShell("Deliver now", `outbox run --once${runnerFlags(view)}`);
+}
+
+export function printCronLine(view: View): Remedy {
+  return inShell("Print the cron line", `outbox service cron${runnerFlags(view)}`);
 }
 
 const DEATHS: Readonly<Record<string, string>> = {

@@ -51,6 +51,9 @@ export interface Processes {
   readonly parseHolder: (holder: string) => { readonly host: string } | null;
 }
 
+/** Cron starts nothing more often than once a minute. */
+export const CRON_TICK_S = 60;
+
 /** @param now epoch seconds */
 export function delivererOf(
   { running, ended, once }: EnteredRunners,
@@ -67,8 +70,10 @@ export function delivererOf(
     const { holder, since, path } = alive;
     return { is: "running", host: parseHolder(holder)?.host ?? null, since, path };
   }
-  if (once !== null && once.gap_s !== null && now - once.latest.since <= 2 * once.gap_s)
-    return { is: "cron", since: once.latest.since, gapS: once.gap_s, path: once.latest.path };
+  // After the first run the schedule is still unknown. `outbox service cron` runs every minute.
+  const gapS = once?.gap_s ?? CRON_TICK_S;
+  if (once !== null && now - once.latest.since <= 2 * gapS)
+    return { is: "cron", since: once.latest.since, gapS, path: once.latest.path };
   const known = [
     ...running.map(({ since, path, seen }) =>
       seen?.isFresh === false

@@ -61,12 +61,19 @@ export function headline(
   const count = troubles.filter(needsPerson).length;
   const isStopped = troubles.some(({ weight }) => weight === "stops");
   const needed = `${count} ${count === 1 ? "trouble needs" : "troubles need"} a person.`;
-  const first = isStopped ? "Nothing is being sent." : count > 0 ? needed : "All is well.";
+  const first = isStopped ? "Nothing is being sent." : count > 0 ? needed : calmHeadline(troubles);
   const rest = [
     isStopped && count > 1 ? needed : "",
     totals === null ? "" : totalsText(totals, { isStopped, isWell: count === 0 }, view),
   ];
   return [first, rest.filter((sentence) => sentence !== "").join(" ")];
+}
+
+/** The headline when nothing needs attention yet. */
+function calmHeadline(troubles: readonly Trouble[]): string {
+  if (troubles.some(({ cause }) => cause?.is === "failing")) return "Some attempts are failing.";
+  const isDelayed = troubles.some(({ cause }) => cause?.tone === "blocked");
+  return isDelayed ? "Some messages are delayed." : "All is well.";
 }
 
 function totalsText(
@@ -112,23 +119,15 @@ export function runnersText(hosts: readonly string[]): string {
   return `${hosts.length} runners are at work on ${where}.`;
 }
 
-/** @param sentAt when `run --once` last found a due message, epoch seconds; null if never */
-export function delivererText(
-  deliverer: Deliverer,
-  sentAt: number | null,
-  view: Pick<View, "now">,
-): string {
+export function delivererText(deliverer: Deliverer, view: Pick<View, "now">): string {
   switch (deliverer.is) {
     case "running": {
       const { host } = deliverer;
       const where = host === null ? "" : ` on ${host}`;
       return `A runner has been at work${where} for ${lasting(deliverer.since, view)}.`;
     }
-    case "cron": {
-      const hasSent = sentAt !== null && sentAt >= deliverer.since;
-      const how = hasSent ? "last sent a message" : "last ran";
-      return `outbox run --once ${how} ${lasting(deliverer.since, view)} ago.`;
-    }
+    case "cron":
+      return `outbox run --once last ran ${lasting(deliverer.since, view)} ago.`;
     case "none": {
       const { last } = deliverer;
       if (last === null) return "No runner has ever been at work.";

@@ -1,5 +1,4 @@
 /** Commands that help: as text to copy, and in parts for programs without a shell. */
-import { formatDuration } from "./duration.ts";
 import { commandFor, commandIn, type Naming, refOf } from "./ref.ts";
 import { quoted } from "./text.ts";
 
@@ -22,8 +21,10 @@ export function onMessage(
   verb: "retry" | "cancel",
   seq: number,
   naming: Naming,
+  flags: Remedy["terms"] = {},
 ): Remedy {
-  return { label, command: commandFor(verb, seq, naming), verb, terms: { id: refOf(seq, naming) } };
+  const command = commandFor(verb, seq, naming) + flagsOf(flags);
+  return { label, command, verb, terms: { id: refOf(seq, naming), ...flags } };
 }
 
 /** @example byFilter("Resume", "resume", { to: "me" }, naming).command === "outbox resume --to me" */
@@ -64,15 +65,23 @@ export function runnerFlags({
   return naming.flags === configFlag ? configFlag : `${configFlag}${naming.flags}`;
 }
 
-const DAY_MS = 86_400_000;
+/**
+ * Returns the flags that limit `ls` or `status` to one database. Without them, both read all sources.
+ * @param isOnly whether there is no other source
+ */
+export function sourceFlags({ source, flags }: Naming, isOnly: boolean): string {
+  const name = source ?? (isOnly ? null : "default");
+  return `${name === null ? "" : ` --source ${name}`}${flags}`;
+}
+
+/** `retry` refuses a message whose expiry has passed, unless it gets a new one. */
+export const NEW_EXPIRY = { "expires-in": "1d" };
 
 /** Returns the command that sends an ended message again. An expired one also gets a new expiry. */
 export function sendAgain(
   { seq, expires_at }: { readonly seq: number; readonly expires_at: number | null },
   { now, naming }: { readonly now: number; readonly naming: Naming },
 ): Remedy {
-  const remedy = onMessage("Send it again", "retry", seq, naming);
-  if (expires_at === null || expires_at > now) return remedy;
-  const terms = { ...remedy.terms, "expires-in": formatDuration(DAY_MS) };
-  return { ...remedy, command: `${remedy.command} --expires-in ${terms["expires-in"]}`, terms };
+  const isExpired = expires_at !== null && expires_at <= now;
+  return onMessage("Send it again", "retry", seq, naming, isExpired ? NEW_EXPIRY : {});
 }

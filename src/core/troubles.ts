@@ -13,13 +13,24 @@ import {
   inLocalTime,
   lasting,
   noRunner,
+  printCronLine,
   type Tone,
   type View,
 } from "./causes.ts";
 import { shortDuration } from "./duration.ts";
-import { causeOf } from "./cause_of.ts";
+import { causeOf, isMissed } from "./cause_of.ts";
 import { type Around, type Explainable } from "./explain.ts";
-import { byFilter, flagsOf, inShell, type Remedy, runnerFlags } from "./remedies.ts";
+import { commandFor, refOf } from "./ref.ts";
+import {
+  byFilter,
+  flagsOf,
+  inShell,
+  NEW_EXPIRY,
+  onMessage,
+  type Remedy,
+  runnerFlags,
+  sourceFlags,
+} from "./remedies.ts";
 
 /** What a trouble affects, the most important first. */
 const WEIGHTS = ["stops", "all", "lost", "source", "messages", "kept"] as const;
@@ -97,8 +108,12 @@ export function waitingTroubles(groups: readonly Group[], around: Around): reado
     const own = troubleOf(group, around);
     if (own === null) continue;
     const name = own.cause?.named ?? "";
-    const count = own.count + (found.get(name)?.count ?? 0);
-    found.set(name, { ...own, count, why: `${waiting(count)}: ${name}` });
+    const before = found.get(name);
+    const count = own.count + (before?.count ?? 0);
+    const oldest =
+      (before?.first?.next_attempt_at ?? Infinity) < group.first.next_attempt_at ? before : own;
+    const said = before?.said ?? own.said;
+    found.set(name, { ...own, ...oldest, said, count, why: `${waiting(count)}: ${name}` });
   }
   // The trouble of an ordering key includes its first message.
   const heads = new Set(groups.map(({ first }) => first.waits_for));
@@ -110,8 +125,9 @@ export function waitingTroubles(groups: readonly Group[], around: Around): reado
 /** Returns null if there is nothing to say about these messages. */
 function troubleOf({ count, first }: Group, around: Around): Trouble | null {
   const own = causeOf(first, around);
+  if (own.is === "running") return retryInProgress({ count, first }, own, around);
   // A runner ends what has expired. Without one, nobody would say why these messages still wait.
-  const isLeft = own.is === "ended" && around.deliverer.is === "none";
+  const isLeft = own.is === "ended" && !isMissed(first) && around.deliverer.is === "none";
   const cause = causeOfAll(isLeft ? noRunner("", around) : own, { count, first }, around);
   const { said, then, remedies, named } = cause;
   const told = { why: `${waiting(count)}: ${named}`, said, then, remedies, count, cause, first };
@@ -136,16 +152,41 @@ function troubleOf({ count, first }: Group, around: Around): Trouble | null {
       return blocks;
     case "failing":
       return first.attempt >= MANY_FAILURES ? blocks : keeps;
+    case "unacknowledged":
+      if (first.attempt >= MANY_FAILURES) return blocks;
+      return cause.tone === "blocked" ? keeps : null;
+    case "ended":
+      return isMissed(first) ? blocks : null;
     case "due":
+    case "later":
       return cause.tone === "blocked" ? blocks : null;
     case "running":
-    case "ended":
-    case "unacknowledged":
-    case "later":
       return null;
     default:
       return cause.is satisfies never;
   }
+}
+
+/** Keeps a failing message on the list while its next attempt is running. */
+function retryInProgress({ count, first }: Group, running: Cause, around: Around): Trouble | null {
+  const isUrgent = first.attempt > MANY_FAILURES;
+  if (!isUrgent && (first.attempt === 1 || first.last_error === null)) return null;
+  const named = isUrgent
+    ? `retrying after ${MANY_FAILURES} or more attempts, to ${around.shown(first.deliver_to)}`
+    : "retrying after a failed attempt";
+  return trouble({
+    ...(isUrgent ? { weight: "messages" } : { weight: "kept", tone: "waits" }),
+    why: `${waiting(count)}: ${named}`,
+    said: first.last_error,
+    remedies: [showMessage(first, around)],
+    count,
+    cause: { ...running, tone: "blocked", named },
+    first,
+  });
+}
+
+function showMessage({ seq }: Explainable, { naming }: View): Remedy {
+  return inShell("See its attempts", commandFor("show", seq, naming));
 }
 
 /** Returns the cause of the first message in words that are true for the whole group. */
@@ -155,11 +196,25 @@ function causeOfAll(cause: Cause, { count, first }: Group, around: Around): Caus
       ...cause,
       then: `The oldest has been due for ${lasting(first.next_attempt_at, around)}.`,
     };
+  const to = around.shown(first.deliver_to);
+  const isShared = count > 1 && cause.remedies.some(({ verb }) => verb !== null);
+  const then = isShared
+    ? `First is message ${refOf(first.seq, around.naming)}. ${cause.then}`
+    : cause.then;
+  if (cause.is === "vanished") return { ...cause, then };
+  if (cause.is === "ended") return { ...cause, then, named: `${cause.why}, to ${to}` };
+  if (cause.is === "unacknowledged") {
+    const after = first.attempt >= MANY_FAILURES ? ` after ${MANY_FAILURES} or more attempts` : "";
+    const cancel = onMessage("Cancel it", "cancel", first.seq, around.naming);
+    const remedies = [showMessage(first, around), cancel];
+    return { ...cause, then, named: `not acknowledged by ${to}${after}`, remedies };
+  }
   if (cause.is !== "failing" || count === 1) return cause;
   const named =
     first.attempt >= MANY_FAILURES
-      ? `failed ${MANY_FAILURES} times or more, to ${around.shown(first.deliver_to)}`
+      ? `failed ${MANY_FAILURES} times or more, to ${to}`
       : "the last attempt failed";
+  if (first.next_attempt_at <= around.now) return { ...cause, named };
   return { ...cause, named, then: `One is sent again in ${ahead(first.next_attempt_at, around)}.` };
 }
 
@@ -188,6 +243,8 @@ export interface Deaths {
   readonly reason: string;
   readonly deliver_to: string;
   readonly count: number;
+  /** How many of them are past their expiry. */
+  readonly expired?: number;
 }
 
 /**
@@ -206,17 +263,15 @@ export function diedTrouble(
   const since = seenAt === null ? "1d" : inLocalTime(Math.ceil(seenAt), view);
   const when = seenAt === null ? "in the last day" : `since ${since}`;
   const terms = { status: "dead_letter", since };
-  // Without a source, `ls` and `status` take all of them.
-  const { source, flags } = view.naming;
-  const named = source ?? (isOnly ? null : "default");
-  const which = `${named === null ? "" : ` --source ${named}`}${flags}`;
+  const retry = deaths.some(({ expired = 0 }) => expired > 0) ? { ...terms, ...NEW_EXPIRY } : terms;
+  const which = sourceFlags(view.naming, isOnly);
   const look = `outbox ls${flagsOf(terms)}${which}`;
   return trouble({
     weight: "lost",
     tone: "lost",
     why: `${count} ${count === 1 ? "message" : "messages"} died ${when}: ${reasonsOf(deaths, view)}`,
     remedies: [
-      byFilter(count === 1 ? "Send it again" : "Send them again", "retry", terms, view.naming),
+      byFilter(count === 1 ? "Send it again" : "Send them again", "retry", retry, view.naming),
       inShell(count === 1 ? "Look at it" : "Look at them", look),
       inShell(count === 1 ? "Leave it dead" : "Leave them dead", `outbox status --seen${which}`),
     ],
@@ -274,6 +329,17 @@ export function idleHold(hold: Held, view: View): Trouble {
   const { why, said, then, remedies } = heldBy(hold, view);
   const told = { why: `New messages wait: ${why}`, said, then, remedies };
   return trouble({ ...told, weight: "kept", tone: "waits" });
+}
+
+/** For a cron job that has missed two runs while messages are scheduled, before any is due. */
+export function stoppedCronTrouble(gapS: number, view: View): Trouble {
+  return trouble({
+    weight: "stops",
+    tone: "lost",
+    why: "outbox run --once has stopped running",
+    then: `It ran about every ${shortDuration(Math.round(gapS / 60) * 60_000)}. Check your crontab or timer.`,
+    remedies: [printCronLine(view)],
+  });
 }
 
 /** The trouble for a clock that was set back. Due times from before are too late now. */

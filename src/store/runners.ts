@@ -1,4 +1,5 @@
 /** Tells from the records of runners who delivers now, and who did last. */
+import { CRON_TICK_S } from "../core/deliverer.ts";
 
 /**
  * The runners that have registered in a database. A killed runner stays registered. `standingOf` in
@@ -14,21 +15,8 @@ export interface Runners {
   readonly ended: (KnownRunner & { readonly ended_at: number }) | null;
   /** The runs of `run --once`. Null if none is recorded. */
   readonly once: {
-    /**
-     * The latest recorded run. A run that finds something to do is always recorded. Of the others,
-     * one in ten minutes is.
-     */
     readonly latest: KnownRunner;
-    /**
-     * When the latest run that found something to do began, epoch seconds. Null if none is
-     * recorded.
-     */
-    readonly claimed_at: number | null;
-    /**
-     * The median time between two recorded runs, in seconds; at least 60. Null if only one is
-     * recorded. Runs that find nothing to do are recorded only every ten minutes, which makes this
-     * longer.
-     */
+    /** The median time between two runs, in seconds; at least 60. Null if it is not known yet. */
     readonly gap_s: number | null;
   } | null;
 }
@@ -52,14 +40,11 @@ export interface KnownRunner {
 
 /** How many starts of `run --once` are kept: enough for a median time between them. */
 export const STARTS = 9;
-/** Cron starts nothing more often than once a minute. */
-const LEAST_GAP_S = 60;
 /** A `run` that gives signs of life is gone after this silence, in which it has missed two. */
 const SILENT_S = 90;
 
 export interface RunnerRow extends KnownRunner {
   readonly once: 0 | 1;
-  readonly claimed: 0 | 1;
   readonly ended_at: number | null;
   /** The latest sign of life of a `run`, if the engine records those. */
   readonly seen_at?: number | null;
@@ -85,7 +70,6 @@ export function runnersOf(rows: readonly RunnerRow[], now: number): Runners {
     .toSorted((one, other) => (one.ended_at ?? 0) - (other.ended_at ?? 0))
     .at(-1);
   const latest = starts.at(-1);
-  const claimed = starts.findLast((start) => start.claimed === 1);
   return {
     running: forever.filter(({ ended_at }) => ended_at === null).map(known),
     ended: ended?.ended_at == null ? null : { ...known(ended), ended_at: past(ended.ended_at) },
@@ -94,18 +78,18 @@ export function runnersOf(rows: readonly RunnerRow[], now: number): Runners {
         ? null
         : {
             latest: known(latest),
-            claimed_at: claimed === undefined ? null : past(claimed.since),
             gap_s: usualGapS(starts.slice(-STARTS).map(({ since }) => since)),
           },
   };
 }
 
-/** The median time between starts. One long pause or one start by hand does not change it. */
+/** The median time between starts. A long pause or a burst of manual runs does not change it. */
 function usualGapS(starts: readonly number[]): number | null {
   const gaps = starts
     .slice(1)
     .map((start, index) => Math.abs(start - (starts[index] ?? start)))
+    .filter((gap) => gap >= CRON_TICK_S / 2)
     .toSorted((one, other) => one - other);
-  const median = gaps[gaps.length >> 1];
-  return median === undefined ? null : Math.max(LEAST_GAP_S, median);
+  const median = gaps[(gaps.length - 1) >> 1];
+  return median === undefined ? null : Math.max(CRON_TICK_S, median);
 }

@@ -3,6 +3,7 @@
  * no index by kind, destination or key, because each delivery would pay for it. So the answers
  * read a limited number of rows, and say when they stopped early.
  */
+import type { Missed } from "../core/missed.ts";
 import type { Situation } from "../core/explain.ts";
 import type { Status } from "../core/lifecycle.ts";
 import type { ManyTerms, Tally } from "./operations.ts";
@@ -35,6 +36,8 @@ export interface Survey {
    * end, and is missing. Of `run --once`, only the latest starts are known.
    */
   shifts(): Promise<readonly Shift[]>;
+  /** Returns the expiries after `since` (epoch seconds) that need attention. */
+  missed(since: number): Promise<readonly Missed[]>;
   /** Counts the pending dispatches of a recent period by when they were enqueued, oldest first. */
   arrivals(period: {
     readonly spanS: number;

@@ -1,5 +1,6 @@
-/** Builds a survey from its parts. Only the page loads them. */
+/** Builds a survey from its parts. */
 import { shortReason } from "../core/lifecycle.ts";
+import { missedSince } from "./missed.ts";
 import type { DeadExample, Survey } from "./survey.ts";
 import { foresee } from "./survey_change.ts";
 import { counts, newer, search, topBelow } from "./survey_search.ts";
@@ -19,6 +20,7 @@ export function surveyOver(read: WithTables, reach = REACH): Survey {
     arrivals: (period) => read((tables) => arrivals(tables, period)),
     foresee: (terms, pause) => read((tables) => foresee(tables, terms, reach, pause)),
     deadExamples: () => read(deadExamples),
+    missed: (since) => read((tables) => missedSince(tables, since)),
     shifts: () =>
       read((tables) =>
         tables.all(

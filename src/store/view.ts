@@ -72,6 +72,8 @@ export interface GroupTerms {
   readonly faultyKinds: readonly string[];
   /** The kinds with their own route whose command exists. */
   readonly soundKinds: readonly string[];
+  /** The kinds that are left to other runners. */
+  readonly delegatedKinds?: readonly string[];
   /** Whether no command can start for all other kinds. */
   readonly isFallbackFaulty: boolean;
 }
@@ -249,6 +251,8 @@ export interface Deaths {
   readonly reason: string;
   readonly deliver_to: string;
   readonly count: number;
+  /** How many of them are past their expiry. */
+  readonly expired: number;
   /** The `seq` of the one that died last. */
   readonly seq: number;
   /** When that one died, epoch seconds. */

@@ -113,7 +113,8 @@ export class ChangePlans {
       try {
         if ((await this.run(part, say)) !== OK) isDone = false;
         // The command prints nothing.
-        else if (part.line.verb === "seen") say("the dead letters are marked as seen");
+        else if (part.line.verb === "seen")
+          say("expired messages and dead letters are marked as seen");
       } catch (error) {
         isDone = false;
         say(errorText(error));

@@ -16,8 +16,8 @@ const SCOPE = ["all", "to", "kind", "ordering-key"];
 
 /** What a request may say besides `source`. With `db` or `config` it could reach any file. */
 const TERMS: Readonly<Record<Verb, readonly string[]>> = {
-  retry: [...MESSAGES, "expires-in", "rate"],
-  cancel: MESSAGES,
+  retry: [...MESSAGES, "expires-in", "rate", "force"],
+  cancel: [...MESSAGES, "force"],
   purge: MESSAGES,
   hold: [...SCOPE, "for", "note"],
   resume: SCOPE,
@@ -54,7 +54,7 @@ export function readChangeRequest(query: URLSearchParams, all: readonly Source[]
   const terms = [...query].filter(([name]) => name !== "verb" && name !== "source");
   for (const [name, value] of terms) {
     if (!TERMS[verb].includes(name)) throw new OutboxError("usage", `${verb} takes no "${name}"`);
-    if ((value === "") !== (name === "all") || value.includes("\0"))
+    if ((value === "") !== (name === "all" || name === "force") || value.includes("\0"))
       throw new OutboxError("usage", `${name} cannot be "${value}"`);
   }
   const ids = query.getAll("id");

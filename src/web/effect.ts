@@ -7,12 +7,13 @@ import { changeOf as purge } from "../cli/commands/purge.ts";
 import { partsOf, plannedResume } from "../cli/commands/resume.ts";
 import { changeOf as retry } from "../cli/commands/retry.ts";
 import { clockAheadS } from "../cli/database_clock.ts";
-import { NEW_DEATH_S } from "../cli/facts.ts";
+import { NEW_DEATH_S, unseenMissed } from "../cli/facts.ts";
 import { type Filter, selectionIn, selectionToChange } from "../cli/filters.ts";
 import { hasScope, missingScope, scopeOf } from "../cli/hold_scope.ts";
 import { actorOf, type Io } from "../cli/io.ts";
 import { count as counted } from "../cli/output.ts";
 import { OutboxError } from "../core/errors.ts";
+import type { Missed } from "../core/missed.ts";
 import { readRef } from "../core/ref.ts";
 import { parseTime } from "../core/time.ts";
 import { countRefused } from "../store/operations.ts";
@@ -172,12 +173,21 @@ async function holdsIn(store: Store, scope: HoldScope | "all"): Promise<Set<stri
   return new Set(holds.map((hold) => JSON.stringify(hold)));
 }
 
+/** Returns the dead letters and expiries that `status --seen` would mark. */
+async function unseen(store: Store): Promise<Pick<Missed, "deliver_to" | "count" | "lastAt">[]> {
+  const dead = await store.newDeaths(NEW_DEATH_S);
+  return [
+    ...dead.map((each) => ({ ...each, lastAt: each.died_at })),
+    ...(await unseenMissed(store)),
+  ];
+}
+
 async function onDeaths(store: Store): Promise<Effect> {
   const counts = new Map<string, number>();
   let latest = 0;
-  for (const { deliver_to, count, died_at } of await store.newDeaths(NEW_DEATH_S)) {
+  for (const { deliver_to, count, lastAt } of await unseen(store)) {
     counts.set(deliver_to, (counts.get(deliver_to) ?? 0) + count);
-    latest = Math.max(latest, died_at);
+    latest = Math.max(latest, lastAt);
   }
   return {
     line: { verb: "seen", seq: null, flags: [] },
@@ -185,8 +195,7 @@ async function onDeaths(store: Store): Promise<Effect> {
     counts,
     refused: 0,
     notes: [],
-    isCurrent: async (later) =>
-      (await later.newDeaths(NEW_DEATH_S)).every(({ died_at }) => died_at <= latest),
+    isCurrent: async (later) => (await unseen(later)).every(({ lastAt }) => lastAt <= latest),
   };
 }
 

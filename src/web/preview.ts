@@ -20,8 +20,8 @@ const WORDS: Readonly<Record<Verb, { readonly done: string; readonly what: strin
   },
   resume: { done: "free to go on", what: "What waits for another reason keeps waiting." },
   seen: {
-    done: "left dead",
-    what: "A dead letter that was seen is no trouble any more. It can still be sent again.",
+    done: "marked as seen",
+    what: "Dead letters and expired messages stop needing attention. They can still be sent again.",
   },
 };
 

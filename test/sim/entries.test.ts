@@ -114,22 +114,20 @@ describe("run --once", () => {
     const since = place.clock.now() - 5 * MINUTE_S;
     expect((await asked(place)).once).toMatchObject({
       latest: { since, version: "1.0.0", path: "/bin" },
-      claimed_at: since,
       gap_s: 5 * MINUTE_S,
     });
   });
 
-  test("notes itself once in ten minutes where nothing is due, and writes nothing else", async () => {
+  test("notes itself every time when nothing is due, and writes nothing else", async () => {
     const place = world();
     await cron(place, { times: 1, everyS: MINUTE_S, work: true });
     const before = changes(place.db);
     await cron(place, { times: 59, everyS: MINUTE_S, work: false });
-    // The hour has 6 times ten minutes. In the first ten, the run with the message has its entry.
-    expect(changes(place.db) - before).toBe(5);
+    // Each run adds its entry. Once nine idle runs are recorded, it also removes the oldest.
+    expect(changes(place.db) - before).toBe(59 + 50);
     expect((await asked(place)).once).toMatchObject({
-      latest: { since: T0 + 50 * MINUTE_S },
-      claimed_at: T0,
-      gap_s: 10 * MINUTE_S,
+      latest: { since: T0 + 59 * MINUTE_S },
+      gap_s: MINUTE_S,
     });
   });
 
@@ -137,7 +135,7 @@ describe("run --once", () => {
     const place = world();
     await cron(place, { times: 1, everyS: MINUTE_S, work: true });
     await cron(place, { times: 100, everyS: 30 * MINUTE_S, work: false });
-    expect((await asked(place)).once).toMatchObject({ claimed_at: T0, gap_s: 30 * MINUTE_S });
+    expect((await asked(place)).once).toMatchObject({ gap_s: 30 * MINUTE_S });
     expect(place.db.query("SELECT 1 FROM dispatch_runners").all()).toHaveLength(10);
   });
 

@@ -45,8 +45,15 @@ test("what died in a time is told by reason and destination, what there is most 
   ] as const)
     await dies(to, outcome);
   expect(await store.newDeaths(DAY)).toEqual([
-    { reason: "rejected", deliver_to: "seat-1", count: 2, seq: expect.any(Number), died_at: at },
-    { reason: "max_attempts", deliver_to: "seat-2", count: 1, seq: 2, died_at: at },
+    {
+      reason: "rejected",
+      deliver_to: "seat-1",
+      count: 2,
+      expired: 0,
+      seq: expect.any(Number),
+      died_at: at,
+    },
+    { reason: "max_attempts", deliver_to: "seat-2", count: 1, expired: 0, seq: 2, died_at: at },
   ]);
   expect(await store.newDeaths(2 * DAY)).toMatchObject([{ count: 3 }, { count: 1 }]);
 });

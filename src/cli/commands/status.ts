@@ -4,12 +4,13 @@
  */
 import { shownDestination } from "../../core/destination.ts";
 import { flagsOf } from "../../core/remedies.ts";
+import { escapeControls } from "../../core/text.ts";
 import { needsPerson } from "../../core/troubles.ts";
 import type { Args } from "../args.ts";
 import { lenientSettings } from "../context.ts";
 import { exitCode, OK } from "../exit.ts";
 import { type Facts, gatherFacts, type SourceFacts } from "../facts.ts";
-import { isForProgram, printFigures } from "../figures.ts";
+import { hasLimitOrFile, isForProgram, printFigures, unreadableError } from "../figures.ts";
 import { type Io, StdoutClosed } from "../io.ts";
 import { existingTerms, withStore } from "../open_database.ts";
 import { statusScreen } from "../screens/status.ts";
@@ -17,40 +18,78 @@ import { sourcesOf } from "../sources.ts";
 
 export async function run(args: Args, io: Io): Promise<number> {
   if (args.on("seen")) return noteSeen(args, io);
-  if (!isForProgram(args)) return (await printStatus(args, io, "status")) ? exitCode("no") : OK;
-  if (!args.on("json")) return printFigures(args, io);
+  if (!isForProgram(args)) return verdictOf(await printStatus(args, io, "status"));
+  if (args.on("prometheus")) return printMetrics(args, io, "status");
+  if (hasLimitOrFile(args)) return printFigures(args, io);
   // Figures are more public than messages, so web addresses are shortened.
   const terms = { allowNetworkFs: args.on("allow-network-fs"), shown: shownDestination };
   const facts = await gatherFacts(args, io, terms);
+  if (args.on("check")) return check(facts, io);
   const bySource = new Map(facts.sources.map((each) => [each.source.name, each]));
-  return printFigures(args, io, (name) => jsonOf(facts, bySource.get(name)));
+  return printFigures(args, io, { extraKeys: (name) => jsonOf(facts, bySource.get(name)) });
 }
+
+function verdictOf({ isFresh, troubles }: Facts): number {
+  return isFresh || troubles.some(needsPerson) ? exitCode("no") : OK;
+}
+
+/** Prints one line for each problem. A database that cannot be read has its own exit code. */
+function check(facts: Facts, io: Io): number {
+  const [error] = facts.sources.flatMap((each) => each.error ?? []);
+  if (error !== undefined && facts.sources.length === 1) throw unreadableError(error);
+  const lines = [
+    ...facts.common.map(({ why }) => why),
+    ...facts.sources.flatMap(({ source, troubles }) =>
+      troubles.filter(needsPerson).map(({ why }) => `${source.name}: ${why}`),
+    ),
+  ];
+  print(lines.map((line) => `${escapeControls(line)}\n`).join(""), io);
+  if (facts.sources.length === 0) return exitCode("settings");
+  return error === undefined ? verdictOf(facts) : exitCode("io");
+}
+
+export async function printMetrics(args: Args, io: Io, name: Name): Promise<number> {
+  const { common, sources } = await factsFor(args, io, name);
+  const verdicts = new Map(
+    sources.map(({ source, troubles }) => [
+      source.name,
+      [...common, ...troubles].some(needsPerson),
+    ]),
+  );
+  return printFigures(args, io, { verdicts });
+}
+
+type Name = "status" | "stats";
 
 /** How long a locked source may keep a person waiting. */
 const BUSY_MS = 5_000;
 
-/** @returns whether a person is needed */
-export async function printStatus(args: Args, io: Io, name: "status" | "stats"): Promise<boolean> {
-  const facts = await gatherFacts(args, io, {
-    allowNetworkFs: name === "status" && args.on("allow-network-fs"),
-    busyMs: BUSY_MS,
-  });
+function factsFor(args: Args, io: Io, name: Name): Promise<Facts> {
+  const allowNetworkFs = name === "status" && args.on("allow-network-fs");
+  return gatherFacts(args, io, { allowNetworkFs, busyMs: BUSY_MS });
+}
+
+export async function printStatus(args: Args, io: Io, name: Name): Promise<Facts> {
+  const facts = await factsFor(args, io, name);
   const given = ["config", "db", "source"].flatMap((flag) => {
     const value = args.text(flag);
     return value === undefined ? [] : [[flag, value] as const];
   });
+  const command = `outbox ${name}${flagsOf(Object.fromEntries(given))}`;
+  print(statusScreen(facts, io.terminal(), command), io);
+  return facts;
+}
+
+function print(text: string, io: Io): void {
   try {
-    io.out(
-      statusScreen(facts, io.terminal(), `outbox ${name}${flagsOf(Object.fromEntries(given))}`),
-    );
+    io.out(text);
   } catch (error) {
     // A reader that stops early still gets the exit code.
     if (!(error instanceof StdoutClosed)) throw error;
   }
-  return facts.isFresh || facts.troubles.some(needsPerson);
 }
 
-/** Records in each source that a person knows of the deaths so far. */
+/** Records in each source that a person knows of the dead letters and expiries so far. */
 async function noteSeen(args: Args, io: Io): Promise<number> {
   const { settings } = await lenientSettings(args, io);
   for (const source of sourcesOf(args, io, settings))

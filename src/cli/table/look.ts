@@ -72,7 +72,7 @@ const FIGURES = {
     kind: "boolean",
     about: "In the text format of Prometheus, for node_exporter's textfile directory",
   },
-  check: { kind: "boolean", about: "Say only which limits are passed" },
+  check: { kind: "boolean", about: "Print only problems or exceeded limits" },
   "max-age": {
     kind: "string",
     value: "D",
@@ -102,7 +102,7 @@ const FILE = {
 
 const ABOUT_FIGURES = [
   "--prometheus FILE replaces the file in one step, with the figures of all databases that can be read; outbox_source_up is 0 for the others.",
-  "--check says nothing while no limit is passed, else one line for each, exit 1. Held messages are due too. Without a limit it takes --max-age 15m.",
+  "--check with limits prints one line for each exceeded limit and exits 1. Held messages count as due.",
 ];
 
 const status: CommandSpec = {
@@ -114,12 +114,13 @@ const status: CommandSpec = {
     "Of every database in the settings, unless one is named. Exit 1: somebody has to do something.",
     "With --json, one object for each database, the exit code is 0 then too, and needs_person says it. A database that cannot be read is left out and told, exit 74.",
     ...ABOUT_FIGURES,
+    "--check without limits prints one line for each problem that needs attention and exits 1. The metric outbox_needs_attention has the same verdict.",
   ],
   words: [FILE],
   flags: {
     seen: {
       kind: "boolean",
-      about: "Note that the deaths so far are known: ask for nobody because of them",
+      about: "Mark the current dead letters and expiries as seen",
     },
     ...JSON_FLAG,
     ...FIGURES,
@@ -129,7 +130,7 @@ const status: CommandSpec = {
   examples: [
     { line: "outbox status", about: "The first command when something does not arrive" },
     {
-      line: "outbox status --check --max-age 1h --max-dead 0",
+      line: "outbox status --check",
       about: "For cron: silent as long as all is well",
     },
   ],
@@ -142,7 +143,11 @@ const stats: CommandSpec = {
   group: "Old names",
   summary: "Print what status prints, for scripts that know this name",
   usage: "stats [--json | --prometheus [FILE] | --check [limits]]",
-  about: ["Alone it prints what status prints, and exits 0.", ...ABOUT_FIGURES],
+  about: [
+    "Alone it prints what status prints, and exits 0 unless a database cannot be read.",
+    ...ABOUT_FIGURES,
+    "--check without limits uses --max-age 15m.",
+  ],
   words: [FILE],
   flags: { ...JSON_FLAG, ...FIGURES },
   excludes: [["json", "prometheus", "check"]],

@@ -18,11 +18,12 @@ export function deadLetters(db: Queries): Promise<DeadLetters[]> {
 /** Takes one reason at a time, because grouping by one text is quicker than by two. */
 export function newDeaths(db: Queries, withinS: number): Promise<Deaths[]> {
   return db.all(
-    `SELECT split_part(code, '.', 3) AS reason, deliver_to, count, seq, died_at
+    `SELECT split_part(code, '.', 3) AS reason, deliver_to, count, expired, seq, died_at
      FROM (
        SELECT reason AS code FROM outbox.dispatch_totals WHERE name = 'dead' AND n > 0) reasons
      CROSS JOIN LATERAL (
-       SELECT to_key, count(*) AS count, max(updated_at) AS died_at
+       SELECT to_key, count(*) AS count, max(updated_at) AS died_at,
+         count(*) FILTER (WHERE expires_at <= (SELECT outbox.clock())) AS expired
        FROM outbox.dispatch_outbox
        WHERE status = 'dead_letter' AND reason_code = code AND updated_at > (
          SELECT greatest(now - $withinS::float8, outbox.seen_until(now)) FROM outbox.clock() now)

@@ -40,7 +40,7 @@ export function forReaders(client: Client, { entropy }: StoreDeps): ForReaders {
 
 async function runners(db: Queries): Promise<Runners> {
   const rows = await db.all<RunnerRow>(
-    `SELECT holder, once, since, claimed, ended_at, version, path,
+    `SELECT holder, once, since, ended_at, version, path,
        CASE WHEN once = 0 AND ended_at IS NULL THEN seen_at END AS seen_at
      FROM outbox.dispatch_runners ORDER BY id`,
   );

@@ -1,5 +1,7 @@
 /** The part of the store for runners, over PostgreSQL. */
+import type { Entering } from "../delivery.ts";
 import type { StoreDeps } from "../entry.ts";
+import { STARTS } from "../runners.ts";
 import { WEEK_S } from "../samples.ts";
 import type { ForRunners } from "../store.ts";
 import type { Client } from "./client.ts";
@@ -30,6 +32,8 @@ export function forRunners(db: Client, { clock, entropy }: StoreDeps): ForRunner
       passedMs = clock.monotonicMs();
       const passed = await unlessLocked(db, terms.settle, () => claimant.settleAndClaim(terms));
       retention.noteTaken(passed.taken.length);
+      if (terms.enter?.once === true && passed.taken.length === 0 && !passed.outdated)
+        await recordIdleRun(db, terms.holder, terms.enter);
       return passed;
     },
     enqueueClaimed: async (request, terms) => {
@@ -60,6 +64,26 @@ export function forRunners(db: Client, { clock, entropy }: StoreDeps): ForRunner
     endNotice: (topic) => endNotice(db, topic),
     noticeTopics: (prefix) => noticeTopics(db, prefix),
   };
+}
+
+/** Records a `run --once` that found nothing due. `enter_runner` records only one in ten minutes. */
+async function recordIdleRun(
+  db: Queries,
+  holder: string,
+  { version, path }: Entering,
+): Promise<void> {
+  await db.run(
+    `WITH added AS (
+       INSERT INTO outbox.dispatch_runners (holder, once, since, seen_at, version, path)
+       SELECT $holder::text, 1, now, now, $version::text, $path::text FROM outbox.clock() now
+       ON CONFLICT (holder) DO NOTHING RETURNING id)
+     DELETE FROM outbox.dispatch_runners WHERE id IN (
+       SELECT id FROM outbox.dispatch_runners
+       WHERE once = 1 AND claimed = 0 AND EXISTS (SELECT FROM added) AND id NOT IN (
+         SELECT id FROM outbox.dispatch_runners WHERE once = 1 ORDER BY id DESC LIMIT ${STARTS - 1})
+       FOR UPDATE SKIP LOCKED)`,
+    { holder, version, path },
+  );
 }
 
 /** Records the end of a `run`, and deletes the records of those that ended before. */

@@ -6,6 +6,7 @@ import { PACED_S } from "../../core/cause_of.ts";
 import type { Explainable, Situation } from "../../core/explain.ts";
 import { MANY_FAILURES } from "../../core/troubles.ts";
 import { EXPLAINABLE } from "../columns.ts";
+import { MISSED } from "../missed.ts";
 import {
   awaitedBy,
   type Group,
@@ -44,22 +45,29 @@ const PLACED = `SELECT seq, status, kind, to_key, ordering_key, holder, attempt,
 const NAMED = `SELECT seq, ordering_key, next_attempt_at, updated_at, attempt,
     status = 'pending' AND held_by IS NULL AS may_follow,
     CASE
-      WHEN status = 'delivering' THEN concat('running ', next_attempt_at > $now::float8, holder)
-      WHEN expires_at <= $now::float8 THEN 'late'
-      WHEN attempt >= max_attempts THEN 'spent'
+      WHEN status = 'delivering' THEN concat('running ', next_attempt_at > $now::float8, holder,
+        CASE WHEN attempt > ${MANY_FAILURES} THEN ' ' || to_key
+          ELSE (attempt > 1 AND last_error IS NOT NULL)::text END)
+      WHEN expires_at <= $now::float8 THEN concat('late ', CASE WHEN ${MISSED} THEN to_key END)
+      WHEN attempt >= max_attempts
+        THEN concat('spent ', next_attempt_at > $now::float8, attempt >= ${MANY_FAILURES}, to_key)
       WHEN kind IN (SELECT unnest($faultyKinds::text[]))
-        OR ($isFallbackFaulty::boolean AND kind NOT IN (SELECT unnest($soundKinds::text[])))
+        OR ($isFallbackFaulty::boolean
+          AND kind NOT IN (SELECT unnest($soundKinds::text[] || $delegatedKinds::text[])))
         THEN 'command ' || kind
       ELSE 'held ' || held_by
     END AS strong,
     CASE
       WHEN open_until IS NOT NULL AND next_attempt_at <= greatest(open_until, $now::float8)
         THEN 'destination ' || to_key
-      WHEN next_attempt_at <= $now::float8
-        THEN CASE WHEN is_paced THEN 'paced ' || to_key ELSE 'due' END
-      WHEN reason_code = 'dispatch.pending.retry_backoff'
-        THEN CASE WHEN attempt >= ${MANY_FAILURES} THEN 'failing ' || to_key ELSE 'failed' END
-      WHEN reason_code = 'dispatch.delivered.transport_ok' THEN 'sent'
+      WHEN reason_code IN ('dispatch.pending.retry_backoff', 'dispatch.delivered.transport_ok')
+        THEN concat('tried ', reason_code, next_attempt_at > $now::float8, CASE
+          WHEN attempt >= ${MANY_FAILURES} OR (last_error IS NULL AND next_attempt_at >= expires_at)
+            THEN concat(attempt >= ${MANY_FAILURES}, to_key) END)
+      WHEN next_attempt_at <= $now::float8 AND is_paced THEN 'paced ' || to_key
+      WHEN kind = ANY ($delegatedKinds::text[])
+        THEN concat('command ', next_attempt_at > $now::float8, ' ', kind)
+      WHEN next_attempt_at <= $now::float8 THEN 'due'
       WHEN reason_code = 'dispatch.pending.config_fault' THEN concat('fault ', last_error)
       ELSE 'later'
     END AS weak
@@ -90,9 +98,10 @@ export async function waitingGroups(db: Queries, terms: GroupTerms): Promise<Wai
        count(*) FILTER (WHERE updated_at > $now::float8) AS ahead,
        (min(ARRAY[follows::integer, next_attempt_at, seq]))[3] AS seq
      FROM shared GROUP BY name
-     ORDER BY name LIKE 'key %' AND max(first_attempt) >= ${MANY_FAILURES} DESC, count DESC, name
+     ORDER BY name LIKE 'key %' AND max(first_attempt) >= ${MANY_FAILURES} DESC,
+       split_part(name, ' ', 1) IN ('key', 'paced'), count DESC, name
      LIMIT ${MOST_GROUPS}`,
-    { ...terms, now: await db.now() },
+    { delegatedKinds: [], ...terms, now: await db.now() },
   );
   const seqs = groups.map(({ seq }) => seq);
   return withFirsts(groups, await rowsOf(db, seqs));

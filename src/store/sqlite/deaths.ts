@@ -4,12 +4,13 @@ import type { Deaths } from "../view.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
 /** Returns the dead letters that died after `since` (epoch seconds) and that no person has seen. */
-export function newDeaths(db: Handle, since: number): Deaths[] {
+export function newDeaths(db: Handle, since: number, now: number): Deaths[] {
   return statement<Deaths>(
     db,
     `WITH unseen (since) AS (
        SELECT max($since, coalesce((SELECT seen_until FROM main.dispatch_figures), $since)))
-     SELECT reason_code AS reason, deliver_to, count(*) AS count, seq, max(updated_at) AS died_at
+     SELECT reason_code AS reason, deliver_to, count(*) AS count, seq, max(updated_at) AS died_at,
+       count(*) FILTER (WHERE expires_at <= $now) AS expired
      FROM main.dispatch_outbox INDEXED BY dispatch_dead_to
      WHERE status = 'dead_letter' AND updated_at > (SELECT since FROM unseen)
        AND reason_code IN (
@@ -20,7 +21,7 @@ export function newDeaths(db: Handle, since: number): Deaths[] {
      GROUP BY reason_code, deliver_to
      ORDER BY count DESC, died_at DESC`,
   )
-    .all({ since })
+    .all({ since, now })
     .map((deaths) => ({ ...deaths, reason: shortReason(deaths.reason) }));
 }
 

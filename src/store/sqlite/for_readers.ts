@@ -52,7 +52,7 @@ export function forReaders(
     failing: () => read(() => failing(db)),
     runners: () => read(() => runners(db, clock.now())),
     samples: () => read(() => samples(db, clock.now())),
-    newDeaths: (withinS) => read(() => newDeaths(db, clock.now() - withinS)),
+    newDeaths: (withinS) => read(() => newDeaths(db, clock.now() - withinS, clock.now())),
     survey: async (reach) => (await import("./survey.ts")).survey(db, clock, read, reach),
   };
 }

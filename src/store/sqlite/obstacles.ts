@@ -6,6 +6,7 @@ import { PACED_S } from "../../core/cause_of.ts";
 import type { Explainable, Situation } from "../../core/explain.ts";
 import { MANY_FAILURES } from "../../core/troubles.ts";
 import { EXPLAINABLE } from "../columns.ts";
+import { MISSED } from "../missed.ts";
 import {
   awaitedBy,
   type Group,
@@ -42,20 +43,24 @@ const PLACED = `SELECT o.*,
 const SORTED = `SELECT seq, next_attempt_at, updated_at, attempt,
     CASE WHEN status = 'pending' AND held_by IS NULL THEN waits_for END AS first,
     CASE
-      WHEN status = 'delivering' THEN json_array('running', holder, next_attempt_at > $now)
-      WHEN expires_at <= $now THEN '["late"]'
-      WHEN attempt >= max_attempts THEN '["spent"]'
+      WHEN status = 'delivering' THEN json_array('running', holder, next_attempt_at > $now,
+        iif(attempt > ${MANY_FAILURES}, deliver_to, attempt > 1 AND last_error IS NOT NULL))
+      WHEN expires_at <= $now THEN json_array('late', iif(${MISSED}, deliver_to, NULL))
+      WHEN attempt >= max_attempts
+        THEN json_array('spent', next_attempt_at > $now, attempt >= ${MANY_FAILURES}, deliver_to)
       WHEN kind IN faulty OR ($is_fallback_faulty AND kind NOT IN routed)
         THEN json_array('command', kind)
       WHEN held_by IS NOT NULL THEN json_array('held', held_by)
       WHEN waits_for IS NOT NULL THEN json_array('key', waits_for)
       WHEN next_attempt_at <= max(open_until, $now) THEN json_array('destination', deliver_to)
+      WHEN reason_code IN ('dispatch.pending.retry_backoff', 'dispatch.delivered.transport_ok')
+        THEN json_array('tried', reason_code, next_attempt_at > $now,
+          iif(attempt >= ${MANY_FAILURES} OR (last_error IS NULL AND next_attempt_at >= expires_at),
+            json_array(attempt >= ${MANY_FAILURES}, deliver_to), NULL))
       WHEN next_attempt_at <= $now AND paced_until > $now - ${PACED_S}
         THEN json_array('paced', deliver_to)
+      WHEN kind IN delegated THEN json_array('command', kind, next_attempt_at > $now)
       WHEN next_attempt_at <= $now THEN '["due"]'
-      WHEN reason_code = 'dispatch.pending.retry_backoff'
-        THEN iif(attempt >= ${MANY_FAILURES}, json_array('failing', deliver_to), '["failed"]')
-      WHEN reason_code = 'dispatch.delivered.transport_ok' THEN '["sent"]'
       WHEN reason_code = 'dispatch.pending.config_fault' THEN json_array('fault', last_error)
       ELSE '["later"]'
     END AS name
@@ -72,23 +77,26 @@ const SHARED = `SELECT s.seq, s.next_attempt_at, s.updated_at, s.first IS NOT NU
 /** @param now epoch seconds */
 export function waitingGroups(
   db: Handle,
-  { faultyKinds, soundKinds, isFallbackFaulty }: GroupTerms,
+  { faultyKinds, soundKinds, delegatedKinds = [], isFallbackFaulty }: GroupTerms,
   now: number,
 ): WaitingGroup[] {
   const groups = statement<Group>(
     db,
     `WITH faulty AS MATERIALIZED (SELECT value FROM json_each($faulty)),
        routed AS MATERIALIZED (SELECT value FROM json_each($routed)),
+       delegated AS MATERIALIZED (SELECT value FROM json_each($delegated)),
        placed AS (${PLACED}), sorted AS MATERIALIZED (${SORTED}), shared AS (${SHARED})
      SELECT count(*) AS count, sum(next_attempt_at <= $now) AS due, sum(updated_at > $now) AS ahead,
        seq, min(next_attempt_at + 1e12 * follows)
      FROM shared GROUP BY name
-     ORDER BY name LIKE '["key"%' AND first_attempt >= ${MANY_FAILURES} DESC, count(*) DESC
+     ORDER BY name LIKE '["key"%' AND first_attempt >= ${MANY_FAILURES} DESC,
+       name ->> 0 IN ('key', 'paced'), count(*) DESC
      LIMIT ${MOST_GROUPS}`,
   ).all({
     now,
     faulty: JSON.stringify(faultyKinds),
-    routed: JSON.stringify([...faultyKinds, ...soundKinds]),
+    routed: JSON.stringify([...faultyKinds, ...soundKinds, ...delegatedKinds]),
+    delegated: JSON.stringify(delegatedKinds),
     is_fallback_faulty: isFallbackFaulty ? 1 : 0,
   });
   const rows = rowsOf(

@@ -9,11 +9,6 @@ import { WEEK_S } from "../samples.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
 /**
- * A `run --once` that finds nothing due is recorded only if none was recorded within this time.
- * That is ten minutes, less 30 s because cron may start it a few seconds early.
- */
-const QUIET_S = 570;
-/**
  * How many `run` are kept. Those of other hosts and containers may be dead, and nobody can see it.
  */
 const RUNNERS = 64;
@@ -62,10 +57,7 @@ function noteOnce(
   const { changes } = statement(
     db,
     `INSERT INTO main.dispatch_runners (holder, once, since, claimed, version, path)
-     SELECT $holder, 1, $now, $claimed, $version, $path
-     WHERE $claimed = 1 OR NOT EXISTS (
-       SELECT 1 FROM main.dispatch_runners
-       WHERE once = 1 AND abs(since - $now) < ${QUIET_S})
+     VALUES ($holder, 1, $now, $claimed, $version, $path)
      ON CONFLICT (holder) DO UPDATE SET claimed = 1 WHERE excluded.claimed > claimed`,
   ).run({ ...run });
   if (changes === 0) return;
@@ -97,7 +89,7 @@ export function leave(db: Handle, holder: string, now: number): void {
 export function runners(db: Handle, now: number): Runners {
   const rows = statement<RunnerRow>(
     db,
-    `SELECT holder, once, since, claimed, ended_at, version, path
+    `SELECT holder, once, since, ended_at, version, path
      FROM main.dispatch_runners ORDER BY id`,
   ).all({});
   return runnersOf(rows, now);

@@ -24,7 +24,7 @@ export function troublesOf({ troubles, sources }: Facts): readonly Shape.Trouble
 }
 
 export function shownTrouble(
-  { tone, why, then, said, remedies }: Trouble,
+  { tone, why, then, said, remedies, count }: Trouble,
   scope: Shape.Terms = {},
 ): Shape.Trouble {
   return {
@@ -34,8 +34,8 @@ export function shownTrouble(
     said: shownError(said),
     look: null,
     remedies: remedies
-      // The trouble itself is the link to that list.
-      .filter(({ command }) => !command.startsWith("outbox ls "))
+      // A trouble that counts its messages is itself the link to that list.
+      .filter(({ command }) => count === 0 || !command.startsWith("outbox ls "))
       .map((remedy) => shownRemedy(remedy, scope)),
   };
 }
@@ -71,14 +71,14 @@ function within(scope: Shape.Terms, terms: Shape.Terms): Shape.Terms {
  */
 function lookOf(trouble: Trouble, { naming }: Source, isOneGroup: boolean): Shape.Terms | null {
   const { cause, first, count, remedies } = trouble;
-  const { all: _, ...filter } = remedies[0]?.terms ?? {};
+  const { all: _, "expires-in": _expiry, ...filter } = remedies[0]?.terms ?? {};
   if (cause === null || first === null) return count === 0 ? null : filter;
   if (cause.is === "key") return { id: refOf(first.waits_for ?? first.seq, naming) };
   if (count === 1) return { id: refOf(first.seq, naming) };
   const { status, kind, deliver_to: to } = first;
   if (cause.is === "held") return { ...filter, status };
   if (cause.is === "no command" && isOneGroup) return { kind, status };
-  if (cause.is === "destination") return { to, status };
+  if (cause.is === "destination" || cause.is === "unacknowledged") return { to, status };
   if (cause.is !== "failing") return { status };
   return { ...(first.attempt >= MANY_FAILURES && { to }), status, reason: "retry_backoff" };
 }

@@ -140,8 +140,8 @@ forEachEngine((open) => {
       { reason: "max_attempts", count: 1, newest: T0 },
     ]);
     expect(await store.newDeaths(30)).toEqual([
-      { reason: "rejected", deliver_to: "a", count: 2, seq: 3, died_at: T0 + 20 },
-      { reason: "rejected", deliver_to: "b", count: 1, seq: 4, died_at: T0 + 30 },
+      { reason: "rejected", deliver_to: "a", count: 2, expired: 0, seq: 3, died_at: T0 + 20 },
+      { reason: "rejected", deliver_to: "b", count: 1, expired: 0, seq: 4, died_at: T0 + 30 },
     ]);
     expect(await store.deathsSeenAt()).toBeNull();
     await store.seeDeaths();

@@ -30,7 +30,7 @@ forEachEngine((open) => {
     expect((await world.store.runners()).running).toMatchObject([{ holder: "b" }]);
   });
 
-  test("idle single runs are noted every ten minutes; the last busy one stays", async () => {
+  test("every idle single run is recorded; the last busy one stays", async () => {
     await using world = await open();
     await world.enter();
     await world.settle(only(await world.claim({}, { holder: "busy", enter: ONCE })));
@@ -38,8 +38,8 @@ forEachEngine((open) => {
       await world.pass(300);
       await world.claim({}, { holder: `idle ${run}`, enter: ONCE });
     }
-    const latest = { holder: "idle 22", since: T0 + 6_600, version: "1.2.3", path: "/bin" };
-    expect((await world.store.runners()).once).toEqual({ latest, claimed_at: T0, gap_s: 600 });
+    const latest = { holder: "idle 23", since: T0 + 6_900, version: "1.2.3", path: "/bin" };
+    expect((await world.store.runners()).once).toEqual({ latest, gap_s: 300 });
     expect(await world.count("dispatch_runners")).toBe(10);
   });
 });

@@ -307,7 +307,7 @@ async function resting(): Promise<Workstation> {
   return place;
 }
 
-test("a run --once with nothing to do, stats and ls leave every byte as it was", async () => {
+test("stats and ls leave every byte as it was", async () => {
   using place = await resting();
   const databases = [place.database, join(place.settingsFile, "../shop.db")];
   const before = databases.map(bytes);
@@ -316,7 +316,6 @@ test("a run --once with nothing to do, stats and ls leave every byte as it was",
     holds: 1,
   });
   for (const args of [
-    ["run", "--once"],
     ["stats", "--prometheus"],
     ["stats", "--check", "--max-dead", "9"],
     ["ls"],

@@ -18,7 +18,7 @@ import { shortReason } from "./lifecycle.ts";
 import { isTimeout } from "./move.ts";
 import { refOf } from "./ref.ts";
 import { inShell, NEW_EXPIRY, runnerFlags, onMessage, type Remedy, sendAgain } from "./remedies.ts";
-import { firstLine } from "./text.ts";
+import { errorLine } from "./error_line.ts";
 
 /** Returns why the message waits, or that its command is running. */
 export function causeOf(row: Explainable, around: Around): Cause {
@@ -53,7 +53,7 @@ export function causeOf(row: Explainable, around: Around): Cause {
     const usual = ifDue ?? around.faultOf(row.kind);
     if (usual !== null) return usual;
     const isFault = reason === "config_fault" && row.last_error !== null;
-    const why = isFault ? firstLine(row.last_error) : `due in ${dueIn}`;
+    const why = isFault ? errorLine(row.last_error) : `due in ${dueIn}`;
     return cause({ is: "later", tone: isFault ? "blocked" : "waits", why, remedies: [sendNow] });
   }
   const failed = `failed ${row.attempt} of ${row.max_attempts} times`;
@@ -88,7 +88,7 @@ function changeCommand(error: string | null, { configFlag }: View): readonly Rem
   // As shells and `env` say it: `sh: 1: /opt/notify: not found`.
   const isMissing =
     /^\S*(?:sh|env): .*: (?:command not found|not found|No such file or directory)$/;
-  return isMissing.test(firstLine(error ?? "")) ? [inShell("Correct the command", edit)] : [];
+  return isMissing.test(errorLine(error ?? "")) ? [inShell("Correct the command", edit)] : [];
 }
 
 /** Whether a message expires before it can be sent again. Its due time is then its expiry. */

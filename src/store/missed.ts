@@ -34,7 +34,7 @@ export async function missedSince(db: Reader, since: number): Promise<Missed[]> 
      FROM (
        SELECT seq, id, kind, deliver_to, attempt, expires_at, updated_at
        FROM ${db.by("dispatch_finished")}
-       WHERE ${FINISHED} AND status = 'expired' AND updated_at > $since
+       WHERE ${FINISHED} AND status = 'expired' AND updated_at > CAST($since AS double precision)
          AND reason_code = 'dispatch.expired.deadline' AND ${MISSED}
        ORDER BY updated_at DESC LIMIT ${MAX_EXPIRIES}) o`,
     { since },
@@ -50,7 +50,7 @@ export async function missedSince(db: Reader, since: number): Promise<Missed[]> 
   );
   for (const [at, group] of groups.slice(0, MAX_LISTED).entries()) {
     const [error] = await db.all<Pick<Dispatch, "last_error">>(
-      `SELECT last_error FROM ${db.by(null)} WHERE seq = $seq`,
+      `SELECT last_error FROM ${db.by(null)} WHERE seq = CAST($seq AS bigint)`,
       { seq: group.seq },
     );
     groups[at] = { ...group, ...error };
@@ -70,7 +70,7 @@ function latestDeliveries(db: Reader, since: number): Promise<Ended[]> {
     `SELECT kind, deliver_to, max(seq) AS seq, max(updated_at) AS updated_at
      FROM (
        SELECT seq, kind, deliver_to, updated_at FROM ${db.by("dispatch_finished")}
-       WHERE ${FINISHED} AND status = '${status}' AND updated_at >= $since
+       WHERE ${FINISHED} AND status = '${status}' AND updated_at >= CAST($since AS double precision)
        ORDER BY updated_at DESC LIMIT ${MAX_DELIVERIES}) recent
      GROUP BY kind, deliver_to`;
   return db.all(`${latest("delivered")} UNION ALL ${latest("acked")}`, { since });

@@ -12,14 +12,16 @@ export type Listed = Omit<Dispatch, "payload" | "ack_token" | "lock_token">;
  * values if it has one of them.
  */
 export interface Selection {
-  /** `expired` includes dispatches that an operator cancelled. `cancelled` selects only those. */
-  readonly status?: readonly (Status | "cancelled")[];
+  /** `expired` includes `cancelled` and `replaced` dispatches, which can also be selected alone. */
+  readonly status?: readonly (Status | "cancelled" | "replaced")[];
   readonly kind?: readonly string[];
   readonly to?: readonly string[];
   readonly dedupKey?: readonly string[];
   readonly orderingKey?: readonly string[];
   /** The last word of the latest reason, such as `max_attempts`. */
   readonly reason?: readonly string[];
+  /** Leaves out dispatches whose latest reason ends in one of these words. */
+  readonly exceptReason?: readonly string[];
   /** The latest transition was at this time or later, epoch seconds. */
   readonly since?: number;
   /** The latest transition was before this time, epoch seconds. */

@@ -78,7 +78,7 @@ async function onMessage(store: Store, change: Change, asked: Asked): Promise<Ef
     changes,
     counts: new Map(changes ? [[row.deliver_to, 1]] : []),
     refused: changes ? 0 : 1,
-    notes: changes ? [] : [`cannot ${verb} ${id}: ${refusalOf(result, change)}`],
+    notes: changes ? [] : [`cannot ${verb} ${id}: ${refusalOf(result, change, await store.now())}`],
     isCurrent: async (later) => {
       const now = (await later.find({ seq: row.seq }))?.row;
       if (now?.id !== row.id || now.status !== row.status) return false;

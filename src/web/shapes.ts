@@ -123,7 +123,7 @@ export interface Dead {
 export interface Row {
   /** `417` or `shop:417`. */
   readonly ref: string;
-  /** As `ls` prints it: pending, delivering, delivered, acked, dead_letter, expired, cancelled. */
+  /** As `ls` prints it: the stored status, or cancelled or replaced. */
   readonly status: string;
   readonly tone: Tone;
   readonly kind: string;

@@ -315,11 +315,7 @@ test("stats and ls leave every byte as it was", async () => {
     status: { pending: 3, delivered: 1 },
     holds: 1,
   });
-  for (const args of [
-    ["stats", "--prometheus"],
-    ["stats", "--check", "--max-dead", "9"],
-    ["ls"],
-  ]) {
+  for (const args of [["stats", "--prometheus"], ["stats", "--check", "--max-dead", "9"], ["ls"]]) {
     await place.start(args);
     expect([args, databases.map(bytes)]).toEqual([args, before]);
   }

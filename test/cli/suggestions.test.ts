@@ -23,7 +23,10 @@ function type(place: Workstation, line: string): Promise<Result> {
 }
 
 const SCREENS = [
-  ...["no-command", "circuit", "key", "held", "dead", "typo"].map((name) => [`status-${name}`, "status"]),
+  ...["no-command", "circuit", "key", "held", "dead", "typo"].map((name) => [
+    `status-${name}`,
+    "status",
+  ]),
   ["ls-no-runner", "ls"],
   ["ls-empty", "ls"],
   ["ls-no-match", "ls --to seat5"],

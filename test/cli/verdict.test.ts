@@ -135,24 +135,32 @@ forEachEngine((open) => {
     await desk.status(0);
   });
 
-  scenario("a newer message that arrives between failure and expiry clears it", async (desk, world) => {
-    await world.enter(PING);
-    await desk.tick(0, REFUSED);
-    await world.enter(PING);
-    await desk.tick(1);
-    await desk.tick(60);
-    expect((await world.row(1)).status).toBe("expired");
-    await desk.status(0);
-  });
+  scenario(
+    "a newer message that arrives between failure and expiry clears it",
+    async (desk, world) => {
+      await world.enter(PING);
+      await desk.tick(0, REFUSED);
+      await world.enter(PING);
+      await desk.tick(1);
+      await desk.tick(60);
+      expect((await world.row(1)).status).toBe("expired");
+      await desk.status(0);
+    },
+  );
 
-  scenario("expiries to many destinations are listed in part and all counted", async (desk, world) => {
-    await world.enterAll(Array.from({ length: 13 }, (_, at) => ({ ...PING, deliver_to: `s${at}` })));
-    await desk.tick(60);
-    const screen = await desk.status(1);
-    expect(screen.match(/outbox retry/g)).toHaveLength(10);
-    expect(screen).toContain("3 more");
-    await desk.paste(screen, "ls");
-  });
+  scenario(
+    "expiries to many destinations are listed in part and all counted",
+    async (desk, world) => {
+      await world.enterAll(
+        Array.from({ length: 13 }, (_, at) => ({ ...PING, deliver_to: `s${at}` })),
+      );
+      await desk.tick(60);
+      const screen = await desk.status(1);
+      expect(screen.match(/outbox retry/g)).toHaveLength(10);
+      expect(screen).toContain("3 more");
+      await desk.paste(screen, "ls");
+    },
+  );
 
   scenario("the retry suggested for a dead letter works after its expiry", async (desk, world) => {
     await world.enter({ ...PING, max_attempts: 1 });
@@ -191,7 +199,8 @@ forEachEngine((open) => {
   for (const outcome of [OK, REFUSED])
     scenario(`four ${outcome.kind} attempts without an ack need attention`, async (desk, world) => {
       await world.enter({ ack_required: true });
-      const waitS = async (): Promise<number> => (await world.row(1)).next_attempt_at - world.now + 1;
+      const waitS = async (): Promise<number> =>
+        (await world.row(1)).next_attempt_at - world.now + 1;
       for (let run = 0; run < 3; run++) await desk.tick(await waitS(), outcome);
       await desk.status(0);
       await world.enter({ ack_required: true, deliver_to: "seat-2" });

@@ -92,7 +92,7 @@ const SHARED = ["running", "no command", "held", "destination", "no runner"];
 
 /**
  * Counts what each message waits for, one by one. A message behind another of its key gets the
- * reason of the first, if SHARED has that reason.
+ * reason of the first, if SHARED has that reason and the first is not waiting for a retry.
  */
 async function countedOneByOne(store: Store): Promise<Readonly<Record<string, number>>> {
   const selection = { status: ["pending", "delivering"] } as const;
@@ -102,7 +102,8 @@ async function countedOneByOne(store: Store): Promise<Readonly<Record<string, nu
     const own = causeOf(row, around);
     const first = own.is === "key" ? around.firsts.get(row.waits_for ?? 0) : undefined;
     const its = first === undefined ? own : causeOf(first, around);
-    return nameOf(SHARED.includes(its.is) ? its : own);
+    const isRetry = its.is === "no runner" && first?.attempt !== 0;
+    return nameOf(SHARED.includes(its.is) && !isRetry ? its : own);
   });
   return Object.fromEntries([...Map.groupBy(names, (name) => name)].map(([k, v]) => [k, v.length]));
 }

@@ -57,7 +57,7 @@ test.each([
   ["verb=purge&all", "3 messages would be deleted for good"],
   ["verb=hold&to=bad&for=1h&note=--db", "Future messages would be held"],
   ["verb=resume&to=me", "1 message would be free to go on"],
-  ["verb=seen", "2 messages would be left dead"],
+  ["verb=seen", "2 messages would be marked as seen"],
 ])("%s does what its command does on a copy", async (query, title) => {
   using host = prepared();
   using copy = prepared();

@@ -5,7 +5,8 @@
 import { lasting } from "../../core/causes.ts";
 import { summarize, type Summary } from "../../core/explain.ts";
 import { refOf } from "../../core/ref.ts";
-import { escapeControls, firstLine } from "../../core/text.ts";
+import { errorLine } from "../../core/error_line.ts";
+import { escapeControls } from "../../core/text.ts";
 import type { Io, Terminal } from "../io.ts";
 import type { Listing } from "../merged_list.ts";
 import type { OpenSource } from "../open_sources.ts";
@@ -104,7 +105,7 @@ function cellsOf({ row, naming, createdAt, explained }: Shown, now: number): rea
   return [
     refOf(row.seq, naming),
     status,
-    said === null ? brief : `${brief}: ${firstLine(said)}`,
+    said === null ? brief : `${brief}: ${errorLine(said)}`,
     row.deliver_to,
     row.kind,
     `${row.attempt} of ${row.max_attempts}`,

@@ -7,6 +7,7 @@ import { inLocalTime, lasting, whenText } from "../../core/causes.ts";
 import { ahead } from "../../core/causes.ts";
 import { shortDuration } from "../../core/duration.ts";
 import { rawBody } from "../../core/envelope.ts";
+import { findError } from "../../core/error_line.ts";
 import { compactJson } from "../../core/json.ts";
 import { commandFor } from "../../core/ref.ts";
 import { escapeControls, firstLine } from "../../core/text.ts";
@@ -109,7 +110,7 @@ function attemptLines(attempts: readonly Attempt[], view: PageView): string[] {
     isToday ? inLocalTime(startedAt, view) : whenText(startedAt, view),
     tookMs === null ? "-" : shortDuration(tookMs),
     result,
-    firstLine(linesOf(output).at(-1) ?? ""),
+    firstLine(findError(output.head + output.tail) ?? linesOf(output).at(-1) ?? ""),
   ]);
   return table(COLUMNS, rows, view.terminal).trimEnd().split("\n");
 }

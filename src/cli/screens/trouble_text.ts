@@ -5,7 +5,8 @@
 import type { Tone } from "../../core/causes.ts";
 import type { Explained } from "../../core/explain.ts";
 import type { Remedy } from "../../core/remedies.ts";
-import { copyable, escapeControls, firstLine } from "../../core/text.ts";
+import { errorLine } from "../../core/error_line.ts";
+import { copyable, escapeControls } from "../../core/text.ts";
 import type { Trouble } from "../../core/troubles.ts";
 import type { Io } from "../io.ts";
 import { dim, red, warn, yellow } from "../output.ts";
@@ -55,9 +56,9 @@ export function explanationLines(
   ];
 }
 
-/** Returns the first line of an error, indented. */
+/** Returns the line that names an error, indented. */
 export function saidLine(said: string, style: TableStyle): string {
-  const whole = INDENT + escapeControls(firstLine(said));
+  const whole = INDENT + escapeControls(errorLine(said));
   const line = style.columns === null ? whole : cut(whole, style.columns);
   return style.color ? dim(line) : line;
 }

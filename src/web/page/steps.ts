@@ -23,6 +23,7 @@ export function stepsFor(filter: Filter): readonly Step[] {
       return [step("Send again", "retry"), purge];
     case "expired":
       return [step("Send again for a day", "retry", [...filter, ["expires-in", "1d"]]), purge];
+    case "replaced":
     case "delivered":
     case "acked":
       return [purge];

@@ -13,7 +13,8 @@ import { OutboxError } from "../../core/errors.ts";
 import { explain, type Explained } from "../../core/explain.ts";
 import { commandFor, type GivenRef, readRef, refOf } from "../../core/ref.ts";
 import { inShell, onMessage } from "../../core/remedies.ts";
-import { escapeControls, firstLine } from "../../core/text.ts";
+import { errorLine } from "../../core/error_line.ts";
+import { escapeControls } from "../../core/text.ts";
 import type { Found } from "../../store/view.ts";
 import type { Field, Frame, Message, Remedy, Tone } from "../shapes.ts";
 import type { Reader } from "./reader.ts";
@@ -74,7 +75,7 @@ async function messageOf(
   const shown = (text: string): string => escapeControls(hide(text));
   const shownLines = (text: string): string =>
     hide(text).split(/\r?\n/).map(escapeControls).join("\n");
-  const last_error = row.last_error === null ? null : firstLine(hide(row.last_error));
+  const last_error = row.last_error === null ? null : errorLine(hide(row.last_error));
   // An alert quotes the last error of another message.
   const payload = withoutToken(row.kind === ALERT_KIND ? hide(row.payload) : row.payload);
   return {

@@ -13,6 +13,7 @@ import { OutboxError } from "../../core/errors.ts";
 import { summarize } from "../../core/explain.ts";
 import { REASONS, shortReason, type Status, STATUSES } from "../../core/lifecycle.ts";
 import { escapeControls, isAddress } from "../../core/text.ts";
+import { isWithdrawn } from "../../store/operations.ts";
 import type { Searched } from "../../store/survey.ts";
 import type { Choice, Count, Messages, Trouble } from "../shapes.ts";
 import { type Entry, PAGE_ROWS, pageOf, Cursor } from "./paging.ts";
@@ -105,8 +106,8 @@ async function partOf(source: OpenSource, asked: Asked, onlooker: Onlooker): Pro
   const searched = await survey.search({ selection, limit: PAGE_ROWS + 1, after });
   const { status = STATUSES, ...others } = selection;
   const counts = await survey.counts(others);
-  // Cancelled messages are stored as expired ones, so they need a count of their own.
-  const matching = status.some((each) => each === "cancelled")
+  // Cancelled and replaced messages are stored as expired, so they need their own count.
+  const matching = status.some(isWithdrawn)
     ? Object.values(await survey.counts(selection))
     : STATUSES.filter((each) => status.includes(each)).map((each) => counts[each]);
   return {

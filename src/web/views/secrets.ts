@@ -1,5 +1,6 @@
 /** Keeps tokens and passwords off the page. More people may see it than can open the database. */
-import { escapeControls, firstLine, hidePasswords } from "../../core/text.ts";
+import { errorLine } from "../../core/error_line.ts";
+import { escapeControls, hidePasswords } from "../../core/text.ts";
 
 const HIDDEN = "[hidden]";
 /** A token has 32 hex digits, but an output may be cut within it. Nobody can guess 17 of them. */
@@ -35,7 +36,7 @@ export function withoutToken(payload: string): string {
   return payload.replace(/(ack_token\\*": ?\\*")[^"\\]+/g, `$1${HIDDEN}`);
 }
 
-/** Returns the first line of an error, ready to be shown. */
+/** Returns the line that names an error, ready to be shown. */
 export function shownError(error: string | null, id?: string): string | null {
-  return error === null ? null : escapeControls(firstLine(withoutSecrets(error, id)));
+  return error === null ? null : escapeControls(errorLine(withoutSecrets(error, id)));
 }

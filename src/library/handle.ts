@@ -5,11 +5,13 @@
 import type { Clock, Entropy } from "../core/clock.ts";
 import type { Database } from "bun:sqlite";
 import { OutboxError } from "../core/errors.ts";
-import { SCHEMA_VERSION, versionOf } from "../store/sqlite/version.ts";
+import { readSchemaState, SCHEMA_REVISION } from "../store/sqlite/version.ts";
 import { asTrouble } from "../store/sqlite/errors.ts";
 import { hostClock, hostEntropy, ownHolder } from "../host.ts";
 import { ownership } from "../store/sqlite/ownership.ts";
-import { quoted } from "../core/text.ts";
+import { bringForward } from "../store/sqlite/migrate.ts";
+import { withSecureDelete } from "../store/sqlite/secure_delete.ts";
+
 /** Runs a change in one transaction, after a check for the outbox tables. */
 export function onOurs<T>(db: Database, change: () => T): T {
   return whole(db, () => {
@@ -23,7 +25,7 @@ export function onOurs<T>(db: Database, change: () => T): T {
  * transaction of its own.
  */
 export function whole<T>(db: Database, body: () => T): T {
-  return translated(db, () => db.transaction(body).immediate());
+  return translated(db, () => withSecureDelete(db, () => db.transaction(body).immediate()));
 }
 
 export function reading<T>(db: Database, query: () => T): T {
@@ -46,8 +48,7 @@ function translated<T>(db: Database, body: () => T): T {
  * brought them forward, and must not stop the program. Steps only add, so the library can go on.
  */
 export function isComplete(db: Database): boolean {
-  const version = translated(db, () => versionOf(db));
-  return typeof version === "number" && version >= SCHEMA_VERSION;
+  return (translated(db, () => readSchemaState(db))?.revision ?? 0) >= SCHEMA_REVISION;
 }
 
 function checkTables(db: Database): void {
@@ -59,11 +60,7 @@ function checkTables(db: Database): void {
       `database ${db.filename} has no outbox tables`,
       "add them once with install(db) or `outbox migrate --install`",
     );
-  throw new OutboxError(
-    "settings",
-    `database ${db.filename} has schema ${owner.version}, this outbox needs ${SCHEMA_VERSION}`,
-    `run: outbox migrate --db ${quoted(db.filename)}`,
-  );
+  db.transaction(() => bringForward(db)).immediate();
 }
 
 /** The process in which the library runs: its clock, its randomness, its name as a holder. */

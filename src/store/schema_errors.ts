@@ -11,6 +11,15 @@ export function olderSchema(path: string, version: number, wanted: number): Outb
   );
 }
 
+export function needsMigration(path: string, feature: string): OutboxError {
+  return new OutboxError(
+    "settings",
+    `${feature} needs a newer schema than database ${path} has`,
+    `as the owner of the schema, run: outbox migrate --db ${quoted(path)}`,
+    { about: { is: "older" } },
+  );
+}
+
 export function newerSchema(path: string, version: number, known: number): OutboxError {
   return new OutboxError(
     "settings",

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { grant } from "../../src/store/postgres/grants.ts";
 import { prepare } from "../../src/store/postgres/migrate.ts";
-import { SCHEMA } from "../../src/store/postgres/schema.ts";
+import { MIGRATIONS, SCHEMA } from "../../src/store/postgres/schema.ts";
 import { ID, Place } from "../cli/outbox.ts";
 import { asUser, clientAt, failureOf } from "../fixtures/postgres/connecting.ts";
 import { freshDatabase, freshRole, freshSchema } from "../fixtures/postgres/database.ts";
@@ -54,15 +54,15 @@ test("steps run once, all or none, keep the rights, and never lead back", async 
   await using other = clientAt(schema.address);
   const role = await freshRole();
   await grant(one, role, "look");
-  const steps = [SCHEMA, `CREATE TABLE outbox.added ()`];
-  const terms = { missing: "refuse", older: "bring forward" } as const;
-  const older = await failureOf(prepare(one, { ...terms, older: "refuse" }, steps));
-  expect(older.about).toEqual({ is: "older" });
-  await failureOf(prepare(one, terms, [...steps, `SELECT 1 / 0`]));
-  await Promise.all([prepare(one, terms, steps), prepare(other, terms, steps)]);
+  const steps = [...MIGRATIONS, `CREATE TABLE outbox.added ();`];
+  await failureOf(prepare(one, "refuse", [...steps, `SELECT 1 / 0;`]));
+  await Promise.all([prepare(one, "refuse", steps), prepare(other, "refuse", steps)]);
   await using viewer = clientAt(asUser(role, schema.address));
   expect(await viewer.all(`TABLE outbox.added`)).toEqual([]);
   using place = new Place();
+  for (const command of [ENQUEUE, ["ls"], ["migrate"]])
+    await place.here([...command, "--db", schema.address], { stdout: /./ });
+  await one.run(`UPDATE outbox.dispatch_schema SET version = 2`);
   for (const command of [ENQUEUE, ["ls"], ["migrate"]])
     await place.here([...command, "--db", schema.address], { code: 78, stderr: /has schema 2/ });
 });

@@ -1,11 +1,16 @@
 import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
-import { changedPart, foreignPart, watchForeignCode } from "../../src/store/sqlite/foreign_code.ts";
+import {
+  changedPart,
+  foreignPart,
+  schemaSums,
+  watchForeignCode,
+} from "../../src/store/sqlite/foreign_code.ts";
 import { bringForward, install, MIGRATIONS } from "../../src/store/sqlite/migrate.ts";
 import { openStore } from "../../src/store/store.ts";
 import { terms } from "../fixtures/store/terms.ts";
 import { count, entropy, handClock, scratch } from "../fixtures/world.ts";
-import { schemaOf, SCHEMA_VERSION, SUMS } from "../../src/store/sqlite/version.ts";
+import { schemaOf, SCHEMA_REVISION } from "../../src/store/sqlite/version.ts";
 
 function made(...more: readonly string[]): Database {
   const db = new Database(":memory:");
@@ -14,8 +19,8 @@ function made(...more: readonly string[]): Database {
   return db;
 }
 
-function sumOf(db: Database): number | bigint {
-  return schemaOf(db)?.sum ?? 0;
+function sumOf(db: Database): string {
+  return String(schemaOf(db)?.sum);
 }
 
 describe("what others wrote and runs with our statements is found", () => {
@@ -71,7 +76,7 @@ describe("what others wrote and runs with our statements is found", () => {
   ])("%s", (_, name, sql) => {
     using db = made(sql);
     expect(foreignPart(db)).toBe(name);
-    expect(SUMS).not.toContain(sumOf(db));
+    expect(schemaSums()).not.toContain(sumOf(db));
   });
 
   test("and nothing else of theirs", () => {
@@ -82,8 +87,8 @@ describe("what others wrote and runs with our statements is found", () => {
          INSERT INTO dispatch_enqueue (kind, deliver_to) VALUES ('paid', 'shop');
        END`,
     );
-    expect([foreignPart(db), changedPart(db, SCHEMA_VERSION)]).toEqual([null, null]);
-    expect(SUMS).toContain(sumOf(db));
+    expect([foreignPart(db), changedPart(db, SCHEMA_REVISION)]).toEqual([null, null]);
+    expect(schemaSums()).toContain(sumOf(db));
   });
 });
 
@@ -94,14 +99,14 @@ test.each(MIGRATIONS.map((_, at) => at + 1))(
     install(db, MIGRATIONS.slice(0, version));
     expect(changedPart(db, version)).toBeNull();
     bringForward(db);
-    expect([foreignPart(db), changedPart(db, SCHEMA_VERSION)]).toEqual([null, null]);
-    expect(SUMS).toContain(sumOf(db));
+    expect([foreignPart(db), changedPart(db, SCHEMA_REVISION)]).toEqual([null, null]);
+    expect(schemaSums()).toContain(sumOf(db));
   },
 );
 
-test("the sum over a new database is written down: after a change of the schema, add the received one", () => {
+test("the sum of a new database is known", () => {
   using db = made();
-  expect(SUMS).toContain(sumOf(db));
+  expect(schemaSums()).toContain(sumOf(db));
 });
 
 test("a copy whose parts stand in another order has the same sum", () => {
@@ -109,7 +114,7 @@ test("a copy whose parts stand in another order has the same sum", () => {
   using db = made("CREATE TABLE orders (id INTEGER PRIMARY KEY)");
   db.run("VACUUM INTO ?", [dir.file("copy.db")]);
   using copy = new Database(dir.file("copy.db"));
-  expect(SUMS).toContain(sumOf(copy));
+  expect(schemaSums()).toContain(sumOf(copy));
 });
 
 test("who watches a statement gives it ten seconds, and more in a large database", async () => {
@@ -117,7 +122,7 @@ test("who watches a statement gives it ten seconds, and more in a large database
   const given: [string, number][] = [];
   for (const bytes of [0, 30_000_000]) {
     using db = made(mine, `CREATE TABLE large AS SELECT zeroblob(${bytes})`);
-    await watchForeignCode(db, SCHEMA_VERSION, (name, longestS) => {
+    await watchForeignCode(db, SCHEMA_REVISION, (name, longestS) => {
       given.push([name, longestS]);
       return Promise.resolve(() => undefined);
     });
@@ -175,5 +180,5 @@ test.each([
   ],
 ])("what is gone of ours is named: %s", (sql, name) => {
   using db = made(sql);
-  expect(changedPart(db, SCHEMA_VERSION)).toBe(name);
+  expect(changedPart(db, SCHEMA_REVISION)).toBe(name);
 });

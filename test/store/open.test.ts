@@ -19,7 +19,7 @@ import { closeToOthers } from "../../src/store/sqlite/make_file.ts";
 import { ownership } from "../../src/store/sqlite/ownership.ts";
 import { openDatabase, type OpenTerms } from "../../src/store/sqlite/open.ts";
 import { installInto } from "../../src/store/sqlite/prepare.ts";
-import { SCHEMA_VERSION, TABLES } from "../../src/store/sqlite/version.ts";
+import { SCHEMA_REVISION, SCHEMA_VERSION, TABLES } from "../../src/store/sqlite/version.ts";
 import { checkFileSystem } from "../../src/store/sqlite/file.ts";
 import type { Handle } from "../../src/store/sqlite/sqlite.ts";
 import { terms } from "../fixtures/store/terms.ts";
@@ -152,7 +152,11 @@ describe("a database that is made", () => {
     using dir = scratch();
     const db = await open(dir.file("a.db"), { busyMs: 1_234 });
     const pragma = (name: string): unknown => db.query(`PRAGMA ${name}`).values()[0]?.[0];
-    expect(ownership(db)).toEqual({ whose: "ours", version: SCHEMA_VERSION });
+    expect(ownership(db)).toEqual({
+      whose: "ours",
+      version: SCHEMA_VERSION,
+      revision: SCHEMA_REVISION,
+    });
     expect(
       Object.fromEntries(
         [
@@ -638,7 +642,11 @@ describe("install() in a program's own database", () => {
     db.run("CREATE TABLE orders (id)");
     install(db, MIGRATIONS.slice(0, version));
     install(db);
-    expect(ownership(db)).toEqual({ whose: "ours", version: SCHEMA_VERSION });
+    expect(ownership(db)).toEqual({
+      whose: "ours",
+      version: SCHEMA_VERSION,
+      revision: SCHEMA_REVISION,
+    });
     expect(enter(db).seq).toBe(1);
   });
 
@@ -841,7 +849,7 @@ describe("an older or newer schema", () => {
 });
 
 test("the number of the schema is that of its steps", () => {
-  expect(SCHEMA_VERSION).toBe(MIGRATIONS.length);
+  expect(SCHEMA_REVISION).toBe(MIGRATIONS.length);
 });
 
 test("the schema uses no syntax younger than SQLite 3.38", () => {

@@ -11,9 +11,10 @@ import { moveAfter } from "../../src/core/move.ts";
 import { figures } from "../../src/store/sqlite/stats.ts";
 import { breaches } from "./invariants.ts";
 import { bringForward, install, MIGRATIONS } from "../../src/store/sqlite/migrate.ts";
+import { schemaSums } from "../../src/store/sqlite/foreign_code.ts";
 import { ownership } from "../../src/store/sqlite/ownership.ts";
 import { openDatabase } from "../../src/store/sqlite/open.ts";
-import { schemaOf, SCHEMA_VERSION, SUMS } from "../../src/store/sqlite/version.ts";
+import { schemaOf, SCHEMA_REVISION, SCHEMA_VERSION } from "../../src/store/sqlite/version.ts";
 import { settle } from "../../src/store/sqlite/settle.ts";
 import { terms as openTerms } from "../fixtures/store/terms.ts";
 import { enter, POLICY, row, scratch, T0, take } from "../fixtures/world.ts";
@@ -47,16 +48,19 @@ describe.each(readdirSync(RELEASES))("the file of release %s", (release) => {
     ];
     old.close();
     const db = await forward(dir);
-    expect(ownership(db)).toEqual({ whose: "ours", version: SCHEMA_VERSION });
+    expect(ownership(db)).toEqual({
+      whose: "ours",
+      version: SCHEMA_VERSION,
+      revision: SCHEMA_REVISION,
+    });
     expect([
       rows(db),
       db.query("SELECT * FROM status_transitions").all(),
       db.query("SELECT * FROM admin_events").all(),
     ]).toEqual(before);
     expect(breaches(db, LATER)).toEqual([]);
-    // If this fails, add the received sum. Without it, every command checks the schema in detail at
-    // each start.
-    expect(SUMS).toContain(schemaOf(db)?.sum ?? 0);
+    // With an unknown sum, every command would check the schema in detail.
+    expect(schemaSums()).toContain(String(schemaOf(db)?.sum));
     db.close();
   });
 });

@@ -11,7 +11,7 @@ import { bringForward, install, MIGRATIONS, parts } from "../../src/store/sqlite
 import { ownership } from "../../src/store/sqlite/ownership.ts";
 import { openDatabase } from "../../src/store/sqlite/open.ts";
 import { migrate } from "../../src/store/sqlite/prepare.ts";
-import { SCHEMA_VERSION } from "../../src/store/sqlite/version.ts";
+import { SCHEMA_REVISION, SCHEMA_VERSION } from "../../src/store/sqlite/version.ts";
 import { settle } from "../../src/store/sqlite/settle.ts";
 import { populate, seqOf, STAGES, writeDatabase } from "../fixtures/store/stages.ts";
 import { terms } from "../fixtures/store/terms.ts";
@@ -76,9 +76,13 @@ describe.each(OLDER)("a database of schema %d", (version) => {
     const rows = contents(before, columns);
     before.close();
     const db = await openDatabase(terms(path));
-    expect(ownership(db)).toEqual({ whose: "ours", version: SCHEMA_VERSION });
+    expect(ownership(db)).toEqual({
+      whose: "ours",
+      version: SCHEMA_VERSION,
+      revision: SCHEMA_REVISION,
+    });
     expect(contents(db, columns)).toEqual(rows);
-    expect(parts(db)).toEqual(parts(inMemory(SCHEMA_VERSION)));
+    expect(parts(db)).toEqual(parts(inMemory(SCHEMA_REVISION)));
     expect(breaches(db, T0)).toEqual([]);
     expect(all(db, "PRAGMA integrity_check")).toEqual([{ integrity_check: "ok" }]);
     db.close();
@@ -101,7 +105,7 @@ describe.each(OLDER)("a database of schema %d", (version) => {
     ];
     const db = inMemory(version);
     bringForward(db);
-    expect(counters(db)).toEqual(counters(inMemory(SCHEMA_VERSION)));
+    expect(counters(db)).toEqual(counters(inMemory(SCHEMA_REVISION)));
   });
 
   test("keeps the copy of before, whole and of its schema", async () => {
@@ -164,7 +168,7 @@ describe.each(OLDER)("a database of schema %d", (version) => {
 test("a step that fails leaves the file as it was, with its copy beside it", async () => {
   using dir = scratch();
   const path = dir.file("outbox.db");
-  writeDatabase(path, T0, SCHEMA_VERSION);
+  writeDatabase(path, T0, SCHEMA_REVISION);
   const before = readFileSync(path);
   for (const step of [
     "CREATE TABLE main.dispatch_next (x);\nSELECT nonsense;",
@@ -174,7 +178,11 @@ test("a step that fails leaves the file as it was, with its copy beside it", asy
       await openDatabase(terms(path), [...MIGRATIONS, step]).then(() => "opened", String),
     ).toContain("Error");
     const db = new Database(path, { readwrite: true });
-    expect(ownership(db)).toEqual({ whose: "ours", version: SCHEMA_VERSION });
+    expect(ownership(db)).toEqual({
+      whose: "ours",
+      version: SCHEMA_VERSION,
+      revision: SCHEMA_REVISION,
+    });
     expect(all(db, "SELECT name FROM sqlite_schema WHERE name = 'dispatch_next'")).toEqual([]);
     db.close();
   }
@@ -182,7 +190,7 @@ test("a step that fails leaves the file as it was, with its copy beside it", asy
 });
 
 test("the stages show every status and every reason that there is", () => {
-  const db = inMemory(SCHEMA_VERSION);
+  const db = inMemory(SCHEMA_REVISION);
   expect(
     all(db, "SELECT DISTINCT status FROM dispatch_outbox")
       .map(({ status }) => String(status))

@@ -76,7 +76,7 @@ async function migrateServer(
   const server = await import("../../store/postgres/migrate.ts");
   const client = new Client(terms);
   try {
-    const version = await server.migrate(client, mayInstall ? "install" : "refuse");
+    const { version } = await server.migrate(client, mayInstall ? "install" : "refuse");
     if (granted !== undefined) await grant(client, granted.role, granted.right);
     return version;
   } finally {

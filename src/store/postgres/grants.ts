@@ -2,10 +2,49 @@
 import { OutboxError } from "../../core/errors.ts";
 import { quoted } from "../../core/text.ts";
 import type { Client } from "./client.ts";
-import { lockSchema } from "./migrate.ts";
 import type { Queries } from "./queries.ts";
 
 export type Right = "enqueue" | "run" | "look";
+
+/** The key of the advisory lock under which a schema changes: "outbox" in ASCII. */
+const LOCK = 0x6f_75_74_62_6f_78;
+
+/** Waits for others who change a schema or its rights, until their transactions end. */
+export async function lockSchema(db: Queries): Promise<void> {
+  await db.run(`SET LOCAL lock_timeout = 0; SELECT pg_advisory_xact_lock(${LOCK})`);
+}
+
+/**
+ * Runs a migration. A function that it drops and creates again keeps its grants. A new function is
+ * closed to PUBLIC; if it only reads, the roles that could call all such functions may call it.
+ */
+export async function keepingGrants(db: Queries, migration: string): Promise<void> {
+  const functions = `(SELECT *, ${ONLY_READS} AS only_reads FROM pg_proc
+    WHERE pronamespace = '"${db.schema}"'::regnamespace)`;
+  await db.run(`
+    SELECT set_config('outbox_migration.grants', coalesce(json_agg(kept), '[]')::text, true)
+    FROM (
+      SELECT proname AS name, grantee, is_grantable,
+        count(*) FILTER (WHERE only_reads) OVER (PARTITION BY grantee)
+          >= (SELECT count(*) FROM ${functions} f WHERE only_reads) AS is_reader
+      FROM ${functions} f, aclexplode(proacl) WHERE grantee <> proowner) kept;
+    ${migration}
+    REVOKE ALL ON ALL FUNCTIONS IN SCHEMA "${db.schema}" FROM PUBLIC;
+    DO $$
+    DECLARE statement text;
+    BEGIN
+      FOR statement IN
+        SELECT DISTINCT format('GRANT EXECUTE ON FUNCTION %s TO %s %s', f.oid::regprocedure,
+          CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END,
+          CASE WHEN is_grantable AND proname = name THEN 'WITH GRANT OPTION' END)
+        FROM json_to_recordset(current_setting('outbox_migration.grants')::json)
+          AS kept (name text, grantee oid, is_grantable boolean, is_reader boolean)
+        JOIN ${functions} f ON proname = name OR (is_reader AND only_reads)
+      LOOP
+        EXECUTE statement;
+      END LOOP;
+    END $$`);
+}
 
 /**
  * Adds a right to those that a role has.
@@ -46,12 +85,14 @@ async function statementsFor(
   }
 }
 
-/** Lists the functions that change nothing, and have only the rights of their caller. */
+/** Selects the functions that change nothing, and have only the rights of their caller. */
+const ONLY_READS = `provolatile <> 'v' AND NOT prosecdef`;
+
 function readingFunctions(db: Queries): Promise<string> {
   return db.value(
     `SELECT string_agg(format('%I.%I', nspname, proname), ', ')
      FROM pg_proc JOIN pg_namespace n ON n.oid = pronamespace
-     WHERE nspname = $schema AND provolatile <> 'v' AND NOT prosecdef`,
+     WHERE nspname = $schema AND ${ONLY_READS}`,
     { schema: db.schema },
   );
 }

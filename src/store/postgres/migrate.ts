@@ -1,74 +1,66 @@
 /** Installs the schema, brings it forward, or refuses a database. No step leads back. */
 import { OutboxError } from "../../core/errors.ts";
 import { quoted } from "../../core/text.ts";
-import { newerSchema, notWhole, olderSchema } from "../schema_errors.ts";
+import { newerSchema, notWhole } from "../schema_errors.ts";
 import type { CommonTerms } from "../terms.ts";
 import type { Client } from "./client.ts";
+import { keepingGrants, lockSchema } from "./grants.ts";
 import type { Queries } from "./queries.ts";
-import { SCHEMA } from "./schema.ts";
+import { MIGRATIONS, migrationSql, SCHEMA } from "./schema.ts";
+import { readSchemaState, SCHEMA_VERSION, type SchemaState } from "./version.ts";
 
-/** Step n makes version n of the schema. */
-const STEPS: readonly string[] = [SCHEMA];
-
-/** The key of the advisory lock under which a schema changes: "outbox" in ASCII. */
-const LOCK = 0x6f_75_74_62_6f_78;
-
-interface Terms extends Pick<CommonTerms, "older"> {
-  /** `make` installs only into a database without tables of others, `install` into any. */
-  readonly missing: CommonTerms["missing"] | "install";
-}
+/** `make` installs only into a database without tables of others, `install` into any. */
+type IfMissing = CommonTerms["missing"] | "install";
 
 /** Adds the schema to a database, whatever other schemas it has, or brings it forward. */
-export function install(client: Client): Promise<void> {
-  return prepare(client, { missing: "install", older: "bring forward" });
+export async function install(client: Client): Promise<void> {
+  await prepare(client, "install");
 }
 
 /**
  * `outbox migrate`: brings a schema forward, and checks that no part of it is missing.
- * @returns its version
  */
-export async function migrate(client: Client, missing: Terms["missing"]): Promise<number> {
-  await prepare(client, { missing, older: "bring forward" });
+export async function migrate(client: Client, missing: IfMissing): Promise<SchemaState> {
+  const state = await prepare(client, missing);
   const has = new Set(await namesIn(client));
   const lost = SCHEMA.match(PART)?.find((name) => !has.has(name));
   if (lost !== undefined) throw notWhole(client.address, `${lost} is missing`);
-  return STEPS.length;
+  return state;
 }
 
 /** Matches the name of each thing that the schema creates. */
-const PART = /(?<=^CREATE (?:\w+ )?(?:(?:TABLE|VIEW|FUNCTION) outbox\.|INDEX |TRIGGER ))[a-z]\w+/gm;
+const PART =
+  /(?<=^CREATE (?:\w+ ){0,2}(?:(?:TABLE|VIEW|FUNCTION) outbox\.|INDEX |TRIGGER ))[a-z]\w+/gm;
 
 /**
- * Runs all missing steps in one transaction, as far as the terms allow it.
+ * Runs all missing steps in one transaction.
  * @throws OutboxError
  */
-export function prepare(client: Client, terms: Terms, steps = STEPS): Promise<void> {
+export function prepare(
+  client: Client,
+  missing: IfMissing,
+  steps: readonly string[] = MIGRATIONS,
+): Promise<SchemaState> {
   const { address } = client;
   return client.write(async (db) => {
     await lockSchema(db);
-    const version = await versionOf(db, address);
-    if (version === steps.length) return;
-    if (version === 0) await createSchema(db, address, terms);
-    else if (version > steps.length) throw newerSchema(address, version, steps.length);
-    else if (terms.older === "refuse") throw olderSchema(address, version, steps.length);
-    for (const step of steps.slice(version)) await db.run(step);
-    await db.run(`UPDATE outbox.dispatch_schema SET version = ${steps.length}`);
-    await db.run(`REVOKE ALL ON ALL FUNCTIONS IN SCHEMA "${db.schema}" FROM PUBLIC`);
+    const found = await stateOf(db, address);
+    if (found === null) await createSchema(db, address, missing);
+    else if (found.version > SCHEMA_VERSION)
+      throw newerSchema(address, found.version, SCHEMA_VERSION);
+    else if (found.revision >= steps.length) return found;
+    await keepingGrants(db, migrationSql(found?.revision ?? 0, steps));
+    return { version: SCHEMA_VERSION, revision: steps.length };
   });
 }
 
-/** Waits for others who change a schema or its rights, until their transactions end. */
-export async function lockSchema(db: Queries): Promise<void> {
-  await db.run(`SET LOCAL lock_timeout = 0; SELECT pg_advisory_xact_lock(${LOCK})`);
-}
-
-/** Returns 0 if the schema is missing or empty. */
-async function versionOf(db: Queries, address: string): Promise<number> {
+/** Returns null if the schema is missing or empty. */
+async function stateOf(db: Queries, address: string): Promise<SchemaState | null> {
   const names = await namesIn(db);
-  if (names.length === 0) return 0;
+  if (names.length === 0) return null;
   if (names.includes("dispatch_schema") && names.includes("dispatch_marks")) {
-    const row = await db.get<{ version?: unknown }>(`SELECT * FROM outbox.dispatch_schema`);
-    if (typeof row?.version === "number" && row.version > 0) return row.version;
+    const state = await readSchemaState(db);
+    if (state !== null) return state;
   }
   throw new OutboxError(
     "io",
@@ -91,7 +83,7 @@ async function namesIn(db: Queries): Promise<readonly string[]> {
   return rows.map(({ name }) => name);
 }
 
-async function createSchema(db: Queries, address: string, { missing }: Terms): Promise<void> {
+async function createSchema(db: Queries, address: string, missing: IfMissing): Promise<void> {
   const hint = `check the address, or run: outbox migrate --install --db ${quoted(address)}`;
   const why = { about: { is: "not installed" } } as const;
   if (missing !== "install" && (await hasTablesOfOthers(db)))

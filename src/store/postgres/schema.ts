@@ -1,4 +1,8 @@
 /** The text of the schema, in the order in which it is installed. */
+import revision from "./migrations/0002_revision.sql" with { type: "text" };
+import dedup from "./migrations/0003_dedup.sql" with { type: "text" };
+import delivery from "./migrations/0004_delivery.sql" with { type: "text" };
+import runnerActivity from "./migrations/0005_runners.sql" with { type: "text" };
 import claim from "./schema/claim.sql" with { type: "text" };
 import destinations from "./schema/destinations.sql" with { type: "text" };
 import endings from "./schema/endings.sql" with { type: "text" };
@@ -19,7 +23,8 @@ import settleAndClaim from "./schema/settle_and_claim.sql" with { type: "text" }
 import tables from "./schema/tables.sql" with { type: "text" };
 import waking from "./schema/waking.sql" with { type: "text" };
 
-export const SCHEMA: string = [
+/** Revision 1. It is released, so its files never change. */
+export const BASELINE: string = [
   tables,
   lifecycle,
   ordering,
@@ -40,3 +45,15 @@ export const SCHEMA: string = [
   inbox,
   retention,
 ].join("\n");
+
+/** The migration at index n leads from revision n to n + 1. */
+export const MIGRATIONS: readonly string[] = [BASELINE, revision, dedup, delivery, runnerActivity];
+
+/** Returns the SQL that leads from a revision to the latest one. */
+export function migrationSql(from: number, steps: readonly string[] = MIGRATIONS): string {
+  const record = `UPDATE outbox.dispatch_schema SET revision = ${steps.length};`;
+  return [...steps.slice(from), record].join("\n");
+}
+
+/** What a new database gets. */
+export const SCHEMA: string = migrationSql(0);

@@ -7,7 +7,7 @@ import { firstLine } from "../../core/text.ts";
 import { changedPart, foreignPart } from "./foreign_code.ts";
 import { openAside } from "./open.ts";
 import { type Handle, sqliteCode, statement } from "./sqlite.ts";
-import { SCHEMA_VERSION, versionOf } from "./version.ts";
+import { readSchemaState, SCHEMA_REVISION } from "./version.ts";
 
 /** The largest file to check, in bytes. That takes a second. A longer wait looks like a hang. */
 const LARGEST = 268_435_456;
@@ -48,11 +48,11 @@ interface Findings {
 function lookInto(path: string): Findings {
   try {
     using db = openAside(path, BUSY_MS);
-    const version = versionOf(db);
-    const isOurs = typeof version === "number" && version <= SCHEMA_VERSION;
-    const changed = isOurs ? changedPart(db, version) : null;
+    const revision = readSchemaState(db)?.revision;
+    const isOurs = revision !== undefined && revision <= SCHEMA_REVISION;
+    const changed = isOurs ? changedPart(db, revision) : null;
     const damage = changed === null ? unsound(db) : `${changed} is not as outbox made it`;
-    return { damage, foreign: isOurs && damage === null ? foreignPart(db, version) : null };
+    return { damage, foreign: isOurs && damage === null ? foreignPart(db, revision) : null };
   } catch (error) {
     const isUnreadable = error instanceof Error && UNREADABLE.includes(sqliteCode(error) ?? 0);
     return { damage: isUnreadable ? error.message : null, foreign: null };

@@ -6,7 +6,22 @@ import { install, MIGRATIONS } from "./migrate.ts";
 import { openAside, type OpenTerms } from "./open.ts";
 import { refuseImpostor } from "./ownership.ts";
 import { type Handle, onProgress, statement } from "./sqlite.ts";
-import { SCHEMA_VERSION, TABLES } from "./version.ts";
+import { SCHEMA_REVISION, schemaOf, TABLES } from "./version.ts";
+
+let sums: readonly string[] | undefined;
+
+/**
+ * Returns the sums of a new database and of one that went through every migration. A database with
+ * another sum may be sound too, but gets a slower check.
+ */
+export function schemaSums(): readonly string[] {
+  sums ??= [undefined, MIGRATIONS].map((steps) => {
+    using model = openAside(":memory:", 0);
+    install(model, steps);
+    return String(schemaOf(model)?.sum);
+  });
+  return sums;
+}
 
 /**
  * Examines a schema that is not exactly as outbox creates it. If others added code, calls `found`,
@@ -15,12 +30,12 @@ import { SCHEMA_VERSION, TABLES } from "./version.ts";
  */
 export async function watchForeignCode(
   db: Handle,
-  version: unknown,
+  revision: number,
   found: OpenTerms["onForeignCode"],
 ): Promise<void> {
   refuseImpostor(db);
-  if (found === undefined || !isKnown(version)) return;
-  const name = foreignPart(db, version);
+  if (found === undefined || revision === 0) return;
+  const name = foreignPart(db, revision);
   if (name !== null) onProgress(await found(name, longestS(db)));
 }
 
@@ -38,18 +53,13 @@ function longestS(db: Handle): number {
   return Math.min(10 + Math.floor((size?.bytes ?? 0) / 10_000_000), 600);
 }
 
-/** Whether this program knows this schema version. Unknown ones are not examined. */
-function isKnown(version: unknown): version is number {
-  return typeof version === "number" && version > 0 && version <= SCHEMA_VERSION;
-}
-
 /**
  * Returns the name of something that others wrote and that runs when our tables are read or
  * written; null if there is nothing.
- * @param version the schema version of the database
+ * @param revision that of the database; what a later release added counts as foreign
  */
-export function foreignPart(db: Handle, version: number = SCHEMA_VERSION): string | null {
-  using model = made(version);
+export function foreignPart(db: Handle, revision: number = SCHEMA_REVISION): string | null {
+  using model = made(revision);
   const ours = partsOf(model);
   const codes = new Set(ours.map(({ code }) => code));
   const owners = new Set(ours.map(({ owner }) => owner));
@@ -86,16 +96,16 @@ function behindReference(db: Handle): string | null {
  * rows of the table of lawful moves. Other tables are not checked, because a program may add
  * columns. Null if nothing was changed.
  */
-export function changedPart(db: Handle, version: number): string | null {
-  using model = made(version);
+export function changedPart(db: Handle, revision: number): string | null {
+  using model = made(revision);
   const there = new Set(partsOf(db).map(({ code }) => code));
   const changed = partsOf(model).find(({ type, code }) => type !== "table" && !there.has(code));
   return changed?.name ?? (movesOf(db) === movesOf(model) ? null : "dispatch_edges");
 }
 
-function made(version: number): Handle {
+function made(revision: number): Handle {
   const model = openAside(":memory:", 0);
-  install(model, MIGRATIONS.slice(0, version));
+  install(model, MIGRATIONS.slice(0, revision));
   return model;
 }
 

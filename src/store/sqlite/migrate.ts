@@ -10,16 +10,17 @@ import inbox from "./migrations/0004_inbox.sql" with { type: "text" };
 import door from "./migrations/0005_door.sql" with { type: "text" };
 import stricter from "./migrations/0006_stricter.sql" with { type: "text" };
 import status from "./migrations/0007_status.sql" with { type: "text" };
+import revisionColumn from "./migrations/0008_revision.sql" with { type: "text" };
+import dedup from "./migrations/0009_dedup.sql" with { type: "text" };
+import delivery from "./migrations/0010_delivery.sql" with { type: "text" };
+import runners from "./migrations/0011_runners.sql" with { type: "text" };
 import { notWhole } from "../schema_errors.ts";
 import { ownership } from "./ownership.ts";
 import schema from "./schema.sql" with { type: "text" };
 import { type Handle, statement } from "./sqlite.ts";
-import { SCHEMA_VERSION } from "./version.ts";
+import { BASELINE_REVISION, SCHEMA_VERSION } from "./version.ts";
 
-/** What a new database gets. */
-export const SCHEMA: string = schema;
-
-/** The step at index n brings a database from version n to n + 1. A released step never changes. */
+/** The step at index n brings a database from revision n to n + 1. Released steps are frozen. */
 export const MIGRATIONS: readonly string[] = [
   outbox,
   turns,
@@ -28,7 +29,14 @@ export const MIGRATIONS: readonly string[] = [
   door,
   stricter,
   status,
+  revisionColumn,
+  dedup,
+  delivery,
+  runners,
 ];
+
+/** What a new database gets: the frozen baseline, and the migrations that came after it. */
+export const SCHEMA: string = [schema, ...MIGRATIONS.slice(BASELINE_REVISION)].join("\n");
 
 /**
  * Adds what a database lacks of the outbox schema, in the caller's transaction: all of it, or the
@@ -54,7 +62,7 @@ export function install(db: Handle, steps?: readonly string[]): void {
       "use another database file",
     );
   for (const text of texts) db.run(text);
-  setVersion(db, steps?.length ?? SCHEMA_VERSION);
+  setRevision(db, (steps ?? MIGRATIONS).length);
 }
 
 /**
@@ -76,8 +84,8 @@ function takenText(names: readonly string[]): string {
 export function bringForward(db: Handle, steps: readonly string[] = MIGRATIONS): void {
   const owner = ownership(db);
   invariant(owner.whose === "ours", "bringForward on a file that is not ours");
-  const before = new Set(namesIn(steps.slice(0, owner.version)));
-  const added = namesIn(steps.slice(owner.version)).filter((name) => !before.has(name));
+  const before = new Set(namesIn(steps.slice(0, owner.revision)));
+  const added = namesIn(steps.slice(owner.revision)).filter((name) => !before.has(name));
   const taken = has(db, added);
   // If all of them exist, they are ours, and the number of the schema is wrong.
   const isNumberWrong = taken.length > 0 && taken.length === added.length;
@@ -86,14 +94,16 @@ export function bringForward(db: Handle, steps: readonly string[] = MIGRATIONS):
   if (taken.length > 0)
     throw new OutboxError("io", takenText(taken), "give it another name, then try again");
   for (const [index, step] of steps.entries()) {
-    if (index < owner.version) continue;
+    if (index < owner.revision) continue;
     db.run(step);
-    setVersion(db, index + 1);
+    setRevision(db, index + 1);
   }
 }
 
-function setVersion(db: Handle, version: number): void {
-  statement(db, `UPDATE main.dispatch_schema SET version = $version`).run({ version });
+function setRevision(db: Handle, revision: number): void {
+  db.run(`UPDATE main.dispatch_schema SET version = ${Math.min(revision, SCHEMA_VERSION)}`);
+  if (revision > BASELINE_REVISION)
+    db.run(`UPDATE main.dispatch_schema SET revision = ${revision}`);
 }
 
 /**

@@ -16,7 +16,10 @@ import {
   troubleOf,
 } from "./sqlite.ts";
 import { isSound, plainSize, siteOf } from "./site.ts";
-import { schemaOf, SCHEMA_VERSION, SUMS } from "./version.ts";
+import { SCHEMA_REVISION, SCHEMA_VERSION, schemaOf, type SchemaState } from "./version.ts";
+
+/** The result of `schemaSums`, joined by commas. The build defines it, to keep the start fast. */
+declare const OUTBOX_SCHEMA_SUMS: string | undefined;
 
 export interface OpenTerms extends CommonTerms {
   /** Whether the directory may be created too: only at the default path. */
@@ -63,7 +66,8 @@ export async function openDatabase(terms: OpenTerms, steps?: readonly string[]):
   Database.MAX_QUERY_CACHE_SIZE = PREPARED;
   const db = await openAny(terms);
   try {
-    if ((await checkSchema(db, terms)) !== (steps?.length ?? SCHEMA_VERSION)) {
+    const state = await checkSchema(db, terms);
+    if (state?.version !== SCHEMA_VERSION || state.revision < (steps?.length ?? SCHEMA_REVISION)) {
       const { prepare } = await import("./prepare.ts");
       await prepare(db, terms, steps);
     }
@@ -106,17 +110,22 @@ function changeOfSchema(db: Handle): number {
 
 /**
  * Checks the schema before any table is read.
- * @returns the number of the outbox schema; null if the file has none
+ * @returns null if the file has no outbox schema
  */
-async function checkSchema(db: Handle, terms: OpenTerms): Promise<unknown> {
+async function checkSchema(db: Handle, terms: OpenTerms): Promise<SchemaState | null> {
   // Read first: a change during the check then leads to another check.
   checked.set(db, changeOfSchema(db));
   const seen = schemaOf(db);
-  if (seen !== null && !SUMS.includes(seen.sum)) {
+  if (seen !== null && !(await knownSums()).includes(String(seen.sum))) {
     const { watchForeignCode } = await import("./foreign_code.ts");
-    await watchForeignCode(db, seen.version, terms.onForeignCode);
+    await watchForeignCode(db, seen.state?.revision ?? 0, terms.onForeignCode);
   }
-  return seen?.version ?? null;
+  return seen?.state ?? null;
+}
+
+async function knownSums(): Promise<readonly string[]> {
+  if (typeof OUTBOX_SCHEMA_SUMS === "string") return OUTBOX_SCHEMA_SUMS.split(",");
+  return (await import("./foreign_code.ts")).schemaSums();
 }
 
 /** Opens or creates a file, whatever its tables are, and sets the pragmas. @throws OutboxError */

@@ -3,11 +3,11 @@ import { OutboxError } from "../../core/errors.ts";
 import { quoted } from "../../core/text.ts";
 import { newerSchema, notWhole } from "../schema_errors.ts";
 import { type Handle, statement } from "./sqlite.ts";
-import { SCHEMA_VERSION, TABLES, versionOf } from "./version.ts";
+import { readSchemaState, SCHEMA_VERSION, type SchemaState, TABLES } from "./version.ts";
 
 export type Ownership =
   /** An outbox database, with the number of its schema. */
-  | { readonly whose: "ours"; readonly version: number }
+  | ({ readonly whose: "ours" } & SchemaState)
   /** A file without tables. */
   | { readonly whose: "nobody" }
   /** A file with tables of another program, and none of ours. */
@@ -26,10 +26,9 @@ export function ownership(db: Handle): Ownership {
   ).get({});
   if (tables?.all_names === 0) return { whose: "nobody" };
   if (tables?.ours !== 1) return { whose: "foreign" };
-  const version = versionOf(db);
-  if (typeof version !== "number" || !Number.isInteger(version) || version < 0)
-    throw notWhole(db.filename, "dispatch_schema holds no version");
-  return { whose: "ours", version };
+  const state = readSchemaState(db);
+  if (state === null) throw notWhole(db.filename, "dispatch_schema holds no version");
+  return { whose: "ours", ...state };
 }
 
 /**
@@ -61,8 +60,8 @@ export function foreign(path: string): OutboxError {
  * @throws OutboxError `settings` if the schema is newer than this binary knows; the file stays as
  *   it is
  */
-export function refuseNewer(version: number, path: string, known: number = SCHEMA_VERSION): void {
-  if (version > known) throw newerSchema(path, version, known);
+export function refuseNewer(version: number, path: string): void {
+  if (version > SCHEMA_VERSION) throw newerSchema(path, version, SCHEMA_VERSION);
 }
 
 /**

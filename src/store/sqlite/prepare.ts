@@ -10,7 +10,7 @@ import { bringForward, install, isInstalled, parts } from "./migrate.ts";
 import { checkSite, missing, openAny, openAside, openDatabase, type OpenTerms } from "./open.ts";
 import { foreign, isOurOwn, ownership, refuseImpostor, refuseNewer } from "./ownership.ts";
 import { type Handle, inWriteTransaction, sqliteCode, statement } from "./sqlite.ts";
-import { SCHEMA_VERSION } from "./version.ts";
+import { SCHEMA_REVISION } from "./version.ts";
 import { keepLog } from "./write_ahead_log.ts";
 
 /**
@@ -28,10 +28,10 @@ export async function prepare(
   if (owner.whose === "foreign") throw foreign(terms.path);
   if (owner.whose === "nobody") await fill(db, terms, steps);
   else {
-    const wanted = steps?.length ?? SCHEMA_VERSION;
-    if (owner.version === wanted) return;
-    refuseNewer(owner.version, terms.path, wanted);
-    if (terms.older === "refuse") throw olderSchema(terms.path, owner.version, wanted);
+    const wanted = steps?.length ?? SCHEMA_REVISION;
+    refuseNewer(owner.version, terms.path);
+    if (owner.revision >= wanted) return;
+    if (terms.older === "refuse") throw olderSchema(terms.path, owner.revision, wanted);
     upgrade(db, terms, wanted, steps);
   }
   await prepare(db, terms, steps); // checks again: another process may have changed the file first
@@ -71,8 +71,8 @@ function upgrade(db: Handle, terms: OpenTerms, wanted: number, steps?: readonly 
   const copy = inWriteTransaction(db, () => {
     const found = ownership(db);
     // Another process has brought it forward.
-    if (found.whose !== "ours" || found.version >= wanted) return null;
-    const made = isOurOwn(db) ? copyBeside(terms, found.version) : null;
+    if (found.whose !== "ours" || found.revision >= wanted) return null;
+    const made = isOurOwn(db) ? copyBeside(terms, found.revision) : null;
     bringForward(db, steps);
     return made;
   });

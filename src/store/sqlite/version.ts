@@ -4,8 +4,14 @@
  */
 import { type Handle, statement } from "./sqlite.ts";
 
-/** The schema version of this binary. A test checks that `migrate.ts` has as many steps. */
+/** A database with a higher `version` is refused. Additive migrations do not raise it. */
 export const SCHEMA_VERSION: number = 7;
+
+/** The revision that `schema.sql` creates. Up to here, version and revision were one number. */
+export const BASELINE_REVISION: number = 7;
+
+/** The number of the latest file in `migrations/`. */
+export const SCHEMA_REVISION: number = 11;
 
 /** The tables of the schema. A test compares them with `schema.sql`. */
 export const TABLES: readonly string[] = [
@@ -26,31 +32,30 @@ export const TABLES: readonly string[] = [
   "status_transitions",
 ];
 
-/**
- * The known sums of a sound schema: that of a new database, and those of databases that were
- * brought forward from a release. A database with another sum may be sound too, but gets a slower
- * check. If the schema changes, a test fails and names the new sums.
- */
-export const SUMS: readonly (number | bigint)[] = [0x898dede98d3cf1dn, 0x61b937313eb5f118n];
+export interface SchemaState {
+  readonly version: number;
+  /** How many migrations were applied. */
+  readonly revision: number;
+}
 
 export interface SchemaFacts {
-  /** The version in `dispatch_schema`; null if that is not a table, or is empty. */
-  readonly version: unknown;
+  /** Null if `dispatch_schema` is not a table, or holds no version. */
+  readonly state: SchemaState | null;
   /** The sum of the SQL of all tables, views, triggers and indexes that run with our statements. */
   readonly sum: number | bigint;
 }
 
 /**
- * Reads version and sum before any table is read: a foreign view or trigger could compute for ever.
- * Every command waits for this (0.2 ms), so it is one statement and one sum.
+ * Reads state and sum without running foreign code: a view or trigger could compute for ever.
+ * Every command waits for this (0.2 ms).
  * @returns null if there is no `dispatch_schema`; then the file may belong to anybody
  */
 export function schemaOf(db: Handle): SchemaFacts | null {
   try {
     const rows = statement(db, PARTS).values({});
-    const version: unknown = rows[0]?.[0] ?? null;
+    const state = rows[0]?.[0] === null ? null : readSchemaState(db);
     // Sorted, because a copy of a database has its parts in another order.
-    return { version, sum: Bun.hash(rows.map(String).toSorted().join("\0")) };
+    return { state, sum: Bun.hash(rows.map(String).toSorted().join("\0")) };
   } catch (error) {
     if (isNoTable(error)) return null;
     throw error;
@@ -72,11 +77,18 @@ const PARTS = `
     OR sql LIKE '%references%status^_transitions%' ESCAPE '^'
     OR sql LIKE '%references%admin^_events%' ESCAPE '^'`;
 
-/** The schema version of a database that was checked before; null if it has none. */
-export function versionOf(db: Handle): unknown {
+/** Reads `dispatch_schema`, which must not be a view. Null if it holds no valid numbers. */
+export function readSchemaState(db: Handle): SchemaState | null {
   try {
-    const sql = `SELECT version FROM main.dispatch_schema`;
-    return statement<{ version: unknown }>(db, sql).get({})?.version ?? null;
+    // Before revision 8 there is no such column, and the name resolves to that of the outer query.
+    const state = statement<SchemaState>(
+      db,
+      `SELECT version, (SELECT revision FROM main.dispatch_schema) AS revision
+       FROM (SELECT version, version AS revision FROM main.dispatch_schema)`,
+    ).get({});
+    const isValid = Object.values(state ?? {}).every((n) => Number.isInteger(n) && n >= 0);
+    if (state === null || !isValid) return null;
+    return state.version < BASELINE_REVISION ? { ...state, revision: state.version } : state;
   } catch (error) {
     if (isNoTable(error)) return null;
     throw error;

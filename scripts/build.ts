@@ -1,32 +1,46 @@
 /**
  * Builds dist/outbox, the executable for this machine, and runs it once: `npm run build`. `npm
- * start` and the check call it too.
+ * start` and the check call it too. `--to DIRECTORY` installs the executable there instead:
+ * `npm run install:user`.
  */
-import { mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
-import { join } from "node:path";
+import { mkdirSync, mkdtempSync, realpathSync, renameSync, rmSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { parseArgs } from "node:util";
 import { compileOutbox } from "./compile.ts";
 import { exactCommit } from "./commit.ts";
 import { version } from "../package.json" with { type: "json" };
 
 const root = join(import.meta.dir, "..");
-const target = join(root, "dist", "outbox");
 
-mkdirSync(join(root, "dist"), { recursive: true });
 // The file is built elsewhere and then renamed. So a test never starts half a file, and a running
 // binary does not block the build. The name stays `outbox` because the binary contains it: the same
 // sources then give the same file.
-const aside = mkdtempSync(join(root, "dist", ".build-"));
+let aside: string | undefined;
 try {
+  const { to } = parseArgs({ options: { to: { type: "string" } } }).values;
+  const directory = resolve(to ?? join(root, "dist"));
+  const target = join(directory, "outbox");
+  mkdirSync(directory, { recursive: true });
+  aside = mkdtempSync(join(directory, ".build-"));
   const built = join(aside, "outbox");
   compileOutbox(built, { version, commit: exactCommit() });
   proveItRuns(built);
   renameSync(built, target);
-  console.log(`dist/outbox ${version}, ${Math.round(Bun.file(target).size / 1_000_000)} MB`);
+  if (to !== undefined) reportInstall(target, directory);
+  else console.log(`dist/outbox ${version}, ${Math.round(Bun.file(target).size / 1_000_000)} MB`);
 } catch (error) {
   console.error(`build: ${error instanceof Error ? error.message : String(error)}`);
   process.exitCode = 1;
 } finally {
-  rmSync(aside, { recursive: true, force: true });
+  if (aside !== undefined) rmSync(aside, { recursive: true, force: true });
+}
+
+function reportInstall(target: string, directory: string): void {
+  console.log(`Installed outbox ${version}: ${target}`);
+  const found = Bun.which("outbox");
+  if (found === null) console.log(`Add ${directory} to your PATH.`);
+  else if (realpathSync(found) !== realpathSync(target))
+    console.log(`Another outbox comes first in your PATH: ${found}`);
 }
 
 /** Runs the binary, because a build can succeed and leave one that dies at its start. */

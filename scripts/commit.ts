@@ -1,10 +1,13 @@
 /** Finds the commit of the files in this directory. */
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 
 const root = join(import.meta.dir, "..");
 
 /** Returns the commit if all files equal it. Null if one differs, or without git. */
 export function exactCommit(): string | null {
+  // An installed package may be inside the repository of another project.
+  if (!existsSync(join(root, ".git"))) return null;
   const changed = git("status", "--porcelain");
   return changed === "" ? git("rev-parse", "HEAD") : null;
 }

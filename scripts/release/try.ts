@@ -37,6 +37,8 @@ const NEEDED: readonly (readonly [what: string, there: boolean, advice: string])
   tool("mandoc"),
   tool("dpkg"),
   tool("node", "nodejs"),
+  tool("npm"),
+  tool("git"),
   ["the loader of musl", existsSync("/lib/ld-musl-x86_64.so.1"), "install the package musl"],
   [
     "the C library of arm64",

@@ -32,28 +32,30 @@ export interface Ping {
 }
 
 /** The longest command that Debian's cron accepts. Other crons accept more. */
-const LONGEST_COMMAND = 998;
+export const MAX_CRON_BYTES = 998;
 
 /**
  * Returns one line for a crontab. Variables are set within this line, because a separate line would
  * set them for all jobs below it.
- * @returns `left`: the directories of PATH that did not fit
+ * @returns `left`: the directories of PATH that did not fit; `fits`: whether the rest does
  * @throws OutboxError `data` if a word has a line break
  */
 export function crontab(
   service: Service,
   ping: Ping | null,
-): { readonly text: string; readonly left: readonly string[] } {
+): { readonly text: string; readonly left: readonly string[]; readonly fits: boolean } {
   const directories = (service.env["PATH"] ?? "").split(":");
   const left: string[] = [];
   for (;;) {
     const env = { ...service.env, PATH: directories.join(":") };
     const command = cronCommand({ ...service, env }, ping);
     const last = directories.findLastIndex((each) => !/^(?:\/usr)?\/bin$/.test(each));
-    if (command.length <= LONGEST_COMMAND || last === -1)
+    const fits = Buffer.byteLength(command) <= MAX_CRON_BYTES;
+    if (fits || last === -1)
       return {
         text: `# Deliver what is in the outbox, each minute.\n* * * * * ${command}\n`,
         left,
+        fits,
       };
     left.unshift(...directories.splice(last, 1));
   }

@@ -44,6 +44,21 @@ describe("the line for cron", () => {
     expect(place.lines("log")).toHaveLength(1);
   });
 
+  test.each(["é", "語", "📦"])("fits cron's limit in bytes with %s in PATH", async (letter) => {
+    using place = new Place();
+    const directories = Array.from({ length: 12 }, (_, n) => `/${n}${letter.repeat(50)}`);
+    const env = { PATH: `${directories.join(":")}:/bin` };
+    const text = await place.run(["service", "cron"], { stdout: /./, stderr: /PATH/ }, { env });
+    const command = text.trimEnd().split("* * * * * ")[1] ?? "";
+    expect(Buffer.byteLength(command)).toBeWithin(790, 999);
+  });
+
+  test("warns if it is too long even with the shortest PATH", async () => {
+    using place = new Place();
+    const args = ["service", "cron", "--ping", `https://ping.example/${"é".repeat(500)}`];
+    await place.run(args, { stdout: /./, stderr: /998 bytes/ }, { env: { PATH: "/bin" } });
+  });
+
   test("asks for the address of --ping after a run that could do its work, and only then", async () => {
     using place = new Workstation();
     await Bun.write(place.file("bin/curl"), '#!/bin/sh\nprintf "%s\\n" "$@" >> "$HOME/asked"\n');

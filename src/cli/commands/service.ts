@@ -3,6 +3,7 @@
  * this user. Installs nothing.
  */
 import { realpathSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
 import { inheritedPassword } from "../../core/command.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { isAddress, quoted } from "../../core/text.ts";
@@ -18,7 +19,14 @@ import { OK } from "../exit.ts";
 import { pathFrom } from "../input.ts";
 import type { Io } from "../io.ts";
 import { warn } from "../output.ts";
-import { crontab, launchdPlist, type Ping, type Service, systemdUnit } from "../service.ts";
+import {
+  crontab,
+  launchdPlist,
+  MAX_CRON_BYTES,
+  type Ping,
+  type Service,
+  systemdUnit,
+} from "../service.ts";
 
 type Manager = "cron" | "systemd" | "launchd";
 
@@ -35,9 +43,14 @@ export async function run(args: Args, io: Io): Promise<number> {
 function textFor(manager: Manager, service: Service, ping: Ping | null, io: Io): string {
   switch (manager) {
     case "cron": {
-      const { text, left } = crontab(service, ping);
+      const { text, left, fits } = crontab(service, ping);
       if (left.length > 0)
         warn(io, `cron takes no longer line: PATH is without ${left.join(" and ")}`);
+      if (!fits)
+        warn(
+          io,
+          `Debian's cron rejects commands over ${MAX_CRON_BYTES} bytes; move this one into a script`,
+        );
       return text;
     }
     case "systemd":
@@ -61,7 +74,7 @@ async function serviceOf(args: Args, io: Io): Promise<Service> {
   if (servers.some((address) => needsShell(address, settings, io)))
     warn(io, "a service does not get the password of this shell; put it into ~/.pgpass");
   return {
-    program: programIn(io),
+    program: launcherPath(io) ?? programIn(io),
     flags: [
       ...pathFlag(args, io, "config"),
       ...(database === null || args.text("db") === undefined ? [] : ["--db", database]),
@@ -81,6 +94,20 @@ async function serviceOf(args: Args, io: Io): Promise<Service> {
 function needsShell(address: string, { passwords }: Settings, { env }: Io): boolean {
   const password = inheritedPassword(env, address) ?? env["PGPASSWORD"] ?? "";
   return password !== "" && passwords?.has(address) !== true;
+}
+
+/**
+ * Returns the launcher of an npm or Bun install, if it started this process. An update keeps the
+ * launcher's path but deletes the compiled executable.
+ */
+function launcherPath(io: Io): string | null {
+  const launcher = io.env["OUTBOX_LAUNCHER"] ?? "";
+  if (launcher === "" || lookUp(launcher, io.env).kind !== "found") return null;
+  // Node version managers put a symlinked directory in PATH that lasts for one shell session.
+  const path = join(realpathSync(dirname(launcher)), basename(launcher));
+  if (/\/(?:_npx\/|bunx-)/.test(path))
+    warn(io, "npx and bunx keep outbox in a temporary cache; install it before creating a service");
+  return path;
 }
 
 /**

@@ -57,6 +57,7 @@ export function effectiveSettings(
     one(formatDuration(run.intervalMs), "run", "interval"),
     one(formatDuration(run.shutdownGraceMs), "run", "shutdown_grace"),
     one(alerts.to, "alerts", "to"),
+    one(alerts.on, "alerts", "on"),
     one(formatDuration(retention.deliveredMs), "retention", "delivered"),
     one(formatDuration(retention.deadLetterMs), "retention", "dead_letter"),
     one(formatDuration(retention.inboxMs), "retention", "inbox"),

@@ -53,7 +53,7 @@ function settingsOf(
       circuit: { failures: dispatch.circuit.failures, cooldownMs: dispatch.circuit.cooldown },
     },
     run: { intervalMs: run.interval, shutdownGraceMs: run.shutdown_grace },
-    alerts: { to: alerts.to ?? null },
+    alerts: { to: alerts.to ?? null, on: alerts.on },
     retention: {
       deliveredMs: retention.delivered,
       deadLetterMs: retention.dead_letter,

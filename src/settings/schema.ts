@@ -10,7 +10,7 @@ import { formatDuration, MAX_DURATION_MS } from "../core/duration.ts";
 import { DEFAULT_LIMITS } from "../core/request.ts";
 import { named, section } from "./kinds.ts";
 import { duration, exitCodes, formatSize, fraction, size, whole } from "./numbers.ts";
-import { LOG_FORMATS, LOG_LEVELS } from "./settings.ts";
+import { ALERT_STATUSES, LOG_FORMATS, LOG_LEVELS } from "./settings.ts";
 import { template } from "./template.ts";
 import { database, destination, environment, oneOf } from "./texts.ts";
 
@@ -219,6 +219,20 @@ export const FILE = section({
         "Gets a message of kind dead_letter when another message has died: at most two an hour.",
         undefined,
         { example: "me" },
+      ),
+      on: setting(
+        v.pipe(
+          v.array(oneOf(ALERT_STATUSES)),
+          v.metadata({
+            settingType: {
+              words: "a list of statuses",
+              json: { type: "array", items: { enum: ALERT_STATUSES } },
+            },
+          }),
+        ),
+        "Statuses that trigger an alert: dead_letter, expired or both.",
+        ["dead_letter"],
+        { example: "[dead_letter, expired]" },
       ),
     }),
     "Who is told.",

@@ -64,8 +64,8 @@ export interface RunnerSettings extends Settings {
     readonly circuit: { readonly failures: number; readonly cooldownMs: number };
   };
   readonly run: { readonly intervalMs: number; readonly shutdownGraceMs: number };
-  /** Who gets a message when dispatches died; null means nobody. */
-  readonly alerts: { readonly to: string | null };
+  /** The destination of alerts (null disables them) and the statuses that trigger one. */
+  readonly alerts: { readonly to: string | null; readonly on: readonly AlertStatus[] };
   /** How long finished work is kept; 0 keeps it for ever. */
   readonly retention: {
     readonly deliveredMs: number;
@@ -84,6 +84,8 @@ export interface RunnerPolicy extends RoutePolicy {
   readonly env: Readonly<Record<string, string>>;
 }
 
+export const ALERT_STATUSES = ["dead_letter", "expired"] as const;
+export type AlertStatus = (typeof ALERT_STATUSES)[number];
 export const LOG_LEVELS = ["error", "warn", "info", "debug"] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];
 export const LOG_FORMATS = ["text", "json"] as const;

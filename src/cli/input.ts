@@ -1,10 +1,8 @@
-/**
- * Reads the file that a flag names; `-` is stdin. The size is limited. Text must be UTF-8, because
- * a replaced byte would change the message.
- */
+/** Reads the file that a flag names; `-` is stdin. The size is limited. */
 import { isDenied, OutboxError, refusedCode, refusedWords } from "../core/errors.ts";
 import { expanded, homeOf } from "../settings/file.ts";
 import type { Io } from "./io.ts";
+import { warn } from "./output.ts";
 
 export interface InputLimit {
   readonly bytes: number;
@@ -13,14 +11,68 @@ export interface InputLimit {
 }
 
 /**
- * Reads a whole text.
- * @throws OutboxError `data` if it is missing, too long or not UTF-8; `permission`, `io`
+ * Reads a JSON document as text.
+ * @throws OutboxError `data` if it is missing, too long or not Unicode; `permission`, `io`
  */
 export async function readText(io: Io, file: string, limitBytes: number): Promise<string> {
+  return utf8(await payloadOf(readUnicode, io, file, limitBytes), shownName(file));
+}
+
+/**
+ * Reads the text of a message. Invalid bytes become U+FFFD, with a warning.
+ * @throws OutboxError `data` if it is missing or too long; `permission`, `io`
+ */
+export async function readFreeText(io: Io, file: string, limitBytes: number): Promise<string> {
+  const bytes = await payloadOf(readPieces, io, file, limitBytes);
+  // A log may begin with the bytes of a UTF-16 mark by accident. Real UTF-16 has a zero byte for
+  // every space, digit and line break.
+  const encoding = bytes.includes(0) ? encodingOf(bytes) : "utf-8";
+  try {
+    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
+  } catch {
+    warnOfReplacedBytes(io, shownName(file), encoding);
+    return new TextDecoder(encoding).decode(bytes);
+  }
+}
+
+export function warnOfReplacedBytes(io: Io, what: string, encoding = "utf-8"): void {
+  warn(io, `${what}: bytes that are not valid ${encoding.toUpperCase()} were replaced with U+FFFD`);
+}
+
+async function payloadOf(
+  read: typeof readPieces,
+  io: Io,
+  file: string,
+  limitBytes: number,
+): Promise<Uint8Array> {
   const pieces: Uint8Array[] = [];
   const limit = { bytes: limitBytes, hint: "send less, or raise limits.payload" };
-  for await (const piece of readPieces(io, file, limit)) pieces.push(piece);
-  return utf8(joined(pieces), shownName(file));
+  for await (const piece of read(io, file, limit)) pieces.push(piece);
+  return joined(pieces);
+}
+
+/** Detects UTF-16, which Windows PowerShell writes, by its byte order mark. */
+function encodingOf([first, second]: Uint8Array): "utf-8" | "utf-16le" | "utf-16be" {
+  if (first === 0xff && second === 0xfe) return "utf-16le";
+  return first === 0xfe && second === 0xff ? "utf-16be" : "utf-8";
+}
+
+/** Yields the input as UTF-8. UTF-16 is read whole and converted. */
+export async function* readUnicode(
+  io: Io,
+  file: string,
+  limit: InputLimit,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  const pieces: Uint8Array[] = [];
+  let first: number | undefined;
+  for await (const piece of readPieces(io, file, limit)) {
+    first ??= piece[0];
+    if (first === 0xfe || first === 0xff) pieces.push(piece);
+    else yield piece;
+  }
+  if (pieces.length === 0) return;
+  const bytes = joined(pieces);
+  yield new TextEncoder().encode(decode(bytes, shownName(file), encodingOf(bytes)));
 }
 
 /**
@@ -55,13 +107,17 @@ const LINE_FEED = 0x0a;
 
 /** @throws OutboxError `data` when the bytes are not valid UTF-8 */
 export function utf8(bytes: Uint8Array, what: string): string {
+  return decode(bytes, what, "utf-8");
+}
+
+/** Decodes strictly, and drops a byte order mark. */
+function decode(bytes: Uint8Array, what: string, encoding: ReturnType<typeof encodingOf>): string {
   try {
-    // The byte order mark is kept. JSON does not allow one, so the parser must see it.
-    return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
+    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch {
     throw new OutboxError(
       "data",
-      `${what} is not valid UTF-8`,
+      `${what} is not valid ${encoding.toUpperCase()}`,
       "convert it first, for example with iconv",
     );
   }
@@ -144,7 +200,7 @@ function readSome(descriptor: number, into: Uint8Array): number {
   }
 }
 
-function joined(pieces: readonly Uint8Array[]): Uint8Array {
+export function joined(pieces: readonly Uint8Array[]): Uint8Array {
   const [first] = pieces;
   if (pieces.length === 1 && first !== undefined) return first;
   const whole = new Uint8Array(pieces.reduce((sum, piece) => sum + piece.length, 0));

@@ -35,6 +35,8 @@ export interface Io {
   err(line: string, gapLine?: (lines: number) => string): void;
   /** Returns the pieces of stdin as they arrive. A command reads stdin only if a flag says so. */
   stdin(): AsyncIterable<Uint8Array>;
+  /** Whether stdin is a pipe or a file, rather than a terminal or /dev/null. */
+  isStdinRedirected?(): boolean;
   terminal(): Terminal;
   /**
    * Handles SIGINT, SIGTERM and SIGHUP from the first call on. Before it, a signal ends the program

@@ -73,7 +73,7 @@ function parseCommand(
   let isLiteral = false;
   for (let at = 0; at < argv.length; at++) {
     const word = argv[at] ?? "";
-    if (isLiteral || !isOption(word)) words.push(word);
+    if (isLiteral || !isOption(word) || isNegativeDestination(word, command)) words.push(word);
     else if (word === "--" && command.rest !== undefined) {
       rest = argv.slice(at + 1);
       break;
@@ -135,6 +135,16 @@ function isOption(word: string): boolean {
   return word.length > 1 && word.startsWith("-");
 }
 
+/** `--- FAIL`, `- item` and `-100` cannot be flags, so they are accepted as a flag's value. */
+function couldBeFlag(word: string): boolean {
+  return isOption(word) && /^--$|^--?[a-z][\w-]*(?:=|$)/i.test(word);
+}
+
+/** Whether the word is a destination such as the chat ID `-100123`. */
+function isNegativeDestination(word: string, { words: [first] }: CommandSpec): boolean {
+  return (first?.name === "DEST" || first?.name === "SEAT") && /^-\d+$/.test(word);
+}
+
 function isHelp(word: string): boolean {
   return word === "--help" || word === "-h";
 }
@@ -180,7 +190,7 @@ function readFlag(argv: readonly string[], at: number, scope: FlagScope): number
 function nextWord(name: string, word: string | undefined, placeholder: string): string {
   if (word === undefined)
     throw new OutboxError("usage", `--${name} needs a value`, `write ${placeholder}`);
-  if (isOption(word))
+  if (couldBeFlag(word))
     throw new OutboxError(
       "usage",
       `--${name} needs a value, and ${quote(word)} looks like a flag`,

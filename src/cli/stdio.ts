@@ -70,6 +70,10 @@ export class Stdio implements Io {
     return Bun.stdin.stream();
   }
 
+  isStdinRedirected(): boolean {
+    return !process.getBuiltinModule("node:fs").fstatSync(0).isCharacterDevice();
+  }
+
   terminal(): Terminal {
     const known = (this.knownTerminal ??= findTerminal(this.env));
     // The size of the window may have changed.

@@ -1,11 +1,13 @@
 /** Reads the values of flags. The error for an invalid value names its flag. */
-import { parseDuration } from "../core/duration.ts";
+import { isDuration, parseDuration } from "../core/duration.ts";
 import { OutboxError } from "../core/errors.ts";
-import { parseTime } from "../core/time.ts";
+import { MAX_TIME, parseTime } from "../core/time.ts";
+import { namedZone } from "../core/time_zones.ts";
 import type { Args } from "./args.ts";
+import { warnOfReplacedBytes } from "./input.ts";
 import type { Io } from "./io.ts";
 import { shortened, warn } from "./output.ts";
-import { isUtc } from "./zone.ts";
+import { isUtc, localZoneName } from "./zone.ts";
 
 /**
  * Returns the text of a flag exactly as it was given.
@@ -17,6 +19,22 @@ export function exactText(args: Args, flag: string, hint?: string): string | und
   const text = args.text(flag);
   if (text?.includes("\ufffd") === true) throw notUtf8(`--${flag}`, hint);
   return text;
+}
+
+/** Returns message content or a note. Invalid bytes, which arrive as U+FFFD, cause a warning. */
+export function freeText(args: Args, flag: string, io: Io): string | undefined {
+  const text = args.text(flag);
+  if (text?.includes("\ufffd") === true) warnOfReplacedBytes(io, `--${flag}`);
+  if (text === "-" && flag === "body")
+    throw new OutboxError("data", "--body - does not read stdin", "use --body-file -");
+  if (text === "-" && io.isStdinRedirected?.() === true)
+    warn(
+      io,
+      `--${flag} - is the text "-" and does not read stdin; ` +
+        `use --${flag} "$(cat)"${flag === "text" ? ", or enqueue --text-file -" : ""}`,
+    );
+  // "$(cat FILE)" keeps the file's byte order mark.
+  return text?.startsWith("\ufeff") === true ? text.slice(1) : text;
 }
 
 export function notUtf8(what: string, hint = "convert it, or use a file or --batch"): OutboxError {
@@ -52,15 +70,15 @@ export function wholeNumber(
 /** Returns a duration in milliseconds. */
 export function duration(args: Args, flag: string): number | undefined {
   const text = args.text(flag);
-  return text === undefined ? undefined : namingFlag(flag, () => parseDuration(text));
+  return text === undefined ? undefined : naming(`--${flag}`, () => parseDuration(text));
 }
 
 /** Reads a rate such as `5/s`. Returns the seconds between two messages. */
 export function rate(args: Args, flag: string): number | undefined {
   const text = args.text(flag);
   if (text === undefined) return undefined;
-  const [, number, unit] = /^([1-9][0-9]{0,5})\/([smhd])$/.exec(text) ?? [];
-  if (number === undefined || unit === undefined)
+  const [, number, unit] = /^([1-9][0-9]{0,5}) ?\/ ?([a-z]+)$/.exec(text) ?? [];
+  if (number === undefined || !isDuration(`1${unit}`))
     throw new OutboxError(
       "usage",
       `--${flag} "${text}" is no rate`,
@@ -74,7 +92,7 @@ export function rate(args: Args, flag: string): number | undefined {
  * @param after the first time of a pair; `18:00` then means the next 18:00 after it
  */
 export function time(args: Args, flag: string, io: Io, after?: number): number | undefined {
-  return readTime(args.text(flag), { flag, io, past: false, after });
+  return readTime(args.text(flag), { name: `--${flag}`, io, past: false, after });
 }
 
 /**
@@ -82,7 +100,7 @@ export function time(args: Args, flag: string, io: Io, after?: number): number |
  * @param after as for `time`
  */
 export function pastTime(args: Args, flag: string, io: Io, after?: number): number | undefined {
-  return readTime(args.text(flag), { flag, io, past: true, after });
+  return readTime(args.text(flag), { name: `--${flag}`, io, past: true, after });
 }
 
 /**
@@ -119,8 +137,33 @@ export function delayS(args: Args): number | undefined {
   return seconds === 0 ? undefined : seconds;
 }
 
+/**
+ * Returns the fields of a batch object with its times in epoch seconds. They are read as flags are.
+ * @param start the time that `--not-before` or `--delay` gives
+ * @throws OutboxError `data`
+ */
+export function withBatchTimes(
+  given: Readonly<Record<string, unknown>>,
+  io: Io,
+  start: number | null | undefined,
+): Record<string, unknown> {
+  const fields = { ...given };
+  let after: number | undefined;
+  for (const name of ["not_before", "expires_at"]) {
+    const value = fields[name];
+    const isTime = typeof value === "string" || Number.isSafeInteger(value);
+    if (isTime)
+      fields[name] = readTime(String(value), { name, io, past: false, after, errorKind: "data" });
+    const epochS = fields[name] ?? start;
+    after = typeof epochS === "number" && epochS <= MAX_TIME ? epochS : undefined;
+  }
+  return fields;
+}
+
 interface TimeTerms {
-  readonly flag: string;
+  /** The flag or field, for errors and warnings. */
+  readonly name: string;
+  readonly errorKind?: "data";
   readonly io: Io;
   readonly past: boolean;
   readonly after: number | undefined;
@@ -128,7 +171,7 @@ interface TimeTerms {
 
 function readTime(
   text: string | undefined,
-  { flag, io, past, after }: TimeTerms,
+  { name, errorKind, io, past, after }: TimeTerms,
 ): number | undefined {
   if (text === undefined) return undefined;
   let isLocal = false;
@@ -138,41 +181,46 @@ function readTime(
       return io.zone.utcOffsetS(epochS);
     },
   };
-  const epochS = namingFlag(flag, () =>
-    parseTime(text, { now: io.clock.now(), zone, past, after }),
-  );
+  const context = {
+    now: io.clock.now(),
+    zone,
+    past,
+    after,
+    zoneName: () => localZoneName(io.env["TZ"]),
+    warn: (warning: string) => warnOnce(io, name, `${name} ${warning}`),
+  };
+  const epochS = naming(name, () => parseTime(text, context), errorKind);
   if (isLocal) warnOfUnknownZone(io);
   return epochS;
 }
 
-const warned = new WeakSet<Io>();
+const warned = new WeakMap<Io, Set<string>>();
+
+/** Warns once per subject, because every message of a batch may have the same problem. */
+function warnOnce(io: Io, subject: string, text: string): void {
+  const subjects = warned.get(io) ?? new Set();
+  if (!subjects.has(subject)) warn(io, text);
+  warned.set(io, subjects.add(subject));
+}
 
 /** Warns once if TZ names an unknown zone, because the system silently uses UTC then. */
 function warnOfUnknownZone(io: Io): void {
   const name = io.env["TZ"] ?? "";
-  if (name === "" || warned.has(io) || !isUtc(io.zone) || isZone(name.replace(/^:/, ""))) return;
-  warned.add(io);
-  warn(
+  if (name === "" || !isUtc(io.zone) || namedZone(name.replace(/^:/, "")) !== null) return;
+  warnOnce(
     io,
+    "TZ",
     `TZ "${shortened(name)}" is no time zone known here, so local times are read as UTC; ` +
       "name one such as Europe/Berlin, or write the time with its offset",
   );
 }
 
-function isZone(name: string): boolean {
-  try {
-    return Intl.DateTimeFormat("en", { timeZone: name }) instanceof Intl.DateTimeFormat;
-  } catch {
-    return false;
-  }
-}
-
-/** Puts the name of the flag before an error about its value. */
-function namingFlag<T>(flag: string, read: () => T): T {
+/** Puts the name of the flag or field before an error about its value. */
+function naming<T>(name: string, read: () => T, kind?: "data"): T {
   try {
     return read();
   } catch (error) {
     if (!(error instanceof OutboxError)) throw error;
-    throw new OutboxError(error.kind, `--${flag} ${error.message}`, error.hint);
+    throw new OutboxError(kind ?? error.kind, `${name} ${error.message}`, error.hint);
   }
 }

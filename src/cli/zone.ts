@@ -29,6 +29,12 @@ export function localZone(
   return { utcOffsetS: (epochS) => (chosen ??= choose()).utcOffsetS(epochS) };
 }
 
+/** Returns TZ, or the IANA name of the system's zone if TZ does not name one. */
+export function localZoneName(tz: string | undefined): string {
+  const isSystemZone = tz === undefined || tz.endsWith("/localtime");
+  return isSystemZone ? Intl.DateTimeFormat().resolvedOptions().timeZone : tz;
+}
+
 const NAMES_OF_UTC: ReadonlySet<string> = new Set(["", "UTC", "Etc/UTC"]);
 
 /** A zone that equals UTC in January and in July equals it all year. */

@@ -1,11 +1,33 @@
 /**
- * Reads and writes durations such as `90s`, `1h30m`, `250ms` and `0`. A bare number is refused,
- * because people would confuse seconds and milliseconds.
+ * Reads and writes durations such as `90s`, `1h30m`, `5 min` and `PT1H`. A bare number other than 0
+ * is refused, because people would confuse seconds and milliseconds.
  */
 import { OutboxError } from "./errors.ts";
 
-const UNIT_MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
+const UNIT_MS = {
+  ms: 1,
+  s: 1_000,
+  m: 60_000,
+  h: 3_600_000,
+  d: 86_400_000,
+  w: 604_800_000,
+} as const;
 type Unit = keyof typeof UNIT_MS;
+
+const NUMBER = "[0-9]+(\\.[0-9]+)?";
+const UNIT = "ms|msecs?|(milli)?seconds?|s|secs?|m|mins?|minutes?|h|hrs?|hours?|d|days?|w|weeks?";
+const WORDS = `(${NUMBER}\\s*(${UNIT})(,?\\s+(and\\s+)?(?=[0-9]))?)+`;
+/** ISO 8601 without months and years, whose length varies. */
+const ISO = `P(?=[0-9T])(${NUMBER}[WD])*(T(${NUMBER}[HMS])+)?`;
+
+/** The syntax of a duration, for the JSON Schema of the settings. */
+export const DURATION_PATTERN = `^\\s*(0|${WORDS}|${ISO})\\s*$`;
+
+/** Whether the text consists of numbers with units. */
+export function isDuration(text: string): boolean {
+  // The common form comes first, because compiling the full pattern would slow every start.
+  return /^(\d+(ms|[smhd]))+$/.test(text) || new RegExp(`^(${WORDS}|${ISO})$`, "i").test(text);
+}
 
 /**
  * The longest duration, a hundred years. The limit keeps every sum of times finite and printable.
@@ -27,16 +49,12 @@ export function parseDuration(text: string): number {
       `"${text}" is a number without a unit`,
       `write ${trimmed}s, ${trimmed}m, ${trimmed}h or ${trimmed}d`,
     );
-  const part = /([0-9]+(?:\.[0-9]+)?)(ms|s|m|h|d)/y;
+  if (!isDuration(trimmed)) throw notADuration(text);
   let ms = 0;
-  while (part.lastIndex < trimmed.length) {
-    const at = part.lastIndex;
-    const match = part.exec(trimmed);
-    if (match === null || at === trimmed.length) throw notADuration(text);
-    ms += Number(match[1]) * UNIT_MS[match[2] as Unit];
-    if (part.lastIndex === trimmed.length) break;
-  }
-  if (trimmed === "") throw notADuration(text);
+  for (const [, count, unit = ""] of trimmed.matchAll(/([\d.]+)\s*(ms|mil|[a-z])/gi))
+    ms += Number(count) * UNIT_MS[unit.length > 1 ? "ms" : (unit.toLowerCase() as Unit)];
+  if (trimmed.includes("M") && /^[^HT]*\d\s*M(?![a-zA-Z])/.test(trimmed))
+    throw new OutboxError("usage", `"${text}" could mean minutes or months`, "write m or d");
   if (ms > MAX_DURATION_MS)
     throw new OutboxError(
       "usage",

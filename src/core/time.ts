@@ -3,9 +3,11 @@
  * does not exist or comes twice is refused: every guess could be an hour wrong. A clock time
  * without a date is always accepted, because a daily job must work on every day.
  */
-import { parseDuration } from "./duration.ts";
+import { isDuration, parseDuration } from "./duration.ts";
 import { OutboxError } from "./errors.ts";
 import type { Zone } from "./clock.ts";
+import { type TimeFields, timeFields, type WrittenDate } from "./time_syntax.ts";
+import { abbreviatedZone, colloquialZoneName, fixedZone, namedZone } from "./time_zones.ts";
 
 /** The latest accepted time, in epoch seconds: the end of the year 9999. */
 export const MAX_TIME = 253_402_300_799;
@@ -18,6 +20,9 @@ const FORMS = "write epoch seconds, 2026-12-24T18:00:00Z, 2026-12-24, 2026-12-24
  * counts. Jobs may start late.
  */
 const LATE_S = 3_600;
+
+/** The same for a date without a year: a stale notice must not delay a message by a year. */
+const LATE_DATE_S = 7 * DAY_S;
 
 export interface TimeContext {
   /** Epoch seconds. */
@@ -33,16 +38,10 @@ export interface TimeContext {
    * `past` (`--since 08:00 --before 18:00`).
    */
   readonly after?: number | undefined;
-}
-
-/** A date and time as a wall clock shows them. `month` is 1 to 12. */
-interface Civil {
-  readonly year: number;
-  readonly month: number;
-  readonly day: number;
-  readonly hour: number;
-  readonly minute: number;
-  readonly second: number;
+  /** Returns the name of the local zone, which decides what CST or IST means. */
+  readonly zoneName?: () => string;
+  /** Receives a warning if the text is valid but may have been meant differently. */
+  readonly warn?: (warning: string) => void;
 }
 
 /**
@@ -52,19 +51,15 @@ interface Civil {
  * @example parseTime("2026-12-24T18:00:00+01:00", context) === 1798131600
  */
 export function parseTime(text: string, context: TimeContext): number {
-  const trimmed = text.trim();
   const epochS =
-    epochSeconds(trimmed) ??
-    withOffset(trimmed, text) ??
-    local(trimmed, text, context) ??
-    ago(trimmed, text, context);
+    readNumber(text.trim(), context) ?? readRelative(text, context) ?? readCalendar(text, context);
   if (epochS >= 0 && epochS <= MAX_TIME) return epochS;
-  const milliseconds =
-    epochS / 1_000 > 0 && epochS / 1_000 <= MAX_TIME && epochSeconds(trimmed) !== null;
-  throw new OutboxError(
-    "usage",
-    `"${text}" is outside the years 1970 to 9999`,
-    milliseconds ? `in seconds it is ${trimmed.slice(0, -3)}` : FORMS,
+  // Milliseconds, microseconds or nanoseconds.
+  const seconds = /^@?(\d{9,10})(?:\d{3}){1,3}(?:\.\d+)?$/.exec(text.trim())?.[1];
+  throw invalid(
+    text,
+    "is outside the years 1970 to 9999",
+    seconds === undefined ? FORMS : `in seconds it is ${seconds}`,
   );
 }
 
@@ -75,72 +70,143 @@ export function parseTime(text: string, context: TimeContext): number {
 export function formatTime(epochS: number, zone: Zone): string {
   const whole = Math.floor(epochS);
   const offset = zone.utcOffsetS(whole);
-  const at = civilOf(whole + offset);
-  return `${date(at)} ${two(at.hour)}:${two(at.minute)}:${two(at.second)} ${formatOffset(offset)}`;
+  return `${formatWallClock(whole + offset)} ${formatOffset(offset)}`;
 }
 
-function epochSeconds(text: string): number | null {
-  return /^[0-9]{1,17}(\.[0-9]+)?$/.test(text) ? Number(text) : null;
+/** Reads epoch seconds. Returns null for other text, and for a compact date such as 20270101. */
+function readNumber(text: string, { now, past, warn }: TimeContext): number | null {
+  if (!/^@?\d{1,19}(\.\d+)?$/.test(text) || isCompactDate(text)) return null;
+  if (text.startsWith("@")) return Number(text.slice(1));
+  const epochS = Number(text);
+  const hint = `write a time as 18:00 or 2026-12-24T18:00, or epoch seconds as @${text}`;
+  // A date with only an hour, or with a mistyped field, is far in the future as epoch seconds.
+  const resemblesDate =
+    epochS > now + 365 * DAY_S &&
+    text.startsWith("20") &&
+    (isCompactDate(`${text}00`) || /^\d{4}(?!0000)\d{8}$/.test(text));
+  // As a filter it would match every message, and a warning would come too late for `purge`.
+  if (resemblesDate && past) throw invalid(text, "looks like an incomplete or invalid date", hint);
+  // 0 and 1 are common ways to say "long ago".
+  if (resemblesDate || (epochS < 1e8 && !/^[01](\.0+)?$/.test(text)))
+    warn?.(`"${text}" is read as epoch seconds (${formatWallClock(epochS)} UTC); ${hint}`);
+  return epochS;
 }
 
-/** Reads RFC 3339. The seconds may be missing, as in ISO 8601. */
-function withOffset(text: string, typed: string): number | null {
-  const match =
-    /^(\d{4})-(\d\d)-(\d\d)[Tt ](\d\d):(\d\d)(?::(\d\d)(\.\d+)?)? ?(?:([Zz])|([+-])(\d\d):(\d\d))$/.exec(
-      text,
+function isCompactDate(text: string): boolean {
+  const [, year = 0, month = 0, day = 0] =
+    /^(\d{4})(\d\d)(\d\d)(?:(?:[01]\d|2[0-3])[0-5]\d(?:[0-5]\d)?)?$/.exec(text)?.map(Number) ?? [];
+  return year >= 1970 && !Number.isNaN(startOfDate(year, month, day));
+}
+
+/** Normalises white space, and removes the words that a rate-limit notice puts around its time. */
+function withoutNotice(text: string): string {
+  return text
+    .trim()
+    .replace(/\s+/g, " ")
+    .replace(/^\D*\b(?:resets?|try again) /i, "")
+    .replace(/\.$/, "");
+}
+
+/** Splits `now`, `in 2h` or `2h ago`. The sign is null for a bare duration. */
+function relativeParts(text: string): { sign: number | null; duration: string } | null {
+  const phrase = withoutNotice(text);
+  if (/^now$/i.test(phrase)) return { sign: 1, duration: "0" };
+  const ahead = /^(?:in |\+)(.+)/i.exec(phrase)?.[1];
+  const behind = (/^-(.+)/.exec(phrase) ?? /^(.+) ago$/i.exec(phrase))?.[1];
+  const duration = ahead ?? behind ?? phrase;
+  if (!isDuration(duration)) return null;
+  if (ahead !== undefined) return { sign: 1, duration };
+  return { sign: behind === undefined ? null : -1, duration };
+}
+
+/** Whether a time is relative to the current time, such as `2h`, `2 hours ago` or `now`. */
+export function isAgo(text: string): boolean {
+  return relativeParts(text) !== null;
+}
+
+function readRelative(text: string, { now, past }: TimeContext): number | null {
+  const parts = relativeParts(text);
+  if (parts === null) return null;
+  const seconds = parseDuration(parts.duration) / 1_000;
+  if (parts.sign === null && !past)
+    throw invalid(text, "is a duration, not a time", 'put "in" before it, as in "in 2h"');
+  return now + (parts.sign ?? -1) * seconds;
+}
+
+function readCalendar(text: string, context: TimeContext): number {
+  const fields = timeFields(withoutNotice(text));
+  if (fields === null)
+    throw invalid(text, "is not a time", context.past ? `${FORMS}, or how long ago: 2h` : FORMS);
+  const { clock, abbreviation = "" } = fields;
+  if (Number.isNaN(clock?.seconds)) throw invalid(text, "is not a valid time of day");
+  const zone = zoneOf(fields, text, context);
+  const epochS = resolve(fields, text, { ...context, zone });
+  // People write PST in summer too. Programs, which print seconds, mean exactly what they print.
+  const meant = clock?.hasSeconds === true ? undefined : colloquialZoneName(abbreviation);
+  const meantOffset = meant === undefined ? undefined : namedZone(meant)?.utcOffsetS(epochS);
+  if (meantOffset !== undefined && Math.abs(meantOffset - zone.utcOffsetS(epochS)) === 3_600)
+    context.warn?.(
+      `"${text}" is read as ${formatTime(epochS, zone)}; ` +
+        `to follow daylight saving time, write ${meant} instead of ${abbreviation}`,
     );
-  if (match === null) return null;
-  const at = checked(
-    {
-      year: num(match[1]),
-      month: num(match[2]),
-      day: num(match[3]),
-      hour: num(match[4]),
-      minute: num(match[5]),
-      second: num(match[6]),
-    },
-    typed,
-  );
-  const [hours, minutes] = [num(match[10]), num(match[11])];
-  if (hours > 23 || minutes > 59) throw noSuchTime(typed);
-  const offset =
-    match[8] === undefined ? (match[9] === "-" ? -1 : 1) * (hours * 3_600 + minutes * 60) : 0;
-  return secondsOf(at) - offset + num(match[7]);
+  return epochS + (clock?.fraction ?? 0);
 }
 
-function local(text: string, typed: string, context: TimeContext): number | null {
-  const match = /^(?:(\d{4})-(\d\d)-(\d\d))?(?:(^|[Tt ])(\d\d):(\d\d)(?::(\d\d))?)?$/.exec(text);
-  if (match === null || text === "") return null;
-  const isClockTime = match[1] === undefined;
-  const at = checked(
-    {
-      year: isClockTime ? 1970 : num(match[1]),
-      month: isClockTime ? 1 : num(match[2]),
-      day: isClockTime ? 1 : num(match[3]),
-      hour: num(match[5]),
-      minute: num(match[6]),
-      second: num(match[7]),
-    },
-    typed,
+function zoneOf(fields: TimeFields, text: string, context: TimeContext): Zone {
+  const { offsetS, zoneName, abbreviation } = fields;
+  if (offsetS !== undefined) return fixedZone(offsetS);
+  const name = abbreviation ?? zoneName;
+  if (name === undefined) return context.zone;
+  const place = zoneName === undefined ? context.zoneName : () => zoneName;
+  const zone = abbreviation === undefined ? namedZone(name) : abbreviatedZone(name, place);
+  if (zone !== null) return zone;
+  throw invalid(
+    text,
+    `has an unknown or ambiguous time zone, ${name}`,
+    "write an offset such as +05:30, or a name such as America/Chicago",
   );
-  return isClockTime ? nearestDay(secondsOf(at), context) : instantOf(at, typed, context.zone);
+}
+
+function resolve(fields: TimeFields, text: string, context: TimeContext): number {
+  const { date, dayShift, weekday, clock } = fields;
+  const { now, zone } = context;
+  const timeOfDay = clock?.seconds ?? 0;
+  if (dayShift !== undefined)
+    return firstInstantOf(startOfDay(now, zone) + dayShift * DAY_S + timeOfDay, zone);
+  if (date === undefined) return nearestDay(timeOfDay, weekday, context);
+  const day = startOfDate(date.year ?? nearestYear(date, context), date.month, date.day);
+  if (Number.isNaN(day)) throw invalid(text, "is not a valid date");
+  if (!fallsOn(day, weekday))
+    throw invalid(text, "has a weekday that does not match its date", "correct or remove it");
+  return clock === undefined ? firstInstantOf(day, zone) : instantOf(day + timeOfDay, text, zone);
+}
+
+/** Returns the year in which a date next occurs, or last occurred for the past. */
+function nearestYear({ month, day }: WrittenDate, { now, zone, past, after }: TimeContext): number {
+  const bound = startOfDay(past ? (after ?? now) : Math.max(after ?? 0, now - LATE_DATE_S), zone);
+  const year = new Date(bound * 1_000).getUTCFullYear();
+  const start = Date.UTC(year, month - 1, day) / 1_000;
+  if (past && after === undefined) return start <= bound ? year : year - 1;
+  return start >= bound ? year : year + 1;
 }
 
 /**
  * Returns the next instant at which the clock shows this time, or the last one for the past.
  * @param timeOfDay seconds since midnight, as the clock shows them
  */
-function nearestDay(timeOfDay: number, { now, zone, past, after }: TimeContext): number {
+function nearestDay(
+  timeOfDay: number,
+  weekday: number | undefined,
+  { now, zone, past, after }: TimeContext,
+): number {
   const isLast = past && after === undefined;
   const bound = past ? (after ?? now) : Math.max(after ?? 0, now - LATE_S);
-  const shown = bound + zone.utcOffsetS(Math.floor(bound));
-  const today = Math.floor(shown / DAY_S) * DAY_S;
   // The search begins a day too early (for the past, too late), because the offset may change near
   // `bound`.
   const step = isLast ? -DAY_S : DAY_S;
-  for (let day = today - step; ; day += step) {
+  for (let day = startOfDay(bound, zone) - step; ; day += step) {
     const instant = firstInstantOf(day + timeOfDay, zone);
-    if (isLast ? instant <= bound : instant > bound) return instant;
+    if (fallsOn(day, weekday) && (isLast ? instant <= bound : instant > bound)) return instant;
   }
 }
 
@@ -166,8 +232,7 @@ function firstInstantOf(shown: number, zone: Zone): number {
  * Returns the only instant at which the local clock shows this time.
  * @throws OutboxError `usage` if there is no such instant, or if there are two
  */
-function instantOf(at: Civil, typed: string, zone: Zone): number {
-  const shown = secondsOf(at);
+function instantOf(shown: number, typed: string, zone: Zone): number {
   const found = offsetsOf(shown, zone);
   const [only, second] = found;
   if (only !== undefined && second === undefined) return shown - only;
@@ -175,7 +240,7 @@ function instantOf(at: Civil, typed: string, zone: Zone): number {
     formatOffset,
   );
   const what = `${second === undefined ? "does not exist" : "exists twice"} in local time: the clock goes from ${first} to ${other}`;
-  const written = `${date(at)}T${two(at.hour)}:${two(at.minute)}:${two(at.second)}`;
+  const written = formatWallClock(shown).replace(" ", "T");
   throw new OutboxError(
     "usage",
     `"${typed}" ${what}`,
@@ -201,82 +266,31 @@ function offsetsAround(shown: number, zone: Zone): readonly [before: number, aft
   return [zone.utcOffsetS(shown - DAY_S), zone.utcOffsetS(shown + DAY_S)];
 }
 
-/** Whether a time is written as a duration, such as `2h`. */
-export function isAgo(text: string): boolean {
-  return /^(\d+(\.\d+)?(ms|[smhd]))+$/.test(text.trim());
+function invalid(text: string, problem: string, hint = FORMS): OutboxError {
+  return new OutboxError("usage", `"${text}" ${problem}`, hint);
 }
 
-function ago(text: string, typed: string, { now, past }: TimeContext): number {
-  if (!isAgo(text))
-    throw new OutboxError(
-      "usage",
-      `"${typed}" is not a time`,
-      past ? `${FORMS}, or how long ago: 2h` : FORMS,
-    );
-  if (!past) throw new OutboxError("usage", `"${typed}" is a duration, not a time`, FORMS);
-  return now - parseDuration(text) / 1_000;
+/** Returns midnight in wall-clock seconds (as if the zone were UTC); NaN for an invalid date. */
+function startOfDate(year: number, month: number, day: number): number {
+  const at = new Date(Date.UTC(year, month - 1, day));
+  const exists = at.getUTCFullYear() === year && at.getUTCMonth() === month - 1;
+  return exists ? at.getTime() / 1_000 : Number.NaN;
 }
 
-function checked(at: Civil, typed: string): Civil {
-  const inRange =
-    at.month >= 1 &&
-    at.month <= 12 &&
-    at.day >= 1 &&
-    at.day <= daysIn(at.year, at.month) &&
-    at.hour <= 23 &&
-    at.minute <= 59 &&
-    at.second <= 59;
-  if (!inRange) throw noSuchTime(typed);
-  return at;
+/** Returns the midnight before an instant, in wall-clock seconds. */
+function startOfDay(epochS: number, zone: Zone): number {
+  return Math.floor((epochS + zone.utcOffsetS(Math.floor(epochS))) / DAY_S) * DAY_S;
 }
 
-function noSuchTime(typed: string): OutboxError {
-  return new OutboxError("usage", `"${typed}" is no time that a clock shows`, FORMS);
+function fallsOn(day: number, weekday: number | undefined): boolean {
+  return weekday === undefined || new Date(day * 1_000).getUTCDay() === weekday;
 }
 
-function daysIn(year: number, month: number): number {
-  if (month === 2) return year % 4 === 0 && (year % 100 !== 0 || year % 400 === 0) ? 29 : 28;
-  return [4, 6, 9, 11].includes(month) ? 30 : 31;
-}
-
-/**
- * Returns the seconds from 1970-01-01 00:00:00 to a date and time, as if it were UTC. The year
- * begins in March here, so that a leap day comes last.
- */
-function secondsOf(at: Civil): number {
-  const year = at.month > 2 ? at.year : at.year - 1;
-  const month = (at.month + 9) % 12;
-  const days =
-    year * 365 +
-    Math.floor(year / 4) -
-    Math.floor(year / 100) +
-    Math.floor(year / 400) +
-    Math.floor((month * 306 + 5) / 10) +
-    at.day -
-    1;
-  // 719,468 days lie between 0000-03-01 and 1970-01-01.
-  return (days - 719_468) * DAY_S + at.hour * 3_600 + at.minute * 60 + at.second;
-}
-
-/** The reverse of `secondsOf`. It estimates the year, and then corrects it. */
-function civilOf(seconds: number): Civil {
-  const day = Math.floor(seconds / DAY_S);
-  const rest = seconds - day * DAY_S;
-  const startOf = (year: number, month: number): number =>
-    secondsOf({ year, month, day: 1, hour: 0, minute: 0, second: 0 }) / DAY_S;
-  let year = 1970 + Math.floor(day / 365.2425);
-  while (startOf(year, 1) > day) year -= 1;
-  while (startOf(year + 1, 1) <= day) year += 1;
-  let month = 12;
-  while (startOf(year, month) > day) month -= 1;
-  return {
-    year,
-    month,
-    day: day - startOf(year, month) + 1,
-    hour: Math.floor(rest / 3_600),
-    minute: Math.floor((rest % 3_600) / 60),
-    second: rest % 60,
-  };
+function formatWallClock(seconds: number): string {
+  const at = new Date(seconds * 1_000);
+  const date = [at.getUTCFullYear(), at.getUTCMonth() + 1, at.getUTCDate()];
+  const clock = [at.getUTCHours(), at.getUTCMinutes(), at.getUTCSeconds()];
+  return `${date.map(two).join("-")} ${clock.map(two).join(":")}`;
 }
 
 /** @example formatOffset(-12_600) === "-03:30" */
@@ -285,15 +299,6 @@ export function formatOffset(offsetS: number): string {
   return `${offsetS < 0 ? "-" : "+"}${two(Math.floor(minutes / 60))}:${two(minutes % 60)}`;
 }
 
-function date(at: { readonly year: number; readonly month: number; readonly day: number }): string {
-  return `${String(at.year).padStart(4, "0")}-${two(at.month)}-${two(at.day)}`;
-}
-
 function two(value: number): string {
   return String(value).padStart(2, "0");
-}
-
-/** A group that did not match counts as 0. */
-function num(group: string | undefined): number {
-  return group === undefined ? 0 : Number(group);
 }

@@ -17,12 +17,12 @@ import { currentHolds, isCovered, scopeCommand, tellOtherSources } from "../othe
 import { count, jsonLine, relative, warn } from "../output.ts";
 import { personOf } from "../surroundings.ts";
 import { type Column, table } from "../screens/text_table.ts";
-import { duration, exactText } from "../values.ts";
+import { duration, freeText } from "../values.ts";
 
 export function run(args: Args, io: Io): Promise<number> {
   const scope = scopeOf(args);
   const forMs = durationOfHold(args);
-  const note = exactText(args, "note", "convert it") ?? null;
+  const note = freeText(args, "note", io) ?? null;
   const dryRun = args.on("dry-run");
   if (scope === null && (forMs !== undefined || note !== null || dryRun))
     throw missingScope("hold");

@@ -24,7 +24,7 @@ import { messageSettings, runnerPlan } from "../runner_plan.ts";
 import { onlookerOf } from "../surroundings.ts";
 import { cut } from "../screens/text_table.ts";
 import { printNotes } from "../screens/trouble_text.ts";
-import { exactText, notUtf8 } from "../values.ts";
+import { exactText, freeText, notUtf8 } from "../values.ts";
 
 const KIND = "test";
 const TEXT = "Test message of outbox";
@@ -93,7 +93,7 @@ function testMessage(args: Args, io: Io, { limits }: RunnerSettings): CommandFie
     {
       kind: exactText(args, "kind") ?? KIND,
       deliver_to: destination,
-      body: { text: exactText(args, "text") ?? TEXT },
+      body: { text: freeText(args, "text", io) ?? TEXT },
     },
     { payloadBytes: limits.payloadBytes, maxAttempts: 1 },
   );

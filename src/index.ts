@@ -12,6 +12,7 @@
  *
  * @example
  * const db = new Database("shop.db", { strict: true });
+ * db.run("PRAGMA busy_timeout = 30000"); // wait while a runner writes
  * install(db); // at every start
  * db.transaction(() => {
  *   db.run("UPDATE orders SET paid = 1 WHERE id = 7");
@@ -110,7 +111,8 @@ export function install(db: Database): void {
 
 /**
  * Enqueues one dispatch. If its dedup key is known already, returns the existing dispatch instead
- * (docs/decisions.md#enqueue). `max_attempts` is 8 by default.
+ * (docs/decisions.md#enqueue), unless `on_duplicate` or `dedup_window_seconds` says otherwise.
+ * `max_attempts` is 8 by default.
  *
  * A request that names no tenant, user, roles or correlation id takes all four from the variables
  * OUTBOX_TENANT_ID, OUTBOX_USER_ID, OUTBOX_USER_ROLES and OUTBOX_CORRELATION_ID. A command gets
@@ -149,6 +151,7 @@ const REVIVAL_OPTIONS = {
   ack_required: boolean,
   max_attempts: number,
   not_before: time,
+  replace: boolean,
 };
 
 export interface RevivalOptions {
@@ -167,6 +170,8 @@ export interface RevivalOptions {
    * When the heartbeats are first sent, epoch seconds; at the reset by default. 0 means at once.
    */
   readonly not_before?: number | undefined;
+  /** Withdraws each seat's other waiting pings. Use it when the reset time has moved. */
+  readonly replace?: boolean | undefined;
 }
 
 /**
@@ -189,8 +194,9 @@ export function revive(db: Database, seats: readonly string[], options: RevivalO
   } = options;
   const terms = { resetEpoch, ttlS, text, ackRequired, maxAttempts, notBefore };
   const checked = revivalRequests(seats, terms).map((request) => requestOf(request));
+  const replaces = options.replace === true ? "seat" : undefined;
   return onOurs(db, () =>
-    checked.map((request) => enter(db, request, hostClock.now(), hostEntropy)),
+    checked.map((request) => enter(db, { ...request, replaces }, hostClock.now(), hostEntropy)),
   );
 }
 

@@ -74,6 +74,7 @@ function fieldsOf(args: Args, io: Io): Partial<EnqueueRequest> {
     kind: exactText(args, "kind"),
     deliver_to: exactText(args, "to"),
     dedup_key: exactText(args, "dedup-key"),
+    ...dedupFields(args),
     ordering_key: exactText(args, "ordering-key"),
     session_id: exactText(args, "session-id"),
     schedule_run_id: exactText(args, "schedule-run-id"),
@@ -97,6 +98,22 @@ function fieldsOf(args: Args, io: Io): Partial<EnqueueRequest> {
     );
   }
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
+}
+
+/** @throws OutboxError `usage` */
+function dedupFields(args: Args): Partial<EnqueueRequest> {
+  const isReplace = args.text("on-duplicate") === "replace";
+  const windowS = durationS(args, "dedup-window");
+  if (windowS === 0)
+    throw new OutboxError("usage", "--dedup-window must be longer than 0", "for example 1h");
+  const hasKey = args.text("dedup-key") !== undefined || args.text("batch") !== undefined;
+  if (!hasKey && (isReplace || windowS !== undefined))
+    throw new OutboxError(
+      "usage",
+      `${isReplace ? "--on-duplicate replace" : "--dedup-window"} needs --dedup-key`,
+      "the key identifies the messages that count as duplicates",
+    );
+  return { on_duplicate: isReplace ? "replace" : undefined, dedup_window_seconds: windowS };
 }
 
 /** @throws OutboxError `usage` */
@@ -175,7 +192,10 @@ function requestOf(
   defaults: Defaults,
 ): CheckedRequest {
   const { retryForMs, env, settings } = defaults;
-  const fields = { ...defaults.fields, ...own };
+  // The dedup flags apply only to the lines of a batch that have a key.
+  const hasKey = (own.dedup_key ?? defaults.fields.dedup_key) !== undefined;
+  const unset = hasKey ? {} : { on_duplicate: undefined, dedup_window_seconds: undefined };
+  const fields = { ...defaults.fields, ...unset, ...own };
   const policy = policyFor(settings, fields.kind ?? "") ?? settings.dispatch.default;
   const origin = Object.fromEntries(
     ORIGIN_FIELDS.map((field) => [field, fields[field] ?? inherited(field, env)]),

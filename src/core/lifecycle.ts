@@ -63,6 +63,8 @@ export const EDGES = [
   { from: "delivering", to: "expired", reason: "dispatch.expired.deadline", by: "scheduler" },
   { from: "pending", to: "expired", reason: "dispatch.expired.cancelled", by: "operator" },
   { from: "delivering", to: "expired", reason: "dispatch.expired.cancelled", by: "operator" },
+  { from: "pending", to: "expired", reason: "dispatch.expired.replaced", by: "system" },
+  { from: "delivering", to: "expired", reason: "dispatch.expired.replaced", by: "scheduler" },
   { from: "pending", to: "acked", reason: "dispatch.acked.consumer", by: "consumer" },
   { from: "delivering", to: "acked", reason: "dispatch.acked.consumer", by: "consumer" },
   { from: "pending", to: "pending", reason: "dispatch.pending.operator_retry", by: "operator" },

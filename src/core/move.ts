@@ -121,6 +121,11 @@ function afterFailure(failure: Failure, terms: MoveTerms): Move {
   };
 }
 
+/** The move to report for a message that was replaced during its attempt, and is not sent again. */
+export function asReplaced(move: Move): Move {
+  return { ...move, to: "expired", reason: "dispatch.expired.replaced", summary: "replaced" };
+}
+
 /** Whether this is the error of a command that ran longer than its timeout. */
 export function isTimeout(error: string | null): boolean {
   return error?.startsWith("timed out after ") === true;

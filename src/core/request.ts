@@ -16,6 +16,13 @@ export interface EnqueueRequest {
   /** A plain object. Without it, or with null, the body is `{}`. */
   readonly body?: object | null | undefined;
   readonly dedup_key?: string | null | undefined;
+  /**
+   * What happens when another message holds the dedup key. `keep` (the default) returns that
+   * message. `replace` enqueues this one and withdraws the older one if it is still waiting.
+   */
+  readonly on_duplicate?: "keep" | "replace" | null | undefined;
+  /** A message that was enqueued at least this many seconds ago no longer counts as a duplicate. */
+  readonly dedup_window_seconds?: number | null | undefined;
   /** Dispatches with the same key are sent one after the other, in the order of their commits. */
   readonly ordering_key?: string | null | undefined;
   readonly ack_required?: boolean | null | undefined;
@@ -45,6 +52,12 @@ export interface CheckedRequest extends Origin {
   readonly deliver_to: string;
   readonly body: string;
   readonly dedup_key: string | null;
+  /**
+   * Which unfinished messages this one replaces: those with its dedup key, or the other revival
+   * pings of its seat.
+   */
+  readonly replaces?: "key" | "seat" | undefined;
+  readonly dedup_window_seconds?: number | undefined;
   readonly ordering_key: string | null;
   readonly ack_required: boolean;
   readonly max_attempts: number;
@@ -101,6 +114,8 @@ const FIELDS: readonly string[] = [
   "max_attempts",
   "expires_at",
   "not_before",
+  "on_duplicate",
+  "dedup_window_seconds",
 ];
 
 /**
@@ -155,7 +170,22 @@ export function checkRequest(
     user_roles: originField(request, "user_roles"),
     correlation_id: originField(request, "correlation_id"),
     asked,
+    ...dedupOptions(request),
   };
+}
+
+type DedupOptions = Pick<CheckedRequest, "replaces" | "dedup_window_seconds">;
+
+function dedupOptions(request: EnqueueRequest): DedupOptions {
+  const mode: unknown = request.on_duplicate ?? "keep";
+  const windowS: unknown = request.dedup_window_seconds ?? undefined;
+  if (mode !== "keep" && mode !== "replace") throw bad("on_duplicate must be keep or replace");
+  if (windowS !== undefined && !(typeof windowS === "number" && windowS > 0 && windowS <= MAX_TIME))
+    throw bad("dedup_window_seconds must be a positive number of seconds");
+  if (mode === "keep" && windowS === undefined) return {};
+  if (request.dedup_key == null)
+    throw bad(`${mode === "keep" ? "dedup_window_seconds" : "on_duplicate"} needs a dedup_key`);
+  return { replaces: mode === "replace" ? "key" : undefined, dedup_window_seconds: windowS };
 }
 
 function bodyOf(request: EnqueueRequest, bodyText: string | undefined, limit: number): string {

@@ -8,11 +8,11 @@ import { submit, submitNew } from "../submit.ts";
 
 export async function run(args: Args, io: Io): Promise<number> {
   const onDuplicate = args.text("on-duplicate") ?? "keep";
-  if (onDuplicate !== "keep" && onDuplicate !== "fail")
+  if (!["keep", "fail", "replace"].includes(onDuplicate))
     throw new OutboxError(
       "usage",
       `--on-duplicate "${onDuplicate}" is unknown`,
-      "write keep or fail",
+      "write keep, fail or replace",
     );
   const mustBeNew = onDuplicate === "fail";
   if (args.on("now")) {

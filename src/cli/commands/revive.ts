@@ -4,7 +4,7 @@
  */
 import { OutboxError } from "../../core/errors.ts";
 import { inheritedOrigin } from "../../core/origin.ts";
-import { checkRequest } from "../../core/request.ts";
+import { type CheckedRequest, checkRequest } from "../../core/request.ts";
 import { DEFAULT_REVIVAL_TTL_S, revivalRequests, type RevivalTerms } from "../../core/revival.ts";
 import { policyFor } from "../../settings/settings.ts";
 import type { Args } from "../args.ts";
@@ -12,7 +12,7 @@ import { lenientSettings } from "../context.ts";
 import type { Io } from "../io.ts";
 import { maxAttempts } from "../request.ts";
 import { submit } from "../submit.ts";
-import { delayS, duration, exactText, notUtf8, startTime, time } from "../values.ts";
+import { delayS, duration, durationS, exactText, notUtf8, startTime, time } from "../values.ts";
 
 export async function run(args: Args, io: Io): Promise<number> {
   if (args.words.some((seat) => seat.includes("\ufffd"))) throw notUtf8("a seat", "convert it");
@@ -28,24 +28,38 @@ export async function run(args: Args, io: Io): Promise<number> {
   const origin = inheritedOrigin(io.env);
   const heartbeats = revivalRequests(args.words, terms);
   const { settings } = await lenientSettings(args, io);
-  const requests = heartbeats.map((heartbeat) => {
+  const requests = heartbeats.map((heartbeat): CheckedRequest => {
     const policy = policyFor(settings, heartbeat.kind) ?? settings.dispatch.default;
     const checked = checkRequest(
       { ...heartbeat, ...origin },
       { payloadBytes: settings.limits.payloadBytes, maxAttempts: policy.maxAttempts },
     );
-    return { ...checked, delay_s: delayS(args) };
+    return {
+      ...checked,
+      ...relativeTimes(args, terms),
+      replaces: args.on("replace") ? "seat" : undefined,
+    };
   });
   return submit(requests, { args, io, settings });
+}
+
+/** The times that were given as durations. A database server adds them to its own clock. */
+function relativeTimes(args: Args, terms: RevivalTerms): Partial<CheckedRequest> {
+  const resetInS = durationS(args, "reset-in");
+  return {
+    delay_s: terms.notBefore === undefined ? resetInS : delayS(args),
+    expires_in_s: resetInS === undefined ? undefined : resetInS + terms.ttlS,
+  };
 }
 
 /** @throws OutboxError `usage` if the heartbeats would expire before their first attempt */
 function checkExpiry(args: Args, { resetEpoch: reset, ttlS, notBefore }: RevivalTerms): void {
   if (notBefore === undefined || reset === 0 || reset + ttlS > notBefore) return;
   const start = args.text("delay") === undefined ? "not-before" : "delay";
+  const flag = args.text("reset-in") === undefined ? "reset-epoch" : "reset-in";
   throw new OutboxError(
     "usage",
-    `--reset-epoch and --ttl end the heartbeats before --${start} lets them begin`,
+    `--${flag} and --ttl end the heartbeats before --${start} lets them begin`,
     "an expiry lies after the first attempt",
   );
 }
@@ -53,7 +67,14 @@ function checkExpiry(args: Args, { resetEpoch: reset, ttlS, notBefore }: Revival
 function resetEpoch(args: Args, io: Io): number {
   const epoch = time(args, "reset-epoch", io);
   if (epoch !== undefined) return epoch;
-  throw new OutboxError("usage", "revive needs --reset-epoch", "see outbox revive --help");
+  const inS = durationS(args, "reset-in");
+  // The body and the dedup key carry whole seconds. Rounding up never wakes a seat early.
+  if (inS !== undefined) return (inS === 0 ? Math.floor : Math.ceil)(io.clock.now() + inS);
+  throw new OutboxError(
+    "usage",
+    "revive needs --reset-epoch or --reset-in",
+    "see outbox revive --help",
+  );
 }
 
 function ttlS(args: Args): number {

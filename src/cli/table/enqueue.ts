@@ -24,7 +24,7 @@ const enqueue: CommandSpec = {
   summary: "Store one message, or a batch, for delivery",
   usage: "enqueue --kind KIND --to DEST [flags]",
   about: [
-    "Prints the id once the message is safe on disk. With a deduplication key that is already known, prints the id of the first message and changes nothing.",
+    "Prints the id once the message is safe on disk. With a deduplication key that is already known, prints the id of the first message and changes nothing, unless --on-duplicate or --dedup-window says otherwise.",
     "With --now it then runs the command itself. What keeps it from that is told, and what comes of it, where it fails; neither changes the exit code, because runners see to the message as to any other.",
   ],
   words: [],
@@ -88,13 +88,20 @@ const enqueue: CommandSpec = {
     "dedup-key": {
       kind: "string",
       value: "KEY",
-      about: "Accept only once while the first one is kept, which stays as it is",
+      about: "Idempotency key: a repeat returns the existing message's ID",
       group: "Once",
     },
     "on-duplicate": {
       kind: "string",
-      value: "keep|fail",
-      about: "For a known key print the first id (keep), or exit 1 (fail)",
+      value: "keep|fail|replace",
+      about:
+        "For a known key: print the existing ID (keep), exit 1 (fail), or supersede the older message (replace)",
+      group: "Once",
+    },
+    "dedup-window": {
+      kind: "string",
+      value: "D",
+      about: "Count a message as a duplicate only for this long after it was enqueued",
       group: "Once",
     },
     "ordering-key": {
@@ -208,6 +215,15 @@ const revive: CommandSpec = {
       about:
         "When the limit is lifted; 0 if not known: sent at once, but only once while it is kept",
     },
+    "reset-in": {
+      kind: "string",
+      value: "D",
+      about: "Time until the reset, instead of --reset-epoch",
+    },
+    replace: {
+      kind: "boolean",
+      about: "Withdraw the seat's other waiting pings: its reset time has moved",
+    },
     text: {
       kind: "string",
       value: "TEXT",
@@ -245,6 +261,7 @@ const revive: CommandSpec = {
   excludes: [
     ["quiet", "json"],
     ["delay", "not-before"],
+    ["reset-epoch", "reset-in"],
   ],
   examples: [
     {
@@ -254,6 +271,10 @@ const revive: CommandSpec = {
     {
       line: "outbox revive seat-1 --reset-epoch 1767225600 --text 'go on'",
       about: "The time as an agent says it, and a word for it",
+    },
+    {
+      line: "outbox revive seat-1 --reset-in 5h --replace",
+      about: "Move the seat's ping to five hours from now",
     },
   ],
   exits: [65, 74, 75, 77, 78],

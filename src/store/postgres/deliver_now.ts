@@ -4,17 +4,20 @@ import type { CheckedRequest } from "../../core/request.ts";
 import type { EnqueueClaimedTerms, EnqueuedClaimed } from "../delivery.ts";
 import { isCut, mayBeStored } from "./ask_again.ts";
 import { claimTerms, dispatchesOf, newSeed, type Taken } from "./claim.ts";
+import type { Client } from "./client.ts";
+import { checkDedupSupport } from "./dedup.ts";
 import { toEnter } from "./enqueue.ts";
-import { jsonOf, type Queries } from "./queries.ts";
+import { jsonOf } from "./queries.ts";
 
 type Reply = Omit<EnqueuedClaimed, "claim"> & Pick<Taken, "dispatches">;
 
 export async function enqueueClaimed(
-  db: Queries,
+  db: Client,
   request: CheckedRequest,
   { holder, circuit, leaseS, ...limits }: EnqueueClaimedTerms,
   entropy: Entropy,
 ): Promise<EnqueuedClaimed> {
+  await checkDedupSupport(db, [request]);
   const entering = jsonOf(toEnter(request, entropy));
   const seed = newSeed(entropy);
   const one = { ...limits, atMost: 1, kinds: new Map(), fallbackLeaseS: leaseS, inHand: [] };

@@ -68,7 +68,8 @@ export function enterBatch(
  */
 function keysOf(requests: readonly RequestToEnter[]): string[] {
   const keys = new Set<string>();
-  for (const { ordering_key, dedup_key } of requests) {
+  for (const { ordering_key, dedup_key, replaces, deliver_to } of requests) {
+    if (replaces === "seat") keys.add(`seat ${deliver_to}`);
     if (ordering_key !== null) keys.add(ordering_key);
     if (dedup_key !== null) keys.add(`dedup ${dedup_key}`);
   }

@@ -4,10 +4,15 @@ import type { CheckedRequest } from "../../core/request.ts";
 import type { AllNew, Ending, Entry, StoreDeps } from "../entry.ts";
 import { askAgainIfCut, mayBeStored } from "./ask_again.ts";
 import type { Client } from "./client.ts";
+import { checkDedupSupport } from "./dedup.ts";
 import { enterAll, enterBatch, toEnter } from "./enqueue.ts";
 
 export function createEntry(client: Client, { entropy }: StoreDeps): Entry {
-  const enter = (requests: readonly CheckedRequest[], onlyNew: boolean): Promise<Answer[]> => {
+  const enter = async (
+    requests: readonly CheckedRequest[],
+    onlyNew: boolean,
+  ): Promise<Answer[]> => {
+    await checkDedupSupport(client, requests);
     const entering = requests.map((request) => toEnter(request, entropy));
     const write = (): Promise<Answer[]> =>
       entering.length <= 1

@@ -12,6 +12,7 @@ import type { Operation } from "../objections.ts";
 import { record } from "./audit.ts";
 import { ack } from "./change.ts";
 import { lockDispatches, putBack, seqsOf } from "./change_rows.ts";
+import { holdsKey } from "./dedup.ts";
 import { release, TWIN } from "./move_out.ts";
 import { jsonOf, type Queries } from "./queries.ts";
 
@@ -82,7 +83,7 @@ async function twinsOf(db: Queries, moving: readonly Moving[]): Promise<Map<stri
     `SELECT arriving, twin.*
      FROM unnest($ids::text[], $keys::text[]) a (arriving, key) CROSS JOIN LATERAL (
        SELECT ${TWIN} FROM outbox.dispatch_outbox
-       WHERE id = arriving OR dedup_key = key LIMIT 1) twin`,
+       WHERE id = arriving OR (dedup_key = key AND ${await holdsKey(db)}) LIMIT 1) twin`,
     { ids: moving.map(({ row }) => row.id), keys: moving.map(({ row }) => row.dedup_key) },
   );
   return new Map(found.map((twin) => [twin.arriving, twin]));

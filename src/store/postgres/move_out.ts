@@ -14,6 +14,7 @@ import type { Operation } from "../objections.ts";
 import type { Selection } from "../view.ts";
 import { record } from "./audit.ts";
 import { AMONG_SEQS, lockDispatches, putBack, remove, seqsOf } from "./change_rows.ts";
+import { holdsKey } from "./dedup.ts";
 import type { Queries } from "./queries.ts";
 import { whereOf } from "./selection.ts";
 
@@ -125,13 +126,21 @@ export async function setAsideFor(db: Queries, route: Route): Promise<Moving[]> 
 
 /** These dispatches, with the tokens of those that are set aside. */
 export async function bySeqs(db: Queries, seqs: readonly number[]): Promise<Moving[]> {
-  const rows = await db.all<Dispatch & { token: string; is_due: boolean }>(
+  const rows = await db.all<Dispatch & { token: string; is_due: boolean; held_key: string | null }>(
     `SELECT *, next_attempt_at <= outbox.clock() AS is_due,
+       (SELECT dedup_key FROM outbox.dispatch_outbox
+        WHERE seq = o.seq AND ${await holdsKey(db)}) AS held_key,
        (SELECT coalesce(moving_token, '') FROM outbox.dispatch_outbox WHERE seq = o.seq) AS token
      FROM outbox.dispatch_whole o WHERE ${AMONG_SEQS} ORDER BY seq`,
     { seqs },
   );
-  return rows.map(({ token, is_due: isDue, ...row }) => ({ row, token, isDue, isBehind: false }));
+  // Only the holder takes a dedup key along.
+  return rows.map(({ token, is_due: isDue, held_key, ...row }) => ({
+    row: { ...row, dedup_key: held_key },
+    token,
+    isDue,
+    isBehind: false,
+  }));
 }
 
 /**

@@ -10,6 +10,7 @@ import type { Origin } from "../../core/origin.ts";
 import type { CheckedRequest } from "../../core/request.ts";
 import { invariant } from "../../core/errors.ts";
 import type { Entropy } from "../../core/clock.ts";
+import { releaseKey, replaceOthers } from "./dedup.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
 type Entered = Pick<
@@ -36,7 +37,7 @@ type Entered = Pick<
 
 /**
  * Enqueues one dispatch in the caller's transaction. If its dedup key exists, returns the dispatch
- * that has it, and changes nothing.
+ * that has it, unless the request may take the key over.
  * @param now epoch seconds
  * @param dueBy when it must be due at the latest; in the past for a run that drains
  */
@@ -48,9 +49,12 @@ export function enqueue(
   dueBy = Infinity,
 ): Answer {
   const first = request.dedup_key === null ? null : byDedupKey(db, request.dedup_key);
-  return first === null
-    ? insert(db, request, now, entropy, dueBy)
-    : answer(first, "duplicate", differences(first, request));
+  const result =
+    first === null || releaseKey(db, first, request, now)
+      ? insert(db, request, now, entropy, dueBy)
+      : answer(first, "duplicate", differences(first, request));
+  replaceOthers(db, result.id, request, now);
+  return result;
 }
 
 function byDedupKey(db: Handle, dedupKey: string): Entered | null {
@@ -60,7 +64,7 @@ function byDedupKey(db: Handle, dedupKey: string): Entered | null {
        deliver_to, ordering_key, ack_required, payload, session_id, schedule_run_id, tenant_id,
        user_id, user_roles, correlation_id, created_at, reason_code
      FROM main.dispatch_outbox
-     WHERE dedup_key = $dedup_key AND dedup_key IS NOT NULL`,
+     WHERE dedup_key = $dedup_key AND dedup_key IS NOT NULL AND dedup_released = 0`,
   ).get({ dedup_key: dedupKey });
 }
 

@@ -65,7 +65,7 @@ function twinOf(db: Handle, row: Dispatch): Twin | null {
        SELECT h.moving_to FROM main.dispatch_moving m JOIN main.dispatch_holds h ON h.id = m.hold
        WHERE m.seq = dispatch_outbox.seq) AS moving_to
      FROM main.dispatch_outbox
-     WHERE id = $id OR (dedup_key = $dedup AND dedup_key IS NOT NULL)`,
+     WHERE id = $id OR (dedup_key = $dedup AND dedup_key IS NOT NULL AND dedup_released = 0)`,
   ).get({ id: row.id, dedup: row.dedup_key });
 }
 

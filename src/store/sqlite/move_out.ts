@@ -185,14 +185,15 @@ export function bySeqs(db: Handle, seqs: readonly number[], now: number): Moving
      WHERE seq IN (SELECT value FROM json_each($seqs))`,
   ).all(params);
   const tokenOf = new Map(tokens.map(({ seq, token }) => [seq, token]));
-  return statement<Dispatch>(
+  return statement<Dispatch & { dedup_released: number }>(
     db,
-    `SELECT ${COLUMNS} FROM main.dispatch_outbox
+    `SELECT ${COLUMNS}, dedup_released FROM main.dispatch_outbox
      WHERE seq IN (SELECT value FROM json_each($seqs)) ORDER BY seq`,
   )
     .all(params)
-    .map((row) => ({
-      row,
+    .map(({ dedup_released, ...row }) => ({
+      // Only the holder takes a dedup key along.
+      row: dedup_released === 0 ? row : { ...row, dedup_key: null },
       token: tokenOf.get(row.seq) ?? "",
       isBehind: false,
       isDue: row.next_attempt_at <= now,

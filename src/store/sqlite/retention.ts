@@ -4,7 +4,7 @@
  */
 import type { RetentionTerms, Swept } from "../delivery.ts";
 import { invariant } from "../../core/errors.ts";
-import type { Status } from "../../core/lifecycle.ts";
+import type { Reason, Status } from "../../core/lifecycle.ts";
 import { removeDispatch } from "./change.ts";
 import { forget as forgetEntries, type OldEntries } from "./inbox.ts";
 import type { Moment } from "./lease_clock.ts";
@@ -56,12 +56,15 @@ const AT_ONCE = { rows: 200, bytes: 1_048_576 };
  */
 const FORGET_AFTER_S = { destination: 86_400, topic: 7 * 86_400 };
 
-const KEPT: readonly (readonly [status: Status, window: keyof RetentionTerms])[] = [
-  ["delivered", "deliveredS"],
-  ["acked", "deliveredS"],
-  ["dead_letter", "deadLetterS"],
-  ["expired", "deadLetterS"],
-];
+const KEPT: readonly (readonly [status: Status, window: keyof RetentionTerms, reason?: Reason])[] =
+  [
+    ["delivered", "deliveredS"],
+    ["acked", "deliveredS"],
+    ["dead_letter", "deadLetterS"],
+    ["expired", "deadLetterS", "dispatch.expired.deadline"],
+    ["expired", "deadLetterS", "dispatch.expired.cancelled"],
+    ["expired", "deliveredS", "dispatch.expired.replaced"],
+  ];
 
 interface Removed {
   readonly seq: number;
@@ -82,11 +85,11 @@ export function sweep(db: Handle, terms: SweepTerms): Swept & { readonly progres
     removed.length >= AT_ONCE.rows ||
     bytes >= AT_ONCE.bytes ||
     (removed.length > 0 && terms.isLate());
-  for (const [status, window] of KEPT) {
+  for (const [status, window, reason] of KEPT) {
     const keptS = terms.windows[window];
     if (keptS === 0) continue;
     while (!isFull()) {
-      const row = removeOldest(db, status, terms.now - keptS);
+      const row = removeOldest(db, status, terms.now - keptS, reason);
       if (row === null) break;
       removed.push(row);
       bytes += row.bytes;
@@ -134,15 +137,18 @@ function removeEntries(
  * Deletes the oldest dispatch of a status, with its history and its dedup key. A SELECT looks for
  * it first, because a DELETE that finds nothing costs as much as one that deletes.
  */
-function removeOldest(db: Handle, status: Status, before: number): Removed | null {
+function removeOldest(db: Handle, status: Status, before: number, reason?: Reason): Removed | null {
+  const among =
+    reason === undefined
+      ? `dispatch_finished WHERE status NOT IN ('pending', 'delivering') AND status = $value`
+      : `dispatch_expired WHERE status = 'expired' AND reason_code = $value`;
   const row = statement<Removed>(
     db,
     `SELECT seq, id, status, octet_length(payload) AS bytes
-     FROM main.dispatch_outbox INDEXED BY dispatch_finished
-     WHERE status NOT IN ('pending', 'delivering') AND status = $status AND updated_at <= $before
+     FROM main.dispatch_outbox INDEXED BY ${among} AND updated_at <= $before
      ORDER BY updated_at
      LIMIT 1`,
-  ).get({ status, before });
+  ).get({ value: reason ?? status, before });
   if (row === null) return null;
   removeDispatch(db, row);
   return row;

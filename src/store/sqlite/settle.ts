@@ -3,7 +3,8 @@
  * number of changed rows is the answer. A trigger writes the history in the same statement.
  */
 import { attemptMetadata, type Settled } from "../delivery.ts";
-import type { Move } from "../../core/move.ts";
+import { asReplaced, type Move } from "../../core/move.ts";
+import { endReplaced, replacedBy } from "./dedup.ts";
 import { machineParams, type Moment } from "./lease_clock.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
@@ -20,6 +21,22 @@ export interface Held {
  * `expires_at`, which an operator may have changed meanwhile.
  */
 export function settle(db: Handle, claim: Held, move: Move, now: number, holder: string): Settled {
+  const successor = move.to === "delivered" ? null : replacedBy(db, claim.seq);
+  if (successor === null) return write(db, claim, move, now, holder);
+  // History and counters record the attempt first. A replaced message is never dead-lettered.
+  const reason = move.to === "pending" ? move.reason : "dispatch.pending.retry_backoff";
+  const summary = move.summary.replace(/; .*/, "");
+  const result = write(db, claim, { ...move, to: "pending", reason, summary }, now, holder);
+  if (result === "applied") endReplaced(db, claim.seq, successor, now);
+  return result;
+}
+
+/** The move that `settle` made in the end. It differs if the message was replaced meanwhile. */
+export function finalMove(db: Handle, seq: number, move: Move): Move {
+  return move.to === "delivered" || replacedBy(db, seq) === null ? move : asReplaced(move);
+}
+
+function write(db: Handle, claim: Held, move: Move, now: number, holder: string): Settled {
   const changed = statement(
     db,
     `UPDATE main.dispatch_outbox

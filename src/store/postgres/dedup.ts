@@ -1,0 +1,46 @@
+/** Reads the state of dedup keys and replaced messages. Works on every schema revision. */
+import { asReplaced } from "../../core/move.ts";
+import type { CheckedRequest } from "../../core/request.ts";
+import type { SettledAndClaimed, Settlement } from "../delivery.ts";
+import type { Queries } from "./queries.ts";
+import type { Client } from "./client.ts";
+import { hasRevision, requireRevision } from "./version.ts";
+
+/** Returns the SQL condition that a row holds its dedup key. */
+export async function holdsKey(db: Queries): Promise<string> {
+  return (await hasRevision(db, "dedup")) ? "dedup_released = 0" : "true";
+}
+
+/** @throws OutboxError `settings` if the schema is too old, and would ignore a dedup option */
+export async function checkDedupSupport(
+  client: Client,
+  requests: readonly CheckedRequest[],
+): Promise<void> {
+  if (requests.some(({ replaces }) => replaces !== undefined))
+    await requireRevision(client, "dedup", "replacing a message");
+  else if (requests.some(({ dedup_window_seconds }) => dedup_window_seconds !== undefined))
+    await requireRevision(client, "dedup", "a dedup window");
+}
+
+/** Corrects the reported moves of messages that were replaced during their attempts. */
+export async function withFinalMoves(
+  db: Queries,
+  settlements: readonly Settlement[],
+  settled: SettledAndClaimed["settled"],
+): Promise<SettledAndClaimed["settled"]> {
+  const seqs = settlements
+    .filter((_, at) => settled[at]?.move.to !== "delivered")
+    .filter(({ claim }) => claim.dedup_key !== null || claim.kind === "revival_ping")
+    .map(({ claim }) => claim.seq);
+  if (seqs.length === 0) return settled;
+  const replaced = await db.value<number[]>(
+    `SELECT coalesce(json_agg(seq), '[]') FROM outbox.dispatch_outbox
+     WHERE seq = ANY ($seqs::bigint[]) AND reason_code = 'dispatch.expired.replaced'`,
+    { seqs },
+  );
+  return settled.map((each, at) =>
+    replaced.includes(settlements[at]?.claim.seq ?? 0)
+      ? { ...each, move: asReplaced(each.move) }
+      : each,
+  );
+}

@@ -1,0 +1,68 @@
+/**
+ * Passes a dedup key on to a newer message, and replaces older ones. The view
+ * `dispatch_enqueue_dedup` applies the same rules to SQL callers.
+ */
+import type { Dispatch } from "../../core/dispatch.ts";
+import type { CheckedRequest } from "../../core/request.ts";
+import { type Handle, statement } from "./sqlite.ts";
+
+type Holder = Pick<Dispatch, "seq" | "status" | "created_at">;
+
+const SEAT_PINGS = `FROM main.dispatch_outbox INDEXED BY dispatch_pings
+  WHERE kind = 'revival_ping' AND status IN ('pending', 'delivering') AND deliver_to = $seat
+    AND replaced_by IS NULL`;
+
+/** Messages that were enqueued after this time count as duplicates. */
+function windowStart(request: CheckedRequest, now: number): number {
+  return now - (request.dedup_window_seconds ?? Infinity);
+}
+
+/** Takes the dedup key from its holder if the request allows it. Returns whether it did. */
+export function releaseKey(
+  db: Handle,
+  holder: Holder,
+  request: CheckedRequest,
+  now: number,
+): boolean {
+  // A ping that ended undelivered must not leave the seat without one when the reset moves back.
+  const isResetBack =
+    request.replaces === "seat" &&
+    (holder.status === "expired" || holder.status === "dead_letter") &&
+    statement(db, `SELECT 1 ${SEAT_PINGS}`).get({ seat: request.deliver_to }) !== null;
+  if (request.replaces !== "key" && !isResetBack && holder.created_at > windowStart(request, now))
+    return false;
+  statement(db, `UPDATE main.dispatch_outbox SET dedup_released = seq WHERE seq = $seq`).run({
+    seq: holder.seq,
+  });
+  return true;
+}
+
+/** Replaces the unfinished messages that the request supersedes with message `id`. */
+export function replaceOthers(db: Handle, id: string, request: CheckedRequest, now: number): void {
+  const replace = `INSERT INTO main.dispatch_replace (seq, replaced_by, at) SELECT seq, $id, $now`;
+  if (request.replaces === "seat")
+    statement(db, `${replace} ${SEAT_PINGS} AND id <> $id`).run({
+      id,
+      now,
+      seat: request.deliver_to,
+    });
+  else if (request.replaces === "key")
+    statement(
+      db,
+      `${replace} FROM main.dispatch_outbox INDEXED BY dispatch_released
+       WHERE dedup_key = $key AND dedup_released <> 0 AND status IN ('pending', 'delivering')
+         AND replaced_by IS NULL AND created_at > $since`,
+    ).run({ id, now, key: request.dedup_key, since: windowStart(request, now) });
+}
+
+/** The id of the message that replaced this one, or null. */
+export function replacedBy(db: Handle, seq: number): string | null {
+  const sql = `SELECT replaced_by FROM main.dispatch_outbox WHERE seq = $seq`;
+  return statement<{ replaced_by: string | null }>(db, sql).get({ seq })?.replaced_by ?? null;
+}
+
+/** Ends a message that was replaced during the attempt that has just been settled. */
+export function endReplaced(db: Handle, seq: number, id: string, now: number): void {
+  const sql = `INSERT INTO main.dispatch_replace (seq, replaced_by, at) VALUES ($seq, $id, $now)`;
+  statement(db, sql).run({ seq, id, now });
+}

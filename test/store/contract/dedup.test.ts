@@ -1,0 +1,215 @@
+/** Replacing a message, dedup windows, and replacing the pings of a seat. */
+import { describe, expect, test } from "bun:test";
+import type { Answer, Outcome } from "../../../src/core/dispatch.ts";
+import { revivalRequests } from "../../../src/core/revival.ts";
+import { BY, finish, move } from "../../fixtures/store/changes.ts";
+import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { FAILED, OK, only, REPORT, request, type World } from "../../fixtures/store/world.ts";
+import { T0 } from "../../fixtures/world.ts";
+
+const REPLACE = { dedup_key: "k", on_duplicate: "replace" } as const;
+const HOURLY = { dedup_key: "k", dedup_window_seconds: 3_600 };
+
+/** The short reasons of all messages, or of other rows, separated by spaces. */
+async function reasons(world: World, rows = "dispatch_outbox ORDER BY seq"): Promise<string> {
+  const found = await world.sql<{ reason_code: string }>(`SELECT reason_code FROM ${rows}`);
+  return found.map(({ reason_code }) => reason_code.split(".")[2]).join(" ");
+}
+
+function history(world: World, { id }: Answer): Promise<string> {
+  return reasons(world, `status_transitions WHERE entity_id = '${id}' ORDER BY id`);
+}
+
+async function revive({ store }: Pick<World, "store">, seat: string, inS: number): Promise<Answer> {
+  const ping = only(revivalRequests([seat], { resetEpoch: T0 + inS, ttlS: 3_600 }));
+  return only(await store.enqueue([{ ...request(ping), replaces: "seat" }]));
+}
+
+forEachEngine((open, engine) => {
+  test("the new message takes over the key and goes to the end of its ordering key", async () => {
+    await using world = await open();
+    const older = await world.enter({ dedup_key: "k", ordering_key: "o" });
+    await world.enter({ ordering_key: "o" });
+    await world.pass(5);
+    const newer = await world.enter({ ...REPLACE, ordering_key: "o" });
+    expect(await history(world, older)).toBe("enqueued replaced");
+    expect(await world.row(1)).toMatchObject({
+      status: "expired",
+      dedup_key: "k",
+      reason_summary: `replaced by ${newer.id}`,
+      updated_at: world.now,
+    });
+    expect(await world.enter({ dedup_key: "k" })).toMatchObject({ outcome: "duplicate", seq: 3 });
+    expect(await world.claimSeqs()).toEqual([2]);
+    expect(await world.breaches()).toEqual([]);
+  });
+
+  test("a finished message does not block, and the last one of a batch wins", async () => {
+    await using world = await open();
+    await world.enter(REPLACE);
+    await world.settle(only(await world.claim()));
+    await world.enterAll([REPLACE, REPLACE, REPLACE]);
+    expect(await reasons(world)).toBe("transport_ok replaced replaced enqueued");
+  });
+
+  test.each<[string, object, Outcome, string]>([
+    ["succeeds", {}, OK, "transport_ok"],
+    ["needs an ack", { ack_required: true }, OK, "transport_ok replaced"],
+    ["fails", {}, FAILED, "retry_backoff replaced"],
+    ["fails for the last time", { max_attempts: 1 }, FAILED, "retry_backoff replaced"],
+    [
+      "is rejected",
+      {},
+      { kind: "rejected", report: REPORT, error: "no" },
+      "retry_backoff replaced",
+    ],
+    [
+      "never starts",
+      {},
+      { kind: "released", error: "stop", exhausted: false },
+      "released replaced",
+    ],
+  ])("a running attempt that %s is not repeated", async (_, fields, outcome, end) => {
+    await using world = await open();
+    const older = await world.enter({ ...REPLACE, ...fields, ordering_key: "o" });
+    const claim = only(await world.claim());
+    await world.enter({ ...REPLACE, ordering_key: "o" });
+    await world.pass(1);
+    expect(await world.claimSeqs()).toEqual([]);
+    const settled = await world.settle(claim, outcome);
+    expect(await history(world, older)).toBe(`enqueued attempt ${end}`);
+    expect(settled).toMatchObject({ result: "applied", move: { to: (await world.row(1)).status } });
+    await world.pass(600);
+    expect(await world.claimSeqs()).toEqual([2]);
+    expect(await world.breaches()).toEqual([]);
+  });
+
+  test("a replaced attempt whose runner crashed ends as replaced", async () => {
+    await using world = await open();
+    await world.enter({ ...REPLACE, max_attempts: 1, expires_at: T0 + 10 });
+    await world.claim();
+    await world.enter(REPLACE);
+    await world.pass(16);
+    await world.claim();
+    expect(await reasons(world)).toBe("replaced attempt");
+  });
+
+  test("a message retried by ID is retried as usual, and can be replaced again", async () => {
+    await using world = await open();
+    await world.enterAll([REPLACE, { ...REPLACE, not_before: T0 + 99 }]);
+    await world.store.retry({ seq: 1 }, { ...BY, dueInS: 0, expiresInS: null });
+    await world.settle(only(await world.claim()), FAILED);
+    expect(await reasons(world)).toBe("retry_backoff enqueued");
+    await world.enter(REPLACE);
+    expect(await reasons(world)).toBe("replaced replaced enqueued");
+  });
+
+  test("concurrent callers leave one waiting message for a key, and one for a seat", async () => {
+    await using world = await open();
+    const stores = await Promise.all([1, 2, 3, 4].map(() => world.connect()));
+    await Promise.all(
+      stores.map(async (store, at) => {
+        for (let round = 0; round < 5; round += 1) {
+          await store.enqueue([request({ ...HOURLY, dedup_key: "hourly" })]);
+          await store.enqueue([request(REPLACE)]);
+          await revive({ store }, "a", at * 10 + round);
+        }
+      }),
+    );
+    expect(await world.count("dispatch_outbox")).toBe(41);
+    expect(await world.count("dispatch_outbox WHERE status = 'pending'")).toBe(3);
+  });
+
+  test("a window counts from the holder's enqueue, and its end withdraws nothing", async () => {
+    await using world = await open();
+    const seqs: number[] = [];
+    for (const waitS of [0, 3_599, 1, 3_599]) {
+      await world.pass(waitS);
+      seqs.push((await world.enter(HOURLY)).seq);
+    }
+    expect(seqs).toEqual([1, 1, 2, 2]);
+    await world.enter({ ...HOURLY, ...REPLACE });
+    expect(await reasons(world)).toBe("enqueued replaced enqueued");
+    expect((await world.claim()).map(({ dedup_key }) => dedup_key)).toEqual(["k", "k"]);
+  });
+
+  test("a reset that moves from A to B and back leaves one ping, which is sent once", async () => {
+    await using world = await open();
+    await revive(world, "a:1", 500);
+    const seqs: number[] = [];
+    for (const inS of [10, 10, 20, 10]) seqs.push((await revive(world, "a", inS)).seq);
+    expect(seqs).toEqual([2, 2, 3, 4]);
+    await world.pass(30);
+    await world.settle(only(await world.claim()));
+    await revive(world, "a", 10);
+    expect(await reasons(world)).toBe("enqueued replaced replaced transport_ok");
+  });
+
+  test("a cancelled ping is enqueued again only if the reset moves back to it", async () => {
+    await using world = await open();
+    await world.store.cancel(await revive(world, "a", 10), BY);
+    for (const inS of [10, 20, 10]) await revive(world, "a", inS);
+    expect(await reasons(world)).toBe("cancelled replaced enqueued");
+  });
+
+  test.each([
+    [10, 0, "cancelled"],
+    [0, 10, "replaced"],
+  ])(
+    "retention of %d s for delivered and %d s for dead keeps %s",
+    async (deliveredS, deadLetterS, kept) => {
+      await using world = await open();
+      await world.enterAll([REPLACE, REPLACE]);
+      await world.store.cancel({ seq: 2 }, BY);
+      await world.pass(11);
+      await world.store.sweep({ deliveredS, deadLetterS, inboxS: 0 }, () => true);
+      expect(await reasons(world)).toBe(kept);
+    },
+  );
+
+  test("SQL callers have both options, and a refused request changes nothing", async () => {
+    await using world = await open();
+    const enqueue = (key: string, mode: string, windowS: string, body = "{}"): Promise<unknown> =>
+      world.sql(
+        engine === "sqlite"
+          ? `INSERT OR IGNORE INTO dispatch_enqueue_dedup
+               (kind, deliver_to, body, dedup_key, on_duplicate, dedup_window_seconds)
+             VALUES ('a', 'b', '${body}', ${key}, '${mode}', ${windowS})`
+          : `SELECT enqueue('a', 'b', '${body}', ${key},
+               on_duplicate => '${mode}', dedup_window_seconds => ${windowS})`,
+      );
+    // The SQLite view reads the real clock, so the first message is old by both clocks.
+    await world.pass(-1e9);
+    await world.enter({ dedup_key: "k" });
+    await world.pass(1e9);
+    await enqueue("'k'", "keep", "3600");
+    for (const [key, mode, windowS, body, named] of [
+      ["'k'", "replace", "NULL", "[", "body"],
+      ["'k'", "newest", "NULL", "{}", "on_duplicate"],
+      ["'k'", "keep", "0", "{}", "dedup_window_seconds"],
+      ["NULL", "replace", "NULL", "{}", "dedup_key"],
+      ["NULL", "keep", "1", "{}", "dedup_key"],
+    ] as const)
+      expect(await enqueue(key, mode, windowS, body).catch(String)).toContain(named);
+    await enqueue("'k'", "keep", "3600");
+    expect(await reasons(world)).toBe("enqueued enqueued");
+    await enqueue("'k'", "replace", "NULL");
+    expect(await reasons(world)).toBe("replaced replaced enqueued");
+  });
+
+  describe("move", () => {
+    test("takes all waiting messages of a key to another database and back", async () => {
+      await using here = await open();
+      await using there = await open();
+      for (let skipped = 0; skipped < 100; skipped += 1) there.deps.entropy.id();
+      await here.enterAll([REPLACE, REPLACE]);
+      await here.pass(3_600);
+      const { id } = await here.enter(HOURLY);
+      await finish(move(here, there));
+      expect(await reasons(here)).toBe("replaced");
+      await finish(move(there, here));
+      expect(await reasons(here)).toBe("replaced enqueued enqueued");
+      expect(await here.enter(HOURLY)).toMatchObject({ outcome: "duplicate", id });
+    });
+  });
+});

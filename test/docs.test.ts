@@ -57,10 +57,7 @@ const LEFT: Readonly<Record<string, readonly (readonly [file: string, text: stri
     ["~/asked.txt", "mail -s News from the outbox me@mail.example: the disk is full"],
     ["~/asked.txt", "notify-send -- build main is red"],
   ],
-  "docs/seats.md": [
-    ["~/seat-1.log", ""],
-    ["~/asked.txt", "tmux send-keys -t =seat-4: -l -- read your mail"],
-  ],
+  "docs/heartbeats.md": [["~/typed.txt", "read your mail"]],
   "docs/systemd.md": [
     ["~/asked.txt", "systemctl --user enable --now outbox.service"],
     ["~/Library/LaunchAgents/outbox.plist", "<string>run</string>"],
@@ -296,6 +293,18 @@ test("a heartbeat has expired when that of the next hour comes, so that never tw
     nextHour,
     nextHour + 3_600,
   ]);
+});
+
+test("the dead man's switch fires only when its last delay is over, and can be rearmed", () => {
+  const page = "docs/heartbeats.md";
+  using reader = readerOf(page);
+  expect(firstWrong(reader, blocksOf(textOf(page)).slice(0, 2))).toBeNull();
+  const arm = blockWith(page, "--delay 25h").text;
+  const overdue = arm.replace("25h", "0");
+  const alertsAfter = (script: string): string =>
+    reader.sh(`${script}outbox run --once; touch ~/messages.log; grep -c backup ~/messages.log`)
+      .text;
+  expect([overdue + arm, overdue, overdue].map(alertsAfter)).toEqual(["0\n", "1\n", "2\n"]);
 });
 
 test("docs/transports.md names every placeholder and every variable that a command is given, and no others", () => {

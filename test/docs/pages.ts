@@ -39,11 +39,12 @@ export function blockWith(page: string, text: string): Block {
 /**
  * Makes a reader at the beginning of a page. A reader of docs/ has already followed the README. So
  * the program, its settings, the first messages and the directory of the example program exist.
+ * The heartbeat guide starts from an empty home.
  */
 export function readerOf(page: string, machine = false): Reader {
   const reader = new Reader(machine);
   if (page === "README.md" || page === "docs/install.md") writeFirstRelease(reader);
-  if (page === "README.md") return reader;
+  if (page === "README.md" || page === "docs/heartbeats.md") return reader;
   writeFirstSettings(reader);
   mkdirSync(dirname(reader.path(DATABASE)), { recursive: true, mode: 0o700 });
   writeFileSync(reader.path(DATABASE), recentDatabase(), { mode: 0o600 });

@@ -63,7 +63,7 @@ done
 `;
 /** Has every session, with a program that runs in it. */
 const TMUX = `#!/bin/sh
-case $1 in display-message) echo 0 ;; *) echo "tmux $*" >> "$HOME/asked.txt" ;; esac
+case $1 in display-message) echo 0 ;; load-buffer) cat >> "$HOME/typed.txt" ;; *) echo "tmux $*" >> "$HOME/asked.txt" ;; esac
 `;
 const STAND_INS: Readonly<Record<string, string>> = {
   curl: CURL,
@@ -77,6 +77,7 @@ const STAND_INS: Readonly<Record<string, string>> = {
   "notify-send": `#!/bin/sh\necho "notify-send $*" >> "$HOME/asked.txt"\n`,
   mail: `#!/bin/sh\necho "mail $*: $(cat)" >> "$HOME/asked.txt"\n`,
   tmux: TMUX,
+  ps: `#!/bin/sh\n[ "$1" = -t ] || exec /bin/ps "$@"\necho "S+ agent"\n`,
   loginctl: `#!/bin/sh\necho "loginctl $*" >> "$HOME/asked.txt"\n`,
 };
 

@@ -2,14 +2,13 @@
  * The documents once more, with the python3, the sqlite3 and the curl of this machine.
  * `scripts/system.ts` runs this.
  */
-import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
 import { Database } from "bun:sqlite";
-import { readFileSync } from "node:fs";
-import { until } from "../cli/running.ts";
+import { TRANSPORTS } from "../../src/cli/screens/help_topics.ts";
 import { firstWrong } from "../docs/follow.ts";
 import { blocksOf } from "../docs/markdown.ts";
 import { blockWith, LOCAL_PAGES, readerOf, textOf } from "../docs/pages.ts";
-import { type Reader, ROOT } from "../docs/reader.ts";
+import { Reader, ROOT } from "../docs/reader.ts";
 
 setDefaultTimeout(120_000);
 
@@ -112,50 +111,32 @@ test("the webhook of the recipes tells apart what a server answers", async () =>
   expect(bodies).toEqual(answers.map(() => '{"build":7}'));
 });
 
-describe("a seat in tmux", () => {
-  /** Follows the last part of docs/seats.md with a tmux server of its own. */
-  async function inTmux(body: (sh: (command: string) => string, reader: Reader) => unknown) {
-    using reader = readerOf("docs/seats.md", true);
-    for (const part of ["display-message", "~/bin/wake-tmux]"]) {
-      const { file, text } = blockWith("docs/seats.md", part);
-      reader.write(file ?? "", text);
-    }
-    const sh = (command: string): string =>
-      reader.sh(`export PATH=${ROOT}/dist:/usr/bin:/bin TMUX_TMPDIR=$HOME\n${command}`).text;
-    try {
-      await body(sh, reader);
-    } finally {
-      sh("tmux kill-server");
-    }
+test.each([
+  ["the webhook recipe", blockWith("docs/recipes.md", "retry-after").text],
+  ["the ntfy recipe", blockWith("docs/recipes.md", "ntfy.example").text],
+  ["the transports page", blockWith("docs/transports.md", "me@mail.example").text],
+  ["help transport", TRANSPORTS[0]?.[1] ?? ""],
+])("in %s only a 2xx over HTTP is a delivery", async (_, settings) => {
+  using reader = new Reader(true);
+  using server = Bun.serve({
+    hostname: "127.0.0.1",
+    port: 0,
+    fetch: ({ url }) =>
+      new Response(null, { status: Number(url.slice(-3)), headers: { Location: "/200" } }),
+  });
+  reader.write("~/file", "text");
+  const urls = [200, 204, 301, 304, 307, 404, 500].map((status) => `${server.url.href}${status}`);
+  const delivered: string[] = [];
+  for (const url of [...urls, `file://${reader.path("~/file")}`]) {
+    reader.write(
+      "~/.config/outbox/settings.yaml",
+      settings.replace("https://ntfy.example/my-topic", url),
+    );
+    const child = Bun.spawn([`${ROOT}/dist/outbox`, "test", url], {
+      env: { HOME: reader.home, PATH: "/usr/bin:/bin" },
+      stdio: ["ignore", "ignore", "ignore"],
+    });
+    if ((await child.exited) === 0) delivered.push(url);
   }
-  const revive = blockWith("docs/seats.md", "chmod +x ~/bin/wake-tmux").text;
-
-  test("is typed to, and no other whose name begins like it", () =>
-    inTmux(async (sh, reader) => {
-      for (const seat of ["seat-4", "seat-40"])
-        sh(`tmux -f /dev/null new-session -d -s ${seat} 'cat > "$HOME/${seat}"'`);
-      // A pane that is scrolled back has keys of its own.
-      sh("tmux set -g mode-keys vi; tmux copy-mode -t seat-4");
-      expect(sh(revive)).toMatch(/^[0-9a-f]{32}\n$/);
-      await until(() => readFileSync(reader.path("~/seat-4"), "utf8") === "read your mail\n");
-      sh("outbox revive seat-4 --reset-epoch 18:00 --delay 0; outbox run --once");
-      await until(() =>
-        readFileSync(reader.path("~/seat-4"), "utf8").endsWith("read your mail\ngo on\n"),
-      );
-      expect(readFileSync(reader.path("~/seat-40"), "utf8")).toBe("");
-    }));
-
-  test("is tried again later when nothing runs in it, or when it is not there", () =>
-    inTmux(async (sh) => {
-      sh("tmux -f /dev/null new-session -d -s seat-10 cat; tmux set -g remain-on-exit on");
-      sh("outbox revive seat-1 --reset-epoch 0; outbox run --once");
-      sh("tmux new-session -d -s seat-2 true");
-      await until(() => sh("tmux display-message -p -t seat-2 '#{pane_dead}'") === "1\n");
-      sh("outbox revive seat-2 --reset-epoch 0; outbox run --once");
-      const rows = sh("outbox ls --kind revival_ping --json").trimEnd().split("\n");
-      expect(rows.map((row) => (JSON.parse(row) as { last_error: string }).last_error)).toEqual([
-        expect.stringContaining("nothing runs in the session seat-2"),
-        expect.stringContaining("nothing runs in the session seat-1"),
-      ]);
-    }));
+  expect(delivered).toEqual(urls.slice(0, 2));
 });

@@ -29,10 +29,16 @@ const ANSWERS: readonly Line[] = [
 /** Settings for common commands. */
 export const TRANSPORTS: readonly (readonly [about: string, yaml: string])[] = [
   [
-    "Post the body to a web address",
+    "Post the body to a URL; only a 2xx response is a delivery",
     `dispatch:
-  notify_template: [curl, -fsSg, -H, "Content-Type: application/json",
-    -d, "@-", --url, "{deliver_to}"]
+  notify_template:
+    - sh
+    - -c
+    - |
+      code=$(curl -sSg --proto =http,https -o /dev/null -w '%{http_code}' \\
+        -H 'Content-Type: application/json' --data-binary @- \\
+        --url "$OUTBOX_DELIVER_TO") || exit 1
+      case $code in 2??) ;; *) echo "HTTP $code" >&2; exit 1 ;; esac
   stdin: body`,
   ],
   [

@@ -55,7 +55,7 @@ export const FILTERS = {
   status: {
     kind: "list",
     value: "STATUS",
-    about: "pending, delivering, delivered, acked, dead_letter, expired, cancelled",
+    about: "pending, delivering, delivered, acked, dead_letter, expired, cancelled, replaced",
     group: "Filters",
   },
   kind: { kind: "list", value: "KIND", about: "This kind", group: "Filters" },

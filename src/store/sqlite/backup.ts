@@ -9,7 +9,7 @@ import { look } from "./file.ts";
 import { sync } from "./make_file.ts";
 import { openAside, openBytes } from "./open.ts";
 import { extendedCode, type Handle, sqliteCode, statement } from "./sqlite.ts";
-import { SCHEMA_VERSION } from "./version.ts";
+import { SCHEMA_REVISION } from "./version.ts";
 import {
   closeSync,
   constants,
@@ -205,7 +205,7 @@ export function removeCopiesSync(path: string): readonly string[] {
 /** Yields after each piece that it overwrites, and adds each removed copy to `removed`. */
 function* removalSteps(path: string, before: number, removed: string[]): Generator<void> {
   if (look(path, lstatSync) === null) return; // a database in memory
-  for (let version = 1; version < SCHEMA_VERSION; version++) {
+  for (let version = 1; version < SCHEMA_REVISION; version++) {
     const copy = copyName(path, version);
     const stats = look(copy, lstatSync);
     if (stats === null || !stats.isFile() || stats.mtimeMs / 1_000 > before) continue;

@@ -83,7 +83,9 @@ describe("what is named", () => {
         "pending",
         "expired",
       ]);
-      expect(await place.json(["retry", "--all"])).toEqual([{ changed: 2, refused: 0 }]);
+      expect(await place.json(["retry", "--status", "cancelled"])).toEqual([
+        { changed: 2, refused: 0 },
+      ]);
       expect(await place.json(["purge", "--all"])).toEqual([{ changed: 0, refused: 0 }]);
       await place.run(["purge", "--status", "pending", "--kind", "b"], {
         stdout: "1 message purged: 1 pending\n",
@@ -108,13 +110,13 @@ describe("what was refused", () => {
     await place.enqueue({}, {}, { expires_at: 4_000_000_000 });
     await place.here(["cancel", "--all"], { stdout: /./ });
     place.sql("UPDATE dispatch_outbox SET expires_at = created_at WHERE seq < 3");
-    await place.run(["retry", "--all", "--dry-run"], {
+    await place.run(["retry", "--status", "cancelled", "--dry-run"], {
       code: 1,
       stdout: "1 message would be put back\n",
       stderr:
         "outbox: 2 messages would not be put back: their expiry has passed; give a new one with --expires-in\n",
     });
-    await place.here(["retry", "--all", "--rate", "1/m", "--expires-in", "90s"], {
+    await place.here(["retry", "--status", "cancelled", "--rate", "1/m", "--expires-in", "90s"], {
       code: 1,
       stdout: /^2 messages put back, one after the other until .* \(in (\d+s|1m)\)\n$/,
       stderr:
@@ -150,7 +152,9 @@ describe("retry --rate", () => {
       const until =
         /^3 messages would be put back, one after the other until 20\d\d-.* \(in (1\d(\.\d+)?|20)s\)\n$/;
       await place.here(["retry", ...ids, "--rate", "6/m", "--dry-run"], { stdout: until });
-      await place.here(["retry", "--all", "--rate", "6/m", "--dry-run"], { stdout: until });
+      await place.here(["retry", "--status", "cancelled", "--rate", "6/m", "--dry-run"], {
+        stdout: until,
+      });
       await place.here(["retry", ...ids, "--rate", "6/m"], {
         stdout: /^3 messages put back, one after the other until 20.*\n$/,
       });
@@ -238,7 +242,7 @@ describe("beside a runner at work", () => {
     await place.here(["cancel", "--kind", "sent"], { stdout: "200 messages cancelled\n" });
     const runner = place.background("run");
     await until(() => place.lines("sent").length > 3);
-    const [retried] = await place.json(["retry", "--all"]);
+    const [retried] = await place.json(["retry", "--status", "cancelled"]);
     // Some of them are running, so they are refused.
     const cancel = await place.start(["cancel", "--kind", "cancelled", "--json"]);
     const cancelled = JSON.parse(cancel.stdout) as { changed: number; refused: number };

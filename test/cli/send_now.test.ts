@@ -103,7 +103,7 @@ test.concurrent("filters mean what died or expired; waiting ones have to be name
   using place = new Workstation();
   await place.enqueue({ not_before: 4_000_000_000 }, {}, {});
   await place.here(["cancel", "2"], { stdout: /./ });
-  expect(await place.look(["retry", "--all", "--dry-run"])).toEqual([{ changed: 1, refused: 0 }]);
+  expect(await place.look(["retry", "--all", "--dry-run"])).toEqual([{ changed: 0, refused: 0 }]);
   await place.here(["ls", "--status", "cancelled"], { stdout: /\n *2 .*\n$/ });
   expect(await place.look(["retry", "--status", "cancelled"])).toEqual([
     { changed: 1, refused: 0 },

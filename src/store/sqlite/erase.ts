@@ -18,7 +18,7 @@ export function erasePurged(db: Handle, now: number): void {
     if (removed.length > 0) noteRemoved(db, removed, now);
     emptyLog(db);
   } catch (error) {
-    // An open query on this connection prevents the checkpoint, as any other reader does.
+    // An open query on this connection prevents the checkpoint, like every other reader.
     if (sqliteCode(error) !== LOCKED) throw asTrouble(error, db.filename);
   }
 }

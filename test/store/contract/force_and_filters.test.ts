@@ -6,13 +6,16 @@ import { forEachEngine } from "../../fixtures/store/engines.ts";
 import { FAILED, only } from "../../fixtures/store/world.ts";
 
 forEachEngine((open) => {
-  test("a filter retries cancelled messages only if it asks for them", async () => {
+  test("a filter retries withdrawn messages only if it asks for them", async () => {
     await using world = await open();
     const { store } = world;
     await world.enter({ max_attempts: 1 });
     await world.settle(only(await world.claim()), FAILED);
     await world.enter({ dedup_key: "k" });
     await store.cancel({ seq: 2 }, BY);
+    const later = { dedup_key: "r", on_duplicate: "replace", not_before: 4e9 } as const;
+    await world.enter(later);
+    await world.enter(later);
     const survey = await store.survey();
     const cases: readonly [Selection, number][] = [
       [{}, 1],
@@ -20,6 +23,8 @@ forEachEngine((open) => {
       [{ dedupKey: ["k"] }, 0],
       [{ status: ["expired"] }, 0],
       [{ status: ["cancelled"] }, 1],
+      [{ status: ["replaced"] }, 1],
+      [{ reason: ["replaced"] }, 1],
       [{ reason: ["cancelled"] }, 1],
       [{ status: ["cancelled", "dead_letter"] }, 2],
     ];

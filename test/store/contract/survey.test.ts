@@ -125,7 +125,7 @@ forEachEngine((open) => {
     const survey = await world.store.survey(SHORT);
     const retry = { verb: "retry", gapS: 0, expiresInS: null } as const;
     const { changed: to } = await survey.foresee({ selection: {}, change: retry });
-    expect(Object.fromEntries(to)).toEqual({ "seat-1": 2, b: 2, [LONG_NAME]: 1 });
+    expect(Object.fromEntries(to)).toEqual({ "seat-1": 2, b: 1, [LONG_NAME]: 1 });
     const cases: readonly Pick<ManyTerms, "selection" | "change">[] = [
       ...SELECTIONS.map((selection) => ({ selection, change: retry })),
       { selection: {}, change: { ...retry, expiresInS: 60 } },

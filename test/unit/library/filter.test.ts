@@ -37,8 +37,11 @@ test("retry(), cancel() and purge() take a filter in the place of an id, and ans
   });
   expect(cancel(db, { all: true }, { actor: "me" })).toEqual({ changed: 4, refused: 0 });
   expect(cancel(db, { all: true })).toEqual({ changed: 0, refused: 0 });
-  expect(retry(db, { status: "expired" }, { dry_run: true })).toEqual({ changed: 4, refused: 2 });
-  expect(retry(db, { status: "expired" }, { not_before: 4e9 })).toEqual({ changed: 4, refused: 2 });
+  expect(retry(db, { status: "cancelled" }, { dry_run: true })).toEqual({ changed: 4, refused: 2 });
+  expect(retry(db, { status: "cancelled" }, { not_before: 4e9 })).toEqual({
+    changed: 4,
+    refused: 2,
+  });
   expect(list(db, { status: "pending" }).map(({ next_attempt_at }) => next_attempt_at)).toEqual([
     4e9, 4e9, 4e9, 4e9,
   ]);

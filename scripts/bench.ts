@@ -37,6 +37,7 @@ import { drainRates, enqueueRates } from "./bench/postgres/rates.ts";
 import { idleToStart, takeover } from "./bench/postgres/runners.ts";
 import { isMet, type Line, table } from "./bench/report.ts";
 import { starts } from "./bench/start.ts";
+import { unrouted } from "./bench/unrouted.ts";
 import { waking } from "./bench/wake.ts";
 import { viewsOfFile, viewsOfServer } from "./bench/web/views.ts";
 
@@ -70,6 +71,7 @@ const ON_SQLITE: readonly Measurement[] = [
   { goals: [5], measure: (place) => drain(place, Math.ceil(ROUNDS / 6)) },
   { goals: [6], measure: grow },
   { goals: [7], measure: blocked },
+  { goals: [7], measure: (place) => unrouted(place, Math.ceil(ROUNDS / 6)) },
   { goals: [8], measure: (place) => waking(place, 100) },
   { goals: [9], measure: (place) => commits(place, Math.ceil(ROUNDS / 3)) },
   { goals: [1, 10], measure: (place) => crowd(place, Math.ceil(ROUNDS / 6)) },

@@ -41,6 +41,7 @@ export function runnerPlan(loaded: Loaded, deps: PlanDeps): Plan {
         ? null
         : {
             to: settings.alerts.to,
+            on: settings.alerts.on,
             maxAttempts: (policyFor(settings, ALERT_KIND) ?? dispatch.default).maxAttempts,
           },
     retention: {

@@ -1,4 +1,5 @@
-/** Makes the messages that tell a person that other messages have died. */
+/** Makes the messages that tell a person that other messages have died or expired. */
+import { isMissed } from "./cause_of.ts";
 import { death } from "./causes.ts";
 import type { Dispatch } from "./dispatch.ts";
 import { shownDestination } from "./destination.ts";
@@ -10,15 +11,21 @@ import { firstLine } from "./text.ts";
 /** The kind of these messages. It selects their route. */
 export const ALERT_KIND = "dead_letter";
 
+/** The final statuses that can cause an alert. */
+export const ALERT_EVENTS = ["dead_letter", "expired"] as const;
+export type AlertEvent = (typeof ALERT_EVENTS)[number];
+
 export interface AlertTerms {
   /** The destination of alerts. */
   readonly to: string;
+  /** Only dead letters by default. */
+  readonly on?: readonly AlertEvent[];
   readonly maxAttempts: number;
   /** How to name the messages of this database to people. */
   readonly naming: Naming;
 }
 
-/** What an alert needs to know of the dispatch that died. */
+/** What an alert needs to know of the dispatch that died or expired. */
 export type Dead = Pick<
   Dispatch,
   "seq" | "id" | "kind" | "deliver_to" | "attempt" | "reason_code" | "last_error"
@@ -26,11 +33,24 @@ export type Dead = Pick<
 
 const HOUR_S = 3_600;
 
+/** Returns null for other endings, such as a cancelled or replaced message. */
+export function alertEventOf({ reason_code: reason }: Dead): AlertEvent | null {
+  if (reason === "dispatch.expired.deadline") return "expired";
+  return reason.startsWith("dispatch.dead_letter.") ? "dead_letter" : null;
+}
+
+/** An expiry counts only for a revival ping or after an attempt. Alerts never cause alerts. */
+export function needsAlert(ended: Dead, { on = ["dead_letter"] }: AlertTerms): boolean {
+  const event = alertEventOf(ended);
+  if (event === null || !on.includes(event) || ended.kind === ALERT_KIND) return false;
+  return event === "dead_letter" || isMissed(ended);
+}
+
 /**
  * Makes both alerts of the hour in which a dispatch died. `first` is due at once and tells of this
  * death. `more` is due when the hour is over and says that others died, too. The caller enqueues
  * `more` only if `first` exists already. Both have dedup keys of the hour, so an hour has two
- * alerts at most.
+ * alerts at most. Expiries have their own two, so that they cannot hide a dead letter.
  * @param now epoch seconds
  */
 export function alertsOf(
@@ -59,11 +79,24 @@ export function alertsOf(
       max_attempts: maxAttempts,
       not_before: notBefore,
     });
-  const who = `Message ${ref} to ${firstLine(shownDestination(dead.deliver_to))} died`;
+  const who = `Message ${ref} to ${firstLine(shownDestination(dead.deliver_to))}`;
+  if (alertEventOf(dead) === "expired") {
+    const key = `${ALERT_KIND}:expired:${hour}`;
+    const retry = `${commandFor("retry", dead.seq, naming)} --expires-in 1h`;
+    const list = commandIn("ls --status expired --since 1d", naming);
+    return {
+      first: request(`${who} expired (${dead.kind}). Send it again: ${retry}`, key, null),
+      more: request(
+        `More messages expired in the last hour. List them: ${list}`,
+        `${key}:more`,
+        hour + HOUR_S,
+      ),
+    };
+  }
   const all = commandIn("ls --status dead_letter --since 1d", naming);
   return {
     first: request(
-      `${who}: ${death(reason)}. Look at it: ${commandFor("show", dead.seq, naming)}`,
+      `${who} died: ${death(reason)}. Look at it: ${commandFor("show", dead.seq, naming)}`,
       `${ALERT_KIND}:${hour}`,
       null,
     ),

@@ -84,6 +84,8 @@ export interface SettledAndClaimed {
    * claims nothing.
    */
   readonly outdated: boolean;
+  /** A setting that was ignored, because it needs a migration that the database lacks. */
+  readonly unsupported?: string;
 }
 
 /** A finished attempt whose outcome is to be written. */

@@ -39,6 +39,18 @@ function readSoFar(db: Queries): Promise<number> {
   );
 }
 
+test("a pass reads few rows beside unrouted messages to many destinations", async () => {
+  await using schema = await freshSchema();
+  const { db } = schema;
+  await db.run("BEGIN; ALTER TABLE outbox.dispatch_outbox DISABLE TRIGGER dispatch_enters");
+  await db.run(`${load({ kind: "'other'", deliver_to: "'seat-' || n" })} ${load({}, 1)}`);
+  const before = await readSoFar(db);
+  const terms = claiming({ kinds: new Map([["other", null]]) });
+  expect((await new Claimant(db, hostEntropy).settleAndClaim(terms)).taken).toHaveLength(1);
+  expect(await db.value<string[]>("SELECT outbox.due_kinds('{ping}', NULL)")).toEqual(["other"]);
+  expect((await readSoFar(db)) - before).toBeLessThan(50);
+});
+
 test.each([
   ["no row", ""],
   ["only finished rows", load(SORTS.finished)],

@@ -10,6 +10,8 @@ interface Burden {
   readonly sql: string;
   /** Whether a runner claims what it can of these rows, and never ends it. */
   readonly isBusy?: boolean;
+  /** A kind that the runner has no route for. */
+  readonly unrouted?: string;
 }
 
 const MANY = 100_000;
@@ -48,6 +50,16 @@ export const IN_THE_WAY: readonly Burden[] = [
     sql: `${rows(MANY)}
       INSERT INTO outbox.dispatch_destinations (to_key, deliver_to, failures, failed_at, open_until)
       VALUES ('seat-2-busy', 'seat-2-busy', 5, outbox.clock(), ${LATER})`,
+  },
+  {
+    what: "without a route, for one destination",
+    sql: rows(MANY, { deliver_to: "'seat-2'", kind: "'other'" }),
+    unrouted: "other",
+  },
+  {
+    what: "without a route, for many destinations",
+    sql: rows(MANY, { deliver_to: "'seat-' || n", kind: "'other'" }),
+    unrouted: "other",
   },
   {
     what: "that are due later",
@@ -100,8 +112,9 @@ export async function flatness(
 }
 
 /** Adds a burden, and leaves it as a runner and a vacuum would soon after. */
-async function lay(side: Ours, { sql, isBusy = false }: Burden): Promise<Ours> {
+async function lay(side: Ours, { sql, isBusy = false, unrouted }: Burden): Promise<Ours> {
   const { path } = side.store;
+  if (unrouted !== undefined) side.kinds.set(unrouted, null);
   await side.drain(80);
   await execute(path, sql);
   await execute(path, "DO $$ BEGIN WHILE outbox.read_marks() LOOP END LOOP; END $$");

@@ -25,10 +25,12 @@ export interface Queue {
 export class Ours implements Queue, AsyncDisposable {
   readonly name = "outbox";
   readonly store: Store;
+  /** The leases of kinds that have their own route. */
+  readonly kinds = new Map<string, number | null>();
 
   static async start(lab: Lab): Promise<Ours> {
     const path = await lab.database();
-    const terms = { path, missing: "make", older: "refuse", busyMs: 60_000 } as const;
+    const terms = { path, missing: "make", busyMs: 60_000 } as const;
     const store = await openPostgres(terms, { clock: hostClock, entropy: hostEntropy });
     return lab.keep(new Ours(store));
   }
@@ -67,7 +69,7 @@ export class Ours implements Queue, AsyncDisposable {
         claim: {
           atMost: BATCH,
           perDestination: 4,
-          kinds: new Map(),
+          kinds: this.kinds,
           fallbackLeaseS: HOUR_S,
           inHand: [],
         },

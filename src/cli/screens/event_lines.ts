@@ -5,9 +5,9 @@
 import { shownDestination } from "../../core/destination.ts";
 import type { Dispatch, Outcome } from "../../core/dispatch.ts";
 import { shortDuration } from "../../core/duration.ts";
+import { errorLine } from "../../core/error_line.ts";
 import { shortReason } from "../../core/lifecycle.ts";
 import { commandFor, commandIn, type Naming, refOf } from "../../core/ref.ts";
-import { firstLine } from "../../core/text.ts";
 import type { Event } from "../../runner/events.ts";
 import { namingByPath, type Source } from "../database.ts";
 import { count, shortened } from "../output.ts";
@@ -69,13 +69,18 @@ function settledLine(event: EventOf<"settled">, sources: Sources): Line {
     },
   });
   const came = outcomeText(outcome);
-  const error = firstLine(move.lastError ?? move.summary);
+  const error = errorLine(move.lastError ?? move.summary);
   if (result === "acked") return line("info", `acked while its command ran (${came})`);
   if (result === "lost")
     return line(
       "info",
       `attempt ${dispatch.attempt} (${came}) no longer counts: ` +
         "its lease ended and the row moved on",
+    );
+  if (move.reason === "dispatch.expired.replaced")
+    return line(
+      "info",
+      `was replaced during attempt ${dispatch.attempt} (${came}) and will not be retried`,
     );
   if (move.to === "dead_letter")
     return line("error", `died (${shortReason(move.reason)}): ${error}; see ${show}`);
@@ -89,12 +94,14 @@ function settledLine(event: EventOf<"settled">, sources: Sources): Line {
   if (outcome.kind === "fault" && move.reason !== "dispatch.pending.retry_backoff")
     return line("debug", `put off: ${outcome.error}`);
   if (outcome.kind === "released") return line("info", `given back: ${outcome.error}`);
-  return line("info", `${move.summary}: ${firstLine(move.lastError ?? "")}`);
+  return line("info", `${move.summary}: ${errorLine(move.lastError ?? "")}`);
 }
 
 function endedLine(event: EventOf<"ended">, sources: Sources): Line {
   const { name, show, fields } = subjectOf(event, sources);
-  const { status, reason_summary: why } = event.dispatch;
+  const { status, reason_summary: why, reason_code: reason } = event.dispatch;
+  if (reason === "dispatch.expired.replaced")
+    return { level: "info", text: `${name} was ${why}`, fields };
   return status === "dead_letter"
     ? { level: "error", text: `${name} died: ${why}; see ${show}`, fields }
     : { level: "info", text: `${name} expired: ${why}`, fields };
@@ -194,7 +201,7 @@ function circuitLine(event: EventOf<"circuit open" | "circuit closed">, sources:
       text: `${subject} takes messages again: its circuit is closed`,
       fields,
     };
-  const error = firstLine(event.error ?? "unknown");
+  const error = errorLine(event.error ?? "unknown");
   const text =
     `${subject} keeps failing: its circuit is open, so delivery pauses for ` +
     `${shortDuration(event.cooldownMs)} without using up attempts; last error: ${error}`;
@@ -210,7 +217,7 @@ function loggedDestination(deliverTo: string): string {
 }
 
 function outcomeText(outcome: Outcome): string {
-  return outcome.kind === "ok" ? "the command took it" : firstLine(outcome.error);
+  return outcome.kind === "ok" ? "the command took it" : errorLine(outcome.error);
 }
 
 /** The message that a line is about. */

@@ -2,7 +2,7 @@
  * The pass of a runner. `schema/settle_and_claim.sql` does the work, so that hosts with different
  * programs claim by one rule. Waits travel as durations, because only the server's clock counts.
  */
-import { ALERT_KIND, alertsOf, type AlertTerms, type Dead } from "../../core/alert.ts";
+import { alertsOf, type AlertTerms, type Dead, needsAlert } from "../../core/alert.ts";
 import type { Entropy } from "../../core/clock.ts";
 import { type Move, moveAfter } from "../../core/move.ts";
 import {
@@ -15,9 +15,10 @@ import {
   type Settlement,
 } from "../delivery.ts";
 import { claimTerms, dispatchesOf, newSeed, type Taken } from "./claim.ts";
+import { withFinalMoves } from "./dedup.ts";
 import { toEnter } from "./enqueue.ts";
 import { jsonOf, type Queries } from "./queries.ts";
-import { SCHEMA_VERSION } from "./version.ts";
+import { hasRevision, SCHEMA_VERSION } from "./version.ts";
 
 /** The argument of `outbox.settle_and_claim`. */
 interface Call {
@@ -26,7 +27,7 @@ interface Call {
   readonly terms: object;
   readonly settle: readonly object[];
   readonly renew: readonly object[];
-  /** The alerts for deaths that may be recorded, by `seq`; null if the settings want none. */
+  /** The alerts for endings that may be recorded, by `seq`, and `on`; null if alerts are off. */
   readonly alerts: object | null;
   readonly enter: Entering | null;
   readonly unanswered: readonly string[];
@@ -89,7 +90,13 @@ export class Claimant {
 
   private async pass(terms: SettleAndClaimTerms, seed: string): Promise<SettledAndClaimed> {
     const decided = terms.settle.map((each) => decide(each, this.entropy.random()));
-    const first = await this.call(terms, { seed, decided, dead: decided.flatMap(deathOf) });
+    const { alerts } = terms;
+    const isSupported =
+      !alerts?.on?.includes("expired") || (await hasRevision(this.db, "delivery"));
+    const dead = decided
+      .flatMap(deathOf)
+      .filter((each) => alerts != null && needsAlert(each, alerts));
+    const first = await this.call(terms, { seed, decided, dead });
     let last = first;
     for (let calls = 1; calls < CALLS && last.has_more && last.taken.length === 0; calls += 1)
       last = await this.call(
@@ -98,16 +105,21 @@ export class Claimant {
       );
     const nextInS = last.has_more && terms.dueBy !== null ? 0 : last.next_in_pace_s;
     return {
-      settled: decided.map((each, index) => ({
-        result: first.results?.[index] ?? "lost",
-        circuit: first.circuits?.[index] ?? null,
-        move: { ...each.move, nextAttemptAt: dueAtOf(each, first.settled_at, terms.dueBy) },
-      })),
+      settled: await withFinalMoves(
+        this.db,
+        decided,
+        decided.map((each, index) => ({
+          result: first.results?.[index] ?? "lost",
+          circuit: first.circuits?.[index] ?? null,
+          move: { ...each.move, nextAttemptAt: dueAtOf(each, first.settled_at, terms.dueBy) },
+        })),
+      ),
       ...(decided.length > 0 && { settledAt: first.settled_at }),
       renewed: first.renewed ?? [],
       taken: await dispatchesOf(this.db, last, { seed, holder: terms.holder }),
       nextInPaceMs: nextInS === null ? null : nextInS * 1_000,
       outdated: last.is_outdated,
+      ...(!isSupported && { unsupported: "alerts.on: expired" }),
     };
   }
 
@@ -143,9 +155,11 @@ export class Claimant {
   }
 
   private async alertsFor(dead: readonly Dead[], terms: AlertTerms): Promise<object> {
-    if (dead.length === 0) return {};
+    // With the default events, an empty object lets the server skip alerts altogether.
+    const events = terms.on?.join() === "dead_letter" ? {} : { on: terms.on };
+    if (dead.length === 0) return events;
     const now = await this.db.now();
-    return Object.fromEntries(
+    const bySeq: object = Object.fromEntries(
       dead.map((each) => {
         const { first, more } = alertsOf(each, now, terms);
         return [
@@ -154,6 +168,7 @@ export class Claimant {
         ];
       }),
     );
+    return { ...events, ...bySeq };
   }
 }
 
@@ -171,7 +186,7 @@ function dueAtOf({ claim, outcome, move }: Decided, now: number, dueBy: number |
 }
 
 function deathOf({ claim, move }: Decided): readonly Dead[] {
-  if (move.to !== "dead_letter" || claim.kind === ALERT_KIND) return [];
+  if (move.to !== "dead_letter") return [];
   return [{ ...claim, reason_code: move.reason, last_error: move.lastError }];
 }
 

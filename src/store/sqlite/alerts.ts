@@ -1,8 +1,15 @@
 /**
- * Enqueues alerts, which tell a person of dead letters. They are part of the transaction that
- * records the deaths.
+ * Enqueues alerts, which tell a person of dead letters and expiries. They are part of the
+ * transaction that records those.
  */
-import { ALERT_KIND, alertsOf, type AlertTerms, type Dead } from "../../core/alert.ts";
+import {
+  ALERT_EVENTS,
+  alertEventOf,
+  alertsOf,
+  type AlertTerms,
+  type Dead,
+  needsAlert,
+} from "../../core/alert.ts";
 import type { SettledAndClaimed, Settlement } from "../delivery.ts";
 import { enqueue } from "./enqueue.ts";
 import type { SettleAndClaimDeps } from "./settle_and_claim.ts";
@@ -21,7 +28,7 @@ export function diedOf(
 }
 
 /**
- * Enqueues alerts about these dead letters, but not about dead alerts. An error undoes only the
+ * Enqueues alerts for the ended dispatches that need one. An error undoes only the
  * alerts, and the rest of the transaction goes on.
  * @param dueBy when the alert must be due at the latest, so that a run that drains sends it too
  */
@@ -31,8 +38,10 @@ export function enterAlerts(
   { terms, dueBy }: { readonly terms: AlertTerms; readonly dueBy: number | null },
   { clock, entropy }: SettleAndClaimDeps,
 ): void {
-  // There are at most two alerts an hour, so two deaths are enough.
-  const told = dead.filter(({ kind }) => kind !== ALERT_KIND).slice(0, 2);
+  // There are at most two alerts an hour for each event, so two dispatches are enough.
+  const told = ALERT_EVENTS.flatMap((event) =>
+    dead.filter((each) => alertEventOf(each) === event && needsAlert(each, terms)).slice(0, 2),
+  );
   if (told.length === 0) return;
   db.run("SAVEPOINT dispatch_alert");
   try {

@@ -1,11 +1,13 @@
 /**
  * Claims dispatches: decides which one may be sent now, and which destination gets the next free
  * slot. The statement checks every condition for each row, so they hold within a batch too. Rows
- * that cannot be claimed cost nothing: they are not `ready`, or their destination is not due.
+ * that cannot be claimed cost nothing: they are not `ready`, or their destination is not due. Rows
+ * without a route are the exception; `claim_by_kind.ts` takes over if there are many.
  */
 import type { Refusal } from "../delivery.ts";
 import type { MachineTime } from "../../core/clock.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
+import { READY_BY_KIND } from "./kinds.ts";
 import { ALONE, ITS_TURN } from "./ordering.ts";
 import { IN_PACE, nextStart, paceParams } from "./pace.ts";
 import { COLUMNS, type Handle, type Params, statement } from "./sqlite.ts";
@@ -52,7 +54,7 @@ const LEASE = `CASE
 
 export const DUE = `o.next_attempt_at <= $due_by`;
 /** It has an attempt left and has not expired. */
-const LASTS = `o.attempt < o.max_attempts AND (o.expires_at IS NULL OR o.expires_at > $now)`;
+export const LASTS = `o.attempt < o.max_attempts AND (o.expires_at IS NULL OR o.expires_at > $now)`;
 /**
  * Its kind has a route. SQLite makes these two lists once for each statement, so that a row does
  * not cost a search through the JSON.
@@ -71,7 +73,7 @@ const LIVE = `(SELECT count(*) FROM main.dispatch_outbox f INDEXED BY dispatch_f
  * The destination has room for another claim. After a cooldown it has room for only one, the probe,
  * over all runners.
  */
-const ROOM = `${LIVE}
+export const ROOM = `${LIVE}
   < CASE WHEN d.open_until IS NULL OR $circuits = 0 THEN $per_destination ELSE 1 END`;
 
 type GateTerms = Pick<ClaimTerms, "perDestination" | "paceS" | "circuits" | "machine">;
@@ -96,6 +98,10 @@ function gates(terms: GateTerms): Params {
   };
 }
 
+export function claimParams(terms: ClaimTerms): Params {
+  return { ...params(terms), ...gates(terms) };
+}
+
 /**
  * Ends one due row that has expired or has no attempt left. It does so even if a hold, an earlier
  * dispatch of the key, or the destination keeps the row back. Call it until it returns null.
@@ -104,12 +110,16 @@ export function endNext(db: Handle, terms: ClaimTerms): Dispatch | null {
   return statement<Dispatch>(
     db,
     `UPDATE main.dispatch_outbox
-     SET status = CASE WHEN expires_at <= $now THEN 'expired' ELSE 'dead_letter' END,
+     SET status = CASE
+         WHEN replaced_by IS NOT NULL THEN 'expired'
+         WHEN expires_at <= $now THEN 'expired' ELSE 'dead_letter' END,
        reason_code = CASE
+         WHEN replaced_by IS NOT NULL THEN 'dispatch.expired.replaced'
          WHEN expires_at <= $now THEN 'dispatch.expired.deadline'
          WHEN status = 'pending' AND ack_required = 1 THEN 'dispatch.dead_letter.ack_timeout'
          ELSE 'dispatch.dead_letter.max_attempts' END,
        reason_summary = CASE
+         WHEN replaced_by IS NOT NULL THEN 'replaced by ' || replaced_by
          WHEN expires_at <= $now THEN 'its time was over' || CASE
            WHEN status = 'delivering' THEN '; the runner of attempt ' || attempt || ' vanished'
            ELSE '' END
@@ -152,7 +162,7 @@ export function countExpired(db: Handle, count: number): void {
 }
 
 /** The update of a claim, without its WHERE clause. */
-const CLAIM = `UPDATE main.dispatch_outbox AS o
+export const CLAIM = `UPDATE main.dispatch_outbox AS o
   SET status = 'delivering', reason_code = 'dispatch.delivering.attempt', attempt = attempt + 1,
     lock_token = $token, holder = $holder,
     reason_summary = 'attempt ' || (attempt + 1) || ' of ' || max_attempts || CASE
@@ -175,8 +185,7 @@ const CLAIM = `UPDATE main.dispatch_outbox AS o
  */
 export function claimNext(db: Handle, terms: ClaimTerms, token: string): Dispatch | null {
   return statement<Dispatch>(db, terms.paceS > 0 ? NEXT_IN_PACE : NEXT).get({
-    ...params(terms),
-    ...gates(terms),
+    ...claimParams(terms),
     token,
   });
 }
@@ -185,6 +194,12 @@ export function claimNext(db: Handle, terms: ClaimTerms, token: string): Dispatc
 const FIRST = `(SELECT o.seq FROM main.dispatch_outbox o INDEXED BY dispatch_ready
   WHERE o.deliver_to = d.deliver_to AND o.${OURS} AND o.ready = 1 AND ${DUE}
     AND ${ROUTED} AND ${ITS_TURN} AND ${ALONE} AND ${NOT_IN_HAND}
+  ORDER BY o.next_attempt_at, o.seq LIMIT 1)`;
+
+/** The same among the rows of kind `k.value`, which has a route. */
+export const FIRST_OF_KIND: string = `(SELECT o.seq ${READY_BY_KIND}
+    AND o.kind = k.value AND o.deliver_to = d.deliver_to
+    AND ${DUE} AND ${NOT_IN_HAND} AND ${ALONE} AND ${ITS_TURN}
   ORDER BY o.next_attempt_at, o.seq LIMIT 1)`;
 
 /** @param isDue SQL for whether destination `d` may have a row to claim */
@@ -211,17 +226,23 @@ const NEXT_IN_PACE = next(`d.next_at <= $now AND d.wake_at <= $due_by AND ${IN_P
  * Returns the milliseconds until the next row may start that only the pace keeps back; null if
  * there is none. A pace that has just ended gives 0, so that no row falls between this query and
  * the claim before it.
+ * @param kinds the result of `kindsToSearch`
  */
-export function nextInPaceMs(db: Handle, terms: ClaimTerms): number | null {
+export function nextInPaceMs(
+  db: Handle,
+  terms: ClaimTerms,
+  kinds: readonly string[] | null,
+): number | null {
   const found = statement<{ at: number }>(
     db,
     `SELECT ${nextStart("$now")} AS at
      FROM main.dispatch_destinations d INDEXED BY dispatch_paced
+     ${kinds === null ? "" : "CROSS JOIN json_each($routed) k"}
      CROSS JOIN main.dispatch_outbox o
      WHERE d.paced_until IS NOT NULL AND d.wake_at <= $due_by
-       AND ${ROOM} AND o.seq = ${FIRST} AND ${LASTS}
+       AND ${ROOM} AND o.seq = ${kinds === null ? FIRST : FIRST_OF_KIND} AND ${LASTS}
      ORDER BY d.paced_until LIMIT 1`,
-  ).get({ ...params(terms), ...gates(terms) });
+  ).get({ ...claimParams(terms), routed: JSON.stringify(kinds) });
   return found === null ? null : Math.max(0, found.at - terms.now) * 1_000;
 }
 
@@ -241,7 +262,7 @@ export function claimThis(
        WHERE o.seq = $seq AND o.${OURS} AND ${DUE} AND ${LASTS} AND ${ROUTED} AND ${ITS_TURN}
          AND ${ALONE} AND ${NOT_IN_HAND} AND ${LET_THROUGH} AND ${ROOM} AND ${IN_PACE})
      RETURNING ${COLUMNS}`,
-  ).get({ ...params(terms), ...gates(terms), seq, token });
+  ).get({ ...claimParams(terms), seq, token });
 }
 
 /** SQL for what keeps due row `o` from being claimed, except `LASTS`; null if nothing does. */

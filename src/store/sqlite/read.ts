@@ -118,31 +118,6 @@ export function waiting(db: Handle, now: number): Waiting {
   return { count, due, nextDueAt: next, claimed };
 }
 
-/** The most kinds that `dueKinds` returns: a person reads them. */
-const MOST_KINDS = 10;
-
-/**
- * The kinds of dispatches that are due and may go, without those of `except`. Destinations whose
- * circuit keeps them waiting are left out, because no kind is to blame for that.
- */
-export function dueKinds(db: Handle, except: readonly string[], dueBy: number): string[] {
-  return statement<{ kind: string }>(
-    db,
-    `SELECT DISTINCT o.kind
-     FROM main.dispatch_destinations d
-       CROSS JOIN main.dispatch_outbox o INDEXED BY dispatch_ready
-     WHERE d.wake_at <= $due_by
-       AND o.deliver_to = d.deliver_to
-       AND o.status IN ('pending', 'delivering')
-       AND o.ready = 1
-       AND o.next_attempt_at <= $due_by
-       AND o.kind NOT IN (SELECT value FROM json_each($except))
-     LIMIT ${MOST_KINDS}`,
-  )
-    .all({ due_by: dueBy, except: JSON.stringify(except) })
-    .map(({ kind }) => kind);
-}
-
 /**
  * How many destinations that are already due `nextMoment` looks into. Something else keeps their
  * first dispatch, so it looks for a later one.

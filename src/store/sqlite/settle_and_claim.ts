@@ -24,12 +24,14 @@ import {
   endNext,
   nextInPaceMs,
 } from "./claim.ts";
+import { claimerByKind } from "./claim_by_kind.ts";
 import { endHolds } from "./holds.ts";
+import { kindsToSearch } from "./kinds.ts";
 import { alignLeases, momentOf, steadyTime } from "./lease_clock.ts";
 import { ownership } from "./ownership.ts";
 import { applyPace, noteStart } from "./pace.ts";
 import { enter } from "./runners.ts";
-import { renew, settle } from "./settle.ts";
+import { finalMove, renew, settle } from "./settle.ts";
 import type { Handle } from "./sqlite.ts";
 import { SCHEMA_VERSION } from "./version.ts";
 
@@ -88,7 +90,7 @@ function settleOne(
   const held = { seq: claim.seq, attempt: claim.attempt, lockToken: claim.lock_token ?? "" };
   const result = settle(db, held, move, now, terms.holder);
   const circuit = noteOutcome(db, claim.deliver_to, outcome, result, { ...terms.circuit, now });
-  return { result, move, circuit };
+  return { result, move: finalMove(db, claim.seq, move), circuit };
 }
 
 /**
@@ -153,27 +155,28 @@ function take(
     if (row === null) break;
     ended.push(row);
   }
-  countExpired(db, ended.filter(({ status }) => status === "expired").length);
-  const dead = ended.filter(({ status }) => status === "dead_letter");
-  tell(db, dead, terms, deps);
+  countExpired(db, ended.filter((row) => row.reason_code === "dispatch.expired.deadline").length);
+  tell(db, ended, terms, deps);
   // This must come after the ends. When a dispatch ends, triggers update the next one of its key
   // and count its destination's live claims anew. They count by an old time, so leases that have
   // ended since count as live.
   countLive(db, began);
   const claimed: Dispatch[] = [];
   const wanted = canClaim(limits) ? atMost : 0;
+  const kinds = wanted > 0 ? kindsToSearch(db, limits, began) : null;
+  const claim = kinds === null ? claimNext : claimerByKind(kinds, wanted);
   const startedMs = clock.monotonicMs();
   const isLate = (): boolean => clock.monotonicMs() - startedMs >= LONGEST_CLAIM_MS;
   while (claimed.length < wanted && (claimed.length === 0 || !isLate())) {
     const now = ended.length + claimed.length === 0 ? first : fresh();
-    const row = claimNext(db, now, entropy.token());
+    const row = claim(db, now, entropy.token());
     if (row === null) break;
     if (paceS > 0) noteStart(db, row.deliver_to, fresh());
     claimed.push(row);
   }
   const taken = [...ended, ...claimed];
   const asksForPace = paceS > 0 && dueBy !== null && wanted > 0 && taken.length === 0;
-  return { taken, nextInPaceMs: asksForPace ? nextInPaceMs(db, first) : null };
+  return { taken, nextInPaceMs: asksForPace ? nextInPaceMs(db, first, kinds) : null };
 }
 
 type Leases = Pick<ClaimLimits, "kinds" | "fallbackLeaseS">;

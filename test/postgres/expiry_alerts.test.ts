@@ -1,0 +1,25 @@
+/** Alerts for expired messages need a migration, and deliveries continue without it. */
+import { expect, test } from "bun:test";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { BASELINE } from "../../src/store/postgres/schema.ts";
+import { freshSchema } from "../fixtures/postgres/database.ts";
+import { DISPATCH, Host } from "./team.ts";
+
+test("a runner names migrate until it can send expiry alerts", async () => {
+  await using schema = await freshSchema(BASELINE);
+  using host = new Host();
+  const config = join(host.home, "alerts.yaml");
+  const settings = { dispatch: DISPATCH, alerts: { to: "me", on: ["dead_letter", "expired"] } };
+  writeFileSync(config, JSON.stringify(settings), { mode: 0o600 });
+  const flags = `--db ${schema.address} --config ${config}`;
+  await host.type(`enqueue --kind note --to seat ${flags}`);
+  expect(await host.type(`run --once ${flags}`, { code: 78 })).toMatch(/alerts\.on.*migrate/s);
+  expect(await host.listed("status", flags)).toEqual(["delivered"]);
+
+  await host.type(`migrate ${flags}`);
+  await host.type(`enqueue --kind revival_ping --to seat ${flags}`);
+  await schema.db.run("UPDATE outbox.dispatch_outbox SET expires_at = created_at WHERE seq = 2");
+  await host.type(`run --once ${flags}`);
+  expect(await host.listed("status", flags)).toEqual(["delivered", "expired", "delivered"]);
+});

@@ -1,0 +1,93 @@
+/** `alerts.on` chooses whether dead letters, expiries or both cause an alert. */
+import { expect, test } from "bun:test";
+import type { AlertEvent } from "../../../src/core/alert.ts";
+import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { hold, times } from "../../fixtures/store/guards.ts";
+import { FAILED, only, type World } from "../../fixtures/store/world.ts";
+import { T0 } from "../../fixtures/world.ts";
+
+const TTL = { expires_at: T0 + 5 };
+const PING = { kind: "revival_ping", ...TTL };
+const TERMS = { to: "me", maxAttempts: 3, naming: { source: null, flags: "" } };
+
+/** Returns the bodies of the alerts that one pass of a later `run --once` claims. */
+async function alertsSent(world: World, on: AlertEvent[]): Promise<unknown[]> {
+  await world.pass(20);
+  const taken = await world.claim({}, { alerts: { ...TERMS, on }, dueBy: world.now - 1 });
+  return taken
+    .filter(({ deliver_to }) => deliver_to === "me")
+    .map(({ payload }) => (JSON.parse(payload) as { body: unknown }).body);
+}
+
+const MISSED: [string, (world: World) => Promise<unknown>][] = [
+  ["a ping that was never tried", (world) => world.enter(PING)],
+  ["a held ping", (world) => hold(world, { deliverTo: "seat-1" }).then(() => world.enter(PING))],
+  ["a ping whose runner was killed", (world) => world.enter(PING).then(() => world.claim())],
+  [
+    "a message that failed",
+    async (world) => {
+      await world.enter(TTL);
+      await world.settle(only(await world.claim()), FAILED);
+    },
+  ],
+];
+
+forEachEngine((open) => {
+  test.each(MISSED)("the pass that expires %s claims its alert", async (_, prepare) => {
+    await using world = await open();
+    await prepare(world);
+    expect(await alertsSent(world, ["expired"])).toMatchObject([
+      { deliver_to: "seat-1", reason: "deadline", text: expect.stringContaining("retry 1 ") },
+    ]);
+  });
+
+  test("an untried message and a failed alert expire without an alert", async () => {
+    await using world = await open();
+    await world.enter({ kind: "dead_letter", ...TTL });
+    await world.settle(only(await world.claim()), FAILED);
+    await world.enter(TTL);
+    expect(await alertsSent(world, ["dead_letter", "expired"])).toEqual([]);
+    expect(await world.count("dispatch_outbox WHERE status = 'expired'")).toBe(2);
+  });
+
+  test.each<[AlertEvent[], string[]]>([
+    [["dead_letter"], ["max_attempts"]],
+    [["expired"], ["deadline"]],
+    [
+      ["dead_letter", "expired"],
+      ["max_attempts", "deadline"],
+    ],
+  ])("on %j, each event has one alert now and one after the hour", async (on, reasons) => {
+    await using world = await open();
+    await world.enterAll(times(3, () => ({ max_attempts: 1 })));
+    await world.claim();
+    await world.enterAll([TTL, TTL, PING, PING, PING]);
+    const sent = await alertsSent(world, on);
+    expect(sent).toHaveLength(reasons.length);
+    for (const reason of reasons) expect(sent).toContainEqual(expect.objectContaining({ reason }));
+    expect(await world.count("dispatch_outbox WHERE status = 'pending'")).toBe(reasons.length);
+  });
+
+  test.each(["fails", "is killed"])(
+    "a replaced ping whose attempt %s has no alert",
+    async (how) => {
+      await using world = await open();
+      await world.enter({ ...PING, dedup_key: "k", max_attempts: 1 });
+      const claim = only(await world.claim());
+      await world.enter({ dedup_key: "k", on_duplicate: "replace" });
+      if (how === "fails") await world.settle(claim, FAILED, { alerts: TERMS });
+      await alertsSent(world, ["dead_letter", "expired"]);
+      expect((await world.row(1)).reason_code).toBe("dispatch.expired.replaced");
+      expect(await world.count("dispatch_outbox")).toBe(2);
+    },
+  );
+
+  test("on expired alone, a failed last attempt causes no alert", async () => {
+    await using world = await open();
+    await world.enter({ max_attempts: 1 });
+    await world.settle(only(await world.claim()), FAILED, {
+      alerts: { ...TERMS, on: ["expired"] },
+    });
+    expect(await world.count("dispatch_outbox")).toBe(1);
+  });
+});

@@ -2,6 +2,7 @@
  * Compiles executables: outbox itself, and the small programs that the benchmark compares it with.
  */
 import { join } from "node:path";
+import { schemaSums } from "../src/store/sqlite/foreign_code.ts";
 
 const root = join(import.meta.dir, "..");
 
@@ -58,6 +59,7 @@ export function compileOutbox(outfile: string, origin: Origin, runtime?: Runtime
     ...THREADS,
     `--define=OUTBOX_VERSION=${JSON.stringify(origin.version)}`,
     `--define=OUTBOX_COMMIT=${JSON.stringify(origin.commit)}`,
+    `--define=OUTBOX_SCHEMA_SUMS=${JSON.stringify(schemaSums().join())}`,
     ...(runtime === undefined
       ? []
       : [`--target=${runtime.target}`, `--compile-executable-path=${runtime.executable}`]),

@@ -13,14 +13,14 @@ const [PACK, INSTALL_GLOBALLY] =
     : ["npm pack --pack-destination", "npm install -g"];
 
 const publisher = new User({});
-const registry = await startRegistry(publisher.file("registry"));
+const server = await startRegistry(publisher.file("registry"));
 afterAll(async () => {
-  await registry.stop(true);
+  await server.stop(true);
   publisher[Symbol.dispose]();
 });
 await publisher.install(`cd ${quoted(ROOT)}; ${PACK} "$HOME"`);
 const tarball = publisher.file(`outbox-${version}.tgz`);
-const newUser = (): User => new User({ npm_config_registry: registry.url.href });
+const newUser = (): User => new User({ npm_config_registry: server.url.href });
 
 test("a global install delivers, and its cron line survives an update", async () => {
   using user = newUser();

@@ -81,7 +81,7 @@ export async function enqueueNow(
     name: args.text("source") ?? "default",
     path: database.path,
     naming,
-    open: () => openStore({ ...terms, missing: "refuse", older: "refuse", busyMs: BUSY_MS }, io),
+    open: () => openStore({ ...terms, missing: "refuse", busyMs: BUSY_MS }, io),
   };
   const deps = { clock: io.clock, transport, source, plan, beforeClaim, holder, stop, now };
   await deliver(claim, deps, naming, io);

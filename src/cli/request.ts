@@ -2,12 +2,13 @@
 import { attemptsFor, MAX_ATTEMPTS_LIMIT } from "../core/backoff.ts";
 import { formatDuration } from "../core/duration.ts";
 import { OutboxError } from "../core/errors.ts";
-import { members, objectProblem, trimJson } from "../core/json.ts";
+import { members, objectProblem } from "../core/json.ts";
 import { inherited, ORIGIN_FIELDS } from "../core/origin.ts";
 import { checkRequest, type CheckedRequest, type EnqueueRequest } from "../core/request.ts";
 import { policyFor, type RoutePolicy, type Settings } from "../settings/settings.ts";
 import type { Args } from "./args.ts";
-import { readLines, readText, utf8 } from "./input.ts";
+import { readBatch } from "./batch.ts";
+import { readFreeText, readText } from "./input.ts";
 import type { Io } from "./io.ts";
 import {
   delayS,
@@ -15,8 +16,10 @@ import {
   durationS,
   exactText,
   expiryTime,
+  freeText,
   startTime,
   wholeNumber,
+  withBatchTimes,
 } from "./values.ts";
 
 export interface Requests {
@@ -122,13 +125,15 @@ export function maxAttempts(args: Args): number | undefined {
 }
 
 async function bodyOf(args: Args, io: Io, limitBytes: number): Promise<string | undefined> {
-  const body = exactText(args, "body");
+  const body = freeText(args, "body", io);
   if (body !== undefined) return body;
   const bodyFile = args.text("body-file");
   if (bodyFile !== undefined) return readText(io, bodyFile, limitBytes);
   const textFile = args.text("text-file");
   const text =
-    textFile === undefined ? exactText(args, "text") : await readText(io, textFile, limitBytes);
+    textFile === undefined
+      ? freeText(args, "text", io)
+      : await readFreeText(io, textFile, limitBytes);
   return text === undefined ? undefined : JSON.stringify({ text });
 }
 
@@ -142,31 +147,20 @@ const BATCH_LIMIT = {
 async function requestsOfBatch(io: Io, file: string, defaults: Defaults): Promise<Requests> {
   const requests: CheckedRequest[] = [];
   const lines: number[] = [];
-  await readLines(io, file, BATCH_LIMIT, (bytes, line) => {
-    try {
-      const text = trimJson(utf8(bytes, "the line"));
-      if (text === "") return;
-      if (requests.length === BATCH_LIMIT.messages)
-        throw new OutboxError(
-          "data",
-          `it is more than the ${BATCH_LIMIT.messages} messages that a batch may have`,
-          BATCH_LIMIT.hint,
-        );
-      requests.push(requestOfLine(text, defaults));
-      lines.push(line);
-    } catch (error) {
-      if (!(error instanceof OutboxError) || error.kind === "usage") throw error;
+  await readBatch(io, file, BATCH_LIMIT, (text, line) => {
+    if (requests.length === BATCH_LIMIT.messages)
       throw new OutboxError(
         "data",
-        `batch line ${line}: ${error.message}; nothing was stored`,
-        error.hint,
+        `it is more than the ${BATCH_LIMIT.messages} messages that a batch may have`,
+        BATCH_LIMIT.hint,
       );
-    }
+    requests.push(requestOfLine(text, defaults, io));
+    lines.push(line);
   });
   return { requests, lines };
 }
 
-function requestOfLine(text: string, defaults: Defaults): CheckedRequest {
+function requestOfLine(text: string, defaults: Defaults, io: Io): CheckedRequest {
   const problem = objectProblem(text);
   if (problem !== null)
     throw new OutboxError(
@@ -182,7 +176,8 @@ function requestOfLine(text: string, defaults: Defaults): CheckedRequest {
   const body = parts.find((part) => part.name === "body")?.value;
   const { body: _, ...own } = JSON.parse(text) as EnqueueRequest;
   const given = Object.fromEntries(Object.entries(own).filter(([, value]) => value !== null));
-  return requestOf(given, body === undefined || body === "null" ? defaults.body : body, defaults);
+  const fields = withBatchTimes(given, io, defaults.fields.not_before);
+  return requestOf(fields, body === undefined || body === "null" ? defaults.body : body, defaults);
 }
 
 /** @param own the fields of a line, which replace those of the flags */

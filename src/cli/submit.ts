@@ -214,12 +214,6 @@ function createdWarnings(
   const leftS = lifetimeS(request, now);
   if (leftS !== null && leftS <= 0)
     warnings.push("the expiry has passed already; the message will end expired and not be sent");
-  const { deliveredMs } = settings.retention;
-  if (deliveredMs > 0 && (request.dedup_window_seconds ?? 0) * 1_000 > deliveredMs)
-    warnings.push(
-      "the dedup window is longer than retention.delivered, and ends early when the message is " +
-        "deleted; raise retention.delivered",
-    );
   const policy = policyFor(settings, request.kind);
   const isLeftToOthers = settings.dispatch.routes.get(request.kind) === null;
   if (policy === null && !isLeftToOthers && !isHinted)

@@ -83,7 +83,9 @@ export type DispatchRef = { readonly id: string } | { readonly seq: number };
  * @example parseRef("417") // { seq: 417 }
  */
 export function parseRef(text: string): DispatchRef | null {
-  if (/^[0-9a-f]{32}$/.test(text)) return { id: text };
+  // An id may be written as a UUID, and may keep the padding of psql or the CR of a Windows file.
+  const id = text.trim().replaceAll("-", "").toLowerCase();
+  if (/^[0-9a-f]{32}$/.test(id)) return { id };
   if (/^[0-9]{1,15}$/.test(text)) return { seq: Number(text) };
   return null;
 }

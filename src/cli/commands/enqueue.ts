@@ -3,8 +3,10 @@ import { invariant, OutboxError } from "../../core/errors.ts";
 import type { Args } from "../args.ts";
 import { lenientRunnerSettings, lenientSettings } from "../context.ts";
 import type { Io } from "../io.ts";
+import { warn } from "../output.ts";
 import { requestsOf } from "../request.ts";
 import { submit, submitNew } from "../submit.ts";
+import { duration } from "../values.ts";
 
 export async function run(args: Args, io: Io): Promise<number> {
   const onDuplicate = args.text("on-duplicate") ?? "keep";
@@ -15,8 +17,16 @@ export async function run(args: Args, io: Io): Promise<number> {
       "write keep, fail or replace",
     );
   const mustBeNew = onDuplicate === "fail";
-  if (args.on("now")) {
-    const loaded = await lenientRunnerSettings(args, io);
+  const windowMs = duration(args, "dedup-window");
+  // The runner's settings take longer to load, so a plain enqueue does without them.
+  const loaded =
+    args.on("now") || windowMs !== undefined ? await lenientRunnerSettings(args, io) : null;
+  if ((windowMs ?? 0) > (loaded?.settings.retention.deliveredMs || Infinity))
+    warn(
+      io,
+      "--dedup-window ends early when the message is deleted; raise retention.delivered to match",
+    );
+  if (loaded !== null && args.on("now")) {
     const context = { args, io, settings: loaded.settings };
     const { requests } = await requestsOf(args, io, loaded.settings);
     const [request] = requests;
@@ -24,7 +34,7 @@ export async function run(args: Args, io: Io): Promise<number> {
     const { enqueueNow } = await import("../enqueue_now.ts");
     return enqueueNow({ request, mustBeNew, loaded }, context);
   }
-  const { settings } = await lenientSettings(args, io);
+  const { settings } = loaded ?? (await lenientSettings(args, io));
   const context = { args, io, settings };
   const asked = await requestsOf(args, io, settings);
   return mustBeNew ? submitNew(asked, context) : submit(asked.requests, context);

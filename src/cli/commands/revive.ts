@@ -12,14 +12,14 @@ import { lenientSettings } from "../context.ts";
 import type { Io } from "../io.ts";
 import { maxAttempts } from "../request.ts";
 import { submit } from "../submit.ts";
-import { delayS, duration, durationS, exactText, notUtf8, startTime, time } from "../values.ts";
+import { delayS, duration, durationS, freeText, notUtf8, startTime, time } from "../values.ts";
 
 export async function run(args: Args, io: Io): Promise<number> {
   if (args.words.some((seat) => seat.includes("\ufffd"))) throw notUtf8("a seat", "convert it");
   const terms = {
     resetEpoch: resetEpoch(args, io),
     ttlS: ttlS(args),
-    text: exactText(args, "text"),
+    text: freeText(args, "text", io),
     ackRequired: args.on("ack") ? true : undefined,
     maxAttempts: maxAttempts(args),
     notBefore: startTime(args, io),

@@ -82,7 +82,7 @@ const enqueue: CommandSpec = {
     batch: {
       kind: "string",
       value: "FILE",
-      about: "Many messages, one JSON object a line, - for stdin; all or none",
+      about: "Many messages: JSON objects or an array, - for stdin; all or none",
       group: "Message",
     },
     "dedup-key": {

@@ -333,7 +333,7 @@ test("docs/transports.md names every placeholder and every variable that a comma
 
 test("the command for web addresses shows none in its arguments, and no address adds an option", () => {
   using reader = readerOf("docs/transports.md");
-  reader.write("~/bin/post", blockWith("docs/transports.md", "%{http_code}").text);
+  reader.write("~/bin/post", blockWith("docs/transports.md", "/dev/fd/3").text);
   const address = 'https://a.example/"\\\nuser = "me:secret"';
   expect(reader.sh(`echo '{}' | OUTBOX_DELIVER_TO='${address}' ~/bin/post`).code).toBe(0);
   const [options = "", message, config] = reader.asked().split("\n");

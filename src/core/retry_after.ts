@@ -42,5 +42,5 @@ function epochOf(date: Readonly<Record<string, string>>, now: number): number {
   const isoDate = parts.map((part) => String(part).padStart(2, "0")).join("-");
   const leapSecond = time.endsWith(":60") ? 1 : 0;
   const iso = `${isoDate}T${time.replace(/:60$/, ":59")}Z`;
-  return parseTime(iso, { now, zone: { utcOffsetS: () => 0 } }) + leapSecond;
+  return parseTime(iso, { now, past: false, zone: { utcOffsetS: () => 0 } }) + leapSecond;
 }

@@ -50,7 +50,7 @@ test.each(["/a[1-3]?x={a,b}", "/q\\x", "/$(id)`id`$HOME"])(
     // Nobody here has a certificate.
     reader.write(
       "~/bin/post",
-      blockWith("docs/transports.md", "--proto").text.replace("=https", "=http"),
+      blockWith("docs/transports.md", "/dev/fd/3").text.replace("=https", "=http"),
     );
     const post = Bun.spawn([reader.path("~/bin/post")], {
       env: { PATH: "/usr/bin:/bin", OUTBOX_DELIVER_TO: `http://127.0.0.1:${server.port}${path}` },

@@ -75,36 +75,6 @@ export async function* readUnicode(
   yield new TextEncoder().encode(decode(bytes, shownName(file), encodingOf(bytes)));
 }
 
-/**
- * Calls `onLine` with each line that is not empty, without its line feed. Keeps only one line in
- * memory. Line numbers start at 1 and count empty lines too.
- * @throws OutboxError `data`, `permission`, `io`; also the errors of `onLine`, which end the
- * reading
- */
-export async function readLines(
-  io: Io,
-  file: string,
-  limit: InputLimit,
-  onLine: (line: Uint8Array, number: number) => void,
-): Promise<void> {
-  let begun: Uint8Array[] = [];
-  let number = 0;
-  for await (const piece of readPieces(io, file, limit)) {
-    let start = 0;
-    for (let end = piece.indexOf(LINE_FEED); end !== -1; end = piece.indexOf(LINE_FEED, start)) {
-      const rest = piece.subarray(start, end);
-      number += 1;
-      if (begun.length > 0 || rest.length > 0) onLine(joined([...begun, rest]), number);
-      begun = [];
-      start = end + 1;
-      for (; piece[start] === LINE_FEED; start += 1) number += 1;
-    }
-    if (start < piece.length) begun.push(piece.subarray(start));
-  }
-  if (begun.length > 0) onLine(joined(begun), number + 1);
-}
-const LINE_FEED = 0x0a;
-
 /** @throws OutboxError `data` when the bytes are not valid UTF-8 */
 export function utf8(bytes: Uint8Array, what: string): string {
   return decode(bytes, what, "utf-8");

@@ -69,10 +69,18 @@ export function messageOf(dispatch: CommandFields, settings: MessageSettings): M
   if (!/^[0-9a-f]{32}$/.test(dispatch.id))
     throw new OutboxError("data", "its id is not 32 hex digits");
   return {
-    argv: expand(settings.template, (name) => placeholderValue(dispatch, name)),
+    argv: expand(settings.template, (name) => {
+      const value = placeholderValue(dispatch, name);
+      return name === "text" ? withoutNul(value) : value;
+    }),
     env: environmentOf(dispatch, settings),
     stdin: new TextEncoder().encode(stdinOf(dispatch, settings)),
   };
+}
+
+/** A log may contain NUL, which an argument cannot. */
+function withoutNul(text: string): string {
+  return text.replaceAll("\0", "\ufffd");
 }
 
 function stdinOf(dispatch: CommandFields, { template, stdin }: CommandTemplate): string {
@@ -238,7 +246,7 @@ export function overlongElement(
   const sizes = {
     payload: () => envelopeBytes(request),
     body: () => bytesOf(request.body),
-    text: () => bytesOf(textOf(request.body)),
+    text: () => bytesOf(withoutNul(textOf(request.body))),
   } as const;
   for (const name of ["payload", "body", "text"] as const)
     if (names.includes(name) && sizes[name]() > ELEMENT_LIMIT) return name;

@@ -51,7 +51,7 @@ export function parseDuration(text: string): number {
     );
   if (!isDuration(trimmed)) throw notADuration(text);
   let ms = 0;
-  for (const [, count, unit = ""] of trimmed.matchAll(/([\d.]+)\s*(ms|mil|[a-z])/gi))
+  for (const [, count, unit = ""] of trimmed.matchAll(/(?<![\d.])([\d.]+)\s*(ms|mil|[a-z])/gi))
     ms += Number(count) * UNIT_MS[unit.length > 1 ? "ms" : (unit.toLowerCase() as Unit)];
   if (trimmed.includes("M") && /^[^HT]*\d\s*M(?![a-zA-Z])/.test(trimmed))
     throw new OutboxError("usage", `"${text}" could mean minutes or months`, "write m or d");

@@ -75,19 +75,23 @@ export function formatTime(epochS: number, zone: Zone): string {
 
 /** Reads epoch seconds. Returns null for other text, and for a compact date such as 20270101. */
 function readNumber(text: string, { now, past, warn }: TimeContext): number | null {
+  // The raw format of git has an offset, which does not change the instant.
+  if (/^\d{10} [+-]\d{4}$/.test(text)) return Number.parseInt(text, 10);
   if (!/^@?\d{1,19}(\.\d+)?$/.test(text) || isCompactDate(text)) return null;
   if (text.startsWith("@")) return Number(text.slice(1));
   const epochS = Number(text);
   const hint = `write a time as 18:00 or 2026-12-24T18:00, or epoch seconds as @${text}`;
   // A date with only an hour, or with a mistyped field, is far in the future as epoch seconds.
+  const isDistant = epochS > now + 365 * DAY_S;
   const resemblesDate =
-    epochS > now + 365 * DAY_S &&
+    isDistant &&
     text.startsWith("20") &&
-    (isCompactDate(`${text}00`) || /^\d{4}(?!0000)\d{8}$/.test(text));
+    (isCompactDate(`${text}00`) || /^\d{4}(?!0000)\d{8}(\.\d\d)?$/.test(text));
   // As a filter it would match every message, and a warning would come too late for `purge`.
   if (resemblesDate && past) throw invalid(text, "looks like an incomplete or invalid date", hint);
   // 0 and 1 are common ways to say "long ago".
-  if (resemblesDate || (epochS < 1e8 && !/^[01](\.0+)?$/.test(text)))
+  const isSmall = epochS < 1e8 && !/^[01](\.0+)?$/.test(text);
+  if (isSmall || resemblesDate || (isDistant && isCompactDate(`20${text}`)))
     warn?.(`"${text}" is read as epoch seconds (${formatWallClock(epochS)} UTC); ${hint}`);
   return epochS;
 }
@@ -103,7 +107,7 @@ function withoutNotice(text: string): string {
   return text
     .trim()
     .replace(/\s+/g, " ")
-    .replace(/^\D*\b(?:resets?|try again) /i, "")
+    .replace(/^(?:\d+-)?\D*\b(?:resets?|try again) /i, "")
     .replace(/\.$/, "");
 }
 
@@ -130,6 +134,9 @@ function readRelative(text: string, { now, past }: TimeContext): number | null {
   const seconds = parseDuration(parts.duration) / 1_000;
   if (parts.sign === null && !past)
     throw invalid(text, "is a duration, not a time", 'put "in" before it, as in "in 2h"');
+  // To `find -mtime`, +7 means more than seven days ago.
+  if (past && text.includes("+"))
+    throw invalid(text, "could mean the past or the future", 'write it as "2h ago" or "in 2h"');
   return now + (parts.sign ?? -1) * seconds;
 }
 
@@ -142,7 +149,8 @@ function readCalendar(text: string, context: TimeContext): number {
   const zone = zoneOf(fields, text, context);
   const epochS = resolve(fields, text, { ...context, zone });
   // People write PST in summer too. Programs, which print seconds, mean exactly what they print.
-  const meant = clock?.hasSeconds === true ? undefined : colloquialZoneName(abbreviation);
+  const isExact = clock?.hasSeconds === true && !text.includes("(");
+  const meant = isExact ? undefined : colloquialZoneName(abbreviation);
   const meantOffset = meant === undefined ? undefined : namedZone(meant)?.utcOffsetS(epochS);
   if (meantOffset !== undefined && Math.abs(meantOffset - zone.utcOffsetS(epochS)) === 3_600)
     context.warn?.(

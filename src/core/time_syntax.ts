@@ -50,7 +50,8 @@ type Take = (pattern: RegExp) => readonly (string | undefined)[];
  */
 export function timeFields(text: string): TimeFields | null {
   // 9:00-10:00 is more likely a range than a time with an offset.
-  if (text.length > MAX_LENGTH || /(?:^|[a-z] )\d\d?:\d\d-\d\d(?::\d\d)?$/i.test(text)) return null;
+  const range = /(?:^|[a-z] )\d\d?:\d\d-\d\d(?!\d)|[ap]m-\d/i;
+  if (text.length > MAX_LENGTH || range.test(text)) return null;
   let rest = normalized(text);
   const take: Take = (pattern) => {
     const match = pattern.exec(rest);
@@ -147,6 +148,6 @@ function takeOffset(take: Take): number | undefined {
 
 /** Returns which top-level alternative of a pattern matched, by its first three letters. */
 function indexIn(alternatives: string, word: string): number {
-  const names = alternatives.replace(/\(.*?\)/g, "").split("|");
+  const names = alternatives.replace(/\([^()]*\)/g, "").split("|");
   return names.findIndex((name) => name.startsWith(word.slice(0, 3).toLowerCase()));
 }

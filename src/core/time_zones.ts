@@ -44,7 +44,7 @@ const REGIONAL: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   CST: {
     "Havana|Cuba": -5,
     "America/|Canada/|Mexico/|US/|CST6": -6,
-    "Shanghai|Chongqing|Taipei|Macau|PRC|ROC|CST-8": 8,
+    "Shanghai|Chongqing|Chungking|Harbin|Taipei|Maca[ou]|PRC|ROC|CST-8": 8,
   },
   IST: { "Kolkata|Calcutta|IST-5:30": 5.5, "Dublin|Eire": 1, "Jerusalem|Tel_Aviv|Israel": 2 },
   PST: { Manila: 8 },
@@ -74,7 +74,13 @@ export function abbreviatedZone(name: string, localName?: () => string): Zone | 
 
 /** Returns the IANA zone that people may mean when they write this abbreviation all year. */
 export function colloquialZoneName(abbreviation: string): string | undefined {
-  return /^CES?T$/.test(abbreviation)
-    ? "Europe/Berlin"
-    : GENERIC[abbreviation.replace(/^(.)[SD]T$/, "$1T")];
+  const generic = abbreviation.replace(/(?<=.)[SD]T$/, "T");
+  return EUROPEAN[generic] ?? GENERIC[generic];
 }
+
+const EUROPEAN: Readonly<Record<string, string>> = {
+  WET: "Europe/Lisbon",
+  CET: "Europe/Berlin",
+  MET: "Europe/Berlin",
+  EET: "Europe/Athens",
+};

@@ -198,10 +198,7 @@ test.each([
     ["enqueue", ...TO, "--expires-in", "90"],
     'outbox: --expires-in "90" is a number without a unit; write 90s, 90m, 90h or 90d\n',
   ],
-  [
-    ["enqueue", ...TO, "--expires-at", "tomorrow"],
-    /^outbox: --expires-at "tomorrow" is not a time; /,
-  ],
+  [["enqueue", ...TO, "--expires-at", "soon"], /^outbox: --expires-at "soon" is not a time; /],
   [
     ["enqueue", ...TO, "--not-before", "2h"],
     /^outbox: --not-before "2h" is a duration, not a time; /,
@@ -221,7 +218,7 @@ test.each([
   [["enqueue", ...TO, "--max-attempts", "1e3"], /is not a whole number/],
   [
     ["enqueue", ...TO, "--on-duplicate", "replace"],
-    'outbox: --on-duplicate "replace" is unknown; write keep or fail\n',
+    "outbox: --on-duplicate replace needs --dedup-key; the key identifies the messages that count as duplicates\n",
   ],
   [
     ["enqueue", ...TO, "--expires-in", "1h", "--delay", "2h"],
@@ -247,7 +244,6 @@ test.each([
   [["--body", "{"], /^outbox: the body is not JSON/],
   [["--body-file", "missing.json"], /^outbox: cannot read missing\.json: there is no such file; /],
   [["--body-file", "."], /^outbox: cannot read \.: it is a directory; /],
-  [["--text", "caf\ufffd"], /^outbox: --text holds bytes that are not UTF-8/],
   [["--dedup-key", "k\ufffd"], /^outbox: --dedup-key holds bytes that are not UTF-8/],
   [["--dedup-key", " "], "outbox: dedup_key is blank\n"],
   [["--ordering-key", "\u00a0"], "outbox: ordering_key is blank\n"],
@@ -257,12 +253,12 @@ test.each([
   expect(existsSync(place.database)).toBeFalse();
 });
 
-test("invalid UTF-8 is refused in argv, stdin and files alike", async () => {
+test("invalid UTF-8 is rejected in a destination and in a JSON file", async () => {
   using place = new Place();
   const argv = await place.sh(`outbox enqueue --kind k --to "$(printf 'a\\377')"`);
   expect(argv).toMatchObject({ code: 65, stdout: "" });
   await place.run(
-    ["enqueue", ...TO, "--text-file", "-"],
+    ["enqueue", ...TO, "--body-file", "-"],
     { code: 65, stderr: /^outbox: stdin is not valid UTF-8; / },
     { stdin: new Uint8Array([0x61, 0xff]) },
   );
@@ -403,7 +399,7 @@ test.each([
     /^outbox: batch line 1: deliver_to is blank; nothing was stored\n$/,
   ],
   ["{}\n", /^outbox: batch line 1: kind is missing; nothing was stored\n$/],
-  ["[]\n", /^outbox: batch line 1: it is .*array.*, not an object; nothing was stored; /],
+  ["[[]]\n", /^outbox: batch line 1: expected .*; nothing was stored; /],
   ['{"kind":"a","deliver_to":"x","tpyo":1}\n', /^outbox: batch line 1: "tpyo" is no field/],
   [
     '{"kind":"a","kind":"b","deliver_to":"x"}\n',
@@ -556,7 +552,7 @@ test("revive with epoch 0 never expires, and one long past is told once", async 
   });
   await place.run(["revive", "a"], {
     code: 2,
-    stderr: "outbox: revive needs --reset-epoch; see outbox revive --help\n",
+    stderr: "outbox: revive needs --reset-epoch or --reset-in; see outbox revive --help\n",
   });
   await place.here(["revive", "a", "--reset-epoch", "soon"], {
     code: 2,

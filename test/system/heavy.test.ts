@@ -75,7 +75,7 @@ test.each([
   ],
   [
     "one line",
-    "tr '\\0' x </dev/zero",
+    "tr '\\0' '{' </dev/zero",
     /^outbox: stdin holds more than 268435456 bytes; hand it in as several batches\n$/,
   ],
 ])("a batch of %s without end is refused in bounded memory", async (_, source, stderr) => {

@@ -78,7 +78,7 @@ const WRONG: readonly (readonly [args: readonly string[], values: readonly strin
   ],
   [
     ["revive", "s", "--reset-epoch"],
-    ["-1", "1e309", "NaN", "Infinity", " ", "0x10", "253402300800", "1.7.0", "now", RED],
+    ["-1", "1e309", "NaN", "Infinity", " ", "0x10", "253402300800", "1.7.0", "soon", RED],
   ],
   [
     [...ENQUEUE, "--delay"],
@@ -89,10 +89,9 @@ const WRONG: readonly (readonly [args: readonly string[], values: readonly strin
       "1.s",
       ".5s",
       "1e3s",
-      "5S",
-      "5sec",
-      "5 s",
-      "1s 2s",
+      "5M",
+      "5 months",
+      "1s 2",
       "s",
       "  ",
       "1h-30m",
@@ -110,9 +109,7 @@ const WRONG: readonly (readonly [args: readonly string[], values: readonly strin
   [
     [...ENQUEUE, "--not-before"],
     [
-      "now",
-      "tomorrow",
-      "noon",
+      "soon",
       "-1",
       "1e309",
       "1e10",
@@ -133,8 +130,8 @@ const WRONG: readonly (readonly [args: readonly string[], values: readonly strin
       "10000-01-01",
       "24:00",
       "18:60",
-      "6pm",
-      "2030-01-01 18:00 Europe/Berlin",
+      "16pm",
+      "2030-01-01 18:00 Europe/Berln",
       "2030-W01-1",
       "\u0662\u0660\u0663\u0660-01-01",
       "253402300800",
@@ -145,7 +142,7 @@ const WRONG: readonly (readonly [args: readonly string[], values: readonly strin
   ],
   [
     ["ls", "--since"],
-    ["yesterday", "-2h", "2h ago", "1e309", "2030-02-30", RED],
+    ["last week", "+2h", "2 ago", "1e309", "2030-02-30", RED],
   ],
   [
     ["ls", "--status"],
@@ -157,7 +154,7 @@ const WRONG: readonly (readonly [args: readonly string[], values: readonly strin
   ],
   [
     [...ENQUEUE, "--on-duplicate"],
-    ["KEEP", "__proto__", "replace", RED],
+    ["KEEP", "__proto__", "overwrite", RED],
   ],
 ];
 

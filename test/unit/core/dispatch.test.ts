@@ -6,6 +6,9 @@ const ID = "0123456789abcdef0123456789abcdef";
 test.each([
   [ID, { id: ID }],
   ["1".repeat(32), { id: "1".repeat(32) }],
+  [ID.toUpperCase(), { id: ID }],
+  [` ${ID}\r`, { id: ID }],
+  ["01234567-89AB-cdef-0123-456789abcdef", { id: ID }],
   ["417", { seq: 417 }],
   ["0", { seq: 0 }],
   ["007", { seq: 7 }],
@@ -24,7 +27,6 @@ test.each([
   "9".repeat(16),
   ID.slice(1),
   `${ID}0`,
-  ID.toUpperCase(),
   ID.slice(-8),
   "#417",
   "١",

@@ -35,8 +35,22 @@ describe("parseDuration()", () => {
     ["007s", 7_000],
     ["  10s ", 10_000],
     ["1.4ms", 1],
+    ["5min", 300_000],
+    ["5 Minutes", 300_000],
+    ["1h 30m", 5_400_000],
+    ["1 hour, and 30 mins", 5_400_000],
+    ["1H30M", 5_400_000],
+    ["2 hrs 5 sec", 7_205_000],
+    ["20 milliseconds", 20],
+    ["1w", 604_800_000],
+    ["PT5M", 300_000],
+    ["P1DT1H0.5S", 90_000_500],
     ["36500d", MAX_DURATION_MS],
   ])("reads %p as %p ms", (text, ms) => expect(parseDuration(text)).toBe(ms));
+
+  test("rejects a capital M that could mean months", () => {
+    expect(refusal("6M")).toContain("minutes or months");
+  });
 
   const HINT = "write numbers with units ms, s, m, h or d, for example 1h30m";
   test.each([
@@ -45,14 +59,17 @@ describe("parseDuration()", () => {
     "s",
     "ms",
     "1x",
-    "1w",
+    "1 month",
     "1y",
     "-1s",
     "+1s",
-    "1h 30m",
-    "1 h",
-    "1H",
-    "1S",
+    "1:30",
+    "1h and",
+    "1,500s",
+    "1 500s",
+    "P1M",
+    "P",
+    "PT",
     ".5s",
     "1.s",
     "1.5.5s",

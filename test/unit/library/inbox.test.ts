@@ -174,8 +174,8 @@ test.each([
     'data: the id "zz" is none; it is 32 hex digits, or the number of a dispatch in this database',
   ],
   [
-    ID.toUpperCase(),
-    `data: the id "${ID.toUpperCase()}" is none; it is 32 hex digits, or the number of a dispatch in this database`,
+    ID.slice(1),
+    `data: the id "${ID.slice(1)}" is none; it is 32 hex digits, or the number of a dispatch in this database`,
   ],
   [
     417,

@@ -1,0 +1,38 @@
+/** Dedup options before a migration and after a lost answer. */
+import { expect, test } from "bun:test";
+import { enterAll, toEnter } from "../../src/store/postgres/enqueue.ts";
+import { BASELINE } from "../../src/store/postgres/schema.ts";
+import { Workstation } from "../cli/running.ts";
+import { freshSchema } from "../fixtures/postgres/database.ts";
+import { request } from "../fixtures/store/world.ts";
+import { countedEntropy } from "../fixtures/world.ts";
+
+const STATUSES = `SELECT string_agg(status, ' ' ORDER BY seq) FROM outbox.dispatch_outbox`;
+
+test("schema 1 refuses the options until it is migrated", async () => {
+  await using schema = await freshSchema(BASELINE);
+  using place = new Workstation().settings({ dispatch: { notify_template: ["true"] } });
+  const db = ["--db", schema.address];
+  const enqueue = ["enqueue", "--kind", "k", "--to", "d", "--dedup-key", "k", "--quiet", ...db];
+  const calls = [
+    [...enqueue, "--dedup-window", "1h"],
+    [...enqueue, "--on-duplicate", "replace"],
+    [...enqueue, "--on-duplicate", "replace", "--now"],
+    ["revive", "a", "--reset-in", "1h", "--replace", "--quiet", ...db],
+  ];
+  await place.here(enqueue);
+  for (const call of calls) await place.here(call, { code: 78, stderr: /outbox migrate/ });
+  await place.here(["migrate", ...db], { stdout: /^/ });
+  for (const call of calls) await place.here(call);
+  expect(await schema.db.value<string>(STATUSES)).toBe("expired expired delivered pending");
+});
+
+test("a request that is sent again does not replace a newer message", async () => {
+  await using schema = await freshSchema();
+  const entropy = countedEntropy();
+  const replace = request({ dedup_key: "k", on_duplicate: "replace" });
+  const older = toEnter(replace, entropy);
+  await enterAll(schema.db, [older, toEnter(replace, entropy)]);
+  expect(await enterAll(schema.db, [older])).toMatchObject([{ outcome: "created", seq: 1 }]);
+  expect(await schema.db.value<string>(STATUSES)).toBe("expired pending");
+});

@@ -79,10 +79,7 @@ const PAGE_BUSY_MS = 200;
 /** How long a silent server may keep a command from showing the other sources. */
 const BRIEF_CONNECT_MS = 3_000;
 
-/**
- * Returns the terms to open an existing database. They never create one, and never change its
- * schema.
- */
+/** Returns the terms to open an existing database. They never create one. */
 export function existingTerms(database: Database, io: Io): OpenTerms {
   return {
     path: database.path,
@@ -92,7 +89,6 @@ export function existingTerms(database: Database, io: Io): OpenTerms {
     isInterrupted: () => io.isInterrupted?.() ?? false,
     missing: "refuse",
     mayMakeDirectory: false,
-    older: "refuse",
     checkFileSystem: false,
     allowNetworkFs: true,
     allowSharedDir: database.allowSharedDir,
@@ -110,17 +106,13 @@ export function readOnlyTerms(database: Database, io: Io, allowNetworkFs: boolea
   return { ...existingTerms(database, io), checkFileSystem: true, allowNetworkFs, readOnly: true };
 }
 
-/**
- * Returns the terms to open a database for submitting. A missing one is created, and an older one
- * gets the current schema.
- */
+/** Returns the terms to open a database for submitting. A missing one is created. */
 export function submitTerms(database: Database, io: Io, allowNetworkFs: boolean): OpenTerms {
   return {
     ...existingTerms(database, io),
     limits: {}, // a runner serves its other sources meanwhile
     missing: "make",
     mayMakeDirectory: database.isDefault,
-    older: "bring forward",
     allowNetworkFs,
   };
 }

@@ -12,10 +12,10 @@ import { ownership } from "../store/sqlite/ownership.ts";
 import { bringForward } from "../store/sqlite/migrate.ts";
 import { withSecureDelete } from "../store/sqlite/secure_delete.ts";
 
-/** Runs a change in one transaction, after a check for the outbox tables. */
+/** Runs a change in one transaction, which first migrates older outbox tables. */
 export function onOurs<T>(db: Database, change: () => T): T {
   return whole(db, () => {
-    checkTables(db);
+    if (needsMigration(db)) bringForward(db);
     return change();
   });
 }
@@ -28,10 +28,16 @@ export function whole<T>(db: Database, body: () => T): T {
   return translated(db, () => withSecureDelete(db, () => db.transaction(body).immediate()));
 }
 
+/** Migrates only if the query needs it, so a read-only handle works and no write lock is taken. */
 export function reading<T>(db: Database, query: () => T): T {
   return translated(db, () => {
-    checkTables(db);
-    return query();
+    const isOlder = needsMigration(db);
+    try {
+      return query();
+    } catch (error) {
+      if (isOlder && String(error).includes("no such ")) return onOurs(db, query);
+      throw error;
+    }
   });
 }
 
@@ -51,8 +57,9 @@ export function isComplete(db: Database): boolean {
   return (translated(db, () => readSchemaState(db))?.revision ?? 0) >= SCHEMA_REVISION;
 }
 
-function checkTables(db: Database): void {
-  if (isComplete(db)) return;
+/** @throws OutboxError `no` if the database has no outbox tables */
+function needsMigration(db: Database): boolean {
+  if (isComplete(db)) return false;
   const owner = ownership(db);
   if (owner.whose !== "ours")
     throw new OutboxError(
@@ -60,7 +67,7 @@ function checkTables(db: Database): void {
       `database ${db.filename} has no outbox tables`,
       "add them once with install(db) or `outbox migrate --install`",
     );
-  db.transaction(() => bringForward(db)).immediate();
+  return true;
 }
 
 /** The process in which the library runs: its clock, its randomness, its name as a holder. */

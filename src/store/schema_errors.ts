@@ -2,15 +2,6 @@
 import { OutboxError } from "../core/errors.ts";
 import { isAddress, quoted } from "../core/text.ts";
 
-export function olderSchema(path: string, version: number, wanted: number): OutboxError {
-  return new OutboxError(
-    "settings",
-    `database ${path} has schema ${version}, this outbox needs ${wanted}`,
-    `run: outbox migrate --db ${quoted(path)}`,
-    { about: { is: "older" } },
-  );
-}
-
 export function needsMigration(path: string, feature: string): OutboxError {
   return new OutboxError(
     "settings",

@@ -184,19 +184,14 @@ describe("inbox run", () => {
     },
   );
 
-  test("makes no database, and changes none of an older schema", async () => {
+  test("makes no database, and migrates an older one", async () => {
     using at = new Workstation();
     await at.here([...RUN, ...work(at)], { code: 1, stderr: /^outbox: no database at / });
     expect(existsSync(at.database)).toBe(false);
     const old = at.file("old.db");
     copyFileSync(join(import.meta.dir, "../fixtures/releases/0.1.0/outbox.db"), old);
-    const before = readFileSync(old);
-    await at.here(["--db", old, ...RUN, ...work(at)], {
-      code: 78,
-      stderr: /has schema 1, this outbox needs [0-9]+; run: outbox migrate --db \S+\n$/,
-    });
-    expect(readFileSync(old).equals(before)).toBe(true);
-    expect(at.lines("done")).toEqual([]);
+    await at.here(["--db", old, ...RUN, ...work(at)]);
+    expect(at.lines("done")).toHaveLength(1);
   });
 
   test.each([

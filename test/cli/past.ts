@@ -52,7 +52,6 @@ export class Past implements Disposable {
       path,
       missing: "make",
       mayMakeDirectory: true,
-      older: "refuse",
       checkFileSystem: false,
       allowNetworkFs: true,
       allowSharedDir: true,

@@ -9,10 +9,10 @@ import { dirname, join } from "node:path";
 import { COMMANDS } from "../../src/cli/table/commands.ts";
 import { hostClock } from "../../src/host.ts";
 import { breaches } from "../store/invariants.ts";
-import { MIGRATIONS } from "../../src/store/sqlite/migrate.ts";
-import { SCHEMA_VERSION } from "../../src/store/sqlite/version.ts";
+import { SCHEMA_REVISION, SCHEMA_VERSION } from "../../src/store/sqlite/version.ts";
 import { seqOf, STAGES, writeDatabase } from "../fixtures/store/stages.ts";
 import { Looking } from "../web/looking.ts";
+import { inProcess } from "./in_process.ts";
 import { sh, until, Workstation } from "./running.ts";
 
 /**
@@ -67,8 +67,6 @@ const OPENS: Readonly<Record<string, readonly (readonly string[])[] | null>> = {
   version: null,
   help: null,
 };
-/** Commands that update an older schema. All others ask for `outbox migrate`. */
-const FORWARD = ["enqueue", "revive", "run", "migrate"];
 
 const lines = Object.entries(OPENS).flatMap(([name, all]) =>
   (all ?? []).map((args) => [args.join(" ").slice(0, 60), args, name] as const),
@@ -88,7 +86,7 @@ const made = new Map<number, Uint8Array>();
  * @param fresh whether leases must still run
  * @param isMove whether the settings name a second database, to which messages can move
  */
-function workstation(version = SCHEMA_VERSION, fresh = false, isMove = false): Workstation {
+function workstation(version = SCHEMA_REVISION, fresh = false, isMove = false): Workstation {
   const place = new Workstation();
   const dispatch = { notify_template: sh('echo "$1" >> "$HOME/log"') };
   place.settings(isMove ? { sources: { shop: place.file("shop.db") }, dispatch } : { dispatch });
@@ -122,12 +120,14 @@ test("every command is in the table of those that open a database, or of those t
 
 /** Metrics say that the database is not up. Other commands print nothing on stdout. */
 function pageOf(args: readonly string[]): string | RegExp {
-  return args.includes("--prometheus") ? /^(# .*\n)+outbox_source_up\{source="default"\} 0\n$/ : "";
+  return args.includes("--prometheus")
+    ? /^(# .*\n)+outbox_source_up\{source="default"\} 0\n(# .*\n)+outbox_needs_attention\S+ 1\n$/
+    : "";
 }
 
 describe("a database that is newer", () => {
   test.concurrent.each(lines)("is refused untouched by: %s", async (_, args, name) => {
-    using place = workstation(SCHEMA_VERSION, false, name === "move");
+    using place = workstation(SCHEMA_REVISION, false, name === "move");
     place.sql(`UPDATE dispatch_schema SET version = ${SCHEMA_VERSION + 1}`);
     const before = files(place);
     expect(Object.keys(before)).toEqual(["outbox.db"]);
@@ -172,7 +172,7 @@ describe("a database that is newer", () => {
   test.concurrent(
     "keeps no other from being counted or drained, at the start and later",
     async () => {
-      using place = workstation(SCHEMA_VERSION, true);
+      using place = workstation(SCHEMA_REVISION, true);
       writeDatabase(place.file("newer.db"), hostClock.now());
       new Database(place.file("newer.db")).run("UPDATE dispatch_schema SET version = version + 1");
       const dispatch = { notify_template: sh('echo "$1" >> "$HOME/log"') };
@@ -201,26 +201,39 @@ describe("a database that is newer", () => {
   );
 });
 
-const OLDER = MIGRATIONS.map((_, index) => index + 1).slice(0, -1);
+const OLDER = [1, 2, 3, 4, 5, 6, 7];
 
 // Every command is tried, and every schema, but not each pair of them.
-test.concurrent.each(
+test.each(
   lines
-    .filter(([, , name]) => !FORWARD.includes(name))
+    .filter(([said]) => said !== "run")
     .map(([said, args], at) => [OLDER[at % OLDER.length] ?? 1, said, args] as const),
-)(
-  "a database of schema %d is left as it is, and what to do is said, by: %s",
-  async (version, _, args) => {
-    using place = workstation(version, false, args[0] === "move");
-    const before = files(place);
-    await place.here(args, {
-      code: 78,
-      stdout: pageOf(args),
-      stderr: `outbox: database ${place.database} has schema ${version}, this outbox needs ${SCHEMA_VERSION}; run: outbox migrate --db ${place.database}\n`,
-    });
-    expect(files(place)).toEqual(before);
-  },
-);
+)("schema %d gives the exit code of a current database for: %s", async (version, _, args) => {
+  const codes = [];
+  for (const revision of [version, SCHEMA_REVISION]) {
+    using place = workstation(revision, false, args[0] === "move");
+    codes.push((await inProcess(args, { cwd: place.home, env: place.env() })).code);
+  }
+  expect(codes[0]).toBe(codes[1]);
+  expect(codes[0]).toBeLessThan(2);
+});
+
+test("status, a dry run and the dashboard read an older file without changing it", async () => {
+  using place = workstation(5);
+  const before = files(place);
+  await place.here(["status"], { code: 1, stdout: /outbox resume --to held/ });
+  await place.here(["run", "--once", "--dry-run"], { stdout: /seat-1/, stderr: /^/ });
+  expect(JSON.stringify(await new Looking(place).overview())).toContain("resume --to held");
+  expect(files(place)).toEqual(before);
+});
+
+test("an additive migration of a later release locks nobody out", async () => {
+  using place = workstation();
+  place.sql("ALTER TABLE dispatch_outbox ADD COLUMN later TEXT");
+  place.sql("UPDATE dispatch_schema SET revision = revision + 1");
+  await place.run(["enqueue", "--kind", "k", "--to", "d", "--now"], { stdout: /./ });
+  expect(place.row(STAGES.length + 1).status).toBe("delivered");
+});
 
 describe.each(OLDER)("a database of schema %d", (version) => {
   test.concurrent(

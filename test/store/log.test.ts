@@ -153,7 +153,6 @@ describe("a file that lost its write-ahead log", () => {
     await (await openStore(terms(path), seams())).close();
     const looks = {
       missing: "refuse",
-      older: "refuse",
       checkFileSystem: true,
       readOnly: true,
     } as const;

@@ -598,7 +598,7 @@ describe("install() in a program's own database", () => {
     expect(await refusal(() => install(db))).toBe(
       "io: the database has dispatch_runners already, and not from outbox; give it another name, then try again",
     );
-    expect(ownership(db)).toEqual({ whose: "ours", version: 1 });
+    expect(ownership(db)).toEqual({ whose: "ours", version: 1, revision: 1 });
   });
 
   test.each([["UTF-16le"], ["UTF-16be"]])(
@@ -625,7 +625,11 @@ describe("install() in a program's own database", () => {
     install(db);
     install(db, [...MIGRATIONS, NEXT]);
     expect(db.query("SELECT * FROM sqlite_schema").all()).toEqual(before);
-    expect(ownership(db)).toEqual({ whose: "ours", version: MIGRATIONS.length + 1 });
+    expect(ownership(db)).toEqual({
+      whose: "ours",
+      version: SCHEMA_VERSION,
+      revision: MIGRATIONS.length + 1,
+    });
   });
 
   test("brings an older schema forward", () => {
@@ -633,7 +637,11 @@ describe("install() in a program's own database", () => {
     install(db, MIGRATIONS.slice(0, 1));
     enter(db, { dedup_key: "k" });
     install(db);
-    expect(ownership(db)).toEqual({ whose: "ours", version: MIGRATIONS.length });
+    expect(ownership(db)).toEqual({
+      whose: "ours",
+      version: SCHEMA_VERSION,
+      revision: MIGRATIONS.length,
+    });
     expect(enter(db, { dedup_key: "k" }).outcome).toBe("duplicate");
   });
 
@@ -653,7 +661,11 @@ describe("install() in a program's own database", () => {
   test("writes the version of its last step", () => {
     using db = new Database(":memory:");
     install(db, [...MIGRATIONS, NEXT]);
-    expect(ownership(db)).toEqual({ whose: "ours", version: MIGRATIONS.length + 1 });
+    expect(ownership(db)).toEqual({
+      whose: "ours",
+      version: SCHEMA_VERSION,
+      revision: MIGRATIONS.length + 1,
+    });
   });
 
   test("does not take the caller's TEMP tables for its own", () => {
@@ -688,7 +700,11 @@ describe("installInto()", () => {
     install(db, MIGRATIONS.slice(0, 1));
     for (const _ of ["older", "up to date"]) {
       await installInto(terms(path));
-      expect(ownership(db)).toEqual({ whose: "ours", version: MIGRATIONS.length });
+      expect(ownership(db)).toEqual({
+        whose: "ours",
+        version: SCHEMA_VERSION,
+        revision: MIGRATIONS.length,
+      });
       expect(db.query("PRAGMA journal_mode").values()).toEqual([["delete"]]);
     }
   });
@@ -714,7 +730,7 @@ describe("an older or newer schema", () => {
     );
     await untouched(path, async () =>
       expect(await refusal(() => open(path))).toBe(
-        `settings: database ${path} has schema 99, this outbox knows up to ${old}; use the newer outbox; the file was left untouched`,
+        `settings: database ${path} has schema 99, this outbox knows up to ${SCHEMA_VERSION}; use the newer outbox; the file was left untouched`,
       ),
     );
   });
@@ -724,14 +740,14 @@ describe("an older or newer schema", () => {
     const path = await ours(dir.file("a.db"), (db) => enter(db, { dedup_key: "k" }));
     const umask = process.umask(0);
     const db = await open(path, {}, steps).finally(() => process.umask(umask));
-    expect(ownership(db)).toEqual({ whose: "ours", version: old + 1 });
+    expect(ownership(db)).toEqual({ whose: "ours", version: SCHEMA_VERSION, revision: old + 1 });
     expect(enter(db, { dedup_key: "k" }).outcome).toBe("duplicate");
     db.close();
     const copy = `${path}.schema-${old}.backup`;
     expect(mode(copy)).toBe("600");
     await ours(copy, (restored) =>
       expect([ownership(restored), count(restored, "dispatch_outbox")]).toEqual([
-        { whose: "ours", version: old },
+        { whose: "ours", version: SCHEMA_VERSION, revision: old },
         1,
       ]),
     );
@@ -753,19 +769,17 @@ describe("an older or newer schema", () => {
         ownership(restored),
         count(restored, "dispatch_outbox"),
         restored.query("PRAGMA integrity_check").values(),
-      ]).toEqual([{ whose: "ours", version: old }, 300, [["ok"]]]),
+      ]).toEqual([{ whose: "ours", version: SCHEMA_VERSION, revision: old }, 300, [["ok"]]]),
     );
   });
 
-  test("an older one is told where it may not be changed, and stays as it is", async () => {
+  test("an older one is read through a migrated snapshot, and stays as it is", async () => {
     using dir = scratch();
     const path = await ours(dir.file("a.db"));
-    await untouched(path, async () =>
-      expect(await refusal(() => open(path, { older: "refuse" }, steps))).toBe(
-        `settings: database ${path} has schema ${old}, this outbox needs ${old + 1}; run: outbox migrate --db ${path}`,
-      ),
-    );
-    expect(readdirSync(dir.path)).toEqual(["a.db"]);
+    const before = readFileSync(path);
+    using db = await open(path, { readOnly: true, missing: "refuse" }, steps);
+    expect(ownership(db)).toMatchObject({ revision: old + 1 });
+    expect(readFileSync(path).equals(before)).toBeTrue();
   });
 
   test("a claim of before is settled after", async () => {
@@ -786,7 +800,7 @@ describe("an older or newer schema", () => {
     expect(await openers(6, path, [NEXT])).toEqual([]);
     await ours(`${path}.schema-${old}.backup`, (copy) =>
       expect([ownership(copy), count(copy, "dispatch_outbox")]).toEqual([
-        { whose: "ours", version: old },
+        { whose: "ours", version: SCHEMA_VERSION, revision: old },
         1,
       ]),
     );
@@ -812,7 +826,9 @@ describe("an older or newer schema", () => {
     expect(await refusal(() => open(path, {}, steps))).toStartWith(
       `io: cannot copy the database to ${path}.schema-${old}.backup: `,
     );
-    await ours(path, (db) => expect(ownership(db)).toEqual({ whose: "ours", version: old }));
+    await ours(path, (db) =>
+      expect(ownership(db)).toEqual({ whose: "ours", version: SCHEMA_VERSION, revision: old }),
+    );
     expect(readdirSync(dir.path).toSorted()).toEqual(["a.db", `a.db.schema-${old}.backup`]);
   });
 
@@ -825,7 +841,7 @@ describe("an older or newer schema", () => {
     );
     await ours(path, (db) =>
       expect([ownership(db), count(db, "dispatch_outbox")]).toEqual([
-        { whose: "ours", version: old },
+        { whose: "ours", version: SCHEMA_VERSION, revision: old },
         1,
       ]),
     );

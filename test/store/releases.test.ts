@@ -34,7 +34,7 @@ function rows(db: Database): unknown[] {
 describe.each(readdirSync(RELEASES))("the file of release %s", (release) => {
   async function forward(dir: { file(name: string): string }): Promise<Database> {
     copyFileSync(join(RELEASES, release, "outbox.db"), dir.file("outbox.db"));
-    return openDatabase(openTerms(dir.file("outbox.db"), { older: "bring forward" }));
+    return openDatabase(openTerms(dir.file("outbox.db")));
   }
 
   test("is brought forward with every row as it was, and with caches that hold", async () => {
@@ -69,14 +69,14 @@ describe("the file of release 0.1.0", () => {
   test("is copied before it is changed", async () => {
     using dir = scratch();
     copyFileSync(join(RELEASES, "0.1.0", "outbox.db"), dir.file("outbox.db"));
-    (await openDatabase(openTerms(dir.file("outbox.db"), { older: "bring forward" }))).close();
+    (await openDatabase(openTerms(dir.file("outbox.db")))).close();
     expect(existsSync(`${dir.file("outbox.db")}.schema-1.backup`)).toBe(true);
   });
 
   test("has a claim in flight, which its token settles; then its key goes on in order", async () => {
     using dir = scratch();
     copyFileSync(join(RELEASES, "0.1.0", "outbox.db"), dir.file("outbox.db"));
-    const db = await openDatabase(openTerms(dir.file("outbox.db"), { older: "bring forward" }));
+    const db = await openDatabase(openTerms(dir.file("outbox.db")));
     const claim = row(db, 8);
     expect(claim).toMatchObject({
       status: "delivering",

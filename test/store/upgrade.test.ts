@@ -15,7 +15,7 @@ import { SCHEMA_REVISION, SCHEMA_VERSION } from "../../src/store/sqlite/version.
 import { settle } from "../../src/store/sqlite/settle.ts";
 import { populate, seqOf, STAGES, writeDatabase } from "../fixtures/store/stages.ts";
 import { terms } from "../fixtures/store/terms.ts";
-import { POLICY, row, scratch, take, T0 } from "../fixtures/world.ts";
+import { enter, POLICY, row, scratch, take, T0 } from "../fixtures/world.ts";
 
 const VERSIONS = MIGRATIONS.map((_, index) => index + 1);
 const OLDER = VERSIONS.slice(0, -1);
@@ -118,7 +118,11 @@ describe.each(OLDER)("a database of schema %d", (version) => {
       (name) => new Database(name, { readwrite: true }),
     );
     if (copy === undefined || kept === undefined) throw new Error("there are two");
-    expect(ownership(copy)).toEqual({ whose: "ours", version });
+    expect(ownership(copy)).toEqual({
+      whose: "ours",
+      version: Math.min(version, SCHEMA_VERSION),
+      revision: version,
+    });
     expect(contents(copy, columnsOf(kept))).toEqual(contents(kept, columnsOf(kept)));
   });
 
@@ -191,6 +195,7 @@ test("a step that fails leaves the file as it was, with its copy beside it", asy
 
 test("the stages show every status and every reason that there is", () => {
   const db = inMemory(SCHEMA_REVISION);
+  enter(db, { dedup_key: "once", on_duplicate: "replace" }); // no older schema has this stage
   expect(
     all(db, "SELECT DISTINCT status FROM dispatch_outbox")
       .map(({ status }) => String(status))

@@ -7,7 +7,7 @@ import { commandIn } from "../../core/ref.ts";
 import { escapeControls, isAddress } from "../../core/text.ts";
 import type { Right } from "../../store/postgres/grants.ts";
 import { migrate, installInto } from "../../store/sqlite/prepare.ts";
-import { SCHEMA_VERSION } from "../../store/sqlite/version.ts";
+import { SCHEMA_REVISION, SCHEMA_VERSION, type SchemaState } from "../../store/sqlite/version.ts";
 import type { OpenTerms } from "../../store/terms.ts";
 import type { Args } from "../args.ts";
 import { lenientSettings } from "../context.ts";
@@ -32,8 +32,8 @@ export async function run(args: Args, io: Io): Promise<number> {
     onCopy: (copy) => warn(io, copyText(database, copy)),
   };
   if (isAddress(path)) {
-    const schema = await migrateServer(terms, args.on("install"), granted);
-    return report({ path, schema, granted }, args, io);
+    const { version: schema, revision } = await migrateServer(terms, args.on("install"), granted);
+    return report({ path, schema, revision, granted }, args, io);
   }
   if (granted !== undefined)
     throw new OutboxError(
@@ -51,7 +51,7 @@ export async function run(args: Args, io: Io): Promise<number> {
         `somebody uses it now: repeat ${again} later, or leave it to outbox run`,
     );
   }
-  return report({ path, schema: SCHEMA_VERSION, granted }, args, io);
+  return report({ path, schema: SCHEMA_VERSION, revision: SCHEMA_REVISION, granted }, args, io);
 }
 
 function grantOf(args: Args): Granted | undefined {
@@ -65,27 +65,34 @@ function grantOf(args: Args): Granted | undefined {
   );
 }
 
-/** Returns the version of the schema. */
+/** Building an index on a large table takes longer than any other statement may. */
+const MIGRATION_MS = 600_000;
+
 async function migrateServer(
   terms: OpenTerms,
   mayInstall: boolean,
   granted?: Granted,
-): Promise<number> {
+): Promise<SchemaState> {
   const { Client } = await import("../../store/postgres/client.ts");
   const { grant } = await import("../../store/postgres/grants.ts");
   const server = await import("../../store/postgres/migrate.ts");
-  const client = new Client(terms);
+  const client = new Client({ ...terms, busyMs: MIGRATION_MS });
   try {
-    const { version } = await server.migrate(client, mayInstall ? "install" : "refuse");
+    const state = await server.migrate(client, mayInstall ? "install" : "refuse");
     if (granted !== undefined) await grant(client, granted.role, granted.right);
-    return version;
+    return state;
   } finally {
     await client.close();
   }
 }
 
 function report(
-  result: { readonly path: string; readonly schema: number; readonly granted: Granted | undefined },
+  result: {
+    readonly path: string;
+    readonly schema: number;
+    readonly revision: number;
+    readonly granted: Granted | undefined;
+  },
   args: Args,
   io: Io,
 ): number {

@@ -53,7 +53,8 @@ export async function keepingGrants(db: Queries, migration: string): Promise<voi
 export function grant(client: Client, role: string, right: Right): Promise<void> {
   return client.write(async (db) => {
     await lockSchema(db);
-    await checkRoles(db, client.address, role);
+    await requireOwner(db, client.address, "grant rights");
+    await checkRole(db, client.address, role);
     const [schema, to] = [`SCHEMA "${db.schema}"`, identifier(role)];
     await db.run(`GRANT USAGE ON ${schema} TO ${to}`);
     await db.run(await statementsFor(right, db, schema, to));
@@ -98,7 +99,7 @@ function readingFunctions(db: Queries): Promise<string> {
 }
 
 /** A GRANT by somebody who is not the owner only warns, and grants nothing. */
-async function checkRoles(db: Queries, address: string, role: string): Promise<void> {
+export async function requireOwner(db: Queries, address: string, action: string): Promise<void> {
   const other = await db.get<{ owner: string }>(
     `SELECT pg_get_userbyid(relowner)::text AS owner FROM pg_class
      WHERE oid = 'outbox.dispatch_schema'::regclass AND NOT pg_has_role(relowner, 'USAGE')`,
@@ -106,9 +107,12 @@ async function checkRoles(db: Queries, address: string, role: string): Promise<v
   if (other !== null)
     throw new OutboxError(
       "permission",
-      `database ${address} lets only the owner of the outbox grant rights`,
+      `database ${address} lets only the owner of the outbox ${action}`,
       `name the user ${other.owner} in the address`,
     );
+}
+
+async function checkRole(db: Queries, address: string, role: string): Promise<void> {
   if ((await db.get(`SELECT 1 FROM pg_roles WHERE rolname = $role`, { role })) === null)
     throw new OutboxError(
       "no",

@@ -4,7 +4,7 @@ import { quoted } from "../../core/text.ts";
 import { newerSchema, notWhole } from "../schema_errors.ts";
 import type { CommonTerms } from "../terms.ts";
 import type { Client } from "./client.ts";
-import { keepingGrants, lockSchema } from "./grants.ts";
+import { keepingGrants, lockSchema, requireOwner } from "./grants.ts";
 import type { Queries } from "./queries.ts";
 import { MIGRATIONS, migrationSql, SCHEMA } from "./schema.ts";
 import { readSchemaState, SCHEMA_VERSION, type SchemaState } from "./version.ts";
@@ -49,10 +49,37 @@ export function prepare(
     else if (found.version > SCHEMA_VERSION)
       throw newerSchema(address, found.version, SCHEMA_VERSION);
     else if (found.revision >= steps.length) return found;
+    else {
+      await requireOwner(db, address, "migrate it");
+      await db.run(LOCK_TABLES);
+    }
     await keepingGrants(db, migrationSql(found?.revision ?? 0, steps));
     return { version: SCHEMA_VERSION, revision: steps.length };
   });
 }
+
+/**
+ * Locks all tables before anything changes. Each wait is shorter than the server's deadlock timeout,
+ * and a failed attempt frees its locks. So no other transaction is aborted, and nobody queues for
+ * long behind a migration that is itself waiting. Gives up after about 30 s.
+ */
+const LOCK_TABLES = `DO $$
+  DECLARE main regclass := 'outbox.dispatch_outbox';
+  BEGIN
+    SET LOCAL lock_timeout = '200ms';
+    FOR attempt IN 1..75 LOOP
+      BEGIN
+        EXECUTE (
+          SELECT 'LOCK ' || string_agg(oid::regclass::text, ', ' ORDER BY oid <> main, oid)
+          FROM pg_class WHERE relkind = 'r' AND (relnamespace, relowner) =
+            (SELECT relnamespace, relowner FROM pg_class WHERE oid = main));
+        RETURN;
+      EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
+        IF attempt = 75 THEN RAISE; END IF;
+        PERFORM pg_sleep(0.2);
+      END;
+    END LOOP;
+  END $$`;
 
 /** Returns null if the schema is missing or empty. */
 async function stateOf(db: Queries, address: string): Promise<SchemaState | null> {

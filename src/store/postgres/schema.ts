@@ -2,7 +2,6 @@
 import revision from "./migrations/0002_revision.sql" with { type: "text" };
 import dedup from "./migrations/0003_dedup.sql" with { type: "text" };
 import delivery from "./migrations/0004_delivery.sql" with { type: "text" };
-import runnerActivity from "./migrations/0005_runners.sql" with { type: "text" };
 import claim from "./schema/claim.sql" with { type: "text" };
 import destinations from "./schema/destinations.sql" with { type: "text" };
 import endings from "./schema/endings.sql" with { type: "text" };
@@ -47,7 +46,7 @@ export const BASELINE: string = [
 ].join("\n");
 
 /** The migration at index n leads from revision n to n + 1. */
-export const MIGRATIONS: readonly string[] = [BASELINE, revision, dedup, delivery, runnerActivity];
+export const MIGRATIONS: readonly string[] = [BASELINE, revision, dedup, delivery];
 
 /** Returns the SQL that leads from a revision to the latest one. */
 export function migrationSql(from: number, steps: readonly string[] = MIGRATIONS): string {

@@ -4,10 +4,11 @@
  */
 import { OutboxError } from "../../core/errors.ts";
 import { firstLine } from "../../core/text.ts";
-import { changedPart, foreignPart } from "./foreign_code.ts";
+import { changedPart, foreignPart, sizeOf } from "./foreign_code.ts";
 import { openAside } from "./open.ts";
+import { isOurOwn } from "./ownership.ts";
 import { type Handle, sqliteCode, statement } from "./sqlite.ts";
-import { readSchemaState, SCHEMA_REVISION } from "./version.ts";
+import { readSchemaState, SCHEMA_REVISION, TABLES } from "./version.ts";
 
 /** The largest file to check, in bytes. That takes a second. A longer wait looks like a hang. */
 const LARGEST = 268_435_456;
@@ -22,10 +23,7 @@ const UNREADABLE = [1, 11, 26];
 export function faultOfFile(error: unknown, path: string): OutboxError | null {
   const options = { cause: error };
   const { damage, foreign } = lookInto(path);
-  if (damage !== null) {
-    const what = `database ${path} is damaged: ${damage}`;
-    return new OutboxError("io", what, "restore it from a copy", options);
-  }
+  if (damage !== null) return damaged(path, damage, error);
   if (foreign === null || sqliteCode(error) === null) return null;
   const words = error instanceof Error ? error.message : String(error);
   const what = `database ${path}: ${foreign}, which others wrote or changed, is in the way (${words})`;
@@ -60,14 +58,27 @@ function lookInto(path: string): Findings {
 }
 
 function unsound(db: Handle): string | null {
-  const size = statement<{ bytes: number }>(
-    db,
-    `SELECT page_count * page_size AS bytes
-     FROM pragma_page_count('main'), pragma_page_size('main')`,
-  ).get({});
-  if (size === null || size.bytes > LARGEST) return null;
-  const found =
-    statement<{ quick_check: string }>(db, `PRAGMA main.quick_check(1)`).get({})?.quick_check ??
-    "ok";
+  return sizeOf(db) > LARGEST ? null : firstFinding(db, "quick_check(1)");
+}
+
+/**
+ * Reads every page, and compares indexes with their tables. An application's tables are skipped:
+ * they may need functions or collations that only the application has.
+ * @throws OutboxError `io`, or a SQLite error
+ */
+export function verifyIntegrity(db: Handle): void {
+  for (const scope of isOurOwn(db) ? ["1"] : TABLES) {
+    const damage = firstFinding(db, `integrity_check(${scope})`);
+    if (damage !== null) throw damaged(db.filename, damage);
+  }
+}
+
+function damaged(path: string, damage: string, cause?: unknown): OutboxError {
+  const what = `database ${path} is damaged: ${damage}`;
+  return new OutboxError("io", what, "restore it from a copy", { cause });
+}
+
+function firstFinding(db: Handle, check: string): string | null {
+  const found = String(statement(db, `PRAGMA main.${check}`).values({})[0]?.[0]);
   return found === "ok" ? null : firstLine(found.replace(/^\*\*\* in database main \*\*\*\n/, ""));
 }

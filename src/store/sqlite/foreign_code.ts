@@ -45,12 +45,17 @@ export async function watchForeignCode(
  * for a gigabyte.
  */
 function longestS(db: Handle): number {
+  return Math.min(10 + Math.floor(sizeOf(db) / 10_000_000), 600);
+}
+
+/** The size of the database in bytes, including commits that are still in the log. */
+export function sizeOf(db: Handle): number {
   const size = statement<{ bytes: number }>(
     db,
     `SELECT page_count * page_size AS bytes
      FROM pragma_page_count('main'), pragma_page_size('main')`,
   ).get({});
-  return Math.min(10 + Math.floor((size?.bytes ?? 0) / 10_000_000), 600);
+  return size?.bytes ?? 0;
 }
 
 /**

@@ -13,7 +13,6 @@ import status from "./migrations/0007_status.sql" with { type: "text" };
 import revisionColumn from "./migrations/0008_revision.sql" with { type: "text" };
 import dedup from "./migrations/0009_dedup.sql" with { type: "text" };
 import delivery from "./migrations/0010_delivery.sql" with { type: "text" };
-import runners from "./migrations/0011_runners.sql" with { type: "text" };
 import { notWhole } from "../schema_errors.ts";
 import { ownership } from "./ownership.ts";
 import schema from "./schema.sql" with { type: "text" };
@@ -32,7 +31,6 @@ export const MIGRATIONS: readonly string[] = [
   revisionColumn,
   dedup,
   delivery,
-  runners,
 ];
 
 /** What a new database gets: the frozen baseline, and the migrations that came after it. */

@@ -33,8 +33,8 @@ export interface OpenTerms extends CommonTerms {
   /** Whether to accept a directory in which others could change the messages. */
   readonly allowSharedDir: boolean;
   /**
-   * Opens the file for reading. No byte of it changes, not even when it is closed. `missing` and
-   * `older` must be "refuse".
+   * Opens the file for reading. No byte of it changes, not even when it is closed. `missing` must
+   * be "refuse". For the one exception, a large file with an older schema, see `prepare`.
    */
   readonly readOnly?: true;
   /** Called after the schema was brought forward, with the name of the copy made before. */
@@ -69,7 +69,9 @@ export async function openDatabase(terms: OpenTerms, steps?: readonly string[]):
     const state = await checkSchema(db, terms);
     if (state?.version !== SCHEMA_VERSION || state.revision < (steps?.length ?? SCHEMA_REVISION)) {
       const { prepare } = await import("./prepare.ts");
-      await prepare(db, terms, steps);
+      const ready = await prepare(db, terms, steps);
+      if (ready !== db) db.close();
+      return ready;
     }
     return db;
   } catch (error) {
@@ -204,7 +206,7 @@ function setUp(db: Handle, { busyMs }: OpenTerms): void {
 
 const PRAGMAS = [
   "synchronous = FULL",
-  "fullfsync = ON", // on macOS, fsync alone does not write through the disk's cache
+  "fullfsync = ON", // Apple's SQLite makes this a write barrier: see docs/guarantees.md
   "checkpoint_fullfsync = ON",
   "journal_size_limit = 4194304", // `LOG_LIMIT`, from a module that an enqueue does not load
   "foreign_keys = ON",
@@ -235,10 +237,18 @@ const [READONLY, CANTOPEN] = [8, 14];
  * holds commits. Then the file alone is complete, and is opened as immutable.
  */
 export async function openReadOnly(path: string, busyMs: number): Promise<Handle | null> {
-  const plain = await attempt(path, () => {
-    return firstRead(new Database(path, { readonly: true, strict: true }), busyMs);
-  });
+  const open = (): Handle =>
+    firstRead(new Database(path, { readonly: true, strict: true }), busyMs);
+  const plain = await attempt(path, open);
   if (plain !== "no companions") return plain;
+  // Apple's SQLite does not create the two files for a read-only handle, even where it could. A
+  // writer may start there at any time, so a writable handle creates them and the reader has locks.
+  const locking = await attempt(path, () => {
+    using creator = openAside(path, busyMs);
+    firstRead(creator, busyMs);
+    return open();
+  });
+  if (locking !== "no companions") return locking;
   const address = `file:${path.split("/").map(encodeURIComponent).join("/")}?immutable=1`;
   const alone = await attempt(path, () =>
     firstRead(
@@ -254,8 +264,9 @@ async function attempt(path: string, open: () => Handle): Promise<Handle | "no c
     return open();
   } catch (error) {
     const code = sqliteCode(error);
-    const { existsSync } = await import("node:fs");
-    const [isThere, hasLog] = [existsSync(path), existsSync(`${path}-wal`)];
+    const { existsSync, realpathSync } = await import("node:fs");
+    const isThere = existsSync(path);
+    const hasLog = isThere && existsSync(`${realpathSync(path)}-wal`);
     if (isThere && !hasLog && (code === CANTOPEN || code === READONLY)) return "no companions";
     if (!isThere && code === CANTOPEN) return null;
     throw await troubleOf(error, path);

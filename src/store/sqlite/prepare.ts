@@ -2,12 +2,23 @@
  * Prepares a file that is not an up-to-date outbox database: creates the tables, brings the schema
  * forward, or refuses the file.
  */
-import { notWhole, olderSchema } from "../schema_errors.ts";
+import { OutboxError } from "../../core/errors.ts";
+import { notWhole } from "../schema_errors.ts";
 import { copyName, copyTo } from "./backup.ts";
+import { verifyIntegrity } from "./damage.ts";
+import { sizeOf } from "./foreign_code.ts";
 import { asTrouble } from "./errors.ts";
 import { closeToOthers } from "./make_file.ts";
 import { bringForward, install, isInstalled, parts } from "./migrate.ts";
-import { checkSite, missing, openAny, openAside, openDatabase, type OpenTerms } from "./open.ts";
+import {
+  checkSite,
+  missing,
+  openAny,
+  openAside,
+  openBytes,
+  openDatabase,
+  type OpenTerms,
+} from "./open.ts";
 import { foreign, isOurOwn, ownership, refuseImpostor, refuseNewer } from "./ownership.ts";
 import { type Handle, inWriteTransaction, sqliteCode, statement } from "./sqlite.ts";
 import { SCHEMA_REVISION } from "./version.ts";
@@ -16,13 +27,14 @@ import { keepLog } from "./write_ahead_log.ts";
 /**
  * Brings an outbox database forward, creates the tables in an empty file, and refuses any other.
  * @param steps the migrations that make the wanted schema; by default, that of this binary
+ * @returns `db`, or a migrated snapshot in memory if the file must not or cannot be written
  * @throws OutboxError, or a SQLite error
  */
 export async function prepare(
   db: Handle,
   terms: OpenTerms,
   steps?: readonly string[],
-): Promise<void> {
+): Promise<Handle> {
   refuseImpostor(db);
   const owner = ownership(db);
   if (owner.whose === "foreign") throw foreign(terms.path);
@@ -30,11 +42,38 @@ export async function prepare(
   else {
     const wanted = steps?.length ?? SCHEMA_REVISION;
     refuseNewer(owner.version, terms.path);
-    if (owner.revision >= wanted) return;
-    if (terms.older === "refuse") throw olderSchema(terms.path, owner.revision, wanted);
-    upgrade(db, terms, wanted, steps);
+    if (owner.revision >= wanted) return db;
+    const { readOnly, ...writable } = terms;
+    if (readOnly === true && sizeOf(db) <= LARGEST_SNAPSHOT) return migratedSnapshot(db, steps);
+    try {
+      using writer = readOnly === true ? await openAny(writable) : null;
+      upgrade(writer ?? db, terms, wanted, steps);
+    } catch (error) {
+      if (sqliteCode(error) !== READONLY || terms.missing === "make") throw error;
+      const snapshot = migratedSnapshot(db, steps);
+      // A write must fail as it would in the file.
+      if (readOnly !== true) snapshot.run("PRAGMA query_only = ON");
+      return snapshot;
+    }
   }
-  await prepare(db, terms, steps); // checks again: another process may have changed the file first
+  return prepare(db, terms, steps); // checks again: another process may have changed the file first
+}
+
+/** In bytes. A larger file is migrated once, even by a reader, instead of at every read. */
+const LARGEST_SNAPSHOT = 64 * 2 ** 20;
+const READONLY = 8;
+
+function migratedSnapshot(db: Handle, steps?: readonly string[]): Handle {
+  // Bytes 18 and 19 of the header select WAL mode, which a database in memory cannot have.
+  const snapshot = openBytes(db.serialize().fill(1, 18, 20));
+  try {
+    snapshot.run("PRAGMA trusted_schema = OFF");
+    inWriteTransaction(snapshot, () => bringForward(snapshot, steps));
+    return snapshot;
+  } catch (error) {
+    snapshot.close();
+    throw error;
+  }
 }
 
 /** Sets the WAL mode of an empty file, and creates the tables in one transaction. */
@@ -119,7 +158,7 @@ export async function installInto(terms: OpenTerms): Promise<"kept" | "in use"> 
 }
 
 /**
- * `outbox migrate`: brings a database forward, and checks that no part of the schema is missing.
+ * `outbox migrate`: brings a database forward, and checks it for damage and for missing parts.
  * @returns what `keepLog` returns
  * @throws OutboxError
  */
@@ -127,14 +166,25 @@ export async function migrate(
   terms: OpenTerms,
   steps?: readonly string[],
 ): Promise<"kept" | "in use"> {
-  const db = await openDatabase({ ...terms, older: "bring forward" }, steps);
+  const db = await openDatabase(terms, steps);
   const model = openAside(":memory:", 0);
   try {
+    if (db.filename !== terms.path)
+      throw new OutboxError(
+        "permission",
+        `database ${terms.path} is read-only, so it cannot be migrated`,
+        "make the file writable, or migrate a copy",
+      );
     install(model, steps);
     const has = new Set(parts(db));
     const lost = parts(model).filter((part) => !has.has(part));
-    if (lost.length === 0) return keepLog(db);
-    throw notWhole(terms.path, `${lost.join(" and ")} ${lost.length === 1 ? "is" : "are"} missing`);
+    if (lost.length > 0)
+      throw notWhole(
+        terms.path,
+        `${lost.join(" and ")} ${lost.length === 1 ? "is" : "are"} missing`,
+      );
+    verifyIntegrity(db);
+    return keepLog(db);
   } catch (error) {
     throw asTrouble(error, terms.path);
   } finally {

@@ -11,7 +11,7 @@ export const SCHEMA_VERSION: number = 7;
 export const BASELINE_REVISION: number = 7;
 
 /** The number of the latest file in `migrations/`. */
-export const SCHEMA_REVISION: number = 11;
+export const SCHEMA_REVISION: number = 10;
 
 /** The tables of the schema. A test compares them with `schema.sql`. */
 export const TABLES: readonly string[] = [

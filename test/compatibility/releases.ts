@@ -1,0 +1,43 @@
+/** The released programs, and the fixtures that were recorded from them. */
+import { $ } from "bun";
+import { existsSync, mkdirSync } from "node:fs";
+import { join } from "node:path";
+import type { Place, Result } from "../cli/outbox.ts";
+
+const ROOT = join(import.meta.dir, "../..");
+
+/** The commits that wrote SQLite schemas 5, 6 and 7. */
+export const RELEASES: readonly string[] = ["90c8677", "972233a", "05bde28"];
+
+export type Run = (args: readonly string[]) => Promise<Result>;
+
+export function fixtureOf(release: string, name: string): string {
+  return join(ROOT, "test/fixtures/releases", release, name);
+}
+
+/** Builds a release from the git history, once. Returns the directory of its checkout. */
+export async function buildRelease(release: string): Promise<string> {
+  const directory = join(ROOT, "dist/previous", release);
+  if (existsSync(join(directory, "dist/outbox"))) return directory;
+  if ((await $`git cat-file -e ${release}`.cwd(ROOT).nothrow().quiet()).exitCode !== 0)
+    throw new Error(`this clone lacks commit ${release}; run: git fetch --unshallow`);
+  mkdirSync(directory, { recursive: true });
+  const paths = ["src", "scripts", "package.json", "tsconfig.json"];
+  await $`git archive ${release} ${paths} | tar -x -C ${directory}`.cwd(ROOT);
+  await $`${process.execPath} scripts/build.ts`.cwd(directory).quiet();
+  return directory;
+}
+
+export function runWith(binary: string, place: Place): Run {
+  return async (args) => {
+    const result = await $`${binary} ${args}`.cwd(place.home).env(place.env()).nothrow().quiet();
+    return { code: result.exitCode, stdout: String(result.stdout), stderr: String(result.stderr) };
+  };
+}
+
+/** Returns the output of a command line that must succeed. */
+export async function succeed(run: Run, line: string): Promise<string> {
+  const { code, stdout, stderr } = await run(line.split(" "));
+  if (code !== 0) throw new Error(`outbox ${line} exited ${code}: ${stderr}`);
+  return stdout;
+}

@@ -1,0 +1,99 @@
+/** `npm run test:upgrade`: the real binaries and libraries of earlier releases, beside this one. */
+import { Database } from "bun:sqlite";
+import { describe, expect, test } from "bun:test";
+import { join } from "node:path";
+import * as library from "../../src/index.ts";
+import { BINARY } from "../cli/outbox.ts";
+import { sh, until, Workstation } from "../cli/running.ts";
+import { freshRole, freshSchema } from "../fixtures/postgres/database.ts";
+import { buildRelease, RELEASES, type Run, runWith, succeed } from "./releases.ts";
+import { ackToken, commandLines, fill, SETTINGS } from "./scenario.ts";
+
+/** The oldest release that can use today's schemas. */
+const COMPATIBLE = "05bde28";
+const ENQUEUE = "enqueue --kind k --to d";
+const PING = { kind: "k", deliver_to: "d" };
+const LOG = 'echo "$1" >> "$HOME/log"';
+
+async function binaryOf(release: string): Promise<string> {
+  return join(await buildRelease(release), "dist/outbox");
+}
+
+describe.each([...RELEASES])("release %s", (release) => {
+  test("its runner does the work once when its command calls the new `outbox ack`", async () => {
+    const notify_template = sh(`${LOG}; '${BINARY}' ack`);
+    using place = new Workstation().settings({ dispatch: { notify_template } });
+    const old = runWith(await binaryOf(release), place);
+    await succeed(old, `${ENQUEUE} --ack`);
+    expect(await old(["run", "--once"])).toMatchObject({ code: release === COMPATIBLE ? 0 : 75 });
+    expect(place.row(1)).toMatchObject({ status: "acked", attempt: 1 });
+    expect(place.lines("log")).toHaveLength(1);
+  });
+
+  test("its library works on a migrated file, or refuses it without writing", async () => {
+    const old = (await import(join(await buildRelease(release), "src/index.ts"))) as typeof library;
+    using place = new Workstation().settings(SETTINGS);
+    using db = new Database(place.file("app.db"));
+    old.install(db);
+    const keyed = { ...PING, dedup_key: "once" };
+    old.enqueue(db, keyed);
+    await succeed(runWith(BINARY, place), "run --once --db app.db");
+    if (release === COMPATIBLE) {
+      old.install(db);
+      expect(old.enqueue(db, keyed)).toMatchObject({ seq: 1, status: "delivered" });
+      expect(old.enqueue(db, PING).seq).toBe(2);
+      old.cancel(db, 2);
+      old.purge(db, 2);
+    } else expect(() => old.enqueue(db, PING)).toThrow(/schema/);
+    expect(library.list(db)).toMatchObject([{ status: "delivered" }]);
+  });
+});
+
+describe.each(["SQLite", "PostgreSQL"])(`${COMPATIBLE} on %s`, (engine) => {
+  async function withBoth(
+    settings: object,
+    body: (old: Run, current: Run, place: Workstation) => Promise<void>,
+  ): Promise<void> {
+    await using schema = engine === "SQLite" ? null : await freshSchema("");
+    using place = new Workstation().settings({ ...settings, database: schema?.address });
+    const old = runWith(await binaryOf(COMPATIBLE), place);
+    await succeed(old, schema === null ? "run --once" : "migrate --install");
+    await body(old, runWith(BINARY, place), place);
+  }
+
+  test("every old command works after the migration", () =>
+    withBoth(SETTINGS, async (old, current) => {
+      await succeed(current, "migrate");
+      await fill(old);
+      const replace = `${ENQUEUE} --dedup-key beat --on-duplicate replace`;
+      await succeed(current, replace);
+      const newest = await succeed(current, replace);
+      expect(await succeed(old, `${ENQUEUE} --dedup-key beat`)).toBe(newest);
+      const more = ["ls", "show 12", "run --once --dry-run"];
+      for (const line of [...more, ...commandLines(await ackToken(old, 3))]) {
+        expect([line, await old(line.split(" "))]).toMatchObject([line, { code: 0 }]);
+      }
+      if (engine === "PostgreSQL")
+        for (const right of ["enqueue", "look", "run"])
+          await succeed(old, `migrate --grant ${await freshRole()} ${right}`);
+    }));
+
+  test("an old runner and old producers keep working during the migration", () =>
+    withBoth({ dispatch: { notify_template: sh(LOG) } }, async (old, current, place) => {
+      const command = [await binaryOf(COMPATIBLE), "run"];
+      await using runner = Bun.spawn(command, { env: place.env(), stderr: "pipe" });
+      const ids: string[] = [];
+      const produce = async (run: Run): Promise<void> => {
+        for (let n = 0; n < 15; n++)
+          ids.push((await succeed(run, `${ENQUEUE} --dedup-key ${crypto.randomUUID()}`)).trim());
+      };
+      await produce(old);
+      await Promise.all([produce(old), produce(old), succeed(current, "migrate")]);
+      await Promise.all([produce(old), produce(current)]);
+      await until(() => place.lines("log").length >= ids.length || runner.exitCode !== null);
+      runner.kill("SIGTERM");
+      expect(await runner.stderr.text()).not.toContain(" error ");
+      expect(await runner.exited).toBe(0);
+      expect(place.lines("log").toSorted()).toEqual(ids.toSorted());
+    }));
+});

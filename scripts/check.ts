@@ -1,8 +1,8 @@
 /**
  * Checks everything that must hold before a commit: `bun run check`, or `npm test`, which installs
  * first. Checks types, lint, format and documents, builds the binary, and runs every test but
- * those of test/system, test/release, test/cluster and test/browser. All steps run even if one
- * fails; a failed step shows its output. The last line is `N passed, N failed`.
+ * those of test/system, test/release, test/cluster and test/browser. Only a failed build stops
+ * later steps; a failed step shows its output. The last line is `N passed, N failed`.
  */
 import {
   closeSync,
@@ -43,38 +43,14 @@ const SHORT_LIVED = {
   GOGC: "400",
 };
 
-/**
- * The longest steps, in the order in which they start. A long step that started last would run
- * alone at the end. Other steps start after these.
- */
-const LONGEST: readonly string[] = [
-  "types, lint",
-  "cli",
-  "store",
-  "postgres",
-  "store/contract",
-  "test/docs",
-  "sim",
-  "unit",
-  "web",
-  "unit/transport",
-  "cli/install",
-  "cli/enqueue_now",
-  "crash/runners",
-  "cli/waking",
-  "cli/inbox",
-  "cli/unopenable",
-];
+/** These directories need root, browsers or a release. Each has its own `npm run test:*`. */
+const SEPARATE_SUITES = /^test\/(?:system|release|cluster|browser)\//;
 
 interface Step {
   readonly name: string;
   readonly command: readonly string[];
   /** For a test run: its files, and the path of its report. */
   readonly tests?: { readonly files: readonly string[]; readonly report: string };
-  /**
-   * This step starts dist/outbox, so it waits for the build. It does not run if the build fails.
-   */
-  readonly needsBuild?: true;
 }
 
 interface Result {
@@ -89,12 +65,7 @@ mkdirSync(temporary);
 /** It starts beside the build. Tests wait for it. */
 const server = sharedServer();
 try {
-  const place = ({ name }: Step): number =>
-    LONGEST.includes(name) ? LONGEST.indexOf(name) : LONGEST.length;
-  const results = await runAll([
-    build(),
-    ...[...looks(), ...testRuns()].toSorted((one, other) => place(one) - place(other)),
-  ]);
+  const results = (await Promise.all([buildAndTest(), staticChecks()])).flat();
   const { passed, failed } = sum([...results, litter()].map((result) => result.tally));
   process.exitCode = failed === 0 ? 0 : 1;
   console.log(`${passed} passed, ${failed} failed`);
@@ -149,69 +120,37 @@ function looks(): Step[] {
   ];
 }
 
-function build(): Step {
-  return { name: "build", command: [bun, "scripts/build.ts"] };
+async function staticChecks(): Promise<Result[]> {
+  const results: Result[] = [];
+  for (const step of looks()) results.push(await runStep(step));
+  return results;
 }
 
-/**
- * Makes one run for each directory of test/, each file directly in test/, and each file or inner
- * directory that takes long. It searches for the files, so that none is forgotten.
- */
-function testRuns(): Step[] {
-  const files = [...new Bun.Glob("test/**/*.test.ts").scanSync({ cwd: root })].toSorted();
-  const byRun = Map.groupBy(files, runOf);
-  // These tests need tools on the machine: `npm run test:system`.
-  byRun.delete("system");
-  // These tests need a release: `npm run test:release`.
-  byRun.delete("release");
-  // These tests need root and Debian's server: `npm run test:postgres`.
-  byRun.delete("cluster");
-  // These tests need browsers: `npm run test:web`.
-  byRun.delete("browser");
-  const early = ["tidy", "unit", "store", "sim"];
-  // These directories must exist, so an empty one fails. All others run too.
-  const named = [...early, "cli", "crash"];
-  const names = [...named, ...[...byRun.keys()].filter((name) => !named.includes(name))];
-  return names.map((name) => testRun(name, byRun.get(name) ?? [], early.includes(name)));
-}
-
-function runOf(file: string): string {
-  const [, directory, name] = /^test\/(\w+)\/([^/.]*)/.exec(file) ?? [];
-  if (directory === undefined)
-    return file === "test/tidy.test.ts" ? "tidy" : file.replace(".test.ts", "");
-  return LONGEST.includes(`${directory}/${name}`) ? `${directory}/${name}` : directory;
-}
-
-function testRun(name: string, files: readonly string[], early: boolean): Step {
-  const report = join(scratch, `${name.replace("/", "-")}.xml`);
+async function buildAndTest(): Promise<Result[]> {
+  const built = await runStep({ name: "build", command: [bun, "scripts/build.ts"] });
+  if (!built.ok) return [built];
+  const files = [...new Bun.Glob("test/**/*.test.ts").scanSync({ cwd: root })]
+    .toSorted()
+    .filter((file) => !SEPARATE_SUITES.test(file));
+  const report = join(scratch, "tests.xml");
   const command = [
     bun,
     "test",
+    // One more worker than cores, because many tests wait for child processes.
+    `--parallel=${availableParallelism() + 1}`,
+    // Isolation would load the sources again for every file.
+    "--no-isolate",
+    // Slow files start first. `npm test -- --update-timings` measures them again.
+    "--timings=test/timings.json",
+    ...process.argv.filter((argument) => argument === "--update-timings"),
+    "--only-failures",
     `--timeout=${TEST_TIMEOUT_MS}`,
     "--reporter=junit",
     `--reporter-outfile=${report}`,
     ...files.map((file) => `./${file}`),
   ];
-  return { name, command, tests: { files, report }, ...(early ? {} : { needsBuild: true }) };
-}
-
-/**
- * Starts the steps in order. One more runs at a time than there are cores, because some steps wait.
- * Steps that need the build wait for it.
- */
-async function runAll(steps: readonly Step[]): Promise<Result[]> {
-  const built = Promise.withResolvers<boolean>();
-  const waiting = [...steps];
-  const results: Result[] = [];
-  const worker = async (): Promise<void> => {
-    for (let step = waiting.shift(); step !== undefined; step = waiting.shift()) {
-      const result = step.needsBuild && !(await built.promise) ? notRun(step) : await runStep(step);
-      if (step.name === "build") built.resolve(result.ok);
-      results.push(result);
-    }
-  };
-  await Promise.all(Array.from({ length: availableParallelism() + 1 }, worker));
-  return results;
+  await server;
+  return [built, await runStep({ name: "tests", command, tests: { files, report } })];
 }
 
 /**
@@ -227,18 +166,10 @@ function litter(): Result {
   return { ok: false, tally: { passed: 0, failed: 1 } };
 }
 
-function notRun(step: Step): Result {
-  console.log(`FAILED  ${step.name}: not run, because the build failed`);
-  return { ok: false, tally: { passed: 0, failed: Math.max(1, step.tests?.files.length ?? 0) } };
-}
-
 async function runStep(step: Step): Promise<Result> {
-  if (step.tests !== undefined) await server;
   const started = performance.now();
-  const output = join(scratch, `${step.name.replace("/", "-")}.txt`);
-  // Without a file, `bun test` would run all tests and pass.
-  const nothing = step.tests?.files.length === 0;
-  const exitCode = nothing ? 1 : await run(step, output);
+  const output = join(scratch, `${step.name}.txt`);
+  const exitCode = await run(step, output);
   const counted =
     step.tests === undefined
       ? { passed: 0, failed: exitCode === 0 ? 0 : 1 }
@@ -251,10 +182,7 @@ async function runStep(step: Step): Promise<Result> {
       : `, ${counted.passed} passed${ok ? "" : `, ${counted.failed} failed`}`;
   console.log(`${ok ? "ok    " : "FAILED"}  ${step.name} (${seconds} s${count})`);
   if (!ok)
-    console.log(
-      `${nothing ? "there is no test file" : (read(output)?.trimEnd() ?? "")}\n` +
-        `--- end of ${step.name}, exit code ${exitCode}`,
-    );
+    console.log(`${read(output)?.trimEnd() ?? ""}\n--- end of ${step.name}, exit code ${exitCode}`);
   return { ok, tally: counted };
 }
 

@@ -104,8 +104,8 @@ function withoutPath(message: string, path: string): string {
   return rest.startsWith(": ") ? rest.slice(2) : `the database${rest}`;
 }
 
-function askAgain({ source, path }: DatabaseView): Remedy {
-  const which = source === null ? `--db ${quoted(path)}` : `--source ${source}`;
+function askAgain({ source, path, configFlag }: DatabaseView): Remedy {
+  const which = source === null ? `--db ${quoted(path)}` : `--source ${source}${configFlag}`;
   return inShell("Ask again", `outbox status ${which}`);
 }
 

@@ -61,7 +61,11 @@ export function headline(
   const count = troubles.filter(needsPerson).length;
   const isStopped = troubles.some(({ weight }) => weight === "stops");
   const needed = `${count} ${count === 1 ? "trouble needs" : "troubles need"} a person.`;
-  const first = isStopped ? "Nothing is being sent." : count > 0 ? needed : calmHeadline(troubles);
+  const first = isStopped
+    ? "Nothing is being sent."
+    : count > 0
+      ? needed
+      : calmHeadline(troubles, view.now);
   const rest = [
     isStopped && count > 1 ? needed : "",
     totals === null ? "" : totalsText(totals, { isStopped, isWell: count === 0 }, view),
@@ -70,10 +74,15 @@ export function headline(
 }
 
 /** The headline when nothing needs attention yet. */
-function calmHeadline(troubles: readonly Trouble[]): string {
+function calmHeadline(troubles: readonly Trouble[], now: number): string {
   if (troubles.some(({ cause }) => cause?.is === "failing")) return "Some attempts are failing.";
   const isDelayed = troubles.some(({ cause }) => cause?.tone === "blocked");
-  return isDelayed ? "Some messages are delayed." : "All is well.";
+  if (isDelayed) return "Some messages are delayed.";
+  const isDelegated = troubles.some(
+    ({ cause, first }) =>
+      cause?.is === "no command" && first !== null && first.next_attempt_at <= now,
+  );
+  return isDelegated ? "Some messages need another runner." : "All is well.";
 }
 
 function totalsText(

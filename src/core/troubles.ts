@@ -260,8 +260,9 @@ export function diedTrouble(
 ): Trouble | null {
   const count = deaths.reduce((sum, each) => sum + each.count, 0);
   if (count === 0) return null;
-  const since = seenAt === null ? "1d" : inLocalTime(Math.ceil(seenAt), view);
-  const when = seenAt === null ? "in the last day" : `since ${since}`;
+  const since = seenAt === null ? "1d" : String(seenAt);
+  const when =
+    seenAt === null ? "in the last day" : `since ${inLocalTime(Math.ceil(seenAt), view)}`;
   const terms = { status: "dead_letter", since };
   const retry = deaths.some(({ expired = 0 }) => expired > 0) ? { ...terms, ...NEW_EXPIRY } : terms;
   const which = sourceFlags(view.naming, isOnly);

@@ -43,7 +43,7 @@ describe("run --once at a terminal says", () => {
       stdout: /^1 trouble needs a person\. 1 message waits\.\n[^]*\n1 message waits: a runner van/,
     });
     const stderr =
-      /^Nothing delivered\. The next is due in \d+s\.\n1 message waits: a runner vanished while the command ran\n$/;
+      /^Nothing delivered\. The next is due in \d+s\.\n1 message waits: a runner vanished while the command ran\n.*retry 1 --force\n.*cancel 1 --force\n$/;
     await place.here(ONCE, { stderr }, AT_TERMINAL);
     place.letGo();
   });

@@ -65,7 +65,7 @@ test("stats --prometheus tells of all sources in one page, whatever kinds and de
     'outbox_dispatches{source="default",status="dead_letter"} 1',
   ]);
   const types = lines(page, "# TYPE ");
-  expect([types.length, new Set(types).size]).toEqual([9, 9]);
+  expect([types.length, new Set(types).size]).toEqual([10, 10]);
   expect(lines(page, "outbox_source_up")).toEqual(
     ["default", "shop"]
       .map((name) => `outbox_source_up{source="${name}"} 1`)
@@ -135,6 +135,7 @@ test("stats --prometheus FILE replaces the file in one step, also when a source 
   });
   expect(readFileSync(file, "utf8").match(/^outbox_.*$/gm)).toEqual([
     'outbox_source_up{source="gone"} 0',
+    'outbox_needs_attention{source="gone"} 1',
   ]);
   expect(readdirSync(place.home).filter((name) => name.startsWith("outbox.prom"))).toEqual([
     "outbox.prom",

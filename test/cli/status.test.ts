@@ -35,7 +35,6 @@ test("deaths that somebody knows need nobody, and those after them do", async ()
   });
   await workstation.run(["status", "--seen"]);
   await workstation.here(["status"], { stdout: /^All is well\. No message waits, 2 are dead\.\n/ });
-  await Bun.sleep(1_000); // the command that status prints has whole seconds
 
   workstation.settings({ dispatch: { notify_template: sh("exit 1"), max_attempts: 1 } });
   await workstation.enqueue({});

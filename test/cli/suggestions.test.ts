@@ -51,3 +51,11 @@ test.each(SCREENS)("in %s, every command that %s suggests works", async (state, 
       expect([line, copy.rows()]).not.toEqual([line, before]);
   }
 });
+
+test("a command that ls suggests uses the same database", async () => {
+  using place = await build({ scene: null }, NOW);
+  await type(place, "enqueue --kind k --to seat-5 --db other.db");
+  const { stderr } = await type(place, "ls --to seat5 --db other.db");
+  const [, line = ""] = /: {2,}outbox (.*)/.exec(stderr) ?? [];
+  expect((await type(place, line)).stdout).toContain("seat-5");
+});

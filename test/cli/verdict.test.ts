@@ -220,7 +220,7 @@ forEachEngine((open) => {
     for (let run = 0; run < 3; run++) await desk.tick(60);
     await world.enterAll([{ kind: "theirs" }, { kind: "theirs" }]);
     await desk.tick(60);
-    await desk.status(0);
+    expect(await desk.status(0)).not.toContain("All is well");
     await desk.tick(70);
     expect(await desk.status(1)).toMatch(/2 messages .* theirs/);
     await world.claim({ atMost: 1 });

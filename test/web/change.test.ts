@@ -51,6 +51,7 @@ function stateOf(host: Host): unknown {
 test.each([
   ["verb=retry&id=1&expires-in=1d", "1 message would be sent again"],
   ["verb=retry&status=dead_letter&since=1d", "2 messages would be sent again"],
+  ["verb=cancel&id=4&force", "1 message would be cancelled"],
   ["verb=cancel&id=4", "1 message would be cancelled"],
   [`verb=cancel&to=${encodeURIComponent(ODD)}&to=me`, "2 messages would be cancelled"],
   ["verb=purge&id=5", "1 message would be deleted for good"],

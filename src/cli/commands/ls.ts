@@ -49,7 +49,7 @@ export async function run(args: Args, io: Io): Promise<number> {
       : await printList(await readAll(chunks), opened, onlookerOf(args, io, reading), isFiltered);
     if (printed === 0 && after !== null) printNoMore(io);
     else if (printed === 0 && isFiltered) await printNoMatch(selection, opened, io);
-    else if (printed === 0) printNoMessage(io);
+    else if (printed === 0) printNoMessage(opened, io);
     return OK;
   };
   const told = args.on("watch") ? "before" : "after";

@@ -3,7 +3,7 @@
  * to do.
  */
 import { nearest } from "../../core/text.ts";
-import { flagsOf, inShell, type Remedy } from "../../core/remedies.ts";
+import { flagsOf, inShell, type Remedy, sourceFlags } from "../../core/remedies.ts";
 import { merged, needsPerson, type Trouble, waitingTroubles } from "../../core/troubles.ts";
 import type { Selection } from "../../store/view.ts";
 import type { Io } from "../io.ts";
@@ -38,9 +38,15 @@ export async function printRest(
   if (parts.length === 0) return;
   const status = (["pending", "dead_letter"] as const).filter((each) => counts[each] > 0);
   const see = status.map((each) => flagsOf({ status: each })).join("");
-  const remedies = [inShell("See them", `outbox ls${see} --limit 0`)];
-  if (only === null) remedies.push(inShell("What to do", "outbox status"));
+  const remedies = [inShell("See them", `outbox ls${see} --limit 0${scopeFlags(opened)}`)];
+  if (only === null) remedies.push(inShell("What to do", `outbox status${scopeFlags(opened)}`));
   printBelow(`${parts.join(" and ")}.`, remedies, io);
+}
+
+/** Returns the flags with which another command uses the same databases. */
+function scopeFlags([first, ...others]: readonly OpenSource[]): string {
+  if (first === undefined) return "";
+  return others.length === 0 ? sourceFlags(first.naming, true) : first.naming.flags;
 }
 
 function printBelow(why: string, remedies: readonly Remedy[], io: Io): void {
@@ -84,7 +90,9 @@ export async function printNoMatch(
     known.push(...(await store.names(flag === "to" ? "deliver_to" : "kind")));
   const meant = nearest(typed, known);
   const remedies =
-    meant === null ? [] : [inShell("Did you mean", `outbox ls${flagsOf({ [flag]: meant })}`)];
+    meant === null
+      ? []
+      : [inShell("Did you mean", `outbox ls${flagsOf({ [flag]: meant })}${scopeFlags(opened)}`)];
   printNotes([{ why: `No message matches${flagsOf({ [flag]: typed })}.`, remedies }], io);
 }
 
@@ -93,7 +101,7 @@ export function printNoMore(io: Io): void {
   printNotes([{ why: "No more messages.", remedies: [] }], io);
 }
 
-export function printNoMessage(io: Io): void {
-  const enqueue = "outbox enqueue --kind test --to me --text hello";
+export function printNoMessage(opened: readonly OpenSource[], io: Io): void {
+  const enqueue = `outbox enqueue --kind test --to me --text hello${scopeFlags(opened)}`;
   printNotes([{ why: "No message yet.", remedies: [inShell("Enqueue one", enqueue)] }], io);
 }

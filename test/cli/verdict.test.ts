@@ -110,6 +110,15 @@ forEachEngine((open) => {
     expect(await world.claimSeqs()).toEqual([3, 4]);
   });
 
+  scenario("a replaced ping is not a problem, and is shown as replaced", async (desk, world) => {
+    await world.enter({ ...PING, dedup_key: "k" });
+    await desk.tick(0, REFUSED);
+    await world.enter({ ...PING, dedup_key: "k", on_duplicate: "replace" });
+    await desk.status(0);
+    expect((await desk.type("ls")).stdout).toMatch(/1 +replaced/);
+    expect((await desk.type("show 1")).stdout).toMatch(/^Message 1 was replaced/);
+  });
+
   scenario("an expiry clears with --seen, or after a day", async (desk, world) => {
     await world.enter(PING);
     await desk.tick(60);

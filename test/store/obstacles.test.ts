@@ -53,7 +53,6 @@ async function open(path: string): Promise<Store> {
     path,
     missing: "refuse",
     mayMakeDirectory: false,
-    older: "refuse",
     checkFileSystem: false,
     allowNetworkFs: true,
     allowSharedDir: true,

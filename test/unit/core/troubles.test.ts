@@ -335,7 +335,7 @@ describe("messages died", () => {
     // Those that are known already are not sent again with them.
     ["since 06:26:38: refused for good, to a", [died(2, "rejected", "a")], NOW - H + 0.4],
   ])("%s", (why, deaths, seenAt) => {
-    const since = seenAt === null ? "1d" : "06:26:38";
+    const since = seenAt === null ? "1d" : "1797488797.4";
     const words = ["lost", `2 messages died ${why}`, "", ...commands(since)];
     expect(told(diedTrouble(deaths, seenAt, true, AROUND))).toEqual(words);
   });

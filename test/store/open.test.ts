@@ -635,7 +635,11 @@ describe("install() in a program's own database", () => {
   test("brings an older schema forward", () => {
     using db = new Database(":memory:");
     install(db, MIGRATIONS.slice(0, 1));
-    enter(db, { dedup_key: "k" });
+    db.run(
+      `INSERT INTO dispatch_outbox
+         (id, kind, deliver_to, dedup_key, payload, next_attempt_at, created_at, updated_at)
+       VALUES (printf('%032x', 1), 'k', 'd', 'k', '{}', 1, 1, 1)`,
+    );
     install(db);
     expect(ownership(db)).toEqual({
       whose: "ours",

@@ -59,7 +59,7 @@ export function prepare(
 }
 
 /**
- * Locks all tables before anything changes. Each wait is shorter than the server's deadlock timeout,
+ * Locks all tables before anything changes. Each wait is shorter than the deadlock timeout,
  * and a failed attempt frees its locks. So no other transaction is aborted, and nobody queues for
  * long behind a migration that is itself waiting. Gives up after about 30 s.
  */

@@ -2,15 +2,13 @@
  * The sections that `docs.ts` writes. Each is a pure function of data that the program itself uses.
  */
 import { Database } from "bun:sqlite";
-import * as v from "valibot";
 import { COMMANDS, GROUPS } from "../src/cli/table/commands.ts";
 import { GIVEN } from "../src/cli/table/transport.ts";
 import { EXIT_CODES } from "../src/cli/exit.ts";
 import { crontab, type Service, systemdUnit } from "../src/cli/service.ts";
 import { EDGES, shortReason } from "../src/core/lifecycle.ts";
 import { install } from "../src/index.ts";
-import type { SettingType } from "../src/settings/kinds.ts";
-import { FILE } from "../src/settings/schema.ts";
+import { SETTINGS } from "../src/settings/reference.ts";
 
 /** The lifecycle as a Mermaid diagram, with one arrow for each pair of statuses. */
 export function lifecycleDiagram(): string {
@@ -118,36 +116,16 @@ export function unitSection(): string {
 }
 
 export function settingsTable(): string {
-  return table(["setting", "kind", "default", "meaning"], settingRows(FILE, ""));
-}
-
-/** Returns one row for each setting with a value. A section returns the rows of its entries. */
-function settingRows(schema: v.GenericSchema, name: string): string[][] {
-  const optional = v.isOfType("optional", schema)
-    ? (schema as v.OptionalSchema<v.GenericSchema, unknown>)
-    : null;
-  const inner = optional?.wrapped ?? schema;
-  const { settingType, unset } = v.getMetadata(inner) as {
-    readonly settingType: SettingType;
-    readonly unset?: string;
-  };
-  if (settingType.entries !== undefined)
-    return Object.entries(settingType.entries).flatMap(([key, entry]) =>
-      settingRows(entry as v.GenericSchema, name === "" ? key : `${name}.${key}`),
-    );
-  const value = unset ?? (optional?.default === undefined ? "" : shownDefault(optional.default));
-  return [
-    [
-      `\`${name}\``,
-      settingType.words,
-      value === "" ? "" : `\`${value}\``,
-      v.getDescription(inner) ?? "",
-    ],
-  ];
-}
-
-function shownDefault(value: unknown): string {
-  return typeof value === "string" ? value : JSON.stringify(value);
+  // Sections have no row, except for mappings with user-defined keys, which have an example.
+  const rows = SETTINGS.filter(
+    ({ path, section, example }) => !path.includes("*") && (!section || example !== null),
+  ).map(({ path, words, unset, about }) => [
+    `\`${path.join(".")}\``,
+    words,
+    unset === null ? "" : `\`${unset}\``,
+    about,
+  ]);
+  return table(["setting", "type", "default", "description"], rows);
 }
 
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {

@@ -6,60 +6,59 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { type ConversionConfig, type JsonSchema, toJsonSchema } from "@valibot/to-json-schema";
+import { type ConversionConfig, toJsonSchema } from "@valibot/to-json-schema";
 import * as v from "valibot";
-import type { SettingType } from "../src/settings/kinds.ts";
+import { metadataOf } from "../src/settings/reference.ts";
 import { FILE } from "../src/settings/schema.ts";
 
 const path = join(import.meta.dir, "../src/settings/schema.json");
 
-/**
- * The converter copies all metadata into the schema. These fields are our own and are taken out
- * again.
- */
-type Rest = Readonly<Record<string, unknown>> & {
-  readonly settingType?: SettingType;
-  readonly unset?: string;
-  readonly example?: string;
-};
-
-/** Each kind has its own piece of JSON Schema. Sections and mappings are built from their parts. */
+/** Checks that JSON Schema cannot express are left out, and so is our own metadata. */
 const config: ConversionConfig = {
-  overrideAction: ({ valibotAction, jsonSchema }) => {
-    if (valibotAction.type === "raw_transform") return jsonSchema;
-    if (valibotAction.type !== "metadata") return undefined;
-    const { settingType, unset: _, example, ...rest } = jsonSchema as Rest;
-    return {
-      ...rest,
-      ...(example === undefined ? {} : { examples: [Bun.YAML.parse(example)] }),
-      ...(settingType === undefined ? {} : fragment(settingType)),
-    } as JsonSchema;
-  },
+  typeMode: "input",
+  errorMode: "ignore",
+  ignoreActions: ["metadata", "description"],
 };
 
-function fragment({ json, entries, each, mayBeNothing }: SettingType): object {
-  const parts =
-    entries !== undefined
-      ? bare(v.strictObject(entries))
-      : each !== undefined
-        ? { additionalProperties: bare(each) }
-        : json;
-  return mayBeNothing === true ? { ...parts, type: ["object", "null"] } : parts;
+function convert(schema: v.GenericSchema): object {
+  const { about, example, json } = metadataOf(schema);
+  return {
+    ...typeOf(schema),
+    ...json,
+    ...(about === "" ? {} : { description: about }),
+    ...(example === undefined ? {} : { examples: [Bun.YAML.parse(example)] }),
+    ...(schema.type === "optional" ? { default: v.getDefault(schema) } : {}),
+  };
 }
 
-function bare(schema: v.GenericSchema): object {
-  // If a kind may be null, its `mayBeNothing` says so.
-  const inner =
-    schema.type === "nullable" && "wrapped" in schema
-      ? (schema.wrapped as v.GenericSchema)
-      : schema;
-  const { $schema: _, ...rest } = toJsonSchema(inner, config);
-  return rest;
+function typeOf(schema: v.GenericSchema): object {
+  const { entries, dictionary } = metadataOf(schema);
+  const type = ["object", "null"];
+  if (entries !== undefined) {
+    const properties = Object.entries(entries).map(
+      ([name, entry]) => [name, convert(entry)] as const,
+    );
+    return {
+      type,
+      properties: Object.fromEntries(properties),
+      required: [],
+      additionalProperties: false,
+    };
+  }
+  if (dictionary !== undefined)
+    return {
+      type,
+      propertyNames: convert(dictionary[0]),
+      additionalProperties: convert(dictionary[1]),
+    };
+  // The only unions are durations and sizes.
+  const { $schema: _, anyOf, ...rest } = toJsonSchema(schema, config);
+  return anyOf === undefined ? rest : { type: ["string", "integer"], ...rest };
 }
 
 export function settingsSchema(): string {
-  const about = { $schema: "http://json-schema.org/draft-07/schema#", title: "Settings of outbox" };
-  return `${JSON.stringify({ ...about, ...bare(FILE) }, null, 2)}\n`;
+  const about = { $schema: "http://json-schema.org/draft-07/schema#", title: "outbox settings" };
+  return `${JSON.stringify({ ...about, ...convert(FILE) }, null, 2)}\n`;
 }
 
 if (import.meta.main) {

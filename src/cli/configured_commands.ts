@@ -2,13 +2,18 @@
 import { ALERT_KIND } from "../core/alert.ts";
 import { isAddress, quoted } from "../core/text.ts";
 import { readableByOthers } from "../store/sqlite/site.ts";
-import { settingName } from "../settings/wording.ts";
+import { settingName } from "../settings/validators.ts";
 import { exposureOf, follow } from "../core/trust.ts";
 import { filesBy } from "../files.ts";
 import type { Advice } from "../settings/advice.ts";
-import type { Key } from "../settings/kinds.ts";
+import { homeOf, isVisible } from "../settings/file.ts";
 import type { Explained } from "../settings/mistakes.ts";
-import { policyFor, type RunnerPolicy, type RunnerSettings } from "../settings/settings.ts";
+import {
+  type Key,
+  policyFor,
+  type RunnerPolicy,
+  type RunnerSettings,
+} from "../settings/settings.ts";
 import { lookUp } from "../transport/look_up.ts";
 import type { Io } from "./io.ts";
 
@@ -30,7 +35,7 @@ export function readableDatabases(
     const line = lineOf(name === "default" ? ["database"] : ["sources", name]);
     const warning = (what: string, holder: string, owner: number): readonly Advice[] => {
       const files = readableByOthers(holder, owner).map((each) => quoted(each.path));
-      const message = `others can read ${what}; to keep them out: chmod go-r ${files.join(" ")}`;
+      const message = `others can read ${what}; restrict access with chmod go-r ${files.join(" ")}`;
       return files.length === 0 ? [] : [{ line, message }];
     };
     if (!isAddress(path))
@@ -59,6 +64,13 @@ export function checkCommands({ settings, lineOf }: Explained, io: Io): CommandA
       if (!advice.has(text))
         advice.set(text, { line, message: `${settingName(template)}: ${text}` });
     };
+    const script = relativeScript(notifyTemplate ?? [], homeOf(io.env));
+    if (script !== undefined) {
+      const reason = /^[~$]/.test(script)
+        ? "~ and variables are not expanded in arguments"
+        : "commands run in the home directory";
+      add(warnings, `${script} will not be found, because ${reason}; use an absolute path`);
+    }
     const found = lookUp(program, { ...io.env, ...env });
     if (found.kind === "fault") {
       add(missing, found.error);
@@ -88,11 +100,36 @@ function alertsProblem(settings: RunnerSettings): string | null {
   const hasCommand = policyFor(settings, ALERT_KIND)?.notifyTemplate != null;
   return settings.alerts.to === null || isLeft || hasCommand
     ? null
-    : `alerts.to: no command is set for kind ${ALERT_KIND}, ` +
-        "so nobody is told of a message that died";
+    : `alerts.to: no command is set for kind ${ALERT_KIND}, so alerts cannot be delivered`;
 }
 
 const INTERPRETER = /(?:^|\/)(?:(?:ba|da|k|z)?sh|python[\d.]*|perl|ruby|node|bun|deno|php)$/;
+
+/** Programs that run a script or start an interpreter, besides the interpreters themselves. */
+const LAUNCHER =
+  /(?:^|\/)(?:env|npx|bunx|tsx|ts-node|nodejs|uv|java|lua|fish|pwsh|osascript|Rscript|timeout|nice)$/;
+const SCRIPT =
+  /^(?:\.{1,2}|~|\$\{?\w+\}?)\/|^[^-].*\.(?:[cm]?[jt]sx?|py|rb|pl|php|\w*sh|jar|lua|ps1|scpt|R)$/;
+
+/** Returns a script with a relative path that does not exist in the command's working directory. */
+function relativeScript(
+  [program = "", ...rest]: readonly string[],
+  home: string,
+): string | undefined {
+  const isInterpreter = INTERPRETER.test(program);
+  if (!isInterpreter && !LAUNCHER.test(program)) return undefined;
+  // After these options comes inline code or a module name. In a shell, -e means something else.
+  const inline = program.endsWith("sh") ? /^-[a-z]*c$/ : /^(?:-[a-z]*[cemp]|--eval|eval)$/;
+  const script = rest.find(
+    (word, at) =>
+      inline.test(word) ||
+      word.startsWith("/") ||
+      SCRIPT.test(word) ||
+      (at === 0 && isInterpreter && !/^-|^(?:run|x|task)$/.test(word)),
+  );
+  if (script === undefined || inline.test(script) || /^\/|[:=]/.test(script)) return undefined;
+  return isVisible(`${home}/${script}`) ? undefined : script;
+}
 
 /**
  * Returns the script that an interpreter runs. Whoever can change the script can change the
@@ -124,11 +161,11 @@ function exposureText(path: string, uid: number): string | null {
     case undefined:
       return null;
     case "link":
-      return `they may turn the link ${exposure.path}`;
+      return `they can replace the symlink ${exposure.path}`;
     case "owner":
       return `${exposure.path} belongs to another user (uid ${exposure.facts.uid})`;
     case "mode":
-      return `they may write to ${exposure.path}`;
+      return `they can write to ${exposure.path}`;
     default:
       return exposure satisfies never;
   }

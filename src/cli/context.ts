@@ -1,7 +1,8 @@
 /** Reads the settings for a command, and decides whether a mistake in them stops it. */
 import type { OutboxError } from "../core/errors.ts";
-import { readRunnerSettings, readSettings } from "../settings/load.ts";
-import type { Choice, Loaded, Reading, Settings } from "../settings/settings.ts";
+import { ignoredFiles } from "../settings/file.ts";
+import { readSettings } from "../settings/load.ts";
+import type { Choice, Loaded, Origin, Reading, Settings } from "../settings/settings.ts";
 import type { Args } from "./args.ts";
 import { namedDatabase } from "./database.ts";
 import type { Io } from "./io.ts";
@@ -12,12 +13,27 @@ export function choiceOf(args: Args, io: Io): Choice {
   return { config: args.text("config"), cwd: io.cwd, env: io.env, uid: io.uid };
 }
 
+/** Reads the settings, and warns if messages may be in another database than the user expects. */
+async function readAndWarn(args: Args, io: Io): Promise<Reading> {
+  const reading = await readSettings(choiceOf(args, io));
+  const { origin, wrong, databases } = reading;
+  // A misnamed file beside the user's own is probably a spare copy: only `config check` names it.
+  if (origin !== "user" && wrong === null) warnOfIgnoredFiles(origin, io);
+  if (args.text("db") === undefined)
+    for (const { warning } of databases) if (warning !== null) warn(io, warning);
+  return reading;
+}
+
+export function warnOfIgnoredFiles(origin: Origin, io: Io): void {
+  for (const warning of ignoredFiles(origin, io.env)) warn(io, warning);
+}
+
 /**
  * Reads the settings for a command that executes something from them. Any mistake stops it.
  * @throws OutboxError `settings`, `permission`
  */
 export async function strictSettings(args: Args, io: Io): Promise<Loaded> {
-  const { wrong, ...loaded } = await readRunnerSettings(choiceOf(args, io));
+  const { wrong, ...loaded } = await readAndWarn(args, io);
   if (wrong !== null) throw wrong;
   return loaded;
 }
@@ -34,7 +50,7 @@ export async function lenientSettings(
   io: Io,
   ofIds: readonly (string | null)[] = [null],
 ): Promise<Reading<Settings>> {
-  return tolerated(await readSettings(choiceOf(args, io)), args, io, ofIds);
+  return tolerated(await readAndWarn(args, io), args, io, ofIds);
 }
 
 /**
@@ -42,7 +58,7 @@ export async function lenientSettings(
  * message in any case.
  */
 export async function lenientRunnerSettings(args: Args, io: Io): Promise<Reading> {
-  return tolerated(await readRunnerSettings(choiceOf(args, io)), args, io, [null]);
+  return tolerated(await readAndWarn(args, io), args, io, [null]);
 }
 
 function tolerated<S extends Settings>(
@@ -59,7 +75,7 @@ function tolerated<S extends Settings>(
 
 /** Prints a mistake that does not stop this command. */
 export function tellMistake(wrong: OutboxError, io: Io): void {
-  warn(io, `${errorText(wrong)}; no runner starts before this is corrected`);
+  warn(io, `${errorText(wrong)}; runners cannot start until this is fixed`);
 }
 
 /** Whether the database of the command is known, even if the settings are wrong. */

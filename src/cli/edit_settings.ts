@@ -29,7 +29,7 @@ export async function editSettings(args: Args, io: Io): Promise<number> {
     throw new OutboxError(
       "no",
       "there is no settings file to edit",
-      `outbox init writes ${userFile(io.env)}`,
+      `run outbox init to create ${userFile(io.env)}`,
     );
   const file = trustedFile(located.path, io.uid);
   const old = bytesOf(file, io);
@@ -37,26 +37,26 @@ export async function editSettings(args: Args, io: Io): Promise<number> {
   const draft = `${file}.draft`;
   const isLeft = makeDraft(draft, old);
   const isStale = isLeft && changedAt(file) > changedAt(draft);
-  if (isLeft) warn(io, `going on with ${draft}, which was there; to begin anew remove it`);
+  if (isLeft) warn(io, `resuming the draft ${draft}; delete it to start over`);
   const check = (): Problem | null => problemIn(draft, args, io);
   const failure = await edit(draft, check()?.line ?? null, io);
   const edited = existsSync(draft) ? bytesOf(draft, io) : null;
   const isSame = edited !== null && edited.equals(old);
   if (edited === null || edited.length === 0 || isSame) rmSync(draft, { force: true });
   if (failure !== null) {
-    const kept = existsSync(draft) ? `; what it wrote is in ${draft}` : "";
-    const hint = `name another one in EDITOR${kept}`;
-    throw new OutboxError("no", `${failure}, so nothing is changed`, hint);
+    const kept = existsSync(draft) ? `; your edits are in ${draft}` : "";
+    const hint = `set EDITOR to another editor${kept}`;
+    throw new OutboxError("no", `${failure}, so the settings were not changed`, hint);
   }
   if (isSame) {
-    warn(io, `${file} stays as it is`);
+    warn(io, `${file} is unchanged`);
     return OK;
   }
   if (edited === null || edited.length === 0)
     throw new OutboxError(
       "no",
-      `${draft} is ${edited === null ? "gone" : "empty"}, so nothing is changed`,
-      "edit again, and save the text",
+      `${draft} is ${edited === null ? "gone" : "empty"}, so the settings were not changed`,
+      "run outbox config edit again and save the file",
     );
   const problem = check();
   for (const line of problem?.lines ?? []) warn(io, line);
@@ -75,15 +75,16 @@ export async function editSettings(args: Args, io: Io): Promise<number> {
 function printRefusal(outrun: string | null, draft: string, args: Args, io: Io): void {
   const config = args.text("config");
   const command = `outbox config edit${config === undefined ? "" : ` --config ${quoted(config)}`}`;
-  const why = outrun === null ? "the draft is wrong" : `${outrun} was changed meanwhile`;
+  const why =
+    outrun === null ? "the draft has errors" : `${outrun} was modified while you were editing`;
   const remedies = [
     outrun === null
-      ? inShell("Go on", command)
+      ? inShell("Keep editing", command)
       : inShell("Compare them", `diff ${quoted(outrun)} ${quoted(draft)}`),
-    inShell("Take it as it is", `${command} --force`),
-    inShell("Forget it", `rm ${quoted(draft)}`),
+    inShell("Save anyway", `${command} --force`),
+    inShell("Discard", `rm ${quoted(draft)}`),
   ];
-  printNotes([{ why: `Nothing is changed: ${why}`, remedies }], io);
+  printNotes([{ why: `Not saved: ${why}`, remedies }], io);
 }
 
 /** Reads all bytes, because a file that is no valid text has to be edited too. */
@@ -146,6 +147,6 @@ async function edit(file: string, line: number | null, io: Io): Promise<string |
   const argv = ["/bin/sh", "-c", `exec env ${editor} "$@"`, editor, ...place, file];
   const ran = await runForeground({ argv, env: io.env, onSignal, ignoresHangup });
   if (ran.kind === "ended" && ran.code === 0) return null;
-  const what = ran.kind === "ended" ? `ended with exit ${ran.code}` : ran.error;
+  const what = ran.kind === "ended" ? `exited with code ${ran.code}` : ran.error;
   return `the editor (${editor}) ${what}`;
 }

@@ -236,7 +236,11 @@ export function exposureOf({
  * whose members may write by default. Other groups have no member at all.
  */
 function isAlone(uid: number, gid: number, files: Files): boolean {
-  const users = usersIn(files.text("/etc/passwd"));
+  const passwd = files.text("/etc/passwd");
+  // On macOS the file's header says that users are in Open Directory. The files list only system
+  // accounts, so root would seem to be the only member of `staff` and `admin`.
+  if (/^#.*Open Directory/m.test(passwd ?? "")) return false;
+  const users = usersIn(passwd);
   // A number may have several names, each with members of its own.
   const groups = (files.text("/etc/group") ?? "")
     .split("\n")

@@ -1,8 +1,7 @@
 /** Warns of settings that are allowed but probably not meant. */
 import { type Placeholder, placeholderOf } from "../core/command.ts";
-import type { Key } from "./kinds.ts";
-import type { Loaded } from "./settings.ts";
-import { settingName } from "./wording.ts";
+import type { Key, Loaded } from "./settings.ts";
+import { settingName } from "./validators.ts";
 
 export interface Advice {
   /** The line of the setting; null if the warning is about a missing one. */
@@ -14,9 +13,12 @@ type LineOf = (path: readonly Key[]) => number | null;
 
 /** Returns all warnings, in the order of the file. */
 export function advice(loaded: Loaded, lineOf: LineOf): Advice[] {
-  return [...aboutKinds(loaded, lineOf), ...aboutTemplates(loaded, lineOf)].toSorted(
-    (a, b) => (a.line ?? 0) - (b.line ?? 0),
-  );
+  return [
+    ...aboutKinds(loaded, lineOf),
+    ...aboutTemplates(loaded, lineOf),
+    ...aboutEnvironment(loaded, lineOf),
+    ...aboutIndentation(lineOf),
+  ].toSorted((a, b) => (a.line ?? 0) - (b.line ?? 0));
 }
 
 /** Warns of kinds whose messages wait because no command is set for them. */
@@ -29,15 +31,42 @@ function aboutKinds({ settings }: Loaded, lineOf: LineOf): Advice[] {
   )
     warnings.push({
       line: null,
-      message: "dispatch.notify_template is not set, so messages of kinds without a route wait",
+      message: "dispatch.notify_template is not set, so kinds without a route are not delivered",
     });
   for (const [kind, route] of routes) {
     if (route !== null) continue;
     const path = ["dispatch", "routes", kind];
-    const message = `${settingName(path)} is null, so its messages are left to runners with other settings; {} sends them like all others`;
+    const message = `${settingName(path)} is null, so this kind is left to other runners; use {} to deliver it with the defaults`;
     warnings.push({ line: lineOf(path), message });
   }
   return warnings;
+}
+
+/** Warns about `env` values that look as if they were expanded. Values are secret, so none is shown. */
+function aboutEnvironment({ settings: { dispatch } }: Loaded, lineOf: LineOf): Advice[] {
+  const check = (env: Readonly<Record<string, string>>, ...section: string[]): Advice[] =>
+    Object.entries(env).flatMap(([name, value]) => {
+      const path = ["dispatch", ...section, "env", name];
+      const line = lineOf(path);
+      const message = `${settingName(path)} is passed literally: \${VAR}, $VAR and ~ are not expanded in env; write the full value`;
+      return line !== null && /\$[{(]|(?:^|\W)\$[A-Za-z_]|(?:^|:)~\//.test(value)
+        ? [{ line, message }]
+        : [];
+    });
+  const routes = [...dispatch.routes].flatMap(([kind, route]) =>
+    check(route?.env ?? {}, "routes", kind),
+  );
+  return [...check(dispatch.default.env), ...routes];
+}
+
+/** Warns about a `database` key that is indented into a mapping where any key is valid. */
+function aboutIndentation(lineOf: LineOf): Advice[] {
+  if (lineOf(["database"]) !== null) return [];
+  return [["sources"], ["dispatch", "env"]].flatMap((section) => {
+    const line = lineOf([...section, "database"]);
+    const message = `${settingName(section)}.database does not set the main database; to set that, remove the indentation`;
+    return line === null ? [] : [{ line, message }];
+  });
 }
 
 function aboutTemplates({ settings }: Loaded, lineOf: LineOf): Advice[] {
@@ -77,22 +106,22 @@ function aboutOptions(template: readonly string[]): string[] {
   );
   if (open.length > 0)
     warnings.push(
-      `has {${open.join("} and {")}} with no -- before it: a value that begins with - would be taken for an option`,
+      `has {${open.join("} and {")}} without a preceding --, so a value that starts with - could be parsed as an option`,
     );
   const option = template[end - 1];
   if (template[end] === "--" && names[end + 1] != null && end > 1 && takesNext(option))
     warnings.push(
-      `has -- between ${option} and {${names[end + 1]}}: if ${option} takes a value, that is the --, so leave it out`,
+      `has -- between ${option} and {${names[end + 1]}}: if ${option} takes a value, remove the --`,
     );
   return warnings;
 }
 
 /** How a command can get a value without an argument that every user of the machine can see. */
 const HIDDEN: Partial<Record<Placeholder, string>> = {
-  payload: "leave it out and read the envelope from stdin",
-  body: "leave it out, write stdin: body, and read it from there",
-  text: "leave it out, write stdin: text, and read it from there",
-  ack_token: "leave it out and read OUTBOX_ACK_TOKEN from the environment",
+  payload: "remove it and read the envelope from stdin",
+  body: "remove it and use stdin: body",
+  text: "remove it and use stdin: text",
+  ack_token: "remove it and read OUTBOX_ACK_TOKEN from the environment",
 };
 
 function aboutSecrecy(template: readonly string[]): string[] {
@@ -100,7 +129,7 @@ function aboutSecrecy(template: readonly string[]): string[] {
     const instead = name === null ? undefined : HIDDEN[name];
     return instead === undefined
       ? []
-      : `shows {${name}} to every user of this machine, as all arguments are; ${instead}`;
+      : `shows {${name}} to other users in the process list; ${instead}`;
   });
 }
 

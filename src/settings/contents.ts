@@ -61,7 +61,7 @@ function readByNode(file: string): Uint8Array {
       throw new OutboxError(
         "settings",
         `the settings file ${escapeControls(file)} is larger than 256 KiB`,
-        "name the right file",
+        "check that this is the right file",
       );
     } finally {
       closeSync(descriptor);
@@ -82,7 +82,7 @@ export function decode(bytes: Uint8Array, file: string): string {
     const lenient = new TextDecoder("utf-8").decode(bytes);
     throw new OutboxError(
       "settings",
-      `${at(file, lenient, lenient.indexOf("\ufffd"))} not UTF-8 text`,
+      `${at(file, lenient, lenient.indexOf("\ufffd"))} invalid UTF-8`,
       "save the file as UTF-8",
       { cause: error },
     );
@@ -94,8 +94,8 @@ export function decode(bytes: Uint8Array, file: string): string {
   const code = text.charCodeAt(control).toString(16).toUpperCase().padStart(4, "0");
   throw new OutboxError(
     "settings",
-    `${at(file, text, control)} a control character (U+${code})`,
-    "take it out, or write it as an escape in quotes",
+    `${at(file, text, control)} unexpected control character (U+${code})`,
+    "remove it, or escape it in a double-quoted string",
   );
 }
 
@@ -114,7 +114,7 @@ export function attempt<T>(path: string, act: () => T): T {
     if (["EACCES", "EPERM"].includes(refusedCode(error)))
       throw new OutboxError(
         "permission",
-        `the settings file ${name} may not be read: ${refusedWords(error)}`,
+        `the settings file ${name} is not readable: ${refusedWords(error)}`,
         `chmod u+r ${quoted(name)}, or run as its owner`,
         { cause: error },
       );

@@ -13,22 +13,14 @@ import {
   isSeq,
   LineCounter,
   type Node,
+  type Pair,
   parseDocument,
   visit,
   type YAMLError,
   type YAMLMap,
 } from "yaml";
-import type { Key, Problem } from "./kinds.ts";
-import {
-  type Aliases,
-  aliasesIn,
-  follow,
-  keyOf,
-  type Position,
-  Positions,
-  START,
-} from "./positions.ts";
-import { excerpt } from "./wording.ts";
+import type { Key, Problem } from "./settings.ts";
+import { excerpt } from "./validators.ts";
 
 export interface Mistake {
   readonly position: Position;
@@ -58,8 +50,8 @@ const MOST_ALIASES = 10_000;
  */
 const MOST_LEVELS = 64;
 
-const TOO_DEEP = "nested too deeply for settings";
-const CIRCLES = "has aliases (*name) that lead back to themselves or multiply";
+const TOO_DEEP = "the file is nested too deeply";
+const CIRCLES = "the file has circular or too many aliases (*name)";
 
 export function readDocument(text: string): ReadDocument {
   const counter = new LineCounter();
@@ -75,7 +67,7 @@ export function readDocument(text: string): ReadDocument {
     return unreadable({ position: at(broken.pos[0]), message: syntaxMistake(broken, text) });
   const { yaml } = document.directives;
   if (yaml.explicit === true && yaml.version !== "1.2") {
-    const message = `%YAML ${yaml.version} is not understood; settings are YAML 1.2`;
+    const message = `%YAML ${yaml.version} is not supported; use YAML 1.2`;
     return unreadable({ position: START, message });
   }
   if (isDeeper(document.contents, MOST_LEVELS))
@@ -156,15 +148,16 @@ function valueOf(
 
 function syntaxMistake(error: YAMLError, text: string): string {
   if (error.code === "RESOURCE_EXHAUSTION") return TOO_DEEP;
-  if (error.code === "TAB_AS_INDENT") return "a tab in the indentation; YAML takes spaces only";
-  if (error.code === "MULTIPLE_DOCS") return "a second document begins here; the file holds one";
+  if (error.code === "TAB_AS_INDENT") return "tab in the indentation; use spaces";
+  if (error.code === "MULTIPLE_DOCS")
+    return "a second YAML document starts here; only one is allowed";
   const [offset] = error.pos;
   const start =
     Math.max(text.lastIndexOf("\n", offset - 1), text.lastIndexOf("\r", offset - 1)) + 1;
   const line = /^[^\r\n]*/.exec(text.slice(start))?.[0] ?? "";
   const placeholder = /(?<!["'{])\{[A-Za-z_]+\}(?!["'}])/.exec(line)?.[0];
   const hint = placeholder === undefined ? "" : `; write ${excerpt(placeholder)} in quotes`;
-  return `not YAML: ${excerpt((error.message.split("\n")[0] ?? "").replace(/:$/, ""), 120)}${hint}`;
+  return `invalid YAML: ${excerpt((error.message.split("\n")[0] ?? "").replace(/:$/, ""), 120)}${hint}`;
 }
 
 /** Something that YAML allows, but that people do not mean or that two parsers read differently. */
@@ -185,12 +178,12 @@ function odditiesIn(document: Document.Parsed, text: string, aliases: Aliases): 
     Node(_, node, within) {
       if (isMap(node)) for (const key of repeatedIn(node)) repeated.add(key);
       if (!isAlias(node) && node.tag !== undefined)
-        note(node, `a tag (${excerpt(node.tag)}) has no meaning here; take it out`, within);
+        note(node, `a tag (${excerpt(node.tag)}) is not supported; remove it`, within);
     },
     Alias(_, node, within) {
       if (aliases.has(node)) return;
       const name = excerpt(node.source);
-      note(node, `*${name} stands for nothing: no &${name} comes before it`, within);
+      note(node, `*${name} is undefined: no &${name} comes before it`, within);
     },
     Pair(_, pair, around) {
       const { key } = pair;
@@ -198,7 +191,7 @@ function odditiesIn(document: Document.Parsed, text: string, aliases: Aliases): 
       const within = [...around, pair];
       if (repeated.has(key)) {
         const name = excerpt(text.slice(key.range?.[0], key.range?.[1]));
-        note(key, `${name} is set twice in one mapping; keep one of them`, within);
+        note(key, `${name} is set twice; remove one`, within);
       }
       note(key, oddName(key, pair.value, aliases), within);
     },
@@ -219,16 +212,16 @@ function repeatedIn({ items }: YAMLMap): readonly unknown[] {
 
 /** Returns what is odd about a name, or null. */
 function oddName(key: Node, value: unknown, aliases: Aliases): string | null {
-  if (isCollection(key)) return "a name must be a word; a list or mapping stands here";
+  if (isCollection(key)) return "a key must be a string, not a list or mapping";
   if (!isScalar(key)) return null;
   // The key of a merge is a symbol. In quotes, `<<` is a name like any other.
   if (typeof key.value === "symbol" && !isMergeable(value, aliases))
-    return "<< takes in a mapping (*name) or a list of mappings";
-  if (key.value === null) return "a name that YAML reads as nothing; write it in quotes";
+    return "<< requires a mapping (*name) or a list of mappings";
+  if (key.value === null) return "YAML reads this key as null; write it in quotes";
   if (typeof key.value !== "number" && typeof key.value !== "boolean") return null;
   // YAML reads the name 1.10 as the number 1.1.
   const name = String(key.value);
-  return key.source === name ? null : `a name that YAML reads as ${name}; write it in quotes`;
+  return key.source === name ? null : `YAML reads this key as ${name}; write it in quotes`;
 }
 
 function isMergeable(value: unknown, aliases: Aliases): boolean {
@@ -253,4 +246,130 @@ function removeOddities(oddities: readonly Oddity[]): readonly (readonly Key[])[
   for (const [mapping, removed] of names)
     if (isMap(mapping)) mapping.items = mapping.items.filter((pair) => !removed.has(keyOf(pair)));
   return paths;
+}
+
+/** A place in the file. Lines and columns count from 1. */
+interface Position {
+  readonly line: number;
+  readonly column: number;
+}
+
+const START: Position = { line: 1, column: 1 };
+
+class Positions {
+  readonly #document: Document.Parsed;
+  readonly #aliases: Aliases;
+  readonly #at: (offset: number) => Position;
+  /** The pairs of each mapping that was searched, by name. */
+  readonly #pairs = new Map<unknown, ReadonlyMap<string, Pair>>();
+
+  constructor(document: Document.Parsed, aliases: Aliases, at: (offset: number) => Position) {
+    this.#document = document;
+    this.#aliases = aliases;
+    this.#at = at;
+  }
+
+  /**
+   * Returns where to show a problem: at the name or the value that the path leads to. If only a
+   * part of the path exists, returns the last name of that part.
+   */
+  find(path: readonly Key[], of: Problem["of"]): Position {
+    const steps = this.#stepsTo(path);
+    const last = steps.at(-1);
+    return last === undefined
+      ? START
+      : this.#at(offsetOf(last, steps.length === path.length ? of : "key") ?? 0);
+  }
+
+  /** Returns the line that sets this, or null. */
+  lineOf(path: readonly Key[]): number | null {
+    const steps = this.#stepsTo(path);
+    const last = steps.at(-1);
+    return steps.length === path.length && last !== undefined
+      ? this.#at(offsetOf(last, "key") ?? 0).line
+      : null;
+  }
+
+  /** Returns the pairs and items along a path, as far as they exist. */
+  #stepsTo(path: readonly Key[]): readonly Step[] {
+    const steps: Step[] = [];
+    let node = follow(this.#document.contents, this.#aliases);
+    for (const key of path) {
+      const step = this.#stepIn(node, key);
+      if (step === null) break;
+      steps.push(step);
+      node = follow(isPair(step) ? step.value : step, this.#aliases);
+    }
+    return steps;
+  }
+
+  #stepIn(node: unknown, key: Key): Step | null {
+    if (isSeq(node)) {
+      const item = typeof key === "number" ? node.items[key] : undefined;
+      return isNode(item) || isPair(item) ? item : null;
+    }
+    if (!isMap(node)) return null;
+    const pairs = this.#pairs.get(node) ?? new Map(node.items.map((pair) => [keyOf(pair), pair]));
+    this.#pairs.set(node, pairs);
+    const own = pairs.get(String(key));
+    if (own !== undefined) return own;
+    for (const pair of node.items.filter(isMerge)) {
+      const merged = follow(pair.value, this.#aliases);
+      for (const from of isSeq(merged) ? merged.items : [merged]) {
+        const step = this.#stepIn(follow(from, this.#aliases), key);
+        if (step !== null) return step;
+      }
+    }
+    return null;
+  }
+}
+
+/** A name with its value, or an item of a list. */
+type Step = Pair | Node;
+
+/**
+ * Returns the offset of a name or a value. A value that begins on a later line is shown at its
+ * name.
+ */
+function offsetOf(step: Step, of: Problem["of"]): number | undefined {
+  if (!isPair(step)) return step.range?.[0];
+  const byName = isNode(step.key) ? step.key.range?.[0] : undefined;
+  const value = step.value;
+  const inline =
+    isNode(value) &&
+    !(isCollection(value) && value.flow !== true) &&
+    !(isScalar(value) && value.value === null);
+  return of === "value" && inline ? value.range?.[0] : byName;
+}
+
+function isMerge({ key }: Pair): boolean {
+  return isScalar(key) && (key.value === "<<" || typeof key.value === "symbol");
+}
+
+function keyOf({ key }: Pair): string {
+  return String(isScalar(key) ? key.value : key);
+}
+
+/**
+ * The node that each alias stands for: the last one before it with that name. Asking the alias
+ * itself would search the whole document again.
+ */
+type Aliases = ReadonlyMap<unknown, Node>;
+
+function aliasesIn(document: Document.Parsed): Aliases {
+  const named = new Map<string, Node>();
+  const aliases = new Map<unknown, Node>();
+  visit(document, {
+    Node(_, node) {
+      const target = isAlias(node) ? named.get(node.source) : undefined;
+      if (target !== undefined) aliases.set(node, target);
+      if (!isAlias(node) && node.anchor !== undefined) named.set(node.anchor, node);
+    },
+  });
+  return aliases;
+}
+
+/** Returns the node itself, or the one that an alias stands for. */
+function follow(node: unknown, aliases: Aliases): unknown {
+  return isAlias(node) ? aliases.get(node) : node;
 }

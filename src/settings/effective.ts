@@ -1,10 +1,8 @@
 /** Lists the value of each setting and where it comes from, for `config show`. */
 import { formatDuration } from "../core/duration.ts";
-import type { Key } from "./kinds.ts";
 import type { Explained } from "./mistakes.ts";
-import { formatSize } from "./numbers.ts";
-import type { RunnerPolicy } from "./settings.ts";
-import { settingName } from "./wording.ts";
+import type { Key, RunnerPolicy } from "./settings.ts";
+import { formatSize, settingName } from "./validators.ts";
 
 export interface EffectiveSetting {
   /** For example `dispatch.routes.revival_ping.timeout`. */

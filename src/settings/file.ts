@@ -23,23 +23,57 @@ export interface Source {
 export function openSource(choice: Choice): Source {
   const located = locate(choice);
   const home = homeOf(choice.env);
-  // Without a file no setting has a relative path, so any directory will do.
-  if (located === null)
-    return { file: null, origin: "built-in", text: null, place: placeOf(home, home, choice.env) };
+  if (located === null) return builtInSource(choice.env);
   const { file, text } = readTrusted(located.path, choice.uid);
   // An empty file is refused because it may have named a database before a write failed. A file
   // without settings has comments.
   if (text === "")
     throw new OutboxError(
       "settings",
-      `the settings file ${escapeControls(file)} is empty, as a write that was cut off leaves it`,
-      "write it again, or remove it: outbox init writes a new one",
+      `the settings file ${escapeControls(file)} is empty, possibly after an interrupted write`,
+      "restore it, or delete it and run outbox init",
     );
   const directory = file.slice(0, file.lastIndexOf("/")) || "/";
   return { file, origin: located.origin, text, place: placeOf(directory, home, choice.env) };
 }
 
+export function builtInSource(env: Choice["env"]): Source {
+  const home = homeOf(env);
+  // Without a file no setting has a relative path, so any directory will do.
+  return { file: null, origin: "built-in", text: null, place: placeOf(home, home, env) };
+}
+
 const SYSTEM_FILE = "/etc/outbox/settings.yaml";
+const MISNAMED = [
+  "settings.yml",
+  "settings.json",
+  "config.yaml",
+  "config.yml",
+  "outbox.yaml",
+  "outbox.yml",
+];
+
+/** Returns a warning for each misnamed settings file in the directories that were searched. */
+export function ignoredFiles(origin: Origin, env: Choice["env"]): string[] {
+  if (origin === "--config" || origin === "OUTBOX_CONFIG") return [];
+  return [userFile(env), ...(origin === "user" ? [] : [SYSTEM_FILE])].flatMap((expected) =>
+    MISNAMED.map((name) => expected.replace(/[^/]+$/, name))
+      .filter(isVisible)
+      .map(
+        (file) =>
+          `${escapeControls(file)} is ignored; name it settings.yaml or pass it with --config`,
+      ),
+  );
+}
+
+/** Like `exists`, for warnings: a path that cannot be examined counts as missing. */
+export function isVisible(path: string): boolean {
+  try {
+    return exists(path);
+  } catch {
+    return false;
+  }
+}
 
 /**
  * Returns the path of the settings file, links not yet followed. Null if no file is named and none
@@ -50,8 +84,8 @@ export function locate(choice: Choice): { readonly path: string; readonly origin
   const named = namedFile(choice);
   if (named !== null) {
     if (exists(named.path)) return named;
-    const what = `${named.origin} names a settings file that does not exist: ${escapeControls(named.path)}`;
-    throw new OutboxError("settings", what, "check the path; outbox init FILE writes a new one");
+    const what = `${named.origin} points to a settings file that does not exist: ${escapeControls(named.path)}`;
+    throw new OutboxError("settings", what, "check the path, or create it with outbox init FILE");
   }
   const user = userFile(choice.env);
   if (exists(user)) return { path: user, origin: "user" };
@@ -74,15 +108,15 @@ export function namedFile(
   if (value === undefined || value === "" || value.includes("\0"))
     throw new OutboxError(
       "settings",
-      `${origin} names no file`,
-      "give the path of a settings file",
+      `${origin} needs a file name`,
+      "pass the path of a settings file",
     );
   // Names with different invalid bytes become the same text, so this one could mean another file.
   if (value.includes("\ufffd"))
     throw new OutboxError(
       "settings",
-      `${origin} names a file by bytes that are not UTF-8, or U+FFFD, which stands for them`,
-      "rename it, or reach it by a link with another name",
+      `${origin} contains bytes that are not UTF-8, or the replacement character U+FFFD`,
+      "rename the file, or use a symlink to it",
     );
   const start =
     value.startsWith("/") || value.startsWith("~/") ? "/" : (choice.cwd ?? process.cwd());
@@ -110,7 +144,7 @@ function exists(path: string): boolean {
     throw new OutboxError(
       isDenied(error) ? "permission" : "settings",
       `cannot look for a settings file at ${escapeControls(path)}: ${refusedWords(error)}`,
-      "allow it, or name another with --config",
+      "fix the permissions, or pass another file with --config",
       { cause: error },
     );
   }
@@ -136,12 +170,14 @@ export interface Place {
   readonly home: string;
   /** The database if no setting names one. Absolute. */
   readonly database: string;
+  /** The environment from which `${VAR}` is expanded. */
+  readonly env: Choice["env"];
 }
 
 /** Returns the place for a settings file in this directory. */
 export function placeOf(directory: string, home: string, env: Choice["env"]): Place {
   const state = baseDirectory(env, "XDG_STATE_HOME", `${home}/.local/state`);
-  return { directory, home, database: `${state}/outbox/outbox.db` };
+  return { directory, home, database: `${state}/outbox/outbox.db`, env };
 }
 
 /**

@@ -1,51 +1,96 @@
-/** Checks a settings file by the schema, and makes all settings from it. */
+/**
+ * Turns a parsed file into settings: expands variables, validates against the schema, makes paths
+ * absolute and lets routes inherit from `dispatch`.
+ */
 import * as v from "valibot";
-import type { Place } from "./file.ts";
-import { type Problem, problemOf } from "./kinds.ts";
-import { databasesOf, policiesOf } from "./resolve.ts";
+import { attemptsFor, type Backoff, DEFAULT_MAX_ATTEMPTS } from "../core/backoff.ts";
+import { formatDuration } from "../core/duration.ts";
+import { OutboxError } from "../core/errors.ts";
+import { escapeControls, isAddress, quoted, splitPassword } from "../core/text.ts";
+import { absolute, isVisible, type Place } from "./file.ts";
 import { FILE, type File, type Route } from "./schema.ts";
-import type { RoutePolicy, RunnerPolicy, RunnerSettings, Settings } from "./settings.ts";
-import { found } from "./wording.ts";
+import type {
+  DatabaseSetting,
+  Problem,
+  Reading,
+  RunnerPolicy,
+  RunnerSettings,
+} from "./settings.ts";
+import { expandDatabase } from "./variables.ts";
+import { isMapping } from "./yaml.ts";
 
 export type Interpreted =
-  { readonly settings: RunnerSettings } | { readonly problems: readonly Problem[] };
+  Pick<Reading, "settings" | "databases"> | { readonly problems: readonly Problem[] };
+type Policies = Pick<RunnerSettings["dispatch"], "default" | "routes">;
 
-/**
- * Interprets the value that a YAML parser returned. Null and undefined stand for an empty file, or
- * none.
- */
+/** @param raw the result of a YAML parser; null or undefined for an empty or missing file */
 export function interpret(raw: unknown, place: Place): Interpreted {
-  const checked = check(raw);
-  if ("problems" in checked) return checked;
-  const policies = policiesOf(checked.file.dispatch, place);
+  const { value, databases, problems } = expandDatabases(raw ?? {}, place);
+  const result = v.safeParse(FILE, value, { abortPipeEarly: true });
+  if (!result.success) return { problems: [...problems, ...result.issues.map(problemOf)] };
+  if (problems.length > 0) return { problems };
+  const policies = policiesOf(result.output.dispatch, place);
   return "problems" in policies
     ? policies
-    : { settings: settingsOf(checked.file, policies, place) };
+    : { settings: settingsOf(result.output, policies, place), databases };
 }
 
-function check(raw: unknown): { readonly file: File } | { readonly problems: readonly Problem[] } {
-  if (Array.isArray(raw) || (typeof raw !== "object" && raw !== undefined)) {
-    const message = `the file is ${found(raw)}, must be a mapping: names, each with a colon and a value`;
-    return { problems: [{ path: [], of: "value", message }] };
-  }
-  const result = v.safeParse(FILE, raw ?? {});
-  return result.success ? { file: result.output } : { problems: result.issues.map(problemOf) };
+function problemOf({ path, message }: v.BaseIssue<unknown>): Problem {
+  const keys = (path ?? []).map(({ key }) => (typeof key === "number" ? key : String(key)));
+  return { path: keys, of: path?.at(-1)?.origin ?? "value", message };
+}
+
+/** Expands `database` and `sources` first, so that the schema validates the values in effect. */
+function expandDatabases(
+  raw: unknown,
+  place: Place,
+): { value: unknown; databases: DatabaseSetting[]; problems: Problem[] } {
+  const databases: DatabaseSetting[] = [];
+  const problems: Problem[] = [];
+  const expand = (written: unknown, ...path: string[]): unknown => {
+    if (typeof written !== "string") return written;
+    const { text, variables, problem } = expandDatabase(written, place.env);
+    const warning = text === written && problem === null ? null : unexpandedFile(written, place);
+    databases.push({
+      path,
+      variables,
+      warning,
+      isRelative: !isAddress(text) && !/^[~/]/.test(text),
+    });
+    if (problem === null) return text;
+    problems.push({
+      path,
+      of: "value",
+      message: warning === null ? problem : `${problem}; ${warning}`,
+    });
+    return place.database; // any valid value, so that the schema does not report this setting again
+  };
+  if (!isMapping(raw)) return { value: raw, databases, problems };
+  const database = expand(raw["database"], "database");
+  const sources = isMapping(raw["sources"])
+    ? Object.fromEntries(
+        Object.entries(raw["sources"]).map(([name, each]) => [name, expand(each, "sources", name)]),
+      )
+    : raw["sources"];
+  return { value: { ...raw, database, sources }, databases, problems };
+}
+
+/** Version 0.1 did not expand variables, so it stored messages in a file with the literal name. */
+function unexpandedFile(written: string, place: Place): string | null {
+  const file = absolute(written, place);
+  if (!isVisible(file)) return null;
+  return `a database with the unexpanded name exists and may still hold messages; check with outbox status --db ${quoted(escapeControls(file))}, and delete it once they are delivered`;
 }
 
 function settingsOf(
   { database, sources, dispatch, run, alerts, retention, limits, log }: File,
-  policies: Settings["dispatch"],
+  policies: Policies,
   place: Place,
 ): RunnerSettings {
-  const routes = [...policies.routes].map(([kind, policy]) => {
-    const route = dispatch.routes.get(kind) ?? null;
-    return [kind, policy === null ? null : runnerPolicy(policy, route, dispatch)] as const;
-  });
   return {
     ...databasesOf(database, sources, place),
     dispatch: {
-      default: runnerPolicy(policies.default, null, dispatch),
-      routes: new Map(routes),
+      ...policies,
       concurrency: dispatch.concurrency,
       perDestination: dispatch.per_destination,
       paceMs: dispatch.pace,
@@ -64,19 +109,124 @@ function settingsOf(
   };
 }
 
-function runnerPolicy(
-  policy: RoutePolicy,
-  route: Route | null,
-  dispatch: File["dispatch"],
-): RunnerPolicy {
+/** Returns the databases that the file names. */
+function databasesOf(
+  name: string | undefined,
+  sources: Iterable<readonly [string, string]>,
+  place: Place,
+): Pick<RunnerSettings, "database" | "databaseIsDefault" | "sources" | "passwords"> {
+  const passwords = new Map<string, string>();
+  const resolved = (text: string): string => {
+    if (!isAddress(text)) return absolute(text, place);
+    const { address, password } = splitPassword(text);
+    if (password !== null) passwords.set(address, password);
+    return address;
+  };
+  const database = name === undefined ? place.database : resolved(name);
+  const others = [...sources].map(([source, path]) => [source, resolved(path)] as const);
   return {
-    ...policy,
+    database,
+    databaseIsDefault: database === place.database,
+    sources: new Map([["default", database], ...others]),
+    ...(passwords.size === 0 ? {} : { passwords }),
+  };
+}
+
+/** Returns how each kind is sent, or the settings that contradict each other. */
+function policiesOf(
+  dispatch: File["dispatch"],
+  place: Place,
+): Policies | { readonly problems: readonly Problem[] } {
+  const fallback = policyOf(dispatch, null, ["dispatch"], place);
+  // Routes inherit these mistakes, so only those of `dispatch` are reported.
+  if (fallback.problems.length > 0) return fallback;
+  const problems: Problem[] = [];
+  const routes = new Map<string, RunnerPolicy | null>();
+  for (const [kind, route] of dispatch.routes) {
+    const own =
+      route === null ? null : policyOf(dispatch, route, ["dispatch", "routes", kind], place);
+    routes.set(kind, own?.policy ?? null);
+    problems.push(...(own?.problems ?? []));
+  }
+  return problems.length > 0 ? { problems } : { default: fallback.policy, routes };
+}
+
+/**
+ * Returns the policy of a route. If `route` is null, returns that of `dispatch`.
+ * @param path leads to the section of the policy
+ */
+function policyOf(
+  dispatch: File["dispatch"],
+  route: Route | null,
+  path: readonly string[],
+  place: Place,
+): { readonly policy: RunnerPolicy; readonly problems: readonly Problem[] } {
+  const [own, shared] = [route?.backoff, dispatch.backoff];
+  const backoff: Backoff = {
+    baseMs: own?.base ?? shared.base,
+    maxMs: own?.max ?? shared.max,
+    jitter: own?.jitter ?? shared.jitter,
+  };
+  const problems: Problem[] = [];
+  if (backoff.maxMs < backoff.baseMs) {
+    const message = `has base ${formatDuration(backoff.baseMs)} above max ${formatDuration(backoff.maxMs)}; raise max or lower base`;
+    problems.push({ path: [...path, "backoff"], of: "key", message });
+  }
+  const attempts = attemptsOf(dispatch, route, path, backoff);
+  if (typeof attempts !== "number") problems.push(attempts);
+  const section = route ?? dispatch;
+  if (section.stdin !== undefined && section.notify_template === undefined) {
+    const message = "requires notify_template in the same section";
+    const lacks = [...path, "notify_template"];
+    problems.push({ path: [...path, "stdin"], of: "key", message, lacks });
+  }
+  const { notify_template: template, stdin = null } =
+    route?.notify_template === undefined ? dispatch : route;
+  const policy = {
+    notifyTemplate: template === undefined ? null : commandIn(template, place),
+    stdin,
+    maxAttempts: typeof attempts === "number" ? attempts : DEFAULT_MAX_ATTEMPTS,
+    backoff,
     timeoutMs: route?.timeout ?? dispatch.timeout,
     permanentExitCodes: route?.permanent_exit_codes ?? dispatch.permanent_exit_codes,
-    // The new object has no prototype, like those that the schema makes.
-    env:
-      route?.env === undefined
-        ? dispatch.env
-        : Object.assign(Object.create(null) as Record<string, string>, dispatch.env, route.env),
+    env: Object.assign(
+      Object.create(null) as Record<string, string>,
+      Object.fromEntries([...dispatch.env, ...(route?.env ?? [])]),
+    ),
   };
+  return { policy, problems };
+}
+
+/**
+ * Returns the number of attempts, or what is wrong. A `retry_for` of `dispatch` asks for a time, so
+ * it is counted with the backoff of the route.
+ */
+function attemptsOf(
+  dispatch: File["dispatch"],
+  route: Route | null,
+  path: readonly string[],
+  backoff: Backoff,
+): number | Problem {
+  const isOwn = route?.max_attempts !== undefined || route?.retry_for !== undefined;
+  const { max_attempts: attempts, retry_for: retryForMs } = isOwn ? route : dispatch;
+  if (retryForMs === undefined) return attempts ?? DEFAULT_MAX_ATTEMPTS;
+  if (attempts !== undefined) {
+    const message = "cannot be combined with max_attempts; remove one";
+    return { path: [...path, "retry_for"], of: "key", message };
+  }
+  try {
+    return attemptsFor(retryForMs, backoff);
+  } catch (error) {
+    if (!(error instanceof OutboxError)) throw error;
+    // If the time comes from `dispatch`, the backoff of the route is the line to correct.
+    const name = isOwn || route === null ? "retry_for" : "backoff";
+    const message = `cannot be satisfied: ${error.message}; ${error.hint}`;
+    return { path: [...path, name], of: "key", message };
+  }
+}
+
+/** Makes the path of the command absolute. A command without a slash is looked up in PATH. */
+function commandIn(template: readonly string[], place: Place): readonly string[] {
+  const [command = "", ...rest] = template;
+  return [command.includes("/") ? absolute(command, place) : command, ...rest];
 }

@@ -7,11 +7,10 @@ import { OutboxError } from "../core/errors.ts";
 import { escapeControls } from "../core/text.ts";
 import { type Mistake, readDocument } from "./document.ts";
 import { openSource, type Source } from "./file.ts";
-import type { Key, Problem } from "./kinds.ts";
 import { recover } from "./recovery.ts";
 import { elsewhere } from "./reference.ts";
-import type { Choice, Reading } from "./settings.ts";
-import { settingName } from "./wording.ts";
+import type { Choice, Key, Problem, Reading } from "./settings.ts";
+import { settingName, UNKNOWN_SETTING } from "./validators.ts";
 
 /** Settings with the line of each. */
 export interface Explained extends Reading {
@@ -50,9 +49,13 @@ export function explain({ file, origin, text, place }: Source): Explained {
 
 /** Returns the name of the setting and what is wrong with it. */
 function sentence({ path, message }: Problem): string {
-  const meant = message === "is no setting" ? elsewhere(path) : null;
-  const name = path.length === 0 ? "" : `${settingName(path)} `;
-  return `${name}${message}${meant === null ? "" : `; did you mean ${meant}?`}`;
+  const meant = message === UNKNOWN_SETTING ? elsewhere(path) : null;
+  const name = path.length === 0 ? "the file " : `${settingName(path)} `;
+  if (meant === null) return `${name}${message}`;
+  const hint = meant.includes(".")
+    ? `did you mean ${meant}?`
+    : `move ${meant} to the top level, without indentation`;
+  return `${name}${message}; ${hint}`;
 }
 
 /** Number of mistakes that are listed for one file. */
@@ -84,7 +87,7 @@ export class SettingsError extends OutboxError {
     super(
       "settings",
       lines[0] ?? `${name}: wrong`,
-      others > 0 ? `${others} more: outbox config check lists them` : "",
+      others > 0 ? `${others} more: run outbox config check to list them` : "",
     );
     this.first = sorted[0] === undefined ? "" : inWords(sorted[0]);
     this.line = sorted[0]?.position.line ?? 1;
@@ -95,7 +98,7 @@ export class SettingsError extends OutboxError {
 
 function inWords({ position, message }: Mistake): string {
   const [, name, meant] =
-    /^(?:.*\.)?([^. ]+) is no setting; did you mean (.+)\?$/.exec(message) ?? [];
+    /^(?:.*\.)?([^. ]+) is not a known setting; did you mean (.+)\?$/.exec(message) ?? [];
   return name === undefined
     ? `${message} (line ${position.line})`
     : `line ${position.line} has ${name}, not ${meant}`;

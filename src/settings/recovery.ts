@@ -3,15 +3,15 @@
  * mistake gets its built-in value. A command with a mistake is dropped as a whole, because nobody
  * wrote the rest as a command.
  */
+import { nearest } from "../core/text.ts";
 import type { Place } from "./file.ts";
 import { interpret } from "./interpret.ts";
-import type { Key, Problem } from "./kinds.ts";
-import { settingTypeOf } from "./reference.ts";
+import { metadataOf } from "./reference.ts";
 import { FILE } from "./schema.ts";
-import type { Reading } from "./settings.ts";
+import type { Key, Problem, Reading } from "./settings.ts";
 import { isMapping } from "./yaml.ts";
 
-export interface Recovered extends Certainty, Pick<Reading, "settings"> {
+export interface Recovered extends Certainty, Pick<Reading, "settings" | "databases"> {
   /** The mistakes that a person has to correct. Those that only follow from them are left out. */
   readonly problems: readonly Problem[];
 }
@@ -30,7 +30,7 @@ export function recover(raw: unknown, place: Place, lost: readonly Path[]): Reco
   for (let value = raw; ;) {
     const answer = interpret(value, place);
     if ("settings" in answer)
-      return { settings: answer.settings, problems: problems ?? [], ...certaintyOf(wrong, value) };
+      return { ...answer, problems: problems ?? [], ...certaintyOf(wrong, value) };
     problems ??= answer.problems.filter(({ lacks }) => !lost.some((path) => isIn(path, lacks)));
     const paths = answer.problems.map(({ path }) => path);
     const rest = without(value, paths);
@@ -61,7 +61,7 @@ function without(value: unknown, paths: readonly Path[]): unknown {
   return Object.fromEntries(entries.filter(([, each]) => each !== undefined));
 }
 
-const KNOWN = Object.keys(settingTypeOf(FILE).entries ?? {});
+const KNOWN = Object.keys(metadataOf(FILE).entries ?? {});
 
 /**
  * Returns which databases the file names without doubt.
@@ -74,7 +74,18 @@ function certaintyOf(wrong: readonly Path[], value: unknown): Certainty {
   const tells = (name: string): boolean => {
     if (wrong.some(([first]) => first === undefined || first === name)) return false;
     // An unknown name may be a typing error for a missing one: `databse`.
-    return !hasUnknownName || (isMapping(value) && Object.hasOwn(value, name));
+    const isMisplaced = wrong.some((path) => mayMean(path) === name);
+    return !(hasUnknownName || isMisplaced) || (isMapping(value) && Object.hasOwn(value, name));
   };
   return { tellsDatabase: tells("database"), tellsSources: tells("sources") };
+}
+
+/** Returns `database` or `sources` if an invalid key, at any depth, may have been meant as that. */
+function mayMean(path: Path): string | null {
+  const key = String(path.at(-1));
+  if (path[0] === "sources") return key === "default" ? "database" : null;
+  if (path.at(-2) === "env") return null;
+  return /^(?:db|database|dsn)(?:[_-]?(?:url|path|file))?$/i.test(key)
+    ? "database"
+    : nearest(key, ["database", "sources"]);
 }

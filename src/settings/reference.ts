@@ -1,7 +1,8 @@
 /** Lists every setting of the schema, for the file that `init` writes and for hints. */
 import * as v from "valibot";
-import type { Key, SettingType } from "./kinds.ts";
 import { FILE } from "./schema.ts";
+import type { Key } from "./settings.ts";
+import type { SettingMetadata } from "./validators.ts";
 
 export interface Setting {
   /** The names from the top. `*` stands for a name that the user chooses. */
@@ -30,42 +31,28 @@ export function elsewhere(path: readonly Key[]): string | null {
 }
 
 function settingsIn(schema: v.GenericSchema, path: readonly string[]): Setting[] {
-  const { entries, each } = settingTypeOf(schema);
-  const inner: (readonly [string, v.GenericSchema])[] =
-    entries === undefined
-      ? []
-      : Object.entries(entries).map(([name, entry]) => [name, entry as v.GenericSchema]);
-  if (each !== undefined) inner.push(["*", each]);
-  const own = path.length === 0 ? [] : [settingOf(schema, path)];
-  return [...own, ...inner.flatMap(([name, entry]) => settingsIn(entry, [...path, name]))];
-}
-
-function settingOf(schema: v.GenericSchema, path: readonly string[]): Setting {
-  const { words, entries, each } = settingTypeOf(schema);
-  const bare = unwrap(schema);
-  const { unset: inWords, example } = v.getMetadata(bare);
-  const byDefault: unknown = v.getDefault(schema);
-  const section = entries !== undefined || each !== undefined;
-  return {
-    path,
-    words,
-    about: v.getDescription(bare) ?? "",
-    unset: typeof inWords === "string" ? inWords : section ? null : asWritten(byDefault),
-    example: typeof example === "string" ? example : null,
-    section,
-  };
+  const { words = "", about, entries, dictionary, unset, example = null } = metadataOf(schema);
+  const children = Object.entries(entries ?? {});
+  // Values without a description, such as those of `env`, are not settings themselves.
+  if (dictionary !== undefined && metadataOf(dictionary[1]).about !== "")
+    children.push(["*", dictionary[1]]);
+  const section = children.length > 0;
+  const byDefault = unset ?? (section ? null : asWritten(v.getDefault(schema)));
+  return [
+    ...(path.length === 0 ? [] : [{ path, words, about, unset: byDefault, example, section }]),
+    ...children.flatMap(([name, child]) => settingsIn(child, [...path, name])),
+  ];
 }
 
 function asWritten(value: unknown): string | null {
   if (value === undefined) return null;
+  if (Array.isArray(value)) return `[${value.join(", ")}]`;
   return typeof value === "string" ? value : JSON.stringify(value);
 }
 
-/** Returns the type of a schema, also if `optional` is around it. */
-export function settingTypeOf(schema: v.GenericSchema): SettingType {
-  return v.getMetadata(unwrap(schema))["settingType"] as SettingType;
-}
-
-function unwrap(schema: v.GenericSchema): v.GenericSchema {
-  return "wrapped" in schema ? (schema.wrapped as v.GenericSchema) : schema;
+/** Returns the metadata and description of a schema, looking through `optional` and `nullable`. */
+export function metadataOf(schema: v.GenericSchema): SettingMetadata & { readonly about: string } {
+  if ("wrapped" in schema && !("pipe" in schema))
+    return metadataOf(schema.wrapped as v.GenericSchema);
+  return { ...v.getMetadata(schema), about: v.getDescription(schema) ?? "" };
 }

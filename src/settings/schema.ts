@@ -1,189 +1,212 @@
 /**
- * Every setting with its type, the sentence that explains it, and its default as a person would
- * write it. The reference in the documentation, the file that `init` writes and the JSON Schema are
- * printed from here.
+ * Every setting with its type, description and default. The reference, the file that `init` writes
+ * and the JSON Schema are generated from this schema.
  */
 import * as v from "valibot";
 import { DEFAULT_BACKOFF, DEFAULT_MAX_ATTEMPTS, MAX_ATTEMPTS_LIMIT } from "../core/backoff.ts";
 import { STDIN_CONTENTS } from "../core/command.ts";
 import { formatDuration, MAX_DURATION_MS } from "../core/duration.ts";
 import { DEFAULT_LIMITS } from "../core/request.ts";
-import { named, section } from "./kinds.ts";
-import { duration, exitCodes, formatSize, fraction, size, whole } from "./numbers.ts";
 import { ALERT_STATUSES, LOG_FORMATS, LOG_LEVELS } from "./settings.ts";
-import { template } from "./template.ts";
-import { database, destination, environment, oneOf } from "./texts.ts";
+import * as is from "./validators.ts";
 
 const DAY_MS = 86_400_000;
 const MIB = 1_048_576;
 
 // Timers of 2^31 ms and more fire at once, so these durations stay below that.
-const timer = (minMs: number) => duration({ minMs, maxMs: DAY_MS });
-const wait = () => duration({ minMs: 0, maxMs: 365 * DAY_MS });
-const age = () => duration({ minMs: 0, maxMs: MAX_DURATION_MS });
+const timer = (minMs: number) => is.duration(minMs, DAY_MS);
+const delay = is.duration(0, 365 * DAY_MS);
+const age = is.duration(0, MAX_DURATION_MS);
 
-type Piped = v.GenericSchema & { readonly pipe: readonly unknown[] };
-
-interface Notes {
-  /** An example to show in place of the default. */
-  readonly example?: string;
-  /** The default in words, if the schema does not fill it in. */
-  readonly unset?: string;
+/** A documented, optional setting. */
+function setting<Output, const Default = undefined>(
+  schema: v.GenericSchema<unknown, Output>,
+  description: string,
+  byDefault?: Default,
+  metadata: is.SettingMetadata = {},
+): v.OptionalSchema<v.GenericSchema<unknown, Output>, Default> {
+  return v.optional(
+    v.pipe(schema, v.description(description), v.metadata(metadata)),
+    byDefault as Default,
+  );
 }
 
-/**
- * Makes a setting that may be left out. Without `byDefault` it is then missing. The sentence goes
- * into the existing pipe, because a pipe around each pipe costs a millisecond.
- */
-function setting<S extends Piped, const D extends v.Default<S, undefined> = undefined>(
-  type: S,
-  sentence: string,
-  byDefault?: D,
-  notes: Notes = {},
-): v.OptionalSchema<S, D> {
-  const about = [v.description(sentence), v.metadata({ ...notes })];
-  return v.optional({ ...type, pipe: [...type.pipe, ...about] }, byDefault as D);
-}
+const backoff = {
+  base: setting(
+    delay,
+    "Base retry delay. After attempt n the delay is base * 2^n with jitter, up to max.",
+  ),
+  max: setting(delay, "Maximum delay between attempts. Must be at least base."),
+  jitter: setting(is.fraction, "Random variation of each delay, which spreads out retries."),
+};
 
-/** Returns the same setting with a default. */
-function withDefault<S extends Piped, const D extends v.Default<S, undefined>>(
-  { wrapped }: v.OptionalSchema<S, undefined>,
-  byDefault: D,
-): v.OptionalSchema<S, D> {
-  return v.optional(wrapped, byDefault);
-}
+/** The settings that a route can override. Only `dispatch` gives them defaults. */
+const shared = {
+  notify_template: setting(
+    is.command,
+    "The delivery command and its arguments. A placeholder must be a whole argument.",
+    undefined,
+    { example: '[notify-seat, --, "{deliver_to}"]' },
+  ),
+  stdin: setting(
+    is.oneOf(STDIN_CONTENTS),
+    "What the command reads on stdin: the message's JSON body, or only its text. If unset, the full envelope, or nothing when an argument is {payload}, {body} or {text}.",
+    undefined,
+    { example: "text" },
+  ),
+  timeout: setting(timer(1), "Time limit after which the command is killed and the attempt fails."),
+  // No default here: `attemptsOf` must see whether the file sets this or `retry_for`.
+  max_attempts: setting(
+    is.integer(1, MAX_ATTEMPTS_LIMIT),
+    "Attempts before a message is dead-lettered. Cannot be combined with retry_for.",
+    undefined,
+    { unset: String(DEFAULT_MAX_ATTEMPTS) },
+  ),
+  retry_for: setting(
+    is.duration(1, MAX_DURATION_MS),
+    "Keep retrying for about this long. An alternative to max_attempts.",
+    undefined,
+    { example: "3d" },
+  ),
+  backoff: setting(is.section(backoff), "Overrides dispatch.backoff for this kind."),
+  permanent_exit_codes: setting(
+    is.list(is.integer(1, 255), "a list of exit codes", "[64, 65]"),
+    "Exit codes that dead-letter the message immediately, without retries.",
+  ),
+  env: setting(
+    is.environment,
+    "Extra environment variables for the command, taken literally. PATH is also used to find the command. OUTBOX_* names are reserved.",
+    undefined,
+    { example: "{ PATH: /usr/local/bin:/usr/bin:/bin }" },
+  ),
+};
 
-// The settings that `dispatch` and each of its routes share.
-const notifyTemplate = setting(
-  template(),
-  "The command that delivers, and its arguments. An element that is exactly a placeholder is replaced.",
-  undefined,
-  { example: '[notify-seat, --, "{deliver_to}"]' },
+const route = v.pipe(is.section(shared), v.description("Overrides dispatch for one kind."));
+const kind = v.pipe(
+  v.string(),
+  v.nonEmpty("is not a valid kind: it is empty"),
+  v.excludes("\0", "is not a valid kind: it contains a NUL character"),
 );
-const stdin = setting(
-  oneOf(STDIN_CONTENTS),
-  "What the command beside it reads on stdin: body, the JSON object of the message; text, the text in it. Left out: the envelope, or nothing beside {payload}, {body} or {text}.",
-  undefined,
-  { example: "text" },
-);
-const timeout = setting(
-  timer(1),
-  "How long the command may run before it is ended and counted as failed.",
-);
-const attempts = whole({ min: 1, max: MAX_ATTEMPTS_LIMIT });
-const ATTEMPTS = "Sends until a dispatch is given up. Not together with retry_for.";
-const retryFor = setting(
-  duration({ minMs: 1, maxMs: MAX_DURATION_MS }),
-  "In place of max_attempts: as many attempts as the backoff needs for this time.",
-  undefined,
-  { example: "3d" },
-);
-const base = setting(
-  wait(),
-  "Wait after the first failure, before doubling. After attempt n: base * 2^n, spread, at most max.",
-);
-const max = setting(wait(), "Longest wait between two attempts; not below base.");
-const jitter = setting(
-  fraction(),
-  "Share by which each wait is spread at random, so that rows do not return in step.",
-);
-const permanentExitCodes = setting(
-  exitCodes(),
-  "Exit codes after which trying again is pointless: the dispatch is dead at once.",
-);
-const env = setting(
-  environment(),
-  "Added to the command's environment. PATH here finds the command. Not OUTBOX_*.",
-  undefined,
-  { example: "{ PATH: /usr/local/bin:/usr/bin:/bin }" },
+const sourceName = v.pipe(
+  v.string(),
+  v.notValue("default", "is reserved for the database setting; choose another name"),
+  v.regex(
+    /^[A-Za-z0-9][\w.-]{0,63}$/,
+    "is not a valid source name; use up to 64 letters, digits, '_', '-' and '.'",
+  ),
 );
 
-const route = setting(
-  section({
-    notify_template: notifyTemplate,
-    stdin,
-    timeout,
-    max_attempts: setting(attempts, ATTEMPTS),
-    retry_for: retryFor,
-    backoff: setting(
-      section({ base, max, jitter }),
-      "Waits between attempts; what is not set here comes from dispatch.backoff.",
-    ),
-    permanent_exit_codes: permanentExitCodes,
-    env,
-  }),
-  "How one kind is sent; what is not set here comes from dispatch.",
-).wrapped;
-
-const dispatch = section({
-  notify_template: notifyTemplate,
-  stdin,
-  timeout: withDefault(timeout, "10s"),
-  // There is no default here, because `attemptsOf` must see which of the two settings the file has.
-  max_attempts: setting(attempts, ATTEMPTS, undefined, { unset: String(DEFAULT_MAX_ATTEMPTS) }),
-  retry_for: retryFor,
+const dispatch = is.section({
+  ...shared,
+  timeout: v.optional(shared.timeout.wrapped, "10s"),
   backoff: setting(
-    section({
-      base: withDefault(base, formatDuration(DEFAULT_BACKOFF.baseMs)),
-      max: withDefault(max, formatDuration(DEFAULT_BACKOFF.maxMs)),
-      jitter: withDefault(jitter, DEFAULT_BACKOFF.jitter),
+    is.section({
+      base: v.optional(backoff.base.wrapped, formatDuration(DEFAULT_BACKOFF.baseMs)),
+      max: v.optional(backoff.max.wrapped, formatDuration(DEFAULT_BACKOFF.maxMs)),
+      jitter: v.optional(backoff.jitter.wrapped, DEFAULT_BACKOFF.jitter),
     }),
-    "Waits between attempts.",
+    "Exponential backoff between attempts.",
     {},
   ),
+  permanent_exit_codes: v.optional(shared.permanent_exit_codes.wrapped, []),
+  env: v.optional(shared.env.wrapped, {}),
   concurrency: setting(
-    whole({ min: 1, max: 1_024 }),
-    "Commands that run at once, per runner, over all databases.",
+    is.integer(1, 1_024),
+    "Maximum concurrent deliveries per runner, across all databases.",
     8,
   ),
   per_destination: setting(
-    whole({ min: 1, max: 1_024 }),
-    "Commands that run at once for one destination of one database, over all runners.",
+    is.integer(1, 1_024),
+    "Maximum concurrent deliveries per destination and database, across all runners.",
     4,
   ),
   pace: setting(
     timer(0),
-    "Least time between two starts for one destination of one database, over all runners. run --once takes as long as that needs.",
+    "Rate limit: minimum time between deliveries per destination and database, across all runners. run --once waits as needed.",
     "0s",
   ),
-  permanent_exit_codes: withDefault(permanentExitCodes, []),
   on_config_error: setting(
-    oneOf(["wait", "fail"]),
-    "When the command is missing or cannot be executed. wait: nothing is spent; fail: a failed attempt.",
+    is.oneOf(["wait", "fail"]),
+    "What to do if the command is missing or not executable: wait without using an attempt, or fail the attempt.",
     "wait",
   ),
   circuit: setting(
-    section({
+    is.section({
       failures: setting(
-        whole({ min: 0, max: 1_000_000 }),
-        "Failures in a row that open a destination's circuit; 0 turns it off.",
+        is.integer(0, 1_000_000),
+        "Consecutive failures that open a destination's circuit breaker; 0 disables it.",
         5,
       ),
-      cooldown: setting(timer(1), "How long an open circuit lets nothing through.", "1m"),
+      cooldown: setting(timer(1), "How long an open circuit breaker pauses delivery.", "1m"),
     }),
-    "Stops sending to a destination that keeps failing.",
+    "Circuit breaker: pauses delivery to a destination that keeps failing.",
     {},
   ),
-  env: withDefault(env, {}),
   routes: setting(
-    // Null stays null: the kind is left to other runners.
-    named(v.nullable(route), (name) =>
-      /^$|\0/.test(name) ? "is no kind; a kind is text without NUL" : null,
-    ),
-    "Per kind: any of notify_template with its stdin, timeout, max_attempts or retry_for, backoff, permanent_exit_codes, env. null leaves the kind to other runners.",
+    is.dictionary(kind, v.nullable(route)),
+    "Per-kind overrides of notify_template (with its stdin), timeout, max_attempts or retry_for, backoff, permanent_exit_codes and env. A null route leaves the kind to other runners.",
     {},
-    {
-      example:
-        '{ revival_ping: { notify_template: [tmux-ping, --, "{deliver_to}"], timeout: 30s } }',
-    },
+    { example: '{ revival_ping: { notify_template: [ping-seat, --, "{deliver_to}"] } }' },
   ),
 });
 
+const run = is.section({
+  interval: setting(timer(10), "Maximum time between polls of the database.", "30s"),
+  shutdown_grace: setting(timer(0), "Time that running commands get to finish at shutdown.", "10s"),
+});
+
+const alerts = is.section({
+  to: setting(
+    is.destination,
+    "Destination for alerts, which are messages of kind dead_letter. At most two are sent per hour.",
+    undefined,
+    { example: "me" },
+  ),
+  on: setting(
+    is.list(is.oneOf(ALERT_STATUSES), "a list of statuses", "[dead_letter, expired]"),
+    "Statuses that trigger an alert: dead_letter, expired or both.",
+    ["dead_letter"],
+    { example: "[dead_letter, expired]" },
+  ),
+});
+
+const retention = is.section({
+  delivered: setting(
+    age,
+    "How long to keep delivered and acknowledged messages; 0 is forever.",
+    "7d",
+  ),
+  dead_letter: setting(age, "How long to keep dead and expired messages; 0 is forever.", "30d"),
+  inbox: setting(age, "How long a consumer remembers handled messages; 0 is forever.", "30d"),
+});
+
+const limits = is.section({
+  payload: setting(
+    is.size(1, 256 * MIB),
+    "Maximum size of a message body.",
+    is.formatSize(DEFAULT_LIMITS.payloadBytes),
+  ),
+  output: setting(
+    is.size(0, 64 * MIB),
+    "Maximum command output to store. Longer output is cut in the middle.",
+    "8KiB",
+  ),
+});
+
+const log = is.section({
+  level: setting(
+    is.oneOf(LOG_LEVELS),
+    "Log level of run. Other commands and run --once log only warnings and errors.",
+    "info",
+  ),
+  format: setting(is.oneOf(LOG_FORMATS), "Log format.", "text"),
+});
+
 /** The whole settings file. */
-export const FILE = section({
+export const FILE = is.section({
   database: setting(
-    database(),
-    "A file, or postgres://USER@HOST/DB. A relative path starts beside this file.",
+    is.database,
+    "SQLite file or postgres://USER@HOST/DB. Paths are relative to the settings file. ${VAR} expands to an environment variable.",
     undefined,
     {
       example: "~/.local/state/outbox/outbox.db",
@@ -191,111 +214,19 @@ export const FILE = section({
     },
   ),
   sources: setting(
-    named(
-      setting(database(), "The database of this name: a file, or postgres://USER@HOST/DB.").wrapped,
-      wrongSource,
-    ),
-    "More databases, by name. The one above is called default.",
+    is.dictionary(sourceName, v.pipe(is.database, v.description("SQLite file or connection URL."))),
+    "Additional databases, by name. The main database is named default.",
     {},
     { example: "{ shop: /srv/shop/state.db }" },
   ),
-  dispatch: setting(dispatch, "How dispatches are sent.", {}),
-  run: setting(
-    section({
-      interval: setting(timer(10), "Longest time between two looks at the database.", "30s"),
-      shutdown_grace: setting(
-        timer(0),
-        "How long running commands may take to finish when the runner is told to stop.",
-        "10s",
-      ),
-    }),
-    "The runner.",
-    {},
-  ),
-  alerts: setting(
-    section({
-      to: setting(
-        destination(),
-        "Gets a message of kind dead_letter when another message has died: at most two an hour.",
-        undefined,
-        { example: "me" },
-      ),
-      on: setting(
-        v.pipe(
-          v.array(oneOf(ALERT_STATUSES)),
-          v.metadata({
-            settingType: {
-              words: "a list of statuses",
-              json: { type: "array", items: { enum: ALERT_STATUSES } },
-            },
-          }),
-        ),
-        "Statuses that trigger an alert: dead_letter, expired or both.",
-        ["dead_letter"],
-        { example: "[dead_letter, expired]" },
-      ),
-    }),
-    "Who is told.",
-    {},
-  ),
-  retention: setting(
-    section({
-      delivered: setting(
-        age(),
-        "Age at which delivered and acknowledged dispatches are deleted; 0 keeps for ever.",
-        "7d",
-      ),
-      dead_letter: setting(
-        age(),
-        "Age at which dead and expired dispatches are deleted; 0 keeps for ever.",
-        "30d",
-      ),
-      inbox: setting(
-        age(),
-        "Age at which a consumer's record of handled messages is deleted; 0 keeps for ever.",
-        "30d",
-      ),
-    }),
-    "How long finished work is kept, counted from its last move.",
-    {},
-  ),
-  limits: setting(
-    section({
-      payload: setting(
-        size({ min: 1, max: 256 * MIB }),
-        "Largest body that is accepted.",
-        formatSize(DEFAULT_LIMITS.payloadBytes),
-      ),
-      output: setting(
-        size({ min: 0, max: 64 * MIB }),
-        "How much of a command's output is kept, beginning and end together.",
-        "8KiB",
-      ),
-    }),
-    "Sizes.",
-    {},
-  ),
-  log: setting(
-    section({
-      level: setting(
-        oneOf(LOG_LEVELS),
-        "What run tells; run --once and other commands say warnings only.",
-        "info",
-      ),
-      format: setting(oneOf(LOG_FORMATS), "How it tells it.", "text"),
-    }),
-    "What the runner says on stderr.",
-    {},
-  ),
+  dispatch: setting(dispatch, "How messages are delivered.", {}),
+  run: setting(run, "Runner options.", {}),
+  alerts: setting(alerts, "Alerts about undelivered messages.", {}),
+  retention: setting(retention, "How long finished messages are kept after their last update.", {}),
+  limits: setting(limits, "Size limits.", {}),
+  log: setting(log, "Runner logs, written to stderr.", {}),
 });
 
 /** The settings as in the file, with defaults. Paths and routes are not resolved yet. */
 export type File = v.InferOutput<typeof FILE>;
 export type Route = v.InferOutput<typeof route>;
-
-function wrongSource(name: string): string | null {
-  if (name === "default") return "is the name of database itself; choose another";
-  return /^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$/.test(name)
-    ? null
-    : "is no name for a source; use letters, digits, '_', '-' and '.', at most 64";
-}

@@ -23,7 +23,6 @@ export interface Settings {
     readonly default: RoutePolicy;
     /** Null leaves the kind to runners with other settings. */
     readonly routes: ReadonlyMap<string, RoutePolicy | null>;
-    /** Absent only if the file does not set it. */
     readonly onConfigError?: "wait" | "fail";
   };
   readonly limits: { readonly payloadBytes: number };
@@ -44,7 +43,7 @@ export interface RoutePolicy {
   /** Attempts of a dispatch that names no number. `retry_for` is already turned into a number. */
   readonly maxAttempts: number;
   readonly backoff: Backoff;
-  /** Variables for the command. Absent only if the file sets none. */
+  /** Variables for the command. */
   readonly env?: Readonly<Record<string, string>>;
 }
 
@@ -151,4 +150,28 @@ export interface Reading<S extends Settings = RunnerSettings> extends Loaded<S> 
    * `database`.
    */
   readonly tellsSources: boolean;
+  readonly databases: readonly DatabaseSetting[];
+}
+
+/** How the file writes `database` or an entry of `sources`. */
+export interface DatabaseSetting {
+  readonly path: readonly Key[];
+  /** The environment variables that it refers to. */
+  readonly variables: readonly string[];
+  readonly isRelative: boolean;
+  /** Set if messages may be left in a file with the unexpanded name. */
+  readonly warning: string | null;
+}
+
+/** A key of a mapping, or an index in a list. */
+export type Key = string | number;
+
+/** An error in the settings. The message continues the name of the setting: `must be …`. */
+export interface Problem {
+  readonly path: readonly Key[];
+  /** Whether the last key of the path is wrong, or its value. */
+  readonly of: "key" | "value";
+  readonly message: string;
+  /** The missing setting that this one needs. */
+  readonly lacks?: readonly Key[];
 }

@@ -6,12 +6,12 @@
 import { type Setting, SETTINGS } from "./reference.ts";
 
 /** Longest comment line in that file, in characters. */
-const WIDTH = 110;
+const WIDTH = 80;
 
-const HEAD = `# Settings of outbox. A line without # is in force; all others show the default or an example.
-#   outbox help transport   what your command is given, with examples
-#   outbox test me          runs it once with a test message
-#   outbox config check     says whether this file is right
+const HEAD = `# outbox settings. Commented-out settings show the default or an example.
+#   outbox help transport   how to write a delivery command
+#   outbox test me          run the command with a test message
+#   outbox config check     validate this file
 `;
 
 /** The file to which the command of this file adds messages, as a person would write its path. */
@@ -33,7 +33,7 @@ const IN_FORCE: ReadonlyMap<string, string> = new Map([
 const REMARKS: ReadonlyMap<string, string> = new Map([
   [
     "dispatch.notify_template",
-    `This one adds the text of each message to ${MESSAGES}. Put your own in its place.`,
+    `This example appends each message to ${MESSAGES}. Replace it with your own.`,
   ],
 ]);
 

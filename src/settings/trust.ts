@@ -40,8 +40,8 @@ export function trustedFile(path: string, uid: number, c = libc()): string {
   if (way.file === null && way.link?.is !== "planted")
     throw new OutboxError(
       "settings",
-      `the settings file ${escapeControls(path)} does not exist, or is a link to nothing`,
-      "mend the link or remove it",
+      `the settings file ${escapeControls(path)} does not exist or is a broken symlink`,
+      "fix or remove the symlink",
     );
   // This check comes before the file is opened. Opening a pipe waits for a writer, and opening a
   // device may do anything.
@@ -49,7 +49,7 @@ export function trustedFile(path: string, uid: number, c = libc()): string {
     throw new OutboxError(
       "settings",
       `the settings file ${escapeControls(way.real)} is ${specialKind(process.getBuiltinModule("node:fs").lstatSync(way.real))}`,
-      "name a regular file",
+      "use a regular file",
     );
   const exposure = exposureOf(way);
   if (exposure !== null) throw refusal(exposure, way.file === null ? path : way.real, uid);
@@ -70,21 +70,21 @@ function refusal(exposure: Exposure, file: string, uid: number): OutboxError {
     case "link":
       return new OutboxError(
         "permission",
-        `the settings file ${escapeControls(file)} lies behind a link that others could turn: ${name}`,
-        "name the real file with --config",
+        `the settings file ${escapeControls(file)} is reached through a symlink that other users can change: ${name}`,
+        "pass the real path with --config",
       );
     case "owner":
       return new OutboxError(
         "permission",
-        `${what} is owned by another user (uid ${exposure.facts.uid}), who could name commands to run: ${name}`,
+        `${what} is owned by another user (uid ${exposure.facts.uid}), who could make outbox run their commands: ${name}`,
         uid === 0
           ? `run it as that user: sudo -u ${sudoName(exposure.facts.uid, users())} outbox`
-          : "name a settings file of your own with --config",
+          : "pass a settings file that you own with --config",
       );
     case "mode":
       return new OutboxError(
         "permission",
-        `${what} can be written by others, who could name commands to run: ${name}`,
+        `${what} is writable by other users, who could make outbox run their commands: ${name}`,
         remedyFor(exposure.facts, quoted(name), uid),
       );
     default:

@@ -36,8 +36,7 @@ test("no variable makes the parser of YAML print the settings", async () => {
 test("init tells a person where the messages go", async () => {
   using place = new Place();
   const terminal = { stderr: true };
-  const stderr =
-    "It adds each message to ~/messages.txt, until you name a command of your own there.\n";
+  const stderr = "Messages are appended to ~/messages.txt until you change notify_template.\n";
   await place.here(["init"], { stdout: /settings\.yaml\n$/, stderr }, { terminal });
 });
 
@@ -78,11 +77,11 @@ test("config check asks that what tells of a death has a command", async () => {
   await check(`mail: ${cat}`, {
     code: 1,
     stderr:
-      /:2: alerts\.to: no command is set for kind dead_letter, so nobody is told of a message that died\n/,
+      /:2: alerts\.to: no command is set for kind dead_letter, so alerts cannot be delivered\n/,
   });
   const others = {
     stdout: /: ok\n$/,
-    stderr: /is not set, so messages of kinds without a route wait/,
+    stderr: /is not set, so kinds without a route are not delivered/,
   };
   await check(`dead_letter: ${cat}`, others);
   await check(`mail: ${cat}, dead_letter: null`, others);
@@ -98,7 +97,7 @@ test("config check warns of a command that others can change", async () => {
     const file = settings(place, `dispatch: { notify_template: [${template}] }\n`);
     await place.run(["config", "check", "--config", file], {
       stdout: `${file}: ok\n`,
-      stderr: `outbox: ${file}:1: dispatch.notify_template: others can change ${bin}/notify, since they may write to ${bin}\n`,
+      stderr: `outbox: ${file}:1: dispatch.notify_template: others can change ${bin}/notify, since they can write to ${bin}\n`,
     });
   }
   const file = settings(place, `dispatch: { notify_template: [sh, ${bin}/notify] }\n`);
@@ -144,9 +143,9 @@ test("config check tells every mistake on a line of its own and exits 78", async
     "dispatch:\n  timeot: 3s\n  notify_template: [n, '{delivr_to}']\nlog: { level: '\\u001b[2J' }\n",
   );
   const told = [
-    `${file}:2:3: dispatch.timeot is no setting; did you mean timeout?`,
-    `${file}:3:24: dispatch.notify_template[1] is "{delivr_to}", no placeholder; did you mean {deliver_to}?`,
-    `${file}:4:15: log.level is "\\u001b[2J", must be error, warn, info or debug`,
+    `${file}:2:3: dispatch.timeot is not a known setting; did you mean timeout?`,
+    `${file}:3:24: dispatch.notify_template[1] has the unknown placeholder {delivr_to}; did you mean {deliver_to}?`,
+    `${file}:4:15: log.level must be error, warn, info or debug, not "\\u001b[2J"`,
   ];
   await place.run(["config", "check", "--config", file], {
     code: 78,
@@ -159,7 +158,7 @@ test("config check tells every mistake on a line of its own and exits 78", async
 test("a wrong file is told by its first mistake and the number of others", async () => {
   using place = new Place();
   const file = settings(place, "a: 1\nb: 2\n");
-  const stderr = `outbox: ${file}:1:1: a is no setting; 1 more: outbox config check lists them`;
+  const stderr = `outbox: ${file}:1:1: a is not a known setting; 1 more: run outbox config check to list them`;
   for (const command of [
     ["config", "show"],
     ["enqueue", "--kind", "k", "--to", "d"],
@@ -167,7 +166,7 @@ test("a wrong file is told by its first mistake and the number of others", async
     await place.run([...command, "--config", file], { code: 78, stderr: `${stderr}\n` });
   await place.run(["config", "path", "--config", file], {
     stdout: `${file}\n`,
-    stderr: `${stderr}; no runner starts before this is corrected\n`,
+    stderr: `${stderr}; runners cannot start until this is fixed\n`,
   });
 });
 
@@ -237,7 +236,7 @@ test("config show fits a terminal, with the line of each value and how to see wh
   expect(lines).toContainEqual(expect.stringMatching(/^dispatch\.timeout +3s +line 2$/));
   expect(lines).toContainEqual(expect.stringMatching(/^dispatch\.env +\["A+… +line 3$/));
   expect(lines.slice(-3, -1)).toEqual([
-    "Long values are cut.",
+    "Long values are truncated.",
     `    See all:  outbox config show --config ${file} | less`,
   ]);
 });
@@ -260,7 +259,7 @@ test("config path says no where there is no file, and stops at a named one that 
   await place.run(["config", "path"], {
     code: 1,
     stderr:
-      /^outbox: there is no settings file, so the built-in settings hold; outbox init writes /,
+      /^outbox: no settings file was found, so the defaults apply; run outbox init to create /,
   });
   await place.run(["config", "check"], {
     code: 1,
@@ -268,7 +267,7 @@ test("config path says no where there is no file, and stops at a named one that 
   });
   await place.run(["config", "path", "--config", "gone.yaml"], {
     code: 78,
-    stderr: /^outbox: --config names a settings file that does not exist: /,
+    stderr: /^outbox: --config points to a settings file that does not exist: /,
   });
 });
 

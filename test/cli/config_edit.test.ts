@@ -45,12 +45,12 @@ test("keeps the file as it is while the draft is wrong, unless somebody insists"
   const refused = {
     code: 78,
     stderr:
-      /:4:3: dispatch\.time_out is no setting; did you mean timeout\?\noutbox: nothing is changed: the draft is wrong; go on: outbox config edit\n$/,
+      /:4:3: dispatch\.time_out is not a known setting; did you mean timeout\?\noutbox: not saved: the draft has errors; keep editing: outbox config edit\n$/,
   };
   await edit(place, 'sed -i s/timeout/time_out/ "$f"', refused);
   expect(readFileSync(place.settingsFile, "utf8")).toBe(RIGHT);
   // Editing continues with the draft.
-  const goesOn = /^outbox: going on with \S+\.draft, which was there; /;
+  const goesOn = /^outbox: resuming the draft \S+\.draft; delete it; /;
   await edit(place, ":", { code: 78, stderr: goesOn });
   await edit(place, ":", { code: 78, stderr: goesOn }, "--force");
   expect(readFileSync(place.settingsFile, "utf8")).toBe(WRONG);
@@ -67,8 +67,11 @@ test("takes settings whose command is missing, and says so", async () => {
 
 test("changes nothing when the editor changed nothing, failed, or is not there", async () => {
   using place = new Workstation().settingsText(RIGHT);
-  await edit(place, ":", { stderr: /settings\.yaml stays as it is\n$/ });
-  await edit(place, "exit 3", { code: 1, stderr: /ended with exit 3, so nothing is changed; / });
+  await edit(place, ":", { stderr: /settings\.yaml is unchanged\n$/ });
+  await edit(place, "exit 3", {
+    code: 1,
+    stderr: /exited with code 3, so the settings were not changed; /,
+  });
   await place.run(
     ["config", "edit"],
     { code: 1, stderr: /no-such-editor/ },
@@ -83,7 +86,7 @@ test("never overwrites what somebody else changed meanwhile, unless somebody ins
   const other = `${RIGHT}# theirs\n`;
   const refused = {
     code: 1,
-    stderr: /settings\.yaml was changed meanwhile; compare them: diff \S+ \S+\n$/,
+    stderr: /settings\.yaml was modified while you were editing; compare them: diff \S+ \S+\n$/,
   };
   await edit(place, `echo '# theirs' >> ${place.settingsFile}; echo '# mine' >> "$f"`, refused);
   expect(readFileSync(place.settingsFile, "utf8")).toBe(other);
@@ -91,13 +94,13 @@ test("never overwrites what somebody else changed meanwhile, unless somebody ins
   utimesSync(`${place.settingsFile}.draft`, 1, 1);
   await edit(place, ":", refused);
   expect(readFileSync(place.settingsFile, "utf8")).toBe(other);
-  await edit(place, ":", { stderr: /going on with/ }, "--force");
+  await edit(place, ":", { stderr: /resuming the draft/ }, "--force");
   expect(readFileSync(place.settingsFile, "utf8")).toBe(`${RIGHT}# mine\n`);
 });
 
 test.each([
-  ["empties", ': > "$f"', /\.draft is empty, so nothing is changed; /],
-  ["removes", 'rm "$f"', /\.draft is gone, so nothing is changed; /],
+  ["empties", ': > "$f"', /\.draft is empty, so the settings were not changed; /],
+  ["removes", 'rm "$f"', /\.draft is gone, so the settings were not changed; /],
 ])("an editor that %s the draft changes nothing", async (_, script, stderr) => {
   using place = new Workstation().settingsText(RIGHT);
   await edit(place, script, { code: 1, stderr });
@@ -117,7 +120,7 @@ test("opens a file that is no valid text, and leaves its line ends alone", async
     place.settingsText(RIGHT).settingsFile,
     Buffer.from(`${RIGHT}# \xe9\r\n`, "latin1"),
   );
-  const stdout = /: not UTF-8 text \(line 5\)\n[^]*Correct it: +outbox config edit\n/;
+  const stdout = /: invalid UTF-8 \(line 5\)\n[^]*Correct it: +outbox config edit\n/;
   await place.run(["status"], { code: 1, stdout });
   await edit(place, `LC_ALL=C sed -i '$s/# ./# e/' "$f"`, {});
   expect(readFileSync(place.settingsFile, "utf8")).toBe(`${RIGHT}# e\r\n`);
@@ -127,6 +130,6 @@ test("has nothing to edit before there is a file", async () => {
   using place = new Workstation();
   await place.run(["config", "edit"], {
     code: 1,
-    stderr: /^outbox: there is no settings file to edit; outbox init writes /,
+    stderr: /^outbox: there is no settings file to edit; run outbox init to create /,
   });
 });

@@ -232,7 +232,7 @@ test("init - writes to stdout, and init without a name is refused", async () => 
   await place.run(["init", "s.yaml"], { stdout: /s\.yaml/ });
   expect(`${text}\n`).toBe(readFileSync(join(place.home, "s.yaml"), "utf8"));
   expect(readdirSync(place.home)).toEqual(["s.yaml"]);
-  await place.run(["init", ""], { code: 2, stderr: /^outbox: init names no file; / });
+  await place.run(["init", ""], { code: 2, stderr: /^outbox: init needs a file name; / });
   mkdirSync(join(place.home, "d"));
   await place.here(["init", `d/${"n".repeat(300)}`], {
     code: 74,

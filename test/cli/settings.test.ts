@@ -67,7 +67,12 @@ const STATES: readonly State[] = [
     /sources\.blog /,
     RIGHT.replace("shop:", "blog: 5, shop:"),
   ),
-  mistake("`database` wrong", "shop", /database is 5/, RIGHT.replace("../mine.db", "5")),
+  mistake(
+    "`database` wrong",
+    "shop",
+    /database must be a string/,
+    RIGHT.replace("../mine.db", "5"),
+  ),
   mistake(
     "`database` without a value",
     "shop",
@@ -81,10 +86,12 @@ const STATES: readonly State[] = [
     `${RIGHT}database: ../mine.db\n`,
   ),
   mistake("`database` misspelt", "shop", /databse is no/, RIGHT.replace("database", "databse")),
-  mistake("no YAML", "none", /not YAML/, `${RIGHT}log: [\n`),
-  mistake("a list", "none", /the file is a list/, "- database: ../mine.db\n"),
+  mistake("no YAML", "none", /invalid YAML/, `${RIGHT}log: [\n`),
+  mistake("a list", "none", /the file must be a mapping/, "- database: ../mine.db\n"),
   mistake("not one byte", "none", /is empty/, ""),
-  refusal("no text", 78, /not UTF-8/, (file) => writeFileSync(file, new Uint8Array([0x23, 0xff]))),
+  refusal("no text", 78, /invalid UTF-8/, (file) =>
+    writeFileSync(file, new Uint8Array([0x23, 0xff])),
+  ),
   refusal("missing although named", 78, /does not exist/, (file) => rmSync(file)),
   refusal(
     "a directory in its place",
@@ -95,11 +102,11 @@ const STATES: readonly State[] = [
   refusal(
     "a link to nothing",
     78,
-    /a link to nothing/,
+    /broken symlink/,
     (file) => (rmSync(file), symlinkSync("nothing", file)),
   ),
-  refusal("written by others", 77, /can be written by others/, (file) => chmodSync(file, 0o622)),
-  refusal("in a directory that others write", 77, /directory .* can be written/, (file) =>
+  refusal("written by others", 77, /is writable by other users/, (file) => chmodSync(file, 0o622)),
+  refusal("in a directory that others write", 77, /directory .* is writable/, (file) =>
     chmodSync(dirname(file), 0o777),
   ),
 ];
@@ -157,7 +164,7 @@ async function meet(
   spoil(file);
 
   const line = `outbox: [^\n]*${says.source}[^\n]*`;
-  const told = new RegExp(`^${line}; no runner starts before this is corrected\n$`);
+  const told = new RegExp(`^${line}; runners cannot start until this is fixed\n$`);
   const unsent = new RegExp(
     `${told.source.slice(0, -1)}outbox: not sent now, it stays pending: nothing is executed from settings .*\n$`,
   );

@@ -125,7 +125,7 @@ test.concurrent(
       stdin: "hello",
     });
     place.settings({ dispatch: { notify_template: ["/bin/cat"], timout: "1s" } });
-    await place.here(["test", "me"], { code: 78, stderr: /timout is no setting/ });
+    await place.here(["test", "me"], { code: 78, stderr: /timout is not a known setting/ });
   },
 );
 

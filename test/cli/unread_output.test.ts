@@ -123,7 +123,7 @@ describe("stderr that nobody reads", () => {
     await until(() => place.rows().length === 2);
     let said = "";
     await until(() => (said += stderr.read()).includes("the expiry has passed"));
-    expect(said).toContain("no runner starts before this is corrected");
+    expect(said).toContain("runners cannot start until this is fixed");
     expect(await child.exited).toBe(0);
   });
 });

@@ -37,13 +37,13 @@ test("a settings file that others could exchange by a directory above its own na
 
   const exchange = `mv ${team}/alice ${team}/away && ln -s ${got} ${team}/alice`;
   const refused =
-    /^outbox: a directory above the settings file can be written by others, .*; move the file to a directory that only you can write\n$/;
+    /^outbox: a directory above the settings file is writable by other users, .*; move the file to a directory that only you can write\n$/;
   const run = () => machine.outbox(ALICE, ["run", "--once", "--db", db, "--config", settings]);
   expect(run()).toEqual({ code: 77, stdout: "", stderr: expect.stringMatching(refused) });
   expect(machine.run(MALLORY, ["/bin/sh", "-c", exchange]).code).toBe(0);
   expect(run()).toMatchObject({
     code: 77,
-    stderr: expect.stringContaining(`behind a link that others could turn: ${team}/alice`),
+    stderr: expect.stringContaining(`a symlink that other users can change: ${team}/alice`),
   });
   expect(existsSync(join(home, "came"))).toBe(false);
 });
@@ -93,7 +93,7 @@ test("init writes nothing where a link leads that somebody put into a directory 
   expect(machine.run(MALLORY, ["ln", "-s", theirs, join(all, "conf")]).code).toBe(0);
   const refused = {
     code: 77,
-    stderr: expect.stringContaining(`turn: ${all}/conf; name the real`),
+    stderr: expect.stringContaining(`change: ${all}/conf; pass the real`),
   };
   for (const uid of [0, ALICE]) {
     expect(machine.outbox(uid, ["init", join(all, "conf/settings.yaml")])).toMatchObject(refused);

@@ -129,7 +129,7 @@ test("settings that name no database are a trouble on the page, until they are m
   expect(await (await web.ask("api/overview")).text()).toContain("The settings are wrong");
   writeFileSync(file, "{}");
   expect(await (await web.ask("api/overview")).json()).toMatchObject({ state: "fresh" });
-  expect((await web.stop())?.stderr).toContain("not YAML");
+  expect((await web.stop())?.stderr).toContain("invalid YAML");
 });
 
 test("a port in Host that cannot exist is the mistake of the caller", async () => {

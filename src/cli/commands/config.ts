@@ -1,4 +1,6 @@
 /** `outbox config check|show|edit|path|schema`: checks, prints and edits the settings. */
+import { realpathSync } from "node:fs";
+import { dirname } from "node:path";
 import {
   type EffectiveSetting,
   effectiveSettings,
@@ -9,12 +11,13 @@ import { OutboxError } from "../../core/errors.ts";
 import { flagsOf, inShell } from "../../core/remedies.ts";
 import { escapeControls } from "../../core/text.ts";
 import { type Advice, advice } from "../../settings/advice.ts";
-import { locate, openSource, userFile } from "../../settings/file.ts";
+import { ignoredFiles, locate, openSource, userFile } from "../../settings/file.ts";
 import { readSettings } from "../../settings/load.ts";
 import { type Explained, loadSettings, SettingsError } from "../../settings/mistakes.ts";
 import schema from "../../settings/schema.json";
+import { settingName } from "../../settings/validators.ts";
 import type { Args } from "../args.ts";
-import { choiceOf, tellMistake } from "../context.ts";
+import { choiceOf, tellMistake, warnOfIgnoredFiles } from "../context.ts";
 import { databaseOf, namedDatabase } from "../database.ts";
 import { exitCode, OK } from "../exit.ts";
 import type { Io } from "../io.ts";
@@ -27,7 +30,9 @@ type Question = "check" | "show" | "edit" | "path" | "schema";
 export async function run(args: Args, io: Io): Promise<number> {
   const question = args.words[0] as Question;
   if (args.on("force") && question !== "edit")
-    throw new OutboxError("usage", "--force is a flag of config edit", "leave it out");
+    throw new OutboxError("usage", "--force only applies to config edit", "remove the flag");
+  if (question !== "check" && question !== "schema")
+    warnOfIgnoredFiles(locate(choiceOf(args, io))?.origin ?? "built-in", io);
   switch (question) {
     case "check":
       return check(args, io);
@@ -68,6 +73,8 @@ function check(args: Args, io: Io): number {
     ...commands.warnings,
     ...advice(explained, lineOf),
     ...readableDatabases(explained, io),
+    ...databaseWarnings(explained, locate(choiceOf(args, io))?.path),
+    ...ignoredFiles(explained.origin, io.env).map((message) => ({ line: null, message })),
   ]);
   const ok = problems.length === 0;
   if (args.on("json")) io.out(jsonLine({ file, ok, problems, warnings }));
@@ -76,6 +83,20 @@ function check(args: Args, io: Io): number {
     for (const line of [...problems, ...warnings]) warn(io, line);
   }
   return ok ? OK : exitCode("no");
+}
+
+/** @param located the path of the settings file before symlinks are followed */
+function databaseWarnings({ file, databases, lineOf }: Explained, located?: string): Advice[] {
+  if (file === null || located === undefined) return [];
+  const isLinked = realpathSync(dirname(located)) !== dirname(file);
+  return databases.flatMap(({ path: keys, isRelative, warning }) => {
+    const messages = warning === null ? [] : [warning];
+    if (isLinked && isRelative)
+      messages.push(
+        `${settingName(keys)} is relative to ${dirname(file)}, not to the symlink ${located}; use an absolute path`,
+      );
+    return messages.map((message) => ({ line: lineOf(keys), message }));
+  });
 }
 
 /** Returns the lines in the order of the file. */
@@ -112,7 +133,7 @@ function show(args: Args, io: Io): number {
     );
     const whole = inShell("See all", `outbox config show${flags.join("")} | less`);
     io.err("");
-    printNotes([{ why: "Long values are cut.", remedies: [whole] }], io);
+    printNotes([{ why: "Long values are truncated.", remedies: [whole] }], io);
   }
   return OK;
 }
@@ -140,8 +161,8 @@ async function path(args: Args, io: Io): Promise<number> {
   if (located === null)
     throw new OutboxError(
       "no",
-      "there is no settings file, so the built-in settings hold",
-      `outbox init writes ${userFile(io.env)}`,
+      "no settings file was found, so the defaults apply",
+      `run outbox init to create ${userFile(io.env)}`,
     );
   const { wrong, file } = await readSettings(choice);
   if (wrong !== null) tellMistake(wrong, io);

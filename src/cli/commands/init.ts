@@ -10,7 +10,7 @@ import { namedFile, userFile } from "../../settings/file.ts";
 import { loadSettings } from "../../settings/mistakes.ts";
 import { MESSAGES, skeleton } from "../../settings/skeleton.ts";
 import type { Args } from "../args.ts";
-import { choiceOf } from "../context.ts";
+import { choiceOf, warnOfIgnoredFiles } from "../context.ts";
 import { OK } from "../exit.ts";
 import { pathFrom } from "../input.ts";
 import type { Io } from "../io.ts";
@@ -26,8 +26,8 @@ export function run(args: Args, io: Io): Promise<number> {
   if (word === "")
     throw new OutboxError(
       "usage",
-      "init names no file",
-      "give the path of a settings file, or none for the usual one",
+      "init needs a file name",
+      "pass a path, or omit it for the default location",
     );
   const named =
     word === undefined ? (namedFile(choiceOf(args, io))?.path ?? null) : pathFrom(io, word);
@@ -41,9 +41,10 @@ export function run(args: Args, io: Io): Promise<number> {
   }
   writeNewFile(file, skeleton());
   warnIfUntrusted(file, io);
+  if (named === null) warnOfIgnoredFiles("user", io);
   io.out(args.on("json") ? jsonLine({ file }) : `${escapeControls(file)}\n`);
   if (io.terminal().stderr)
-    io.err(`It adds each message to ${MESSAGES}, until you name a command of your own there.`);
+    io.err(`Messages are appended to ${MESSAGES} until you change notify_template.`);
   return Promise.resolve(OK);
 }
 
@@ -62,14 +63,14 @@ function refuseForeignPlace(file: string, { uid }: Io): void {
         `cannot write ${file}: ${foreign.path} belongs to ${nameOf(foreign.facts.uid, known)}`,
         uid === 0
           ? `run it as that user: sudo -u ${sudoName(foreign.facts.uid, known)} outbox init`
-          : "name a file in a directory of your own",
+          : "choose a directory that you own",
       );
     }
     if (link?.is === "planted")
       throw new OutboxError(
         "permission",
-        `cannot write ${file}: it lies behind a link that others could turn: ${link.path}`,
-        "name the real file",
+        `cannot write ${file}: it is reached through a symlink that other users can change: ${link.path}`,
+        "pass the real path",
       );
   });
 }

@@ -10,10 +10,10 @@ const GROUP = "Set up";
 const init: CommandSpec = {
   name: "init",
   group: GROUP,
-  summary: "Write a settings file that delivers, to start from",
+  summary: "Create a working settings file",
   usage: "init [FILE]",
   about: [
-    "It delivers at once, by adding the text of each message to a file in your home; put a command of your own in its place. All other settings stand there with their defaults, commented out. Never writes over a file. Without FILE, where settings are looked for.",
+    "The new file works immediately: it appends each message to ~/messages.txt until you set your own command. All other settings are listed as comments. An existing file is never overwritten. Without FILE, the default location is used.",
   ],
   words: [{ name: "FILE", about: "The file to write", min: 0, max: 1 }],
   flags: { ...JSON_FLAG },
@@ -25,11 +25,11 @@ const init: CommandSpec = {
 const config: CommandSpec = {
   name: "config",
   group: GROUP,
-  summary: "Check the settings, show or edit them",
+  summary: "Check, show or edit the settings",
   usage: "config check|show|edit|path|schema",
   about: [
-    "edit opens $VISUAL or $EDITOR at the line that is wrong, and changes the file only when all in it is right.",
-    "check tells every mistake with its line, which command is missing (exit 1), and what is allowed and yet unwise. show prints each setting with where it comes from, path the file in use, schema the JSON Schema for an editor.",
+    "edit opens $VISUAL or $EDITOR at the first error, and saves the file only if it is valid.",
+    "check reports errors with line numbers, missing commands (exit 1) and likely mistakes. show prints each setting and its origin. path prints the file in use. schema prints a JSON Schema for editors.",
   ],
   words: [
     {
@@ -43,7 +43,7 @@ const config: CommandSpec = {
   flags: {
     force: {
       kind: "boolean",
-      about: "With edit: take the result also when it is wrong, or the file was changed meanwhile",
+      about: "With edit: save even if the draft has errors or the file has changed",
     },
     ...JSON_FLAG,
   },

@@ -46,7 +46,7 @@ function sentence(said: RegExp): RegExp {
 /** Wrong for who executes something from it, told to who enqueues. */
 function slip(name: string, text: string, said: RegExp): readonly Case[] {
   const told = new RegExp(
-    `${sentence(said).source}[^\n]*; no runner starts before this is corrected\n$`,
+    `${sentence(said).source}[^\n]*; runners cannot start until this is fixed\n$`,
   );
   return [
     wrong(name, text, said),
@@ -90,9 +90,9 @@ describe("a settings file of which the text is hostile", () => {
       "60,000 levels in brackets, each of which ends",
       `a: ${"[".repeat(60_000)}${"]".repeat(60_000)}`,
     ),
-    wrong("a merge of what is no mapping", "run: {<<: 8}", /<< takes in a mapping/),
+    wrong("a merge of what is no mapping", "run: {<<: 8}", /<< requires a mapping/),
     ...slip("an anchor that holds itself", "run: &a {interval: *a}", /run\.interval/),
-    ...slip("an alias of nothing", "run: *nothing", /stands for nothing/),
+    ...slip("an alias of nothing", "run: *nothing", /is undefined/),
     wrong("a tab as indentation", "run:\n\tinterval: 5s\n", /tab/),
     ...bomb(
       "a second document",
@@ -104,7 +104,7 @@ describe("a settings file of which the text is hostile", () => {
     wrong("an escape sequence", "run: {interval: \u001b[31m5s}", /U\+001B/),
     wrong("an escape sequence that is escaped", 'run: {interval: "\\e[31m"}', /\\x1b\[31m/),
     wrong("a carriage return alone", "run:\r  interval: 5s\r", /U\+000D/),
-    ...bomb("Latin-1", Buffer.from("# caf\u00e9\nrun: {}\n", "latin1"), /not UTF-8/),
+    ...bomb("Latin-1", Buffer.from("# caf\u00e9\nrun: {}\n", "latin1"), /invalid UTF-8/),
     wrong("UTF-16", Buffer.from("\ufeffrun: {}\n", "utf16le"), /./),
     wrong("a list", "- run\n"),
     wrong("half a mapping", "run: {interval: 5s"),

@@ -4,7 +4,7 @@ import { mkdirSync, renameSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { SettingsReloader } from "../../../src/cli/settings_reloader.ts";
 import { hostClock } from "../../../src/host.ts";
-import { readRunnerSettings } from "../../../src/settings/load.ts";
+import { readSettings } from "../../../src/settings/load.ts";
 import type { Loaded } from "../../../src/settings/settings.ts";
 import { directory, removeAll, UID, write } from "../settings/scratch.ts";
 
@@ -24,7 +24,7 @@ async function changed(
   const file = join(home, ".config/outbox/settings.yaml");
   mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
   write(file, RIGHT);
-  const load = () => readRunnerSettings({ env: { HOME: home }, uid: UID });
+  const load = () => readSettings({ env: { HOME: home }, uid: UID });
   const said: string[] = [];
   const { promise, resolve } = Promise.withResolvers<Loaded | null>();
   const settings = new SettingsReloader(await load(), {

@@ -306,3 +306,12 @@ describe("a file that nothing is believed beside", () => {
     ).toBe("/tmp/bob");
   });
 });
+
+test.each([0, 501])("on macOS, uid %d treats every group as shared", (uid) => {
+  const machine = files(
+    {},
+    { users: "# Open Directory.\nroot:*:0:0::/var/root:/bin/sh\n", groups: "staff:*:20:root\n" },
+  );
+  const facts: FileFacts = { kind: "file", uid, gid: 20, mode: 0o660, size: 1 };
+  expect(letsOthers("write", { path: "/a", facts }, uid, machine)).toBeTrue();
+});

@@ -6,9 +6,9 @@ import type { OutboxError } from "../../../src/core/errors.ts";
 import { explain } from "../../../src/settings/mistakes.ts";
 import { homeOf, openSource, placeOf, userFile } from "../../../src/settings/file.ts";
 import { interpret } from "../../../src/settings/interpret.ts";
-import { readRunnerSettings, readSettings } from "../../../src/settings/load.ts";
+import { readSettings } from "../../../src/settings/load.ts";
 import type { Choice, Reading } from "../../../src/settings/settings.ts";
-import { directory, needed, removeAll, UID, write } from "./scratch.ts";
+import { directory, removeAll, UID, write } from "./scratch.ts";
 
 afterAll(removeAll);
 
@@ -27,13 +27,8 @@ function home(): {
 /** Reads a file that is right. The shorter ways and the one with lines must find the same. */
 async function read(choice: Omit<Choice, "uid">): Promise<Reading> {
   const { lineOf: _, ...careful } = explain(openSource({ ...choice, uid: UID }));
-  const reading = await readRunnerSettings({ ...choice, uid: UID });
+  const reading = await readSettings({ ...choice, uid: UID });
   expect(reading).toEqual(careful);
-  const plain = await readSettings({ ...choice, uid: UID });
-  expect({ ...plain, settings: needed(plain.settings) }).toEqual({
-    ...careful,
-    settings: needed(careful.settings),
-  });
   expect(reading.wrong).toBeNull();
   return reading;
 }
@@ -112,7 +107,7 @@ describe("the settings file", () => {
       expect(await refused({ config, cwd: path, env })).toMatchObject({ kind: "settings" });
       const said = await refused({ config: "s.yaml", cwd: path, env });
       expect(said?.message).toBe(
-        `--config names a settings file that does not exist: ${path}/s.yaml`,
+        `--config points to a settings file that does not exist: ${path}/s.yaml`,
       );
     },
   );
@@ -145,13 +140,16 @@ describe("the settings file", () => {
     const { env, file } = home();
     write(file, "run: { intervall: 1s }");
     const { wrong } = await readSettings({ env, uid: UID });
-    expect(wrong?.message).toBe(`${file}:1:8: run.intervall is no setting; did you mean interval?`);
+    expect(wrong?.message).toBe(
+      `${file}:1:8: run.intervall is not a known setting; did you mean interval?`,
+    );
   });
 });
 
 describe("without a settings file", () => {
   test("the built-in settings hold", () => {
     expect(interpret(undefined, placeOf("/", "/home/me", {}))).toEqual({
+      databases: [],
       settings: {
         database: "/home/me/.local/state/outbox/outbox.db",
         databaseIsDefault: true,
@@ -174,7 +172,7 @@ describe("without a settings file", () => {
           circuit: { failures: 5, cooldownMs: 60_000 },
         },
         run: { intervalMs: 30_000, shutdownGraceMs: 10_000 },
-        alerts: { to: null },
+        alerts: { to: null, on: ["dead_letter"] },
         retention: {
           deliveredMs: 604_800_000,
           deadLetterMs: 2_592_000_000,

@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { CONTROLS } from "../../../src/core/text.ts";
 import { explain, SettingsError } from "../../../src/settings/mistakes.ts";
 import { openSource } from "../../../src/settings/file.ts";
-import { readRunnerSettings, readSettings } from "../../../src/settings/load.ts";
+import { readSettings } from "../../../src/settings/load.ts";
 import type { Choice, Reading, Settings } from "../../../src/settings/settings.ts";
 import { documents } from "../../fixtures/settings/documents.ts";
-import { directory, needed, removeAll, UID, write } from "./scratch.ts";
+import { directory, removeAll, UID, write } from "./scratch.ts";
 
 afterAll(removeAll);
 
@@ -18,23 +18,11 @@ const MOST_MS = 5_000;
 const file = join(directory(), "settings.yaml");
 const choice: Choice = { config: file, env: { HOME: "/home/me" }, uid: UID };
 
-interface Reader {
-  readonly read: (choice: Choice) => Promise<Reading<Settings>>;
-  /** What of the settings it answers for. */
-  readonly part: (settings: Settings) => Settings;
-}
-
-const READERS: Readonly<Record<string, Reader>> = {
-  "who executes something": { read: readRunnerSettings, part: (settings) => settings },
-  "every other command": { read: readSettings, part: needed },
-};
+type Reader = (choice: Choice) => Promise<Reading>;
 
 /** What a reader answers, without what only the whole way knows. */
-const facts = (
-  { settings, wrong, tellsDatabase, tellsSources }: Reading<Settings>,
-  part: Reader["part"],
-) => ({
-  settings: part(settings),
+const facts = ({ settings, wrong, tellsDatabase, tellsSources }: Reading<Settings>) => ({
+  settings,
   said: wrong?.message,
   tellsDatabase,
   tellsSources,
@@ -44,14 +32,14 @@ const facts = (
 const whole = (asked: Choice): Reading => explain(openSource(asked));
 
 /** What is wrong with how this text is read; null when nothing is. */
-async function flaw(text: string, { read, part }: Reader): Promise<string | null> {
+async function flaw(text: string, read: Reader): Promise<string | null> {
   write(file, text);
   const began = performance.now();
   const reading = await read(choice);
   const { wrong, settings } = reading;
   // What is no text at all is refused before it comes to two ways.
   const other = wrong === null || wrong instanceof SettingsError ? whole(choice) : reading;
-  if (!Bun.deepEquals(facts(reading, part), facts(other, part))) return "the two ways differ";
+  if (!Bun.deepEquals(facts(reading), facts(other))) return "the two ways differ";
   if (performance.now() - began > MOST_MS) return "it took too long";
   if (settings.database !== settings.sources.get("default"))
     return "the database is not the first of the sources";
@@ -66,32 +54,29 @@ async function flaw(text: string, { read, part }: Reader): Promise<string | null
   return odd === undefined ? null : `it said ${JSON.stringify(odd)}`;
 }
 
-test.each(Object.entries(READERS))(
-  "for %s every file is read to its end, by the quick way as by the whole one, and what is said of it is a line with its place",
-  async (_, reader) => {
-    const came = { right: 0, wrong: 0 };
-    await fc.assert(
-      fc.asyncProperty(documents, async (text) => {
-        fc.pre(text !== "");
-        expect(await flaw(text, reader)).toBeNull();
-        came[(await reader.read(choice)).wrong === null ? "right" : "wrong"] += 1;
-      }),
-      { numRuns: 800, interruptAfterTimeLimit: 4_000 },
-    );
-    // Files of both sorts were among them.
-    expect(Math.min(came.right, came.wrong)).toBeGreaterThan(20);
-  },
-);
+test("every file is read to its end, by the quick way as by the whole one, and what is said of it is a line with its place", async () => {
+  const came = { right: 0, wrong: 0 };
+  await fc.assert(
+    fc.asyncProperty(documents, async (text) => {
+      fc.pre(text !== "");
+      expect(await flaw(text, readSettings)).toBeNull();
+      came[(await readSettings(choice)).wrong === null ? "right" : "wrong"] += 1;
+    }),
+    { numRuns: 800, interruptAfterTimeLimit: 4_000 },
+  );
+  // Files of both sorts were among them.
+  expect(Math.min(came.right, came.wrong)).toBeGreaterThan(20);
+});
 
 test.each([
   [
     "takes what it cannot read for nothing",
-    async (asked) => ({ ...(await readRunnerSettings(asked)), wrong: null }),
+    async (asked) => ({ ...(await readSettings(asked)), wrong: null }),
   ],
   [
     "reads another number",
     async (asked) => {
-      const { settings, ...rest } = await readRunnerSettings(asked);
+      const { settings, ...rest } = await readSettings(asked);
       const { intervalMs } = settings.run;
       return {
         ...rest,
@@ -102,13 +87,12 @@ test.each([
       };
     },
   ],
-] as const satisfies readonly (readonly [string, Reader["read"]])[])(
+] as const satisfies readonly (readonly [string, Reader])[])(
   "a reader that %s is found out",
   async (_, read) => {
-    const broken = { read, part: (settings: Settings) => settings };
     const search = fc.asyncProperty(
       documents,
-      async (text) => text === "" || (await flaw(text, broken)) === null,
+      async (text) => text === "" || (await flaw(text, read)) === null,
     );
     expect((await fc.check(search, { numRuns: 3_000 })).failed).toBeTrue();
   },

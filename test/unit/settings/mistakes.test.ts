@@ -5,290 +5,278 @@ import { careful, problems, quick } from "./scratch.ts";
 /** A file and all mistakes in it. */
 const WRONG: readonly (readonly [string, ...string[]])[] = [
   // Names.
-  ["dispatch:\n  timeot: 10s", "F:2:3: dispatch.timeot is no setting; did you mean timeout?"],
+  [
+    "dispatch:\n  timeot: 10s",
+    "F:2:3: dispatch.timeot is not a known setting; did you mean timeout?",
+  ],
   [
     "dispatch: { maxAttempts: 3 }",
-    "F:1:13: dispatch.maxAttempts is no setting; did you mean max_attempts?",
+    "F:1:13: dispatch.maxAttempts is not a known setting; did you mean max_attempts?",
   ],
-  ["timeout: 3s", "F:1:1: timeout is no setting; did you mean dispatch.timeout?"],
+  ["timeout: 3s", "F:1:1: timeout is not a known setting; did you mean dispatch.timeout?"],
   [
     "dispatch:\n  base: 3s",
-    "F:2:3: dispatch.base is no setting; did you mean dispatch.backoff.base?",
+    "F:2:3: dispatch.base is not a known setting; did you mean dispatch.backoff.base?",
   ],
-  ["colour: blue", "F:1:1: colour is no setting"],
-  ["a: 1\nb: 2", "F:1:1: a is no setting", "F:2:1: b is no setting"],
+  ["colour: blue", "F:1:1: colour is not a known setting"],
+  ["a: 1\nb: 2", "F:1:1: a is not a known setting", "F:2:1: b is not a known setting"],
   [
     "__proto__: 1\nconstructor: 2\ntoString: 3",
-    "F:1:1: __proto__ is no setting",
-    "F:2:1: constructor is no setting",
-    "F:3:1: toString is no setting",
+    "F:1:1: __proto__ is not a known setting",
+    "F:2:1: constructor is not a known setting",
+    "F:3:1: toString is not a known setting",
   ],
-  [
-    "dispatch: { timeout: 1s, timeout: 2s }",
-    "F:1:26: timeout is set twice in one mapping; keep one of them",
-  ],
-  ['run: {}\n"run": {}', 'F:2:1: "run" is set twice in one mapping; keep one of them'],
-  [
-    "dispatch:\n  routes: { 1.10: {} }",
-    "F:2:13: a name that YAML reads as 1.1; write it in quotes",
-  ],
-  [
-    "dispatch:\n  routes: { ~: {} }",
-    "F:2:13: a name that YAML reads as nothing; write it in quotes",
-  ],
-  ["? [a]\n: b", "F:1:3: a name must be a word; a list or mapping stands here"],
-  ['"a\\nb\\e[2J": 1', 'F:1:1: "a\\x0ab\\x1b[2J" is no setting'],
+  ["dispatch: { timeout: 1s, timeout: 2s }", "F:1:26: timeout is set twice; remove one"],
+  ['run: {}\n"run": {}', 'F:2:1: "run" is set twice; remove one'],
+  ["dispatch:\n  routes: { 1.10: {} }", "F:2:13: YAML reads this key as 1.1; write it in quotes"],
+  ["dispatch:\n  routes: { ~: {} }", "F:2:13: YAML reads this key as null; write it in quotes"],
+  ["? [a]\n: b", "F:1:3: a key must be a string, not a list or mapping"],
+  ['"a\\nb\\e[2J": 1', 'F:1:1: "a\\x0ab\\x1b[2J" is not a known setting'],
   // Shapes.
-  ["- a", "F:1:1: the file is a list, must be a mapping: names, each with a colon and a value"],
-  ["hello", 'F:1:1: the file is "hello", must be a mapping: names, each with a colon and a value'],
-  [
-    "dispatch: []",
-    "F:1:11: dispatch is a list, must be a mapping: names, each with a colon and a value",
-  ],
-  [
-    "dispatch: no",
-    'F:1:11: dispatch is "no", must be a mapping: names, each with a colon and a value',
-  ],
-  [
-    "dispatch:\n  timeout:",
-    "F:2:3: dispatch.timeout has no value; give it one, or take the line out",
-  ],
-  ["run: {}\n---\nrun: {}", "F:2:1: a second document begins here; the file holds one"],
+  ["- a", "F:1:1: the file must be a mapping of key: value pairs"],
+  ["hello", "F:1:1: the file must be a mapping of key: value pairs"],
+  ["dispatch: []", "F:1:11: dispatch must be a mapping of key: value pairs"],
+  ["dispatch: no", "F:1:11: dispatch must be a mapping of key: value pairs"],
+  ["dispatch:\n  timeout:", "F:2:3: dispatch.timeout has no value; set one or remove it"],
+  ["run: {}\n---\nrun: {}", "F:2:1: a second YAML document starts here; only one is allowed"],
   // Durations and sizes.
   [
     "dispatch: { timeout: 10 }",
-    'F:1:22: dispatch.timeout cannot be read: "10" is a number without a unit; write 10s, 10m, 10h or 10d',
+    'F:1:22: dispatch.timeout is invalid: "10" is a number without a unit; write 10s, 10m, 10h or 10d',
   ],
   [
     "run: { interval: -5s }",
-    'F:1:18: run.interval cannot be read: "-5s" is not a duration; write numbers with units ms, s, m, h or d, for example 1h30m',
+    'F:1:18: run.interval is invalid: "-5s" is not a duration; write numbers with units ms, s, m, h or d, for example 1h30m',
   ],
-  ["dispatch: { timeout: 0 }", "F:1:22: dispatch.timeout is 0, must be at least 1ms"],
+  ["dispatch: { timeout: 0 }", "F:1:22: dispatch.timeout must be at least 1ms"],
   [
     "dispatch: { timeout: true }",
-    "F:1:22: dispatch.timeout is true, must be a duration such as 90s or 1h30m",
+    "F:1:22: dispatch.timeout must be a duration such as 90s or 1h30m, not true",
   ],
-  ["dispatch: { timeout: 25h }", 'F:1:22: dispatch.timeout is "25h", must be at most 1d'],
+  ["dispatch: { timeout: 25h }", "F:1:22: dispatch.timeout must be at most 1d"],
   [
     "dispatch: { timeout: 1e12 }",
-    'F:1:22: dispatch.timeout cannot be read: "1000000000000" is a number without a unit; write 1000000000000s, 1000000000000m, 1000000000000h or 1000000000000d',
+    'F:1:22: dispatch.timeout is invalid: "1000000000000" is a number without a unit; write 1000000000000s, 1000000000000m, 1000000000000h or 1000000000000d',
   ],
-  ["limits: { payload: 0 }", "F:1:20: limits.payload is 0, must be at least 1B"],
+  ["limits: { payload: 0 }", "F:1:20: limits.payload must be at least 1B"],
   [
     "limits: { output: 1KB }",
-    'F:1:19: limits.output cannot be read: "1KB" is not a size; write a number with B, KiB, MiB or GiB, for example 1MiB',
+    'F:1:19: limits.output must be a size in B, KiB, MiB or GiB, not "1KB"',
   ],
-  ["limits: { payload: 1GiB }", 'F:1:20: limits.payload is "1GiB", must be at most 256MiB'],
+  ["limits: { payload: 1GiB }", "F:1:20: limits.payload must be at most 256MiB"],
   [
     "limits: { payload: .inf }",
-    'F:1:20: limits.payload cannot be read: "Infinity" is not a size; write a number with B, KiB, MiB or GiB, for example 1MiB',
+    'F:1:20: limits.payload must be a size in B, KiB, MiB or GiB, not "Infinity"',
   ],
   // Numbers and words.
   [
     "dispatch: { concurrency: 0 }",
-    "F:1:26: dispatch.concurrency is 0, must be a whole number from 1 to 1024",
+    "F:1:26: dispatch.concurrency must be an integer from 1 to 1024, not 0",
   ],
   [
     "dispatch: { concurrency: yes }",
-    'F:1:26: dispatch.concurrency is "yes", must be a whole number from 1 to 1024',
+    'F:1:26: dispatch.concurrency must be an integer from 1 to 1024, not "yes"',
   ],
   [
     'dispatch: { concurrency: "8" }',
-    'F:1:26: dispatch.concurrency is "8", must be a whole number from 1 to 1024; take the quotes off',
+    'F:1:26: dispatch.concurrency must be an integer from 1 to 1024, not "8"; remove the quotes',
   ],
   [
     "dispatch: { max_attempts: 1e12 }",
-    "F:1:27: dispatch.max_attempts is 1000000000000, must be a whole number from 1 to 1000000",
+    "F:1:27: dispatch.max_attempts must be an integer from 1 to 1000000, not 1000000000000",
   ],
   [
     "dispatch: { max_attempts: 1.5 }",
-    "F:1:27: dispatch.max_attempts is 1.5, must be a whole number from 1 to 1000000",
+    "F:1:27: dispatch.max_attempts must be an integer from 1 to 1000000, not 1.5",
   ],
   [
     "dispatch: { backoff: { jitter: 2 } }",
-    "F:1:32: dispatch.backoff.jitter is 2, must be a number from 0 to 1",
+    "F:1:32: dispatch.backoff.jitter must be a number from 0 to 1, not 2",
   ],
   [
     "dispatch: { backoff: { jitter: .nan } }",
-    "F:1:32: dispatch.backoff.jitter is NaN, must be a number from 0 to 1",
+    "F:1:32: dispatch.backoff.jitter must be a number from 0 to 1, not NaN",
   ],
   [
     "dispatch: { on_config_error: wiat }",
-    'F:1:30: dispatch.on_config_error is "wiat", must be wait or fail; did you mean wait?',
+    'F:1:30: dispatch.on_config_error must be wait or fail, not "wiat"; did you mean wait?',
   ],
-  ["log: { level: loud }", 'F:1:15: log.level is "loud", must be error, warn, info or debug'],
+  ["log: { level: loud }", 'F:1:15: log.level must be error, warn, info or debug, not "loud"'],
   [
     "dispatch: { permanent_exit_codes: [0, 64, 256, '3'] }",
-    "F:1:36: dispatch.permanent_exit_codes[0] is 0, must be an exit code from 1 to 255",
-    "F:1:43: dispatch.permanent_exit_codes[2] is 256, must be an exit code from 1 to 255",
-    'F:1:48: dispatch.permanent_exit_codes[3] is "3", must be an exit code from 1 to 255; take the quotes off',
+    "F:1:36: dispatch.permanent_exit_codes[0] must be an integer from 1 to 255, not 0",
+    "F:1:43: dispatch.permanent_exit_codes[2] must be an integer from 1 to 255, not 256",
+    'F:1:48: dispatch.permanent_exit_codes[3] must be an integer from 1 to 255, not "3"; remove the quotes',
   ],
   [
     "dispatch: { permanent_exit_codes: 64 }",
-    "F:1:35: dispatch.permanent_exit_codes is 64, must be a list such as [64, 65]",
+    "F:1:35: dispatch.permanent_exit_codes must be a list such as [64, 65], not 64",
   ],
   // Paths.
-  ["database: 0600", "F:1:11: database is 600, must be text; write it in quotes"],
-  ['database: ""', "F:1:11: database is empty, must be the path of a file"],
+  ["database: 0600", "F:1:11: database must be a string; put it in quotes"],
+  ['database: ""', "F:1:11: database is empty; set a file path or a postgres:// URL"],
   [
     "database: ':memory:'",
-    'F:1:11: database is ":memory:", which nobody could read again; a database is a file',
+    "F:1:11: database cannot be :memory:, which would lose every message; use a file",
   ],
-  [
-    "database: ~other/x.db",
-    'F:1:11: database is "~other/x.db"; only ~/ is understood, so write the whole path',
-  ],
-  ["database: /var/lib/", 'F:1:11: database is "/var/lib/", a directory; name a file in it'],
+  ["database: ~other/x.db", "F:1:11: database can use ~ only as ~/; write the full path"],
+  ["database: /var/lib/", "F:1:11: database is a directory; add a file name"],
   [
     "sources: { team: 'mysql://db/x' }",
-    'F:1:18: sources.team is "mysql://db/x", an address that does not begin with postgres://',
+    'F:1:18: sources.team must be a file path or a postgres:// URL, not "mysql://db/x"',
   ],
   [
     "sources: { default: /x }",
-    "F:1:12: sources.default is the name of database itself; choose another",
+    "F:1:12: sources.default is reserved for the database setting; choose another name",
   ],
   [
     "sources: { 'a b': /x }",
-    "F:1:12: sources.\"a b\" is no name for a source; use letters, digits, '_', '-' and '.', at most 64",
+    "F:1:12: sources.\"a b\" is not a valid source name; use up to 64 letters, digits, '_', '-' and '.'",
   ],
   // Environment.
   [
     "dispatch: { env: { OUTBOX_ID: x } }",
-    "F:1:20: dispatch.env.OUTBOX_ID is a name that outbox sets itself; choose another",
+    "F:1:20: dispatch.env.OUTBOX_ID uses the reserved prefix OUTBOX_; rename it",
   ],
-  ["dispatch: { env: { 'a=b': x } }", 'F:1:20: dispatch.env."a=b" is no name for a variable'],
-  ['dispatch: { env: { A: "x\\0y" } }', "F:1:23: dispatch.env.A has a NUL character"],
-  ["dispatch: { env: { PORT: 80 } }", "F:1:26: dispatch.env.PORT must be text; write it in quotes"],
+  ["dispatch: { env: { 'a=b': x } }", 'F:1:20: dispatch.env."a=b" is not a valid variable name'],
+  ['dispatch: { env: { A: "x\\0y" } }', "F:1:23: dispatch.env.A contains a NUL character"],
   [
-    "dispatch: { env: TOKEN=secret }",
-    "F:1:18: dispatch.env must be a mapping: names, each with a colon and a value",
+    "dispatch: { env: { PORT: 80 } }",
+    "F:1:26: dispatch.env.PORT must be a string; put it in quotes",
   ],
-  ["dispatch: { env: { A: ~ } }", 'F:1:20: dispatch.env.A has no value; for an empty one write ""'],
-  ['dispatch: { env: { A: "\\ud800" } }', "F:1:23: dispatch.env.A has half of a surrogate pair"],
+  ["dispatch: { env: TOKEN=secret }", "F:1:18: dispatch.env must be a mapping of key: value pairs"],
+  ["dispatch: { env: { A: ~ } }", "F:1:20: dispatch.env.A has no value; set one or remove it"],
+  [
+    'dispatch: { env: { A: "\\ud800" } }',
+    "F:1:23: dispatch.env.A contains an unpaired Unicode surrogate",
+  ],
   // Templates.
   [
     "dispatch:\n  notify_template: [a, {payload}]",
-    'F:2:24: dispatch.notify_template[1] is a mapping, must be text; YAML reads {payload} without quotes as a mapping, so write "{payload}"',
+    'F:2:24: dispatch.notify_template[1] must be a string, not a mapping; quote the placeholder: "{payload}"',
   ],
   [
     "dispatch:\n  notify_template:\n    - a\n    - {payload}",
-    'F:4:7: dispatch.notify_template[1] is a mapping, must be text; YAML reads {payload} without quotes as a mapping, so write "{payload}"',
+    'F:4:7: dispatch.notify_template[1] must be a string, not a mapping; quote the placeholder: "{payload}"',
   ],
   [
     "dispatch:\n  notify_template: {payload}",
-    'F:2:20: dispatch.notify_template is a mapping, must be a list such as [notify-seat, "{deliver_to}"]; YAML reads {payload} without quotes as a mapping, so write "{payload}"',
+    'F:2:20: dispatch.notify_template must be a list such as [notify-seat, "{deliver_to}"], not a mapping; quote the placeholder: "{payload}"',
   ],
   [
     "dispatch:\n  notify_template: [a, {payload}, --id={id}]",
-    "F:2:40: not YAML: Missing , or : between flow sequence items; write {payload} in quotes",
+    "F:2:40: invalid YAML: Missing , or : between flow sequence items; write {payload} in quotes",
   ],
   [
     "dispatch: { notify_template: cmd }",
-    'F:1:30: dispatch.notify_template is "cmd", must be a list such as [notify-seat, "{deliver_to}"]',
+    'F:1:30: dispatch.notify_template must be a list such as [notify-seat, "{deliver_to}"], not "cmd"',
   ],
   [
     "dispatch: { notify_template: [] }",
-    "F:1:30: dispatch.notify_template is an empty list; name the command to run",
+    "F:1:30: dispatch.notify_template is an empty list; add the command to run",
   ],
   [
     "dispatch: { notify_template: [''] }",
-    "F:1:31: dispatch.notify_template[0] is empty; the first element is the command to run",
+    "F:1:31: dispatch.notify_template[0] is empty; the first element is the program to run",
   ],
   [
     "dispatch: { notify_template: [bin/] }",
-    'F:1:31: dispatch.notify_template[0] is "bin/", a directory; name a command in it',
+    "F:1:31: dispatch.notify_template[0] is a directory; add the name of the program",
   ],
   [
     "dispatch: { notify_template: ['{deliver_to}'] }",
-    "F:1:31: dispatch.notify_template[0] has {deliver_to}, but the command itself is never taken from a message; name it, and pass {deliver_to} as an argument",
+    "F:1:31: dispatch.notify_template[0] is the program to run and cannot contain a placeholder; pass it as an argument",
   ],
   [
     "dispatch: { notify_template: ['{cmd}'] }",
-    'F:1:31: dispatch.notify_template[0] is "{cmd}", must be the command to run',
+    "F:1:31: dispatch.notify_template[0] is the program to run and cannot contain a placeholder; pass it as an argument",
   ],
   [
     "dispatch: { notify_template: [a, '--id={id}'] }",
-    'F:1:34: dispatch.notify_template[1] is "--id={id}", where {id} would not be replaced; make "{id}" an element of its own',
+    'F:1:34: dispatch.notify_template[1] has {id} inside "--id={id}", where it is not replaced; make it a separate argument',
   ],
   [
     "dispatch: { notify_template: [a, '{delivr_to}'] }",
-    'F:1:34: dispatch.notify_template[1] is "{delivr_to}", no placeholder; did you mean {deliver_to}?',
+    "F:1:34: dispatch.notify_template[1] has the unknown placeholder {delivr_to}; did you mean {deliver_to}?",
   ],
   [
     "dispatch: { notify_template: [a, '{ payload }'] }",
-    'F:1:34: dispatch.notify_template[1] is "{ payload }", no placeholder; did you mean {payload}?',
+    "F:1:34: dispatch.notify_template[1] has the unknown placeholder { payload }; did you mean {payload}?",
   ],
   [
     "dispatch: { notify_template: [a, '{zzzzzzz}'] }",
-    'F:1:34: dispatch.notify_template[1] is "{zzzzzzz}", no placeholder; the placeholders are {payload} {deliver_to} {kind} {id} {attempt} {ack_token} {body} {text} {dedup_key} {correlation_id}',
+    "F:1:34: dispatch.notify_template[1] has the unknown placeholder {zzzzzzz}; use one of {payload} {deliver_to} {kind} {id} {attempt} {ack_token} {body} {text} {dedup_key} {correlation_id}",
   ],
   [
     "dispatch: { notify_template: [a, 5] }",
-    "F:1:34: dispatch.notify_template[1] is 5, must be text; write it in quotes",
+    "F:1:34: dispatch.notify_template[1] must be a string; put it in quotes",
   ],
   [
     "dispatch: { notify_template: [a, ~] }",
-    'F:1:34: dispatch.notify_template[1] is nothing, must be text; for an empty argument write ""',
+    "F:1:34: dispatch.notify_template[1] has no value; set one or remove it",
   ],
   [
     'dispatch: { notify_template: [a, "b\\0c"] }',
-    "F:1:34: dispatch.notify_template[1] has a NUL character",
+    "F:1:34: dispatch.notify_template[1] contains a NUL character",
   ],
   // What does not fit together.
   [
     "dispatch:\n  max_attempts: 3\n  retry_for: 3d",
-    "F:3:3: dispatch.retry_for cannot stand beside max_attempts; keep one of the two",
+    "F:3:3: dispatch.retry_for cannot be combined with max_attempts; remove one",
   ],
   [
     "dispatch:\n  routes:\n    a: { retry_for: 5h, max_attempts: 3 }",
-    "F:3:10: dispatch.routes.a.retry_for cannot stand beside max_attempts; keep one of the two",
+    "F:3:10: dispatch.routes.a.retry_for cannot be combined with max_attempts; remove one",
   ],
   [
     "dispatch:\n  stdin: text\n  routes:\n    a: { stdin: body }",
-    "F:2:3: dispatch.stdin belongs to a notify_template, and there is none beside it; write both",
+    "F:2:3: dispatch.stdin requires notify_template in the same section",
   ],
   [
     "dispatch:\n  notify_template: [a]\n  routes:\n    a: { stdin: body }",
-    "F:4:10: dispatch.routes.a.stdin belongs to a notify_template, and there is none beside it; write both",
+    "F:4:10: dispatch.routes.a.stdin requires notify_template in the same section",
   ],
   [
     "dispatch: { notify_template: [a], stdin: txet }",
-    'F:1:42: dispatch.stdin is "txet", must be body or text; did you mean text?',
+    'F:1:42: dispatch.stdin must be body or text, not "txet"; did you mean text?',
   ],
   [
     "dispatch: { notify_template: [a], notify_template: [b], stdin: text }",
-    "F:1:35: notify_template is set twice in one mapping; keep one of them",
+    "F:1:35: notify_template is set twice; remove one",
   ],
   [
     "dispatch:\n  retry_for: 3d\n  backoff: { base: 0 }",
-    "F:2:3: dispatch.retry_for cannot be met: retry_for needs a backoff that waits; set backoff.base and backoff.max above 0, or use max_attempts",
+    "F:2:3: dispatch.retry_for cannot be satisfied: retry_for needs a backoff that waits; set backoff.base and backoff.max above 0, or use max_attempts",
   ],
   [
     "dispatch:\n  retry_for: 3d\n  routes:\n    a: { backoff: { base: 0 } }",
-    "F:4:10: dispatch.routes.a.backoff cannot be met: retry_for needs a backoff that waits; set backoff.base and backoff.max above 0, or use max_attempts",
+    "F:4:10: dispatch.routes.a.backoff cannot be satisfied: retry_for needs a backoff that waits; set backoff.base and backoff.max above 0, or use max_attempts",
   ],
   [
     "dispatch:\n  backoff: { base: 1h }",
-    "F:2:3: dispatch.backoff would wait 1h (base) but at most 30m (max); set max to base or more",
+    "F:2:3: dispatch.backoff has base 1h above max 30m; raise max or lower base",
   ],
   // What is not YAML, or YAML of another kind.
-  ["dispatch:\n\ttimeout: 3s", "F:2:1: a tab in the indentation; YAML takes spaces only"],
-  ["log:\n  level: a: b", "F:2:10: not YAML: Nested mappings are not allowed in compact mappings"],
-  ["log: @x", "F:1:6: not YAML: Plain value cannot start with reserved character @"],
-  ["log: *x", "F:1:6: *x stands for nothing: no &x comes before it"],
-  ["sources:\n  <<: 8", "F:2:3: << takes in a mapping (*name) or a list of mappings"],
-  ["run: { <<: [1] }", "F:1:8: << takes in a mapping (*name) or a list of mappings"],
-  ['run: { "<<": 8 }', 'F:1:8: run."<<" is no setting'],
-  ["log: !!map {}", "F:1:12: a tag (tag:yaml.org,2002:map) has no meaning here; take it out"],
-  ["%YAML 1.1\n---\nlog: {}", "F:1:1: %YAML 1.1 is not understood; settings are YAML 1.2"],
+  ["dispatch:\n\ttimeout: 3s", "F:2:1: tab in the indentation; use spaces"],
+  [
+    "log:\n  level: a: b",
+    "F:2:10: invalid YAML: Nested mappings are not allowed in compact mappings",
+  ],
+  ["log: @x", "F:1:6: invalid YAML: Plain value cannot start with reserved character @"],
+  ["log: *x", "F:1:6: *x is undefined: no &x comes before it"],
+  ["sources:\n  <<: 8", "F:2:3: << requires a mapping (*name) or a list of mappings"],
+  ["run: { <<: [1] }", "F:1:8: << requires a mapping (*name) or a list of mappings"],
+  ['run: { "<<": 8 }', 'F:1:8: run."<<" is not a known setting'],
+  ["log: !!map {}", "F:1:12: a tag (tag:yaml.org,2002:map) is not supported; remove it"],
+  ["%YAML 1.1\n---\nlog: {}", "F:1:1: %YAML 1.1 is not supported; use YAML 1.2"],
   [
     "dispatch: &a\n  routes: *a",
-    "F:2:3: dispatch.routes.routes.routes is no setting; did you mean dispatch.routes?",
+    "F:2:3: dispatch.routes.routes.routes is not a known setting; did you mean dispatch.routes?",
   ],
   // In a merged mapping the place is where it stands.
   [
     "dispatch:\n  routes:\n    a: { <<: { timeot: 3s } }",
-    "F:3:16: dispatch.routes.a.timeot is no setting; did you mean timeout?",
+    "F:3:16: dispatch.routes.a.timeot is not a known setting; did you mean timeout?",
   ],
 ];
 
@@ -314,8 +302,8 @@ describe("a wrong file", () => {
     expect(error).toBeInstanceOf(SettingsError);
     expect(error).toMatchObject({
       kind: "settings",
-      message: "F:1:1: a is no setting",
-      hint: "2 more: outbox config check lists them",
+      message: "F:1:1: a is not a known setting",
+      hint: "2 more: run outbox config check to list them",
     });
   });
 
@@ -345,4 +333,54 @@ describe("loadSettings()", () => {
     expect(lineOf(["dispatch", "timeout"])).toBeNull();
     expect(lineOf([])).toBeNull();
   });
+});
+
+const INVALID: readonly string[] = [
+  "dispatch: { timeout: 10 }",
+  "dispatch: { timeout: 25h }",
+  'dispatch: { max_attempts: "8" }',
+  "dispatch: { max_attempts: 0 }",
+  "dispatch: { max_attempts: 5, retry_for: 3d }",
+  "dispatch: { backoff: { base: 5m, max: 1m } }",
+  "dispatch: { backoff: { base: 31m } }",
+  "dispatch: { routes: { a: { backoff: { max: 29s } } } }",
+  "dispatch: { notify_template: [] }",
+  "dispatch: { stdin: text }",
+  "dispatch: { notify_template: [a], stdin: payload }",
+  "dispatch: { notify_template: [a], routes: { x: { stdin: text } } }",
+  "dispatch: { notify_template: [5] }",
+  "dispatch: { notify_template: ['{kind}'] }",
+  "dispatch: { notify_template: [a, '{knd}'] }",
+  "dispatch: { notify_template: [a, 'x{kind}'] }",
+  'dispatch: { notify_template: [a, "\\u0000"] }',
+  'dispatch: { notify_template: [a, "\\ud800"] }',
+  "dispatch: { notify_template: }",
+  "dispatch: { notify_template: ~x/y }",
+  "dispatch: { tiemout: 10s }",
+  "dispatch: { routes: { a: { concurrency: 5 } } }",
+  "dispatch: []",
+  "constructor: {}",
+  "__proto__: {}",
+  "dispatch: { __proto__: {} }",
+  "database: 5",
+  "database:",
+  "database: x/",
+  "database: ~x",
+  "sources: { default: x.db }",
+  'sources: { "*": x.db }',
+  "sources: { a: }",
+  "log: { level: loud }",
+  "run: { interval: 5ms }",
+  "dispatch: { pace: 25h }",
+  "alerts: { to: 5 }",
+  "alerts: { to: '' }",
+  "alerts: me",
+  "alerts: { on: expired }",
+  "alerts: { on: [delivered] }",
+  "limits: { payload: 1KB }",
+];
+
+test.each(INVALID)("%j is rejected with either parser", (text) => {
+  expect(problems(text)).not.toEqual([]);
+  expect(quick(text)).toBeNull();
 });

@@ -132,18 +132,19 @@ describe("effectiveSettings()", () => {
   });
 });
 
-const AN_OPTION = "with no -- before it: a value that begins with - would be taken for an option";
+const AN_OPTION =
+  "without a preceding --, so a value that starts with - could be parsed as an option";
 
 const ADVISED: readonly (readonly [string, ...string[]])[] = [
   [""],
   [
     "dispatch: { routes: { a: { notify_template: [n] } } }",
-    "-: dispatch.notify_template is not set, so messages of kinds without a route wait",
+    "-: dispatch.notify_template is not set, so kinds without a route are not delivered",
   ],
   [
     "dispatch:\n  notify_template: [n]\n  routes:\n    a:\n    b: null\n    c: {}",
-    "4: dispatch.routes.a is null, so its messages are left to runners with other settings; {} sends them like all others",
-    "5: dispatch.routes.b is null, so its messages are left to runners with other settings; {} sends them like all others",
+    "4: dispatch.routes.a is null, so this kind is left to other runners; use {} to deliver it with the defaults",
+    "5: dispatch.routes.b is null, so this kind is left to other runners; use {} to deliver it with the defaults",
   ],
   ['dispatch: { notify_template: [n, --, "{deliver_to}"] }'],
   [
@@ -155,7 +156,7 @@ const ADVISED: readonly (readonly [string, ...string[]])[] = [
   [
     'dispatch: { notify_template: [tmux, send-keys, -t, "{deliver_to}", "{text}", Enter] }',
     `1: dispatch.notify_template has {text} ${AN_OPTION}`,
-    "1: dispatch.notify_template shows {text} to every user of this machine, as all arguments are; leave it out, write stdin: text, and read it from there",
+    "1: dispatch.notify_template shows {text} to other users in the process list; remove it and use stdin: text",
   ],
   [
     'dispatch: { notify_template: [n, --quiet=1, "{deliver_to}", "{kind}"] }',
@@ -163,14 +164,14 @@ const ADVISED: readonly (readonly [string, ...string[]])[] = [
   ],
   [
     'dispatch: { notify_template: [tmux, send-keys, -t, --, "{deliver_to}"] }',
-    "1: dispatch.notify_template has -- between -t and {deliver_to}: if -t takes a value, that is the --, so leave it out",
+    "1: dispatch.notify_template has -- between -t and {deliver_to}: if -t takes a value, remove the --",
   ],
   // What follows the script of a shell are the script's arguments, -- too.
   ['dispatch: { notify_template: [/bin/sh, -c, \'notify "$1"\', sh, "{deliver_to}"] }'],
   [
     'dispatch:\n  notify_template: [n, --, "{payload}", "{payload}", "{ack_token}"]',
-    "2: dispatch.notify_template shows {payload} to every user of this machine, as all arguments are; leave it out and read the envelope from stdin",
-    "2: dispatch.notify_template shows {ack_token} to every user of this machine, as all arguments are; leave it out and read OUTBOX_ACK_TOKEN from the environment",
+    "2: dispatch.notify_template shows {payload} to other users in the process list; remove it and read the envelope from stdin",
+    "2: dispatch.notify_template shows {ack_token} to other users in the process list; remove it and read OUTBOX_ACK_TOKEN from the environment",
   ],
   [
     'dispatch:\n  notify_template: [n]\n  routes:\n    a: {}\n    b: { notify_template: [n, "{id}", "{dedup_key}"] }',

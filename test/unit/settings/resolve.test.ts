@@ -1,7 +1,8 @@
 import { describe, expect, test } from "bun:test";
 import { attemptsFor, DEFAULT_BACKOFF } from "../../../src/core/backoff.ts";
 import { policyFor } from "../../../src/settings/settings.ts";
-import { formatSize, parseSize } from "../../../src/settings/numbers.ts";
+import * as v from "valibot";
+import { formatSize, size } from "../../../src/settings/validators.ts";
 import { careful } from "./scratch.ts";
 
 const settingsOf = (text: string) => careful(text).settings;
@@ -156,11 +157,11 @@ describe("a size", () => {
     ["1.5 MiB", 1_572_864],
     ["1GiB", 1_073_741_824],
   ])("%s is %d bytes", (text, bytes) => {
-    expect(parseSize(text)).toBe(bytes);
-    expect(parseSize(formatSize(bytes))).toBe(bytes);
+    expect(v.parse(size(0, 2 ** 30), text)).toBe(bytes);
+    expect(v.parse(size(0, 2 ** 30), formatSize(bytes))).toBe(bytes);
   });
 
   test.each(["", "1k", "1KB", "-1", "1e3", "0.5B", "1 MiB x"])("%j is none", (text) => {
-    expect(() => parseSize(text)).toThrow();
+    expect(() => v.parse(size(0, 2 ** 30), text)).toThrow();
   });
 });

@@ -7,7 +7,7 @@ import { explain, type Explained, SettingsError } from "../../../src/settings/mi
 import { placeOf } from "../../../src/settings/file.ts";
 import { decode } from "../../../src/settings/contents.ts";
 import { interpret } from "../../../src/settings/interpret.ts";
-import type { RoutePolicy, RunnerSettings, Settings } from "../../../src/settings/settings.ts";
+import type { RunnerSettings } from "../../../src/settings/settings.ts";
 
 export const UID = process.getuid?.() ?? 0;
 const made: string[] = [];
@@ -64,32 +64,6 @@ export function quick(text: string): RunnerSettings | null {
   } catch {
     return null;
   }
-}
-
-/** What every command needs of all settings, and no more. */
-export function needed({
-  database,
-  databaseIsDefault,
-  sources,
-  dispatch,
-  limits,
-}: Settings): Settings {
-  const policy = ({ notifyTemplate, stdin, maxAttempts, backoff }: RoutePolicy): RoutePolicy => ({
-    notifyTemplate,
-    stdin,
-    maxAttempts,
-    backoff,
-  });
-  const routes = [...dispatch.routes].map(
-    ([kind, route]) => [kind, route === null ? null : policy(route)] as const,
-  );
-  return {
-    database,
-    databaseIsDefault,
-    sources,
-    dispatch: { default: policy(dispatch.default), routes: new Map(routes) },
-    limits: { payloadBytes: limits.payloadBytes },
-  };
 }
 
 /** The mistakes in a file, a line each. */

@@ -12,7 +12,7 @@ const MOVE_OR_CLOSE = (path: string): string =>
 const AS_OTHERS =
   UID === 0
     ? "run it as that user: sudo -u '#12345' outbox"
-    : "name a settings file of your own with --config";
+    : "pass a settings file that you own with --config";
 
 /** Gives a path to somebody else, and answers as whom it must then be looked at. */
 function giveAway(path: string): number {
@@ -45,7 +45,7 @@ describe.each([
     symlinkSync(write(join(real, "s.yaml"), ""), join(open, "link"));
     chmodSync(open, 0o777);
     const refused = await trouble(() => readTrusted(join(open, "link"), UID));
-    expect(refused).toMatchObject({ kind: "permission", hint: "name the real file with --config" });
+    expect(refused).toMatchObject({ kind: "permission", hint: "pass the real path with --config" });
     // Where nobody can take it away, nobody can turn it.
     chmodSync(open, 0o1777);
     expect(readTrusted(join(open, "link"), UID).text).toBe("");
@@ -56,7 +56,7 @@ describe.each([
     chmodSync(file, mode);
     expect(await trouble(() => readTrusted(file, UID))).toMatchObject({
       kind: "permission",
-      message: `the settings file can be written by others, who could name commands to run: ${file}`,
+      message: `the settings file is writable by other users, who could make outbox run their commands: ${file}`,
       hint: `chmod go-w ${file}`,
     });
   });
@@ -81,7 +81,7 @@ describe.each([
     chmodSync(join(path, "above"), 0o777);
     expect(await trouble(() => readTrusted(file, UID))).toMatchObject({
       kind: "permission",
-      message: `a directory above the settings file can be written by others, who could name commands to run: ${join(path, "above")}`,
+      message: `a directory above the settings file is writable by other users, who could make outbox run their commands: ${join(path, "above")}`,
       hint: MOVE_OR_CLOSE(join(path, "above")),
     });
     chmodSync(join(path, "above"), 0o1777);
@@ -191,11 +191,11 @@ describe.each([
   });
 
   test.each([
-    ["invalid UTF-8", new Uint8Array([0x61, 0x0a, 0x62, 0xff]), "2:2: not UTF-8 text"],
-    ["UTF-16", new Uint8Array([0xff, 0xfe, 0x61, 0x00]), "1:1: not UTF-8 text"],
-    ["a NUL", "a: b\nc: \0", "2:4: a control character (U+0000)"],
-    ["an escape sequence", "a: \u001b[2J", "1:4: a control character (U+001B)"],
-    ["a carriage return within a line", "a: b\rc: d", "1:5: a control character (U+000D)"],
+    ["invalid UTF-8", new Uint8Array([0x61, 0x0a, 0x62, 0xff]), "2:2: invalid UTF-8"],
+    ["UTF-16", new Uint8Array([0xff, 0xfe, 0x61, 0x00]), "1:1: invalid UTF-8"],
+    ["a NUL", "a: b\nc: \0", "2:4: unexpected control character (U+0000)"],
+    ["an escape sequence", "a: \u001b[2J", "1:4: unexpected control character (U+001B)"],
+    ["a carriage return within a line", "a: b\rc: d", "1:5: unexpected control character (U+000D)"],
   ])("refuses %s with its place", async (_, content, told) => {
     const file = write(join(directory(), "s.yaml"), content);
     expect(await trouble(() => readTrusted(file, UID))).toMatchObject({

@@ -1,0 +1,305 @@
+/**
+ * The valibot schemas that settings are built from. Each message continues the name of the setting:
+ * `dispatch.timeout must be at most 1d`.
+ */
+import * as v from "valibot";
+import { parseAddress } from "../core/address.ts";
+import { PLACEHOLDERS, placeholderOf } from "../core/command.ts";
+import { DURATION_PATTERN, formatDuration, parseDuration } from "../core/duration.ts";
+import { OutboxError } from "../core/errors.ts";
+import { destinationProblem } from "../core/request.ts";
+import {
+  escapeControls,
+  hidePasswords,
+  isAddress,
+  isForeignAddress,
+  nearest,
+} from "../core/text.ts";
+import type { Key } from "./settings.ts";
+import { isMapping } from "./yaml.ts";
+
+/** Metadata from which the reference, the `init` file and the JSON Schema are generated. */
+export type SettingMetadata = {
+  /** The type in words, such as `a duration`. */
+  readonly words?: string;
+  /** The settings of a section. */
+  readonly entries?: Readonly<Record<string, v.GenericSchema>>;
+  /** The keys and values of a mapping with user-defined keys. */
+  readonly dictionary?: readonly [key: v.GenericSchema, value: v.GenericSchema];
+  /** JSON Schema keywords for a syntax that a parser checks. */
+  readonly json?: Readonly<Record<string, unknown>>;
+  /** An example to show instead of the default. */
+  readonly example?: string;
+  /** The default in words, if the schema does not supply it. */
+  readonly unset?: string;
+};
+
+type Message = (issue: { readonly input: unknown }) => string;
+
+/** Shortens text for a message, hides passwords and escapes control characters. */
+export function excerpt(written: string, longest = 60): string {
+  const safe = hidePasswords(written);
+  const cut =
+    safe.length > longest ? `${safe.slice(0, longest).replace(/[\uD800-\uDBFF]$/, "")}…` : safe;
+  return escapeControls(cut);
+}
+
+/** @example settingName(["dispatch", "notify_template", 2]) === "dispatch.notify_template[2]" */
+export function settingName(path: readonly Key[]): string {
+  const parts = path.map((key, index) => {
+    if (typeof key === "number") return `[${key}]`;
+    return `${index === 0 ? "" : "."}${/^[\w-]+$/.test(key) ? excerpt(key) : `"${excerpt(key)}"`}`;
+  });
+  return parts.join("");
+}
+
+function describe(value: unknown): string {
+  if (typeof value === "string") return `"${excerpt(value)}"`;
+  if (typeof value === "number" || typeof value === "boolean") return String(value);
+  return Array.isArray(value) ? "a list" : "a mapping";
+}
+
+function mustBe(expected: string, hint?: (input: unknown) => string): Message {
+  return ({ input }) =>
+    input === null
+      ? "has no value; set one or remove it"
+      : `must be ${expected}, not ${describe(input)}${hint?.(input) ?? ""}`;
+}
+
+function suggest(input: unknown, choices: readonly string[]): string {
+  const close = typeof input === "string" ? nearest(input, choices) : null;
+  return close === null ? "" : `; did you mean ${close}?`;
+}
+
+function removeQuotes(input: unknown): string {
+  return typeof input === "string" && /^\s*[0-9.]+\s*$/.test(input) ? "; remove the quotes" : "";
+}
+
+/** YAML reads an unquoted `{payload}` as a mapping from `payload` to null. */
+function quotePlaceholder(input: unknown): string {
+  const [only, ...others] = isMapping(input) ? Object.entries(input) : [];
+  return only?.[1] === null && others.length === 0
+    ? `; quote the placeholder: "{${excerpt(only[0])}}"`
+    : "";
+}
+
+/** Adapts a parser that the command line also uses. */
+function parsedBy<Input extends string | number, Output>(parse: (text: string) => Output) {
+  return v.rawTransform<Input, Output>(({ dataset, addIssue, NEVER }) => {
+    try {
+      return parse(String(dataset.value));
+    } catch (error) {
+      if (!(error instanceof OutboxError)) throw error;
+      const hint = error.hint === "" ? "" : `; ${error.hint}`;
+      addIssue({ message: `is invalid: ${excerpt(error.message, 200)}${hint}` });
+      return NEVER;
+    }
+  });
+}
+
+/** A section with all its lines commented out is null. The message omits a possibly secret value. */
+const mapping = v.nullable(
+  v.custom<Readonly<Record<string, unknown>>>(isMapping, "must be a mapping of key: value pairs"),
+  {},
+);
+
+/** A mapping with user-defined keys. `v.record` would silently drop keys such as `constructor`. */
+export function dictionary<Value extends v.GenericSchema>(
+  key: v.GenericSchema<string>,
+  value: Value,
+) {
+  return v.pipe(
+    mapping,
+    v.transform((input): unknown => new Map(Object.entries(input))),
+    v.map(key, value),
+    v.metadata({ words: "a mapping", dictionary: [key, value] }),
+  );
+}
+
+export const UNKNOWN_SETTING = "is not a known setting";
+
+/** A mapping with fixed keys. `v.strictObject` would report only the first unknown key. */
+export function section<const Entries extends v.ObjectEntries>(entries: Entries) {
+  const names = Object.keys(entries);
+  const key = v.picklist(names, ({ input }) => UNKNOWN_SETTING + suggest(input, names));
+  const knownKeys = v.pipe(
+    dictionary(key, v.unknown()),
+    v.transform(() => ({})),
+  );
+  return v.pipe(
+    mapping as v.GenericSchema,
+    v.intersect([v.object(entries), knownKeys]),
+    v.metadata({ words: "a mapping", entries }),
+  );
+}
+
+export function list<Item extends v.GenericSchema>(item: Item, words: string, example: string) {
+  return v.pipe(
+    v.array(item, mustBe(`a list such as ${example}`, quotePlaceholder)),
+    v.metadata({ words }),
+  );
+}
+
+export function oneOf<const Choice extends string>(choices: readonly Choice[]) {
+  const words = choices.join(", ").replace(/, ([^,]*)$/, " or $1");
+  const message = mustBe(words, (input) => suggest(input, choices));
+  return v.pipe(v.picklist(choices, message), v.metadata({ words }));
+}
+
+export function integer(min: number, max: number) {
+  const message = mustBe(`an integer from ${min} to ${max}`, removeQuotes);
+  return v.pipe(
+    v.number(message),
+    v.integer(message),
+    v.minValue(min, message),
+    v.maxValue(max, message),
+    v.metadata({ words: "an integer" }),
+  );
+}
+
+const notFraction = mustBe("a number from 0 to 1", removeQuotes);
+export const fraction = v.pipe(
+  v.number(notFraction),
+  v.minValue(0, notFraction),
+  v.maxValue(1, notFraction),
+  v.metadata({ words: "a number from 0 to 1" }),
+);
+
+/** A duration in milliseconds. Only 0 needs no unit. */
+export function duration(minMs: number, maxMs: number) {
+  const json = { pattern: DURATION_PATTERN, minimum: 0, maximum: 0 };
+  return v.pipe(
+    v.union([v.string(), v.number()], mustBe("a duration such as 90s or 1h30m")),
+    v.metadata({ words: "a duration", json }),
+    parsedBy(parseDuration),
+    v.minValue(minMs, () => `must be at least ${formatDuration(minMs)}`),
+    v.maxValue(maxMs, () => `must be at most ${formatDuration(maxMs)}`),
+  );
+}
+
+const SIZE = /^\s*([0-9]+(?:\.[0-9]+)?)\s*([KMG]iB|B)?\s*$/;
+const UNITS = { B: 1, KiB: 1_024, MiB: 1_048_576, GiB: 1_073_741_824 } as const;
+
+/** A number of bytes: `1MiB`, `8KiB`, `512B` or `4096`. */
+export function size(min: number, max: number) {
+  const message = mustBe("a size in B, KiB, MiB or GiB");
+  return v.pipe(
+    v.union([v.string(), v.number()], message),
+    v.metadata({ words: "a size", json: { pattern: SIZE.source, minimum: min } }),
+    v.toString(),
+    v.regex(SIZE, message),
+    v.transform((input) => {
+      const [, count, unit = "B"] = SIZE.exec(input) ?? [];
+      return Number(count) * UNITS[unit as keyof typeof UNITS];
+    }),
+    v.integer("must be a whole number of bytes; use a smaller unit"),
+    v.minValue(min, `must be at least ${formatSize(min)}`),
+    v.maxValue(max, `must be at most ${formatSize(max)}`),
+  );
+}
+
+/** @example formatSize(8_192) === "8KiB" */
+export function formatSize(bytes: number): string {
+  for (const unit of ["GiB", "MiB", "KiB"] as const)
+    if (bytes > 0 && bytes % UNITS[unit] === 0) return `${bytes / UNITS[unit]}${unit}`;
+  return `${bytes}B`;
+}
+
+/** A string that reaches a command or the file system unchanged. It may be a secret. */
+const text = v.pipe(
+  v.string(({ input }) =>
+    typeof input === "object"
+      ? mustBe("a string", quotePlaceholder)({ input })
+      : "must be a string; put it in quotes",
+  ),
+  v.excludes("\0", "contains a NUL character"),
+  v.check((input) => input.isWellFormed(), "contains an unpaired Unicode surrogate"),
+);
+
+const homePrefix = v.regex<string, string>(
+  /^(?!~)|^~\//,
+  "can use ~ only as ~/; write the full path",
+);
+
+export const database = v.pipe(
+  text,
+  v.metadata({ words: "a path or a connection URL" }),
+  v.nonEmpty("is empty; set a file path or a postgres:// URL"),
+  v.notValue(":memory:", "cannot be :memory:, which would lose every message; use a file"),
+  v.check(
+    (input) => isAddress(input) || !isForeignAddress(input),
+    mustBe("a file path or a postgres:// URL"),
+  ),
+  v.check(
+    (input) => isAddress(input) || !/(^|\/)\.{0,2}$/.test(input),
+    "is a directory; add a file name",
+  ),
+  homePrefix,
+  parsedBy((input) => {
+    if (isAddress(input)) parseAddress(input);
+    return input;
+  }),
+);
+
+export const destination = v.pipe(
+  text,
+  v.nonEmpty("is empty"),
+  v.check(
+    (input) => destinationProblem(input) === null,
+    ({ input }) => destinationProblem(input) ?? "",
+  ),
+  v.metadata({ words: "a destination" }),
+);
+
+const variableName = v.pipe(
+  text,
+  v.check((name) => !name.startsWith("OUTBOX_"), "uses the reserved prefix OUTBOX_; rename it"),
+  v.regex(/^(?!OUTBOX_)[^=]+$/, "is not a valid variable name"),
+);
+export const environment = v.pipe(
+  dictionary(variableName, text),
+  v.metadata({ words: "a mapping of variables" }),
+);
+
+const BRACED_WORD = /^\{\s*([\w-]+)\s*\}$/;
+
+function placeholderIn(input: string): string | undefined {
+  return input.match(/\{[a-z_]+\}/g)?.find((braced) => placeholderOf(braced) !== null);
+}
+
+/** A message must never choose the program. */
+const program = v.pipe(
+  v.string(),
+  v.regex(/\S/, "is empty; the first element is the program to run"),
+  v.check(
+    (input) => placeholderIn(input) === undefined && !BRACED_WORD.test(input),
+    "is the program to run and cannot contain a placeholder; pass it as an argument",
+  ),
+  homePrefix,
+  v.regex(/[^/]$/, "is a directory; add the name of the program"),
+);
+
+/** Rejects anything that looks like a placeholder but would not be replaced. */
+const argument = v.pipe(
+  v.string(),
+  v.check(
+    (input) => placeholderOf(input) !== null || !BRACED_WORD.test(input),
+    ({ input }) => {
+      const close = nearest(input.slice(1, -1).trim(), PLACEHOLDERS);
+      const hint =
+        close === null ? `use one of {${PLACEHOLDERS.join("} {")}}` : `did you mean {${close}}?`;
+      return `has the unknown placeholder ${excerpt(input)}; ${hint}`;
+    },
+  ),
+  v.check(
+    (input) => placeholderOf(input) !== null || placeholderIn(input) === undefined,
+    ({ input }) =>
+      `has ${placeholderIn(input)} inside ${describe(input)}, where it is not replaced; make it a separate argument`,
+  ),
+);
+
+export const command = v.pipe(
+  list(text, "a list: a command and its arguments", '[notify-seat, "{deliver_to}"]'),
+  v.nonEmpty("is an empty list; add the command to run"),
+  v.tupleWithRest([program], argument),
+);

@@ -80,13 +80,13 @@ test.each([
   [["--status", "dead"], 'outbox: --status "dead" is no status; did you mean dead_letter?\n'],
   [
     ["--limit", "-1"],
-    'outbox: --limit needs a value, and "-1" looks like a flag; if it is the value, write --limit=-1\n',
+    'outbox: --limit "-1" is not a whole number from 0 to 999999999; write digits only\n',
   ],
   [
     ["--after", "x"],
     'outbox: --after "x" is no ID; write the number or the 32 hex digits that ls prints\n',
   ],
-  [["--since", "25:00"], /^outbox: --since "25:00" is no time that a clock shows; /],
+  [["--since", "25:00"], /^outbox: --since "25:00" is not a valid time of day; /],
 ])("ls refuses %j", async (flags, stderr) => {
   using place = new Place();
   await place.here(["ls", ...flags], { code: 2, stderr });

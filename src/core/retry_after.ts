@@ -1,5 +1,6 @@
 /** Parses the value of a `Retry-After` header, or of a command's `retry-after:` line. */
-import { parseDuration } from "./duration.ts";
+import type { Zone } from "./clock.ts";
+import { isDuration, parseDuration } from "./duration.ts";
 import { OutboxError } from "./errors.ts";
 import { parseTime } from "./time.ts";
 
@@ -13,8 +14,8 @@ const GMT_DATE =
 const ASCTIME = /^[a-z]{3} (?<month>[a-z]{3}) +(?<day>\d\d?) (?<time>[\d:]{8}) (?<year>\d{4})$/;
 
 /**
- * Returns the requested wait in milliseconds. Accepts seconds, the three HTTP date formats and
- * durations such as `5m`.
+ * Returns the requested wait in milliseconds. Accepts seconds, the three HTTP date formats,
+ * durations such as `5m`, and other times that name their zone.
  * @param now epoch seconds
  * @returns null for zero, a past date or an unreadable value, so that the normal backoff applies
  */
@@ -24,13 +25,26 @@ export function parseRetryAfter(value: string, now: number): number | null {
   try {
     const waitMs =
       date === undefined
-        ? parseDuration(/^[\d.]+$/.test(text) ? `${text}s` : value.trim())
+        ? waitMsOf(value.trim(), now)
         : Math.round((epochOf(date, now) - now) * 1_000);
     return waitMs > 0 ? waitMs : null;
   } catch (error) {
     if (error instanceof OutboxError) return null;
     throw error;
   }
+}
+
+/** The service that printed a time may be anywhere. */
+const UNKNOWN_ZONE: Zone = {
+  utcOffsetS: () => {
+    throw new OutboxError("usage", "the time has no zone");
+  },
+};
+
+function waitMsOf(text: string, now: number): number {
+  if (/^[\d.]+$/.test(text)) return parseDuration(`${text}s`);
+  if (isDuration(text)) return parseDuration(text);
+  return Math.round((parseTime(text, { now, past: false, zone: UNKNOWN_ZONE }) - now) * 1_000);
 }
 
 function epochOf(date: Readonly<Record<string, string>>, now: number): number {

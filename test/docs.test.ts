@@ -144,7 +144,7 @@ describe("an example that does not do what it says is noticed", () => {
     ],
     [
       "an unwise template",
-      "every user of this machine",
+      "process list",
       block(
         "yaml",
         'dispatch: { notify_template: [cat, "{payload}"] }\n',

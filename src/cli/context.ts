@@ -14,7 +14,7 @@ export function choiceOf(args: Args, io: Io): Choice {
 }
 
 /** Reads the settings, and warns if messages may be in another database than the user expects. */
-async function readAndWarn(args: Args, io: Io): Promise<Reading> {
+export async function readAndWarn(args: Args, io: Io): Promise<Reading> {
   const reading = await readSettings(choiceOf(args, io));
   const { origin, wrong, databases } = reading;
   // A misnamed file beside the user's own is probably a spare copy: only `config check` names it.

@@ -16,8 +16,6 @@ export async function readSettings(choice: Choice): Promise<Reading> {
   }
 }
 
-export { readSettings as readRunnerSettings };
-
 async function read(source: Source): Promise<Reading> {
   const { file, origin, text, place } = source;
   const value = text === null ? {} : parsePlain(text);

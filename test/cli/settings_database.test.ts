@@ -92,11 +92,22 @@ test("a database with the unexpanded name is reported, whether or not the variab
   await place.here(ENQUEUE, { ...STORED, stderr }, { env: { DB: "a.db" } });
 });
 
+test("service names the variables that it does not pass on", async () => {
+  using place = new Place();
+  write(place, "database: ${DB}");
+  await place.run(
+    ["service", "cron"],
+    { stdout: /--once/, stderr: / DB, / },
+    { env: { DB: "a.db" } },
+  );
+});
+
 test.each(["settings.yml", "config.yaml"])("an ignored %s is named", async (name) => {
   using place = new Place();
   const file = write(place, "database: a.db", `${DIRECTORY}/${name}`);
   const stderr = new RegExp(name);
   await place.here(ENQUEUE, { ...STORED, stderr });
+  await place.here(["status"], { code: 1, stdout: /./, stderr });
   await place.here(["config", "path"], { code: 1, stderr });
   await place.here([...ENQUEUE, "--config", file], STORED);
   await place.here(["init"], { stdout: /settings\.yaml/, stderr });

@@ -221,7 +221,7 @@ describe("a password in the wrong place", () => {
     chmodSync(file, 0o644);
     expect(await host.type(`config check --config ${file}`)).toEndWith(
       ":1: others can read the password of postgres://me@127.0.0.1:1/app; " +
-        `to keep them out: chmod go-r ${file}`,
+        `restrict access with chmod go-r ${file}`,
     );
   });
 

@@ -393,7 +393,7 @@ test("config check warns of a database that others can read, until they cannot",
   expect([cat(), warning()]).toEqual([
     0,
     `outbox: ${config}:1: others can read the messages and acknowledgement tokens in ${db}; ` +
-      `to keep them out: chmod go-r ${db}\n`,
+      `restrict access with chmod go-r ${db}\n`,
   ]);
   chmodSync(directory, 0o700);
   expect([cat(), warning()]).toEqual([1, ""]);

@@ -9,7 +9,7 @@ import { OutboxError } from "../../core/errors.ts";
 import { isAddress, quoted } from "../../core/text.ts";
 import { users } from "../../files.ts";
 import { homeOf } from "../../settings/file.ts";
-import { readRunnerSettings } from "../../settings/load.ts";
+import { readSettings } from "../../settings/load.ts";
 import type { Settings } from "../../settings/settings.ts";
 import { lookUp } from "../../transport/look_up.ts";
 import type { Args } from "../args.ts";
@@ -66,13 +66,17 @@ function textFor(manager: Manager, service: Service, ping: Ping | null, io: Io):
 const TO_END_S = 20;
 
 async function serviceOf(args: Args, io: Io): Promise<Service> {
-  const { settings, file, tellsSources } = await readRunnerSettings(choiceOf(args, io));
+  const { settings, file, tellsSources, databases } = await readSettings(choiceOf(args, io));
   // Refuses a source that the settings do not name. They may still be missing or wrong.
   if (file !== null && tellsSources) databaseOf(args, io, settings);
   const database = namedDatabase(args, io);
   const servers = [database ?? "", ...settings.sources.values()].filter(isAddress);
   if (servers.some((address) => needsShell(address, settings, io)))
     warn(io, "a service does not get the password of this shell; put it into ~/.pgpass");
+  const env = environmentOf(args, io);
+  for (const name of new Set(databases.flatMap(({ variables }) => variables)))
+    if (name !== "HOME" && io.env[name] !== undefined && !(name in env))
+      warn(io, `the settings use ${name}, which a service does not inherit; set it there too`);
   return {
     program: launcherPath(io) ?? programIn(io),
     flags: [
@@ -83,7 +87,7 @@ async function serviceOf(args: Args, io: Io): Promise<Service> {
         args.on(flag) ? [`--${flag}`] : [],
       ),
     ],
-    env: environmentOf(args, io),
+    env,
     home: homeOf(io.env),
     isRoot: io.uid === 0,
     stopS: Math.ceil(settings.run.shutdownGraceMs / 1_000) + TO_END_S,

@@ -7,7 +7,7 @@ import { flagsOf } from "../../core/remedies.ts";
 import { escapeControls } from "../../core/text.ts";
 import { needsPerson } from "../../core/troubles.ts";
 import type { Args } from "../args.ts";
-import { lenientSettings } from "../context.ts";
+import { lenientSettings, readAndWarn } from "../context.ts";
 import { exitCode, OK } from "../exit.ts";
 import { type Facts, gatherFacts, type SourceFacts } from "../facts.ts";
 import { hasLimitOrFile, isForProgram, printFigures, unreadableError } from "../figures.ts";
@@ -70,6 +70,7 @@ function factsFor(args: Args, io: Io, name: Name): Promise<Facts> {
 }
 
 export async function printStatus(args: Args, io: Io, name: Name): Promise<Facts> {
+  await readAndWarn(args, io);
   const facts = await factsFor(args, io, name);
   const given = ["config", "db", "source"].flatMap((flag) => {
     const value = args.text(flag);

@@ -2,14 +2,13 @@
 import { resolve } from "node:path";
 import { OutboxError } from "../../core/errors.ts";
 import { escapeControls } from "../../core/text.ts";
-import { readSettings } from "../../settings/load.ts";
 import { openBrowser } from "../../transport/browser.ts";
 import { type Endpoint, listen } from "../../web/listen.ts";
 import { pageFiles } from "../../web/page_files.ts";
 import { Routes } from "../../web/routes.ts";
 import { answer } from "../../web/server.ts";
 import type { Args } from "../args.ts";
-import { choiceOf, isDatabaseKnown, tellMistake } from "../context.ts";
+import { isDatabaseKnown, readAndWarn, tellMistake } from "../context.ts";
 import { OK } from "../exit.ts";
 import type { Io } from "../io.ts";
 import { shortened, warn } from "../output.ts";
@@ -48,7 +47,7 @@ export async function run(args: Args, io: Io): Promise<number> {
 
 /** Refuses an unknown source. Wrong settings stop nothing: the page says how to correct them. */
 async function checkSources(args: Args, io: Io): Promise<void> {
-  const reading = await readSettings(choiceOf(args, io));
+  const reading = await readAndWarn(args, io);
   if (reading.wrong !== null) tellMistake(reading.wrong, io);
   if (isDatabaseKnown(args, io, reading, null)) sourcesOf(args, io, reading.settings);
 }

@@ -97,7 +97,7 @@ describe("a settings file of which the text is hostile", () => {
     ...bomb(
       "a second document",
       "run: {interval: 5s}\n---\nlog: {level: debug}\n",
-      /second document/,
+      /second YAML document/,
     ),
     wrong("a tag that makes an object", "run: !!js/function 'function () {}'"),
     ...bomb("NUL", "run: {interval: 5s}\0"),

@@ -2,7 +2,7 @@
  * Compiles executables: outbox itself, and the small programs that the benchmark compares it with.
  */
 import { join } from "node:path";
-import { schemaSums } from "../src/store/sqlite/foreign_code.ts";
+import { schemaSums } from "../src/store/sqlite/file/foreign_code.ts";
 
 const root = join(import.meta.dir, "..");
 
@@ -46,7 +46,7 @@ export interface Runtime {
 }
 
 /** Code that runs in a thread needs its own entry point in the bundle. */
-const THREADS: readonly string[] = ["src/watchdog.ts", "src/command_thread.ts"];
+const THREADS: readonly string[] = ["src/platform/watchdog.ts", "src/app/thread.ts"];
 
 /**
  * Makes the executable. It contains its own name, so equal sources give equal files only under one

@@ -3,9 +3,9 @@
  */
 import { Database } from "bun:sqlite";
 import { COMMANDS, GROUPS } from "../src/cli/table/commands.ts";
-import { GIVEN } from "../src/cli/table/transport.ts";
+import { GIVEN } from "../src/cli/screens/placeholders.ts";
 import { EXIT_CODES } from "../src/cli/exit.ts";
-import { crontab, type Service, systemdUnit } from "../src/cli/service.ts";
+import { crontab, type Service, systemdUnit } from "../src/cli/screens/service_units.ts";
 import { EDGES, shortReason } from "../src/core/lifecycle.ts";
 import { install } from "../src/index.ts";
 import { SETTINGS } from "../src/settings/reference.ts";

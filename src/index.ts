@@ -25,7 +25,7 @@ import type { Answer, Dispatch } from "./core/dispatch.ts";
 import type { Status } from "./core/lifecycle.ts";
 import type { EnqueueRequest } from "./core/request.ts";
 import { DEFAULT_REVIVAL_TTL_S, revivalRequests } from "./core/revival.ts";
-import { hostClock, hostEntropy } from "./host.ts";
+import { hostClock, hostEntropy } from "./platform/host.ts";
 import {
   type Claim,
   type ClaimedAnswer,

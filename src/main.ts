@@ -4,10 +4,10 @@
  * these.
  */
 import { runCommandLine } from "./cli/command_line.ts";
-import { hasTerminal } from "./cli/descriptor.ts";
-import type { Interrupts } from "./cli/io.ts";
-import { Stdio } from "./cli/stdio.ts";
-import { isHangupIgnored } from "./libc.ts";
+import { hasTerminal } from "./cli/terminal/descriptor.ts";
+import type { Interrupts } from "./cli/terminal/io.ts";
+import { Stdio } from "./cli/terminal/stdio.ts";
+import { isHangupIgnored } from "./platform/libc.ts";
 
 const io = new Stdio(handleSignals);
 // A top-level await would keep a processor core busy for ever if the promise never settled.

@@ -11,10 +11,10 @@ import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { COMMANDS } from "../src/cli/table/commands.ts";
-import { hostClock } from "../src/host.ts";
+import { hostClock } from "../src/platform/host.ts";
 import { install } from "../src/index.ts";
 import { REASONS, shortReason, STATUSES } from "../src/core/lifecycle.ts";
-import { PLACEHOLDERS } from "../src/core/command.ts";
+import { PLACEHOLDERS } from "../src/core/template.ts";
 import {
   type Block,
   blocksOf,

@@ -12,6 +12,7 @@
  *
  * @example
  * const db = new Database("shop.db", { strict: true });
+ * db.run("PRAGMA busy_timeout = 30000"); // wait while a runner writes
  * install(db); // at every start
  * db.transaction(() => {
  *   db.run("UPDATE orders SET paid = 1 WHERE id = 7");
@@ -43,7 +44,8 @@ export type { AckOutcome, Answer, Changed, ChangeFilter, Claim, ClaimedAnswer, C
 export declare function install(db: Database): void;
 /**
  * Enqueues one dispatch. If its dedup key is known already, returns the existing dispatch instead
- * (docs/decisions.md#enqueue). `max_attempts` is 8 by default.
+ * (docs/decisions.md#enqueue), unless `on_duplicate` or `dedup_window_seconds` says otherwise.
+ * `max_attempts` is 8 by default.
  *
  * A request that names no tenant, user, roles or correlation id takes all four from the variables
  * OUTBOX_TENANT_ID, OUTBOX_USER_ID, OUTBOX_USER_ROLES and OUTBOX_CORRELATION_ID. A command gets
@@ -75,6 +77,8 @@ export interface RevivalOptions {
      * When the heartbeats are first sent, epoch seconds; at the reset by default. 0 means at once.
      */
     readonly not_before?: number | undefined;
+    /** Withdraws each seat's other waiting pings. Use it when the reset time has moved. */
+    readonly replace?: boolean | undefined;
 }
 /**
  * Enqueues one `revival_ping` for each seat, all or none (docs/decisions.md#heartbeats). A second

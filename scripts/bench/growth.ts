@@ -6,7 +6,7 @@
 import { claimNext, type ClaimTerms, countLive } from "../../src/store/sqlite/claim.ts";
 import { Database } from "bun:sqlite";
 import { checkRequest } from "../../src/core/request.ts";
-import { hostEntropy } from "../../src/host.ts";
+import { hostEntropy } from "../../src/platform/host.ts";
 import { enqueue } from "../../src/store/sqlite/enqueue.ts";
 import { countPending } from "../../src/store/sqlite/stats.ts";
 import { install } from "../../src/store/sqlite/migrate.ts";

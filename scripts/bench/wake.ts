@@ -6,7 +6,7 @@
 import { Database } from "bun:sqlite";
 import { readFileSync, writeFileSync } from "node:fs";
 import { checkRequest } from "../../src/core/request.ts";
-import { hostEntropy } from "../../src/host.ts";
+import { hostEntropy } from "../../src/platform/host.ts";
 import { enqueue } from "../../src/store/sqlite/enqueue.ts";
 import type { Place } from "./place.ts";
 import type { Line } from "./report.ts";

@@ -3,10 +3,10 @@ import type { OutboxError } from "../core/errors.ts";
 import { ignoredFiles } from "../settings/file.ts";
 import { readSettings } from "../settings/load.ts";
 import type { Choice, Loaded, Origin, Reading, Settings } from "../settings/settings.ts";
-import type { Args } from "./args.ts";
+import type { Args } from "./args/args.ts";
 import { namedDatabase } from "./database.ts";
-import type { Io } from "./io.ts";
-import { errorText, warn } from "./output.ts";
+import type { Io } from "./terminal/io.ts";
+import { errorText, warn } from "./terminal/output.ts";
 
 /** Returns the inputs that decide which settings file is read. */
 export function choiceOf(args: Args, io: Io): Choice {

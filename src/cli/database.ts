@@ -2,7 +2,7 @@
  * Finds the database of a command, and how the command names its messages. `--db` and `--source`
  * come first, then `OUTBOX_DB`, then the settings.
  */
-import { inheritedPassword } from "../core/command.ts";
+import { inheritedPassword } from "../core/template.ts";
 import { OutboxError } from "../core/errors.ts";
 import type { Naming } from "../core/ref.ts";
 import {
@@ -13,11 +13,11 @@ import {
   quoted,
   splitPassword,
 } from "../core/text.ts";
-import { libc } from "../libc.ts";
+import { libc } from "../platform/libc.ts";
 import type { Settings } from "../settings/settings.ts";
-import type { Args } from "./args.ts";
-import { pathFrom } from "./input.ts";
-import type { Io } from "./io.ts";
+import type { Args } from "./args/args.ts";
+import { pathFrom } from "./terminal/input.ts";
+import type { Io } from "./terminal/io.ts";
 
 interface Place {
   /** The absolute path of a file, or the address of a server without its password. */

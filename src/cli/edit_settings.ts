@@ -6,21 +6,21 @@
 import { existsSync, readFileSync, rmSync, statSync } from "node:fs";
 import { basename } from "node:path";
 import { OutboxError } from "../core/errors.ts";
-import { inShell } from "../core/remedies.ts";
+import { inShell } from "../diagnostics/fixes.ts";
 import { quoted } from "../core/text.ts";
 import { attempt } from "../settings/contents.ts";
 import { locate, userFile } from "../settings/file.ts";
 import { loadSettings, SettingsError } from "../settings/mistakes.ts";
 import { trustedFile } from "../settings/trust.ts";
-import { runForeground } from "../transport/foreground.ts";
-import type { Args } from "./args.ts";
-import { checkCommands } from "./configured_commands.ts";
+import { runForeground } from "../transport/command/foreground.ts";
+import type { Args } from "./args/args.ts";
+import { checkCommands } from "../app/configured_commands.ts";
 import { choiceOf } from "./context.ts";
 import { exitCode, OK } from "./exit.ts";
-import type { Io } from "./io.ts";
-import { errorText, warn } from "./output.ts";
+import type { Io } from "./terminal/io.ts";
+import { errorText, warn } from "./terminal/output.ts";
 import { printNotes } from "./screens/trouble_text.ts";
-import { replaceFile, writeNewFile } from "./write_file.ts";
+import { replaceFile, writeNewFile } from "../platform/write_file.ts";
 
 export async function editSettings(args: Args, io: Io): Promise<number> {
   const choice = choiceOf(args, io);

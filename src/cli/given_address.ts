@@ -3,7 +3,7 @@ import { parseAddress } from "../core/address.ts";
 import { OutboxError } from "../core/errors.ts";
 import { splitPassword } from "../core/text.ts";
 import type { GivenDatabase } from "./database.ts";
-import type { Io } from "./io.ts";
+import type { Io } from "./terminal/io.ts";
 
 /** @throws OutboxError `usage` */
 export function checkAddress({ from, text }: GivenDatabase, { isForPage = false }: Io): void {

@@ -4,12 +4,12 @@ import { escapeControls, isAddress } from "../core/text.ts";
 import { readSettings } from "../settings/load.ts";
 import type { Store } from "../store/store.ts";
 import type { OpenTerms } from "../store/terms.ts";
-import type { Args } from "./args.ts";
+import type { Args } from "./args/args.ts";
 import { choiceOf, lenientSettings } from "./context.ts";
 import { type Database, databaseOf, namedDatabase, namingByPath, namingOf } from "./database.ts";
 import { exitCode } from "./exit.ts";
-import { type Io, StdoutClosed } from "./io.ts";
-import { warn } from "./output.ts";
+import { type Io, StdoutClosed } from "./terminal/io.ts";
+import { warn } from "./terminal/output.ts";
 
 /**
  * Opens the existing database of a command that reads or changes messages, and closes it after the
@@ -123,7 +123,7 @@ export function submitTerms(database: Database, io: Io, allowNetworkFs: boolean)
  */
 function guardIn(path: string): NonNullable<OpenTerms["onForeignCode"]> {
   return async (name, longestS) => {
-    const { guard } = await import("../watchdog.ts");
+    const { guard } = await import("../platform/watchdog.ts");
     const what =
       `database ${path} does not come to an end with a statement: ` +
       `${name}, which others wrote, runs with it`;

@@ -2,15 +2,15 @@
  * Opens all databases that a command reads. If one does not open, the command still reads the
  * others.
  */
-import { whyUnopened } from "../core/database_troubles.ts";
+import { whyUnopened } from "../diagnostics/database_problems.ts";
 import { OutboxError } from "../core/errors.ts";
-import { inShell } from "../core/remedies.ts";
+import { inShell } from "../diagnostics/fixes.ts";
 import { quoted } from "../core/text.ts";
 import type { Store } from "../store/store.ts";
 import type { Source } from "./database.ts";
-import { clockAheadS } from "./database_clock.ts";
+import { clockAheadS } from "../app/database_clock.ts";
 import { exitCode, OK } from "./exit.ts";
-import type { Io } from "./io.ts";
+import type { Io } from "./terminal/io.ts";
 import { existingTerms } from "./open_database.ts";
 import { printNotes } from "./screens/trouble_text.ts";
 

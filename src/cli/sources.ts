@@ -2,7 +2,7 @@
 import { addressIdentity } from "../core/address.ts";
 import { isAddress } from "../core/text.ts";
 import type { Settings } from "../settings/settings.ts";
-import type { Args } from "./args.ts";
+import type { Args } from "./args/args.ts";
 import {
   databaseOf,
   fileIdentity,
@@ -12,7 +12,7 @@ import {
   sourceAt,
   sourceNamed,
 } from "./database.ts";
-import type { Io } from "./io.ts";
+import type { Io } from "./terminal/io.ts";
 
 /**
  * Returns the databases of a command that works on all sources. `--db` or `--source` selects one.

@@ -4,12 +4,12 @@
 import { OutboxError } from "../core/errors.ts";
 import { nearest } from "../core/text.ts";
 import type { Found } from "../store/view.ts";
-import type { Args } from "./args.ts";
+import type { Args } from "./args/args.ts";
 import { exitCode, interruptedCode, OK } from "./exit.ts";
-import type { Io } from "./io.ts";
-import type { MessageId } from "./message_ids.ts";
-import { shortened, warn } from "./output.ts";
-import { duration } from "./values.ts";
+import type { Io } from "./terminal/io.ts";
+import type { MessageId } from "../app/message_ids.ts";
+import { shortened, warn } from "./terminal/output.ts";
+import { duration } from "./args/values.ts";
 
 const GOALS = ["delivered", "acked"] as const;
 type Goal = (typeof GOALS)[number];
@@ -54,7 +54,7 @@ export async function waitFor(
 ): Promise<{ readonly code: number; readonly ids: readonly MessageId[] }> {
   const { stop } = io.interrupts();
   const untilMs = io.clock.monotonicMs() + timeoutMs;
-  const { Changes } = await import("./changes.ts");
+  const { Changes } = await import("../app/changes.ts");
   const changes = new Changes([...new Set(ids.map(({ store }) => store.path))], io.clock, stop);
   const now = [...ids];
   const end = (code: number): { code: number; ids: readonly MessageId[] } => ({ code, ids: now });

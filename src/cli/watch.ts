@@ -1,12 +1,12 @@
 /** `ls --watch`: redraws the list at each change, or prints each change as a line of JSON. */
 import type { Mark } from "../store/view.ts";
-import { Changes } from "./changes.ts";
-import { listedJson } from "./dispatch_json.ts";
+import { Changes } from "../app/changes.ts";
+import { listedJson } from "./screens/dispatch_json.ts";
 import { interruptedCode } from "./exit.ts";
-import { type Filter, selectionIn } from "./filters.ts";
-import type { Io } from "./io.ts";
+import { type Filter, selectionIn } from "../app/filters.ts";
+import type { Io } from "./terminal/io.ts";
 import type { OpenSource } from "./open_sources.ts";
-import { jsonLine } from "./output.ts";
+import { jsonLine } from "./terminal/output.ts";
 
 /** How often the ages are redrawn. It is a little less than the heartbeat in `changes.ts`. */
 const REDRAWN_MS = 900;

@@ -1,6 +1,6 @@
 /** Makes the messages that tell a person that other messages have died or expired. */
-import { isMissed } from "./cause_of.ts";
-import { death } from "./causes.ts";
+import { isMissed } from "../diagnostics/cause_of.ts";
+import { death } from "../diagnostics/causes.ts";
 import type { Dispatch } from "./dispatch.ts";
 import { shownDestination } from "./destination.ts";
 import { shortReason } from "./lifecycle.ts";

@@ -1,9 +1,9 @@
 /** Changes by an operator, for programs: retry, cancel and purge, by id or by filter. */
 import type { Database } from "bun:sqlite";
 import type { DispatchRef } from "../core/dispatch.ts";
-import { hostClock } from "../host.ts";
+import { hostClock } from "../platform/host.ts";
 import { cancel as end, purge as remove, retry as putBack } from "../store/sqlite/change.ts";
-import { erasePurged } from "../store/sqlite/erase.ts";
+import { erasePurged } from "../store/sqlite/file/erase.ts";
 import type { Operation } from "../store/objections.ts";
 import { type OperatorOutcome } from "../store/operations.ts";
 import { boolean, checkOptions, type Id, refOf, text, time } from "./arguments.ts";

@@ -2,7 +2,7 @@
 import type { Database } from "bun:sqlite";
 import { OutboxError } from "../core/errors.ts";
 import { REASONS, shortReason, STATUSES, type Status } from "../core/lifecycle.ts";
-import { hostClock } from "../host.ts";
+import { hostClock } from "../platform/host.ts";
 import {
   type Change,
   CHANGEABLE,

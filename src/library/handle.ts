@@ -7,8 +7,8 @@ import type { Database } from "bun:sqlite";
 import { OutboxError } from "../core/errors.ts";
 import { readSchemaState, SCHEMA_REVISION } from "../store/sqlite/version.ts";
 import { asTrouble } from "../store/sqlite/errors.ts";
-import { hostClock, hostEntropy, ownHolder } from "../host.ts";
-import { ownership } from "../store/sqlite/ownership.ts";
+import { hostClock, hostEntropy, ownHolder } from "../platform/host.ts";
+import { ownership } from "../store/sqlite/file/ownership.ts";
 import { bringForward } from "../store/sqlite/migrate.ts";
 import { withSecureDelete } from "../store/sqlite/secure_delete.ts";
 

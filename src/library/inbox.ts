@@ -28,7 +28,7 @@
 import type { Database } from "bun:sqlite";
 import { consumerProblem } from "../core/request.ts";
 import { OutboxError } from "../core/errors.ts";
-import { hostClock, hostEntropy, ownHolder, standingOf } from "../host.ts";
+import { hostClock, hostEntropy, ownHolder, standingOf } from "../platform/host.ts";
 import {
   abandon as giveBack,
   begin as beginWork,

@@ -1,5 +1,5 @@
 /** Warns of settings that are allowed but probably not meant. */
-import { type Placeholder, placeholderOf } from "../core/command.ts";
+import { type Placeholder, placeholderOf } from "../core/template.ts";
 import type { Key, Loaded } from "./settings.ts";
 import { settingName } from "./validators.ts";
 

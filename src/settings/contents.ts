@@ -1,7 +1,7 @@
 /** Reads the text of a settings file after `trust.ts` has checked its path. */
 import { OutboxError, refusedCode, refusedWords } from "../core/errors.ts";
 import { escapeControls, quoted } from "../core/text.ts";
-import type { Libc } from "../libc.ts";
+import type { Libc } from "../platform/libc.ts";
 
 /**
  * Largest settings file, in bytes. The one that `init` writes has 4 KB, so a file above this limit

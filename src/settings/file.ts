@@ -1,8 +1,8 @@
 /** Finds the settings file, the paths that it names, and the default database. */
 import { isDenied, OutboxError, refusedCode, refusedWords } from "../core/errors.ts";
 import { escapeControls } from "../core/text.ts";
-import { users } from "../files.ts";
-import { libc } from "../libc.ts";
+import { users } from "../platform/files.ts";
+import { libc } from "../platform/libc.ts";
 import type { Choice, Origin } from "./settings.ts";
 import { readTrusted } from "./trust.ts";
 

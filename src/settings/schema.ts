@@ -4,7 +4,7 @@
  */
 import * as v from "valibot";
 import { DEFAULT_BACKOFF, DEFAULT_MAX_ATTEMPTS, MAX_ATTEMPTS_LIMIT } from "../core/backoff.ts";
-import { STDIN_CONTENTS } from "../core/command.ts";
+import { STDIN_CONTENTS } from "../core/template.ts";
 import { formatDuration, MAX_DURATION_MS } from "../core/duration.ts";
 import { DEFAULT_LIMITS } from "../core/request.ts";
 import { ALERT_STATUSES, LOG_FORMATS, LOG_LEVELS } from "./settings.ts";

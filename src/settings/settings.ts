@@ -3,7 +3,7 @@
  * absolute paths.
  */
 import type { Backoff } from "../core/backoff.ts";
-import type { StdinContent } from "../core/command.ts";
+import type { StdinContent } from "../core/template.ts";
 import type { OutboxError } from "../core/errors.ts";
 
 /** The settings that every command needs: where the databases are, and how a message is stored. */

@@ -4,10 +4,10 @@
  */
 import { OutboxError } from "../core/errors.ts";
 import { escapeControls, quoted } from "../core/text.ts";
-import { type Exposure, exposureOf, type FileFacts, follow } from "../core/trust.ts";
-import { sudoName } from "../core/users.ts";
-import { filesBy, isPlainWay, plainFacts, users, specialKind } from "../files.ts";
-import { libc } from "../libc.ts";
+import { type Exposure, exposureOf, type FileFacts, follow } from "../platform/trust.ts";
+import { sudoName } from "../platform/users.ts";
+import { filesBy, isPlainWay, plainFacts, users, specialKind } from "../platform/files.ts";
+import { libc } from "../platform/libc.ts";
 import { attempt, readText } from "./contents.ts";
 
 /**

@@ -4,7 +4,7 @@
  */
 import * as v from "valibot";
 import { parseAddress } from "../core/address.ts";
-import { PLACEHOLDERS, placeholderOf } from "../core/command.ts";
+import { PLACEHOLDERS, placeholderOf } from "../core/template.ts";
 import { DURATION_PATTERN, formatDuration, parseDuration } from "../core/duration.ts";
 import { OutboxError } from "../core/errors.ts";
 import { destinationProblem } from "../core/request.ts";

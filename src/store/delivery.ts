@@ -3,7 +3,7 @@
  */
 import type { AlertTerms } from "../core/alert.ts";
 import type { Answer, Dispatch, Outcome, Report } from "../core/dispatch.ts";
-import type { Move, Policy } from "../core/move.ts";
+import type { Move, Policy } from "../core/transition.ts";
 
 /** The work of one transaction of a runner. Each part may be empty. */
 export interface SettleAndClaimTerms {

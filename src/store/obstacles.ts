@@ -1,5 +1,5 @@
 /** What every engine needs to say why messages wait. */
-import type { Explainable } from "../core/explain.ts";
+import type { Explainable } from "../diagnostics/explain.ts";
 import type { WaitingGroup } from "./view.ts";
 
 /**

@@ -1,5 +1,5 @@
 /** Tells from the records of runners who delivers now, and who did last. */
-import { CRON_TICK_S } from "../core/deliverer.ts";
+import { CRON_TICK_S } from "../diagnostics/deliverer.ts";
 
 /**
  * The runners that have registered in a database. A killed runner stays registered. `standingOf` in

@@ -1,7 +1,7 @@
 /** What a store shows of its content. Times are epoch seconds, by the clock of the database. */
 import type { AdminEvent, Dispatch, Transition } from "../core/dispatch.ts";
-import type { FailingDestination } from "../core/causes.ts";
-import type { Explainable, Situation } from "../core/explain.ts";
+import type { FailingDestination } from "../diagnostics/causes.ts";
+import type { Explainable, Situation } from "../diagnostics/explain.ts";
 import type { Status } from "../core/lifecycle.ts";
 
 /** A dispatch as lists show it: without payload and tokens. */

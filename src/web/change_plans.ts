@@ -2,15 +2,15 @@
  * Steps in for the page. A preview leaves a plan: a command line for each source. A change runs
  * these lines, so it can do nothing that was not shown, and nothing that a command would not do.
  */
-import type { Args } from "../cli/args.ts";
-import { whenUnlocked } from "../cli/change_by_filter.ts";
+import type { Args } from "../cli/args/args.ts";
+import { whenUnlocked } from "../app/operations.ts";
 import { runParsed } from "../cli/command_line.ts";
 import type { Source } from "../cli/database.ts";
 import { OK } from "../cli/exit.ts";
-import type { Io } from "../cli/io.ts";
+import type { Io } from "../cli/terminal/io.ts";
 import { existingTerms, withStore } from "../cli/open_database.ts";
-import { errorText } from "../cli/output.ts";
-import { runInThread } from "../command_thread.ts";
+import { errorText } from "../cli/terminal/output.ts";
+import { runInThread } from "../app/thread.ts";
 import { OutboxError } from "../core/errors.ts";
 import { escapeControls, isAddress } from "../core/text.ts";
 import { Refusal } from "./access.ts";

@@ -1,13 +1,13 @@
 /** Reads which change the page asks for, and writes it as a command line. */
-import type { Args } from "../cli/args.ts";
+import type { Args } from "../cli/args/args.ts";
 import type { Source } from "../cli/database.ts";
-import type { Io } from "../cli/io.ts";
-import { parse } from "../cli/parse.ts";
+import type { Io } from "../cli/terminal/io.ts";
+import { parse } from "../cli/args/parse.ts";
 import { COMMANDS } from "../cli/table/commands.ts";
 import { COMMON, FILTERS } from "../cli/table/flags.ts";
 import { invariant, OutboxError } from "../core/errors.ts";
 import { commandFor, commandIn, readRef } from "../core/ref.ts";
-import { flagsOf } from "../core/remedies.ts";
+import { flagsOf } from "../diagnostics/fixes.ts";
 import { copyable } from "../core/text.ts";
 import type { Verb } from "./change_shapes.ts";
 

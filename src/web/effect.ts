@@ -1,24 +1,24 @@
 /** Finds what a change would do in one source, by the dry runs of the commands. */
-import { type Change, refusalOf } from "../cli/change.ts";
-import { checkStatuses, refusalLines, whenUnlocked } from "../cli/change_by_filter.ts";
+import { type Change, refusalOf } from "../cli/screens/change.ts";
+import { checkStatuses, refusalLines, whenUnlocked } from "../app/operations.ts";
 import { changeOf as cancel } from "../cli/commands/cancel.ts";
 import { durationOfHold } from "../cli/commands/hold.ts";
 import { changeOf as purge } from "../cli/commands/purge.ts";
 import { partsOf, plannedResume } from "../cli/commands/resume.ts";
 import { changeOf as retry } from "../cli/commands/retry.ts";
-import { clockAheadS } from "../cli/database_clock.ts";
-import { NEW_DEATH_S, unseenMissed } from "../cli/facts.ts";
-import { type Filter, selectionIn, selectionToChange } from "../cli/filters.ts";
-import { hasScope, missingScope, scopeOf } from "../cli/hold_scope.ts";
-import { actorOf, type Io } from "../cli/io.ts";
-import { count as counted } from "../cli/output.ts";
+import { clockAheadS } from "../app/database_clock.ts";
+import { NEW_DEATH_S, unseenMissed } from "../app/status.ts";
+import { type Filter, selectionIn, selectionToChange } from "../app/filters.ts";
+import { hasScope, missingScope, scopeOf } from "../cli/args/hold_scope.ts";
+import { actorOf, type Io } from "../cli/terminal/io.ts";
+import { count as counted } from "../cli/terminal/output.ts";
 import { OutboxError } from "../core/errors.ts";
-import type { Missed } from "../core/missed.ts";
+import type { Missed } from "../diagnostics/missed.ts";
 import { readRef } from "../core/ref.ts";
 import { parseTime } from "../core/time.ts";
 import { countRefused } from "../store/operations.ts";
 import type { Store } from "../store/store.ts";
-import type { Foreseen, ForeseeTerms } from "../store/survey.ts";
+import type { Foreseen, ForeseeTerms } from "../store/search/search.ts";
 import type { HoldScope, Selection } from "../store/view.ts";
 import type { ChangeRequest, Flag, Line } from "./change_request.ts";
 

@@ -1,7 +1,7 @@
 /** Tells open pages when to ask again. While no page listens, no database is open. */
-import { Changes } from "../cli/changes.ts";
+import { Changes } from "../app/changes.ts";
 import type { Source } from "../cli/database.ts";
-import type { Io } from "../cli/io.ts";
+import type { Io } from "../cli/terminal/io.ts";
 import { existingTerms, withStore } from "../cli/open_database.ts";
 import { isAddress } from "../core/text.ts";
 import { Refusal } from "./access.ts";

@@ -1,5 +1,5 @@
 /** Lets the code of the commands work for the page. */
-import type { Io } from "../cli/io.ts";
+import type { Io } from "../cli/terminal/io.ts";
 
 /** Returns the process of the server without its streams. What is printed goes to the listeners. */
 export function pageIo(

@@ -1,5 +1,5 @@
 /** Puts into words what a change would do in all its sources. */
-import { count } from "../cli/output.ts";
+import { count } from "../cli/terminal/output.ts";
 import { escapeControls } from "../core/text.ts";
 import type { Preview, Verb } from "./change_shapes.ts";
 import type { Effect } from "./effect.ts";

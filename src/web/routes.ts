@@ -1,8 +1,8 @@
 /** What the page can ask. `shapes.ts` and `change_shapes.ts` describe the answers. */
-import type { Args } from "../cli/args.ts";
+import type { Args } from "../cli/args/args.ts";
 import { lenientSettings } from "../cli/context.ts";
 import type { Source } from "../cli/database.ts";
-import type { Io } from "../cli/io.ts";
+import type { Io } from "../cli/terminal/io.ts";
 import { sourcesOf } from "../cli/sources.ts";
 import { ChangePlans } from "./change_plans.ts";
 import { Events } from "./events.ts";

@@ -1,5 +1,5 @@
 /** Answers the requests of a browser: checks who asks, and finds the file or the route. */
-import { errorText } from "../cli/output.ts";
+import { errorText } from "../cli/terminal/output.ts";
 import { OutboxError } from "../core/errors.ts";
 import { escapeControls } from "../core/text.ts";
 import { type Access, checkCaller, checkSite, Refusal, SAFE_HEADERS } from "./access.ts";

@@ -16,7 +16,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { hostClock } from "../../src/host.ts";
+import { hostClock } from "../../src/platform/host.ts";
 import { writeDatabase } from "../fixtures/store/stages.ts";
 import { BINARY, ID, Place } from "./outbox.ts";
 import { sh, until, Workstation } from "./running.ts";

@@ -4,9 +4,9 @@
  * the fast start of `enqueue` need the built program.
  */
 import type { Clock } from "../../src/core/clock.ts";
-import type { Io, Terminal } from "../../src/cli/io.ts";
+import type { Io, Terminal } from "../../src/cli/terminal/io.ts";
 import { runCommandLine } from "../../src/cli/command_line.ts";
-import { hostClock, hostEntropy } from "../../src/host.ts";
+import { hostClock, hostEntropy } from "../../src/platform/host.ts";
 import type { Result } from "./outbox.ts";
 
 // Loaded here, because the first call would otherwise delay all tests that run at the same time.

@@ -6,7 +6,7 @@ import { expect } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Terminal } from "../../src/cli/io.ts";
+import type { Terminal } from "../../src/cli/terminal/io.ts";
 import { inProcess } from "./in_process.ts";
 
 export const BINARY = join(import.meta.dir, "../../dist/outbox");

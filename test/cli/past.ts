@@ -5,7 +5,7 @@
 import { Database } from "bun:sqlite";
 import type { Status } from "../../src/core/lifecycle.ts";
 import { parseDuration } from "../../src/core/duration.ts";
-import { hostClock, hostEntropy, ownHolder } from "../../src/host.ts";
+import { hostClock, hostEntropy, ownHolder } from "../../src/platform/host.ts";
 import { openStore } from "../../src/store/store.ts";
 
 export interface Told {

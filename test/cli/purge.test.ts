@@ -6,7 +6,7 @@ import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { existsSync, mkdirSync, statSync, utimesSync } from "node:fs";
 import { dirname } from "node:path";
-import { hostClock } from "../../src/host.ts";
+import { hostClock } from "../../src/platform/host.ts";
 import { SCHEMA_VERSION } from "../../src/store/sqlite/version.ts";
 import { writeDatabase } from "../fixtures/store/stages.ts";
 import { sh, Workstation } from "./running.ts";

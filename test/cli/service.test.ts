@@ -7,7 +7,12 @@ import { describe, expect, test } from "bun:test";
 import { quoted } from "../../src/core/text.ts";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { crontab, launchdPlist, type Service, systemdUnit } from "../../src/cli/service.ts";
+import {
+  crontab,
+  launchdPlist,
+  type Service,
+  systemdUnit,
+} from "../../src/cli/screens/service_units.ts";
 import { BINARY, ID, Place } from "./outbox.ts";
 import { given, ODD, odd, textFor } from "./odd.ts";
 import { Workstation } from "./running.ts";

@@ -1,5 +1,5 @@
 /** The settings and databases behind the texts in `test/fixtures/screens`. */
-import { ownHolder } from "../../src/host.ts";
+import { ownHolder } from "../../src/platform/host.ts";
 import { Past } from "./past.ts";
 import { sh, Workstation } from "./running.ts";
 

@@ -12,7 +12,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { hostClock } from "../../src/host.ts";
+import { hostClock } from "../../src/platform/host.ts";
 import { BINARY, ID } from "./outbox.ts";
 import { sh, until, Workstation } from "./running.ts";
 

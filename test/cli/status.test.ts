@@ -1,7 +1,7 @@
 /** `outbox status` without its screens: exit codes, `--seen`, `--json` and several databases. */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { chmodSync, writeFileSync } from "node:fs";
-import { hostClock, ownHolder } from "../../src/host.ts";
+import { hostClock, ownHolder } from "../../src/platform/host.ts";
 import { ID } from "./outbox.ts";
 import { Past } from "./past.ts";
 import { sh, Workstation } from "./running.ts";

@@ -1,6 +1,6 @@
 /** Pastes every command that `status`, `ls` and `show` suggest, each into a fresh copy of the state. */
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { hostClock } from "../../src/host.ts";
+import { hostClock } from "../../src/platform/host.ts";
 import { inProcess } from "./in_process.ts";
 import type { Result } from "./outbox.ts";
 import type { Workstation } from "./running.ts";

@@ -2,7 +2,7 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import type { Outcome } from "../../src/core/dispatch.ts";
-import { hostClock, ownHolder } from "../../src/host.ts";
+import { hostClock, ownHolder } from "../../src/platform/host.ts";
 import { forEachEngine } from "../fixtures/store/engines.ts";
 import { FAILED, OK, only, type World } from "../fixtures/store/world.ts";
 import { T0 } from "../fixtures/world.ts";

@@ -8,9 +8,9 @@ import { copyFileSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
 import { BINARY } from "../cli/outbox.ts";
 import { Workstation } from "../cli/running.ts";
-import { hostClock } from "../../src/host.ts";
+import { hostClock } from "../../src/platform/host.ts";
 import { breaches } from "../store/invariants.ts";
-import { ownership } from "../../src/store/sqlite/ownership.ts";
+import { ownership } from "../../src/store/sqlite/file/ownership.ts";
 import { SCHEMA_VERSION } from "../../src/store/sqlite/version.ts";
 import { STAGES, writeDatabase } from "../fixtures/store/stages.ts";
 

@@ -2,7 +2,7 @@
 import { Database } from "bun:sqlite";
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync } from "node:fs";
-import { hostClock } from "../../src/host.ts";
+import { hostClock } from "../../src/platform/host.ts";
 import { until, WAITS, Workstation } from "../cli/running.ts";
 
 setDefaultTimeout(60_000);

@@ -1,6 +1,6 @@
 /** Follows a document block by block, and returns what does not work as written. */
 import { dirname } from "node:path";
-import { parse } from "../../src/cli/parse.ts";
+import { parse } from "../../src/cli/args/parse.ts";
 import { COMMANDS } from "../../src/cli/table/commands.ts";
 import { EXIT_CODES } from "../../src/cli/exit.ts";
 import { COMMON } from "../../src/cli/table/flags.ts";

@@ -1,7 +1,7 @@
 /** The pages of the documentation, and a reader for each. */
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { hostClock } from "../../src/host.ts";
+import { hostClock } from "../../src/platform/host.ts";
 import { type Block, blocksOf, stepsOf } from "./markdown.ts";
 import { writeRelease } from "../fixtures/release.ts";
 import { Reader, ROOT } from "./reader.ts";

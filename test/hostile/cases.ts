@@ -11,7 +11,7 @@ import { availableParallelism, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { EXIT_CODES } from "../../src/cli/exit.ts";
 import { CONTROLS } from "../../src/core/text.ts";
-import { hostClock } from "../../src/host.ts";
+import { hostClock } from "../../src/platform/host.ts";
 import { inProcess } from "../cli/in_process.ts";
 import { BINARY } from "../cli/outbox.ts";
 import { Workstation } from "../cli/running.ts";

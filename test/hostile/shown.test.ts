@@ -7,7 +7,7 @@ import { describe, expect } from "bun:test";
 import type { Workstation } from "../cli/running.ts";
 import { entropy } from "../fixtures/world.ts";
 import { checkRequest } from "../../src/core/request.ts";
-import { hostClock } from "../../src/host.ts";
+import { hostClock } from "../../src/platform/host.ts";
 import { enqueue } from "../../src/store/sqlite/enqueue.ts";
 import { type Came, type Case, hostile, MESSAGES } from "./cases.ts";
 

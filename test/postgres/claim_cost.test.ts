@@ -1,7 +1,7 @@
 /** A pass does not walk through the rows that are in its way, whatever the statistics say. */
 import { expect, test } from "bun:test";
 import type { Dispatch } from "../../src/core/dispatch.ts";
-import { hostEntropy } from "../../src/host.ts";
+import { hostEntropy } from "../../src/platform/host.ts";
 import type { Queries } from "../../src/store/postgres/queries.ts";
 import { Claimant } from "../../src/store/postgres/settle_and_claim.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";

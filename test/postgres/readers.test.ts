@@ -1,7 +1,7 @@
 /** Readers and sweeps beside open transactions and other hosts. */
 import { expect, test } from "bun:test";
-import { delivererOf } from "../../src/core/deliverer.ts";
-import { delivererText } from "../../src/core/overview.ts";
+import { delivererOf } from "../../src/diagnostics/deliverer.ts";
+import { delivererText } from "../../src/diagnostics/overview.ts";
 import { grant } from "../../src/store/postgres/grants.ts";
 import { FOLD_EVERY } from "../../src/store/postgres/retention.ts";
 import { SCHEMA } from "../../src/store/postgres/schema.ts";

@@ -6,8 +6,8 @@ import { setBackS, waitingGroups } from "../../src/store/postgres/obstacles.ts";
 import { preferIndexes } from "../../src/store/postgres/planner.ts";
 import type { Queries } from "../../src/store/postgres/queries.ts";
 import { find, list } from "../../src/store/postgres/read.ts";
-import { survey } from "../../src/store/postgres/survey.ts";
-import type { Survey } from "../../src/store/survey.ts";
+import { survey } from "../../src/store/postgres/search.ts";
+import type { Survey } from "../../src/store/search/search.ts";
 import type { Selection } from "../../src/store/view.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 

@@ -3,7 +3,7 @@
  * every duration on a screen is known.
  */
 import { expect, test } from "bun:test";
-import { hostClock } from "../../src/host.ts";
+import { hostClock } from "../../src/platform/host.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { DISPATCH, Host, TERMINAL } from "./team.ts";
 

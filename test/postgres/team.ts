@@ -1,7 +1,7 @@
 /** A machine of a team, on which tests type command lines. */
 import { expect } from "bun:test";
-import type { Terminal } from "../../src/cli/io.ts";
-import { hostClock } from "../../src/host.ts";
+import type { Terminal } from "../../src/cli/terminal/io.ts";
+import { hostClock } from "../../src/platform/host.ts";
 import { inProcess } from "../cli/in_process.ts";
 import { sh, Workstation } from "../cli/running.ts";
 

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { Client } from "../../src/store/postgres/client.ts";
+import { Client } from "../../src/store/postgres/connection/client.ts";
 import { createStore } from "../../src/store/postgres/engine.ts";
 import { SCHEMA } from "../../src/store/postgres/schema.ts";
 import { claiming, request } from "../fixtures/store/world.ts";

@@ -5,7 +5,7 @@ import {
   foreignPart,
   schemaSums,
   watchForeignCode,
-} from "../../src/store/sqlite/foreign_code.ts";
+} from "../../src/store/sqlite/file/foreign_code.ts";
 import { bringForward, install, MIGRATIONS } from "../../src/store/sqlite/migrate.ts";
 import { openStore } from "../../src/store/store.ts";
 import { terms } from "../fixtures/store/terms.ts";

@@ -2,7 +2,7 @@ import type { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { EDGES, shortReason, type Status, STATUSES } from "../../src/core/lifecycle.ts";
-import { moveAfter } from "../../src/core/move.ts";
+import { moveAfter } from "../../src/core/transition.ts";
 import type { Outcome } from "../../src/core/dispatch.ts";
 import { claimNext, endNext } from "../../src/store/sqlite/claim.ts";
 import { countPending, figures } from "../../src/store/sqlite/stats.ts";

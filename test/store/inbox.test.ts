@@ -1,7 +1,7 @@
 import type { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import type { MachineTime, Standing } from "../../src/core/clock.ts";
-import { hostHolders, ownHolder, parseHolder, standingOf } from "../../src/host.ts";
+import { hostHolders, ownHolder, parseHolder, standingOf } from "../../src/platform/host.ts";
 import {
   abandon,
   begin,

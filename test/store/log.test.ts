@@ -3,7 +3,7 @@ import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import { readFileSync, statSync, symlinkSync } from "node:fs";
 import { checkRequest } from "../../src/core/request.ts";
-import { LOG_LIMIT } from "../../src/store/sqlite/write_ahead_log.ts";
+import { LOG_LIMIT } from "../../src/store/sqlite/file/write_ahead_log.ts";
 import { TABLES } from "../../src/store/sqlite/version.ts";
 import { migrate } from "../../src/store/sqlite/prepare.ts";
 import { openStore, type Store } from "../../src/store/store.ts";

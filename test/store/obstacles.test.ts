@@ -6,10 +6,10 @@ import { expect, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { noCommand } from "../../src/core/causes.ts";
-import { causeOf } from "../../src/core/cause_of.ts";
-import { type Around, type Explainable } from "../../src/core/explain.ts";
-import { hostClock, hostEntropy } from "../../src/host.ts";
+import { noCommand } from "../../src/diagnostics/causes.ts";
+import { causeOf } from "../../src/diagnostics/cause_of.ts";
+import { type Around, type Explainable } from "../../src/diagnostics/explain.ts";
+import { hostClock, hostEntropy } from "../../src/platform/host.ts";
 import { openStore, type Store } from "../../src/store/store.ts";
 import { Past } from "../cli/past.ts";
 

@@ -15,12 +15,12 @@ import {
 import { join } from "node:path";
 import { OutboxError } from "../../src/core/errors.ts";
 import { bringForward, install, MIGRATIONS, SCHEMA } from "../../src/store/sqlite/migrate.ts";
-import { closeToOthers } from "../../src/store/sqlite/make_file.ts";
-import { ownership } from "../../src/store/sqlite/ownership.ts";
+import { closeToOthers } from "../../src/store/sqlite/file/make_file.ts";
+import { ownership } from "../../src/store/sqlite/file/ownership.ts";
 import { openDatabase, type OpenTerms } from "../../src/store/sqlite/open.ts";
 import { installInto } from "../../src/store/sqlite/prepare.ts";
 import { SCHEMA_REVISION, SCHEMA_VERSION, TABLES } from "../../src/store/sqlite/version.ts";
-import { checkFileSystem } from "../../src/store/sqlite/file.ts";
+import { checkFileSystem } from "../../src/store/sqlite/file/file.ts";
 import type { Handle } from "../../src/store/sqlite/sqlite.ts";
 import { terms } from "../fixtures/store/terms.ts";
 import { count, enter, scratch, take, T0 } from "../fixtures/world.ts";

@@ -3,7 +3,7 @@
  * keeps the machine busy for a minute.
  */
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { hostClock } from "../../src/host.ts";
+import { hostClock } from "../../src/platform/host.ts";
 import { ID } from "../cli/outbox.ts";
 import { until, Workstation } from "../cli/running.ts";
 

@@ -5,7 +5,7 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { hostClock } from "../../src/host.ts";
+import { hostClock } from "../../src/platform/host.ts";
 import { BINARY } from "../cli/outbox.ts";
 import { Workstation } from "../cli/running.ts";
 

@@ -7,7 +7,7 @@
 import { Database } from "bun:sqlite";
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { rmSync, statSync, writeFileSync } from "node:fs";
-import { hostClock } from "../../src/host.ts";
+import { hostClock } from "../../src/platform/host.ts";
 import { BINARY } from "../cli/outbox.ts";
 import { type Background, until, Workstation } from "../cli/running.ts";
 

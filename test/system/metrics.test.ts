@@ -3,7 +3,7 @@
  * promtool.
  */
 import { expect, test } from "bun:test";
-import { prometheus } from "../../src/cli/prometheus.ts";
+import { prometheus } from "../../src/app/prometheus.ts";
 import { Workstation, sh } from "../cli/running.ts";
 
 /**

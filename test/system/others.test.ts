@@ -14,7 +14,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { hostClock } from "../../src/host.ts";
+import { hostClock } from "../../src/platform/host.ts";
 import { until } from "../cli/running.ts";
 import { writeDatabase } from "../fixtures/store/stages.ts";
 import { journalTo } from "../fixtures/system/journal.ts";

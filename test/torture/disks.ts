@@ -4,7 +4,7 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { hostClock } from "../../src/host.ts";
+import { hostClock } from "../../src/platform/host.ts";
 import { settle } from "./crashes.ts";
 import { broken, NOTHING, open } from "./laws.ts";
 import { inTime, type Part, together } from "./report.ts";

@@ -7,7 +7,7 @@ import type { Database } from "bun:sqlite";
 import type { Dispatch, Transition } from "../../src/core/dispatch.ts";
 import { EDGES } from "../../src/core/lifecycle.ts";
 import { breaches } from "../store/invariants.ts";
-import { ownership } from "../../src/store/sqlite/ownership.ts";
+import { ownership } from "../../src/store/sqlite/file/ownership.ts";
 import { SCHEMA_VERSION } from "../../src/store/sqlite/version.ts";
 
 /** A move that somebody was told of, or that a command which started proves. */

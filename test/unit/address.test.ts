@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { addressIdentity, parseAddress } from "../../src/core/address.ts";
 import { isAddress, splitPassword } from "../../src/core/text.ts";
-import { passwordIn } from "../../src/store/postgres/password.ts";
+import { passwordIn } from "../../src/store/postgres/connection/password.ts";
 
 test("only the two schemes make an address", () => {
   const names = [

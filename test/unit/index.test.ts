@@ -16,7 +16,7 @@ import {
   retry,
   revive,
 } from "../../src/index.ts";
-import { hostClock } from "../../src/host.ts";
+import { hostClock } from "../../src/platform/host.ts";
 import { count, scratch } from "../fixtures/world.ts";
 
 const PING: EnqueueRequest = { kind: "ping", deliver_to: "seat-1" };

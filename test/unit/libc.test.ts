@@ -14,7 +14,7 @@ import {
   writeFileSync,
   writeSync,
 } from "node:fs";
-import { type Facts, libc, openPoll } from "../../src/libc.ts";
+import { type Facts, libc, openPoll } from "../../src/platform/libc.ts";
 import { scratch } from "../fixtures/world.ts";
 
 const c = libc();

@@ -1,7 +1,7 @@
 /** What /proc tells of processes. */
 import { expect, test } from "bun:test";
-import { hasOnlyZombies } from "../../src/linux.ts";
-import { groupLives } from "../../src/transport/group.ts";
+import { hasOnlyZombies } from "../../src/platform/linux.ts";
+import { groupLives } from "../../src/transport/command/group.ts";
 
 test("a group of zombies is one, and no other is", async () => {
   // `sleep` takes the place of the shell, and never asks for the child that the shell has begun.

@@ -1,6 +1,6 @@
 /** Only what can be asked on any machine: what the system answers is written out by hand. */
 import { expect, test } from "bun:test";
-import { networkNameIn } from "../../src/macos.ts";
+import { networkNameIn } from "../../src/platform/macos.ts";
 
 /** As `struct statfs` has it. */
 function statfs(flags: number, type: string): Uint8Array {

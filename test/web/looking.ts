@@ -1,9 +1,9 @@
 /** Asks the views without a server, with the clock and the user that a test chooses. */
-import type { Io } from "../../src/cli/io.ts";
-import { parse } from "../../src/cli/parse.ts";
+import type { Io } from "../../src/cli/terminal/io.ts";
+import { parse } from "../../src/cli/args/parse.ts";
 import { COMMANDS } from "../../src/cli/table/commands.ts";
 import { COMMON } from "../../src/cli/table/flags.ts";
-import { hostClock } from "../../src/host.ts";
+import { hostClock } from "../../src/platform/host.ts";
 import { pageIo } from "../../src/web/page_io.ts";
 import type { Message, Messages, Overview, Terms } from "../../src/web/shapes.ts";
 import { messageView } from "../../src/web/views/message.ts";

@@ -1,6 +1,6 @@
 /** Runs `outbox web` in the process of the test, and asks it as the page does. */
 import { expect } from "bun:test";
-import { hostClock } from "../../src/host.ts";
+import { hostClock } from "../../src/platform/host.ts";
 import type { ChangeReport, Preview } from "../../src/web/change_shapes.ts";
 import { inProcess } from "../cli/in_process.ts";
 import type { Place, Result } from "../cli/outbox.ts";

@@ -1,6 +1,6 @@
 /** The views on both engines, and over several sources. */
 import { describe, expect, test } from "bun:test";
-import { hostClock } from "../../src/host.ts";
+import { hostClock } from "../../src/platform/host.ts";
 import { sh, until } from "../cli/running.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { Relay } from "../fixtures/postgres/relay.ts";

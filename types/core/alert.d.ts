@@ -3,20 +3,29 @@ import { type Naming } from "./ref.js";
 import { type CheckedRequest } from "./request.js";
 /** The kind of these messages. It selects their route. */
 export declare const ALERT_KIND = "dead_letter";
+/** The final statuses that can cause an alert. */
+export declare const ALERT_EVENTS: readonly ["dead_letter", "expired"];
+export type AlertEvent = (typeof ALERT_EVENTS)[number];
 export interface AlertTerms {
     /** The destination of alerts. */
     readonly to: string;
+    /** Only dead letters by default. */
+    readonly on?: readonly AlertEvent[];
     readonly maxAttempts: number;
     /** How to name the messages of this database to people. */
     readonly naming: Naming;
 }
-/** What an alert needs to know of the dispatch that died. */
+/** What an alert needs to know of the dispatch that died or expired. */
 export type Dead = Pick<Dispatch, "seq" | "id" | "kind" | "deliver_to" | "attempt" | "reason_code" | "last_error">;
+/** Returns null for other endings, such as a cancelled or replaced message. */
+export declare function alertEventOf({ reason_code: reason }: Dead): AlertEvent | null;
+/** An expiry counts only for a revival ping or after an attempt. Alerts never cause alerts. */
+export declare function needsAlert(ended: Dead, { on }: AlertTerms): boolean;
 /**
  * Makes both alerts of the hour in which a dispatch died. `first` is due at once and tells of this
  * death. `more` is due when the hour is over and says that others died, too. The caller enqueues
  * `more` only if `first` exists already. Both have dedup keys of the hour, so an hour has two
- * alerts at most.
+ * alerts at most. Expiries have their own two, so that they cannot hide a dead letter.
  * @param now epoch seconds
  */
 export declare function alertsOf(dead: Dead, now: number, { to, maxAttempts, naming }: AlertTerms): {

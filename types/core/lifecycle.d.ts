@@ -93,6 +93,16 @@ export declare const EDGES: readonly [{
     readonly by: "operator";
 }, {
     readonly from: "pending";
+    readonly to: "expired";
+    readonly reason: "dispatch.expired.replaced";
+    readonly by: "system";
+}, {
+    readonly from: "delivering";
+    readonly to: "expired";
+    readonly reason: "dispatch.expired.replaced";
+    readonly by: "scheduler";
+}, {
+    readonly from: "pending";
     readonly to: "acked";
     readonly reason: "dispatch.acked.consumer";
     readonly by: "consumer";

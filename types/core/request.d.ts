@@ -5,6 +5,13 @@ export interface EnqueueRequest {
     /** A plain object. Without it, or with null, the body is `{}`. */
     readonly body?: object | null | undefined;
     readonly dedup_key?: string | null | undefined;
+    /**
+     * What happens when another message holds the dedup key. `keep` (the default) returns that
+     * message. `replace` enqueues this one and withdraws the older one if it is still waiting.
+     */
+    readonly on_duplicate?: "keep" | "replace" | null | undefined;
+    /** A message that was enqueued at least this many seconds ago no longer counts as a duplicate. */
+    readonly dedup_window_seconds?: number | null | undefined;
     /** Dispatches with the same key are sent one after the other, in the order of their commits. */
     readonly ordering_key?: string | null | undefined;
     readonly ack_required?: boolean | null | undefined;
@@ -33,6 +40,12 @@ export interface CheckedRequest extends Origin {
     readonly deliver_to: string;
     readonly body: string;
     readonly dedup_key: string | null;
+    /**
+     * Which unfinished messages this one replaces: those with its dedup key, or the other revival
+     * pings of its seat.
+     */
+    readonly replaces?: "key" | "seat" | undefined;
+    readonly dedup_window_seconds?: number | undefined;
     readonly ordering_key: string | null;
     readonly ack_required: boolean;
     readonly max_attempts: number;

@@ -8,6 +8,8 @@ export interface OperatorOptions {
     readonly actor?: string | undefined;
     /** Return what would happen, and change nothing. */
     readonly dry_run?: boolean | undefined;
+    /** Also change a leased dispatch. A command that is still running is not stopped. */
+    readonly force?: boolean | undefined;
 }
 export interface RetryOptions extends OperatorOptions {
     /** When the dispatch is due again, epoch seconds; at once by default. */
@@ -19,7 +21,8 @@ export interface RetryOptions extends OperatorOptions {
  * Sends a dispatch now that waits, died or expired: it becomes pending again, at attempt 0 and
  * without its error (docs/decisions.md#operator-commands). With a filter, does so for all dead and
  * expired dispatches that match, and for pending ones if the filter names that status; oldest
- * first, in one transaction; they keep their errors. Writes an audit entry.
+ * first, in one transaction; they keep their errors. A filter skips cancelled and replaced
+ * dispatches unless its `status` or `reason` asks for them. Writes an audit entry.
  * @returns for an id: `changed` with the row as it was before, or why nothing changed (`live`: it
  *   is being sent); for a filter: how many changed
  * @throws OutboxError `data` if a filter or option is unknown or invalid, or the filter is empty;
@@ -48,6 +51,9 @@ export interface PurgeOptions extends OperatorOptions {
  * Deletes a dispatch of any status, with its history and its dedup key. With a filter, deletes all
  * that match; without a status in the filter, only those that are delivered, acked, dead or
  * expired. Writes an audit entry.
+ *
+ * The payload is erased from the file, the write-ahead log and pre-upgrade copies. Inside your own
+ * transaction the copies stay, and you run `PRAGMA wal_checkpoint(TRUNCATE)` after the commit.
  * @returns for an id: `changed` with the row as it was before, or why nothing changed; for a
  *   filter: how many changed
  * @throws OutboxError as `retry`

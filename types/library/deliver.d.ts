@@ -24,7 +24,10 @@ export interface DeliverOptions {
      */
     readonly signal?: AbortSignal | undefined;
 }
-/** What became of the delivery. */
+/**
+ * What became of the delivery. `replaced` overrides `status`: a newer message replaced this one
+ * while the handler ran, so it has ended and is not sent again.
+ */
 export type Delivery = 
 /**
  * The handler did not run. The claim was rolled back, is not committed yet, was delivered before,
@@ -43,6 +46,7 @@ export type Delivery =
  | {
     readonly outcome: "delivered";
     readonly status: "delivered" | "pending";
+    readonly replaced?: true;
 }
 /** The consumer acknowledged the message while the handler ran. */
  | {
@@ -55,6 +59,7 @@ export type Delivery =
  | {
     readonly outcome: "failed";
     readonly status: "pending" | "dead_letter";
+    readonly replaced?: true;
     readonly error: unknown;
 }
 /**

@@ -1,11 +1,12 @@
 /** Filters as programs write them: named like the columns, each with one value or several. */
 import type { Database } from "bun:sqlite";
 import { type Status } from "../core/lifecycle.js";
-import { type Change } from "../store/operations.js";
+import { type Change, type Withdrawn } from "../store/operations.js";
 import type { Selection } from "../store/view.js";
 /** Selects dispatches. All given filters must match; for a list, any of its values. */
 export interface Filter {
-    readonly status?: Status | readonly Status[] | undefined;
+    /** `cancelled` and `replaced` select the expired dispatches with that reason. */
+    readonly status?: Status | Withdrawn | readonly (Status | Withdrawn)[] | undefined;
     readonly kind?: string | readonly string[] | undefined;
     readonly deliver_to?: string | readonly string[] | undefined;
     readonly dedup_key?: string | readonly string[] | undefined;

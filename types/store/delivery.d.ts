@@ -3,7 +3,7 @@
  */
 import type { AlertTerms } from "../core/alert.js";
 import type { Answer, Dispatch, Outcome, Report } from "../core/dispatch.js";
-import type { Move, Policy } from "../core/move.js";
+import type { Move, Policy } from "../core/transition.js";
 /** The work of one transaction of a runner. Each part may be empty. */
 export interface SettleAndClaimTerms {
     /** The runner's host, PID namespace, process ID and start time. */
@@ -80,6 +80,8 @@ export interface SettledAndClaimed {
      * claims nothing.
      */
     readonly outdated: boolean;
+    /** A setting that was ignored, because it needs a migration that the database lacks. */
+    readonly unsupported?: string;
 }
 /** A finished attempt whose outcome is to be written. */
 export interface Settlement {

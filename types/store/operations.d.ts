@@ -6,6 +6,8 @@ import type { HoldScope, Selection } from "./view.js";
 export interface OperatorTerms {
     readonly actor: string;
     readonly dryRun: boolean;
+    /** Also changes a leased dispatch, whose command may still be running. */
+    readonly force?: boolean;
 }
 /** The result of a change of one dispatch. `row` is the dispatch before the change. */
 export type OperatorOutcome = {
@@ -52,8 +54,10 @@ export type Change = {
     readonly gapS: number;
     /** The new expiry; null keeps the old ones. */
     readonly expiresAt: number | null;
+    readonly force?: boolean;
 } | {
     readonly verb: "cancel";
+    readonly force?: boolean;
 } | {
     readonly verb: "purge";
     readonly force: boolean;
@@ -66,8 +70,11 @@ export declare const CHANGEABLE: Readonly<Record<Change["verb"], {
     readonly allowed: readonly Status[];
     readonly byDefault: readonly Status[];
 }>>;
-/** The status column has no value for cancelled dispatches: they are `expired`. */
-export declare function storedStatus(status: Status | "cancelled"): Status;
+/** Reasons that lists and filters treat as statuses. Such dispatches are stored as `expired`. */
+export declare const WITHDRAWN: readonly ["cancelled", "replaced"];
+export type Withdrawn = (typeof WITHDRAWN)[number];
+export declare function isWithdrawn(status: string): status is Withdrawn;
+export declare function storedStatus(status: Status | Withdrawn): Status;
 /** How many dispatches changed, and how many did not, by cause. */
 export interface Tally {
     readonly changed: number;
@@ -89,6 +96,7 @@ export interface ManyTerms {
         readonly verb: "retry";
         readonly gapS: number;
         readonly expiresInS: number | null;
+        readonly force?: boolean;
     };
     readonly actor: string;
     readonly dryRun: boolean;

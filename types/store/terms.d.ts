@@ -5,8 +5,6 @@ export interface CommonTerms {
     readonly path: string;
     /** What to do if there is no database: create it (`enqueue`, `revive`, `run`), or throw `no`. */
     readonly missing: "make" | "refuse";
-    /** What to do with an older schema. */
-    readonly older: "bring forward" | "refuse";
     /** How long to wait for a lock, in milliseconds. With SQLite, the wait blocks the thread. */
     readonly busyMs: number;
 }

@@ -1,7 +1,7 @@
 /** What a store shows of its content. Times are epoch seconds, by the clock of the database. */
 import type { AdminEvent, Dispatch, Transition } from "../core/dispatch.js";
-import type { FailingDestination } from "../core/causes.js";
-import type { Explainable, Situation } from "../core/explain.js";
+import type { FailingDestination } from "../diagnostics/causes.js";
+import type { Explainable, Situation } from "../diagnostics/explain.js";
 import type { Status } from "../core/lifecycle.js";
 /** A dispatch as lists show it: without payload and tokens. */
 export type Listed = Omit<Dispatch, "payload" | "ack_token" | "lock_token">;
@@ -10,14 +10,16 @@ export type Listed = Omit<Dispatch, "payload" | "ack_token" | "lock_token">;
  * values if it has one of them.
  */
 export interface Selection {
-    /** `expired` includes dispatches that an operator cancelled. `cancelled` selects only those. */
-    readonly status?: readonly (Status | "cancelled")[];
+    /** `expired` includes `cancelled` and `replaced` dispatches, which can also be selected alone. */
+    readonly status?: readonly (Status | "cancelled" | "replaced")[];
     readonly kind?: readonly string[];
     readonly to?: readonly string[];
     readonly dedupKey?: readonly string[];
     readonly orderingKey?: readonly string[];
     /** The last word of the latest reason, such as `max_attempts`. */
     readonly reason?: readonly string[];
+    /** Leaves out dispatches whose latest reason ends in one of these words. */
+    readonly exceptReason?: readonly string[];
     /** The latest transition was at this time or later, epoch seconds. */
     readonly since?: number;
     /** The latest transition was before this time, epoch seconds. */
@@ -64,6 +66,8 @@ export interface GroupTerms {
     readonly faultyKinds: readonly string[];
     /** The kinds with their own route whose command exists. */
     readonly soundKinds: readonly string[];
+    /** The kinds that are left to other runners. */
+    readonly delegatedKinds?: readonly string[];
     /** Whether no command can start for all other kinds. */
     readonly isFallbackFaulty: boolean;
 }
@@ -234,6 +238,8 @@ export interface Deaths {
     readonly reason: string;
     readonly deliver_to: string;
     readonly count: number;
+    /** How many of them are past their expiry. */
+    readonly expired: number;
     /** The `seq` of the one that died last. */
     readonly seq: number;
     /** When that one died, epoch seconds. */

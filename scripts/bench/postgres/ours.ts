@@ -1,7 +1,7 @@
 /** Drives the store as a runner does, but starts no commands. */
 import type { Dispatch } from "../../../src/core/dispatch.ts";
 import { checkRequest } from "../../../src/core/request.ts";
-import { hostClock, hostEntropy } from "../../../src/host.ts";
+import { hostClock, hostEntropy } from "../../../src/platform/host.ts";
 import { openPostgres } from "../../../src/store/postgres/engine.ts";
 import type { Store } from "../../../src/store/store.ts";
 import { passTerms, settlement } from "../../../test/fixtures/store/world.ts";

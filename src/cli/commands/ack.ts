@@ -5,13 +5,13 @@ import { OutboxError } from "../../core/errors.ts";
 import { readRef } from "../../core/ref.ts";
 import type { AckOutcome } from "../../store/operations.ts";
 import type { Store } from "../../store/store.ts";
-import type { Args } from "../args.ts";
+import type { Args } from "../args/args.ts";
 import { namedDatabase } from "../database.ts";
 import { exitCode, OK } from "../exit.ts";
-import type { Io } from "../io.ts";
-import { withMessageIds } from "../message_ids.ts";
+import type { Io } from "../terminal/io.ts";
+import { withMessageIds } from "../../app/message_ids.ts";
 import { existingTerms, findDatabase, withStore } from "../open_database.ts";
-import { jsonLine, warn } from "../output.ts";
+import { jsonLine, warn } from "../terminal/output.ts";
 
 const REFUSALS: Readonly<Record<Exclude<AckOutcome, "acked" | "already_acked">, string>> = {
   not_found: "there is no such message",

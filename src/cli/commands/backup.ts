@@ -5,16 +5,16 @@ import { parseAddress, withoutSchema } from "../../core/address.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { commandIn } from "../../core/ref.ts";
 import { escapeControls, isAddress, quoted } from "../../core/text.ts";
-import { backUp } from "../../store/sqlite/backup_file.ts";
-import { companionsOf } from "../../store/sqlite/site.ts";
-import type { Args } from "../args.ts";
+import { backUp } from "../../store/sqlite/file/backup_file.ts";
+import { companionsOf } from "../../store/sqlite/file/site.ts";
+import type { Args } from "../args/args.ts";
 import { lenientSettings } from "../context.ts";
 import { databaseOf, namingOf } from "../database.ts";
 import { OK } from "../exit.ts";
-import { pathFrom } from "../input.ts";
-import type { Io } from "../io.ts";
+import { pathFrom } from "../terminal/input.ts";
+import type { Io } from "../terminal/io.ts";
 import { existingTerms } from "../open_database.ts";
-import { jsonLine } from "../output.ts";
+import { jsonLine } from "../terminal/output.ts";
 
 export async function run(args: Args, io: Io): Promise<number> {
   const [word = ""] = args.words;

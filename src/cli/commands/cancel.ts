@@ -1,7 +1,7 @@
 /** `outbox cancel`: ends messages that wait, or whose runner vanished. They are `expired` then. */
-import type { Args } from "../args.ts";
-import { type Change, changeMessages } from "../change.ts";
-import type { Io } from "../io.ts";
+import type { Args } from "../args/args.ts";
+import { type Change, changeMessages } from "../screens/change.ts";
+import type { Io } from "../terminal/io.ts";
 
 export function run(args: Args, io: Io): Promise<number> {
   return changeMessages(args, io, changeOf(args));

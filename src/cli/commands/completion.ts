@@ -1,12 +1,12 @@
 /** `outbox completion bash|zsh|fish`: prints a completion script for a shell. */
-import type { Args } from "../args.ts";
+import type { Args } from "../args/args.ts";
 import { bashCompletion } from "../completion/bash.ts";
 import { fishCompletion } from "../completion/fish.ts";
 import { zshCompletion } from "../completion/zsh.ts";
 import { choiceOf } from "../context.ts";
 import { readSettings } from "../../settings/load.ts";
 import { OK } from "../exit.ts";
-import type { Io } from "../io.ts";
+import type { Io } from "../terminal/io.ts";
 
 type Shell = "bash" | "zsh" | "fish";
 

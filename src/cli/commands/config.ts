@@ -6,9 +6,9 @@ import {
   effectiveSettings,
   type Override,
 } from "../../settings/effective.ts";
-import { checkCommands, readableDatabases } from "../configured_commands.ts";
+import { checkCommands, readableDatabases } from "../../app/configured_commands.ts";
 import { OutboxError } from "../../core/errors.ts";
-import { flagsOf, inShell } from "../../core/remedies.ts";
+import { flagsOf, inShell } from "../../diagnostics/fixes.ts";
 import { escapeControls } from "../../core/text.ts";
 import { type Advice, advice } from "../../settings/advice.ts";
 import { ignoredFiles, locate, openSource, userFile } from "../../settings/file.ts";
@@ -16,12 +16,12 @@ import { readSettings } from "../../settings/load.ts";
 import { type Explained, loadSettings, SettingsError } from "../../settings/mistakes.ts";
 import schema from "../../settings/schema.json";
 import { settingName } from "../../settings/validators.ts";
-import type { Args } from "../args.ts";
+import type { Args } from "../args/args.ts";
 import { choiceOf, tellMistake, warnOfIgnoredFiles } from "../context.ts";
 import { databaseOf, namedDatabase } from "../database.ts";
 import { exitCode, OK } from "../exit.ts";
-import type { Io } from "../io.ts";
-import { jsonLine, warn } from "../output.ts";
+import type { Io } from "../terminal/io.ts";
+import { jsonLine, warn } from "../terminal/output.ts";
 import { table } from "../screens/text_table.ts";
 import { printNotes } from "../screens/trouble_text.ts";
 

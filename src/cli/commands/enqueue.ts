@@ -1,12 +1,12 @@
 /** `outbox enqueue`: stores one message or a batch. Prints each id after the commit. */
 import { invariant, OutboxError } from "../../core/errors.ts";
-import type { Args } from "../args.ts";
+import type { Args } from "../args/args.ts";
 import { lenientRunnerSettings, lenientSettings } from "../context.ts";
-import type { Io } from "../io.ts";
-import { warn } from "../output.ts";
-import { requestsOf } from "../request.ts";
-import { submit, submitNew } from "../submit.ts";
-import { duration } from "../values.ts";
+import type { Io } from "../terminal/io.ts";
+import { warn } from "../terminal/output.ts";
+import { requestsOf } from "../args/request.ts";
+import { submit, submitNew } from "../../app/enqueue.ts";
+import { duration } from "../args/values.ts";
 
 export async function run(args: Args, io: Io): Promise<number> {
   const onDuplicate = args.text("on-duplicate") ?? "keep";
@@ -31,7 +31,7 @@ export async function run(args: Args, io: Io): Promise<number> {
     const { requests } = await requestsOf(args, io, loaded.settings);
     const [request] = requests;
     invariant(request !== undefined, "without a batch there is one message");
-    const { enqueueNow } = await import("../enqueue_now.ts");
+    const { enqueueNow } = await import("../../app/enqueue_now.ts");
     return enqueueNow({ request, mustBeNew, loaded }, context);
   }
   const { settings } = loaded ?? (await lenientSettings(args, io));

@@ -1,10 +1,10 @@
 /** `outbox help [COMMAND | TOPIC]`: prints the help of a command, or one of the topics. */
-import type { Args } from "../args.ts";
+import type { Args } from "../args/args.ts";
 import { OK } from "../exit.ts";
 import { commandHelp, overview } from "../screens/help.ts";
 import { TOPICS } from "../screens/help_topics.ts";
-import type { Io } from "../io.ts";
-import { findCommand } from "../parse.ts";
+import type { Io } from "../terminal/io.ts";
+import { findCommand } from "../args/parse.ts";
 import { BORROWED, COMMANDS } from "../table/commands.ts";
 import type { CommandSpec } from "../table/spec.ts";
 

@@ -8,16 +8,16 @@ import { escapeControls } from "../../core/text.ts";
 import { formatTime } from "../../core/time.ts";
 import type { Hold, HoldScope } from "../../store/view.ts";
 import type { Store } from "../../store/store.ts";
-import type { Args } from "../args.ts";
+import type { Args } from "../args/args.ts";
 import { OK } from "../exit.ts";
-import { hasScope, missingScope, scopeOf, scopeText } from "../hold_scope.ts";
-import { actorOf, type Io } from "../io.ts";
+import { hasScope, missingScope, scopeOf, scopeText } from "../args/hold_scope.ts";
+import { actorOf, type Io } from "../terminal/io.ts";
 import { withDatabase } from "../open_database.ts";
-import { currentHolds, isCovered, scopeCommand, tellOtherSources } from "../other_holds.ts";
-import { count, jsonLine, relative, warn } from "../output.ts";
-import { personOf } from "../surroundings.ts";
+import { currentHolds, isCovered, scopeCommand, tellOtherSources } from "../screens/other_holds.ts";
+import { count, jsonLine, relative, warn } from "../terminal/output.ts";
+import { personOf } from "../../app/surroundings.ts";
 import { type Column, table } from "../screens/text_table.ts";
-import { duration, freeText } from "../values.ts";
+import { duration, freeText } from "../args/values.ts";
 
 export function run(args: Args, io: Io): Promise<number> {
   const scope = scopeOf(args);

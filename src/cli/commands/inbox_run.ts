@@ -2,21 +2,25 @@
  * `outbox inbox run`: runs a command and records its success. Does not run it again if a success is
  * recorded for this message and consumer.
  */
-import { inheritedEnv } from "../../core/command.ts";
+import { inheritedEnv } from "../../core/template.ts";
 import type { DispatchRef } from "../../core/dispatch.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { commandIn, readRef } from "../../core/ref.ts";
 import { consumerProblem, DEFAULT_CONSUMER } from "../../core/request.ts";
-import { ownHolder, parseHolder, standingOf } from "../../host.ts";
+import { ownHolder, parseHolder, standingOf } from "../../platform/host.ts";
 import { type Begun, type Inbox, type InboxClaim, openInbox } from "../../store/inbox.ts";
 import type { OpenTerms } from "../../store/terms.ts";
-import { type ForegroundTerms, runForeground, type Signal } from "../../transport/foreground.ts";
-import type { Args } from "../args.ts";
+import {
+  type ForegroundTerms,
+  runForeground,
+  type Signal,
+} from "../../transport/command/foreground.ts";
+import type { Args } from "../args/args.ts";
 import { exitCode, OK, SIGNALLED } from "../exit.ts";
-import type { Io } from "../io.ts";
+import type { Io } from "../terminal/io.ts";
 import { existingTerms, findDatabase } from "../open_database.ts";
-import { errorText, relative, warn } from "../output.ts";
-import { exactText, notUtf8 } from "../values.ts";
+import { errorText, relative, warn } from "../terminal/output.ts";
+import { exactText, notUtf8 } from "../args/values.ts";
 
 export async function run(args: Args, io: Io): Promise<number> {
   const { ref, source, name } = messageOf(args, io);

@@ -3,19 +3,19 @@ import { mkdirSync } from "node:fs";
 import { dirname } from "node:path";
 import { OutboxError } from "../../core/errors.ts";
 import { escapeControls } from "../../core/text.ts";
-import { follow } from "../../core/trust.ts";
-import { nameOf, sudoName } from "../../core/users.ts";
-import { filesBy, users } from "../../files.ts";
+import { follow } from "../../platform/trust.ts";
+import { nameOf, sudoName } from "../../platform/users.ts";
+import { filesBy, users } from "../../platform/files.ts";
 import { namedFile, userFile } from "../../settings/file.ts";
 import { loadSettings } from "../../settings/mistakes.ts";
 import { MESSAGES, skeleton } from "../../settings/skeleton.ts";
-import type { Args } from "../args.ts";
+import type { Args } from "../args/args.ts";
 import { choiceOf, warnOfIgnoredFiles } from "../context.ts";
 import { OK } from "../exit.ts";
-import { pathFrom } from "../input.ts";
-import type { Io } from "../io.ts";
-import { errorText, jsonLine, warn } from "../output.ts";
-import { explainingRefusal, writeNewFile } from "../write_file.ts";
+import { pathFrom } from "../terminal/input.ts";
+import type { Io } from "../terminal/io.ts";
+import { errorText, jsonLine, warn } from "../terminal/output.ts";
+import { explainingRefusal, writeNewFile } from "../../platform/write_file.ts";
 
 export function run(args: Args, io: Io): Promise<number> {
   const [word] = args.words;

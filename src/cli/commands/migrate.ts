@@ -9,13 +9,13 @@ import type { Right } from "../../store/postgres/grants.ts";
 import { migrate, installInto } from "../../store/sqlite/prepare.ts";
 import { SCHEMA_REVISION, SCHEMA_VERSION, type SchemaState } from "../../store/sqlite/version.ts";
 import type { OpenTerms } from "../../store/terms.ts";
-import type { Args } from "../args.ts";
+import type { Args } from "../args/args.ts";
 import { lenientSettings } from "../context.ts";
 import { databaseOf, namingOf } from "../database.ts";
 import { OK } from "../exit.ts";
-import type { Io } from "../io.ts";
+import type { Io } from "../terminal/io.ts";
 import { copyText, existingTerms } from "../open_database.ts";
-import { jsonLine, warn } from "../output.ts";
+import { jsonLine, warn } from "../terminal/output.ts";
 
 interface Granted {
   readonly role: string;
@@ -73,7 +73,7 @@ async function migrateServer(
   mayInstall: boolean,
   granted?: Granted,
 ): Promise<SchemaState> {
-  const { Client } = await import("../../store/postgres/client.ts");
+  const { Client } = await import("../../store/postgres/connection/client.ts");
   const { grant } = await import("../../store/postgres/grants.ts");
   const server = await import("../../store/postgres/migrate.ts");
   const client = new Client({ ...terms, busyMs: MIGRATION_MS });

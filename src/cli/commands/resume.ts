@@ -4,17 +4,16 @@
  */
 import { commandIn } from "../../core/ref.ts";
 import { escapeControls } from "../../core/text.ts";
-import { destinationOf } from "../../store/operations.ts";
+import { destinationOf, type Resumed } from "../../store/operations.ts";
 import { type HoldScope } from "../../store/view.ts";
-import { type Resumed } from "../../store/operations.ts";
 import { type Store } from "../../store/store.ts";
-import type { Args } from "../args.ts";
+import type { Args } from "../args/args.ts";
 import { exitCode, OK } from "../exit.ts";
-import { hasScope, missingScope, scopeOf, scopeText } from "../hold_scope.ts";
-import { actorOf, type Io } from "../io.ts";
+import { hasScope, missingScope, scopeOf, scopeText } from "../args/hold_scope.ts";
+import { actorOf, type Io } from "../terminal/io.ts";
 import { withDatabase } from "../open_database.ts";
-import { scopeCommand, tellOtherSources } from "../other_holds.ts";
-import { count, jsonLine, warn } from "../output.ts";
+import { scopeCommand, tellOtherSources } from "../screens/other_holds.ts";
+import { count, jsonLine, warn } from "../terminal/output.ts";
 
 export function run(args: Args, io: Io): Promise<number> {
   const named = scopeOf(args);

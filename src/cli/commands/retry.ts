@@ -1,8 +1,8 @@
 /** `outbox retry`: sends waiting, dead or expired messages again, at once or spread over time. */
-import type { Args } from "../args.ts";
-import { type Change, changeMessages } from "../change.ts";
-import type { Io } from "../io.ts";
-import { duration, rate } from "../values.ts";
+import type { Args } from "../args/args.ts";
+import { type Change, changeMessages } from "../screens/change.ts";
+import type { Io } from "../terminal/io.ts";
+import { duration, rate } from "../args/values.ts";
 
 export function run(args: Args, io: Io): Promise<number> {
   return changeMessages(args, io, changeOf(args));

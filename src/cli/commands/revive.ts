@@ -7,12 +7,12 @@ import { inheritedOrigin } from "../../core/origin.ts";
 import { type CheckedRequest, checkRequest } from "../../core/request.ts";
 import { DEFAULT_REVIVAL_TTL_S, revivalRequests, type RevivalTerms } from "../../core/revival.ts";
 import { policyFor } from "../../settings/settings.ts";
-import type { Args } from "../args.ts";
+import type { Args } from "../args/args.ts";
 import { lenientSettings } from "../context.ts";
-import type { Io } from "../io.ts";
-import { maxAttempts } from "../request.ts";
-import { submit } from "../submit.ts";
-import { delayS, duration, durationS, freeText, notUtf8, startTime, time } from "../values.ts";
+import type { Io } from "../terminal/io.ts";
+import { maxAttempts } from "../args/request.ts";
+import { submit } from "../../app/enqueue.ts";
+import { delayS, duration, durationS, freeText, notUtf8, startTime, time } from "../args/values.ts";
 
 export async function run(args: Args, io: Io): Promise<number> {
   if (args.words.some((seat) => seat.includes("\ufffd"))) throw notUtf8("a seat", "convert it");

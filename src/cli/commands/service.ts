@@ -4,21 +4,21 @@
  */
 import { realpathSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { inheritedPassword } from "../../core/command.ts";
+import { inheritedPassword } from "../../core/template.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { isAddress, quoted } from "../../core/text.ts";
-import { users } from "../../files.ts";
+import { users } from "../../platform/files.ts";
 import { homeOf } from "../../settings/file.ts";
 import { readSettings } from "../../settings/load.ts";
 import type { Settings } from "../../settings/settings.ts";
-import { lookUp } from "../../transport/look_up.ts";
-import type { Args } from "../args.ts";
+import { lookUp } from "../../transport/command/look_up.ts";
+import type { Args } from "../args/args.ts";
 import { choiceOf } from "../context.ts";
 import { databaseOf, namedDatabase } from "../database.ts";
 import { OK } from "../exit.ts";
-import { pathFrom } from "../input.ts";
-import type { Io } from "../io.ts";
-import { warn } from "../output.ts";
+import { pathFrom } from "../terminal/input.ts";
+import type { Io } from "../terminal/io.ts";
+import { warn } from "../terminal/output.ts";
 import {
   crontab,
   launchdPlist,
@@ -26,7 +26,7 @@ import {
   type Ping,
   type Service,
   systemdUnit,
-} from "../service.ts";
+} from "../screens/service_units.ts";
 
 type Manager = "cron" | "systemd" | "launchd";
 

@@ -3,17 +3,17 @@
  * details that there is room for.
  */
 import { rawBody } from "../../core/envelope.ts";
-import { explain } from "../../core/explain.ts";
+import { explain } from "../../diagnostics/explain.ts";
 import type { Found } from "../../store/view.ts";
-import type { Args } from "../args.ts";
-import { dispatchJson } from "../dispatch_json.ts";
+import type { Args } from "../args/args.ts";
+import { dispatchJson } from "../screens/dispatch_json.ts";
 import { exitCode, OK } from "../exit.ts";
-import type { Io } from "../io.ts";
-import { withMessageIds } from "../message_ids.ts";
+import type { Io } from "../terminal/io.ts";
+import { withMessageIds } from "../../app/message_ids.ts";
 import { messageScreen } from "../screens/message.ts";
 import { messageText } from "../screens/message_text.ts";
-import { jsonLine, jsonText, shortened, warn } from "../output.ts";
-import { onlookerOf, surroundingsOf } from "../surroundings.ts";
+import { jsonLine, jsonText, shortened, warn } from "../terminal/output.ts";
+import { onlookerOf, surroundingsOf } from "../../app/surroundings.ts";
 import { waitFor, waitTerms } from "../wait.ts";
 
 export async function run(args: Args, io: Io): Promise<number> {

@@ -2,10 +2,10 @@
  * `outbox stats`: the old name of `status`. Its exit code is 0 even if a person is needed, as
  * scripts expect, unless a database cannot be read.
  */
-import type { Args } from "../args.ts";
+import type { Args } from "../args/args.ts";
 import { exitCode, OK } from "../exit.ts";
-import { isForProgram, printFigures } from "../figures.ts";
-import type { Io } from "../io.ts";
+import { isForProgram, printFigures } from "../screens/metrics.ts";
+import type { Io } from "../terminal/io.ts";
 import { printMetrics, printStatus } from "./status.ts";
 
 export async function run(args: Args, io: Io): Promise<number> {

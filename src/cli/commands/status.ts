@@ -3,15 +3,15 @@
  * all sources, or the same for programs.
  */
 import { shownDestination } from "../../core/destination.ts";
-import { flagsOf } from "../../core/remedies.ts";
+import { flagsOf } from "../../diagnostics/fixes.ts";
 import { escapeControls } from "../../core/text.ts";
-import { needsPerson } from "../../core/troubles.ts";
-import type { Args } from "../args.ts";
+import { needsPerson } from "../../diagnostics/problems.ts";
+import type { Args } from "../args/args.ts";
 import { lenientSettings, readAndWarn } from "../context.ts";
 import { exitCode, OK } from "../exit.ts";
-import { type Facts, gatherFacts, type SourceFacts } from "../facts.ts";
-import { hasLimitOrFile, isForProgram, printFigures, unreadableError } from "../figures.ts";
-import { type Io, StdoutClosed } from "../io.ts";
+import { type Facts, gatherFacts, type SourceFacts } from "../../app/status.ts";
+import { hasLimitOrFile, isForProgram, printFigures, unreadableError } from "../screens/metrics.ts";
+import { type Io, StdoutClosed } from "../terminal/io.ts";
 import { existingTerms, withStore } from "../open_database.ts";
 import { statusScreen } from "../screens/status.ts";
 import { sourcesOf } from "../sources.ts";

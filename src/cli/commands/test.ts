@@ -2,7 +2,7 @@
  * `outbox test DEST`: runs the command once with a test message, and prints its input and its
  * result.
  */
-import { type CommandFields, messageOf } from "../../core/command.ts";
+import { type CommandFields, messageOf } from "../../core/template.ts";
 import type { Outcome, Report } from "../../core/dispatch.ts";
 import { formatDuration, shortDuration } from "../../core/duration.ts";
 import { envelope } from "../../core/envelope.ts";
@@ -10,21 +10,21 @@ import { checkRequest } from "../../core/request.ts";
 import { escapeControls } from "../../core/text.ts";
 import { NO_ROUTE, routeOf } from "../../runner/plan.ts";
 import { policyFor, type RunnerSettings } from "../../settings/settings.ts";
-import { find } from "../../transport/look_up.ts";
-import { createSpawnTransport } from "../../transport/spawn.ts";
+import { find } from "../../transport/command/look_up.ts";
+import { createSpawnTransport } from "../../transport/command/spawn.ts";
 import type { Job } from "../../transport/transport.ts";
-import type { Args } from "../args.ts";
-import { commandFaults } from "../command_faults.ts";
+import type { Args } from "../args/args.ts";
+import { commandFaults } from "../../app/command_faults.ts";
 import { strictSettings } from "../context.ts";
 import { databaseOf } from "../database.ts";
 import { exitCode, interruptedCode, OK } from "../exit.ts";
-import { type Io, StdoutClosed, type Terminal } from "../io.ts";
-import { dim, jsonLine } from "../output.ts";
-import { messageSettings, runnerPlan } from "../runner_plan.ts";
-import { onlookerOf } from "../surroundings.ts";
+import { type Io, StdoutClosed, type Terminal } from "../terminal/io.ts";
+import { dim, jsonLine } from "../terminal/output.ts";
+import { messageSettings, runnerPlan } from "../../app/worker.ts";
+import { onlookerOf } from "../../app/surroundings.ts";
 import { cut } from "../screens/text_table.ts";
 import { printNotes } from "../screens/trouble_text.ts";
-import { exactText, freeText, notUtf8 } from "../values.ts";
+import { exactText, freeText, notUtf8 } from "../args/values.ts";
 
 const KIND = "test";
 const TEXT = "Test message of outbox";

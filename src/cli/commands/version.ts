@@ -4,10 +4,10 @@
  */
 import { sqliteVersion } from "../../store/sqlite/open.ts";
 import { SCHEMA_VERSION } from "../../store/sqlite/version.ts";
-import type { Args } from "../args.ts";
+import type { Args } from "../args/args.ts";
 import { OK } from "../exit.ts";
-import type { Io } from "../io.ts";
-import { jsonLine } from "../output.ts";
+import type { Io } from "../terminal/io.ts";
+import { jsonLine } from "../terminal/output.ts";
 
 /**
  * The build sets these two: the version from package.json, and the commit if the sources equal it.

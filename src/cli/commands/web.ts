@@ -2,18 +2,18 @@
 import { resolve } from "node:path";
 import { OutboxError } from "../../core/errors.ts";
 import { escapeControls } from "../../core/text.ts";
-import { openBrowser } from "../../transport/browser.ts";
+import { openBrowser } from "../../transport/command/browser.ts";
 import { type Endpoint, listen } from "../../web/listen.ts";
 import { pageFiles } from "../../web/page_files.ts";
 import { Routes } from "../../web/routes.ts";
 import { answer } from "../../web/server.ts";
-import type { Args } from "../args.ts";
+import type { Args } from "../args/args.ts";
 import { isDatabaseKnown, readAndWarn, tellMistake } from "../context.ts";
 import { OK } from "../exit.ts";
-import type { Io } from "../io.ts";
-import { shortened, warn } from "../output.ts";
+import type { Io } from "../terminal/io.ts";
+import { shortened, warn } from "../terminal/output.ts";
 import { sourcesOf } from "../sources.ts";
-import { exactText, wholeNumber } from "../values.ts";
+import { exactText, wholeNumber } from "../args/values.ts";
 
 export async function run(args: Args, io: Io): Promise<number> {
   const endpoint = endpointOf(args, io);

@@ -2,18 +2,24 @@
  * Prints the result of `run --once` for a person at a terminal: what died, what was sent, and why
  * due messages still wait. Cron gets less.
  */
-import { ahead, death } from "../../core/causes.ts";
+import { ahead, death } from "../../diagnostics/causes.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { shortReason } from "../../core/lifecycle.ts";
-import { withClaimed } from "../../core/overview.ts";
+import { withClaimed } from "../../diagnostics/overview.ts";
 import { commandFor, refOf } from "../../core/ref.ts";
-import { inOrder, merged, type Trouble, waiting, waitingTroubles } from "../../core/troubles.ts";
+import {
+  inOrder,
+  merged,
+  type Trouble,
+  waiting,
+  waitingTroubles,
+} from "../../diagnostics/problems.ts";
 import type { Counters, Event } from "../../runner/events.ts";
 import type { Source } from "../database.ts";
-import { byOwnClock } from "../database_clock.ts";
-import type { Io } from "../io.ts";
+import { byOwnClock } from "../../app/database_clock.ts";
+import type { Io } from "../terminal/io.ts";
 import { readOnlyTerms, withStore } from "../open_database.ts";
-import { lookAround, type Onlooker } from "../surroundings.ts";
+import { lookAround, type Onlooker } from "../../app/surroundings.ts";
 import { type Note, printNotes, saidLine } from "./trouble_text.ts";
 
 /** The most reasons to print. The messages of the others are counted in one line. */

@@ -7,9 +7,9 @@ import { shortReason } from "../../core/lifecycle.ts";
 import { commandFor, type Naming, refOf } from "../../core/ref.ts";
 import { type CheckedRequest, lifetimeS } from "../../core/request.ts";
 import type { Ending } from "../../store/entry.ts";
-import type { Io } from "../io.ts";
-import { count } from "../output.ts";
-import type { Submitted } from "../submit.ts";
+import type { Io } from "../terminal/io.ts";
+import { count } from "../terminal/output.ts";
+import type { Submitted } from "../../app/enqueue.ts";
 import { type Note, printNotes } from "./trouble_text.ts";
 
 export interface EndedDuplicate {

@@ -2,16 +2,16 @@
  * Prints a hint after `enqueue` on a terminal if nothing would send the message: the settings name
  * no command, or there never was a runner.
  */
-import { noRunner } from "../../core/causes.ts";
+import { noRunner } from "../../diagnostics/causes.ts";
 import type { Answer } from "../../core/dispatch.ts";
 import { refOf } from "../../core/ref.ts";
-import { waiting } from "../../core/troubles.ts";
+import { waiting } from "../../diagnostics/problems.ts";
 import type { Store } from "../../store/store.ts";
-import type { Args } from "../args.ts";
+import type { Args } from "../args/args.ts";
 import { databaseOf, namingOf } from "../database.ts";
-import type { Io } from "../io.ts";
+import type { Io } from "../terminal/io.ts";
 import { existingTerms, withStore } from "../open_database.ts";
-import { type Surroundings, lookAround, onlookerOf } from "../surroundings.ts";
+import { type Surroundings, lookAround, onlookerOf } from "../../app/surroundings.ts";
 import { type Note, printNotes } from "./trouble_text.ts";
 
 export async function printEnqueueHint(

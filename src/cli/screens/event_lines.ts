@@ -10,8 +10,8 @@ import { shortReason } from "../../core/lifecycle.ts";
 import { commandFor, commandIn, type Naming, refOf } from "../../core/ref.ts";
 import type { Event } from "../../runner/events.ts";
 import { namingByPath, type Source } from "../database.ts";
-import { count, shortened } from "../output.ts";
-import { NO_TEMPLATE } from "../runner_plan.ts";
+import { count, shortened } from "../terminal/output.ts";
+import { NO_TEMPLATE } from "../../app/worker.ts";
 
 export interface Line {
   readonly level: "error" | "warn" | "info" | "debug";

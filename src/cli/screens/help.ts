@@ -4,7 +4,7 @@
  */
 import { type ArgsDef, type CommandDef, defineCommand } from "citty";
 import { EXIT_CODES } from "../exit.ts";
-import type { Terminal } from "../io.ts";
+import type { Terminal } from "../terminal/io.ts";
 import { INDENT, labelWidth, type Line, Page, wrapped } from "./help_page.ts";
 import { COMMANDS, GROUPS } from "../table/commands.ts";
 import { COMMON, ID } from "../table/flags.ts";

@@ -1,6 +1,6 @@
 /** Formats help text: headings, and sentences in a column beside their labels. */
-import type { Terminal } from "../io.ts";
-import { bold } from "../output.ts";
+import type { Terminal } from "../terminal/io.ts";
+import { bold } from "../terminal/output.ts";
 
 /** A flag, word, command or code, and the sentence that explains it. */
 export type Line = readonly [label: string, sentence: string];

@@ -1,8 +1,8 @@
 /** `outbox help transport` and `outbox help settings`: the help that belongs to no command. */
 import { type Setting, SETTINGS } from "../../settings/reference.ts";
 import { INDENT, type Line, Page } from "./help_page.ts";
-import type { Terminal } from "../io.ts";
-import { GIVEN } from "../table/transport.ts";
+import type { Terminal } from "../terminal/io.ts";
+import { GIVEN } from "./placeholders.ts";
 
 type Style = Pick<Terminal, "columns" | "color">;
 

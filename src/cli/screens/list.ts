@@ -2,15 +2,15 @@
  * Formats the table of `ls`. On a narrow terminal, names are cut and the reason is whole. On a wide
  * one, the last error follows the reason.
  */
-import { lasting } from "../../core/causes.ts";
-import { summarize, type Summary } from "../../core/explain.ts";
+import { lasting } from "../../diagnostics/causes.ts";
+import { summarize, type Summary } from "../../diagnostics/explain.ts";
 import { refOf } from "../../core/ref.ts";
 import { errorLine } from "../../core/error_line.ts";
 import { escapeControls } from "../../core/text.ts";
-import type { Io, Terminal } from "../io.ts";
-import type { Listing } from "../merged_list.ts";
+import type { Io, Terminal } from "../terminal/io.ts";
+import type { Listing } from "../../app/messages.ts";
 import type { OpenSource } from "../open_sources.ts";
-import { type Onlooker, surroundingsOf } from "../surroundings.ts";
+import { type Onlooker, surroundingsOf } from "../../app/surroundings.ts";
 import { toned } from "./trouble_text.ts";
 import { type Column, cut, table } from "./text_table.ts";
 

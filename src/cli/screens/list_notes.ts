@@ -3,13 +3,13 @@
  * to do.
  */
 import { nearest } from "../../core/text.ts";
-import { flagsOf, inShell, type Remedy, sourceFlags } from "../../core/remedies.ts";
-import { merged, needsPerson, type Trouble, waitingTroubles } from "../../core/troubles.ts";
+import { flagsOf, inShell, type Remedy, sourceFlags } from "../../diagnostics/fixes.ts";
+import { merged, needsPerson, type Trouble, waitingTroubles } from "../../diagnostics/problems.ts";
 import type { Selection } from "../../store/view.ts";
-import type { Io } from "../io.ts";
-import type { Listing } from "../merged_list.ts";
+import type { Io } from "../terminal/io.ts";
+import type { Listing } from "../../app/messages.ts";
 import type { OpenSource } from "../open_sources.ts";
-import { lookAround, type Onlooker } from "../surroundings.ts";
+import { lookAround, type Onlooker } from "../../app/surroundings.ts";
 import { printNotes } from "./trouble_text.ts";
 
 /** Prints how many waiting and dead messages the page does not show. */

@@ -3,20 +3,20 @@
  * with its output, the history and the audit. That includes the token, which belongs to the user
  * (docs/decisions.md#acknowledgement).
  */
-import { type Report, reportOf, resultOf } from "./attempt_report.ts";
+import { type Report, reportOf, resultOf } from "../../diagnostics/attempt_report.ts";
 import type { Zone } from "../../core/clock.ts";
 import type { AdminEvent, Transition } from "../../core/dispatch.ts";
 import { shortDuration } from "../../core/duration.ts";
-import type { Explained } from "../../core/explain.ts";
+import type { Explained } from "../../diagnostics/explain.ts";
 import { indentJson } from "../../core/json.ts";
 import { shortReason } from "../../core/lifecycle.ts";
 import { type Naming, refOf } from "../../core/ref.ts";
 import { escapeControls } from "../../core/text.ts";
 import { formatTime } from "../../core/time.ts";
 import type { Found, Hold } from "../../store/view.ts";
-import { nested } from "../dispatch_json.ts";
-import type { Terminal } from "../io.ts";
-import { bold, relative } from "../output.ts";
+import { nested } from "./dispatch_json.ts";
+import type { Terminal } from "../terminal/io.ts";
+import { bold, relative } from "../terminal/output.ts";
 import { type Column, table } from "./text_table.ts";
 import { explanationLines } from "./trouble_text.ts";
 

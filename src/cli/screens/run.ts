@@ -1,20 +1,20 @@
 /** The output of `run` on a terminal: first what waits, then a line for each outcome. */
-import { ahead, death, inLocalTime, type Tone } from "../../core/causes.ts";
+import { ahead, death, inLocalTime, type Tone } from "../../diagnostics/causes.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { shortDuration } from "../../core/duration.ts";
 import { shortReason } from "../../core/lifecycle.ts";
-import { dueText, withClaimed } from "../../core/overview.ts";
+import { dueText, withClaimed } from "../../diagnostics/overview.ts";
 import { refOf } from "../../core/ref.ts";
 import { errorLine } from "../../core/error_line.ts";
 import { escapeControls } from "../../core/text.ts";
-import { waiting } from "../../core/troubles.ts";
-import { standingOf } from "../../host.ts";
+import { waiting } from "../../diagnostics/problems.ts";
+import { standingOf } from "../../platform/host.ts";
 import type { Event } from "../../runner/events.ts";
 import type { Loaded } from "../../settings/settings.ts";
 import { namingByPath, type Source } from "../database.ts";
-import { byOwnClock } from "../database_clock.ts";
+import { byOwnClock } from "../../app/database_clock.ts";
 import { type Line, lineFor } from "./event_lines.ts";
-import type { Io } from "../io.ts";
+import type { Io } from "../terminal/io.ts";
 import { readOnlyTerms, withStore } from "../open_database.ts";
 import { cut } from "./text_table.ts";
 import { toned } from "./trouble_text.ts";

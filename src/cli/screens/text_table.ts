@@ -1,6 +1,6 @@
 /** Tables of text that fit the width of a terminal. */
 import { escapeControls } from "../../core/text.ts";
-import { dim } from "../output.ts";
+import { dim } from "../terminal/output.ts";
 
 export interface Column {
   readonly title: string;

@@ -2,14 +2,14 @@
  * Formats troubles: the reason, the last error, what happens next, and the commands that help. Each
  * command ends its line and is never cut, so that it can be copied.
  */
-import type { Tone } from "../../core/causes.ts";
-import type { Explained } from "../../core/explain.ts";
-import type { Remedy } from "../../core/remedies.ts";
+import type { Tone } from "../../diagnostics/causes.ts";
+import type { Explained } from "../../diagnostics/explain.ts";
+import type { Remedy } from "../../diagnostics/fixes.ts";
 import { errorLine } from "../../core/error_line.ts";
 import { copyable, escapeControls } from "../../core/text.ts";
-import type { Trouble } from "../../core/troubles.ts";
-import type { Io } from "../io.ts";
-import { dim, red, warn, yellow } from "../output.ts";
+import type { Trouble } from "../../diagnostics/problems.ts";
+import type { Io } from "../terminal/io.ts";
+import { dim, red, warn, yellow } from "../terminal/output.ts";
 import { cut, type TableStyle } from "./text_table.ts";
 
 /** Which parts of each trouble are shown. */

@@ -2,8 +2,8 @@
  * Describes a command as data. The parser, the help and the documentation all use this data.
  * `commands.ts` lists all commands.
  */
-import type { Args } from "../args.ts";
-import type { Io } from "../io.ts";
+import type { Args } from "../args/args.ts";
+import type { Io } from "../terminal/io.ts";
 
 export interface CommandSpec {
   /** One word, or two: `inbox run`. */

@@ -25,7 +25,7 @@ import {
   type Retried,
   seqsOf,
 } from "./change_rows.ts";
-import type { Client } from "./client.ts";
+import type { Client } from "./connection/client.ts";
 import type { Queries } from "./queries.ts";
 import { whereOf } from "./selection.ts";
 

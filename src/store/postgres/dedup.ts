@@ -1,9 +1,9 @@
 /** Reads the state of dedup keys and replaced messages. Works on every schema revision. */
-import { asReplaced } from "../../core/move.ts";
+import { asReplaced } from "../../core/transition.ts";
 import type { CheckedRequest } from "../../core/request.ts";
 import type { SettledAndClaimed, Settlement } from "../delivery.ts";
 import type { Queries } from "./queries.ts";
-import type { Client } from "./client.ts";
+import type { Client } from "./connection/client.ts";
 import { hasRevision, requireRevision } from "./version.ts";
 
 /** Returns the SQL condition that a row holds its dedup key. */

@@ -2,9 +2,9 @@
 import type { Entropy } from "../../core/clock.ts";
 import type { CheckedRequest } from "../../core/request.ts";
 import type { EnqueueClaimedTerms, EnqueuedClaimed } from "../delivery.ts";
-import { isCut, mayBeStored } from "./ask_again.ts";
+import { isCut, mayBeStored } from "./connection/ask_again.ts";
 import { claimTerms, dispatchesOf, newSeed, type Taken } from "./claim.ts";
-import type { Client } from "./client.ts";
+import type { Client } from "./connection/client.ts";
 import { checkDedupSupport } from "./dedup.ts";
 import { toEnter } from "./enqueue.ts";
 import { jsonOf } from "./queries.ts";

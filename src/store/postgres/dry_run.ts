@@ -6,7 +6,7 @@ import type { Entropy } from "../../core/clock.ts";
 import type { Settlement } from "../delivery.ts";
 import type { DryMove, DryRun, DryRunTerms, Left } from "../dry_run.ts";
 import { claimTerms } from "./claim.ts";
-import type { Client } from "./client.ts";
+import type { Client } from "./connection/client.ts";
 import { jsonOf, type Queries } from "./queries.ts";
 import { Claimant } from "./settle_and_claim.ts";
 

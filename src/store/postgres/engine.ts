@@ -2,14 +2,14 @@
 import type { StoreDeps } from "../entry.ts";
 import type { Store } from "../store.ts";
 import type { CommonTerms } from "../terms.ts";
-import type { Client } from "./client.ts";
+import type { Client } from "./connection/client.ts";
 import { createEntry } from "./entry.ts";
 import { forMoves } from "./for_moves.ts";
 import { forOperators } from "./for_operators.ts";
 import { forReaders } from "./for_readers.ts";
 import { forRunners } from "./for_runners.ts";
 import { serverHealth } from "./health.ts";
-import type { ServerTerms } from "./hosts.ts";
+import type { ServerTerms } from "./connection/hosts.ts";
 import { openClient } from "./open.ts";
 
 /**

@@ -2,7 +2,7 @@
 import type { Entropy } from "../../core/clock.ts";
 import type { Answer } from "../../core/dispatch.ts";
 import type { CheckedRequest } from "../../core/request.ts";
-import type { Client } from "./client.ts";
+import type { Client } from "./connection/client.ts";
 import { jsonOf, type Queries } from "./queries.ts";
 
 /** A request with its random values. It makes one dispatch, however often it is sent. */

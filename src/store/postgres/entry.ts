@@ -2,8 +2,8 @@
 import type { Answer } from "../../core/dispatch.ts";
 import type { CheckedRequest } from "../../core/request.ts";
 import type { AllNew, Ending, Entry, StoreDeps } from "../entry.ts";
-import { askAgainIfCut, mayBeStored } from "./ask_again.ts";
-import type { Client } from "./client.ts";
+import { askAgainIfCut, mayBeStored } from "./connection/ask_again.ts";
+import type { Client } from "./connection/client.ts";
 import { checkDedupSupport } from "./dedup.ts";
 import { enterAll, enterBatch, toEnter } from "./enqueue.ts";
 

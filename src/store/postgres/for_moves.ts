@@ -2,7 +2,7 @@
 import type { StoreDeps } from "../entry.ts";
 import type { Decided } from "../move.ts";
 import type { ForMoves } from "../store.ts";
-import type { Client } from "./client.ts";
+import type { Client } from "./connection/client.ts";
 import { foresee, takeIn } from "./move_in.ts";
 import { bySeqs, letGo, movable, setAside, setAsideFor } from "./move_out.ts";
 import { indexedRead, preferIndexes } from "./planner.ts";

@@ -6,7 +6,7 @@ import type { ForOperators } from "../store.ts";
 import { ack, cancel, purge, retry, targetOf } from "./change.ts";
 import { hold, resume } from "./change_holds.ts";
 import { ChangeByFilter } from "./change_many.ts";
-import type { Client } from "./client.ts";
+import type { Client } from "./connection/client.ts";
 import { seeDeaths } from "./deaths.ts";
 import type { Queries } from "./queries.ts";
 

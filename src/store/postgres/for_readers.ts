@@ -3,7 +3,7 @@ import type { StoreDeps } from "../entry.ts";
 import { type RunnerRow, type Runners, runnersOf } from "../runners.ts";
 import type { ForReaders } from "../store.ts";
 import { failing, openCircuits } from "./circuits.ts";
-import type { Client } from "./client.ts";
+import type { Client } from "./connection/client.ts";
 import { deadLetters, deathsSeenAt, newDeaths } from "./deaths.ts";
 import { dryRun } from "./dry_run.ts";
 import { figures, samples, waiting } from "./figures.ts";
@@ -34,7 +34,7 @@ export function forReaders(client: Client, { entropy }: StoreDeps): ForReaders {
     holds: () => holds(client),
     circuits: (atMost) => openCircuits(client, atMost),
     failing: () => failing(client),
-    survey: async (reach) => (await import("./survey.ts")).survey(read, reach),
+    survey: async (reach) => (await import("./search.ts")).survey(read, reach),
   };
 }
 

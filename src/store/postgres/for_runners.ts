@@ -4,7 +4,7 @@ import type { StoreDeps } from "../entry.ts";
 import { STARTS } from "../runners.ts";
 import { WEEK_S } from "../samples.ts";
 import type { ForRunners } from "../store.ts";
-import type { Client } from "./client.ts";
+import type { Client } from "./connection/client.ts";
 import { enqueueClaimed } from "./deliver_now.ts";
 import { unlessLocked } from "./locked_outcomes.ts";
 import { beginNotice, endNotice, noticeTopics } from "./notices.ts";

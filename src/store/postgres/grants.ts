@@ -1,7 +1,7 @@
 /** Gives roles their rights. A new schema gives none to anybody but its owner. */
 import { OutboxError } from "../../core/errors.ts";
 import { quoted } from "../../core/text.ts";
-import type { Client } from "./client.ts";
+import type { Client } from "./connection/client.ts";
 import type { Queries } from "./queries.ts";
 
 export type Right = "enqueue" | "run" | "look";

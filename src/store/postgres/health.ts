@@ -1,6 +1,6 @@
 /** Asks a server for what `status` should say about it. Any role may ask. */
-import type { Advice, OldSnapshot, ServerHealth } from "../../core/server_troubles.ts";
-import type { Client } from "./client.ts";
+import type { Advice, OldSnapshot, ServerHealth } from "../../diagnostics/server_problems.ts";
+import type { Client } from "./connection/client.ts";
 import type { Queries } from "./queries.ts";
 
 const OLD_S = 300;

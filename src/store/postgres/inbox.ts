@@ -3,8 +3,8 @@ import type { Standing } from "../../core/clock.ts";
 import type { DispatchRef } from "../../core/dispatch.ts";
 import type { StoreDeps } from "../entry.ts";
 import type { Begun, Inbox, InboxClaim } from "../inbox.ts";
-import { askAgainIfCut } from "./ask_again.ts";
-import type { Client } from "./client.ts";
+import { askAgainIfCut } from "./connection/ask_again.ts";
+import type { Client } from "./connection/client.ts";
 import type { Queries } from "./queries.ts";
 
 export function createInbox(client: Client, { entropy }: StoreDeps): Inbox {

@@ -4,7 +4,7 @@
  */
 import { OutboxError } from "../../core/errors.ts";
 import type { Settlement } from "../delivery.ts";
-import type { Client } from "./client.ts";
+import type { Client } from "./connection/client.ts";
 import { sqlState } from "./errors.ts";
 
 const LOCK_TIMEOUT = "55P03";

@@ -3,7 +3,7 @@ import { OutboxError } from "../../core/errors.ts";
 import { quoted } from "../../core/text.ts";
 import { newerSchema, notWhole } from "../schema_errors.ts";
 import type { CommonTerms } from "../terms.ts";
-import type { Client } from "./client.ts";
+import type { Client } from "./connection/client.ts";
 import { keepingGrants, lockSchema, requireOwner } from "./grants.ts";
 import type { Queries } from "./queries.ts";
 import { MIGRATIONS, migrationSql, SCHEMA } from "./schema.ts";

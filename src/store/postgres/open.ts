@@ -1,8 +1,8 @@
 /** Opens an outbox on a server. The schema as text loads only if it must be installed. */
 import type { CommonTerms } from "../terms.ts";
-import { Client } from "./client.ts";
+import { Client } from "./connection/client.ts";
 import { sqlState } from "./errors.ts";
-import type { ServerTerms } from "./hosts.ts";
+import type { ServerTerms } from "./connection/hosts.ts";
 import { readSchemaState, SCHEMA_VERSION } from "./version.ts";
 
 /**

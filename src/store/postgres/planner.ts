@@ -1,5 +1,5 @@
 /** Keeps statements quick whatever the statistics of the server say. */
-import type { Client } from "./client.ts";
+import type { Client } from "./connection/client.ts";
 import type { Queries } from "./queries.ts";
 
 /** Returns the client's `read`, with indexes preferred. */

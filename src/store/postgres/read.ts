@@ -1,6 +1,6 @@
 /** Reads single dispatches with their history, and lists of dispatches. */
 import type { AdminEvent, Dispatch, DispatchRef, Transition } from "../../core/dispatch.ts";
-import { FREE, type Situation } from "../../core/explain.ts";
+import { FREE, type Situation } from "../../diagnostics/explain.ts";
 import { STATUSES } from "../../core/lifecycle.ts";
 import { LISTED } from "../columns.ts";
 import type { Found, Hold, Listed, Page } from "../view.ts";

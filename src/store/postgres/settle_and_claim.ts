@@ -4,7 +4,7 @@
  */
 import { alertsOf, type AlertTerms, type Dead, needsAlert } from "../../core/alert.ts";
 import type { Entropy } from "../../core/clock.ts";
-import { type Move, moveAfter } from "../../core/move.ts";
+import { type Move, moveAfter } from "../../core/transition.ts";
 import {
   attemptMetadata,
   type CircuitChange,

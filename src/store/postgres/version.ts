@@ -3,7 +3,7 @@
  * every revision, and asks here before it uses something that a migration added.
  */
 import { needsMigration } from "../schema_errors.ts";
-import type { Client } from "./client.ts";
+import type { Client } from "./connection/client.ts";
 import type { Queries } from "./queries.ts";
 
 /** A database with a higher `version` is refused. Additive migrations do not raise it. */

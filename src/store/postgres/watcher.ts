@@ -4,9 +4,9 @@
  */
 import { parseAddress } from "../../core/address.ts";
 import type { ListenTerms } from "../watcher.ts";
-import type { Connection } from "./connection.ts";
-import { connect } from "./hosts.ts";
-import { within } from "./timeouts.ts";
+import type { Connection } from "./connection/connection.ts";
+import { connect } from "./connection/hosts.ts";
+import { within } from "./connection/timeouts.ts";
 
 const LOOK_MS = 250;
 const RECONNECT_MS = 1_000;

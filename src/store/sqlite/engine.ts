@@ -1,8 +1,8 @@
 /** Builds the store over SQLite from its parts. */
 import type { StoreDeps } from "../entry.ts";
 import type { Store } from "../store.ts";
-import { Cleanup } from "./cleanup.ts";
-import type { Companions } from "./companions.ts";
+import { Cleanup } from "./file/cleanup.ts";
+import type { Companions } from "./file/companions.ts";
 import { createEntry } from "./entry.ts";
 import { forMoves } from "./for_moves.ts";
 import { forOperators } from "./for_operators.ts";
@@ -11,7 +11,7 @@ import { forRunners } from "./for_runners.ts";
 import { checkedTransaction, type OpenTerms, openDatabase } from "./open.ts";
 import { type Handle, troubleOf } from "./sqlite.ts";
 import { type Run, transactionsOf } from "./transactions.ts";
-import { keepLog } from "./write_ahead_log.ts";
+import { keepLog } from "./file/write_ahead_log.ts";
 
 /**
  * Opens a database, and creates it if needed.
@@ -24,7 +24,7 @@ export async function openSqlite(terms: OpenTerms, deps: StoreDeps): Promise<Sto
     // does it with every sweep too.
     const isRunner = terms.checkFileSystem && terms.readOnly !== true;
     if (isRunner) keepLog(db);
-    const companions = isRunner ? new (await import("./companions.ts")).Companions(db) : null;
+    const companions = isRunner ? new (await import("./file/companions.ts")).Companions(db) : null;
     const run: Run = (transaction, body) => checkedTransaction(db, terms, transaction, body);
     return createStore(db, terms.path, deps, { run, companions });
   } catch (error) {

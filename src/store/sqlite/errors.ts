@@ -4,12 +4,12 @@
  */
 import { OutboxError, type OutboxErrorOptions, type Trouble } from "../../core/errors.ts";
 import { quoted } from "../../core/text.ts";
-import { isFull, isReadOnly } from "../../files.ts";
-import { fileSizeLimit } from "../../linux.ts";
-import { irregular, NAME_A_FILE } from "./file.ts";
+import { isFull, isReadOnly } from "../../platform/files.ts";
+import { fileSizeLimit } from "../../platform/linux.ts";
+import { irregular, NAME_A_FILE } from "./file/file.ts";
 import { MIGRATIONS } from "./migrate.ts";
 import { notWhole } from "../schema_errors.ts";
-import { companionsOf } from "./site.ts";
+import { companionsOf } from "./file/site.ts";
 import { extendedCode, sqliteCode } from "./sqlite.ts";
 import { accessSync, constants, realpathSync, type Stats, statSync } from "node:fs";
 import { basename, dirname } from "node:path";

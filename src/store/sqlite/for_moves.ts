@@ -4,7 +4,7 @@ import { isAddress } from "../../core/text.ts";
 import type { StoreDeps } from "../entry.ts";
 import type { Route } from "../move.ts";
 import type { ForMoves } from "../store.ts";
-import type { Cleanup } from "./cleanup.ts";
+import type { Cleanup } from "./file/cleanup.ts";
 import { foresee, takeIn } from "./move_in.ts";
 import {
   bySeqs,
@@ -46,7 +46,7 @@ export function forMoves(
     setAsideFor: async (route) => {
       const earlier = await read(() => earlierPaths(db, route));
       if (earlier.length > 0) {
-        const { isThere } = await import("./file.ts");
+        const { isThere } = await import("./file/file.ts");
         // Only a file that is gone can have been renamed, and only to another file.
         const there = earlier.find(
           (path) => isAddress(path) || isAddress(route.into) || isThere(path),

@@ -7,7 +7,7 @@ import type { ForOperators } from "../store.ts";
 import { ack } from "./acknowledge.ts";
 import { cancel, purge, retry } from "./change.ts";
 import { many } from "./change_many.ts";
-import type { Cleanup } from "./cleanup.ts";
+import type { Cleanup } from "./file/cleanup.ts";
 import { seeDeaths } from "./deaths.ts";
 import { hold, resume } from "./holds.ts";
 import { endNotice } from "./notices.ts";

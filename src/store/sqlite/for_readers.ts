@@ -53,6 +53,6 @@ export function forReaders(
     runners: () => read(() => runners(db, clock.now())),
     samples: () => read(() => samples(db, clock.now())),
     newDeaths: (withinS) => read(() => newDeaths(db, clock.now() - withinS, clock.now())),
-    survey: async (reach) => (await import("./survey.ts")).survey(db, clock, read, reach),
+    survey: async (reach) => (await import("./search.ts")).survey(db, clock, read, reach),
   };
 }

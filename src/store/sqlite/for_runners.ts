@@ -3,7 +3,7 @@ import type { SettleAndClaimTerms, SettledAndClaimed } from "../delivery.ts";
 import type { StoreDeps } from "../entry.ts";
 import type { ForRunners } from "../store.ts";
 import { applyCircuitTerms } from "./circuits.ts";
-import type { Cleanup } from "./cleanup.ts";
+import type { Cleanup } from "./file/cleanup.ts";
 import { enqueueClaimed } from "./deliver_now.ts";
 import { dueKinds } from "./kinds.ts";
 import { momentOf } from "./lease_clock.ts";

@@ -14,7 +14,7 @@ import revisionColumn from "./migrations/0008_revision.sql" with { type: "text" 
 import dedup from "./migrations/0009_dedup.sql" with { type: "text" };
 import delivery from "./migrations/0010_delivery.sql" with { type: "text" };
 import { notWhole } from "../schema_errors.ts";
-import { ownership } from "./ownership.ts";
+import { ownership } from "./file/ownership.ts";
 import schema from "./schema.sql" with { type: "text" };
 import { type Handle, statement } from "./sqlite.ts";
 import { BASELINE_REVISION, SCHEMA_VERSION } from "./version.ts";

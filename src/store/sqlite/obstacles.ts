@@ -1,12 +1,12 @@
 /**
  * Finds out why messages wait: groups them by reason, and reads the obstacles. `causeOf` in
- * core/cause_of.ts has the same order of reasons, and a test compares the two.
+ * diagnostics/cause_of.ts has the same order of reasons, and a test compares the two.
  */
-import { PACED_S } from "../../core/cause_of.ts";
-import type { Explainable, Situation } from "../../core/explain.ts";
-import { MANY_FAILURES } from "../../core/troubles.ts";
+import { PACED_S } from "../../diagnostics/cause_of.ts";
+import type { Explainable, Situation } from "../../diagnostics/explain.ts";
+import { MANY_FAILURES } from "../../diagnostics/problems.ts";
 import { EXPLAINABLE } from "../columns.ts";
-import { MISSED } from "../missed.ts";
+import { MISSED } from "../search/missed.ts";
 import {
   awaitedBy,
   type Group,

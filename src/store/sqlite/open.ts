@@ -15,7 +15,7 @@ import {
   statement,
   troubleOf,
 } from "./sqlite.ts";
-import { isSound, plainSize, siteOf } from "./site.ts";
+import { isSound, plainSize, siteOf } from "./file/site.ts";
 import { SCHEMA_REVISION, SCHEMA_VERSION, schemaOf, type SchemaState } from "./version.ts";
 
 /** The result of `schemaSums`, joined by commas. The build defines it, to keep the start fast. */
@@ -119,7 +119,7 @@ async function checkSchema(db: Handle, terms: OpenTerms): Promise<SchemaState | 
   checked.set(db, changeOfSchema(db));
   const seen = schemaOf(db);
   if (seen !== null && !(await knownSums()).includes(String(seen.sum))) {
-    const { watchForeignCode } = await import("./foreign_code.ts");
+    const { watchForeignCode } = await import("./file/foreign_code.ts");
     await watchForeignCode(db, seen.state?.revision ?? 0, terms.onForeignCode);
   }
   return seen?.state ?? null;
@@ -127,7 +127,7 @@ async function checkSchema(db: Handle, terms: OpenTerms): Promise<SchemaState | 
 
 async function knownSums(): Promise<readonly string[]> {
   if (typeof OUTBOX_SCHEMA_SUMS === "string") return OUTBOX_SCHEMA_SUMS.split(",");
-  return (await import("./foreign_code.ts")).schemaSums();
+  return (await import("./file/foreign_code.ts")).schemaSums();
 }
 
 /** Opens or creates a file, whatever its tables are, and sets the pragmas. @throws OutboxError */
@@ -159,7 +159,7 @@ export async function checkSite(terms: OpenTerms): Promise<number | null> {
   const bytes = site.file?.size ?? null;
   const isNew = bytes === null || bytes === 0;
   if (isSound(site, terms.uid) && !isNew && !terms.checkFileSystem) return bytes;
-  const { checkFileSystem, checkPlace } = await import("./file.ts");
+  const { checkFileSystem, checkPlace } = await import("./file/file.ts");
   checkPlace(site, terms);
   if (bytes === null && terms.missing === "refuse") throw missing(terms.path);
   if ((isNew || terms.checkFileSystem) && !terms.allowNetworkFs) checkFileSystem(terms.path);
@@ -179,7 +179,7 @@ export function missing(path: string): OutboxError {
  * @throws OutboxError with the reason if it cannot be opened
  */
 async function make(terms: OpenTerms, bytes: number | null): Promise<Handle> {
-  const { checkLength, makeFile } = await import("./make_file.ts");
+  const { checkLength, makeFile } = await import("./file/make_file.ts");
   checkLength(terms.path);
   if (bytes === null) {
     makeFile(terms.path, terms.mayMakeDirectory);

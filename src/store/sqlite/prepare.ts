@@ -4,11 +4,11 @@
  */
 import { OutboxError } from "../../core/errors.ts";
 import { notWhole } from "../schema_errors.ts";
-import { copyName, copyTo } from "./backup.ts";
-import { verifyIntegrity } from "./damage.ts";
-import { sizeOf } from "./foreign_code.ts";
+import { copyName, copyTo } from "./file/backup.ts";
+import { verifyIntegrity } from "./file/damage.ts";
+import { sizeOf } from "./file/foreign_code.ts";
 import { asTrouble } from "./errors.ts";
-import { closeToOthers } from "./make_file.ts";
+import { closeToOthers } from "./file/make_file.ts";
 import { bringForward, install, isInstalled, parts } from "./migrate.ts";
 import {
   checkSite,
@@ -19,10 +19,10 @@ import {
   openDatabase,
   type OpenTerms,
 } from "./open.ts";
-import { foreign, isOurOwn, ownership, refuseImpostor, refuseNewer } from "./ownership.ts";
+import { foreign, isOurOwn, ownership, refuseImpostor, refuseNewer } from "./file/ownership.ts";
 import { type Handle, inWriteTransaction, sqliteCode, statement } from "./sqlite.ts";
 import { SCHEMA_REVISION } from "./version.ts";
-import { keepLog } from "./write_ahead_log.ts";
+import { keepLog } from "./file/write_ahead_log.ts";
 
 /**
  * Brings an outbox database forward, creates the tables in an empty file, and refuses any other.

@@ -3,7 +3,7 @@
  */
 import type { Claimed, Listed, Page, Selection, Waiting } from "../view.ts";
 import type { AdminEvent, Dispatch, DispatchRef, Transition } from "../../core/dispatch.ts";
-import { FREE, type Situation } from "../../core/explain.ts";
+import { FREE, type Situation } from "../../diagnostics/explain.ts";
 import { LISTED, reasonCodes } from "../columns.ts";
 import { isWithdrawn } from "../operations.ts";
 import { nextStart, paceParams, type PaceTerms } from "./pace.ts";

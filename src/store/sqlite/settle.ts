@@ -3,7 +3,7 @@
  * number of changed rows is the answer. A trigger writes the history in the same statement.
  */
 import { attemptMetadata, type Settled } from "../delivery.ts";
-import { asReplaced, type Move } from "../../core/move.ts";
+import { asReplaced, type Move } from "../../core/transition.ts";
 import { endReplaced, replacedBy } from "./dedup.ts";
 import { machineParams, type Moment } from "./lease_clock.ts";
 import { type Handle, statement } from "./sqlite.ts";

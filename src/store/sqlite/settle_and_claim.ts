@@ -5,7 +5,7 @@
 import type { Dead } from "../../core/alert.ts";
 import type { Clock, Entropy } from "../../core/clock.ts";
 import type { Dispatch, Outcome } from "../../core/dispatch.ts";
-import { moveAfter } from "../../core/move.ts";
+import { moveAfter } from "../../core/transition.ts";
 import type {
   CircuitChange,
   ClaimLimits,
@@ -28,7 +28,7 @@ import { claimerByKind } from "./claim_by_kind.ts";
 import { endHolds } from "./holds.ts";
 import { kindsToSearch } from "./kinds.ts";
 import { alignLeases, momentOf, steadyTime } from "./lease_clock.ts";
-import { ownership } from "./ownership.ts";
+import { ownership } from "./file/ownership.ts";
 import { applyPace, noteStart } from "./pace.ts";
 import { enter } from "./runners.ts";
 import { finalMove, renew, settle } from "./settle.ts";

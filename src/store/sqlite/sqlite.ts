@@ -83,7 +83,7 @@ export async function troubleOf(error: unknown, path: string): Promise<unknown> 
   const { asTrouble } = await import("./errors.ts");
   const trouble = asTrouble(error, path);
   if (trouble instanceof OutboxError && trouble.kind !== "bug") return trouble;
-  const { faultOfFile } = await import("./damage.ts");
+  const { faultOfFile } = await import("./file/damage.ts");
   return faultOfFile(error, path) ?? trouble;
 }
 

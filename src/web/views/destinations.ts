@@ -1,8 +1,8 @@
 /** The table of destinations: what waits for each, and whether anything gets through. */
-import type { Content } from "../../cli/facts.ts";
+import type { Content } from "../../app/status.ts";
 import type { OpenSource } from "../../cli/open_sources.ts";
-import { type Onlooker, surroundingsOf } from "../../cli/surroundings.ts";
-import { causeOf } from "../../core/cause_of.ts";
+import { type Onlooker, surroundingsOf } from "../../app/surroundings.ts";
+import { causeOf } from "../../diagnostics/cause_of.ts";
 import { shortDuration } from "../../core/duration.ts";
 import { shortReason } from "../../core/lifecycle.ts";
 import { escapeControls } from "../../core/text.ts";

@@ -1,18 +1,18 @@
 /** The view of one message: what `show` prints, without the token. */
 import type { Source } from "../../cli/database.ts";
-import { isLeaving } from "../../cli/message_ids.ts";
+import { isLeaving } from "../../app/message_ids.ts";
 import type { OpenSource } from "../../cli/open_sources.ts";
-import { shortened } from "../../cli/output.ts";
-import { attemptsOf } from "../../cli/screens/attempt_report.ts";
+import { shortened } from "../../cli/terminal/output.ts";
+import { attemptsOf } from "../../diagnostics/attempt_report.ts";
 import { envelopeLines, fieldsOf } from "../../cli/screens/message_text.ts";
-import { type Onlooker, onlookerOf, surroundingsOf } from "../../cli/surroundings.ts";
+import { type Onlooker, onlookerOf, surroundingsOf } from "../../app/surroundings.ts";
 import { ALERT_KIND } from "../../core/alert.ts";
-import type { View } from "../../core/causes.ts";
+import type { View } from "../../diagnostics/causes.ts";
 import { rawBody } from "../../core/envelope.ts";
 import { OutboxError } from "../../core/errors.ts";
-import { explain, type Explained } from "../../core/explain.ts";
+import { explain, type Explained } from "../../diagnostics/explain.ts";
 import { commandFor, type GivenRef, readRef, refOf } from "../../core/ref.ts";
-import { inShell, onMessage } from "../../core/remedies.ts";
+import { inShell, onMessage } from "../../diagnostics/fixes.ts";
 import { errorLine } from "../../core/error_line.ts";
 import { escapeControls } from "../../core/text.ts";
 import type { Found } from "../../store/view.ts";

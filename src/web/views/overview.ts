@@ -1,12 +1,12 @@
 /** The first view: what `status` prints, with figures by time and by destination. */
-import { type Content, type Facts, gatherFacts } from "../../cli/facts.ts";
-import { shortened } from "../../cli/output.ts";
-import { deadByReason, firstSteps, headlineOf, whoDelivers } from "../../cli/summary.ts";
-import { onlookerOf } from "../../cli/surroundings.ts";
+import { type Content, type Facts, gatherFacts } from "../../app/status.ts";
+import { shortened } from "../../cli/terminal/output.ts";
+import { deadByReason, firstSteps, headlineOf, whoDelivers } from "../../app/summary.ts";
+import { onlookerOf } from "../../app/surroundings.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { escapeControls } from "../../core/text.ts";
-import { needsPerson } from "../../core/troubles.ts";
-import type { DeadExample } from "../../store/survey.ts";
+import { needsPerson } from "../../diagnostics/problems.ts";
+import type { DeadExample } from "../../store/search/search.ts";
 import type { Dead, Destination, Overview, Range } from "../shapes.ts";
 import { busiest, destinationsOf } from "./destinations.ts";
 import { figuresOf, RANGES, type Timed } from "./figures.ts";

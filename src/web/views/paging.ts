@@ -1,7 +1,7 @@
 /** Cuts the lists of several sources into pages, in the order of `ls`. */
 import type { Source } from "../../cli/database.ts";
-import { type Listing, merged } from "../../cli/merged_list.ts";
-import { shortened } from "../../cli/output.ts";
+import { type Listing, merged } from "../../app/messages.ts";
+import { shortened } from "../../cli/terminal/output.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { readRef, refOf } from "../../core/ref.ts";
 import type { Row } from "../shapes.ts";

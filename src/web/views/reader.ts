@@ -2,16 +2,16 @@
  * Reads the sources for the views. Each view reads the settings and opens the databases anew, so it
  * follows changed settings and replaced files, and nothing stays open between two views.
  */
-import type { Args } from "../../cli/args.ts";
+import type { Args } from "../../cli/args/args.ts";
 import { isDatabaseKnown } from "../../cli/context.ts";
 import type { Source } from "../../cli/database.ts";
-import { clockAheadS } from "../../cli/database_clock.ts";
-import { unmounted } from "../../cli/facts.ts";
-import type { Io } from "../../cli/io.ts";
+import { clockAheadS } from "../../app/database_clock.ts";
+import { unmounted } from "../../app/status.ts";
+import type { Io } from "../../cli/terminal/io.ts";
 import { existingTerms, withStore } from "../../cli/open_database.ts";
 import type { OpenSource, Unopened } from "../../cli/open_sources.ts";
 import { sourcesOf } from "../../cli/sources.ts";
-import type { Onlooker } from "../../cli/surroundings.ts";
+import type { Onlooker } from "../../app/surroundings.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { isAddress } from "../../core/text.ts";
 import type { Frame } from "../shapes.ts";

@@ -1,6 +1,6 @@
 /** One message as a line of a list. */
 import type { OpenSource } from "../../cli/open_sources.ts";
-import type { Summary } from "../../core/explain.ts";
+import type { Summary } from "../../diagnostics/explain.ts";
 import { refOf } from "../../core/ref.ts";
 import { escapeControls } from "../../core/text.ts";
 import type { Listed } from "../../store/view.ts";

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { OutboxError } from "../../../src/core/errors.ts";
 import { STATUSES } from "../../../src/core/lifecycle.ts";
 import type { ManyTerms } from "../../../src/store/operations.ts";
-import type { Survey } from "../../../src/store/survey.ts";
+import type { Survey } from "../../../src/store/search/search.ts";
 import type { Selection } from "../../../src/store/view.ts";
 import { forEachEngine } from "../../fixtures/store/engines.ts";
 import { attempt, DAY_S, many, OPERATOR, REJECTED, seqsOf } from "../../fixtures/store/reading.ts";

@@ -7,7 +7,7 @@ import fc from "fast-check";
 import { COMMANDS } from "../../../src/cli/table/commands.ts";
 import { EXIT_CODES } from "../../../src/cli/exit.ts";
 import { COMMON } from "../../../src/cli/table/flags.ts";
-import { parse } from "../../../src/cli/parse.ts";
+import { parse } from "../../../src/cli/args/parse.ts";
 import { CONTROLS } from "../../../src/core/text.ts";
 import { Workstation } from "../../cli/running.ts";
 import { lines } from "../../fixtures/cli/lines.ts";

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
-import { passedLimits } from "../../../src/cli/figures.ts";
-import { byShownName } from "../../../src/cli/shown_circuits.ts";
+import { passedLimits } from "../../../src/cli/screens/metrics.ts";
+import { byShownName } from "../../../src/app/shown_circuits.ts";
 import type { Figures } from "../../../src/store/view.ts";
 
 const EMPTY: Figures = {

@@ -7,7 +7,7 @@ import fc from "fast-check";
 import { COMMANDS } from "../../../src/cli/table/commands.ts";
 import { COMMON } from "../../../src/cli/table/flags.ts";
 import type { CommandSpec } from "../../../src/cli/table/spec.ts";
-import { parse } from "../../../src/cli/parse.ts";
+import { parse } from "../../../src/cli/args/parse.ts";
 import { OutboxError } from "../../../src/core/errors.ts";
 import { lines } from "../../fixtures/cli/lines.ts";
 

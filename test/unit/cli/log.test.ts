@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import type { Line } from "../../../src/cli/screens/event_lines.ts";
-import { createLog, type LogStyle } from "../../../src/cli/log.ts";
+import { createLog, type LogStyle } from "../../../src/cli/terminal/log.ts";
 
 /** 2026-01-01T00:00:00.250Z */
 const NOW = 1_767_225_600.25;

@@ -2,10 +2,10 @@
  * A process of its own for `zone.test.ts`, because TZ is read once: prints what each source says of
  * the instants around every change.
  */
-import { localZone } from "../../../src/cli/zone.ts";
+import { localZone } from "../../../src/platform/zone.ts";
 import type { Zone } from "../../../src/core/clock.ts";
-import { hostZone } from "../../../src/host.ts";
-import { libc } from "../../../src/libc.ts";
+import { hostZone } from "../../../src/platform/host.ts";
+import { libc } from "../../../src/platform/libc.ts";
 
 const HOUR_S = 3_600;
 const [FROM, TO] = [Date.UTC(2023, 0) / 1_000, Date.UTC(2027, 0) / 1_000];

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { COMMANDS } from "../../../src/cli/table/commands.ts";
 import { COMMON } from "../../../src/cli/table/flags.ts";
-import { parse } from "../../../src/cli/parse.ts";
+import { parse } from "../../../src/cli/args/parse.ts";
 import { OutboxError } from "../../../src/core/errors.ts";
 
 const read = (...argv: string[]) => parse(argv, { commands: COMMANDS, common: COMMON });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { type PageFigures, prometheus } from "../../../src/cli/prometheus.ts";
+import { type PageFigures, prometheus } from "../../../src/app/prometheus.ts";
 import type { Figures } from "../../../src/store/view.ts";
 
 const NOTHING: Figures = {

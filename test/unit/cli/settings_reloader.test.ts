@@ -2,8 +2,8 @@
 import { afterAll, expect, test } from "bun:test";
 import { mkdirSync, renameSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { SettingsReloader } from "../../../src/cli/settings_reloader.ts";
-import { hostClock } from "../../../src/host.ts";
+import { SettingsReloader } from "../../../src/app/settings_reloader.ts";
+import { hostClock } from "../../../src/platform/host.ts";
 import { readSettings } from "../../../src/settings/load.ts";
 import type { Loaded } from "../../../src/settings/settings.ts";
 import { directory, removeAll, UID, write } from "../settings/scratch.ts";

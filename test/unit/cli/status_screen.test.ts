@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Content, Facts, SourceFacts } from "../../../src/cli/facts.ts";
-import type { Terminal } from "../../../src/cli/io.ts";
+import type { Content, Facts, SourceFacts } from "../../../src/app/status.ts";
+import type { Terminal } from "../../../src/cli/terminal/io.ts";
 import { statusScreen } from "../../../src/cli/screens/status.ts";
 import {
   cutOff,
@@ -13,11 +13,11 @@ import {
   behind,
   cause,
   type Cause,
-} from "../../../src/core/causes.ts";
-import { diskTrouble, unopenedTrouble } from "../../../src/core/database_troubles.ts";
-import type { Deliverer } from "../../../src/core/deliverer.ts";
+} from "../../../src/diagnostics/causes.ts";
+import { diskTrouble, unopenedTrouble } from "../../../src/diagnostics/database_problems.ts";
+import type { Deliverer } from "../../../src/diagnostics/deliverer.ts";
 import { OutboxError } from "../../../src/core/errors.ts";
-import { onMessage } from "../../../src/core/remedies.ts";
+import { onMessage } from "../../../src/diagnostics/fixes.ts";
 import {
   diedTrouble,
   inOrder,
@@ -25,7 +25,7 @@ import {
   type Trouble,
   trouble,
   waiting,
-} from "../../../src/core/troubles.ts";
+} from "../../../src/diagnostics/problems.ts";
 import type { Happened } from "../../../src/store/view.ts";
 
 const fixture = (name: string): string =>

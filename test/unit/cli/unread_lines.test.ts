@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { gapText, UnreadLines } from "../../../src/cli/unread_lines.ts";
+import { gapText, UnreadLines } from "../../../src/cli/terminal/unread_lines.ts";
 import { virtualClock } from "../../sim/time.ts";
 
 /** A reader that has room for so many bytes more. */

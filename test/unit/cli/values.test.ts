@@ -6,7 +6,7 @@ import { afterAll, expect, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Io } from "../../../src/cli/io.ts";
+import type { Io } from "../../../src/cli/terminal/io.ts";
 import { runCommandLine } from "../../../src/cli/command_line.ts";
 import { CONTROLS } from "../../../src/core/text.ts";
 import { entropy, handClock } from "../../fixtures/world.ts";

@@ -1,9 +1,9 @@
 /** Local time by the C library, held against Date, each TZ in a process of its own. */
 import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
-import { isUtc, localZone } from "../../../src/cli/zone.ts";
-import { hostZone } from "../../../src/host.ts";
-import { libc } from "../../../src/libc.ts";
+import { isUtc, localZone } from "../../../src/platform/zone.ts";
+import { hostZone } from "../../../src/platform/host.ts";
+import { libc } from "../../../src/platform/libc.ts";
 
 const [JANUARY, JULY, HOUR_S] = [1_767_225_600, 1_782_864_000, 3_600];
 

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import type { Standing } from "../../../src/core/clock.ts";
-import { delivererOf } from "../../../src/core/deliverer.ts";
+import { delivererOf } from "../../../src/diagnostics/deliverer.ts";
 
 test.each<[string, readonly (readonly [number, Standing])[], number]>([
   [

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { errorLine } from "../../../src/core/error_line.ts";
-import { createCapture } from "../../../src/transport/capture.ts";
-import { verdict } from "../../../src/transport/verdict.ts";
+import { createCapture } from "../../../src/transport/command/capture.ts";
+import { verdict } from "../../../src/transport/command/verdict.ts";
 
 /** Returns the `last_error` of a command that prints this on stderr and fails. */
 function stored(stderr: string): string {

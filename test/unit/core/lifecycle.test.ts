@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { EDGES, REASONS, shortReason } from "../../../src/core/lifecycle.ts";
-import { type Claim, cutError, moveAfter, type Policy } from "../../../src/core/move.ts";
+import { type Claim, cutError, moveAfter, type Policy } from "../../../src/core/transition.ts";
 import type { Outcome, Report } from "../../../src/core/dispatch.ts";
 
 const NOW = 1_767_225_600;

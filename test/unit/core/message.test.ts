@@ -7,7 +7,7 @@ import {
   type MessageSettings,
   PLACEHOLDERS,
   placeholderValue,
-} from "../../../src/core/command.ts";
+} from "../../../src/core/template.ts";
 
 const PAYLOAD = envelope('{"n":9007199254740993,"text":"hi","n":1.0}');
 

@@ -1,10 +1,14 @@
 /** Every trouble that there is, in its words: the reason, what happens next, what mends it. */
 import { describe, expect, test } from "bun:test";
-import { type CommandFault, heldBy, noCommand } from "../../../src/core/causes.ts";
-import { type Disk, diskTrouble, unopenedTrouble } from "../../../src/core/database_troubles.ts";
-import type { Deliverer } from "../../../src/core/deliverer.ts";
+import { type CommandFault, heldBy, noCommand } from "../../../src/diagnostics/causes.ts";
+import {
+  type Disk,
+  diskTrouble,
+  unopenedTrouble,
+} from "../../../src/diagnostics/database_problems.ts";
+import type { Deliverer } from "../../../src/diagnostics/deliverer.ts";
 import { type About, OutboxError } from "../../../src/core/errors.ts";
-import { type Around, type Explainable, FREE } from "../../../src/core/explain.ts";
+import { type Around, type Explainable, FREE } from "../../../src/diagnostics/explain.ts";
 import {
   clockTrouble,
   diedTrouble,
@@ -14,7 +18,7 @@ import {
   settingsTrouble,
   type Trouble,
   waitingTroubles,
-} from "../../../src/core/troubles.ts";
+} from "../../../src/diagnostics/problems.ts";
 
 const NOW = 1_797_492_397;
 const [M, H] = [60, 3_600];

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { type FileFacts, type Files, follow, letsOthers } from "../../../src/core/trust.ts";
+import { type FileFacts, type Files, follow, letsOthers } from "../../../src/platform/trust.ts";
 
 const ALICE = 1_000;
 const BOB = 1_001;

@@ -1,7 +1,7 @@
 /** A program delivers what it entered claimed. Real time, kept short by short leases. */
 import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
-import { hostClock } from "../../../src/host.ts";
+import { hostClock } from "../../../src/platform/host.ts";
 import {
   ack,
   type Claim,

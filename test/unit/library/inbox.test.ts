@@ -1,6 +1,6 @@
 import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
-import { ownHolder } from "../../../src/host.ts";
+import { ownHolder } from "../../../src/platform/host.ts";
 import { enqueue, inbox, type InboxClaim, install, OutboxError } from "../../../src/index.ts";
 import { count, scratch } from "../../fixtures/world.ts";
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { createCapture } from "../../../src/transport/capture.ts";
+import { createCapture } from "../../../src/transport/command/capture.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 

@@ -2,8 +2,8 @@ import { afterAll, describe, expect, test } from "bun:test";
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { programHead } from "../../../src/files.ts";
-import { find, lookUp } from "../../../src/transport/look_up.ts";
+import { programHead } from "../../../src/platform/files.ts";
+import { find, lookUp } from "../../../src/transport/command/look_up.ts";
 
 const home = mkdtempSync(join(tmpdir(), "outbox-look-up-"));
 afterAll(() => rmSync(home, { recursive: true }));

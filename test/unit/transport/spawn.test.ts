@@ -15,8 +15,8 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Outcome, Report } from "../../../src/core/dispatch.ts";
-import { hostClock } from "../../../src/host.ts";
-import { createSpawnTransport } from "../../../src/transport/spawn.ts";
+import { hostClock } from "../../../src/platform/host.ts";
+import { createSpawnTransport } from "../../../src/transport/command/spawn.ts";
 import type { Job } from "../../../src/transport/transport.ts";
 
 const transport = createSpawnTransport(hostClock);

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { notStarted } from "../../../src/transport/start.ts";
+import { notStarted } from "../../../src/transport/command/start.ts";
 
 describe("notStarted()", () => {
   test.each([

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { createCapture } from "../../../src/transport/capture.ts";
-import { SequenceFilter } from "../../../src/transport/terminal_sequences.ts";
+import { createCapture } from "../../../src/transport/command/capture.ts";
+import { SequenceFilter } from "../../../src/transport/command/terminal_sequences.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 

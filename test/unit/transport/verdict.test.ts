@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { type Ending, verdict } from "../../../src/transport/verdict.ts";
+import { type Ending, verdict } from "../../../src/transport/command/verdict.ts";
 
 const TERMS = { timeoutMs: 10_000, permanentExitCodes: [64, 77] };
 

@@ -13,8 +13,8 @@ export interface OpenTerms extends CommonTerms {
     /** Whether to accept a directory in which others could change the messages. */
     readonly allowSharedDir: boolean;
     /**
-     * Opens the file for reading. No byte of it changes, not even when it is closed. `missing` and
-     * `older` must be "refuse".
+     * Opens the file for reading. No byte of it changes, not even when it is closed. `missing` must
+     * be "refuse". For the one exception, a large file with an older schema, see `prepare`.
      */
     readonly readOnly?: true;
     /** Called after the schema was brought forward, with the name of the copy made before. */

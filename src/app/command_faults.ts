@@ -1,0 +1,80 @@
+/**
+ * Finds the kinds whose command cannot start. Looks in the PATH of the last runner, with the
+ * current settings. Starts nothing.
+ */
+import { type Cause, type CommandFault, noCommand, type View } from "../diagnostics/causes.ts";
+import { programHead } from "../platform/files.ts";
+import { policyFor, type Reading, type Settings } from "../settings/settings.ts";
+import type { GroupTerms } from "../store/view.ts";
+import { find } from "../transport/command/look_up.ts";
+import type { Io } from "../cli/terminal/io.ts";
+
+export interface CommandFaults {
+  /** Returns why no command can start for a kind; null if one can. */
+  readonly faultOf: (kind: string) => Cause | null;
+  /** The same for all kinds, as the store needs it. */
+  readonly groups: GroupTerms;
+}
+
+export const NO_FAULTS: CommandFaults = {
+  faultOf: () => null,
+  groups: { faultyKinds: [], soundKinds: [], isFallbackFaulty: false },
+};
+
+/** Stands for every kind without its own route. No kind has an empty name. */
+const ANY_OTHER = "";
+
+/**
+ * @param path the PATH of the last runner. Null if there never was a runner; then the PATH of this
+ * shell counts
+ */
+export function commandFaults(
+  reading: Reading<Settings>,
+  path: string | null,
+  { env }: Pick<Io, "env">,
+  view: View,
+): CommandFaults {
+  const { routes, onConfigError } = reading.settings.dispatch;
+  // If the settings are wrong, a runner keeps the previous ones, which are unknown here. With
+  // `on_config_error: fail`, a missing command fails the attempt, and no message waits for it.
+  if (reading.wrong !== null || onConfigError === "fail") return NO_FAULTS;
+  const found = new Map<string, Cause | null>();
+  const faultOf = (kind: string): Cause | null => {
+    const known = found.get(kind);
+    if (known !== undefined) return known;
+    const fault = faultIn(reading, kind, path, env);
+    const cause = fault === null ? null : noCommand(fault, view);
+    found.set(kind, cause);
+    return cause;
+  };
+  const kinds = Map.groupBy(routes.keys(), (kind) => faultOf(kind)?.tone);
+  const groups = {
+    faultyKinds: kinds.get("blocked") ?? [],
+    delegatedKinds: kinds.get("waits") ?? [],
+    soundKinds: kinds.get(undefined) ?? [],
+    isFallbackFaulty: faultOf(ANY_OTHER) !== null,
+  };
+  return { faultOf, groups };
+}
+
+function faultIn(
+  { settings, file }: Reading<Settings>,
+  kind: string,
+  path: string | null,
+  env: Io["env"],
+): CommandFault | null {
+  const { routes } = settings.dispatch;
+  if (routes.get(kind) === null) return { is: "left to others", kind };
+  const policy = policyFor(settings, kind);
+  const [program] = policy?.notifyTemplate ?? [];
+  if (program === undefined)
+    return { is: "unset", kind: routes.size === 0 ? null : kind, hasFile: file !== null };
+  const where = { ...env, ...(path === null ? {} : { PATH: path }), ...policy?.env };
+  const found = find(program, where, programHead);
+  if (found.kind === "found") return null;
+  const { reason, locked } = found;
+  if (locked !== null) return { is: "locked", reason, file: locked };
+  if (program.includes("/")) return { is: "missing", reason, looked: null };
+  const by = path === null ? "This shell" : "The runner";
+  return { is: "missing", reason, looked: { by, path: where["PATH"] ?? "" } };
+}

@@ -1,0 +1,172 @@
+/** Checks that the commands in the settings exist, and that no other user can change them. */
+import { ALERT_KIND } from "../core/alert.ts";
+import { isAddress, quoted } from "../core/text.ts";
+import { readableByOthers } from "../store/sqlite/file/site.ts";
+import { settingName } from "../settings/validators.ts";
+import { exposureOf, follow } from "../platform/trust.ts";
+import { filesBy } from "../platform/files.ts";
+import type { Advice } from "../settings/advice.ts";
+import { homeOf, isVisible } from "../settings/file.ts";
+import type { Explained } from "../settings/mistakes.ts";
+import {
+  type Key,
+  policyFor,
+  type RunnerPolicy,
+  type RunnerSettings,
+} from "../settings/settings.ts";
+import { lookUp } from "../transport/command/look_up.ts";
+import type { Io } from "../cli/terminal/io.ts";
+
+export interface CommandAdvice {
+  /** Commands that are missing or cannot start. Their messages cannot be sent. */
+  readonly missing: readonly Advice[];
+  readonly warnings: readonly Advice[];
+}
+
+/**
+ * Returns a warning for each database or password that other users can read. No command refuses
+ * such a database, because the database of another program is often readable.
+ */
+export function readableDatabases(
+  { settings, file, lineOf }: Explained,
+  io: Io,
+): readonly Advice[] {
+  return [...settings.sources].flatMap(([name, path]) => {
+    const line = lineOf(name === "default" ? ["database"] : ["sources", name]);
+    const warning = (what: string, holder: string, owner: number): readonly Advice[] => {
+      const files = readableByOthers(holder, owner).map((each) => quoted(each.path));
+      const message = `others can read ${what}; restrict access with chmod go-r ${files.join(" ")}`;
+      return files.length === 0 ? [] : [{ line, message }];
+    };
+    if (!isAddress(path))
+      return warning(`the messages and acknowledgement tokens in ${path}`, path, io.uid);
+    if (file === null || settings.passwords?.has(path) !== true) return [];
+    return warning(`the password of ${path}`, file, filesBy().facts(file)?.uid ?? io.uid);
+  });
+}
+
+/** Looks for each command as a runner does. A problem that several routes share comes once. */
+export function checkCommands({ settings, lineOf }: Explained, io: Io): CommandAdvice {
+  const policies = policiesOf(settings);
+  if (policies.every(([, { notifyTemplate }]) => notifyTemplate === null)) {
+    const message = "dispatch.notify_template is not set, so nothing can be delivered";
+    return { missing: [{ line: null, message }], warnings: [] };
+  }
+  const missing = new Map<string, Advice>();
+  const warnings = new Map<string, Advice>();
+  for (const [path, { notifyTemplate, env }] of policies) {
+    const [program] = notifyTemplate ?? [];
+    if (program === undefined) continue;
+    // A route without its own command may have its own PATH, in `env`.
+    const template = [...path, "notify_template"];
+    const line = lineOf(template) ?? lineOf([...path, "env"]) ?? lineOf(path);
+    const add = (advice: Map<string, Advice>, text: string): void => {
+      if (!advice.has(text))
+        advice.set(text, { line, message: `${settingName(template)}: ${text}` });
+    };
+    const script = relativeScript(notifyTemplate ?? [], homeOf(io.env));
+    if (script !== undefined) {
+      const reason = /^[~$]/.test(script)
+        ? "~ and variables are not expanded in arguments"
+        : "commands run in the home directory";
+      add(warnings, `${script} will not be found, because ${reason}; use an absolute path`);
+    }
+    const found = lookUp(program, { ...io.env, ...env });
+    if (found.kind === "fault") {
+      add(missing, found.error);
+      continue;
+    }
+    for (const file of [found.path, ...scriptsOf(notifyTemplate ?? [])]) {
+      const exposure = exposureText(file, io.uid);
+      if (exposure !== null) add(warnings, `others can change ${file}, since ${exposure}`);
+    }
+  }
+  const alerts = alertsProblem(settings);
+  return {
+    missing: [
+      ...missing.values(),
+      ...(alerts === null ? [] : [{ line: lineOf(["alerts", "to"]), message: alerts }]),
+    ],
+    warnings: [...warnings.values()],
+  };
+}
+
+/**
+ * Returns a problem if alerts are on and no command can send them. If other runners send the kind,
+ * they have the command.
+ */
+function alertsProblem(settings: RunnerSettings): string | null {
+  const isLeft = settings.dispatch.routes.get(ALERT_KIND) === null;
+  const hasCommand = policyFor(settings, ALERT_KIND)?.notifyTemplate != null;
+  return settings.alerts.to === null || isLeft || hasCommand
+    ? null
+    : `alerts.to: no command is set for kind ${ALERT_KIND}, so alerts cannot be delivered`;
+}
+
+const INTERPRETER = /(?:^|\/)(?:(?:ba|da|k|z)?sh|python[\d.]*|perl|ruby|node|bun|deno|php)$/;
+
+/** Programs that run a script or start an interpreter, besides the interpreters themselves. */
+const LAUNCHER =
+  /(?:^|\/)(?:env|npx|bunx|tsx|ts-node|nodejs|uv|java|lua|fish|pwsh|osascript|Rscript|timeout|nice)$/;
+const SCRIPT =
+  /^(?:\.{1,2}|~|\$\{?\w+\}?)\/|^[^-].*\.(?:[cm]?[jt]sx?|py|rb|pl|php|\w*sh|jar|lua|ps1|scpt|R)$/;
+
+/** Returns a script with a relative path that does not exist in the command's working directory. */
+function relativeScript(
+  [program = "", ...rest]: readonly string[],
+  home: string,
+): string | undefined {
+  const isInterpreter = INTERPRETER.test(program);
+  if (!isInterpreter && !LAUNCHER.test(program)) return undefined;
+  // After these options comes inline code or a module name. In a shell, -e means something else.
+  const inline = program.endsWith("sh") ? /^-[a-z]*c$/ : /^(?:-[a-z]*[cemp]|--eval|eval)$/;
+  const script = rest.find(
+    (word, at) =>
+      inline.test(word) ||
+      word.startsWith("/") ||
+      SCRIPT.test(word) ||
+      (at === 0 && isInterpreter && !/^-|^(?:run|x|task)$/.test(word)),
+  );
+  if (script === undefined || inline.test(script) || /^\/|[:=]/.test(script)) return undefined;
+  return isVisible(`${home}/${script}`) ? undefined : script;
+}
+
+/**
+ * Returns the script that an interpreter runs. Whoever can change the script can change the
+ * command.
+ * @example scriptsOf(["sh", "/home/mira/bin/notify"]) // ["/home/mira/bin/notify"]
+ */
+function scriptsOf([program = "", script = ""]: readonly string[]): readonly string[] {
+  return INTERPRETER.test(program) && script.startsWith("/") ? [script] : [];
+}
+
+/**
+ * Returns the policies of all kinds that this runner sends, each with its place in the settings.
+ */
+function policiesOf({
+  dispatch,
+}: RunnerSettings): readonly (readonly [path: readonly Key[], policy: RunnerPolicy])[] {
+  const routes = [...dispatch.routes].flatMap(([kind, policy]) =>
+    policy === null ? [] : [[["dispatch", "routes", kind], policy] as const],
+  );
+  return [[["dispatch"], dispatch.default], ...routes];
+}
+
+/**
+ * Returns how a user other than root and this one could replace the program. Null if nobody could.
+ */
+function exposureText(path: string, uid: number): string | null {
+  const exposure = exposureOf(follow(path, uid, filesBy()));
+  switch (exposure?.by) {
+    case undefined:
+      return null;
+    case "link":
+      return `they can replace the symlink ${exposure.path}`;
+    case "owner":
+      return `${exposure.path} belongs to another user (uid ${exposure.facts.uid})`;
+    case "mode":
+      return `they can write to ${exposure.path}`;
+    default:
+      return exposure satisfies never;
+  }
+}

@@ -1,0 +1,28 @@
+/**
+ * Compares the clock of a database with that of this machine. A server has its own, and all times
+ * in its rows come from it (docs/decisions.md#the-servers-clock).
+ */
+import type { Store } from "../store/store.ts";
+import type { Io } from "../cli/terminal/io.ts";
+
+/**
+ * Returns by how many seconds the clock of the database is ahead. The time that the question takes
+ * does not count, so the answer for a file is 0.
+ */
+export async function clockAheadS(
+  store: Pick<Store, "now">,
+  { clock }: Pick<Io, "clock">,
+): Promise<number> {
+  const askedAt = clock.now();
+  const now = await store.now();
+  return now - Math.min(Math.max(now, askedAt), clock.now());
+}
+
+/** Returns what the clock of this machine shows at a time of the database. */
+export async function byOwnClock(
+  epochS: number | null,
+  store: Pick<Store, "now">,
+  io: Pick<Io, "clock">,
+): Promise<number | null> {
+  return epochS === null ? null : epochS - (await clockAheadS(store, io));
+}

@@ -1,0 +1,126 @@
+/** Reads the filter flags, for `ls` and for commands that change all matching messages. */
+import { OutboxError } from "../core/errors.ts";
+import { REASONS, shortReason, STATUSES } from "../core/lifecycle.ts";
+import { nearest } from "../core/text.ts";
+import { isAgo } from "../core/time.ts";
+import { WITHDRAWN } from "../store/operations.ts";
+import type { Selection } from "../store/view.ts";
+import type { Args } from "../cli/args/args.ts";
+import type { Io } from "../cli/terminal/io.ts";
+import { notUtf8, pastTime } from "../cli/args/values.ts";
+
+const TIMES = ["since", "before"] as const;
+
+/** A selection as the flags give it. `selectionIn` makes it fit for one database. */
+export interface Filter extends Selection {
+  /** The times that were given as durations. They are by the clock of this machine. */
+  readonly ago?: readonly (typeof TIMES)[number][];
+}
+
+/** @param aheadS how far the clock of the database is ahead */
+export function selectionIn({ ago = [], ...selection }: Filter, aheadS: number): Selection {
+  const times = ago.map((name) => [name, (selection[name] ?? 0) + aheadS] as const);
+  return { ...selection, ...Object.fromEntries(times) };
+}
+
+/**
+ * Returns the filter in the flags. It is empty if there is no such flag.
+ * @throws OutboxError `usage`; `data` for text that was not UTF-8
+ */
+export function selectionOf(args: Args, io: Io): Filter {
+  const since = pastTime(args, "since", io);
+  const times = { since, before: pastTime(args, "before", io, since) };
+  const lists = {
+    status: statuses(args),
+    kind: exactTexts(args, "kind"),
+    to: exactTexts(args, "to"),
+    dedupKey: exactTexts(args, "dedup-key"),
+    orderingKey: exactTexts(args, "ordering-key"),
+    reason: reasons(args),
+    ago: TIMES.filter((name) => isAgo(args.text(name) ?? "")),
+  };
+  return Object.fromEntries([
+    ...Object.entries(lists).filter(([, values]) => values.length > 0),
+    ...Object.entries(times).filter(([, time]) => time !== undefined),
+  ]) as Filter;
+}
+
+/**
+ * Returns which messages a command changes. Null if the command line names them by their IDs.
+ * @throws OutboxError `usage` if it has neither IDs nor a filter nor `--all`, or several of these
+ */
+export function selectionToChange(args: Args, io: Io, command: string): Filter | null {
+  const selection = selectionOf(args, io);
+  const hasIds = args.words.length > 0;
+  const hasFilter = Object.keys(selection).length > 0;
+  const all = args.on("all");
+  if (hasIds && (hasFilter || all))
+    throw new OutboxError(
+      "usage",
+      `${command} takes IDs or ${all ? "--all" : "a filter"}, not both`,
+      "leave one of them out",
+    );
+  if (hasFilter && all)
+    throw new OutboxError("usage", "--all and a filter exclude each other", "give one of them");
+  if (hasIds) return null;
+  if (hasFilter || all) return selection;
+  throw new OutboxError(
+    "usage",
+    `${command} needs an ID, a filter or --all`,
+    `see outbox ${command} --help`,
+  );
+}
+
+/** The statuses as lists print them. */
+const SHOWN = [...STATUSES, ...WITHDRAWN] as const;
+
+/** Other words for a status, for the hint "did you mean". */
+const MEANT: Readonly<Record<string, string>> = {
+  waiting: "pending",
+  due: "pending",
+  queued: "pending",
+  retrying: "pending",
+  running: "delivering",
+  sending: "delivering",
+  sent: "delivered",
+  done: "delivered",
+  failed: "dead_letter",
+  died: "dead_letter",
+  canceled: "cancelled",
+};
+
+function statuses(args: Args): NonNullable<Selection["status"]> {
+  return args.list("status").map((text) => {
+    const status = SHOWN.find((each) => each === text);
+    if (status !== undefined) return status;
+    const meant = (Object.hasOwn(MEANT, text) ? MEANT[text] : null) ?? nearest(text, SHOWN);
+    throw new OutboxError(
+      "usage",
+      `--status "${text}" is no status`,
+      meant === null ? `one of ${SHOWN.join(", ")}` : `did you mean ${meant}?`,
+    );
+  });
+}
+
+/** Reads `--reason`. Its value is the last word of a reason, as in lists. */
+function reasons(args: Args): readonly string[] {
+  const known = [...new Set(REASONS.map(shortReason))];
+  return args.list("reason").map((text) => {
+    if (known.includes(text)) return text;
+    const isWhole = REASONS.some((reason) => reason === text);
+    const meant = nearest(text, known);
+    const hint = meant === null ? `one of ${known.join(", ")}` : `did you mean ${meant}?`;
+    throw new OutboxError(
+      "usage",
+      `--reason "${text}" is no reason`,
+      isWhole ? `write its last word alone: ${shortReason(text)}` : hint,
+    );
+  });
+}
+
+function exactTexts(args: Args, flag: string): readonly string[] {
+  const texts = args.list(flag);
+  if (texts.some((text) => text.includes("\ufffd")))
+    throw notUtf8(`--${flag}`, "convert it, or name messages by their numbers");
+  return texts;
+}

@@ -1,0 +1,290 @@
+/** Collects what `status` shows about all sources: troubles, who delivers, what happened. */
+import { existsSync } from "node:fs";
+import { dirname } from "node:path";
+import type { View } from "../diagnostics/causes.ts";
+import { diskTrouble, sentence, unopenedTrouble } from "../diagnostics/database_problems.ts";
+import type { Deliverer } from "../diagnostics/deliverer.ts";
+import { OutboxError } from "../core/errors.ts";
+import { type Missed, missedTroubles } from "../diagnostics/missed.ts";
+import { type Totals, withClaimed } from "../diagnostics/overview.ts";
+import { inShell } from "../diagnostics/fixes.ts";
+import { serverTroubles } from "../diagnostics/server_problems.ts";
+import { isAddress } from "../core/text.ts";
+import {
+  clockTrouble,
+  diedTrouble,
+  idleHold,
+  inOrder,
+  merged,
+  settingsTrouble,
+  stoppedCronTrouble,
+  type Trouble,
+  trouble,
+  waitingTroubles,
+} from "../diagnostics/problems.ts";
+import { SettingsError } from "../settings/mistakes.ts";
+import type { Store } from "../store/store.ts";
+import type { Runners } from "../store/runners.ts";
+import type { DeadLetters, Figures, Happened, Samples, WaitingGroup } from "../store/view.ts";
+import type { Args } from "../cli/args/args.ts";
+import { isDatabaseKnown } from "../cli/context.ts";
+import { namingByPath, type Source } from "../cli/database.ts";
+import { byOwnClock } from "./database_clock.ts";
+import { diskTroubleAt } from "../platform/disk.ts";
+import type { Io } from "../cli/terminal/io.ts";
+import { existingTerms, withStore } from "../cli/open_database.ts";
+import { sourcesOf } from "../cli/sources.ts";
+import { lookAround, type Onlooker, onlookerOf } from "./surroundings.ts";
+
+export interface Facts {
+  readonly view: View;
+  /** The most important first. */
+  readonly troubles: readonly Trouble[];
+  /** The troubles of the settings, which concern all sources. */
+  readonly common: readonly Trouble[];
+  readonly sources: readonly SourceFacts[];
+  /** Whether there is no database yet, because nothing was ever enqueued. */
+  readonly isFresh: boolean;
+  readonly hasSettings: boolean;
+}
+
+export interface SourceFacts {
+  readonly source: Source;
+  /** Null if the database could not be read. */
+  readonly content: Content | null;
+  /** Why the database could not be read; null if it could. */
+  readonly error: OutboxError | null;
+  /** The troubles of this source alone. */
+  readonly troubles: readonly Trouble[];
+}
+
+export interface Content {
+  readonly figures: Figures;
+  readonly happened: Pick<Samples, "hour" | "day" | "week">;
+  readonly series: Samples["series"];
+  readonly groups: readonly WaitingGroup[];
+  readonly deadLetters: readonly DeadLetters[];
+  readonly runners: Runners;
+  readonly deliverer: Deliverer;
+  /** The time of the database, epoch seconds. */
+  readonly now: number;
+  /** They are added up over all sources, so their time is by the clock of this machine. */
+  readonly totals: Totals;
+}
+
+export interface FactsTerms {
+  /** Whether the user accepts a database on a network disk. */
+  readonly allowNetworkFs: boolean;
+  /** Returns the text to show for a destination. */
+  readonly shown?: View["shown"];
+  /** How long to wait for a locked source; by default, as long as every other command. */
+  readonly busyMs?: number;
+  /** Opens a source for some work, if the caller has its own way to do that. */
+  readonly read?: (source: Source, work: (store: Store) => Promise<Read>) => Promise<Read>;
+}
+
+/** What a source that answers adds to the facts. */
+interface Read {
+  readonly content: Content;
+  readonly troubles: readonly Trouble[];
+}
+
+export async function gatherFacts(args: Args, io: Io, asked: FactsTerms): Promise<Facts> {
+  const { shown } = asked;
+  const everybody = onlookerOf(args, io);
+  const onlooker =
+    shown === undefined ? everybody : { ...everybody, view: { ...everybody.view, shown } };
+  const reading = await onlooker.reading();
+  const isKnown = isDatabaseKnown(args, io, reading, null);
+  const all = isKnown ? sourcesOf(args, io, reading.settings) : [];
+  const looked = await Promise.all(
+    all.map((source) => factsOf(source, onlooker, all.length === 1, asked)),
+  );
+  const isMissing = ({ source, error }: SourceFacts): boolean =>
+    error?.kind === "no" && !isAddress(source.path);
+  // The default database is not shown beside other sources until somebody uses it.
+  const isUnused = (each: SourceFacts): boolean => each.source.isDefault && isMissing(each);
+  const sources = looked.length > 1 ? looked.filter((each) => !isUnused(each)) : looked;
+  const naming = all[0]?.naming ?? namingByPath("");
+  const view = {
+    ...onlooker.view,
+    naming: isKnown ? naming : { source: null, flags: "" },
+    now: io.clock.now(),
+  };
+  const hasRunner = sources.some(({ content }) => content?.deliverer.is === "running");
+  const runner = !isKnown ? "unknown" : hasRunner ? "at work" : "none";
+  const common = reading.wrong === null ? [] : [wrongSettings(reading.wrong, runner, view)];
+  const isUnborn = sources.length > 0 && sources.every(isMissing);
+  const isFresh = common.length === 0 && isUnborn;
+  // With wrong settings no runner can start, so a missing runner is no separate trouble. The first
+  // message makes a missing file.
+  const found = sources
+    .flatMap(({ troubles }) => troubles)
+    .filter(({ cause }) => common.length === 0 || (cause?.is !== "no runner" && !isUnborn));
+  return {
+    view,
+    troubles: isFresh ? [] : inOrder(merged([...common, ...found])),
+    common,
+    sources,
+    isFresh,
+    hasSettings: reading.file !== null,
+  };
+}
+
+/** If the settings do not tell the database for certain, `enqueue` refuses too. */
+const NOTHING_STORED = "No message is stored and no runner starts before this is corrected.";
+
+export function wrongSettings(
+  wrong: OutboxError,
+  runner: "at work" | "none" | "unknown",
+  view: View,
+): Trouble {
+  if (wrong instanceof SettingsError) return settingsTrouble(wrong.first, runner, view);
+  const { message, hint } = wrong;
+  // `config edit` opens a file that is no valid text too.
+  const [, line, mistake] = /:(\d+):\d+: (.+)$/.exec(message) ?? [];
+  if (mistake !== undefined) return settingsTrouble(`${mistake} (line ${line})`, runner, view);
+  const [, command, owner] = /^((?:sudo |chmod ).*?)(, or run as its owner)?$/.exec(hint) ?? [];
+  return trouble({
+    weight: runner === "none" ? "stops" : "all",
+    tone: runner === "at work" ? "blocked" : "lost",
+    why: `The settings cannot be used: ${message}`,
+    then: [
+      command !== undefined || hint === "" ? "" : sentence(hint),
+      runner === "unknown" ? NOTHING_STORED : "",
+    ]
+      .filter((each) => each !== "")
+      .join(" "),
+    remedies:
+      command === undefined ? [] : [inShell(owner === undefined ? "Close it" : "Open it", command)],
+  });
+}
+
+async function factsOf(
+  source: Source,
+  onlooker: Onlooker,
+  isOnly: boolean,
+  { allowNetworkFs, busyMs, read }: FactsTerms,
+): Promise<SourceFacts> {
+  const { io } = onlooker;
+  const { path, naming } = source;
+  const view = { ...onlooker.view, naming, now: io.clock.now() };
+  const disk = diskTroubleAt(path, allowNetworkFs);
+  const diskTroubles = disk === null ? [] : [diskTrouble(disk, view)];
+  // The database is opened read-only, so that a full or read-only disk does not prevent it.
+  const usual = existingTerms(source, io);
+  const terms = { ...usual, readOnly: true, busyMs: busyMs ?? usual.busyMs } as const;
+  const work = (store: Store): Promise<Read> => contentOf(store, source, onlooker, isOnly);
+  try {
+    const { content, troubles } = await (read?.(source, work) ?? withStore(terms, io, work));
+    return { source, content, error: null, troubles: [...diskTroubles, ...troubles] };
+  } catch (caught) {
+    if (!(caught instanceof OutboxError)) throw caught;
+    const error = unmounted(caught, source) ?? caught;
+    // SQLite cannot even read on a full disk. Then the disk is the only trouble.
+    if (disk !== null && disk.is !== "network" && error.kind === "io")
+      return { source, content: null, error, troubles: diskTroubles };
+    const own = unopenedTrouble(error, { ...view, path, source: isOnly ? null : source.name });
+    return { source, content: null, error, troubles: [...diskTroubles, own] };
+  }
+}
+
+/**
+ * Returns the error for a missing database whose directory is missing too. Only the default
+ * directory is made by the first message. Any other may be on a disk that is not mounted.
+ */
+export function unmounted({ kind }: OutboxError, { path, isDefault }: Source): OutboxError | null {
+  const directory = dirname(path);
+  if (kind !== "no" || isDefault || isAddress(path) || existsSync(directory)) return null;
+  const what = `database ${path}: there is no directory ${directory}`;
+  return new OutboxError("io", what, "mount its disk, or make the directory");
+}
+
+async function contentOf(
+  store: Store,
+  { naming, name, path }: Source,
+  onlooker: Onlooker,
+  isOnly: boolean,
+): Promise<Read> {
+  const { view, runners, deliverer, faults, around } = await lookAround(store, naming, onlooker);
+  const groups = await store.waitingGroups(faults.groups);
+  const surroundings = await around(groups.map(({ first }) => first));
+  const setBackS = groups.some(({ ahead }) => ahead > 0) ? await store.setBackS() : 0;
+  const seen = await store.deathsSeenAt();
+  const seenAt = seen !== null && seen > view.now - NEW_DEATH_S ? seen : null;
+  const died = diedTrouble(await store.newDeaths(NEW_DEATH_S), seenAt, isOnly, view);
+  const figures = await store.figures();
+  const { series, ...happened } = await store.samples();
+  const coming = withClaimed(await store.waiting(), surroundings);
+  const keeping = new Set(groups.map(({ first }) => first.held_by));
+  const idle = [...surroundings.holds]
+    .filter(([id, { moving_to }]) => !keeping.has(id) && moving_to === null)
+    .map(([, hold]) => hold)
+    .filter(({ ends_at }) => ends_at === null || ends_at > view.now);
+  const delays = waitingTroubles(groups, surroundings);
+  const usedCron = deliverer.is === "none" && deliverer.last?.how === "run --once";
+  const isUnnoticed = coming.waiting > 0 && delays.every(({ cause }) => cause?.is !== "no runner");
+  const stoppedGapS = usedCron && isUnnoticed ? runners.once?.gap_s : null;
+  const troubles = [
+    ...(stoppedGapS == null ? [] : [stoppedCronTrouble(stoppedGapS, view)]),
+    ...(setBackS > MOST_SKEW_S ? [clockTrouble(setBackS, timeCommand())] : []),
+    ...(died === null ? [] : [died]),
+    ...(figures.status.expired > 0 ? missedTroubles(await unseenMissed(store), isOnly, view) : []),
+    ...delays,
+    ...idle.map((hold) => idleHold(hold, surroundings)),
+  ];
+  const held = groups.filter(({ first }) => surroundings.holds.has(first.held_by ?? 0));
+  const isLater = troubles.every(({ count, weight }) => weight === "lost" || count === 0);
+  const totals = {
+    ...coming,
+    held: held.reduce((sum, { count }) => sum + count, 0),
+    dead: figures.status.dead_letter,
+    nextDueAt:
+      isLater && coming.due === 0 ? await byOwnClock(coming.nextDueAt, store, onlooker.io) : null,
+  };
+  const deadLetters = await store.deadLetters();
+  const health = await store.health();
+  const server =
+    health === null ? [] : serverTroubles(health, { path, source: isOnly ? null : name });
+  return {
+    content: {
+      figures,
+      happened,
+      series,
+      groups,
+      deadLetters,
+      runners,
+      deliverer,
+      now: view.now,
+      totals,
+    },
+    troubles: [...troubles, ...server],
+  };
+}
+
+/** Returns the expiries of the last day that need attention and are not marked as seen. */
+export async function unseenMissed(store: Store): Promise<readonly Missed[]> {
+  const since = Math.max((await store.now()) - NEW_DEATH_S, (await store.deathsSeenAt()) ?? 0);
+  return (await store.survey()).missed(since);
+}
+
+/** For so long a dead letter or an expiry is a problem, unless somebody has seen it. */
+export const NEW_DEATH_S = 86_400;
+/** Smaller corrections of a clock are normal. */
+const MOST_SKEW_S = 60;
+
+function timeCommand(): string {
+  return process.platform === "darwin" ? "sudo sntp -sS time.apple.com" : "timedatectl";
+}
+
+/** Adds up what happened in all sources. */
+export function sumOf(all: readonly Happened[]): Happened {
+  const sum = (of: (each: Happened) => number): number =>
+    all.reduce((total, each) => total + of(each), 0);
+  return {
+    delivered: sum(({ delivered }) => delivered),
+    failed: sum(({ failed }) => failed),
+    died: sum(({ died }) => died),
+    expired: sum(({ expired }) => expired),
+  };
+}

@@ -1,0 +1,147 @@
+/**
+ * Collects what `diagnostics/explain.ts` needs to explain messages: who delivers, which commands exist,
+ * what is held.
+ */
+import type { View } from "../diagnostics/causes.ts";
+import { type Deliverer, delivererOf } from "../diagnostics/deliverer.ts";
+import type { Around, Explainable } from "../diagnostics/explain.ts";
+import type { Naming } from "../core/ref.ts";
+import { isAddress, quoted } from "../core/text.ts";
+import { nameOf } from "../platform/users.ts";
+import { users } from "../platform/files.ts";
+import { parseHolder, standingOf } from "../platform/host.ts";
+import { readSettings } from "../settings/load.ts";
+import type { Reading, Settings } from "../settings/settings.ts";
+import type { Store } from "../store/store.ts";
+import type { Runners } from "../store/runners.ts";
+import type { Args } from "../cli/args/args.ts";
+import type { CommandFaults } from "./command_faults.ts";
+import { choiceOf } from "../cli/context.ts";
+import { pathFrom } from "../cli/terminal/input.ts";
+import type { Io } from "../cli/terminal/io.ts";
+
+/** What is the same for all databases. */
+export interface Onlooker {
+  readonly io: Io;
+  /** Reads the settings at the first call, and keeps them. */
+  readonly reading: () => Promise<Reading<Settings>>;
+  readonly view: Omit<View, "naming" | "now">;
+}
+
+/** @param known the settings, if the caller has read them already */
+export function onlookerOf(args: Args, io: Io, known?: Reading<Settings>): Onlooker {
+  const config = args.text("config");
+  let reading: Promise<Reading<Settings>> | undefined;
+  return {
+    io,
+    reading: async () => known ?? (reading ??= readSettings(choiceOf(args, io))),
+    view: {
+      zone: io.zone,
+      configFlag: config === undefined ? "" : ` --config ${quoted(pathFrom(io, config))}`,
+      personOf,
+      shown: (deliverTo) => deliverTo,
+      service: process.platform === "darwin" ? "launchd" : "systemd",
+    },
+  };
+}
+
+/** @example personOf("uid 1002") === "mira" */
+export function personOf(actor: string): string {
+  const [, web, uid] = /^(web )?uid (\d+)$/.exec(actor) ?? [];
+  if (uid === undefined) return actor;
+  return `${nameOf(Number(uid), users())}${web === undefined ? "" : " (web)"}`;
+}
+
+export interface Surroundings {
+  readonly view: View;
+  readonly runners: Runners;
+  readonly deliverer: Deliverer;
+  readonly faults: CommandFaults;
+  /** Reads what delays these messages. */
+  readonly around: (rows: readonly Explainable[]) => Promise<Around>;
+}
+
+/**
+ * Collects the surroundings in one database.
+ * @param known who delivers, if the caller knows it without the database
+ */
+export async function lookAround(
+  store: Store,
+  naming: Naming,
+  onlooker: Onlooker,
+  known?: Deliverer,
+): Promise<Surroundings> {
+  const { io } = onlooker;
+  const view = { ...onlooker.view, naming, now: await store.now() };
+  const runners = await store.runners();
+  const deliverer = known ?? delivererOf(runners, view.now, { standingOf, parseHolder });
+  // Loaded only here, because a list of ended messages does not need it.
+  const { commandFaults, NO_FAULTS } = await import("./command_faults.ts");
+  // Other hosts have settings and commands of their own, which cannot be checked from here.
+  const isElsewhere =
+    known === undefined && isAddress(store.path) && runsElsewhere(deliverer, runners);
+  const faults = isElsewhere
+    ? NO_FAULTS
+    : commandFaults(await onlooker.reading(), deliverer.path, io, view);
+  const { isFallbackFaulty, soundKinds, delegatedKinds = [] } = faults.groups;
+  const common = {
+    ...view,
+    deliverer,
+    canSend: !isFallbackFaulty || soundKinds.length > 0,
+    standingOf,
+    faultOf: faults.faultOf,
+  };
+  const around = async (rows: readonly Explainable[]): Promise<Around> => {
+    const { holds, firsts, destinations, isBusy } = await store.obstacles(rows);
+    return {
+      ...common,
+      isBusy,
+      claimedKinds: new Set(isBusy ? await claimedAmong(delegatedKinds, store, view.now) : []),
+      holds: new Map(holds.map((hold) => [hold.id, hold])),
+      firsts: new Map(firsts.map((row) => [row.seq, row])),
+      destinations: new Map(destinations.map((each) => [each.deliver_to, each])),
+    };
+  };
+  return { view, runners, deliverer, faults, around };
+}
+
+/** Returns those of these kinds that a runner is sending now. */
+async function claimedAmong(kind: readonly string[], store: Store, now: number): Promise<string[]> {
+  if (kind.length === 0) return [];
+  const selection = { status: ["delivering"], kind } as const;
+  const rows = await store.list({ selection, limit: 0, oldestFirst: false, after: null });
+  return rows.filter((row) => row.next_attempt_at > now).map((row) => row.kind);
+}
+
+/** Whether the runner that delivers, or did so last, is on another host. */
+function runsElsewhere({ is }: Deliverer, { running, ended, once }: Runners): boolean {
+  const entries = { running, cron: [once?.latest], none: [...running, ended, once?.latest] }[is];
+  const standings = new Set(
+    entries.flatMap((entry) => (entry == null ? [] : standingOf(entry.holder))),
+  );
+  return standings.has("unknown") && !standings.has("alive");
+}
+
+/** Returns what explains these messages. If all have ended, it reads only the time. */
+export async function surroundingsOf(
+  rows: readonly Explainable[],
+  store: Store,
+  naming: Naming,
+  onlooker: Onlooker,
+): Promise<Around> {
+  if (rows.some(({ status }) => status === "pending" || status === "delivering"))
+    return (await lookAround(store, naming, onlooker)).around(rows);
+  return {
+    ...onlooker.view,
+    naming,
+    now: await store.now(),
+    deliverer: { is: "none", last: null, path: null },
+    canSend: true,
+    isBusy: false,
+    standingOf,
+    faultOf: () => null,
+    holds: new Map(),
+    firsts: new Map(),
+    destinations: new Map(),
+  };
+}

@@ -1,0 +1,116 @@
+/** Splits the input of `--batch` into JSON objects: one per line, pretty-printed, or in an array. */
+import { OutboxError } from "../../core/errors.ts";
+import { type InputLimit, joined, readUnicode, utf8 } from "../terminal/input.ts";
+import type { Io } from "../terminal/io.ts";
+
+type OnObject = (json: string, line: number) => void;
+
+/**
+ * Calls `onObject` with the unparsed text of each object and the line on which it starts. Only one
+ * object is in memory at a time. Data errors from `onObject` are rethrown with the position.
+ * @throws OutboxError `data`, `permission`, `io`
+ */
+export async function readBatch(
+  io: Io,
+  file: string,
+  limit: InputLimit,
+  onObject: OnObject,
+): Promise<void> {
+  const splitter = new Splitter(onObject);
+  for await (const piece of readUnicode(io, file, limit)) splitter.write(piece);
+  splitter.end();
+}
+
+const [LINE_FEED, QUOTE, BACKSLASH, OPEN_BRACE, CLOSE_BRACE] = [0x0a, 0x22, 0x5c, 0x7b, 0x7d];
+
+/** White space, the separator of `jq --seq`, and the byte order marks of concatenated files. */
+const PADDING = " \t\r\u001e\u00ef\u00bb\u00bf";
+
+type State = "top" | "arrayStart" | "afterItem" | "afterComma";
+
+/** The characters that are valid between objects, and the state to which each leads. */
+const GRAMMAR: Readonly<Record<State, Readonly<Record<string, State>>>> = {
+  top: { "{": "top", "[": "arrayStart" },
+  arrayStart: { "{": "afterItem", "]": "top" },
+  afterItem: { ",": "afterComma", "]": "top" },
+  afterComma: { "{": "afterItem" },
+};
+
+const HINT = 'a batch is a sequence or array of objects such as {"kind": "k", "deliver_to": "d"}';
+
+class Splitter {
+  private readonly onObject: OnObject;
+  private state: State = "top";
+  private line = 1;
+  private objectLine = 1;
+  private objects = 0;
+  private depth = 0;
+  private inString = false;
+  private isEscaped = false;
+  /** The start of the current object, from earlier pieces. */
+  private pending: Uint8Array[] = [];
+
+  constructor(onObject: OnObject) {
+    this.onObject = onObject;
+  }
+
+  write(piece: Uint8Array): void {
+    let start = 0;
+    for (let at = 0; at < piece.length; at++) {
+      const byte = piece[at] ?? 0;
+      if (byte === LINE_FEED) this.line += 1;
+      else if (this.depth === 0) {
+        this.readBetweenObjects(String.fromCharCode(byte));
+        start = at;
+      } else if (this.closesObject(byte)) this.emit(piece.subarray(start, at + 1));
+    }
+    if (this.depth > 0) this.pending.push(piece.subarray(start));
+  }
+
+  end(): void {
+    if (this.depth > 0) throw batchError(this.position(), 'the object lacks a closing } or "');
+    if (this.state !== "top") throw batchError(`line ${this.line}`, "the array lacks a closing ]");
+  }
+
+  private readBetweenObjects(char: string): void {
+    if (PADDING.includes(char)) return;
+    const next = GRAMMAR[this.state][char];
+    if (next === undefined) {
+      const expected = Object.keys(GRAMMAR[this.state]).join('" or "');
+      throw batchError(`line ${this.line}`, `expected "${expected}", found "${char}"`);
+    }
+    this.state = next;
+    if (char !== "{") return;
+    this.depth = 1;
+    this.objects += 1;
+    this.objectLine = this.line;
+  }
+
+  private closesObject(byte: number): boolean {
+    if (this.isEscaped) this.isEscaped = false;
+    else if (byte === QUOTE) this.inString = !this.inString;
+    else if (this.inString) this.isEscaped = byte === BACKSLASH;
+    else if (byte === OPEN_BRACE) this.depth += 1;
+    else if (byte === CLOSE_BRACE) this.depth -= 1;
+    return this.depth === 0;
+  }
+
+  private emit(last: Uint8Array): void {
+    try {
+      this.onObject(utf8(joined([...this.pending, last]), "the line"), this.objectLine);
+    } catch (error) {
+      if (!(error instanceof OutboxError) || error.kind === "usage") throw error;
+      throw batchError(this.position(), error.message, error.hint);
+    }
+    this.pending = [];
+  }
+
+  /** An array may be on a single line, so its items are numbered too. */
+  private position(): string {
+    return `line ${this.objectLine}${this.state === "top" ? "" : `, item ${this.objects}`}`;
+  }
+}
+
+function batchError(position: string, problem: string, hint = HINT): OutboxError {
+  return new OutboxError("data", `batch ${position}: ${problem}; nothing was stored`, hint);
+}

@@ -1,0 +1,230 @@
+/** Turns the flags of `enqueue`, or the lines of its batch, into checked requests. */
+import { attemptsFor, MAX_ATTEMPTS_LIMIT } from "../../core/backoff.ts";
+import { formatDuration } from "../../core/duration.ts";
+import { OutboxError } from "../../core/errors.ts";
+import { members, objectProblem } from "../../core/json.ts";
+import { inherited, ORIGIN_FIELDS } from "../../core/origin.ts";
+import { checkRequest, type CheckedRequest, type EnqueueRequest } from "../../core/request.ts";
+import { policyFor, type RoutePolicy, type Settings } from "../../settings/settings.ts";
+import type { Args } from "./args.ts";
+import { readBatch } from "./batch.ts";
+import { readFreeText, readText } from "../terminal/input.ts";
+import type { Io } from "../terminal/io.ts";
+import {
+  delayS,
+  duration,
+  durationS,
+  exactText,
+  expiryTime,
+  freeText,
+  startTime,
+  wholeNumber,
+  withBatchTimes,
+} from "./values.ts";
+
+export interface Requests {
+  readonly requests: readonly CheckedRequest[];
+  /** The line of each request in the batch. Null without a batch. */
+  readonly lines: readonly number[] | null;
+}
+
+/** What the flags say. In a batch, a line may replace these values. */
+interface Defaults {
+  readonly fields: Partial<EnqueueRequest>;
+  /** JSON text, if a flag gives a body. */
+  readonly body: string | undefined;
+  readonly delay_s: number | undefined;
+  readonly expires_in_s: number | undefined;
+  readonly retryForMs: number | undefined;
+  readonly env: Io["env"];
+  readonly settings: Settings;
+}
+
+/**
+ * Returns the requests of the batch. Without a batch, returns the one that the flags describe.
+ * @throws OutboxError `usage`, `data`
+ */
+export async function requestsOf(args: Args, io: Io, settings: Settings): Promise<Requests> {
+  const batch = args.text("batch");
+  if (batch === undefined)
+    for (const flag of ["kind", "to"])
+      if (args.text(flag) === undefined)
+        throw new OutboxError("usage", `enqueue needs --${flag}`, "see outbox enqueue --help");
+  if (batch === "-" && (args.text("body-file") === "-" || args.text("text-file") === "-"))
+    throw new OutboxError(
+      "usage",
+      "stdin can be read only once",
+      "put the body or the batch into a file",
+    );
+  const defaults: Defaults = {
+    fields: fieldsOf(args, io),
+    body: await bodyOf(args, io, settings.limits.payloadBytes),
+    delay_s: delayS(args),
+    expires_in_s: durationS(args, "expires-in"),
+    retryForMs: duration(args, "retry-for"),
+    env: io.env,
+    settings,
+  };
+  return batch === undefined
+    ? { requests: [requestOf({}, defaults.body, defaults)], lines: null }
+    : requestsOfBatch(io, batch, defaults);
+}
+
+function fieldsOf(args: Args, io: Io): Partial<EnqueueRequest> {
+  const start = startTime(args, io);
+  const expiry = expiryTime(args, io, start);
+  const fields = {
+    kind: exactText(args, "kind"),
+    deliver_to: exactText(args, "to"),
+    dedup_key: exactText(args, "dedup-key"),
+    ...dedupFields(args),
+    ordering_key: exactText(args, "ordering-key"),
+    session_id: exactText(args, "session-id"),
+    schedule_run_id: exactText(args, "schedule-run-id"),
+    emitter_role: exactText(args, "emitter-role"),
+    tenant_id: exactText(args, "tenant-id"),
+    user_id: exactText(args, "user-id"),
+    user_roles: exactText(args, "user-roles"),
+    correlation_id: exactText(args, "correlation-id"),
+    ack_required: args.on("ack") ? true : undefined,
+    max_attempts: maxAttempts(args),
+    not_before: start,
+    expires_at: expiry,
+  };
+  if (start !== undefined && expiry !== undefined && expiry <= start) {
+    const expiryFlag = args.text("expires-in") === undefined ? "expires-at" : "expires-in";
+    const startFlag = args.text("delay") === undefined ? "not-before" : "delay";
+    throw new OutboxError(
+      "usage",
+      `--${expiryFlag} ends it before --${startFlag} lets it begin`,
+      "an expiry lies after the first attempt",
+    );
+  }
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
+}
+
+/** @throws OutboxError `usage` */
+function dedupFields(args: Args): Partial<EnqueueRequest> {
+  const isReplace = args.text("on-duplicate") === "replace";
+  const windowS = durationS(args, "dedup-window");
+  if (windowS === 0)
+    throw new OutboxError("usage", "--dedup-window must be longer than 0", "for example 1h");
+  const hasKey = args.text("dedup-key") !== undefined || args.text("batch") !== undefined;
+  if (!hasKey && (isReplace || windowS !== undefined))
+    throw new OutboxError(
+      "usage",
+      `${isReplace ? "--on-duplicate replace" : "--dedup-window"} needs --dedup-key`,
+      "the key identifies the messages that count as duplicates",
+    );
+  return { on_duplicate: isReplace ? "replace" : undefined, dedup_window_seconds: windowS };
+}
+
+/** @throws OutboxError `usage` */
+export function maxAttempts(args: Args): number | undefined {
+  return wholeNumber(args, "max-attempts", 1, MAX_ATTEMPTS_LIMIT);
+}
+
+async function bodyOf(args: Args, io: Io, limitBytes: number): Promise<string | undefined> {
+  const body = freeText(args, "body", io);
+  if (body !== undefined) return body;
+  const bodyFile = args.text("body-file");
+  if (bodyFile !== undefined) return readText(io, bodyFile, limitBytes);
+  const textFile = args.text("text-file");
+  const text =
+    textFile === undefined
+      ? freeText(args, "text", io)
+      : await readFreeText(io, textFile, limitBytes);
+  return text === undefined ? undefined : JSON.stringify({ text });
+}
+
+/** A batch has limits because it is held in memory, and stored in one transaction. */
+const BATCH_LIMIT = {
+  bytes: 268_435_456,
+  messages: 200_000,
+  hint: "hand it in as several batches",
+} as const;
+
+async function requestsOfBatch(io: Io, file: string, defaults: Defaults): Promise<Requests> {
+  const requests: CheckedRequest[] = [];
+  const lines: number[] = [];
+  await readBatch(io, file, BATCH_LIMIT, (text, line) => {
+    if (requests.length === BATCH_LIMIT.messages)
+      throw new OutboxError(
+        "data",
+        `it is more than the ${BATCH_LIMIT.messages} messages that a batch may have`,
+        BATCH_LIMIT.hint,
+      );
+    requests.push(requestOfLine(text, defaults, io));
+    lines.push(line);
+  });
+  return { requests, lines };
+}
+
+function requestOfLine(text: string, defaults: Defaults, io: Io): CheckedRequest {
+  const problem = objectProblem(text);
+  if (problem !== null)
+    throw new OutboxError(
+      "data",
+      `it ${problem}`,
+      'a line is a JSON object such as {"kind": "k", "deliver_to": "d"}',
+    );
+  const parts = members(text);
+  const names = new Set(parts.map((part) => part.name));
+  if (names.size < parts.length)
+    throw new OutboxError("data", "it names a field twice", "name each once");
+  // The body is stored exactly as it was written.
+  const body = parts.find((part) => part.name === "body")?.value;
+  const { body: _, ...own } = JSON.parse(text) as EnqueueRequest;
+  const given = Object.fromEntries(Object.entries(own).filter(([, value]) => value !== null));
+  const fields = withBatchTimes(given, io, defaults.fields.not_before);
+  return requestOf(fields, body === undefined || body === "null" ? defaults.body : body, defaults);
+}
+
+/** @param own the fields of a line, which replace those of the flags */
+function requestOf(
+  own: Partial<EnqueueRequest>,
+  body: string | undefined,
+  defaults: Defaults,
+): CheckedRequest {
+  const { retryForMs, env, settings } = defaults;
+  // The dedup flags apply only to the lines of a batch that have a key.
+  const hasKey = (own.dedup_key ?? defaults.fields.dedup_key) !== undefined;
+  const unset = hasKey ? {} : { on_duplicate: undefined, dedup_window_seconds: undefined };
+  const fields = { ...defaults.fields, ...unset, ...own };
+  const policy = policyFor(settings, fields.kind ?? "") ?? settings.dispatch.default;
+  const origin = Object.fromEntries(
+    ORIGIN_FIELDS.map((field) => [field, fields[field] ?? inherited(field, env)]),
+  );
+  const attempts =
+    fields.max_attempts ??
+    (retryForMs === undefined ? undefined : attemptsWithin(retryForMs, policy));
+  // A line of a batch may lack `kind` or `deliver_to`. checkRequest() refuses it.
+  const request = { ...fields, ...origin, max_attempts: attempts } as EnqueueRequest;
+  const checked = checkRequest(
+    request,
+    { payloadBytes: settings.limits.payloadBytes, maxAttempts: policy.maxAttempts },
+    body,
+  );
+  return Object.assign(checked, {
+    delay_s: own.not_before === undefined ? defaults.delay_s : undefined,
+    expires_in_s: own.expires_at === undefined ? defaults.expires_in_s : undefined,
+  });
+}
+
+/**
+ * Returns how many attempts `--retry-for` needs with the backoff of this route.
+ * @throws OutboxError `usage` if that is impossible or takes too many attempts
+ */
+function attemptsWithin(retryForMs: number, policy: RoutePolicy): number {
+  try {
+    return attemptsFor(retryForMs, policy.backoff);
+  } catch (error) {
+    if (!(error instanceof OutboxError)) throw error;
+    throw new OutboxError(
+      "usage",
+      `--retry-for ${formatDuration(retryForMs)} cannot be met: ` +
+        error.message.replace("retry_for", "it"),
+      "name a shorter time, or use --max-attempts",
+    );
+  }
+}

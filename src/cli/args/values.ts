@@ -1,0 +1,226 @@
+/** Reads the values of flags. The error for an invalid value names its flag. */
+import { isDuration, parseDuration } from "../../core/duration.ts";
+import { OutboxError } from "../../core/errors.ts";
+import { MAX_TIME, parseTime } from "../../core/time.ts";
+import { namedZone } from "../../core/time_zones.ts";
+import type { Args } from "./args.ts";
+import { warnOfReplacedBytes } from "../terminal/input.ts";
+import type { Io } from "../terminal/io.ts";
+import { shortened, warn } from "../terminal/output.ts";
+import { isUtc, localZoneName } from "../../platform/zone.ts";
+
+/**
+ * Returns the text of a flag exactly as it was given.
+ * @param hint what to do if it is not UTF-8
+ * @throws OutboxError `data` if U+FFFD has replaced bytes, because two different keys could become
+ *   the same
+ */
+export function exactText(args: Args, flag: string, hint?: string): string | undefined {
+  const text = args.text(flag);
+  if (text?.includes("\ufffd") === true) throw notUtf8(`--${flag}`, hint);
+  return text;
+}
+
+/** Returns message content or a note. Invalid bytes, which arrive as U+FFFD, cause a warning. */
+export function freeText(args: Args, flag: string, io: Io): string | undefined {
+  const text = args.text(flag);
+  if (text?.includes("\ufffd") === true) warnOfReplacedBytes(io, `--${flag}`);
+  if (text === "-" && flag === "body")
+    throw new OutboxError("data", "--body - does not read stdin", "use --body-file -");
+  if (text === "-" && io.isStdinRedirected?.() === true)
+    warn(
+      io,
+      `--${flag} - is the text "-" and does not read stdin; ` +
+        `use --${flag} "$(cat)"${flag === "text" ? ", or enqueue --text-file -" : ""}`,
+    );
+  // "$(cat FILE)" keeps the file's byte order mark.
+  return text?.startsWith("\ufeff") === true ? text.slice(1) : text;
+}
+
+export function notUtf8(what: string, hint = "convert it, or use a file or --batch"): OutboxError {
+  return new OutboxError(
+    "data",
+    `${what} holds bytes that are not UTF-8, or U+FFFD, which stands for them`,
+    hint,
+  );
+}
+
+/** Nine digits are more than any of these flags can use. */
+const MOST = 999_999_999;
+
+/** Returns a whole number between `least` and `most`. */
+export function wholeNumber(
+  args: Args,
+  flag: string,
+  least: number,
+  most = MOST,
+): number | undefined {
+  const text = args.text(flag);
+  if (text === undefined) return undefined;
+  const number = Number(text);
+  if (!/^[0-9]{1,9}$/.test(text) || number < least || number > most)
+    throw new OutboxError(
+      "usage",
+      `--${flag} "${text}" is not a whole number from ${least} to ${most}`,
+      "write digits only",
+    );
+  return number;
+}
+
+/** Returns a duration in milliseconds. */
+export function duration(args: Args, flag: string): number | undefined {
+  const text = args.text(flag);
+  return text === undefined ? undefined : naming(`--${flag}`, () => parseDuration(text));
+}
+
+/** Reads a rate such as `5/s`. Returns the seconds between two messages. */
+export function rate(args: Args, flag: string): number | undefined {
+  const text = args.text(flag);
+  if (text === undefined) return undefined;
+  const [, number, unit] = /^([1-9][0-9]{0,5}) ?\/ ?([a-z]+)$/.exec(text) ?? [];
+  if (number === undefined || !isDuration(`1${unit}`))
+    throw new OutboxError(
+      "usage",
+      `--${flag} "${text}" is no rate`,
+      "write how many per s, m, h or d: 5/s",
+    );
+  return parseDuration(`1${unit}`) / 1_000 / Number(number);
+}
+
+/**
+ * Reads a time in the future. Returns epoch seconds.
+ * @param after the first time of a pair; `18:00` then means the next 18:00 after it
+ */
+export function time(args: Args, flag: string, io: Io, after?: number): number | undefined {
+  return readTime(args.text(flag), { name: `--${flag}`, io, past: false, after });
+}
+
+/**
+ * Reads a time in the past. Returns epoch seconds. A duration means that long ago.
+ * @param after as for `time`
+ */
+export function pastTime(args: Args, flag: string, io: Io, after?: number): number | undefined {
+  return readTime(args.text(flag), { name: `--${flag}`, io, past: true, after });
+}
+
+/**
+ * Returns when a message may first be sent: `--not-before T`, or `--delay D` from now. For a delay
+ * of 0 it returns 0 and not the current time. So every expiry is allowed, as it is without the
+ * flag.
+ */
+export function startTime(args: Args, io: Io): number | undefined {
+  const delayMs = duration(args, "delay");
+  if (delayMs === undefined) return time(args, "not-before", io);
+  return delayMs === 0 ? 0 : io.clock.now() + delayMs / 1_000;
+}
+
+/**
+ * Returns when a message expires: `--expires-at T`, or `--expires-in D` from now.
+ * @param start when it may first be sent; `18:00` then means the next 18:00 after it
+ */
+export function expiryTime(args: Args, io: Io, start?: number): number | undefined {
+  const lifetimeMs = duration(args, "expires-in");
+  return lifetimeMs === undefined
+    ? time(args, "expires-at", io, start)
+    : io.clock.now() + lifetimeMs / 1_000;
+}
+
+/** Returns a duration in seconds, which a database server adds to its own time. */
+export function durationS(args: Args, flag: string): number | undefined {
+  const ms = duration(args, flag);
+  return ms === undefined ? undefined : ms / 1_000;
+}
+
+/** Returns `--delay` in seconds. A delay of 0 is none, as in `startTime`. */
+export function delayS(args: Args): number | undefined {
+  const seconds = durationS(args, "delay");
+  return seconds === 0 ? undefined : seconds;
+}
+
+/**
+ * Returns the fields of a batch object with its times in epoch seconds. They are read as flags are.
+ * @param start the time that `--not-before` or `--delay` gives
+ * @throws OutboxError `data`
+ */
+export function withBatchTimes(
+  given: Readonly<Record<string, unknown>>,
+  io: Io,
+  start: number | null | undefined,
+): Record<string, unknown> {
+  const fields = { ...given };
+  let after: number | undefined;
+  for (const name of ["not_before", "expires_at"]) {
+    const value = fields[name];
+    const isTime = typeof value === "string" || Number.isSafeInteger(value);
+    if (isTime)
+      fields[name] = readTime(String(value), { name, io, past: false, after, errorKind: "data" });
+    const epochS = fields[name] ?? start;
+    after = typeof epochS === "number" && epochS <= MAX_TIME ? epochS : undefined;
+  }
+  return fields;
+}
+
+interface TimeTerms {
+  /** The flag or field, for errors and warnings. */
+  readonly name: string;
+  readonly errorKind?: "data";
+  readonly io: Io;
+  readonly past: boolean;
+  readonly after: number | undefined;
+}
+
+function readTime(
+  text: string | undefined,
+  { name, errorKind, io, past, after }: TimeTerms,
+): number | undefined {
+  if (text === undefined) return undefined;
+  let isLocal = false;
+  const zone = {
+    utcOffsetS: (epochS: number): number => {
+      isLocal = true;
+      return io.zone.utcOffsetS(epochS);
+    },
+  };
+  const context = {
+    now: io.clock.now(),
+    zone,
+    past,
+    after,
+    zoneName: () => localZoneName(io.env["TZ"]),
+    warn: (warning: string) => warnOnce(io, name, `${name} ${warning}`),
+  };
+  const epochS = naming(name, () => parseTime(text, context), errorKind);
+  if (isLocal) warnOfUnknownZone(io);
+  return epochS;
+}
+
+const warned = new WeakMap<Io, Set<string>>();
+
+/** Warns once per subject, because every message of a batch may have the same problem. */
+function warnOnce(io: Io, subject: string, text: string): void {
+  const subjects = warned.get(io) ?? new Set();
+  if (!subjects.has(subject)) warn(io, text);
+  warned.set(io, subjects.add(subject));
+}
+
+/** Warns once if TZ names an unknown zone, because the system silently uses UTC then. */
+function warnOfUnknownZone(io: Io): void {
+  const name = io.env["TZ"] ?? "";
+  if (name === "" || !isUtc(io.zone) || namedZone(name.replace(/^:/, "")) !== null) return;
+  warnOnce(
+    io,
+    "TZ",
+    `TZ "${shortened(name)}" is no time zone known here, so local times are read as UTC; ` +
+      "name one such as Europe/Berlin, or write the time with its offset",
+  );
+}
+
+/** Puts the name of the flag or field before an error about its value. */
+function naming<T>(name: string, read: () => T, kind?: "data"): T {
+  try {
+    return read();
+  } catch (error) {
+    if (!(error instanceof OutboxError)) throw error;
+    throw new OutboxError(kind ?? error.kind, `${name} ${error.message}`, error.hint);
+  }
+}

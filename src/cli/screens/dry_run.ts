@@ -1,0 +1,184 @@
+/**
+ * `outbox run --dry-run`: lists what `run --once` would send or end now, and counts the due
+ * messages that it would leave.
+ */
+import { OutboxError } from "../../core/errors.ts";
+import { shortReason } from "../../core/lifecycle.ts";
+import { refOf } from "../../core/ref.ts";
+import { dryRunOf } from "../../runner/dry_run.ts";
+import { lacksRoute, NO_ROUTE, type Plan } from "../../runner/plan.ts";
+import { type Loaded, policyFor } from "../../settings/settings.ts";
+import type { DryMove, DryRun, Left } from "../../store/dry_run.ts";
+import { createSpawnTransport } from "../../transport/command/spawn.ts";
+import type { Args } from "../args/args.ts";
+import type { Source } from "../database.ts";
+import { readOnlyTerms, withStore } from "../open_database.ts";
+import { exitCode, OK } from "../exit.ts";
+import type { Io } from "../terminal/io.ts";
+import { createLog } from "../terminal/log.ts";
+import { lineFor } from "./event_lines.ts";
+import { type Column, table } from "./text_table.ts";
+import { jsonLine, warn } from "../terminal/output.ts";
+import { runnerPlan } from "../../app/worker.ts";
+import { sourcesOf } from "../sources.ts";
+
+/** A row of the list. */
+interface Shown {
+  readonly move: DryMove;
+  readonly source: string;
+  readonly ref: string;
+  /** The program that would run. Null if the settings name none. */
+  readonly command: string | null;
+}
+
+/** @returns the exit code: of the first source that cannot be opened, otherwise of a fault */
+export async function dryRun(args: Args, io: Io, loaded: Loaded): Promise<number> {
+  const plan = runnerPlan(loaded, { io, transport: createSpawnTransport(io.clock) });
+  const { terms, faults } = dryRunOf(plan);
+  const sources = sourcesOf(args, io, loaded.settings);
+  const log = createLog(
+    { level: "warn", format: "plain" },
+    () => io.clock.now(),
+    (line, gapLine) => io.err(line, gapLine),
+  );
+  const sayFault = (route: string | null, error: string): void =>
+    log(lineFor({ kind: "fault", route, error }, sources));
+  for (const { route, error } of faults) sayFault(route, error);
+
+  const print = args.on("json") ? printJson : printTable();
+  const commandOf = (kind: string): string | null =>
+    policyFor(loaded.settings, kind)?.notifyTemplate?.[0] ?? null;
+  const left: Left[] = [];
+  const rollbacks: string[] = [];
+  let listed = 0;
+  let firstError: OutboxError | null = null;
+  for (const source of sources) {
+    const openTerms = readOnlyTerms(source, io, args.on("allow-network-fs"));
+    try {
+      const found = await withStore(openTerms, io, (store) => store.dryRun(terms));
+      left.push(...found.left);
+      // A script must learn that a list is cut, too.
+      if (found.rolledBack !== undefined && (found.rolledBack.isCut || !args.on("json")))
+        rollbacks.push(rollbackText(found.rolledBack, sources.length > 1 ? source.name : null));
+      listed += found.moves.length;
+      for (let from = 0; from < found.moves.length; from += PAGE)
+        print(shownOf(found.moves.slice(from, from + PAGE), source, commandOf), io);
+    } catch (error) {
+      if (!(error instanceof OutboxError)) throw error;
+      firstError ??= error;
+      log(lineFor({ kind: "outage", source: source.name, error }, sources));
+    }
+  }
+  const kinds = left.flatMap((each) => (each.why === "no route" ? each.kind : []));
+  const unrouted = new Set(kinds.filter((kind) => lacksRoute(plan, kind)));
+  for (const route of unrouted) sayFault(route, NO_ROUTE);
+  const hasOutput = listed > 0 || firstError !== null;
+  if (!args.on("json")) for (const line of remarks(hasOutput, left, plan)) warn(io, line);
+  for (const line of rollbacks) warn(io, line);
+  if (firstError !== null) return exitCode(firstError.kind);
+  return faults.length + unrouted.size > 0 ? exitCode("settings") : OK;
+}
+
+/** @param source null if there is only one */
+function rollbackText(
+  { atMost, isCut }: NonNullable<DryRun["rolledBack"]>,
+  source: string | null,
+): string {
+  const where = source === null ? "" : `source ${source}: `;
+  const cut = isCut ? `; so a dry run stops at ${atMost} messages, and more may be due` : "";
+  return `${where}this was a real claim, rolled back, and all runners waited for it${cut}`;
+}
+
+function shownOf(
+  moves: readonly DryMove[],
+  { name, naming }: Source,
+  commandOf: (kind: string) => string | null,
+): readonly Shown[] {
+  return moves.map((move) => ({
+    move,
+    source: name,
+    ref: refOf(move.seq, naming),
+    command: commandOf(move.kind),
+  }));
+}
+
+function printJson(shown: readonly Shown[], io: Io): void {
+  const lines = shown.map(({ move, source, ref, command }) => {
+    const { action, reason_code, error, ...columns } = move;
+    const how = { reason: shortReason(reason_code), command: action === "send" ? command : null };
+    return jsonLine({ ...columns, source, ref, action, ...how, error });
+  });
+  io.out(lines.join(""));
+}
+
+/** The most rows in one table. */
+const PAGE = 500;
+const KEY: Column = { title: "KEY", elastic: true };
+const COLUMNS: readonly Column[] = [
+  { title: "SEQ", right: true },
+  { title: "KIND", elastic: true },
+  { title: "TO", elastic: true },
+  KEY,
+  { title: "WOULD", elastic: true },
+];
+
+/**
+ * Returns a function that prints a page of rows. Each page has its own column widths, so that a
+ * long list need not be formatted as a whole. Only the first page has a header.
+ */
+function printTable(): (shown: readonly Shown[], io: Io) => void {
+  let isKeyed: boolean | null = null;
+  return (shown, io) => {
+    const isFirst = isKeyed === null;
+    isKeyed ??= shown.some(({ move }) => move.ordering_key !== null);
+    const picked = <T>(cells: readonly T[]): readonly T[] =>
+      cells.filter((_, at) => isKeyed === true || COLUMNS[at] !== KEY);
+    const rows = shown.map(({ move, ref, command }) =>
+      picked([ref, move.kind, move.deliver_to, move.ordering_key ?? "", inWords(move, command)]),
+    );
+    const text = table(picked(COLUMNS), rows, io.terminal());
+    io.out(isFirst ? text : text.slice(text.indexOf("\n") + 1));
+  };
+}
+
+function inWords(move: DryMove, command: string | null): string {
+  const { action, error } = move;
+  const attempt = `attempt ${move.attempt + 1}/${move.max_attempts}`;
+  switch (action) {
+    case "send":
+      return `send ${attempt} with ${command ?? "nothing"}`;
+    case "fail":
+      return `fail ${attempt}: ${error ?? "its command cannot start"}`;
+    case "expire":
+      return "expire";
+    case "die":
+      return `die: ${shortReason(move.reason_code)}${error === null ? "" : `: ${error}`}`;
+    default:
+      return action satisfies never;
+  }
+}
+
+/**
+ * Returns the lines below the list. They say if it is empty, and how many due messages would be
+ * left.
+ */
+function remarks(hasOutput: boolean, left: readonly Left[], plan: Plan): readonly string[] {
+  const isOthers = (each: Left): boolean =>
+    each.why === "no route" && plan.routes.get(each.kind) === null;
+  const reasons: readonly (readonly [(each: Left) => boolean, string])[] = [
+    [(each) => each.why === "no route" && !isOthers(each), "by a fault"],
+    [isOthers, "to other runners"],
+    [({ why }) => why === "held", "held"],
+    [({ why }) => why === "circuit open", "by an open circuit"],
+    [({ why }) => why === "destination full", "behind others to the same destination"],
+    [({ why }) => why === "behind its key", "behind another of the same key"],
+    [({ why }) => why === null, "running"],
+  ];
+  const parts = reasons.flatMap(([isIt, words]) => {
+    const count = left.filter(isIt).reduce((sum, each) => sum + each.count, 0);
+    return count === 0 ? [] : [`${count} ${words}`];
+  });
+  const nothing = parts.length === 0 ? "nothing is due" : "nothing would be sent or ended";
+  const kept = parts.length === 0 ? [] : [`left as they are: ${parts.join(", ")}`];
+  return [...(hasOutput ? [] : [nothing]), ...kept];
+}

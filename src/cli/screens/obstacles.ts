@@ -1,0 +1,65 @@
+/** After `retry`, says what still delays the messages, and the commands that help. */
+import { type Cause } from "../../diagnostics/causes.ts";
+import { causeOf } from "../../diagnostics/cause_of.ts";
+import type { Explainable } from "../../diagnostics/explain.ts";
+import { refOf } from "../../core/ref.ts";
+import type { Args } from "../args/args.ts";
+import type { Io } from "../terminal/io.ts";
+import type { MessageId } from "../../app/message_ids.ts";
+import { lookAround, onlookerOf } from "../../app/surroundings.ts";
+import { printNotes } from "./trouble_text.ts";
+
+/** At most so many reasons are printed. */
+const MOST_REASONS = 5;
+
+/** The causes that delay a due message. */
+const KEEPS: readonly Cause["is"][] = ["held", "moving", "key", "no command", "no runner"];
+/**
+ * The causes that are told to scripts. A script may have another PATH than the runner, or start the
+ * runner later.
+ */
+const KEEPS_FOR_SCRIPTS: readonly Cause["is"][] = ["held", "moving", "key"];
+
+/** Prints each reason once, with the messages that it delays. */
+export async function printObstacles(ids: readonly MessageId[], args: Args, io: Io): Promise<void> {
+  if (ids.length === 0) return;
+  const isForPerson = io.terminal().stderr;
+  const keeps = isForPerson ? KEEPS : KEEPS_FOR_SCRIPTS;
+  const onlooker = onlookerOf(args, io);
+  /** What is said of destinations that keep failing. */
+  const failing = new Set<string>();
+  const kept = new Map<string, { readonly cause: Cause; readonly names: string[] }>();
+  for (const [store, own] of Map.groupBy(ids, (id) => id.store)) {
+    const [first] = own;
+    if (first === undefined) continue;
+    const { naming } = first;
+    const rows: Explainable[] = [];
+    for (const { ref } of own) {
+      const found = ref === null ? null : await store.find(ref);
+      if (found !== null) rows.push(found.row);
+    }
+    const found = await (await lookAround(store, naming, onlooker)).around(rows);
+    const around = isForPerson ? found : { ...found, faultOf: () => null };
+    for (const row of rows) {
+      const cause = causeOf(row, around);
+      // Only one message at a time is sent there, so it may be another one than this.
+      if (cause.is === "destination" && isForPerson)
+        failing.add(`${capital(cause.named)}. ${cause.then}`);
+      if (!keeps.includes(cause.is)) continue;
+      const { names } = kept.get(cause.why) ?? { names: [] };
+      kept.set(cause.why, { cause, names: [...names, refOf(row.seq, naming)] });
+    }
+  }
+  const notes = [...kept.values()].slice(0, MOST_REASONS).map(({ cause, names }) => {
+    const [name] = names;
+    const who =
+      names.length === 1 ? `Message ${name} still waits` : `${names.length} messages still wait`;
+    return { why: `${who}: ${cause.why}`, remedies: cause.remedies };
+  });
+  const tries = [...failing].slice(0, MOST_REASONS).map((why) => ({ why, remedies: [] }));
+  printNotes([...notes, ...tries], io);
+}
+
+function capital(text: string): string {
+  return text.slice(0, 1).toUpperCase() + text.slice(1);
+}

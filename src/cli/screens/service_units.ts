@@ -1,0 +1,194 @@
+/**
+ * Writes the text with which cron, systemd or launchd starts a runner. Service managers do not know
+ * the variables of the user's shell. So the text contains the program's path, PATH, and the
+ * variables that lead to the settings and the database.
+ */
+import { OutboxError } from "../../core/errors.ts";
+import { escapeControls, quoted } from "../../core/text.ts";
+
+export interface Service {
+  /** Absolute. */
+  readonly program: string;
+  /** Flags of `run`, each value absolute. */
+  readonly flags: readonly string[];
+  /** What the runner needs in its environment. */
+  readonly env: Readonly<Record<string, string>>;
+  /** Absolute. */
+  readonly home: string;
+  /** Whether the service belongs to root, and so to the whole machine. */
+  readonly isRoot: boolean;
+  /** How long `run` may take to end, in seconds. */
+  readonly stopS: number;
+}
+
+/**
+ * A call to a monitoring service, made after each successful run. That service raises an alarm when
+ * the calls stop.
+ */
+export interface Ping {
+  /** Absolute. */
+  readonly curl: string;
+  readonly url: string;
+}
+
+/** The longest command that Debian's cron accepts. Other crons accept more. */
+export const MAX_CRON_BYTES = 998;
+
+/**
+ * Returns one line for a crontab. Variables are set within this line, because a separate line would
+ * set them for all jobs below it.
+ * @returns `left`: the directories of PATH that did not fit; `fits`: whether the rest does
+ * @throws OutboxError `data` if a word has a line break
+ */
+export function crontab(
+  service: Service,
+  ping: Ping | null,
+): { readonly text: string; readonly left: readonly string[]; readonly fits: boolean } {
+  const directories = (service.env["PATH"] ?? "").split(":");
+  const left: string[] = [];
+  for (;;) {
+    const env = { ...service.env, PATH: directories.join(":") };
+    const command = cronCommand({ ...service, env }, ping);
+    const last = directories.findLastIndex((each) => !/^(?:\/usr)?\/bin$/.test(each));
+    const fits = Buffer.byteLength(command) <= MAX_CRON_BYTES;
+    if (fits || last === -1)
+      return {
+        text: `# Deliver what is in the outbox, each minute.\n* * * * * ${command}\n`,
+        left,
+        fits,
+      };
+    left.unshift(...directories.splice(last, 1));
+  }
+}
+
+function cronCommand({ program, flags, env }: Service, ping: Ping | null): string {
+  const words = [
+    ...Object.entries(env).map(([name, value]) => `${name}=${cronWord(value)}`),
+    ...[program, "run", "--once", ...flags].map(cronWord),
+  ];
+  // With -S, curl would print an error each minute while the network is down, and cron would mail
+  // it.
+  const options = ["-fs", "-m", "10", "-o", "/dev/null"];
+  if (ping !== null) words.push("&&", ...[ping.curl, ...options, ping.url].map(cronWord));
+  return words.join(" ");
+}
+
+/**
+ * Quotes a word for the shell that cron starts. Cron ends a command at `%`, unless a backslash
+ * stands before it, and removes that backslash. Some crons also turn two backslashes into one. So
+ * `''` follows each backslash of the word.
+ */
+function cronWord(word: string): string {
+  if (/[\n\r\0]/.test(word))
+    throw new OutboxError(
+      "data",
+      `a crontab cannot hold a line break, as in ${escapeControls(word)}`,
+      "reach it by a link with another name",
+    );
+  const inShell = word.includes("\\")
+    ? `'${word.replaceAll(/['\\]/g, (character) => (character === "'" ? "'\\''" : "\\''"))}'`
+    : quoted(word);
+  return inShell.replaceAll("%", "\\%");
+}
+
+/** Returns a systemd unit that always restarts the runner. */
+export function systemdUnit({ program, flags, env, isRoot, stopS }: Service): string {
+  const variables = Object.entries(env).map(
+    ([name, value]) => `Environment=${systemdWord(`${name}=${value}`)}`,
+  );
+  return `# ${isRoot ? "/etc/systemd/system" : "~/.config/systemd/user"}/outbox.service
+[Unit]
+Description=Deliver what is in the outbox
+StartLimitIntervalSec=0
+
+[Service]
+ExecStart=${systemdCommand(program, ["run", ...flags])}
+${isRoot ? "User=root\n" : ""}${variables.join("\n")}
+# Start it again whatever ended it: soon at first, then each minute.
+Restart=always
+RestartSec=5
+RestartSteps=5
+RestartMaxDelaySec=60
+# Tell only the runner to stop. It lets its commands finish, for run.shutdown_grace.
+KillMode=mixed
+TimeoutStopSec=${stopS}
+# A command that takes all memory ends alone, no message gets into a core dump, and no variable
+# makes the program run other code.
+OOMPolicy=continue
+LimitCORE=0
+UnsetEnvironment=BUN_OPTIONS BUN_BE_BUN BUN_INSPECT
+# Stricter, where no command of yours needs sudo, sendmail or another setuid program:
+#NoNewPrivileges=yes
+
+[Install]
+WantedBy=${isRoot ? "multi-user" : "default"}.target
+`;
+}
+
+/**
+ * Returns a command line for a unit. systemd refuses a program whose path has quotes, backslashes
+ * or control characters, so a shell starts it. systemd expands `$` in every word but the first.
+ */
+function systemdCommand(program: string, args: readonly string[]): string {
+  const later = (word: string): string => systemdWord(word.replaceAll("$", "$$$$"));
+  // oxlint-disable-next-line no-control-regex
+  const words = /["'\\\x00-\x1f\x7f]/.test(program)
+    ? ["/bin/sh", "-c", ...['exec "$0" "$@"', program].map(later)]
+    : [systemdWord(program)];
+  return [...words, ...args.map(later)].join(" ");
+}
+
+function systemdWord(word: string): string {
+  const literal = word.replaceAll("%", "%%");
+  if (/^[\w./@%+=:,$-]+$/.test(literal)) return literal;
+  const escaped = literal
+    .replaceAll(/["\\]/g, "\\$&")
+    // oxlint-disable-next-line no-control-regex
+    .replaceAll(/[\x00-\x1f\x7f]/g, (character) => `\\x${Buffer.from(character).toString("hex")}`);
+  return `"${escaped}"`;
+}
+
+/** Returns a property list. launchd always restarts the runner, but at most once a minute. */
+export function launchdPlist({ program, flags, env, home, isRoot, stopS }: Service): string {
+  const array = [program, "run", ...flags].map((word) => `    <string>${xml(word)}</string>`);
+  const variables = Object.entries(env).map(
+    ([name, value]) => `    <key>${name}</key>\n    <string>${xml(value)}</string>`,
+  );
+  const log = isRoot ? "/var/log/outbox.log" : `${home}/Library/Logs/outbox.log`;
+  return `<?xml version="1.0" encoding="UTF-8"?>
+<!DOCTYPE plist PUBLIC "-//Apple//DTD PLIST 1.0//EN" "http://www.apple.com/DTDs/PropertyList-1.0.dtd">
+<plist version="1.0">
+<dict>
+  <key>Label</key>
+  <string>outbox</string>
+  <key>ProgramArguments</key>
+  <array>
+${array.join("\n")}
+  </array>
+  <key>EnvironmentVariables</key>
+  <dict>
+${variables.join("\n")}
+  </dict>
+  <key>KeepAlive</key>
+  <true/>
+  <key>ThrottleInterval</key>
+  <integer>60</integer>
+  <key>ExitTimeOut</key>
+  <integer>${stopS}</integer>
+  <key>StandardErrorPath</key>
+  <string>${xml(log)}</string>
+</dict>
+</plist>
+`;
+}
+
+function xml(text: string): string {
+  // oxlint-disable-next-line no-control-regex
+  if (/[\x00-\x08\x0b\x0c\x0e-\x1f]/.test(text))
+    throw new OutboxError(
+      "data",
+      `a property list cannot hold ${escapeControls(text)}`,
+      "reach it by a link with another name",
+    );
+  return text.replaceAll(/[&<>\t\n\r]/g, (character) => `&#${character.charCodeAt(0)};`);
+}

@@ -1,0 +1,200 @@
+/** Reads the file that a flag names; `-` is stdin. The size is limited. */
+import { isDenied, OutboxError, refusedCode, refusedWords } from "../../core/errors.ts";
+import { expanded, homeOf } from "../../settings/file.ts";
+import type { Io } from "./io.ts";
+import { warn } from "./output.ts";
+
+export interface InputLimit {
+  readonly bytes: number;
+  /** What the user can do if the input is larger. */
+  readonly hint: string;
+}
+
+/**
+ * Reads a JSON document as text.
+ * @throws OutboxError `data` if it is missing, too long or not Unicode; `permission`, `io`
+ */
+export async function readText(io: Io, file: string, limitBytes: number): Promise<string> {
+  return utf8(await payloadOf(readUnicode, io, file, limitBytes), shownName(file));
+}
+
+/**
+ * Reads the text of a message. Invalid bytes become U+FFFD, with a warning.
+ * @throws OutboxError `data` if it is missing or too long; `permission`, `io`
+ */
+export async function readFreeText(io: Io, file: string, limitBytes: number): Promise<string> {
+  const bytes = await payloadOf(readPieces, io, file, limitBytes);
+  // A log may begin with the bytes of a UTF-16 mark by accident. Real UTF-16 has a zero byte for
+  // every space, digit and line break.
+  const encoding = bytes.includes(0) ? encodingOf(bytes) : "utf-8";
+  try {
+    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
+  } catch {
+    warnOfReplacedBytes(io, shownName(file), encoding);
+    return new TextDecoder(encoding).decode(bytes);
+  }
+}
+
+export function warnOfReplacedBytes(io: Io, what: string, encoding = "utf-8"): void {
+  warn(io, `${what}: bytes that are not valid ${encoding.toUpperCase()} were replaced with U+FFFD`);
+}
+
+async function payloadOf(
+  read: typeof readPieces,
+  io: Io,
+  file: string,
+  limitBytes: number,
+): Promise<Uint8Array> {
+  const pieces: Uint8Array[] = [];
+  const limit = { bytes: limitBytes, hint: "send less, or raise limits.payload" };
+  for await (const piece of read(io, file, limit)) pieces.push(piece);
+  return joined(pieces);
+}
+
+/** Detects UTF-16, which Windows PowerShell writes, by its byte order mark. */
+function encodingOf([first, second]: Uint8Array): "utf-8" | "utf-16le" | "utf-16be" {
+  if (first === 0xff && second === 0xfe) return "utf-16le";
+  return first === 0xfe && second === 0xff ? "utf-16be" : "utf-8";
+}
+
+/** Yields the input as UTF-8. UTF-16 is read whole and converted. */
+export async function* readUnicode(
+  io: Io,
+  file: string,
+  limit: InputLimit,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  const pieces: Uint8Array[] = [];
+  let first: number | undefined;
+  for await (const piece of readPieces(io, file, limit)) {
+    first ??= piece[0];
+    if (first === 0xfe || first === 0xff) pieces.push(piece);
+    else yield piece;
+  }
+  if (pieces.length === 0) return;
+  const bytes = joined(pieces);
+  yield new TextEncoder().encode(decode(bytes, shownName(file), encodingOf(bytes)));
+}
+
+/** @throws OutboxError `data` when the bytes are not valid UTF-8 */
+export function utf8(bytes: Uint8Array, what: string): string {
+  return decode(bytes, what, "utf-8");
+}
+
+/** Decodes strictly, and drops a byte order mark. */
+function decode(bytes: Uint8Array, what: string, encoding: ReturnType<typeof encodingOf>): string {
+  try {
+    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
+  } catch {
+    throw new OutboxError(
+      "data",
+      `${what} is not valid ${encoding.toUpperCase()}`,
+      "convert it first, for example with iconv",
+    );
+  }
+}
+
+/**
+ * Makes a path absolute. Also expands `~`: the shell does not do so in `--db=~/a.db`, and cron does
+ * not in its variables.
+ * @throws OutboxError `data` if bytes of the path were replaced: two files could have the same path
+ * then
+ */
+export function pathFrom(io: Pick<Io, "env" | "cwd">, path: string): string {
+  const whole = expanded(path, { home: homeOf(io.env), directory: io.cwd });
+  if (!whole.includes("\ufffd")) return whole;
+  throw new OutboxError(
+    "data",
+    `the path ${whole} holds bytes that are not UTF-8, or U+FFFD, which stands for them`,
+    "rename it, or reach it by a link with another name",
+  );
+}
+
+function shownName(file: string): string {
+  return file === "-" ? "stdin" : file;
+}
+
+async function* readPieces(
+  io: Io,
+  file: string,
+  limit: InputLimit,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  const path = file === "-" ? null : pathFrom(io, file);
+  let bytes = 0;
+  try {
+    for await (const piece of path === null ? io.stdin() : piecesOfFile(path)) {
+      bytes += piece.length;
+      if (bytes > limit.bytes) break;
+      yield piece;
+    }
+  } catch (error) {
+    throw unreadable(shownName(file), error);
+  }
+  if (bytes > limit.bytes)
+    throw new OutboxError(
+      "data",
+      `${shownName(file)} holds more than ${limit.bytes} bytes`,
+      limit.hint,
+    );
+}
+
+const PIECE_BYTES = 65_536;
+
+/**
+ * Reads a file, pipe or device, and waits for its bytes as `cat` does. Bun's own streams cannot
+ * read devices (1.4.5). node:fs is loaded only here, because most messages come from no file.
+ */
+function* piecesOfFile(path: string): Generator<Uint8Array> {
+  const { closeSync, openSync } = process.getBuiltinModule("node:fs");
+  const descriptor = openSync(path, "r");
+  try {
+    for (;;) {
+      const piece = new Uint8Array(PIECE_BYTES);
+      const length = readSome(descriptor, piece);
+      if (length === 0) return;
+      yield piece.subarray(0, length);
+    }
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+/** Waits for bytes if there are none yet: a pipe such as /dev/stdin may be non-blocking. */
+function readSome(descriptor: number, into: Uint8Array): number {
+  for (;;) {
+    try {
+      return process.getBuiltinModule("node:fs").readSync(descriptor, into);
+    } catch (error) {
+      if (refusedCode(error) !== "EAGAIN") throw error;
+      Bun.sleepSync(2);
+    }
+  }
+}
+
+export function joined(pieces: readonly Uint8Array[]): Uint8Array {
+  const [first] = pieces;
+  if (pieces.length === 1 && first !== undefined) return first;
+  const whole = new Uint8Array(pieces.reduce((sum, piece) => sum + piece.length, 0));
+  let at = 0;
+  for (const piece of pieces) {
+    whole.set(piece, at);
+    at += piece.length;
+  }
+  return whole;
+}
+
+/**
+ * Returns the error for an input that cannot be read. A missing file is `data` and not `io`,
+ * because another attempt would not help.
+ */
+function unreadable(what: string, error: unknown): OutboxError {
+  const code = refusedCode(error);
+  if (code === "ENOENT")
+    return new OutboxError("data", `cannot read ${what}: there is no such file`, "check the path");
+  const text = `cannot read ${what}: ${refusedWords(error)}`;
+  if (["ENOTDIR", "ENAMETOOLONG", "ELOOP"].includes(code))
+    return new OutboxError("data", text, "check the path", { cause: error });
+  if (code === "EISDIR") return new OutboxError("data", text, "name a file", { cause: error });
+  if (isDenied(error))
+    return new OutboxError("permission", text, "check owner and mode", { cause: error });
+  return new OutboxError("io", text, "", { cause: error });
+}

@@ -1,0 +1,90 @@
+/**
+ * The interface of a command to its process: environment, streams, terminal, clock, signals.
+ * `stdio.ts` implements it, and tests pass their own.
+ */
+import type { Clock, Entropy, Zone } from "../../core/clock.ts";
+
+export interface Io {
+  readonly env: Readonly<Record<string, string | undefined>>;
+  /** The absolute directory in which relative paths on the command line start. */
+  readonly cwd: string;
+  /** The user who runs this process. */
+  readonly uid: number;
+  /** Whether the command runs for the page, in the process of `outbox web`. */
+  readonly isForPage?: boolean;
+  readonly clock: Clock;
+  readonly entropy: Entropy;
+  readonly zone: Zone;
+  /**
+   * Writes the whole text to stdout, and blocks until a reader has taken it.
+   * @throws StdoutClosed if nobody reads any more
+   * @throws OutboxError `io` if the text cannot be written, for example on a full disk
+   */
+  out(text: string): void;
+  /**
+   * Writes the whole text to stdout while timers, signals and commands continue. Starts to write at
+   * once.
+   * @throws as `out`; also OutboxError `io` if a signal comes before somebody has read the text
+   */
+  outAsync(text: string): Promise<void>;
+  /**
+   * Writes one line to stderr as soon as there is room for it. Waits for no reader and never
+   * throws.
+   * @param gapLine returns the line that replaces lines without room
+   */
+  err(line: string, gapLine?: (lines: number) => string): void;
+  /** Returns the pieces of stdin as they arrive. A command reads stdin only if a flag says so. */
+  stdin(): AsyncIterable<Uint8Array>;
+  /** Whether stdin is a pipe or a file, rather than a terminal or /dev/null. */
+  isStdinRedirected?(): boolean;
+  terminal(): Terminal;
+  /**
+   * Handles SIGINT, SIGTERM and SIGHUP from the first call on. Before it, a signal ends the program
+   * at once. The first signal aborts `stop`, and the second one aborts `now`. The abort reason is
+   * the name of the signal. SIGHUP counts as a first SIGTERM, and is ignored under `nohup`.
+   */
+  interrupts(): Interrupts;
+  /** Whether a signal has come. Asking does not change how signals are handled. */
+  isInterrupted?(): boolean;
+}
+
+/** Returns who makes a change, for the history and the audit. */
+export function actorOf({ uid, isForPage = false }: Io): string {
+  return `${isForPage ? "web " : ""}uid ${uid}`;
+}
+
+/** Which streams are terminals, and what stdout can show. */
+export interface Terminal {
+  readonly stdout: boolean;
+  readonly stderr: boolean;
+  /** Width of stdout in columns. Null if stdout is no terminal; then no line is cut. */
+  readonly columns: number | null;
+  /** Height of stdout in lines. Null if stdout is no terminal. */
+  readonly rows: number | null;
+  /** Whether stdout shows colours: it is a terminal, without NO_COLOR and TERM=dumb. */
+  readonly color: boolean;
+}
+
+export interface Interrupts {
+  readonly stop: AbortSignal;
+  readonly now: AbortSignal;
+  /**
+   * Makes SIGHUP call this listener and not end the program. SIGHUP still ends the program if the
+   * terminal in which it started is closed.
+   */
+  readonly onReload: (listener: () => void) => void;
+  /** Calls this listener at every SIGINT, SIGTERM and SIGHUP that is not ignored. */
+  readonly onSignal: (listener: (signal: "SIGINT" | "SIGTERM" | "SIGHUP") => void) => void;
+  /** Calls this listener when the program goes on after a pause, for example after Ctrl-Z. */
+  readonly onContinue: (listener: () => void) => void;
+  /** Whether the program was started under `nohup` or a similar tool. */
+  readonly ignoresHangup: boolean;
+}
+
+/**
+ * The reader of stdout has closed it. A list then ends quietly. A command whose answer is lost
+ * reports that.
+ */
+export class StdoutClosed extends Error {
+  override readonly name = "StdoutClosed";
+}

@@ -1,0 +1,52 @@
+/** The log of a runner: one line per event on stderr, as text or JSON. */
+import { createConsola, LogLevels } from "consola/core";
+import { escapeControls } from "../../core/text.ts";
+import type { Line } from "../screens/event_lines.ts";
+import { jsonLine } from "./output.ts";
+import { type GapLine, gapText } from "./unread_lines.ts";
+
+export interface LogStyle {
+  readonly level: Line["level"];
+  /** `plain`: like the errors of other commands, for the mail that cron sends. */
+  readonly format: "plain" | "text" | "json";
+}
+
+const LEVELS = {
+  error: LogLevels.error,
+  warn: LogLevels.warn,
+  info: LogLevels.info,
+  debug: LogLevels.debug,
+} as const;
+
+/**
+ * @param now returns epoch seconds
+ * @param write writes a line to stderr; `gapLine` returns the line that replaces lines without room
+ */
+export function createLog(
+  style: LogStyle,
+  now: () => number,
+  write: (line: string, gapLine: GapLine) => void,
+): (line: Line) => void {
+  const format = (line: Line): string => formatted(line, new Date(now() * 1_000), style.format);
+  const gapLine: GapLine = (lines) =>
+    format({ level: "warn", text: gapText(lines), fields: { lines } });
+  const log = createConsola({
+    level: LEVELS[style.level],
+    throttle: 0, // otherwise consola drops the sixth equal line within a second
+    reporters: [{ log: ({ args }) => write(format(args[0] as Line), gapLine) }],
+  });
+  return (line) => log[line.level](line);
+}
+
+function formatted({ level, text, fields }: Line, date: Date, format: LogStyle["format"]): string {
+  switch (format) {
+    case "plain":
+      return escapeControls(`outbox: ${text}`);
+    case "text":
+      return escapeControls(`${date.toISOString()} ${level.padEnd(5)} ${text}`);
+    case "json":
+      return jsonLine({ time: date.toISOString(), level, text, ...fields }).trimEnd();
+    default:
+      return format satisfies never;
+  }
+}

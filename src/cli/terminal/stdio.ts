@@ -1,0 +1,124 @@
+/** Connects a command to this process: its streams, terminal, signals and clock. */
+import { OutboxError, refusedCode, refusedWords } from "../../core/errors.ts";
+import { hostClock, hostEntropy, hostZone } from "../../platform/host.ts";
+import { libc } from "../../platform/libc.ts";
+import { isTerminal, nonblocking, writeAll } from "./descriptor.ts";
+import { type Interrupts, type Io, StdoutClosed, type Terminal } from "./io.ts";
+import { type GapLine, gapText, UnreadLines } from "./unread_lines.ts";
+import { localZone } from "../../platform/zone.ts";
+
+/** The pause between two tries to write. */
+const RETRY_MS = 20;
+/** How long a write waits for its reader after a signal. */
+const WAIT_AFTER_SIGNAL_MS = 1_000;
+
+export class Stdio implements Io {
+  readonly env = process.env;
+  readonly cwd = process.cwd();
+  readonly uid = process.getuid?.() ?? 0;
+  readonly clock = hostClock;
+  readonly entropy = hostEntropy;
+  readonly zone = localZone(process.env["TZ"], libc, hostZone);
+  private readonly handleSignals: () => Interrupts;
+  /** Undefined until signals are handled. */
+  private signals: Interrupts | undefined;
+  /** Undefined until a line is written to stderr. */
+  private stderr: UnreadLines | undefined;
+  /** Writes to stdout without waiting. Undefined until `outAsync` is called. */
+  private writeStdout: ReturnType<typeof nonblocking> | undefined;
+  /** Undefined until `terminal` is called, because finding out takes milliseconds. */
+  private knownTerminal: Omit<Terminal, "columns" | "rows"> | undefined;
+
+  /** @param handleSignals installs the signal handlers; called at most once */
+  constructor(handleSignals: () => Interrupts) {
+    this.handleSignals = handleSignals;
+  }
+
+  out(text: string): void {
+    try {
+      writeAll(1, new TextEncoder().encode(text));
+    } catch (error) {
+      throw unwritable(error);
+    }
+  }
+
+  async outAsync(text: string): Promise<void> {
+    let left = new TextEncoder().encode(text);
+    const write = (this.writeStdout ??= nonblocking(1));
+    const flush = (): boolean => {
+      left = left.subarray(write(left));
+      return left.length === 0;
+    };
+    const isRead = await this.untilRead(flush).catch((error: unknown) => {
+      throw unwritable(error);
+    });
+    if (!isRead) throw new OutboxError("io", "nobody has read stdout before a signal came");
+  }
+
+  err(line: string, gapLine: GapLine = (lines) => `outbox: ${gapText(lines)}`): void {
+    this.stderr ??= new UnreadLines(nonblocking(2), hostClock);
+    this.stderr.add(line, gapLine);
+  }
+
+  /** Resolves when everything on stderr is written, or soon after a signal. */
+  async drained(): Promise<void> {
+    const { stderr } = this;
+    if (stderr !== undefined) await this.untilRead(() => stderr.flush());
+  }
+
+  stdin(): AsyncIterable<Uint8Array> {
+    return Bun.stdin.stream();
+  }
+
+  isStdinRedirected(): boolean {
+    return !process.getBuiltinModule("node:fs").fstatSync(0).isCharacterDevice();
+  }
+
+  terminal(): Terminal {
+    const known = (this.knownTerminal ??= findTerminal(this.env));
+    // The size of the window may have changed.
+    const [columns, rows] = known.stdout ? process.stdout.getWindowSize() : [null, null];
+    return { ...known, columns: columns === 0 ? 80 : columns, rows: rows === 0 ? 24 : rows };
+  }
+
+  isInterrupted(): boolean {
+    return this.signals?.stop.aborted ?? false;
+  }
+
+  interrupts(): Interrupts {
+    return (this.signals ??= this.handleSignals());
+  }
+
+  /**
+   * Writes until nothing is left, or a signal ends the wait.
+   * @param flush writes as much as fits, and returns whether nothing is left
+   * @returns whether everything is written
+   */
+  private async untilRead(flush: () => boolean): Promise<boolean> {
+    const beganMs = hostClock.monotonicMs();
+    while (!flush()) {
+      const waitedMs = hostClock.monotonicMs() - beganMs;
+      const isLate = this.signals?.stop.aborted === true && waitedMs >= WAIT_AFTER_SIGNAL_MS;
+      if (isLate || this.signals?.now.aborted === true) return false;
+      await hostClock.sleep(RETRY_MS);
+    }
+    return true;
+  }
+}
+
+function unwritable(error: unknown): Error {
+  if (refusedCode(error) === "EPIPE") return new StdoutClosed("stdout is closed");
+  return new OutboxError("io", `cannot write to stdout: ${refusedWords(error)}`, "", {
+    cause: error,
+  });
+}
+
+function findTerminal(env: Io["env"]): Omit<Terminal, "columns" | "rows"> {
+  const stdout = isTerminal(1);
+  const isPlain = (env["NO_COLOR"] ?? "") !== "" || env["TERM"] === "dumb";
+  return {
+    stdout,
+    stderr: isTerminal(2),
+    color: stdout && !isPlain,
+  };
+}

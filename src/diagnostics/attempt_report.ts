@@ -1,0 +1,68 @@
+/** Reads how an attempt ended from the history of a message. */
+import type { Transition } from "../core/dispatch.ts";
+import { shortReason } from "../core/lifecycle.ts";
+import { nested } from "../cli/screens/dispatch_json.ts";
+
+/** One run of the command for the message. */
+export interface Attempt {
+  readonly number: string;
+  /** Epoch seconds. */
+  readonly startedAt: number;
+  /** Null if it is still running, or if unknown. */
+  readonly tookMs: number | null;
+  readonly result: string;
+  /** The beginning of its output, and the end. `tail` is empty if `head` has all of it. */
+  readonly head: string;
+  readonly tail: string;
+}
+
+/** Each claim begins an attempt, and the next transition has its result. */
+export function attemptsOf(history: readonly Transition[], isRunning: boolean): readonly Attempt[] {
+  return history.flatMap((claim, at) => {
+    if (shortReason(claim.reason_code) !== "attempt") return [];
+    const { attempt } = reportOf(claim);
+    const end = history[at + 1];
+    const begun = {
+      number: typeof attempt === "number" ? String(attempt) : "?",
+      startedAt: claim.created_at,
+      head: "",
+      tail: "",
+    };
+    if (end === undefined)
+      return { ...begun, tookMs: null, result: isRunning ? "runs" : "unknown" };
+    // The command never started: its runner was stopped, or the command is missing.
+    if (["released", "config_fault"].includes(shortReason(end.reason_code))) return [];
+    const report = reportOf(end);
+    if (typeof report.duration_ms !== "number")
+      return { ...begun, tookMs: null, result: "unknown" };
+    return {
+      ...begun,
+      tookMs: report.duration_ms,
+      result: resultOf(report, end),
+      head: typeof report.head === "string" ? report.head : "",
+      tail: typeof report.tail === "string" ? report.tail : "",
+    };
+  });
+}
+
+/** The metadata of a transition. Other programs may write there too, so every type is checked. */
+export interface Report {
+  readonly attempt?: unknown;
+  readonly exit?: unknown;
+  readonly signal?: unknown;
+  readonly duration_ms?: unknown;
+  readonly head?: unknown;
+  readonly tail?: unknown;
+}
+
+export function reportOf({ metadata }: Transition): Report {
+  const report = nested(metadata);
+  return typeof report === "object" && report !== null ? report : {};
+}
+
+/** @example "exit 1", "SIGKILL", "timed out" */
+export function resultOf({ signal, exit }: Report, { reason_summary }: Transition): string {
+  if (/^attempt \d+ of \d+ timed out/.test(reason_summary)) return "timed out";
+  if (typeof signal === "string") return signal;
+  return typeof exit === "number" ? `exit ${exit}` : "over";
+}

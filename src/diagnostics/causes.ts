@@ -1,0 +1,308 @@
+/**
+ * The words for each reason why messages wait: a sentence, what happens next, and the commands that
+ * help. `cause_of.ts` finds the reason for one message. `troubles.ts` groups messages with the same
+ * reason. Pure.
+ */
+import type { Zone } from "../core/clock.ts";
+import type { Deliverer } from "./deliverer.ts";
+import { shortDuration } from "../core/duration.ts";
+import { commandIn, type Naming, refOf } from "../core/ref.ts";
+import { byFilter, inShell, onMessage, type Remedy, runnerFlags } from "./fixes.ts";
+import { quoted } from "../core/text.ts";
+import { formatTime } from "../core/time.ts";
+
+/**
+ * `lost`: a message died, or nothing can be sent. `blocked`: an obstacle delays it. `waits`: it
+ * waits as intended. `over`: it has ended.
+ */
+export type Tone = "lost" | "blocked" | "waits" | "over";
+
+export interface Cause {
+  readonly is:
+    | "running"
+    | "vanished"
+    | "ended"
+    | "no command"
+    | "held"
+    | "moving"
+    | "key"
+    | "destination"
+    | "unacknowledged"
+    | "failing"
+    | "later"
+    | "due"
+    | "no runner";
+  readonly tone: Tone;
+  /** For a table that has the destination too: `nothing gets through; again in 4m9s`. */
+  readonly brief: string;
+  /** For a sentence about one message: `nothing gets through to its destination`. */
+  readonly why: string;
+  /** For a sentence about several messages: `nothing gets through to https://erp.example.com`. */
+  readonly named: string;
+  /** The last error, or the note of a hold. Null if there is none. */
+  readonly said: string | null;
+  /** What happens without any action. Empty if there is nothing to add. */
+  readonly then: string;
+  readonly remedies: readonly Remedy[];
+  /** Whether the settings name no command yet. */
+  readonly isUnset: boolean;
+}
+
+/** What the words depend on, besides the messages. */
+export interface View {
+  /** Epoch seconds. */
+  readonly now: number;
+  readonly zone: Zone;
+  /** How commands name the messages of this database. */
+  readonly naming: Naming;
+  /** The flag for commands that read the settings: ` --config FILE`, or empty. */
+  readonly configFlag: string;
+  /** @example personOf("uid 1002") === "mira" */
+  readonly personOf: (actor: string) => string;
+  /** Returns the text to show for a destination. Most of a web address may be secret. */
+  readonly shown: (deliverTo: string) => string;
+  readonly service: "systemd" | "launchd";
+}
+
+/** The fields that `cause` needs; it fills in the others. */
+type Told = Pick<Cause, "is" | "tone" | "why"> & Partial<Cause>;
+
+export function cause(told: Told): Cause {
+  return {
+    brief: told.why,
+    named: told.why,
+    said: null,
+    then: "",
+    remedies: [],
+    isUnset: false,
+    ...told,
+  };
+}
+
+/** Why no command can start for a kind. */
+export type CommandFault =
+  | { readonly is: "unset"; readonly kind: string | null; readonly hasFile: boolean }
+  /** `looked`: the PATH that was searched, and whose it is. Null if the command is a path. */
+  | {
+      readonly is: "missing";
+      readonly reason: string;
+      readonly looked: { readonly by: "The runner" | "This shell"; readonly path: string } | null;
+    }
+  /** `file`: the command, whose mode forbids to execute it. */
+  | { readonly is: "locked"; readonly reason: string; readonly file: string }
+  | { readonly is: "left to others"; readonly kind: string }
+  /** The command exists, but did not start. */
+  | { readonly is: "unstartable"; readonly reason: string };
+
+export function noCommand(fault: CommandFault, view: View): Cause {
+  const told = { is: "no command", tone: "blocked" } as const;
+  const correct = [editSettings(view)];
+  switch (fault.is) {
+    case "unset": {
+      const why = `no command is set${fault.kind === null ? "" : ` for kind ${fault.kind}`}`;
+      const init = inShell("Say what delivers", `outbox init${view.configFlag}`);
+      return cause({ ...told, why, remedies: fault.hasFile ? correct : [init], isUnset: true });
+    }
+    case "missing": {
+      const { reason: why, looked } = fault;
+      const then = looked === null ? "" : `${looked.by} looked in ${looked.path}.`;
+      return cause({ ...told, why, then, remedies: correct });
+    }
+    case "locked": {
+      const remedies = [inShell("Allow it", `chmod +x ${quoted(fault.file)}`)];
+      return cause({ ...told, why: fault.reason, remedies });
+    }
+    case "left to others": {
+      const why = `kind ${fault.kind} is left to other runners`;
+      return cause({ ...told, tone: "waits", why, remedies: correct });
+    }
+    case "unstartable":
+      return cause({ ...told, why: fault.reason, remedies: correct });
+    default:
+      return fault satisfies never;
+  }
+}
+
+/** Returns the command that opens the settings at the wrong line. */
+export function editSettings({ configFlag }: Pick<View, "configFlag">): Remedy {
+  return inShell("Correct it", `outbox config edit${configFlag}`);
+}
+
+export interface Held {
+  readonly deliver_to: string | null;
+  readonly kind: string | null;
+  readonly ordering_key: string | null;
+  readonly created_at: number;
+  readonly ends_at: number | null;
+  readonly actor: string;
+  readonly note: string | null;
+  /**
+   * The target database, if `outbox move` made this hold. Then `note` is the name of its source.
+   */
+  readonly moving_to: string | null;
+}
+
+export function heldBy(hold: Held, view: View): Cause {
+  if (hold.moving_to !== null) return onItsWay(hold, view);
+  const scope = [
+    ["to", "to", hold.deliver_to],
+    ["of kind", "kind", hold.kind],
+    ["of key", "ordering-key", hold.ordering_key],
+  ] as const;
+  const given = scope.flatMap(([words, flag, value]) =>
+    value === null ? [] : [{ words, flag, value }],
+  );
+  const brief = `held by ${view.personOf(hold.actor)} for ${lasting(hold.created_at, view)}`;
+  const names = given.map(({ words, flag, value }) =>
+    [words, flag === "to" ? view.shown(value) : value].join(" "),
+  );
+  const why = [brief, ...names].join(", ");
+  const terms = Object.fromEntries(given.map(({ flag, value }) => [flag, value]));
+  return cause({
+    is: "held",
+    tone: "waits",
+    brief,
+    why,
+    named: why,
+    said: hold.note,
+    then: hold.ends_at === null ? "" : `The hold ends in ${ahead(hold.ends_at, view)}.`,
+    remedies: [byFilter("Resume", "resume", given.length === 0 ? { all: "" } : terms, view.naming)],
+  });
+}
+
+/** For messages that an interrupted `outbox move` has set aside for another source. */
+function onItsWay({ note, created_at }: Held, view: View): Cause {
+  const goOn = commandIn(`move --into ${quoted(note ?? "")}`, view.naming);
+  return cause({
+    is: "moving",
+    tone: "blocked",
+    why: `on its way to source ${note} for ${lasting(created_at, view)}`,
+    named: `on their way to source ${note} for ${lasting(created_at, view)}`,
+    remedies: [inShell("Go on", goOn)],
+  });
+}
+
+/**
+ * For a message that waits for an earlier one with the same ordering key.
+ * @param seq the earlier message
+ * @param first why the earlier message waits; null if unknown
+ */
+export function behind(seq: number, first: Cause | null, view: View): Cause {
+  const name = `Message ${refOf(seq, view.naming)}`;
+  const why = `message ${refOf(seq, view.naming)} of the same key goes first`;
+  if (first === null) return cause({ is: "key", tone: "blocked", why });
+  const state =
+    first.is === "running"
+      ? "is being sent"
+      : first.is === "failing"
+        ? first.brief
+        : `waits: ${first.brief}`;
+  // If nothing else delays the earlier message, cancelling it lets the others go.
+  const isItsOwn = ["failing", "later", "unacknowledged"].includes(first.is);
+  const cancel = onMessage("Cancel it", "cancel", seq, view.naming);
+  return cause({
+    is: "key",
+    tone: "blocked",
+    why,
+    said: first.said,
+    then: `${name} ${state}.`,
+    remedies: isItsOwn ? [...first.remedies, cancel] : first.remedies,
+  });
+}
+
+/** A destination whose attempts fail. Times are epoch seconds. */
+export interface FailingDestination {
+  readonly deliver_to: string;
+  /** Null if unknown. */
+  readonly failing_since: number | null;
+  /** The last error; null if unknown. */
+  readonly last_error: string | null;
+}
+
+/**
+ * For a message to a destination whose circuit is open.
+ * @param next a message to this destination, which can be sent to try it
+ * @param openUntil when the circuit lets a message through again, epoch seconds
+ */
+export function cutOff(
+  next: number,
+  openUntil: number,
+  destination: FailingDestination,
+  view: View,
+): Cause {
+  const { deliver_to, failing_since, last_error } = destination;
+  const when = openUntil > view.now ? `in ${ahead(openUntil, view)}` : "now";
+  const since = failing_since === null ? "" : `Failing for ${lasting(failing_since, view)}. `;
+  return cause({
+    is: "destination",
+    tone: "blocked",
+    brief: `nothing gets through; again ${when}`,
+    why: "nothing gets through to its destination",
+    named: `nothing gets through to ${view.shown(deliver_to)}`,
+    said: last_error,
+    then: `${since}One is sent ${when}; when it arrives, the others follow.`,
+    remedies: [onMessage("Send one now", "retry", next, view.naming)],
+  });
+}
+
+export function noRunner(then: string, view: View & { readonly deliverer?: Deliverer }): Cause {
+  const { deliverer } = view;
+  const flags = runnerFlags(view);
+  const usedCron = deliverer?.is === "none" && deliverer.last?.how === "run --once";
+  return cause({
+    is: "no runner",
+    tone: "blocked",
+    why: "no runner is at work",
+    then,
+    remedies: usedCron
+      ? [runOnce(view), printCronLine(view)]
+      : [
+          inShell("Deliver now", `outbox run${flags}`),
+          inShell("Deliver always", `outbox service ${view.service}${flags}`),
+        ],
+  });
+}
+
+export function runOnce(view: View): Remedy {
+  return inShell("Deliver now", `outbox run --once${runnerFlags(view)}`);
+}
+
+export function printCronLine(view: View): Remedy {
+  return inShell("Print the cron line", `outbox service cron${runnerFlags(view)}`);
+}
+
+const DEATHS: Readonly<Record<string, string>> = {
+  max_attempts: "every attempt failed",
+  rejected: "refused for good",
+  ack_timeout: "never acknowledged",
+  unresolvable: "no command for this kind",
+};
+
+/**
+ * Returns how a message died.
+ * @param reason the last word of its reason code
+ */
+export function death(reason: string): string {
+  return DEATHS[reason] ?? reason;
+}
+
+/** Returns the time since a moment: `5m`. */
+export function lasting(sinceS: number, { now }: Pick<View, "now">): string {
+  return shortDuration(Math.max(0, now - sinceS) * 1_000);
+}
+
+/** Returns the time until a moment: `5m`. */
+export function ahead(epochS: number, { now }: Pick<View, "now">): string {
+  return shortDuration(Math.max(0, epochS - now) * 1_000);
+}
+
+/** Local time without the day: `07:26:10`. */
+export function inLocalTime(epochS: number, { zone }: Pick<View, "zone">): string {
+  return formatTime(epochS, zone).slice(11, 19);
+}
+
+/** Returns the local time: `07:26:10` for today, else the day and the minute. */
+export function whenText(epochS: number, { zone, now }: Pick<View, "zone" | "now">): string {
+  const [at, today] = [formatTime(epochS, zone), formatTime(now, zone)];
+  return at.slice(0, 10) === today.slice(0, 10) ? at.slice(11, 19) : at.slice(0, 16);
+}

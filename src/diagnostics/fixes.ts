@@ -1,0 +1,87 @@
+/** Commands that help: as text to copy, and in parts for programs without a shell. */
+import { commandFor, commandIn, type Naming, refOf } from "../core/ref.ts";
+import { quoted } from "../core/text.ts";
+
+export interface Remedy {
+  /** What the command does, in the imperative. On a page it is the text of the button. */
+  readonly label: string;
+  /** The whole command line. */
+  readonly command: string;
+  /** The operation of outbox. Null if only a person at a shell can do it. */
+  readonly verb: "retry" | "cancel" | "resume" | null;
+  /**
+   * The arguments of the operation: `id`, or filters by flag name. A flag without a value has "".
+   */
+  readonly terms: Readonly<Record<string, string>>;
+}
+
+/** @example onMessage("Send it now", "retry", 417, naming).command === "outbox retry 417" */
+export function onMessage(
+  label: string,
+  verb: "retry" | "cancel",
+  seq: number,
+  naming: Naming,
+  flags: Remedy["terms"] = {},
+): Remedy {
+  const command = commandFor(verb, seq, naming) + flagsOf(flags);
+  return { label, command, verb, terms: { id: refOf(seq, naming), ...flags } };
+}
+
+/** @example byFilter("Resume", "resume", { to: "me" }, naming).command === "outbox resume --to me" */
+export function byFilter(
+  label: string,
+  verb: "retry" | "cancel" | "resume",
+  terms: Remedy["terms"],
+  naming: Naming,
+): Remedy {
+  return { label, command: commandIn(`${verb}${flagsOf(terms)}`, naming), verb, terms };
+}
+
+export function inShell(label: string, command: string): Remedy {
+  return { label, command, verb: null, terms: {} };
+}
+
+/** @example flagsOf({ to: "my seat", all: "" }) === " --to 'my seat' --all" */
+export function flagsOf(terms: Remedy["terms"]): string {
+  const flags = Object.entries(terms).map(([name, value]) => {
+    if (value === "") return ` --${name}`;
+    // After a blank, a value that begins with `-` would be the next flag.
+    return ` --${name}${value.startsWith("-") ? "=" : " "}${quoted(value)}`;
+  });
+  return flags.join("");
+}
+
+/**
+ * Returns the flags for a runner of a database. It needs the settings even with `--db`.
+ * @param terms `configFlag`: ` --config FILE`, or empty
+ */
+export function runnerFlags({
+  naming,
+  configFlag,
+}: {
+  readonly naming: Naming;
+  readonly configFlag: string;
+}): string {
+  return naming.flags === configFlag ? configFlag : `${configFlag}${naming.flags}`;
+}
+
+/**
+ * Returns the flags that limit `ls` or `status` to one database. Without them, both read all sources.
+ * @param isOnly whether there is no other source
+ */
+export function sourceFlags({ source, flags }: Naming, isOnly: boolean): string {
+  const name = source ?? (isOnly ? null : "default");
+  return `${name === null ? "" : ` --source ${name}`}${flags}`;
+}
+
+/** `retry` refuses a message whose expiry has passed, unless it gets a new one. */
+export const NEW_EXPIRY = { "expires-in": "1d" };
+
+/** Returns the command that sends an ended message again. An expired one also gets a new expiry. */
+export function sendAgain(
+  { seq, expires_at }: { readonly seq: number; readonly expires_at: number | null },
+  { now, naming }: { readonly now: number; readonly naming: Naming },
+): Remedy {
+  const isExpired = expires_at !== null && expires_at <= now;
+  return onMessage("Send it again", "retry", seq, naming, isExpired ? NEW_EXPIRY : {});
+}

@@ -1,0 +1,154 @@
+/** The first lines of `status`: does it work, what waits, who delivers. Pure. */
+import { ahead, lasting, type View } from "./causes.ts";
+import type { Standing } from "../core/clock.ts";
+import type { Deliverer } from "./deliverer.ts";
+import { needsPerson, type Trouble, waiting } from "./problems.ts";
+
+/** Counts of messages. */
+export interface Totals {
+  readonly waiting: number;
+  /** How many of them are due. */
+  readonly due: number;
+  readonly held: number;
+  readonly dead: number;
+  /** When the next message is due, epoch seconds. Null if some wait for another reason. */
+  readonly nextDueAt: number | null;
+  /** How many are being sent now. They do not count as waiting. */
+  readonly sending: number;
+}
+
+/** What will be sent, and when. */
+export type Coming = Pick<Totals, "waiting" | "due" | "nextDueAt" | "sending">;
+
+/** The messages of a database that are pending or claimed. */
+interface Unfinished extends Pick<Totals, "due" | "nextDueAt"> {
+  /** How many are pending. */
+  readonly count: number;
+  /** Who claimed a message, and when the lease ends, in epoch seconds. */
+  readonly claimed: readonly { readonly holder: string; readonly lease_ends_at: number }[];
+}
+
+/**
+ * Counts claimed messages as being sent. If the runner was killed, the message waits instead, and
+ * comes due when its lease ends.
+ */
+export function withClaimed(
+  { count, due, nextDueAt, claimed }: Unfinished,
+  { now, standingOf }: { readonly now: number; readonly standingOf: (holder: string) => Standing },
+): Coming {
+  const left = claimed.filter(
+    ({ holder, lease_ends_at: endsAt }) => endsAt <= now || standingOf(holder) === "gone",
+  );
+  const ends = left.map(({ lease_ends_at: endsAt }) => endsAt);
+  const next = Math.min(nextDueAt ?? Infinity, ...ends.filter((endsAt) => endsAt > now));
+  return {
+    waiting: count + left.length,
+    due: due + ends.filter((endsAt) => endsAt <= now).length,
+    nextDueAt: next === Infinity ? null : next,
+    sending: claimed.length - left.length,
+  };
+}
+
+/**
+ * Returns the first sentence, and the rest: whether a person is needed, and what waits.
+ * @param totals null if no database could be read
+ */
+export function headline(
+  troubles: readonly Trouble[],
+  totals: Totals | null,
+  view: Pick<View, "now">,
+): readonly [first: string, rest: string] {
+  const count = troubles.filter(needsPerson).length;
+  const isStopped = troubles.some(({ weight }) => weight === "stops");
+  const needed = `${count} ${count === 1 ? "trouble needs" : "troubles need"} a person.`;
+  const first = isStopped
+    ? "Nothing is being sent."
+    : count > 0
+      ? needed
+      : calmHeadline(troubles, view.now);
+  const rest = [
+    isStopped && count > 1 ? needed : "",
+    totals === null ? "" : totalsText(totals, { isStopped, isWell: count === 0 }, view),
+  ];
+  return [first, rest.filter((sentence) => sentence !== "").join(" ")];
+}
+
+/** The headline when nothing needs attention yet. */
+function calmHeadline(troubles: readonly Trouble[], now: number): string {
+  if (troubles.some(({ cause }) => cause?.is === "failing")) return "Some attempts are failing.";
+  const isDelayed = troubles.some(({ cause }) => cause?.tone === "blocked");
+  if (isDelayed) return "Some messages are delayed.";
+  const isDelegated = troubles.some(
+    ({ cause, first }) =>
+      cause?.is === "no command" && first !== null && first.next_attempt_at <= now,
+  );
+  return isDelegated ? "Some messages need another runner." : "All is well.";
+}
+
+function totalsText(
+  { waiting: count, due, held, dead, nextDueAt, sending }: Totals,
+  { isStopped, isWell }: { readonly isStopped: boolean; readonly isWell: boolean },
+  { now }: Pick<View, "now">,
+): string {
+  // One more fact is enough. The lines below have the others.
+  const isHeld = held > 0 && isWell;
+  const fact = isHeld
+    ? held === count
+      ? "all of them held"
+      : `${held} of them held`
+    : dead > 0 && !isStopped && (count > 0 || sending === 0)
+      ? `${dead} ${dead === 1 ? "is" : "are"} dead`
+      : isWell || nextDueAt !== null || count === 0
+        ? dueText({ waiting: count, due, nextDueAt, sending }, { now })
+        : "";
+  return `${count === 0 ? "No message waits" : waiting(count)}${fact === "" ? "" : `, ${fact}`}.`;
+}
+
+/** @example "the next is due in 5m" */
+export function dueText(
+  { waiting: count, due, nextDueAt, sending }: Coming,
+  { now }: Pick<View, "now">,
+): string {
+  if (count === 0 && sending > 0) return `${sending} ${sending === 1 ? "is" : "are"} being sent`;
+  if (due > 0) return due === count ? "due now" : `${due} ${due === 1 ? "is" : "are"} due`;
+  if (nextDueAt === null) return "";
+  const next = `due in ${ahead(nextDueAt, { now })}`;
+  return count === 1 ? next : `the next is ${next}`;
+}
+
+/** The most hosts that a line names. The others are counted. */
+const MOST_HOSTS = 3;
+
+/** @param hosts the host of each of several runners */
+export function runnersText(hosts: readonly string[]): string {
+  const all = [...new Set(hosts)].toSorted();
+  const names = all.slice(0, MOST_HOSTS);
+  const last = all.length > MOST_HOSTS ? `${all.length - MOST_HOSTS} more` : names.pop();
+  const where = names.length === 0 ? last : `${names.join(", ")} and ${last}`;
+  return `${hosts.length} runners are at work on ${where}.`;
+}
+
+export function delivererText(deliverer: Deliverer, view: Pick<View, "now">): string {
+  switch (deliverer.is) {
+    case "running": {
+      const { host } = deliverer;
+      const where = host === null ? "" : ` on ${host}`;
+      return `A runner has been at work${where} for ${lasting(deliverer.since, view)}.`;
+    }
+    case "cron":
+      return `outbox run --once last ran ${lasting(deliverer.since, view)} ago.`;
+    case "none": {
+      const { last } = deliverer;
+      if (last === null) return "No runner has ever been at work.";
+      const ago = `${lasting(last.endedAt, view)} ago.`;
+      if (last.how === "silent") return `A runner was last heard of ${ago}`;
+      if (last.how === "killed")
+        return `The last runner began ${lasting(last.endedAt, view)} ago and was killed.`;
+      return last.how === "run"
+        ? `The last runner ended ${ago}`
+        : `outbox run --once last ran ${ago}`;
+    }
+    default:
+      return deliverer satisfies never;
+  }
+}

@@ -1,0 +1,355 @@
+/**
+ * Lists everything that a person should know about an outbox. Each trouble has a reason, what
+ * happens without any action, and the commands that help. `status`, `ls` and `run --once` use the
+ * same words. Pure.
+ */
+import {
+  ahead,
+  type Cause,
+  death,
+  editSettings,
+  type Held,
+  heldBy,
+  inLocalTime,
+  lasting,
+  noRunner,
+  printCronLine,
+  type Tone,
+  type View,
+} from "./causes.ts";
+import { shortDuration } from "../core/duration.ts";
+import { causeOf, isMissed } from "./cause_of.ts";
+import { type Around, type Explainable } from "./explain.ts";
+import { commandFor, refOf } from "../core/ref.ts";
+import {
+  byFilter,
+  flagsOf,
+  inShell,
+  NEW_EXPIRY,
+  onMessage,
+  type Remedy,
+  runnerFlags,
+  sourceFlags,
+} from "./fixes.ts";
+
+/** What a trouble affects, the most important first. */
+const WEIGHTS = ["stops", "all", "lost", "source", "messages", "kept"] as const;
+
+export interface Trouble {
+  readonly tone: Tone;
+  /** `stops`: nothing can be sent. `kept`: messages wait as intended. */
+  readonly weight: (typeof WEIGHTS)[number];
+  /** `14 messages wait: nothing gets through to https://pager.example.com`. */
+  readonly why: string;
+  /** The last error, or the note of a hold. Null if there is none. */
+  readonly said: string | null;
+  /** What happens without any action. Empty if there is nothing to add. */
+  readonly then: string;
+  /** The first one never loses a message. */
+  readonly remedies: readonly Remedy[];
+  /** How many messages it affects. */
+  readonly count: number;
+  /** Why these messages wait, and the first of them. Null if no waiting messages are meant. */
+  readonly cause: Cause | null;
+  readonly first: Explainable | null;
+}
+
+/** The fields that `trouble` needs; it fills in the others. */
+type Told = Pick<Trouble, "weight" | "why"> & Partial<Trouble>;
+
+export function trouble(told: Told): Trouble {
+  return {
+    tone: "blocked",
+    said: null,
+    then: "",
+    remedies: [],
+    count: 0,
+    cause: null,
+    first: null,
+    ...told,
+  };
+}
+
+/** Whether a person has to do something. */
+export function needsPerson({ tone }: Pick<Trouble, "tone">): boolean {
+  return tone === "lost" || tone === "blocked";
+}
+
+/** Sorts by what a trouble affects, then by the number of messages. */
+export function inOrder(troubles: readonly Trouble[]): readonly Trouble[] {
+  return troubles.toSorted(
+    (one, other) =>
+      WEIGHTS.indexOf(one.weight) - WEIGHTS.indexOf(other.weight) ||
+      // A disk or a setting before messages that wait.
+      Number(one.cause !== null) - Number(other.cause !== null) ||
+      other.count - one.count,
+  );
+}
+
+/** @example waiting(1) === "1 message waits" */
+export function waiting(count: number): string {
+  return count === 1 ? "1 message waits" : `${count} messages wait`;
+}
+
+/** Messages that wait for the same reason. */
+export interface Group {
+  readonly count: number;
+  /** The message that is due first. */
+  readonly first: Explainable;
+}
+
+/** After so many failures a message needs a person. */
+export const MANY_FAILURES = 4;
+
+/** Returns one trouble for each reason why messages wait. */
+export function waitingTroubles(groups: readonly Group[], around: Around): readonly Trouble[] {
+  const found = new Map<string, Trouble>();
+  for (const group of groups) {
+    const own = troubleOf(group, around);
+    if (own === null) continue;
+    const name = own.cause?.named ?? "";
+    const before = found.get(name);
+    const count = own.count + (before?.count ?? 0);
+    const oldest =
+      (before?.first?.next_attempt_at ?? Infinity) < group.first.next_attempt_at ? before : own;
+    const said = before?.said ?? own.said;
+    found.set(name, { ...own, ...oldest, said, count, why: `${waiting(count)}: ${name}` });
+  }
+  // The trouble of an ordering key includes its first message.
+  const heads = new Set(groups.map(({ first }) => first.waits_for));
+  const isTold = ({ cause, count, first }: Trouble): boolean =>
+    cause?.is === "failing" && count === 1 && heads.has(first?.seq ?? null);
+  return [...found.values()].filter((each) => !isTold(each));
+}
+
+/** Returns null if there is nothing to say about these messages. */
+function troubleOf({ count, first }: Group, around: Around): Trouble | null {
+  const own = causeOf(first, around);
+  if (own.is === "running") return retryInProgress({ count, first }, own, around);
+  // A runner ends what has expired. Without one, nobody would say why these messages still wait.
+  const isLeft = own.is === "ended" && !isMissed(first) && around.deliverer.is === "none";
+  const cause = causeOfAll(isLeft ? noRunner("", around) : own, { count, first }, around);
+  const { said, then, remedies, named } = cause;
+  const told = { why: `${waiting(count)}: ${named}`, said, then, remedies, count, cause, first };
+  const stops = trouble({ ...told, weight: "stops", tone: "lost" });
+  const blocks = trouble({ ...told, weight: "messages" });
+  const keeps = trouble({ ...told, weight: "kept", tone: "waits" });
+  switch (cause.is) {
+    case "no runner":
+      return stops;
+    case "no command":
+      if (cause.tone === "waits") return keeps;
+      return around.canSend ? blocks : stops;
+    case "held":
+      return keeps;
+    case "key": {
+      const { attempt = 0 } = around.firsts.get(first.waits_for ?? 0) ?? {};
+      return attempt >= MANY_FAILURES ? blocks : keeps;
+    }
+    case "destination":
+    case "moving":
+    case "vanished":
+      return blocks;
+    case "failing":
+      return first.attempt >= MANY_FAILURES ? blocks : keeps;
+    case "unacknowledged":
+      if (first.attempt >= MANY_FAILURES) return blocks;
+      return cause.tone === "blocked" ? keeps : null;
+    case "ended":
+      return isMissed(first) ? blocks : null;
+    case "due":
+    case "later":
+      return cause.tone === "blocked" ? blocks : null;
+    case "running":
+      return null;
+    default:
+      return cause.is satisfies never;
+  }
+}
+
+/** Keeps a failing message on the list while its next attempt is running. */
+function retryInProgress({ count, first }: Group, running: Cause, around: Around): Trouble | null {
+  const isUrgent = first.attempt > MANY_FAILURES;
+  if (!isUrgent && (first.attempt === 1 || first.last_error === null)) return null;
+  const named = isUrgent
+    ? `retrying after ${MANY_FAILURES} or more attempts, to ${around.shown(first.deliver_to)}`
+    : "retrying after a failed attempt";
+  return trouble({
+    ...(isUrgent ? { weight: "messages" } : { weight: "kept", tone: "waits" }),
+    why: `${waiting(count)}: ${named}`,
+    said: first.last_error,
+    remedies: [showMessage(first, around)],
+    count,
+    cause: { ...running, tone: "blocked", named },
+    first,
+  });
+}
+
+function showMessage({ seq }: Explainable, { naming }: View): Remedy {
+  return inShell("See its attempts", commandFor("show", seq, naming));
+}
+
+/** Returns the cause of the first message in words that are true for the whole group. */
+function causeOfAll(cause: Cause, { count, first }: Group, around: Around): Cause {
+  if (cause.is === "no runner")
+    return {
+      ...cause,
+      then: `The oldest has been due for ${lasting(first.next_attempt_at, around)}.`,
+    };
+  const to = around.shown(first.deliver_to);
+  const isShared = count > 1 && cause.remedies.some(({ verb }) => verb !== null);
+  const then = isShared
+    ? `First is message ${refOf(first.seq, around.naming)}. ${cause.then}`
+    : cause.then;
+  if (cause.is === "vanished") return { ...cause, then };
+  if (cause.is === "ended") return { ...cause, then, named: `${cause.why}, to ${to}` };
+  if (cause.is === "unacknowledged") {
+    const after = first.attempt >= MANY_FAILURES ? ` after ${MANY_FAILURES} or more attempts` : "";
+    const cancel = onMessage("Cancel it", "cancel", first.seq, around.naming);
+    const remedies = [showMessage(first, around), cancel];
+    return { ...cause, then, named: `not acknowledged by ${to}${after}`, remedies };
+  }
+  if (cause.is !== "failing" || count === 1) return cause;
+  const named =
+    first.attempt >= MANY_FAILURES
+      ? `failed ${MANY_FAILURES} times or more, to ${to}`
+      : "the last attempt failed";
+  if (first.next_attempt_at <= around.now) return { ...cause, named };
+  return { ...cause, named, then: `One is sent again in ${ahead(first.next_attempt_at, around)}.` };
+}
+
+/** Merges troubles that several databases share, such as a full disk or a missing command. */
+export function merged(troubles: readonly Trouble[]): readonly Trouble[] {
+  const found = new Map<string, Trouble>();
+  for (const each of troubles) {
+    const { cause } = each;
+    const name = troubleKey(each);
+    const before = found.get(name);
+    const count = each.count + (before?.count ?? 0);
+    const why = cause === null ? each.why : `${waiting(count)}: ${cause.named}`;
+    found.set(name, { ...(before ?? each), count, why });
+  }
+  return [...found.values()];
+}
+
+/** Returns the same text for troubles that are merged. */
+export function troubleKey({ cause, why, remedies }: Trouble): string {
+  return JSON.stringify([cause?.named ?? why, remedies]);
+}
+
+/** Dead letters with the same reason and destination. */
+export interface Deaths {
+  /** The last word of the reason code. */
+  readonly reason: string;
+  readonly deliver_to: string;
+  readonly count: number;
+  /** How many of them are past their expiry. */
+  readonly expired?: number;
+}
+
+/**
+ * The trouble for messages that have died since `seenAt`, or in the last day.
+ * @param seenAt when a person last ran `status --seen`, epoch seconds; null if not in the last day
+ * @param isOnly whether there is no other source
+ */
+export function diedTrouble(
+  deaths: readonly Deaths[],
+  seenAt: number | null,
+  isOnly: boolean,
+  view: View,
+): Trouble | null {
+  const count = deaths.reduce((sum, each) => sum + each.count, 0);
+  if (count === 0) return null;
+  const since = seenAt === null ? "1d" : String(seenAt);
+  const when =
+    seenAt === null ? "in the last day" : `since ${inLocalTime(Math.ceil(seenAt), view)}`;
+  const terms = { status: "dead_letter", since };
+  const retry = deaths.some(({ expired = 0 }) => expired > 0) ? { ...terms, ...NEW_EXPIRY } : terms;
+  const which = sourceFlags(view.naming, isOnly);
+  const look = `outbox ls${flagsOf(terms)}${which}`;
+  return trouble({
+    weight: "lost",
+    tone: "lost",
+    why: `${count} ${count === 1 ? "message" : "messages"} died ${when}: ${reasonsOf(deaths, view)}`,
+    remedies: [
+      byFilter(count === 1 ? "Send it again" : "Send them again", "retry", retry, view.naming),
+      inShell(count === 1 ? "Look at it" : "Look at them", look),
+      inShell(count === 1 ? "Leave it dead" : "Leave them dead", `outbox status --seen${which}`),
+    ],
+    count,
+  });
+}
+
+/** @example "never acknowledged by seat-5" */
+function reasonsOf(deaths: readonly Deaths[], { shown }: View): string {
+  const reasons = Map.groupBy(deaths, ({ reason }) => reason);
+  const [first] = deaths;
+  if (reasons.size === 1 && first !== undefined) {
+    const why = death(first.reason);
+    if (deaths.length > 1) return why;
+    return `${why}${first.reason === "ack_timeout" ? " by" : ", to"} ${shown(first.deliver_to)}`;
+  }
+  return [...reasons]
+    .map(([reason, alike]) => [death(reason), alike.reduce((sum, { count }) => sum + count, 0)])
+    .map(([why, count]) => `${why} (${count})`)
+    .join(", ");
+}
+
+/**
+ * The trouble for wrong settings.
+ * @param what the mistake: `line 7 has time_out, not timeout`
+ * @param runner `at work`: it keeps the settings from before. `unknown`: the file does not tell for
+ *   certain which database is meant
+ */
+export function settingsTrouble(
+  what: string,
+  runner: "at work" | "none" | "unknown",
+  view: View,
+): Trouble {
+  const why = `The settings are wrong: ${what}`;
+  const correct = editSettings(view);
+  if (runner === "unknown") {
+    const then = "No message is stored and no runner starts before this is corrected.";
+    return trouble({ weight: "all", tone: "lost", why, then, remedies: [correct] });
+  }
+  if (runner === "at work") {
+    const then = "The runner goes on with the settings from before.";
+    return trouble({ weight: "all", why, then, remedies: [correct] });
+  }
+  return trouble({
+    weight: "stops",
+    tone: "lost",
+    why,
+    then: "No runner starts before this is corrected. New messages are still stored.",
+    remedies: [correct, inShell("Then deliver", `outbox run${runnerFlags(view)}`)],
+  });
+}
+
+/** For a hold that keeps no message yet. A person may have forgotten it. */
+export function idleHold(hold: Held, view: View): Trouble {
+  const { why, said, then, remedies } = heldBy(hold, view);
+  const told = { why: `New messages wait: ${why}`, said, then, remedies };
+  return trouble({ ...told, weight: "kept", tone: "waits" });
+}
+
+/** For a cron job that has missed two runs while messages are scheduled, before any is due. */
+export function stoppedCronTrouble(gapS: number, view: View): Trouble {
+  return trouble({
+    weight: "stops",
+    tone: "lost",
+    why: "outbox run --once has stopped running",
+    then: `It ran about every ${shortDuration(Math.round(gapS / 60) * 60_000)}. Check your crontab or timer.`,
+    remedies: [printCronLine(view)],
+  });
+}
+
+/** The trouble for a clock that was set back. Due times from before are too late now. */
+export function clockTrouble(setBackS: number, timeCommand: string): Trouble {
+  const by = shortDuration(setBackS * 1_000);
+  return trouble({
+    weight: "all",
+    why: `Messages are late: the clock was set back by ${by}`,
+    then: `They go out up to ${by} late.`,
+    remedies: [inShell("Check the clock", timeCommand)],
+  });
+}

@@ -1,0 +1,145 @@
+/** The only place that reads the clock or draws randomness. */
+import type { Clock, Entropy, MachineTime, Standing, Zone } from "../core/clock.ts";
+import { openMachineClock } from "./libc.ts";
+import { bootId, hasOwnProc, ownNamespace, startOf } from "./linux.ts";
+import { bootSession } from "./macos.ts";
+
+/** Longest delay of a timer. With a longer one, Bun fires at once. */
+const MAX_TIMER_MS = 2 ** 31 - 1;
+
+export const hostClock: Clock = {
+  now: () => Date.now() / 1_000,
+  monotonicMs: () => performance.now(),
+  machine: () => ((shared ??= openShared() ?? "none") === "none" ? null : shared()),
+  sleep: (ms, signal) =>
+    new Promise((resolve) => {
+      if (signal?.aborted) return resolve();
+      // Even a timer of 0 ms takes a whole millisecond.
+      if (ms <= 0) return void setImmediate(resolve);
+      const wake = (): void => {
+        clearTimeout(timer);
+        signal?.removeEventListener("abort", wake);
+        resolve();
+      };
+      const timer = setTimeout(wake, Math.min(ms, MAX_TIMER_MS));
+      signal?.addEventListener("abort", wake, { once: true });
+    }),
+};
+
+let shared: (() => MachineTime) | "none" | undefined;
+
+/**
+ * Opens the clock that all processes of the machine share. Only claims and inboxes need it, so an
+ * enqueue does not pay for it.
+ */
+function openShared(): (() => MachineTime) | null {
+  const seconds = openMachineClock();
+  const boot = seconds === null ? null : process.platform === "darwin" ? bootSession() : bootId();
+  return seconds === null || boot === null ? null : () => ({ boot, s: seconds() });
+}
+
+export const hostZone: Zone = {
+  utcOffsetS: (epochS) => new Date(epochS * 1_000).getTimezoneOffset() * -60,
+};
+
+export const hostEntropy: Entropy = {
+  id: () => Bun.randomUUIDv7().replaceAll("-", ""),
+  signalId: () => crypto.randomUUID(),
+  token: () => crypto.getRandomValues(new Uint8Array(16)).toHex(),
+  random: () => Math.random(),
+};
+
+/**
+ * A process that holds a claim or an inbox entry. The start time is there because process IDs are
+ * reused.
+ */
+export interface Holder {
+  readonly host: string;
+  /**
+   * The PID namespace of `pid`. Null if the system has none, or an older version wrote the holder.
+   */
+  readonly namespace: string | null;
+  readonly pid: string;
+  readonly start: string;
+}
+
+/**
+ * Names this process as a holder. Synchronous, because a program claims inside its own transaction.
+ */
+export function ownHolder(): string {
+  const start = startOf("self") ?? String(Math.floor(performance.timeOrigin / 1_000));
+  return [hostName(), ownNamespace(), process.pid, start].filter((part) => part !== null).join(" ");
+}
+
+/** @example parseHolder("desk pid:[4026531836] 4711 8839201")?.pid === "4711" */
+export function parseHolder(holder: string): Holder | null {
+  const parts = /^(.*?)(?: (pid:\[[0-9]+\]))? ([0-9]+) ([0-9]+)$/s.exec(holder);
+  if (parts === null) return null;
+  const [, host = "", namespace = null, pid = "", start = ""] = parts;
+  return { host, namespace, pid, start };
+}
+
+export interface Holders {
+  /** @example "desk pid:[4026531836] 4711 8839201" */
+  readonly own: string;
+  /** Whether this holder is a process of this host that may still be alive. */
+  isAlive(holder: string): boolean;
+  /** Whether this holder is known to live no more. One that cannot be seen from here is not. */
+  isGone(holder: string): boolean;
+}
+
+export async function hostHolders(): Promise<Holders> {
+  return {
+    own: ownHolder(),
+    isAlive(holder) {
+      const found = parseHolder(holder);
+      return found !== null && isWithinSight(found) && standingOf(holder) !== "gone";
+    },
+    isGone: (holder) => standingOf(holder) === "gone",
+  };
+}
+
+/**
+ * Says whether the process that this holder names is alive. /proc tells a process from a later one
+ * with the same ID. Without /proc, an ID in use proves nothing, but an unused ID proves that the
+ * process is gone.
+ */
+export function standingOf(holder: string): Standing {
+  const found = parseHolder(holder);
+  if (found === null || !isWithinSight(found)) return "unknown";
+  const seesProcesses = hasOwnProc();
+  const start = seesProcesses ? startOf(found.pid) : null;
+  if (start !== null) return start === found.start ? "alive" : "gone";
+  return (seesProcesses ? isHidden(found.pid) : isProcess(found.pid)) ? "unknown" : "gone";
+}
+
+/** Whether the holder's process ID means the same process here. */
+function isWithinSight({ host, namespace }: Holder): boolean {
+  return host === hostName() && (namespace === null || namespace === ownNamespace());
+}
+
+export function hostName(): string {
+  return process.getBuiltinModule("node:os").hostname();
+}
+
+/** Whether a process exists that /proc may hide from us, because it belongs to another user. */
+function isHidden(pid: string): boolean {
+  try {
+    process.kill(Number(pid), 0);
+    return false; // /proc shows our own processes, so this is a zombie
+  } catch (error) {
+    return error instanceof Error && "code" in error && error.code === "EPERM";
+  }
+}
+
+/**
+ * Whether any process has this ID, for systems without a usable /proc. If the ID was reused, an
+ * inbox entry of the ended process stays taken for a day.
+ */
+function isProcess(pid: string): boolean {
+  try {
+    return process.kill(Number(pid), 0);
+  } catch (error) {
+    return error instanceof Error && "code" in error && error.code === "EPERM";
+  }
+}

@@ -1,0 +1,35 @@
+/** Finds out what became of a write whose connection broke. The server may have committed it. */
+import { OutboxError } from "../../../core/errors.ts";
+import { endsConnection } from "../errors.ts";
+
+/**
+ * Runs a write, and once more on a new connection if the first one broke.
+ * @param write must do no harm when it has been committed before
+ * @param inDoubt rewords the error of the second try, after which nobody knows what was written
+ */
+export async function askAgainIfCut<T>(
+  write: (isRepeat: boolean) => Promise<T>,
+  inDoubt = (error: unknown): unknown => error,
+): Promise<T> {
+  try {
+    return await write(false);
+  } catch (error) {
+    if (!isCut(error)) throw error;
+  }
+  try {
+    return await write(true);
+  } catch (error) {
+    throw inDoubt(error);
+  }
+}
+
+/** Rewords the error of an enqueue that may be committed. To try again could send it twice. */
+export function mayBeStored(error: unknown): unknown {
+  if (!(error instanceof OutboxError)) return error;
+  const hint = "it may be stored all the same: without a dedup key, look before you try again";
+  return new OutboxError(error.kind, error.message, hint, error);
+}
+
+export function isCut(error: unknown): boolean {
+  return error instanceof OutboxError && error.kind === "busy" && endsConnection(error);
+}

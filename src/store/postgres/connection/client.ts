@@ -1,0 +1,91 @@
+/**
+ * Runs calls on a server, one after the other, and connects whenever it has no connection. A
+ * statement outside of `read` and `write` commits by itself. Every call throws `OutboxError`.
+ */
+import { parseAddress } from "../../../core/address.ts";
+import { splitPassword } from "../../../core/text.ts";
+import type { Connection } from "./connection.ts";
+import { sqlState } from "../errors.ts";
+import { connect, type ServerTerms } from "./hosts.ts";
+import { Queries, type Rows } from "../queries.ts";
+
+const READ = "ISOLATION LEVEL REPEATABLE READ READ ONLY";
+const WRITE = "ISOLATION LEVEL READ COMMITTED";
+const DEADLOCK = "40P01";
+
+export class Client extends Queries {
+  /** The address without a password, for messages. */
+  readonly address: string;
+  private readonly terms: ServerTerms;
+  private readonly closing = new AbortController();
+  private connection: Connection | null = null;
+  /** Resolves when all calls so far have ended. */
+  private idle: Promise<unknown> = Promise.resolve();
+
+  constructor(terms: ServerTerms) {
+    super(parseAddress(terms.path).schema, (text, values) => this.alone(text, values));
+    const { address, password } = splitPassword(terms.path);
+    this.address = address;
+    this.terms = { ...terms, path: address, password: password ?? terms.password };
+  }
+
+  /** Whether the latest connection led through a pooler. */
+  get isPooled(): boolean {
+    return this.connection?.isPooled ?? false;
+  }
+
+  /** Runs a body that only reads. It sees one state of the database, whatever others commit. */
+  read<T>(body: (db: Queries) => Promise<T>): Promise<T> {
+    return this.inTurn((to) => inTransaction(to, READ, () => body(this.over(to))));
+  }
+
+  /** Runs the body in one transaction. If the body throws, nothing is written. */
+  write<T>(body: (db: Queries) => Promise<T>): Promise<T> {
+    return this.inTurn((to) => inTransaction(to, WRITE, () => body(this.over(to))));
+  }
+
+  /** Calls that have not ended fail at once. */
+  async close(): Promise<void> {
+    this.closing.abort();
+    this.connection?.close();
+  }
+
+  /** The server undoes the loser of a deadlock, so a single statement can safely run again. */
+  private alone(text: string, values: readonly (string | null)[]): Promise<Rows> {
+    return this.inTurn((to) => {
+      const send = (): Promise<Rows> => to.send(text, values);
+      const run = to.isPooled ? () => inTransaction(to, WRITE, send) : send;
+      return run().catch((error: unknown) => {
+        if (sqlState(error) === DEADLOCK) return run();
+        throw error;
+      });
+    });
+  }
+
+  private inTurn<T>(call: (connection: Connection) => Promise<T>): Promise<T> {
+    const answer = this.idle.then(async () => {
+      if (this.connection?.isOpen !== true)
+        this.connection = await connect(this.terms, this.closing.signal);
+      return call(this.connection);
+    });
+    this.idle = answer.catch(() => {});
+    return answer;
+  }
+
+  private over(connection: Connection): Queries {
+    return new Queries(this.schema, (text, values) => connection.send(text, values));
+  }
+}
+
+async function inTransaction<T>(to: Connection, mode: string, body: () => Promise<T>): Promise<T> {
+  try {
+    await to.begin(mode);
+    const answer = await body();
+    // If the body has swallowed an error, a COMMIT alone would roll back and report no error.
+    await to.send("SELECT 1; COMMIT");
+    return answer;
+  } catch (error) {
+    await to.send("ROLLBACK").catch(() => to.close());
+    throw error;
+  }
+}

@@ -1,0 +1,156 @@
+/**
+ * One connection to one host. Once it is lost, it stays lost: a silent reconnect would run the rest
+ * of a transaction outside of it, or on a server that has become a standby.
+ */
+import type { SQL } from "bun";
+import { OutboxError } from "../../../core/errors.ts";
+import { asTrouble, endsConnection, sqlState } from "../errors.ts";
+import { type Limits, within } from "./timeouts.ts";
+import type { Rows } from "../queries.ts";
+
+/** A setting in the login. It reaches the server only if no pooler stands between. */
+const DIRECT = "outbox.direct";
+const OLDEST_SERVER = 15;
+
+/** It runs before the search path is ours. So it qualifies its functions, and has no operator. */
+const GREETING = `
+  SELECT pg_catalog.current_setting('${DIRECT}', true) IS NOT NULL AS is_direct,
+    pg_catalog.current_setting('transaction_read_only') AS read_only,
+    pg_catalog.current_setting('server_encoding') AS encoding,
+    pg_catalog.current_setting('server_version_num') AS version`;
+
+export class Connection {
+  /** Whether each transaction may run in another session, which other programs use too. */
+  isPooled = false;
+  takesWrites = false;
+
+  private readonly address: string;
+  private readonly limits: Limits;
+  private pool: SQL | null = null;
+  private session: SQL | null = null;
+  private isClosed = false;
+
+  constructor(address: string, limits: Limits) {
+    this.address = address;
+    this.limits = limits;
+  }
+
+  get isOpen(): boolean {
+    return this.session !== null;
+  }
+
+  /** @throws OutboxError */
+  open(options: SQL.PostgresOrMySQLOptions): Promise<void> {
+    return this.answer(this.limits.connectMs, this.logIn(options));
+  }
+
+  /** @throws OutboxError */
+  async send(text: string, values: readonly (string | null)[] = []): Promise<Rows> {
+    if (this.session === null) throw this.lost();
+    return this.answer(this.limits.answerMs, this.session.unsafe<Rows>(text, [...values]));
+  }
+
+  async begin(mode: string): Promise<void> {
+    await this.send(this.isPooled ? `BEGIN ${mode}; ${this.settings()}` : `BEGIN ${mode}`);
+  }
+
+  /** Bun listens on a second connection to the same host, which closes with this one. */
+  async listen(channel: string, onNotify: (payload: string) => void): Promise<void> {
+    if (this.pool === null) throw this.lost();
+    await this.answer(this.limits.connectMs, this.pool.listen(channel, onNotify));
+  }
+
+  /** Hangs up at once. The server rolls back what is not committed. */
+  close(): void {
+    this.isClosed = true;
+    this.hangUp();
+  }
+
+  private async logIn(options: SQL.PostgresOrMySQLOptions): Promise<void> {
+    // Without `options`, Bun would send PGOPTIONS.
+    const connection = { ...options.connection, options: "", [DIRECT]: "on" };
+    const isDirect = await this.greet({ ...options, connection }).catch((error: unknown) => {
+      if (sqlState(error) === "08P01") return false; // PgBouncer refuses settings in a login
+      throw error;
+    });
+    this.isPooled = !isDirect;
+    // A prepared statement belongs to a session, as a setting does.
+    await (isDirect ? this.send(this.settings()) : this.greet({ ...options, prepare: false }));
+  }
+
+  /** Connects, and checks the server. Returns whether the connection is direct. */
+  private async greet(options: SQL.PostgresOrMySQLOptions): Promise<boolean> {
+    this.hangUp();
+    if (this.isClosed) throw this.lost();
+    const onclose = (): void => {
+      if (this.pool === pool && this.isOpen) this.close();
+    };
+    const pool: SQL = new Bun.SQL({ ...options, max: 1, bigint: true, onclose });
+    this.pool = pool;
+    this.session = await pool.reserve();
+    const [server = {}] = await this.send(GREETING);
+    const encoding = String(server["encoding"]);
+    const version = Math.floor(Number(server["version"]) / 10_000);
+    if (encoding !== "UTF8")
+      throw this.unsupported(
+        `has the encoding ${encoding}`,
+        "name a database with the encoding UTF8",
+      );
+    if (version < OLDEST_SERVER)
+      throw this.unsupported(
+        `runs on PostgreSQL ${version}`,
+        `use version ${OLDEST_SERVER} or later`,
+      );
+    this.takesWrites = server["read_only"] === "off";
+    return server["is_direct"] === true;
+  }
+
+  /** Returns a statement that overrides defaults: behind a pooler for one transaction only. */
+  private settings(): string {
+    const { lockMs, statementMs, idleMs } = this.limits;
+    const settings = {
+      lock_timeout: `'${lockMs}'`,
+      statement_timeout: `'${statementMs}'`,
+      idle_in_transaction_session_timeout: `'${idleMs}'`,
+      // No other limit ends a statement whose frozen client does not read a large answer.
+      tcp_user_timeout: `'${idleMs}'`,
+      default_transaction_isolation: `'read committed'`,
+      // The other values are durable, and say how long a commit waits for standbys.
+      synchronous_commit: `pg_catalog.replace(
+        pg_catalog.current_setting('synchronous_commit'), 'off', 'on')`,
+      extra_float_digits: `'3'`, // fewer would round times
+      // A function that somebody put into `public` could run in place of one of the system.
+      search_path: `'pg_catalog, pg_temp'`,
+      standard_conforming_strings: `'on'`,
+      jit: `'off'`, // compiling takes longer than our statements do
+    };
+    const calls = Object.entries(settings).map(
+      ([name, value]) => `pg_catalog.set_config('${name}', ${value}, ${this.isPooled}) AS ${name}`,
+    );
+    return `SELECT ${calls.join(", ")}`;
+  }
+
+  private async answer<T>(ms: number, answer: Promise<T>): Promise<T> {
+    try {
+      return await within(ms, answer, this.limits.isInterrupted);
+    } catch (error) {
+      if (endsConnection(error)) this.close();
+      throw asTrouble(error, this.address);
+    }
+  }
+
+  private hangUp(): void {
+    const { pool } = this;
+    this.pool = null;
+    this.session = null;
+    pool?.close({ timeout: 0 }).catch(() => {});
+  }
+
+  private lost(): OutboxError {
+    return asTrouble(new Error("the connection was closed"), this.address);
+  }
+
+  private unsupported(what: string, hint: string): OutboxError {
+    return new OutboxError("settings", `database ${this.address} ${what}`, hint);
+  }
+}

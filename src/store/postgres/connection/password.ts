@@ -1,0 +1,49 @@
+/** Finds the password for a host where psql would: the address, PGPASSWORD, the password file. */
+import { type Host, isSocket } from "../../../core/address.ts";
+import { OutboxError } from "../../../core/errors.ts";
+import { quoted } from "../../../core/text.ts";
+import type { Credentials } from "../../terms.ts";
+
+export interface Login {
+  readonly host: Pick<Host, "name" | "port">;
+  readonly database: string;
+  readonly user: string;
+}
+
+/**
+ * Reads the file anew for each connection, so that a runner follows a changed password.
+ * @returns an empty text if there is no password
+ * @throws OutboxError `permission` if the password stands in a file that is open to others
+ */
+export async function passwordFor(
+  login: Login,
+  { password, env = {} }: Credentials,
+): Promise<string> {
+  const given = password ?? env["PGPASSWORD"] ?? "";
+  if (given !== "") return given;
+  const named = env["PGPASSFILE"] ?? "";
+  const path = named === "" ? `${env["HOME"] ?? ""}/.pgpass` : named;
+  const file = Bun.file(path);
+  const facts = await file.stat().catch(() => null);
+  if (facts?.isFile() !== true) return "";
+  const found = passwordIn(await file.text().catch(() => ""), login);
+  if (found === "" || (facts.mode & 0o077) === 0) return found;
+  const message = `the password file ${path} is open to others`;
+  throw new OutboxError("permission", message, `run: chmod 600 ${quoted(path)}`);
+}
+
+/** Finds the first line `host:port:database:user:password` that fits. `*` fits everything. */
+export function passwordIn(text: string, { host, database, user }: Login): string {
+  const names = isSocket(host) ? [host.name, "localhost"] : [host.name];
+  const wanted = [names, [String(host.port)], [database], [user]];
+  for (const line of text.split(/\r?\n/)) {
+    const fields = Array.from(line.matchAll(/((?:\\.?|[^\\:])*)(?::|$)/g), (match) => match[1]);
+    const fits = wanted.every((any, at) => fields[at] === "*" || any.includes(plain(fields[at])));
+    if (fits) return plain(fields[wanted.length]);
+  }
+  return "";
+}
+
+function plain(field = ""): string {
+  return field.replace(/\\(.)/g, "$1");
+}

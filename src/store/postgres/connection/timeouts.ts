@@ -1,0 +1,50 @@
+/** How long anything may take on a server. */
+import type { Patience } from "../../terms.ts";
+
+export interface Limits extends Pick<Patience, "isInterrupted"> {
+  /** For a host to accept a login. */
+  readonly connectMs: number;
+  /** For a lock that another transaction holds. */
+  readonly lockMs: number;
+  /** For a statement. Then the server cancels it. */
+  readonly statementMs: number;
+  /** For any answer. Then the network or the server is silent, and the client hangs up. */
+  readonly answerMs: number;
+  /** For a client that is silent within a transaction. Then the server frees its locks. */
+  readonly idleMs: number;
+}
+
+/**
+ * A runner waits briefly for locks, and so gives up a silent server within a usual lease of 15 s.
+ * @param busyMs how long the caller wants to wait for a lock
+ */
+export function limitsFor(busyMs: number): Limits {
+  const lockMs = Math.max(Math.round(busyMs), 2_000);
+  const [statementMs, answerMs] = [lockMs + 6_000, lockMs + 8_000];
+  return { connectMs: 10_000, lockMs, statementMs, answerMs, idleMs: 5_000 };
+}
+
+/** After a signal, an answer may take about this long. A commit that is under way can finish. */
+const AFTER_SIGNAL_S = 3;
+
+/** Rejects if the answer takes longer. Bun's client alone would wait for ever. */
+export async function within<T>(
+  ms: number,
+  answer: Promise<T>,
+  isInterrupted?: () => boolean,
+): Promise<T> {
+  const { promise: late, reject } = Promise.withResolvers<never>();
+  const timer = setTimeout(() => reject(new Error(`no answer within ${ms / 1_000}s`)), ms);
+  let leftS = AFTER_SIGNAL_S;
+  const countDown = (): void => {
+    if (isInterrupted?.() === true) leftS -= 1;
+    if (leftS === 0) reject(new Error("interrupted while it did not answer"));
+  };
+  const seconds = isInterrupted && setInterval(countDown, 1_000);
+  try {
+    return await Promise.race([answer, late]);
+  } finally {
+    clearTimeout(timer);
+    clearInterval(seconds);
+  }
+}

@@ -1,0 +1,40 @@
+/** The survey over PostgreSQL. */
+import { STATUSES, type Status } from "../../core/lifecycle.ts";
+import type { Survey } from "../search/search.ts";
+import type { Reach, Tables } from "../search/tables.ts";
+import { surveyOver } from "../search/searcher.ts";
+import type { Listed } from "../view.ts";
+import type { Client } from "./connection/client.ts";
+import type { Queries } from "./queries.ts";
+import { situated } from "./read.ts";
+import { whereOf } from "./selection.ts";
+
+export function survey(read: Client["read"], reach?: Reach): Survey {
+  return surveyOver((body) => read((db) => body(tablesOf(db))), reach);
+}
+
+function tablesOf(db: Queries): Tables {
+  let counted: ReturnType<Tables["totals"]> | null = null;
+  return {
+    schema: "outbox",
+    by: () => "outbox.dispatch_outbox",
+    destination: "to_key",
+    moving: `SELECT seq FROM outbox.dispatch_outbox WHERE moving_hold IS NOT NULL`,
+    whereOf,
+    all: (sql, params) => db.all(sql, params),
+    listed: async (sql, params) => situated(db, await db.all<Listed>(sql, params)),
+    totals: () => (counted ??= totals(db)),
+    totalOf: (status) =>
+      `SELECT sum(n) FROM outbox.dispatch_totals WHERE name = 'status' AND reason = '${status}'`,
+    now: () => db.now(),
+  };
+}
+
+function totals(db: Queries): Promise<Record<Status, number>> {
+  return db.value(
+    `SELECT json_object_agg(status, coalesce(n, 0))
+     FROM unnest($statuses::text[]) status
+       LEFT JOIN outbox.dispatch_totals ON name = 'status' AND reason = status`,
+    { statuses: STATUSES },
+  );
+}

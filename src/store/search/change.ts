@@ -1,0 +1,117 @@
+/** Counts what a change by filter would do. A dry run decides row by row; this decides by groups. */
+import type { Status } from "../../core/lifecycle.ts";
+import { against, changeAt, nextTerms, noProgress, targeted } from "../progress.ts";
+import type { Foreseen, ForeseeTerms } from "./search.ts";
+import { sampleOfPurge } from "./sample.ts";
+import { BETWEEN, topBelow } from "./messages.ts";
+import { filterOf, measured, type Part, type Reach, statusesOf, type Tables } from "./tables.ts";
+import type { Selection } from "../view.ts";
+
+/** Dispatches to one destination, counted by all that an objection depends on. */
+interface Group {
+  readonly deliver_to: string;
+  /** Of claimed dispatches; 0 for the others. */
+  readonly lease_ends_at: number;
+  readonly n: number;
+  /** How many are past their expiry. */
+  readonly late: number;
+  readonly moving: number;
+  readonly late_moving: number;
+}
+
+export async function foresee(
+  tables: Tables,
+  { maySample = false, ...asked }: ForeseeTerms,
+  reach: Reach,
+  pause?: () => Promise<void>,
+): Promise<Foreseen> {
+  const now = await tables.now();
+  const terms = changeAt(now, { ...asked, actor: "", dryRun: true });
+  const selection = targeted(terms);
+  const start = noProgress([], now);
+  const own = nextTerms(terms, start, now);
+  const refused = { ...start.refused };
+  const changed = new Map<string, number>();
+  const add = (to: string, n: number): void => void changed.set(to, (changed.get(to) ?? 0) + n);
+  const toRead: Status[] = [];
+  let unread = 0;
+  for (const status of statusesOf(selection)) {
+    const sample =
+      maySample && terms.change.verb === "purge"
+        ? await sampleOfPurge(tables, status, selection, reach)
+        : null;
+    if (sample === null) toRead.push(status);
+    for (const { deliver_to, n } of sample?.latest ?? []) add(deliver_to, n);
+    unread += sample?.unread ?? 0;
+  }
+  for await (const part of slices(tables, toRead, selection, reach)) {
+    await pause?.();
+    const groups = await groupsOf(tables, part, selection, now);
+    for (const { deliver_to, lease_ends_at, n, isLate, isMoving } of groups.flatMap(split)) {
+      const times = { next_attempt_at: lease_ends_at, expires_at: isLate ? now : null };
+      const typical = { seq: 0, id: "", attempt: 0, status: part.status, ...times };
+      const objection = against(terms.change, typical, own, isMoving);
+      if (objection === null) add(deliver_to, n);
+      else refused[objection] += n;
+    }
+  }
+  return { changed, unread, refused };
+}
+
+type Slice = Pick<Part, "status" | "from" | "params">;
+
+/** Cuts a selection so that no statement takes long. */
+async function* slices(
+  tables: Tables,
+  statuses: readonly Status[],
+  selection: Selection,
+  reach: Reach,
+): AsyncIterable<Slice> {
+  for (const status of statuses) {
+    const part = await measured(tables, status, selection, { ...reach, lookedUp: reach.walked });
+    if (part.isInReach) {
+      yield part;
+      continue;
+    }
+    const from = `${tables.by(null)} WHERE ${BETWEEN} AND (status = '${status}') IS TRUE`;
+    for (let high = await topBelow(tables, null); high > 0;) {
+      const low = high - reach.walked + 1;
+      yield { status, from, params: { low, high } };
+      high = await topBelow(tables, low);
+    }
+  }
+}
+
+function split(group: Group): (Group & { isLate: boolean; isMoving: boolean })[] {
+  const { n, late, moving, late_moving: both } = group;
+  return [
+    { ...group, isLate: true, isMoving: true, n: both },
+    { ...group, isLate: true, isMoving: false, n: late - both },
+    { ...group, isLate: false, isMoving: true, n: moving - both },
+    { ...group, isLate: false, isMoving: false, n: n - late - moving + both },
+  ].filter((each) => each.n > 0);
+}
+
+/** Groups dead letters as their index does. Sorting them would take twice as long. */
+function groupsOf(
+  tables: Tables,
+  part: Slice,
+  selection: Selection,
+  now: number,
+): Promise<Group[]> {
+  const { where, params } = filterOf(tables, selection);
+  const isClaimed = part.status === "delivering";
+  const isLate = `expires_at <= CAST($now AS float8)`;
+  const isMoving = `seq IN (${tables.moving})`;
+  return tables.all(
+    `SELECT (SELECT deliver_to FROM ${tables.by(null)} WHERE seq = example) AS deliver_to, alike.*
+     FROM (
+       SELECT max(seq) AS example, ${isClaimed ? "next_attempt_at" : "0"} AS lease_ends_at,
+         count(*) AS n, count(*) FILTER (WHERE ${isLate}) AS late,
+         count(*) FILTER (WHERE ${isMoving}) AS moving,
+         count(*) FILTER (WHERE ${isLate} AND ${isMoving}) AS late_moving
+       FROM ${part.from} AND ${where}
+       GROUP BY ${isClaimed ? "next_attempt_at" : "reason_code"}, ${tables.destination}) alike`,
+    { ...params, ...part.params, now },
+  );
+}

@@ -1,0 +1,112 @@
+/**
+ * Questions about many dispatches, for a page that asks again and again. Finished dispatches have
+ * no index by kind, destination or key, because each delivery would pay for it. So the answers
+ * read a limited number of rows, and say when they stopped early.
+ */
+import type { Missed } from "../../diagnostics/missed.ts";
+import type { Situation } from "../../diagnostics/explain.ts";
+import type { Status } from "../../core/lifecycle.ts";
+import type { ManyTerms, Tally } from "../operations.ts";
+import type { Listed, Selection } from "../view.ts";
+
+export interface Survey {
+  /** Returns the newest dispatches of a selection. */
+  search(terms: SearchTerms): Promise<Searched>;
+  /** Counts a selection by status. `expired` includes cancelled dispatches. */
+  counts(selection: Selection): Promise<Readonly<Record<Status, Count>>>;
+  /** Returns the highest `seq`; 0 if there is no dispatch. */
+  top(): Promise<number>;
+  /** Counts the dispatches of a selection that have a higher `seq`. */
+  newer(selection: Selection, than: number): Promise<Count>;
+  /** Returns the destinations with unfinished or recent dispatches, the most waiting first. */
+  destinations(terms: {
+    readonly withinS: number;
+    readonly atMost: number;
+  }): Promise<readonly Traffic[]>;
+  /**
+   * Counts what a change by filter would do. It is exact, and so has no limit. It takes all retries
+   * to be due at once.
+   * @param pause called between its steps; it may throw to end the count
+   */
+  foresee(terms: ForeseeTerms, pause?: () => Promise<void>): Promise<Foreseen>;
+  /** Returns the dead letter that died last of each reason. */
+  deadExamples(): Promise<readonly DeadExample[]>;
+  /**
+   * Returns when runners were at work that have ended, oldest first. A killed runner leaves no
+   * end, and is missing. Of `run --once`, only the latest starts are known.
+   */
+  shifts(): Promise<readonly Shift[]>;
+  /** Returns the expiries after `since` (epoch seconds) that need attention. */
+  missed(since: number): Promise<readonly Missed[]>;
+  /** Counts the pending dispatches of a recent period by when they were enqueued, oldest first. */
+  arrivals(period: {
+    readonly spanS: number;
+    readonly stepS: number;
+  }): Promise<readonly Arrivals[]>;
+}
+
+/** The dispatches that were enqueued in one step of time and are pending now. */
+export interface Arrivals {
+  /** When the last of them was enqueued. */
+  readonly at: number;
+  readonly count: number;
+}
+
+export interface SearchTerms {
+  readonly selection: Selection;
+  /** The most rows; at least 1. */
+  readonly limit: number;
+  /** Only dispatches with a lower `seq`; null means all. */
+  readonly after: number | null;
+}
+
+export interface Searched {
+  readonly rows: readonly (Listed & Situation)[];
+  /**
+   * Set if the search stopped before it had `limit` rows or reached the oldest dispatch. Pass it as
+   * `after` to go on.
+   */
+  readonly stoppedAt: number | null;
+}
+
+export interface Count {
+  readonly count: number;
+  /** Whether counting stopped early. Then there are at least `count`, which may be 0. */
+  readonly isMore: boolean;
+}
+
+/** What goes to one destination. Of finished dispatches, the latest 2,000 of each status count. */
+export interface Traffic {
+  readonly deliver_to: string;
+  /** Pending dispatches. */
+  readonly waiting: number;
+  readonly running: number;
+  readonly delivered: number;
+  /** The failed attempts of the dispatches that changed in the period. */
+  readonly failed: number;
+  /** The median seconds from enqueueing to delivery; null if none was delivered. */
+  readonly delay_s: number | null;
+}
+
+export interface ForeseeTerms extends Pick<ManyTerms, "selection" | "change"> {
+  /** Whether dispatches may stay unread if counters tell their number. */
+  readonly maySample?: boolean;
+}
+
+export interface Foreseen extends Pick<Tally, "refused"> {
+  /** How many dispatches would change, by destination. */
+  readonly changed: ReadonlyMap<string, number>;
+  /** How many more would change, whose destinations were not read. */
+  readonly unread: number;
+}
+
+export interface DeadExample extends Pick<Listed, "seq" | "deliver_to" | "last_error"> {
+  /** The last word of the reason. */
+  readonly reason: string;
+}
+
+/** Epoch seconds. Both are the same for a `run --once`. */
+export interface Shift {
+  readonly from: number;
+  readonly until: number;
+}

@@ -1,0 +1,48 @@
+/** Builds a survey from its parts. */
+import { shortReason } from "../../core/lifecycle.ts";
+import { missedSince } from "./missed.ts";
+import type { DeadExample, Survey } from "./search.ts";
+import { foresee } from "./change.ts";
+import { counts, newer, search, topBelow } from "./messages.ts";
+import { REACH, type Tables } from "./tables.ts";
+import { arrivals, destinations } from "./traffic.ts";
+
+/** Runs the statements of one answer. */
+export type WithTables = <T>(body: (tables: Tables) => Promise<T>) => Promise<T>;
+
+export function surveyOver(read: WithTables, reach = REACH): Survey {
+  return {
+    search: (terms) => read((tables) => search(tables, terms, reach)),
+    counts: (selection) => read((tables) => counts(tables, selection, reach)),
+    top: () => read((tables) => topBelow(tables, null)),
+    newer: (selection, than) => read((tables) => newer(tables, selection, than, reach)),
+    destinations: (terms) => read((tables) => destinations(tables, terms, reach)),
+    arrivals: (period) => read((tables) => arrivals(tables, period)),
+    foresee: (terms, pause) => read((tables) => foresee(tables, terms, reach, pause)),
+    deadExamples: () => read(deadExamples),
+    missed: (since) => read((tables) => missedSince(tables, since)),
+    shifts: () =>
+      read((tables) =>
+        tables.all(
+          `SELECT since AS "from", coalesce(ended_at, since) AS until
+           FROM ${tables.schema}.dispatch_runners
+           WHERE once = 1 OR ended_at IS NOT NULL ORDER BY since`,
+        ),
+      ),
+  };
+}
+
+/** Jumps through the index from one reason to the next. */
+async function deadExamples(tables: Tables, below = "~"): Promise<DeadExample[]> {
+  const [last] = await tables.all<DeadExample>(
+    `SELECT reason_code AS reason, seq, deliver_to, last_error FROM ${tables.by("dispatch_dead")}
+     WHERE status = 'dead_letter' AND reason_code < $below
+     ORDER BY reason_code DESC, updated_at DESC LIMIT 1`,
+    { below },
+  );
+  if (last === undefined) return [];
+  return [
+    ...(await deadExamples(tables, last.reason)),
+    { ...last, reason: shortReason(last.reason) },
+  ];
+}

@@ -1,0 +1,119 @@
+/** The ways in which a survey reaches its rows. Both engines understand this SQL. */
+import { EDGES, shortReason, type Status, STATUSES } from "../../core/lifecycle.ts";
+import { reasonCodes } from "../columns.ts";
+import { storedStatus } from "../operations.ts";
+import type { Searched } from "./search.ts";
+import type { Selection } from "../view.ts";
+
+export type Params = Readonly<Record<string, string | number | null>>;
+
+/** What differs between the engines. */
+export interface Tables {
+  readonly schema: string;
+  /** Names `dispatch_outbox`, to be read by this index of SQLite; null means by `seq`. */
+  by(index: string | null): string;
+  /** The column that stands for the destination in indexes. */
+  readonly destination: string;
+  /** Selects the `seq` of the dispatches that are on their way to another database. */
+  readonly moving: string;
+  whereOf(selection: Selection): { readonly where: string; readonly params: Params };
+  all<Row>(sql: string, params?: Params): Promise<Row[]>;
+  /** Like `all`, for dispatches as lists show them. */
+  listed(sql: string, params: Params): Promise<Searched["rows"]>;
+  /** Reads from counters how many dispatches have each status. */
+  totals(): Promise<Readonly<Record<Status, number>>>;
+  /** Selects one of these totals, for a statement that must see it together with the rows. */
+  totalOf(status: Status): string;
+  now(): Promise<number>;
+}
+
+/** How many rows one answer may read. Each of the first three takes 20 to 50 ms. */
+export const REACH = {
+  /** Neighbours in the table. */
+  walked: 50_000,
+  /** Rows of one status that an index points to. */
+  lookedUp: 10_000,
+  /** Entries of the index of dead letters, which has the columns of the filters. */
+  dead: 200_000,
+  /** The newest rows, among which most pages are found. */
+  near: 2_000,
+};
+export type Reach = typeof REACH;
+
+/** The dispatches of one status that may match a selection. */
+export interface Part {
+  readonly status: Status;
+  /** What follows FROM, up to the end of a WHERE. */
+  readonly from: string;
+  readonly params: Params;
+  /** Whether the index has all that the selection asks about. */
+  readonly isCovered: boolean;
+  /** The order of the index, the latest first. */
+  readonly order: string;
+}
+
+/** The statuses that a selection allows. A reason leads to only one or two. */
+export function statusesOf({ status = [], reason = [] }: Selection): readonly Status[] {
+  const named = status.length === 0 ? STATUSES : status.map(storedStatus);
+  const edges = EDGES.filter(
+    (edge) => reason.length === 0 || reason.includes(shortReason(edge.reason)),
+  );
+  return STATUSES.filter((each) => named.includes(each) && edges.some(({ to }) => to === each));
+}
+
+/** Chooses the index that leads to the fewest rows of the table. */
+function partOf(tables: Tables, status: Status, selection: Selection): Part {
+  const { dedupKey = [] } = selection;
+  if (dedupKey.length > 0) {
+    const params = Object.fromEntries(dedupKey.map((key, place) => [`key${place}`, key]));
+    const from = `${tables.by("dispatch_dedup")}
+      WHERE dedup_key IN ($${Object.keys(params).join(", $")}) AND dedup_key IS NOT NULL
+        AND (status = '${status}') IS TRUE`;
+    return { status, from, params, isCovered: false, order: "dedup_key" };
+  }
+  if (status !== "dead_letter") return byTime(tables, status, selection);
+  const codes = reasonCodes(selection.reason);
+  const from = `${tables.by("dispatch_dead_to")} WHERE status = 'dead_letter'
+    ${codes.length === 0 ? "" : `AND reason_code IN ('${codes.join("', '")}')`}`;
+  return { status, from, params: {}, isCovered: true, order: "reason_code DESC" };
+}
+
+/** A time beyond all that a row can have. */
+const EVER = 1e16;
+
+export function byTime(tables: Tables, status: Status, { since, before }: Selection): Part {
+  if (status === "pending" || status === "delivering") {
+    const from = `${tables.by("dispatch_due")}
+      WHERE status IN ('pending', 'delivering') AND status = '${status}'`;
+    return { status, from, params: {}, isCovered: false, order: "next_attempt_at DESC" };
+  }
+  const from = `${tables.by("dispatch_finished")}
+    WHERE status NOT IN ('pending', 'delivering') AND status = '${status}'
+      AND updated_at >= CAST($earliest AS float8) AND updated_at < CAST($latest AS float8)`;
+  const params = { earliest: since ?? -EVER, latest: before ?? EVER };
+  return { status, from, params, isCovered: false, order: "updated_at DESC" };
+}
+
+/** Returns the part of a status, and whether one answer may read all of it. */
+export async function measured(
+  tables: Tables,
+  status: Status,
+  selection: Selection,
+  reach: Reach,
+): Promise<Part & { readonly isInReach: boolean }> {
+  const best = partOf(tables, status, selection);
+  if (best.isCovered && (await tables.totals()).dead_letter <= reach.dead)
+    return { ...best, isInReach: true };
+  const part = best.isCovered ? byTime(tables, status, selection) : best;
+  const beyond = await tables.all(
+    `SELECT 1 AS one FROM ${part.from} ORDER BY ${part.order} LIMIT 1 OFFSET ${reach.lookedUp}`,
+    part.params,
+  );
+  return { ...part, isInReach: beyond.length === 0 };
+}
+
+/** Returns a condition for which no planner leaves the chosen index. */
+export function filterOf(tables: Tables, selection: Selection): ReturnType<Tables["whereOf"]> {
+  const { where, params } = tables.whereOf(selection);
+  return { where: `(${where}) IS TRUE`, params };
+}

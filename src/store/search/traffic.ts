@@ -1,0 +1,84 @@
+/** Adds up what waits and what was sent lately, by destination or by time. */
+import { STATUSES } from "../../core/lifecycle.ts";
+import type { Arrivals, Survey, Traffic } from "./search.ts";
+import { byTime, type Reach, type Tables } from "./tables.ts";
+
+/** SQL for the failed attempts of a row. The last attempt may have succeeded, or still run. */
+const FAILED = `CASE
+  WHEN updated_at < CAST($since AS float8) OR attempt = 0 THEN 0
+  WHEN status IN ('delivering', 'delivered', 'acked') THEN attempt - 1
+  WHEN reason_code IN ('dispatch.delivered.transport_ok', 'dispatch.dead_letter.ack_timeout') THEN 0
+  ELSE attempt END`;
+
+/** A finished dispatch, or the unfinished ones of a destination. */
+type Row = Omit<Traffic, "delivered">;
+
+export async function destinations(
+  tables: Tables,
+  { withinS, atMost }: Parameters<Survey["destinations"]>[0],
+  reach: Reach,
+): Promise<Traffic[]> {
+  const since = (await tables.now()) - withinS;
+  const rows = await tables.all<Row>(
+    `SELECT deliver_to, count(*) FILTER (WHERE status = 'pending') AS waiting,
+       count(*) FILTER (WHERE status = 'delivering') AS running, sum(${FAILED}) AS failed,
+       NULL AS delay_s
+     FROM ${tables.by("dispatch_due")} WHERE status IN ('pending', 'delivering')
+     GROUP BY deliver_to`,
+    { since },
+  );
+  for (const status of STATUSES) {
+    if (status === "pending" || status === "delivering") continue;
+    const { from, order, params } = byTime(tables, status, { since });
+    const latest = await tables.all<Row>(
+      `SELECT deliver_to, 0 AS waiting, 0 AS running, ${FAILED} AS failed,
+         CASE WHEN status IN ('delivered', 'acked') THEN updated_at - created_at END AS delay_s
+       FROM ${from} ORDER BY ${order} LIMIT ${reach.near}`,
+      { ...params, since },
+    );
+    rows.push(...latest);
+  }
+  return Array.from(
+    Map.groupBy(rows, ({ deliver_to }) => deliver_to),
+    trafficOf,
+  )
+    .toSorted(busiestFirst)
+    .slice(0, atMost);
+}
+
+export async function arrivals(
+  tables: Tables,
+  { spanS, stepS }: Parameters<Survey["arrivals"]>[0],
+): Promise<Arrivals[]> {
+  const { from } = byTime(tables, "pending", {});
+  // Not every SQLite has `floor`, and the engines round an exact half differently.
+  return tables.all(
+    `SELECT max(created_at) AS at, count(*) AS count
+     FROM ${from} AND created_at >= CAST($since AS float8)
+     GROUP BY round(created_at / CAST($step AS float8) - 0.4999999) ORDER BY 1`,
+    { since: (await tables.now()) - spanS, step: stepS },
+  );
+}
+
+function trafficOf([deliver_to, rows]: readonly [string, readonly Row[]]): Traffic {
+  const sum = (of: "waiting" | "running" | "failed"): number =>
+    rows.reduce((total, row) => total + row[of], 0);
+  const delays = rows.flatMap(({ delay_s }) => delay_s ?? []).toSorted((one, other) => one - other);
+  return {
+    deliver_to,
+    waiting: sum("waiting"),
+    running: sum("running"),
+    delivered: delays.length,
+    failed: sum("failed"),
+    delay_s: delays[delays.length >> 1] ?? null,
+  };
+}
+
+function busiestFirst(one: Traffic, other: Traffic): number {
+  return (
+    other.waiting - one.waiting ||
+    other.running - one.running ||
+    other.delivered + other.failed - one.delivered - one.failed ||
+    (one.deliver_to < other.deliver_to ? -1 : 1)
+  );
+}

@@ -1,0 +1,124 @@
+/** Makes the backup that a person asks for. Checks where it may lie and what it may replace. */
+import { OutboxError, refusedCode } from "../../../core/errors.ts";
+import { copyTo, isMarkedAsCopy } from "./backup.ts";
+import { checkPlace, look } from "./file.ts";
+import { checkLength } from "./make_file.ts";
+import { missing, openAny, type OpenTerms } from "../open.ts";
+import { foreign, ownership, refuseImpostor } from "./ownership.ts";
+import { siteOf } from "./site.ts";
+import { type Handle, statement, troubleOf } from "../sqlite.ts";
+import { closeSync, constants, openSync, readdirSync, rmSync, statSync } from "node:fs";
+import { basename, dirname } from "node:path";
+
+/**
+ * Copies a database of any schema version to a file. It replaces an older backup or an empty file,
+ * and nothing else. Several processes can do this at once, because each writes its own partial
+ * file.
+ * @param target an absolute path
+ * @returns the size of the copy in bytes
+ * @throws OutboxError
+ */
+export async function backUp(terms: OpenTerms, target: string): Promise<number> {
+  const db = await openAny({ ...terms, missing: "refuse", readOnly: true });
+  try {
+    refuseImpostor(db);
+    const { whose } = ownership(db);
+    if (whose === "nobody") throw missing(terms.path);
+    if (whose === "foreign") throw foreign(terms.path);
+    const real = await placeFor(target, terms);
+    const partial = `${real}.${process.pid}.partial`;
+    checkLength(partial);
+    removeInterrupted(real);
+    copyTo(db, { target: real, isShared: terms.allowSharedDir, partial, edit: forgetRunners });
+    return statSync(real).size;
+  } catch (error) {
+    throw await troubleOf(error, terms.path);
+  } finally {
+    db.close();
+  }
+}
+
+/**
+ * Returns the path for the copy, with all links followed.
+ * @throws OutboxError if others could change the copy there, or if it would destroy something
+ */
+async function placeFor(target: string, terms: OpenTerms): Promise<string> {
+  const site = siteOf(target, terms.uid);
+  const { real, companions } = site;
+  checkPlace(site, { ...terms, path: target, missing: "make", mayMakeDirectory: false });
+  const [there, source] = [look(real, statSync), statSync(terms.path)];
+  if (there?.ino === source.ino && there.dev === source.dev)
+    throw new OutboxError("no", `${target} is the database itself`, "name another file");
+  const [companion] = companions;
+  // SQLite would read this file as a part of the copy.
+  if (companion !== undefined)
+    throw new OutboxError(
+      "no",
+      `${companion.path} belongs to a database that is in use, or was`,
+      "name another file for the backup",
+    );
+  if (there !== null && there.size > 0 && !(await isBackup(real, terms)))
+    throw new OutboxError(
+      "no",
+      `${target} exists already, and is left as it is: it is no backup, or somebody has worked with it`,
+      "name another file, or move this one away",
+    );
+  return real;
+}
+
+/**
+ * @param path not of a database that this process has open: closing it here would drop SQLite's
+ *   locks
+ */
+async function isBackup(path: string, terms: OpenTerms): Promise<boolean> {
+  const file = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+  try {
+    if (!isMarkedAsCopy(file)) return false;
+  } finally {
+    closeSync(file);
+  }
+  try {
+    using db = await openAny({ ...terms, path, missing: "refuse", readOnly: true });
+    return ownership(db).whose === "ours";
+  } catch {
+    return false; // no database, or one that cannot be read
+  }
+}
+
+/** Removes the partial files that killed backups to this file left behind. */
+function removeInterrupted(target: string): void {
+  const begin = `${basename(target)}.`;
+  for (const name of namesIn(dirname(target))) {
+    const pid = name.startsWith(begin)
+      ? /^(\d+)\.partial(?:-journal)?$/.exec(name.slice(begin.length))?.[1]
+      : undefined;
+    if (pid !== undefined && !isProcess(Number(pid)))
+      rmSync(`${dirname(target)}/${name}`, { force: true });
+  }
+}
+
+/** Returns nothing if the directory cannot be read. Writing to it will report why. */
+function namesIn(directory: string): readonly string[] {
+  try {
+    return readdirSync(directory);
+  } catch {
+    return [];
+  }
+}
+
+function isProcess(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch (error) {
+    return refusedCode(error) !== "ESRCH";
+  }
+}
+
+/**
+ * Deletes the registered runners from the copy. On another machine nobody could see that they do
+ * not run there.
+ */
+function forgetRunners(copy: Handle): void {
+  const known = `SELECT 1 FROM main.sqlite_schema WHERE name = 'dispatch_runners'`;
+  if (statement(copy, known).get({}) !== null) copy.run(`DELETE FROM main.dispatch_runners`);
+}

@@ -1,0 +1,94 @@
+/** Removes deleted messages from the write-ahead log and from old copies of the database too. */
+import type { RetentionTerms, Swept } from "../../delivery.ts";
+import type { StoreDeps } from "../../entry.ts";
+import { holdersOf } from "../inbox.ts";
+import { momentOf } from "../lease_clock.ts";
+import { noteRemoved, oldEntries, shortest, sweep, type SweepProgress } from "../retention.ts";
+import { type Handle, troubleOf } from "../sqlite.ts";
+import type { Transactions } from "../transactions.ts";
+import { emptyLog, keepLog, trimLog } from "./write_ahead_log.ts";
+
+/** How long a batch of a sweep may keep others from writing, in milliseconds. */
+const SWEEP_MS = 20;
+
+export class Cleanup {
+  private readonly db: Handle;
+  private readonly path: string;
+  private readonly clock: StoreDeps["clock"];
+  private readonly transactions: Transactions;
+  /** Whether the log may hold deleted messages. */
+  private hasDeleted = false;
+  /** Whether a copy of the database may hold messages that a person has deleted. */
+  private hasPurged = false;
+  /** How far the current sweep has come; null if there is none. */
+  private progress: SweepProgress | null = null;
+
+  constructor(db: Handle, path: string, clock: StoreDeps["clock"], transactions: Transactions) {
+    this.db = db;
+    this.path = path;
+    this.clock = clock;
+    this.transactions = transactions;
+  }
+
+  /** Notes that messages are about to be deleted. */
+  deleting(): void {
+    this.hasDeleted = true;
+  }
+
+  /** Notes that a person has deleted messages. */
+  purged(): void {
+    this.hasPurged = true;
+  }
+
+  /** Deletes a batch of what is older than its retention. @see ForRunners.sweep */
+  async sweep(retention: RetentionTerms, isAlive: (holder: string) => boolean): Promise<Swept> {
+    const { db, clock, progress, transactions } = this;
+    const beganMs = clock.monotonicMs();
+    const isLate = (): boolean => clock.monotonicMs() - beganMs >= SWEEP_MS;
+    // This comes first, so that an error in it loses no count.
+    if (progress === null) await this.tidyLog();
+    const entries = oldEntries(retention, clock.now(), progress?.kept ?? 0);
+    const holders =
+      retention.inboxS === 0 ? [] : await transactions.read(() => holdersOf(db, entries));
+    const unseen = new Set(holders.filter((holder) => !isAlive(holder)));
+    const terms = { windows: retention, ...momentOf(clock), isLate, unseen, progress };
+    const { progress: reached, ...batch } = await transactions.write(() => sweep(db, terms));
+    this.progress = batch.more ? reached : null;
+    this.hasDeleted ||= batch.removed > 0;
+    // A copy that cannot be removed is no reason to keep messages waiting.
+    if (!batch.more)
+      await this.removeCopies(clock.now() - shortest(retention)).catch(() => undefined);
+    return batch;
+  }
+
+  /**
+   * Removes deleted messages from the log and from copies. In the database file they are
+   * overwritten already.
+   */
+  async finish(): Promise<void> {
+    if (this.hasPurged) await this.removeCopies(this.clock.now());
+    if (this.hasDeleted) emptyLog(this.db);
+  }
+
+  /**
+   * Removes deleted messages from the log, where they could stay for as long as the store is open.
+   * Also keeps the log small.
+   */
+  private async tidyLog(): Promise<void> {
+    try {
+      keepLog(this.db);
+      if (this.hasDeleted) this.hasDeleted = !emptyLog(this.db);
+      else trimLog(this.db);
+    } catch (error) {
+      throw await troubleOf(error, this.path);
+    }
+  }
+
+  /** Removes copies of the database that were made before this time. */
+  private async removeCopies(before: number): Promise<void> {
+    const { removeCopies } = await import("./backup.ts");
+    const removed = await removeCopies(this.path, before);
+    if (removed.length > 0)
+      await this.transactions.write(() => noteRemoved(this.db, removed, this.clock.now()));
+  }
+}

@@ -1,0 +1,67 @@
+/**
+ * Notices that somebody put another database in the place of an open one and kept its file, as `cp`
+ * does. SQLite does not notice: it goes on with the removed log, and may copy old pages from there
+ * into the new database, at the latest when the handle is closed.
+ */
+import { statSync } from "node:fs";
+import { openReadOnly } from "../open.ts";
+import { type Handle, statement } from "../sqlite.ts";
+
+export class Companions {
+  private readonly db: Handle;
+  /** The path of the database without symlinks; empty for one in memory. */
+  private readonly file: string;
+  /**
+   * The inode of the `-shm` file, which all processes share while the database is open in WAL mode.
+   * Null before the first look that found one.
+   */
+  private inode: number | null = null;
+
+  constructor(db: Handle) {
+    this.db = db;
+    const files = statement<{ name: string; file: string }>(db, `PRAGMA database_list`).all({});
+    this.file = files.find(({ name }) => name === "main")?.file ?? "";
+    this.areLost();
+  }
+
+  /**
+   * Whether the shared file was removed or replaced. No process does so while another one has the
+   * database open.
+   */
+  areLost(): boolean {
+    const inode = inodeOf(`${this.file}-shm`);
+    this.inode ??= inode;
+    return inode !== this.inode;
+  }
+
+  /**
+   * Closes the handle. If the companions are lost, SQLite must copy nothing from the old log. It
+   * does so only if it can lock the whole database, and here a second handle reads meanwhile.
+   */
+  async close(): Promise<void> {
+    const reader = this.areLost() ? await readerOf(this.file) : null;
+    this.db.close();
+    reader?.close();
+  }
+}
+
+/** Returns a handle that is in the middle of reading. Null if the file cannot be read. */
+async function readerOf(path: string): Promise<Handle | null> {
+  try {
+    const reader = await openReadOnly(path, 0);
+    reader?.run("BEGIN");
+    reader?.query("SELECT count(*) FROM main.sqlite_schema").get();
+    return reader;
+  } catch {
+    return null;
+  }
+}
+
+/** Null if there is no such file, or if it cannot be reached. */
+function inodeOf(path: string): number | null {
+  try {
+    return statSync(path, { throwIfNoEntry: false })?.ino ?? null;
+  } catch {
+    return null;
+  }
+}

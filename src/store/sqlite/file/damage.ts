@@ -1,0 +1,84 @@
+/**
+ * Finds out whether an unexpected error comes from the database file: it may be damaged, or contain
+ * triggers that others wrote. This module is loaded only after an error.
+ */
+import { OutboxError } from "../../../core/errors.ts";
+import { firstLine } from "../../../core/text.ts";
+import { changedPart, foreignPart, sizeOf } from "./foreign_code.ts";
+import { openAside } from "../open.ts";
+import { isOurOwn } from "./ownership.ts";
+import { type Handle, sqliteCode, statement } from "../sqlite.ts";
+import { readSchemaState, SCHEMA_REVISION, TABLES } from "../version.ts";
+
+/** The largest file to check, in bytes. That takes a second. A longer wait looks like a hang. */
+const LARGEST = 268_435_456;
+const BUSY_MS = 1_000;
+/** SQLite's codes for a file that it cannot read: ERROR, CORRUPT and NOTADB. */
+const UNREADABLE = [1, 11, 26];
+
+/**
+ * Looks in the database file for the cause of an unexpected error.
+ * @returns null if the file shows no cause
+ */
+export function faultOfFile(error: unknown, path: string): OutboxError | null {
+  const options = { cause: error };
+  const { damage, foreign } = lookInto(path);
+  if (damage !== null) return damaged(path, damage, error);
+  if (foreign === null || sqliteCode(error) === null) return null;
+  const words = error instanceof Error ? error.message : String(error);
+  const what = `database ${path}: ${foreign}, which others wrote or changed, is in the way (${words})`;
+  return new OutboxError("io", what, "mend it, or take it out", options);
+}
+
+/** What is wrong with a database, in a few words. Null means that nothing was found. */
+interface Findings {
+  /**
+   * SQLite may read a damaged page without an error, such as a page with half of a trigger. Later
+   * statements then fail.
+   */
+  readonly damage: string | null;
+  /**
+   * The name of something that others wrote and that runs with our statements, such as a trigger.
+   */
+  readonly foreign: string | null;
+}
+
+function lookInto(path: string): Findings {
+  try {
+    using db = openAside(path, BUSY_MS);
+    const revision = readSchemaState(db)?.revision;
+    const isOurs = revision !== undefined && revision <= SCHEMA_REVISION;
+    const changed = isOurs ? changedPart(db, revision) : null;
+    const damage = changed === null ? unsound(db) : `${changed} is not as outbox made it`;
+    return { damage, foreign: isOurs && damage === null ? foreignPart(db, revision) : null };
+  } catch (error) {
+    const isUnreadable = error instanceof Error && UNREADABLE.includes(sqliteCode(error) ?? 0);
+    return { damage: isUnreadable ? error.message : null, foreign: null };
+  }
+}
+
+function unsound(db: Handle): string | null {
+  return sizeOf(db) > LARGEST ? null : firstFinding(db, "quick_check(1)");
+}
+
+/**
+ * Reads every page, and compares indexes with their tables. An application's tables are skipped:
+ * they may need functions or collations that only the application has.
+ * @throws OutboxError `io`, or a SQLite error
+ */
+export function verifyIntegrity(db: Handle): void {
+  for (const scope of isOurOwn(db) ? ["1"] : TABLES) {
+    const damage = firstFinding(db, `integrity_check(${scope})`);
+    if (damage !== null) throw damaged(db.filename, damage);
+  }
+}
+
+function damaged(path: string, damage: string, cause?: unknown): OutboxError {
+  const what = `database ${path} is damaged: ${damage}`;
+  return new OutboxError("io", what, "restore it from a copy", { cause });
+}
+
+function firstFinding(db: Handle, check: string): string | null {
+  const found = String(statement(db, `PRAGMA main.${check}`).values({})[0]?.[0]);
+  return found === "ok" ? null : firstLine(found.replace(/^\*\*\* in database main \*\*\*\n/, ""));
+}

@@ -1,0 +1,152 @@
+/** Creates the file of a database: only its owner can read it, and it survives a power loss. */
+import { isDenied, OutboxError, refusedCode, refusedWords } from "../../../core/errors.ts";
+import { DESCRIPTORS, O_PATH } from "../../../platform/linux.ts";
+import { look } from "./file.ts";
+import {
+  chmodSync,
+  closeSync,
+  constants,
+  existsSync,
+  fstatSync,
+  fsyncSync,
+  lstatSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  statSync,
+} from "node:fs";
+import { dirname } from "node:path";
+
+/**
+ * Creates an empty file with mode 0600, unless it exists. SQLite gives the files beside it the same
+ * mode.
+ * @param mayMakeDirectory true only for the default path. Elsewhere, a missing directory means a
+ *   typo or a disk that is not mounted.
+ * @throws OutboxError `io` or `permission`
+ */
+export function makeFile(path: string, mayMakeDirectory: boolean): void {
+  const directory = dirname(path);
+  if (mayMakeDirectory) makeDirectory(directory);
+  try {
+    makeDurably(directory, () => closeSync(openSync(path, "wx", 0o600)));
+  } catch (error) {
+    const code = refusedCode(error);
+    if (code === "EEXIST") return; // another process has created it
+    if (code === "ENOENT")
+      throw new OutboxError(
+        "io",
+        `cannot make database ${path}: there is no directory ${directory}`,
+        "make the directory (a disk that is not mounted?), or name another database with --db",
+      );
+    const what = `cannot make database ${path}: ${refusedWords(error)}`;
+    if (isDenied(error))
+      throw new OutboxError("permission", what, `check owner and mode of ${directory}`, {
+        cause: error,
+      });
+    throw new OutboxError("io", what, HINTS[code] ?? "check the disk and the path", {
+      cause: error,
+    });
+  }
+}
+const HINTS: Readonly<Record<string, string>> = {
+  ENOSPC: "free some space",
+  EROFS: "mount it for writing, or name another database with --db",
+};
+
+/**
+ * Sets the mode of a database that this process has open to 0600. SQLite gives the files that it
+ * creates beside it the same mode.
+ *
+ * If others may write to the directory, the path may lead to another file by now. The mode of such
+ * a file stays.
+ */
+export function closeToOthers(path: string): void {
+  if (!existsSync(DESCRIPTORS)) return makePrivate(path); // macOS, or a Linux without /proc
+  let descriptor: number;
+  try {
+    // Closing an O_PATH descriptor does not drop SQLite's locks on the file.
+    descriptor = openSync(path, O_PATH);
+  } catch {
+    return; // The file is gone, and the next write reports that.
+  }
+  const { dev, ino } = fstatSync(descriptor);
+  const isOpenHere = readdirSync(DESCRIPTORS).some((name) => {
+    if (name === String(descriptor)) return false;
+    const open = statSync(`${DESCRIPTORS}/${name}`, { throwIfNoEntry: false });
+    return open?.ino === ino && open.dev === dev;
+  });
+  if (isOpenHere) makePrivate(`${DESCRIPTORS}/${descriptor}`);
+  closeSync(descriptor);
+}
+
+function makePrivate(path: string): void {
+  try {
+    chmodSync(path, 0o600);
+  } catch {
+    // The file system may have no modes. Any other problem shows at the next write.
+  }
+}
+
+/** Creates the missing directories with mode 0700, and syncs the parent of each. */
+function makeDirectory(directory: string): void {
+  const missing: string[] = [];
+  for (let at = directory; look(at, lstatSync) === null; at = dirname(at)) missing.push(at);
+  for (const at of missing.toReversed()) {
+    try {
+      makeDurably(dirname(at), () => mkdirSync(at, { mode: 0o700 }));
+    } catch (error) {
+      if (refusedCode(error) === "EEXIST") continue;
+      throw new OutboxError(
+        isDenied(error) ? "permission" : "io",
+        `cannot make directory ${at}: ${refusedWords(error)}`,
+        "make it by hand, or name another database with --db",
+        { cause: error },
+      );
+    }
+  }
+}
+
+/**
+ * Creates something in a directory, and syncs the directory so that the new name survives a power
+ * loss. The directory is opened first: if that fails, nothing is created.
+ */
+function makeDurably(directory: string, make: () => void): void {
+  const descriptor = openSync(directory, constants.O_DIRECTORY);
+  try {
+    make();
+    fsyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+/** SQLite allows 512 bytes for a path with `-journal` at its end (MAX_PATHNAME in os_unix.c). */
+const LONGEST_PATH = 504;
+
+/** @throws OutboxError `io` if the path is too long for SQLite */
+export function checkLength(path: string): void {
+  const { length } = new TextEncoder().encode(path);
+  if (length > LONGEST_PATH)
+    throw new OutboxError(
+      "io",
+      `database ${path}: its path has ${length} bytes; SQLite opens up to ${LONGEST_PATH}`,
+      "name one with a shorter path, or a link to its directory",
+    );
+}
+
+/**
+ * Syncs a file, or the names in a directory, so that they survive a power loss.
+ * @param path a directory, or a file that SQLite does not have open in this process. Closing a
+ *   second descriptor of an open database would drop SQLite's locks.
+ */
+export function sync(path: string): void {
+  const fd = openSync(path, "r");
+  try {
+    fsyncSync(fd);
+  } catch (error) {
+    // Some network file systems cannot sync a directory.
+    if (refusedCode(error) !== "EINVAL" || !fstatSync(fd).isDirectory()) throw error;
+  } finally {
+    closeSync(fd);
+  }
+}

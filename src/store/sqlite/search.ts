@@ -1,0 +1,27 @@
+/** The survey over SQLite. Each statement is a transaction of its own. */
+import type { Clock } from "../../core/clock.ts";
+import type { Survey } from "../search/search.ts";
+import type { Params, Reach, Tables } from "../search/tables.ts";
+import { surveyOver } from "../search/searcher.ts";
+import type { Listed } from "../view.ts";
+import { situated, whereOf } from "./read.ts";
+import { type Handle, statement } from "./sqlite.ts";
+import { figures } from "./stats.ts";
+import type { Transaction } from "./transactions.ts";
+
+export function survey(db: Handle, clock: Clock, read: Transaction, reach?: Reach): Survey {
+  const tables: Tables = {
+    schema: "main",
+    by: (index) => `main.dispatch_outbox ${index === null ? "NOT INDEXED" : `INDEXED BY ${index}`}`,
+    destination: "deliver_to",
+    moving: `SELECT seq FROM main.dispatch_moving`,
+    whereOf,
+    all: <Row>(sql: string, params: Params = {}) => read(() => statement<Row>(db, sql).all(params)),
+    listed: (sql, params) =>
+      read(() => situated(db, statement<Listed>(db, sql).all(params), clock.now())),
+    totals: () => read(() => figures(db, clock.now()).status),
+    totalOf: (status) => `SELECT ${status} FROM main.dispatch_figures WHERE one = 1`,
+    now: async () => clock.now(),
+  };
+  return surveyOver((body) => body(tables), reach);
+}

@@ -1,0 +1,88 @@
+/**
+ * Runs a command in the foreground, for `inbox run`. The command has this process's streams,
+ * terminal, process group, directory and environment, as if a shell had started it.
+ */
+import { isInForeground } from "../../platform/linux.ts";
+import { find } from "./look_up.ts";
+import { notStarted } from "./start.ts";
+
+export type Signal = "SIGINT" | "SIGTERM" | "SIGHUP";
+
+export type Foreground =
+  /** `code` is what a shell reports: the exit code, or 128 plus the number of the fatal signal. */
+  | { readonly kind: "ended"; readonly code: number }
+  /**
+   * `code` is what a shell reports: 127 if there is no such command, 126 if it cannot be executed.
+   */
+  | { readonly kind: "not started"; readonly code: 126 | 127; readonly error: string }
+  /** The machine has no room for another process now. */
+  | { readonly kind: "exhausted"; readonly error: string };
+
+export interface ForegroundTerms {
+  /** Element 0 is the program: a path, or a name to look up in PATH. */
+  readonly argv: readonly string[];
+  /** The environment of the command. Its PATH finds the program. */
+  readonly env: Readonly<Record<string, string | undefined>>;
+  /** Whether `env` differs from the environment of this process. */
+  readonly isEnvChanged?: boolean;
+  /** Registers a listener for every later signal to this process. */
+  readonly onSignal: (listener: (signal: Signal) => void) => void;
+  /** Whether this process ignores SIGHUP, as under `nohup`. The command then ignores it too. */
+  readonly ignoresHangup: boolean;
+}
+
+/**
+ * Lets the command ignore SIGHUP. Bun resets all signals to their defaults when it starts a
+ * command.
+ */
+const IMMUNE = ["/bin/sh", "-c", "trap '' HUP; exec \"$@\"", "sh"];
+
+/** Runs the command until it exits, even if processes that it started are left. Never rejects. */
+export async function runForeground({
+  argv,
+  env,
+  isEnvChanged = false,
+  onSignal,
+  ignoresHangup,
+}: ForegroundTerms): Promise<Foreground> {
+  const [name = "", ...rest] = argv;
+  const found = find(name, env);
+  if (found.kind !== "found")
+    return { kind: "not started", code: found.kind === "missing" ? 127 : 126, error: found.error };
+  const streams = { stdin: "inherit", stdout: "inherit", stderr: "inherit" } as const;
+  let child: Bun.Subprocess;
+  try {
+    // Without `env`, the command inherits the original environment, including values that are not
+    // UTF-8.
+    const options = isEnvChanged ? { ...streams, env } : streams;
+    child = ignoresHangup
+      ? Bun.spawn([...IMMUNE, found.path, ...rest], options)
+      : Bun.spawn([found.path, ...rest], { argv0: name, ...options });
+  } catch (error) {
+    return unstarted(error, found.path);
+  }
+  onSignal((signal) => {
+    if (signal !== "SIGTERM" && terminalSentIt()) return;
+    child.kill(signal);
+  });
+  return { kind: "ended", code: await child.exited };
+}
+
+/** Never sees E2BIG: this process received the same arguments and environment, and more. */
+function unstarted(error: unknown, path: string): Foreground {
+  const outcome = notStarted(error, path);
+  const said = "error" in outcome ? outcome.error : path;
+  return outcome.kind === "released"
+    ? { kind: "exhausted", error: said }
+    : { kind: "not started", code: 126, error: said };
+}
+
+/**
+ * Whether the terminal sent this signal to the command too. A terminal sends ^C and its own hangup
+ * to every process of its foreground group. If we forwarded ^C, the command would get it twice,
+ * which many programs take for "stop at once".
+ */
+function terminalSentIt(): boolean {
+  const { isatty } = process.getBuiltinModule("node:tty");
+  return isInForeground() ?? [0, 1, 2].some((fd) => isatty(fd));
+}

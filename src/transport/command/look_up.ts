@@ -1,0 +1,157 @@
+/**
+ * Finds the program of a command as a shell does, or says why it cannot be started. It starts
+ * nothing.
+ */
+import { refusedCode } from "../../core/errors.ts";
+import { escapeControls } from "../../core/text.ts";
+
+/** Searched if PATH is not set. Every Unix keeps the programs of POSIX there. */
+const DEFAULT_PATH = "/usr/bin:/bin";
+
+export type LookUp =
+  | { readonly kind: "found"; readonly path: string }
+  | { readonly kind: "fault"; readonly error: string };
+
+/**
+ * Finds a program, or says why it cannot be started. Skips entries of PATH that are empty or
+ * relative: some shells take them for the current directory, which differs from runner to runner.
+ * @param argv0 a path if it has a slash, else a name to find in the PATH of `env`
+ */
+export function lookUp(argv0: string, env: Readonly<Record<string, string | undefined>>): LookUp {
+  const found = find(argv0, env);
+  return found.kind === "found" ? found : { kind: "fault", error: found.error };
+}
+
+/** Like `LookUp`, but tells a missing program from a file that cannot be executed. */
+export type Found =
+  | { readonly kind: "found"; readonly path: string }
+  | {
+      readonly kind: "missing" | "refused";
+      /** The full message, with the PATH that was searched. */
+      readonly error: string;
+      /** The same message in a few words. */
+      readonly reason: string;
+      /** The file that only lacks permission to execute it; null if there is none. */
+      readonly locked: string | null;
+    };
+
+/** Reads the first bytes of an executable file. Null leaves the file to node:fs. */
+type ReadHead = (path: string, atMost: number) => Uint8Array | "missing" | null;
+
+/** @param readHead spares a short command the loading of node:fs, 5 % of the time of `ls` */
+export function find(
+  argv0: string,
+  env: Readonly<Record<string, string | undefined>>,
+  readHead: ReadHead = () => null,
+): Found {
+  if (argv0 === "") return missing("the command is an empty string");
+  if (argv0.includes("\0"))
+    return missing(`the command ${JSON.stringify(argv0)} has a NUL in its name`);
+  if (argv0.includes("/")) {
+    const trouble = troubleWith(argv0, readHead);
+    if (trouble === null) return { kind: "found", path: argv0 };
+    const error = `${argv0} ${trouble}`;
+    return trouble === MISSING
+      ? missing(error, `${argv0} does not exist`)
+      : refused(argv0, trouble, error);
+  }
+  const path = env["PATH"] || DEFAULT_PATH;
+  let near: { readonly path: string; readonly trouble: string } | null = null;
+  for (const directory of path.split(":")) {
+    if (!directory.startsWith("/")) continue;
+    const candidate = `${directory.replace(/(?<!\/)\/+$/, "")}/${argv0}`;
+    const trouble = troubleWith(candidate, readHead);
+    if (trouble === null) return { kind: "found", path: candidate };
+    if (trouble !== MISSING) near ??= { path: candidate, trouble };
+  }
+  const error = `no command "${argv0}" in PATH (${path}${env["PATH"] ? "" : ", since none is set"})`;
+  if (near === null) return missing(error, `no command ${argv0} in PATH`);
+  return refused(near.path, near.trouble, `${error}; ${near.path} ${near.trouble}`);
+}
+
+const MISSING = "does not exist (ENOENT)";
+const LOCKED = "is not executable by this user (EACCES)";
+
+function missing(error: string, reason = error): Found {
+  return { kind: "missing", error, reason, locked: null };
+}
+
+function refused(path: string, trouble: string, error: string): Found {
+  const isLocked = trouble === LOCKED;
+  return {
+    kind: "refused",
+    error,
+    reason: `${path} ${isLocked ? "is not executable" : trouble}`,
+    locked: isLocked ? path : null,
+  };
+}
+
+/** Says why this file cannot be executed; null if it can. */
+function troubleWith(path: string, readHead: ReadHead): string | null {
+  const head = readHead(path, LONGEST_FIRST_LINE);
+  if (head === "missing") return MISSING;
+  if (head !== null) return troubleWithText(head, readHead);
+  const { accessSync, constants, statSync } = process.getBuiltinModule("node:fs");
+  try {
+    if (!statSync(path).isFile()) return "is not a file";
+    accessSync(path, constants.X_OK);
+    return troubleWithText(beginning(path), readHead);
+  } catch (error) {
+    switch (refusedCode(error)) {
+      case "ENOENT":
+      case "ENOTDIR":
+        return MISSING;
+      case "EACCES":
+        return LOCKED;
+      default:
+        return `cannot be looked at (${refusedCode(error) || String(error)})`;
+    }
+  }
+}
+
+/**
+ * Says why a script cannot be started, judging by its first line. Null if the file is a binary, is
+ * unreadable, or has a valid first line.
+ */
+function troubleWithText(bytes: Uint8Array | null, readHead: ReadHead): string | null {
+  // A file with a NUL is a binary: a program, or data for an interpreter that the system has
+  // registered.
+  if (bytes === null || bytes.indexOf(0) !== -1) return null;
+  const head = Buffer.from(bytes).toString("latin1");
+  if (!head.startsWith("#!")) return NO_SCRIPT;
+  const interpreter = /^#![ \t]*(\/[^ \t\n]*)[ \t\n]/.exec(head)?.[1];
+  if (interpreter === undefined || exists(interpreter, readHead)) return null;
+  // With CR LF line ends, the interpreter's name is "/bin/sh\r", so the message escapes it.
+  return `cannot be started: the interpreter in its first line does not exist (ENOENT): ${escapeControls(interpreter)}`;
+}
+
+/** Describes ENOEXEC, the system's error for such a file. */
+export const NO_SCRIPT =
+  "cannot be started: it is neither a program for this machine nor a script with a #! line (ENOEXEC)";
+
+function beginning(path: string): Uint8Array | null {
+  const { closeSync, openSync, readSync } = process.getBuiltinModule("node:fs");
+  const head = Buffer.alloc(LONGEST_FIRST_LINE);
+  try {
+    const descriptor = openSync(path, "r");
+    try {
+      return head.subarray(0, readSync(descriptor, head, 0, head.length, 0));
+    } finally {
+      closeSync(descriptor);
+    }
+  } catch {
+    return null; // a file can be executable but not readable
+  }
+}
+/** Linux reads this many bytes of a first line. */
+const LONGEST_FIRST_LINE = 256;
+
+function exists(path: string, readHead: ReadHead): boolean {
+  if (readHead(path, 1) instanceof Uint8Array) return true;
+  try {
+    process.getBuiltinModule("node:fs").statSync(path);
+    return true;
+  } catch (error) {
+    return refusedCode(error) !== "ENOENT";
+  }
+}

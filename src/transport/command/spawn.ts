@@ -1,0 +1,165 @@
+/**
+ * Runs one command and reads its output. The command is over when it exits, even if its pipes stay
+ * open. Its streams are always read, so it never blocks on them, and only a bounded part is kept.
+ */
+import type { Outcome } from "../../core/dispatch.ts";
+import type { Clock } from "../../core/clock.ts";
+import { createCapture } from "./capture.ts";
+import { endGroup } from "./group.ts";
+import { lookUp } from "./look_up.ts";
+import { type Child, start } from "./start.ts";
+import type { Job, Transport } from "../transport.ts";
+import { type Stopped, verdict } from "./verdict.ts";
+
+/**
+ * How long to read output after the exit. A process that was left behind may hold the pipe open for
+ * ever.
+ */
+const DRAIN_MS = 200;
+
+/**
+ * Collects garbage after this many commands with stdin, or this many bytes of stdin. Bun keeps each
+ * stdin open, as a file in memory, until the process object is collected. Left alone, Bun collected
+ * only after 140 commands (measured, Bun 1.4.5).
+ */
+const COLLECT_COMMANDS = 64;
+const COLLECT_BYTES = 16 * 1_048_576;
+
+/** How many turns of the event loop the exit of a killed command may take to arrive. */
+const EXIT_TURNS = 50;
+
+/** Makes the transport that starts commands on this machine. */
+export function createSpawnTransport(clock: Clock): Transport {
+  let commands = 0;
+  let bytes = 0;
+  const collect = (): void => {
+    commands = bytes = 0;
+    Bun.gc(true);
+  };
+  const count = (stdin: Uint8Array): void => {
+    if (stdin.length === 0) return;
+    commands += 1;
+    bytes += stdin.length;
+    if (commands >= COLLECT_COMMANDS || bytes >= COLLECT_BYTES) collect();
+  };
+  return {
+    async run(job, kill, now) {
+      if (kill.aborted)
+        return {
+          kind: "released",
+          error: "the runner stopped before the command started",
+          exhausted: false,
+        };
+      const startedAt = clock.monotonicMs();
+      let child = start(job);
+      if (lacksRoom(child) && commands > 0) {
+        // Earlier commands may still hold memory and descriptors. Frees them and tries again.
+        collect();
+        child = start(job);
+      }
+      if (!("kind" in child)) count(job.stdin);
+      return "kind" in child ? child : attend(child, job, { kill, now }, startedAt, clock);
+    },
+    fault(argv0, env) {
+      const found = lookUp(argv0, env);
+      return found.kind === "fault" ? found.error : null;
+    },
+  };
+}
+
+/** Whether the machine had no room for another process. */
+function lacksRoom(child: Child | Outcome): boolean {
+  return "kind" in child && child.kind === "released" && child.exhausted;
+}
+
+/** Ends a command from outside. See `Transport.run`. */
+interface Ends {
+  readonly kill: AbortSignal;
+  readonly now: AbortSignal;
+}
+
+async function attend(
+  child: Child,
+  job: Job,
+  ends: Ends,
+  startedAt: number,
+  clock: Clock,
+): Promise<Outcome> {
+  const capture = createCapture(job.outputLimit);
+  const stdout = child.stdout.getReader();
+  const stderr = child.stderr.getReader();
+  const drained = new AbortController();
+  void Promise.all([read(stdout, capture.stdout), read(stderr, capture.stderr)]).then(() =>
+    drained.abort(),
+  );
+
+  const stopped = await untilEnded(child, job.timeoutMs, startedAt, ends, clock);
+  const durationMs = Math.round(clock.monotonicMs() - startedAt);
+
+  await clock.sleep(DRAIN_MS, drained.signal);
+  const captured = capture.captured();
+  for (const reader of [stdout, stderr]) void reader.cancel().catch(() => {});
+  child.unref();
+  return verdict(
+    {
+      ...captured,
+      exit: child.exitCode,
+      signal: child.signalCode === null ? null : String(child.signalCode),
+      stopped,
+      durationMs,
+      endedAt: clock.now(),
+    },
+    job,
+  );
+}
+
+/** Waits until the command has ended. Returns null if it ended by itself, else why we ended it. */
+async function untilEnded(
+  child: Child,
+  timeoutMs: number,
+  startedAt: number,
+  { kill, now }: Ends,
+  clock: Clock,
+): Promise<Stopped | null> {
+  const woken = new AbortController();
+  const wake = (): void => woken.abort();
+  void child.exited.then(wake, wake);
+  kill.addEventListener("abort", wake, { once: true });
+  // A timer may fire early, so the clock decides.
+  const left = (): number => startedAt + timeoutMs - clock.monotonicMs();
+  while (!woken.signal.aborted && left() > 0) await clock.sleep(left(), woken.signal);
+  // After the event loop was blocked, timers run before the event of an exit. One more turn lets
+  // that event arrive.
+  if (!hasEnded(child)) await clock.sleep(1);
+  kill.removeEventListener("abort", wake);
+  if (hasEnded(child)) return null;
+  const stopped = kill.aborted ? "kill" : "timeout";
+  await endGroup(child.pid, () => now.aborted, clock);
+  // The command may be seen as a zombie before the event arrives that says how it ended.
+  for (let turn = 0; turn < EXIT_TURNS && !hasEnded(child); turn += 1) await clock.sleep(1);
+  return stopped;
+}
+
+function hasEnded(child: Child): boolean {
+  return child.exitCode !== null || child.signalCode !== null;
+}
+
+/**
+ * The one method of a stream's reader that is used. Bun and DOM declare the whole type differently.
+ */
+interface Reader {
+  read(): Promise<{ readonly done: boolean; readonly value?: Uint8Array | undefined }>;
+}
+
+/** Reads a stream until it ends, breaks, or its reader is cancelled. */
+async function read(reader: Reader, take: (chunk: Uint8Array) => void): Promise<void> {
+  try {
+    for (;;) {
+      const { done, value } = await reader.read();
+      if (done || value === undefined) return;
+      take(value);
+    }
+  } catch {
+    // The exit code tells what became of the command.
+  }
+}

@@ -1,0 +1,76 @@
+/**
+ * Turns the end of a command into an outcome for its dispatch, from exit code, signal and output.
+ */
+import { formatDuration } from "../../core/duration.ts";
+import { truncateError } from "../../core/error_line.ts";
+import { LAST_ERROR_LIMIT } from "../../core/transition.ts";
+import { parseRetryAfter } from "../../core/retry_after.ts";
+import type { Outcome, Report } from "../../core/dispatch.ts";
+import type { Captured } from "./capture.ts";
+
+/** How a command ended. */
+export interface Ending extends Captured {
+  /** Exit code; null if a signal ended it. */
+  readonly exit: number | null;
+  /** Signal name; null if the command exited. */
+  readonly signal: string | null;
+  /**
+   * Why we ended the command; null if it ended by itself. This counts more than its exit code,
+   * which may be 0 after our signal.
+   */
+  readonly stopped: Stopped | null;
+  readonly durationMs: number;
+  /** Epoch seconds. */
+  readonly endedAt: number;
+}
+
+export type Stopped = "timeout" | "kill";
+
+/** The settings that decide about the outcome. */
+export interface Terms {
+  readonly timeoutMs: number;
+  readonly permanentExitCodes: readonly number[];
+}
+
+/**
+ * Makes the outcome of a command that started. The error is its stderr, or says how the command
+ * ended.
+ */
+export function verdict(ending: Ending, terms: Terms): Outcome {
+  const { exit, signal, durationMs, head, tail } = ending;
+  const stderr = truncateError(ending.stderr, LAST_ERROR_LIMIT);
+  const report: Report = { exit, signal, durationMs, head, tail };
+  const failed = (error: string): Outcome => ({
+    kind: "failed",
+    report,
+    error,
+    retryAfterMs: retryAfterMs(ending.lastLine, ending.endedAt),
+  });
+  // The error is not stderr here, which may hold only a shell's remark about our signal. The report
+  // keeps the output.
+  switch (ending.stopped) {
+    case "timeout":
+      return failed(`timed out after ${formatDuration(terms.timeoutMs)}`);
+    case "kill":
+      return failed("stopped by the runner before it finished");
+    case null:
+      break;
+    default:
+      return ending.stopped satisfies never;
+  }
+  if (signal !== null) return failed(stderr || `signal ${signal}`);
+  if (exit === 0) return { kind: "ok", report };
+  if (exit !== null && terms.permanentExitCodes.includes(exit))
+    return { kind: "rejected", report, error: stderr || `exit ${exit}` };
+  return failed(stderr || `exit ${exit ?? "unknown"}`);
+}
+
+/**
+ * Reads the wait that a failed command asks for with a last line like `retry-after: 90s`; null if
+ * there is none. Plain seconds and dates mean the same as in HTTP, so a command can print that
+ * header unchanged.
+ */
+function retryAfterMs(lastLine: string, now: number): number | null {
+  const value = /^retry-after:(.+)$/i.exec(lastLine)?.[1];
+  return value === undefined ? null : parseRetryAfter(value, now);
+}

@@ -1,0 +1,128 @@
+/**
+ * The import rules of ARCHITECTURE.md. The first row whose `files` match a path applies to it, and
+ * anything that the row does not list is forbidden.
+ */
+import { type Import, importsOf } from "./imports.ts";
+
+interface Layer {
+  readonly files: RegExp;
+  /** Targets that may be imported in any way. */
+  readonly may: readonly RegExp[];
+  /** Targets of which only types may be imported. */
+  readonly types?: readonly RegExp[];
+  readonly why: string;
+}
+
+function folders(...names: readonly string[]): RegExp {
+  return new RegExp(`^src/(${names.join("|")})/`);
+}
+
+const NODE = /^node:[\w/]+$/;
+const BASE = [folders("core", "diagnostics", "platform"), NODE];
+/** The store without its engines. */
+const STORE = /^src\/store\/(search\/)?\w+\.ts$/;
+const SQLITE = folders("store/sqlite");
+const POSTGRES = folders("store/postgres");
+const SETTINGS = [...BASE, folders("settings"), /^valibot$/];
+
+const LAYERS: readonly Layer[] = [
+  { files: folders("core"), may: [folders("core")], why: "core is pure logic" },
+  {
+    files: folders("diagnostics"),
+    may: [folders("core", "diagnostics")],
+    why: "diagnostics are pure functions of the facts passed in",
+  },
+  {
+    files: folders("platform"),
+    may: [folders("core", "platform"), NODE, /^bun(:ffi)?$/],
+    why: "platform wraps the runtime and the operating system",
+  },
+  {
+    files: /^src\/settings\/document\.ts$/,
+    may: [...SETTINGS, /^yaml$/],
+    why: "only this file pays for loading the yaml package",
+  },
+  { files: folders("settings"), may: SETTINGS, why: "settings turn a file into values" },
+  {
+    files: folders("store/sqlite/drivers"),
+    may: [...BASE, STORE, SQLITE, /^bun:sqlite$/],
+    why: "a driver adapts one client library",
+  },
+  {
+    files: folders("store/postgres/drivers"),
+    may: [...BASE, STORE, POSTGRES, /^bun$/],
+    why: "a driver adapts one client library",
+  },
+  { files: SQLITE, may: [...BASE, STORE, SQLITE], why: "an engine uses only its driver" },
+  { files: POSTGRES, may: [...BASE, STORE, POSTGRES], why: "an engine uses only its driver" },
+  { files: folders("store"), may: [...BASE, folders("store")], why: "the store only stores" },
+  {
+    files: folders("transport"),
+    may: [...BASE, folders("transport"), /^bun$/],
+    why: "a transport knows neither the store nor the settings",
+  },
+  {
+    files: folders("runner"),
+    may: [folders("core", "diagnostics", "runner"), STORE, /^src\/transport\/transport\.ts$/],
+    why: "the runner uses interfaces, so any transport, engine or simulation can plug in",
+  },
+  {
+    files: folders("app"),
+    may: [...BASE, folders("app", "runner", "settings", "store", "transport"), /^valibot$/],
+    why: "operations do not know who calls them",
+  },
+  {
+    files: /^src\/(index\.ts$|library\/)/,
+    may: [...BASE, folders("library", "app", "runner", "store"), /^src\/transport\/\w+\.ts$/],
+    why: "the library loads no command line, settings file or client library",
+  },
+  {
+    files: folders("web/page"),
+    may: [folders("web/page"), /^src\/core\/(duration|error_line|text)\.ts$/, /^preact(\/hooks)?$/],
+    types: [/^src\/web\/\w*shapes\.ts$/],
+    why: "the browser only renders what the server computed",
+  },
+  {
+    files: folders("web"),
+    may: [...BASE, STORE, folders("app", "web"), /^(valibot|bun)$/],
+    types: [/^src\/settings\/settings\.ts$/],
+    why: "the dashboard is an adapter over app",
+  },
+  {
+    files: /^src\/(main\.ts$|cli\/(\w+\/|(command_line|exit)\.ts$))/,
+    may: [
+      ...BASE,
+      STORE,
+      folders("app", "cli", "runner", "settings", "transport", "web"),
+      /^(bun|citty|consola\/core|package\.json)$/,
+    ],
+    why: "the command line is an adapter over app",
+  },
+];
+
+/** Every import of the file that its layer does not allow. */
+export function strayImports(path: string, text: string): string[] {
+  const layer = LAYERS.find((row) => row.files.test(path));
+  if (layer === undefined) return /^src\/.*(?<!\.d)\.ts$/.test(path) ? ["is in no layer"] : [];
+  return importsOf(path, text)
+    .filter((found) => !allowed(found, layer))
+    .map(({ target }) => `imports ${target}, but ${layer.why}`);
+}
+
+function allowed({ target, how }: Import, { may, types = [] }: Layer): boolean {
+  return [...may, ...(how === "type" ? types : [])].some((pattern) => pattern.test(target));
+}
+
+/** The import cycles that exist at run time, including those through `import()`. */
+export function importCycles(files: ReadonlyMap<string, string>): string[] {
+  const visited = new Set<string>();
+  const visit = (path: string, trail: readonly string[]): string[] => {
+    if (trail.includes(path)) return [[...trail.slice(trail.indexOf(path)), path].join(" > ")];
+    if (visited.has(path) || !/^src\/.*\.tsx?$/.test(path)) return [];
+    visited.add(path);
+    return importsOf(path, files.get(path) ?? "")
+      .filter(({ how }) => how !== "type")
+      .flatMap(({ target }) => visit(target, [...trail, path]));
+  };
+  return [...files.keys()].flatMap((path) => visit(path, []));
+}

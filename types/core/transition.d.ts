@@ -1,0 +1,46 @@
+/** Decides which move follows from the outcome of an attempt. */
+import { type Backoff } from "./backoff.js";
+import type { Outcome, Report } from "./dispatch.js";
+import type { Reason, Status } from "./lifecycle.js";
+/** The fields of a claimed row that decide the move. Times are epoch seconds. */
+export interface Claim {
+    readonly attempt: number;
+    readonly max_attempts: number;
+    readonly ack_required: number;
+    readonly expires_at: number | null;
+    readonly unresolved: number;
+}
+export interface Policy {
+    readonly backoff: Backoff;
+    /** What a fault costs. `wait`: nothing. `fail`: a failed attempt. */
+    readonly onConfigError: "wait" | "fail";
+}
+/** The new values of a row that is settled. Times are epoch seconds. */
+export interface Move {
+    readonly to: Status;
+    readonly reason: Reason;
+    readonly summary: string;
+    readonly attempt: number;
+    readonly nextAttemptAt: number;
+    readonly lastError: string | null;
+    readonly unresolved: number;
+    readonly report: Report | null;
+}
+/** The values that decide a move, besides the outcome. */
+export interface MoveTerms {
+    readonly claim: Claim;
+    readonly policy: Policy;
+    /** Epoch seconds. */
+    readonly now: number;
+    /** Uniform in [0, 1). */
+    readonly random: number;
+}
+/** Longest error that a row keeps, in characters (docs/decisions.md#backoff). */
+export declare const LAST_ERROR_LIMIT = 2000;
+export declare function moveAfter(outcome: Outcome, terms: MoveTerms): Move;
+/** The move to report for a message that was replaced during its attempt, and is not sent again. */
+export declare function asReplaced(move: Move): Move;
+/** Whether this is the error of a command that ran longer than its timeout. */
+export declare function isTimeout(error: string | null): boolean;
+/** Cuts an error to LAST_ERROR_LIMIT characters, but never within a surrogate pair. */
+export declare function cutError(error: string): string;

@@ -1,0 +1,134 @@
+/**
+ * The words for each reason why messages wait: a sentence, what happens next, and the commands that
+ * help. `cause_of.ts` finds the reason for one message. `troubles.ts` groups messages with the same
+ * reason. Pure.
+ */
+import type { Zone } from "../core/clock.js";
+import type { Deliverer } from "./deliverer.js";
+import { type Naming } from "../core/ref.js";
+import { type Remedy } from "./fixes.js";
+/**
+ * `lost`: a message died, or nothing can be sent. `blocked`: an obstacle delays it. `waits`: it
+ * waits as intended. `over`: it has ended.
+ */
+export type Tone = "lost" | "blocked" | "waits" | "over";
+export interface Cause {
+    readonly is: "running" | "vanished" | "ended" | "no command" | "held" | "moving" | "key" | "destination" | "unacknowledged" | "failing" | "later" | "due" | "no runner";
+    readonly tone: Tone;
+    /** For a table that has the destination too: `nothing gets through; again in 4m9s`. */
+    readonly brief: string;
+    /** For a sentence about one message: `nothing gets through to its destination`. */
+    readonly why: string;
+    /** For a sentence about several messages: `nothing gets through to https://erp.example.com`. */
+    readonly named: string;
+    /** The last error, or the note of a hold. Null if there is none. */
+    readonly said: string | null;
+    /** What happens without any action. Empty if there is nothing to add. */
+    readonly then: string;
+    readonly remedies: readonly Remedy[];
+    /** Whether the settings name no command yet. */
+    readonly isUnset: boolean;
+}
+/** What the words depend on, besides the messages. */
+export interface View {
+    /** Epoch seconds. */
+    readonly now: number;
+    readonly zone: Zone;
+    /** How commands name the messages of this database. */
+    readonly naming: Naming;
+    /** The flag for commands that read the settings: ` --config FILE`, or empty. */
+    readonly configFlag: string;
+    /** @example personOf("uid 1002") === "mira" */
+    readonly personOf: (actor: string) => string;
+    /** Returns the text to show for a destination. Most of a web address may be secret. */
+    readonly shown: (deliverTo: string) => string;
+    readonly service: "systemd" | "launchd";
+}
+/** The fields that `cause` needs; it fills in the others. */
+type Told = Pick<Cause, "is" | "tone" | "why"> & Partial<Cause>;
+export declare function cause(told: Told): Cause;
+/** Why no command can start for a kind. */
+export type CommandFault = {
+    readonly is: "unset";
+    readonly kind: string | null;
+    readonly hasFile: boolean;
+}
+/** `looked`: the PATH that was searched, and whose it is. Null if the command is a path. */
+ | {
+    readonly is: "missing";
+    readonly reason: string;
+    readonly looked: {
+        readonly by: "The runner" | "This shell";
+        readonly path: string;
+    } | null;
+}
+/** `file`: the command, whose mode forbids to execute it. */
+ | {
+    readonly is: "locked";
+    readonly reason: string;
+    readonly file: string;
+} | {
+    readonly is: "left to others";
+    readonly kind: string;
+}
+/** The command exists, but did not start. */
+ | {
+    readonly is: "unstartable";
+    readonly reason: string;
+};
+export declare function noCommand(fault: CommandFault, view: View): Cause;
+/** Returns the command that opens the settings at the wrong line. */
+export declare function editSettings({ configFlag }: Pick<View, "configFlag">): Remedy;
+export interface Held {
+    readonly deliver_to: string | null;
+    readonly kind: string | null;
+    readonly ordering_key: string | null;
+    readonly created_at: number;
+    readonly ends_at: number | null;
+    readonly actor: string;
+    readonly note: string | null;
+    /**
+     * The target database, if `outbox move` made this hold. Then `note` is the name of its source.
+     */
+    readonly moving_to: string | null;
+}
+export declare function heldBy(hold: Held, view: View): Cause;
+/**
+ * For a message that waits for an earlier one with the same ordering key.
+ * @param seq the earlier message
+ * @param first why the earlier message waits; null if unknown
+ */
+export declare function behind(seq: number, first: Cause | null, view: View): Cause;
+/** A destination whose attempts fail. Times are epoch seconds. */
+export interface FailingDestination {
+    readonly deliver_to: string;
+    /** Null if unknown. */
+    readonly failing_since: number | null;
+    /** The last error; null if unknown. */
+    readonly last_error: string | null;
+}
+/**
+ * For a message to a destination whose circuit is open.
+ * @param next a message to this destination, which can be sent to try it
+ * @param openUntil when the circuit lets a message through again, epoch seconds
+ */
+export declare function cutOff(next: number, openUntil: number, destination: FailingDestination, view: View): Cause;
+export declare function noRunner(then: string, view: View & {
+    readonly deliverer?: Deliverer;
+}): Cause;
+export declare function runOnce(view: View): Remedy;
+export declare function printCronLine(view: View): Remedy;
+/**
+ * Returns how a message died.
+ * @param reason the last word of its reason code
+ */
+export declare function death(reason: string): string;
+/** Returns the time since a moment: `5m`. */
+export declare function lasting(sinceS: number, { now }: Pick<View, "now">): string;
+/** Returns the time until a moment: `5m`. */
+export declare function ahead(epochS: number, { now }: Pick<View, "now">): string;
+/** Local time without the day: `07:26:10`. */
+export declare function inLocalTime(epochS: number, { zone }: Pick<View, "zone">): string;
+/** Returns the local time: `07:26:10` for today, else the day and the minute. */
+export declare function whenText(epochS: number, { zone, now }: Pick<View, "zone" | "now">): string;
+export {};

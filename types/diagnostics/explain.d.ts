@@ -1,0 +1,67 @@
+import { type Cause, type FailingDestination, type Held, type Tone, type View } from "./causes.js";
+import type { Standing } from "../core/clock.js";
+import type { Deliverer } from "./deliverer.js";
+import type { Dispatch } from "../core/dispatch.js";
+import { type Remedy } from "./fixes.js";
+/**
+ * The obstacles that keep a row from being claimed, apart from its due time. Null: no such
+ * obstacle.
+ */
+export interface Situation {
+    /** `seq` of the earlier row with the same ordering key that has to finish first. */
+    readonly waits_for: number | null;
+    /** Number of the hold that stops the row. */
+    readonly held_by: number | null;
+    /**
+     * When the circuit of its destination ends its cooldown, in epoch seconds. After that, one row at
+     * a time may try.
+     */
+    readonly open_until: number | null;
+    /**
+     * When `dispatch.pace` allows the next start for its destination, in epoch seconds. Null if there
+     * is no pace.
+     */
+    readonly paced_until: number | null;
+}
+/** No obstacle. */
+export declare const FREE: Situation;
+export type Explainable = Situation & Pick<Dispatch, "seq" | "kind" | "deliver_to" | "status" | "attempt" | "max_attempts" | "next_attempt_at" | "ack_required" | "expires_at" | "reason_code" | "last_error" | "updated_at" | "actor" | "holder"> & Partial<Pick<Dispatch, "ack_token" | "unresolved">>;
+/** What the explanation depends on, besides the message. */
+export interface Around extends View {
+    readonly deliverer: Deliverer;
+    /** Whether a command can start for at least one kind. */
+    readonly canSend: boolean;
+    /** Whether commands are running. Then a due message only waits for its turn. */
+    readonly isBusy: boolean;
+    /** Of the kinds that are left to other runners, those that are being sent now. */
+    readonly claimedKinds?: ReadonlySet<string>;
+    /** Whether the process that claimed a message is still alive. */
+    readonly standingOf: (holder: string) => Standing;
+    /** Returns why no command can start for a kind; null if one can. */
+    readonly faultOf: (kind: string) => Cause | null;
+    readonly holds: ReadonlyMap<number, Held>;
+    /** The first message of each ordering key, by `seq`. */
+    readonly firsts: ReadonlyMap<number, Explainable>;
+    readonly destinations: ReadonlyMap<string, FailingDestination>;
+}
+/** The explanation of one message. */
+export interface Explained {
+    /** What delays it, or that it is running. Null if the message has ended. */
+    readonly is: Cause["is"] | null;
+    readonly tone: Tone;
+    /** Its status, or `cancelled` or `replaced` if that is why it ended. */
+    readonly status: string;
+    /** For a table: `failed 6 of 8 times; again in 9m23s`. */
+    readonly brief: string;
+    /** The last error. Null if there is none, or if `then` has it. */
+    readonly said: string | null;
+    /** `Message 2871 waits: nothing gets through to its destination`. */
+    readonly why: string;
+    /** What happens next, as lines. */
+    readonly then: readonly string[];
+    readonly remedies: readonly Remedy[];
+}
+export declare function explain(row: Explainable, around: Around): Explained;
+/** The part of an explanation that a table shows. */
+export type Summary = Pick<Explained, "tone" | "status" | "brief" | "said">;
+export declare function summarize(row: Explainable, around: Around): Summary;

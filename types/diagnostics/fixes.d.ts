@@ -1,0 +1,46 @@
+/** Commands that help: as text to copy, and in parts for programs without a shell. */
+import { type Naming } from "../core/ref.js";
+export interface Remedy {
+    /** What the command does, in the imperative. On a page it is the text of the button. */
+    readonly label: string;
+    /** The whole command line. */
+    readonly command: string;
+    /** The operation of outbox. Null if only a person at a shell can do it. */
+    readonly verb: "retry" | "cancel" | "resume" | null;
+    /**
+     * The arguments of the operation: `id`, or filters by flag name. A flag without a value has "".
+     */
+    readonly terms: Readonly<Record<string, string>>;
+}
+/** @example onMessage("Send it now", "retry", 417, naming).command === "outbox retry 417" */
+export declare function onMessage(label: string, verb: "retry" | "cancel", seq: number, naming: Naming, flags?: Remedy["terms"]): Remedy;
+/** @example byFilter("Resume", "resume", { to: "me" }, naming).command === "outbox resume --to me" */
+export declare function byFilter(label: string, verb: "retry" | "cancel" | "resume", terms: Remedy["terms"], naming: Naming): Remedy;
+export declare function inShell(label: string, command: string): Remedy;
+/** @example flagsOf({ to: "my seat", all: "" }) === " --to 'my seat' --all" */
+export declare function flagsOf(terms: Remedy["terms"]): string;
+/**
+ * Returns the flags for a runner of a database. It needs the settings even with `--db`.
+ * @param terms `configFlag`: ` --config FILE`, or empty
+ */
+export declare function runnerFlags({ naming, configFlag, }: {
+    readonly naming: Naming;
+    readonly configFlag: string;
+}): string;
+/**
+ * Returns the flags that limit `ls` or `status` to one database. Without them, both read all sources.
+ * @param isOnly whether there is no other source
+ */
+export declare function sourceFlags({ source, flags }: Naming, isOnly: boolean): string;
+/** `retry` refuses a message whose expiry has passed, unless it gets a new one. */
+export declare const NEW_EXPIRY: {
+    "expires-in": string;
+};
+/** Returns the command that sends an ended message again. An expired one also gets a new expiry. */
+export declare function sendAgain({ seq, expires_at }: {
+    readonly seq: number;
+    readonly expires_at: number | null;
+}, { now, naming }: {
+    readonly now: number;
+    readonly naming: Naming;
+}): Remedy;

@@ -25,7 +25,7 @@ const SOURCES = ["src/**/*.ts", "src/**/*.tsx", "src/**/*.css", "test/**/*.ts", 
 /** A test that takes longer is ended as hanging. */
 const TEST_TIMEOUT_MS = 60_000;
 /**
- * A step that takes longer is ended as hanging. All steps together should take less than three
+ * A step that takes longer is ended as hanging. All steps together should take less than five
  * minutes.
  */
 const STEP_TIMEOUT_MS = 900_000;
@@ -45,6 +45,16 @@ const SHORT_LIVED = {
 
 /** These directories need root, browsers or a release. Each has its own `npm run test:*`. */
 const SEPARATE_SUITES = /^test\/(?:system|release|cluster|browser)\//;
+
+const PARALLEL: readonly string[] = [
+  // One more worker than cores, because many tests wait for child processes.
+  `--parallel=${availableParallelism() + 1}`,
+  // Isolation would load the sources again for every file.
+  "--no-isolate",
+  // Slow files start first. `npm test -- --update-timings` measures them again.
+  "--timings=test/timings.json",
+  ...process.argv.filter((argument) => argument === "--update-timings"),
+];
 
 interface Step {
   readonly name: string;
@@ -132,25 +142,27 @@ async function buildAndTest(): Promise<Result[]> {
   const files = [...new Bun.Glob("test/**/*.test.ts").scanSync({ cwd: root })]
     .toSorted()
     .filter((file) => !SEPARATE_SUITES.test(file));
-  const report = join(scratch, "tests.xml");
+  // These measure the peak memory of child processes, which Linux starts at the parent's size.
+  const hostile = files.filter((file) => file.startsWith("test/hostile/"));
+  const others = files.filter((file) => !hostile.includes(file));
+  await server;
+  const steps = [testStep("tests", others, PARALLEL), testStep("hostile input", hostile)];
+  return [built, ...(await Promise.all(steps.map(runStep)))];
+}
+
+function testStep(name: string, files: readonly string[], flags: readonly string[] = []): Step {
+  const report = join(scratch, `${name}.xml`);
   const command = [
     bun,
     "test",
-    // One more worker than cores, because many tests wait for child processes.
-    `--parallel=${availableParallelism() + 1}`,
-    // Isolation would load the sources again for every file.
-    "--no-isolate",
-    // Slow files start first. `npm test -- --update-timings` measures them again.
-    "--timings=test/timings.json",
-    ...process.argv.filter((argument) => argument === "--update-timings"),
+    ...flags,
     "--only-failures",
     `--timeout=${TEST_TIMEOUT_MS}`,
     "--reporter=junit",
     `--reporter-outfile=${report}`,
     ...files.map((file) => `./${file}`),
   ];
-  await server;
-  return [built, await runStep({ name: "tests", command, tests: { files, report } })];
+  return { name, command, tests: { files, report } };
 }
 
 /**

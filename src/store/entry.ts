@@ -6,25 +6,13 @@ import type { Clock, Entropy } from "../core/clock.ts";
 import type { Answer, Dispatch } from "../core/dispatch.ts";
 import type { Status } from "../core/lifecycle.ts";
 import type { CheckedRequest } from "../core/request.ts";
-import { isAddress } from "../core/text.ts";
-import { openSqliteEntry } from "./sqlite/entry.ts";
-import type { OpenTerms } from "./terms.ts";
 
 export interface StoreDeps {
   readonly clock: Clock;
   readonly entropy: Entropy;
 }
 
-/**
- * Opens a database to enqueue into, and creates it if needed.
- * @throws OutboxError
- */
-export async function openEntry(terms: OpenTerms, deps: StoreDeps): Promise<Entry> {
-  if (!isAddress(terms.path)) return openSqliteEntry(terms, deps);
-  const { openClient } = await import("./postgres/open.ts");
-  const { createEntry } = await import("./postgres/entry.ts");
-  return createEntry(await openClient(terms), deps);
-}
+export { openEntry } from "./open.ts";
 
 /** The result of `enqueueNew`. */
 export type AllNew =

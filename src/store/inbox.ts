@@ -3,21 +3,8 @@
  */
 import type { Standing } from "../core/clock.ts";
 import type { DispatchRef } from "../core/dispatch.ts";
-import { isAddress } from "../core/text.ts";
-import type { StoreDeps } from "./entry.ts";
-import { openSqliteInbox } from "./sqlite/inbox.ts";
-import type { OpenTerms } from "./terms.ts";
 
-/**
- * Opens a database for a consumer.
- * @throws OutboxError
- */
-export async function openInbox(terms: OpenTerms, deps: StoreDeps): Promise<Inbox> {
-  if (!isAddress(terms.path)) return openSqliteInbox(terms, deps);
-  const { openClient } = await import("./postgres/open.ts");
-  const { createInbox } = await import("./postgres/inbox.ts");
-  return createInbox(await openClient(terms), deps);
-}
+export { openInbox } from "./open.ts";
 
 /**
  * The right to complete or abandon begun work. It is plain data, so it can be stored and passed on.

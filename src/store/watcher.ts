@@ -1,6 +1,4 @@
 /** Watches a database, so that an idle runner notices at once when another process writes to it. */
-import { isAddress } from "../core/text.ts";
-import { FileWatcher } from "./sqlite/watcher.ts";
 import type { Credentials } from "./terms.ts";
 
 /** What a runner needs to listen to a server. */
@@ -25,24 +23,4 @@ export interface Watcher {
   close(): void;
 }
 
-/**
- * @param onChange called when another process may have written, possibly several times for one
- *   write
- * @param listen a server notifies only of work for runners. Without this, a watcher of a server
- *   reports a change four times a second.
- */
-export function watchDatabase(
-  path: string,
-  onChange: () => void,
-  listen: ListenTerms | null = null,
-): Watcher {
-  if (!isAddress(path)) return new FileWatcher(path, onChange);
-  const loaded = import("./postgres/watcher.ts").then(
-    ({ ServerWatcher }) => new ServerWatcher(path, onChange, listen),
-  );
-  return {
-    opened: () => void loaded.then((watcher) => watcher.opened()),
-    check: () => "same",
-    close: () => void loaded.then((watcher) => watcher.close()),
-  };
-}
+export { watchDatabase } from "./open.ts";

@@ -1,0 +1,71 @@
+/** Chooses the engine for a file path or a connection URL, and loads only the part that is needed. */
+import { isAddress } from "../core/text.ts";
+import type { Entry, StoreDeps } from "./entry.ts";
+import type { Inbox } from "./inbox.ts";
+import type { Client } from "./postgres/connection/client.ts";
+import { openSqliteEntry } from "./sqlite/entry.ts";
+import { troubleOf as troubleOfFile } from "./sqlite/sqlite.ts";
+import { FileWatcher } from "./sqlite/watcher.ts";
+import type { Store } from "./store.ts";
+import type { OpenTerms } from "./terms.ts";
+import type { ListenTerms, Watcher } from "./watcher.ts";
+
+/** Opens a database, and creates it if needed. To enqueue only, `openEntry` is faster. */
+export async function openStore(options: OpenTerms, deps: StoreDeps): Promise<Store> {
+  return isAddress(options.path)
+    ? (await import("./postgres/engine.ts")).createStore(await openServer(options), deps)
+    : (await import("./sqlite/engine.ts")).openSqlite(options, deps);
+}
+
+/** Opens a database for enqueuing. */
+export async function openEntry(options: OpenTerms, deps: StoreDeps): Promise<Entry> {
+  return isAddress(options.path)
+    ? (await import("./postgres/entry.ts")).createEntry(await openServer(options), deps)
+    : openSqliteEntry(options, deps);
+}
+
+/** Opens a database for a consumer. */
+export async function openInbox(options: OpenTerms, deps: StoreDeps): Promise<Inbox> {
+  return isAddress(options.path)
+    ? (await import("./postgres/inbox.ts")).createInbox(await openServer(options), deps)
+    : (await import("./sqlite/inbox.ts")).openSqliteInbox(options, deps);
+}
+
+/** Creates a PostgreSQL client without checking the schema. It connects on first use. */
+export async function postgresClient(
+  options: ConstructorParameters<typeof Client>[0],
+): Promise<Client> {
+  const { Client } = await import("./postgres/connection/client.ts");
+  return new Client(options);
+}
+
+async function openServer(options: OpenTerms): Promise<Client> {
+  return (await import("./postgres/open.ts")).openClient(options);
+}
+
+/** An error that looks like our bug may come from a damaged file. Returns one that says so then. */
+export async function troubleOf(error: unknown, path: string): Promise<unknown> {
+  return isAddress(path) ? error : troubleOfFile(error, path);
+}
+
+/**
+ * @param onChange called when another process may have written, possibly several times for one
+ *   write
+ * @param listen a server notifies only of work for runners. Without this, a watcher of a server
+ *   reports a change four times a second.
+ */
+export function watchDatabase(
+  path: string,
+  onChange: () => void,
+  listen: ListenTerms | null = null,
+): Watcher {
+  if (!isAddress(path)) return new FileWatcher(path, onChange);
+  const loaded = import("./postgres/watcher.ts").then(
+    ({ ServerWatcher }) => new ServerWatcher(path, onChange, listen),
+  );
+  return {
+    opened: () => void loaded.then((watcher) => watcher.opened()),
+    check: () => "same",
+    close: () => void loaded.then((watcher) => watcher.close()),
+  };
+}

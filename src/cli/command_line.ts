@@ -1,4 +1,5 @@
 /** Runs a command line. An error becomes one line on stderr and an exit code. */
+import { runCommand } from "citty";
 import { OutboxError } from "../core/errors.ts";
 import { isAddress } from "../core/text.ts";
 import { givenDatabase } from "./database.ts";
@@ -37,7 +38,12 @@ export async function runParsed(argv: readonly string[], io: Io): Promise<number
       const given = givenDatabase(parsed.args, io);
       if (given !== null && isAddress(given.text) && !WITHOUT_DATABASE.has(parsed.command.name))
         (await import("./given_address.ts")).checkAddress(given, io);
-      return (await parsed.command.load()).run(parsed.args, io);
+      const loaded = await parsed.command.load();
+      if (!("default" in loaded)) return loaded.run(parsed.args, io);
+      const { args } = parsed;
+      return (
+        await runCommand(loaded.default, { rawArgs: ["--", ...args.words], data: { args, io } })
+      ).result as number;
     }
     case "help": {
       const { commandHelp, overview } = await import("./screens/help.ts");

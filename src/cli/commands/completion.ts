@@ -1,4 +1,5 @@
 /** `outbox completion bash|zsh|fish`: prints a completion script for a shell. */
+import { defineCommand } from "citty";
 import type { Args } from "../args/args.ts";
 import { bashCompletion } from "../completion/bash.ts";
 import { fishCompletion } from "../completion/fish.ts";
@@ -7,6 +8,35 @@ import { choiceOf } from "../context.ts";
 import { readSettings } from "../../settings/load.ts";
 import { OK } from "../exit.ts";
 import type { Io } from "../terminal/io.ts";
+import { type Arguments, handler } from "../args/command.ts";
+
+export default defineCommand<Arguments>({
+  meta: {
+    name: "completion",
+    group: "Set up",
+    description: "Print what has your shell complete commands and flags",
+    usage: "completion bash|zsh|fish",
+    examples: [
+      {
+        line: "outbox completion bash",
+        description: 'In ~/.bashrc: eval "$(outbox completion bash)". With zsh in ~/.zshrc',
+      },
+      {
+        line: "outbox completion fish",
+        description: "At a terminal it says where that goes",
+      },
+    ],
+    exits: [],
+  },
+  args: {
+    SHELL: {
+      type: "positional",
+      description: "bash, zsh or fish; or sources, the names that these scripts ask for",
+      choices: ["bash", "zsh", "fish", "sources"],
+    },
+  },
+  run: handler(run),
+});
 
 type Shell = "bash" | "zsh" | "fish";
 
@@ -23,7 +53,7 @@ const INSTALL: Readonly<Record<Shell, string>> = {
   fish: "mkdir -p ~/.config/fish/completions; outbox completion fish > ~/.config/fish/completions/outbox.fish",
 };
 
-export async function run(args: Args, io: Io): Promise<number> {
+async function run(args: Args, io: Io): Promise<number> {
   const asked = args.words[0] as Shell | "sources";
   if (asked === "sources") {
     const { settings } = await readSettings(choiceOf(args, io));

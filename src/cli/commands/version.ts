@@ -2,12 +2,30 @@
  * `outbox version`: prints the version. With `--json`, also prints the commit, and the versions of
  * Bun, SQLite and the schema.
  */
+import { defineCommand } from "citty";
 import { sqliteVersion } from "../../store/sqlite/open.ts";
 import { SCHEMA_VERSION } from "../../store/sqlite/version.ts";
 import type { Args } from "../args/args.ts";
 import { OK } from "../exit.ts";
 import type { Io } from "../terminal/io.ts";
 import { jsonLine } from "../terminal/output.ts";
+import { type Arguments, handler } from "../args/command.ts";
+import { JSON_FLAG } from "../args/flags.ts";
+
+export default defineCommand<Arguments>({
+  meta: {
+    name: "version",
+    group: "Set up",
+    description: "Print the version",
+    usage: "version [--json]",
+    examples: [
+      { line: "outbox version --json", description: "With the schema number and the platform" },
+    ],
+    exits: [],
+  },
+  args: { ...JSON_FLAG },
+  run: handler(run),
+});
 
 /**
  * The build sets these two: the version from package.json, and the commit if the sources equal it.
@@ -17,7 +35,7 @@ declare const OUTBOX_COMMIT: string | null | undefined;
 
 export const VERSION = typeof OUTBOX_VERSION === "string" ? OUTBOX_VERSION : "0.0.0-source";
 
-export function run(args: Args, io: Io): Promise<number> {
+function run(args: Args, io: Io): Promise<number> {
   io.out(
     args.on("json")
       ? jsonLine({

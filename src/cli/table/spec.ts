@@ -2,6 +2,8 @@
  * Describes a command as data. The parser, the help and the documentation all use this data.
  * `commands.ts` lists all commands.
  */
+import type { CommandDef } from "citty";
+import type { Arguments } from "../args/command.ts";
 import type { Args } from "../args/args.ts";
 import type { Io } from "../terminal/io.ts";
 
@@ -26,7 +28,7 @@ export interface CommandSpec {
   /** Exit codes worth naming in its help, besides 0 and 2. */
   readonly exits: readonly number[];
   /** Loads the code of the command, once it is to run. */
-  readonly load: () => Promise<CommandModule>;
+  readonly load: () => Promise<CommandModule | { default: CommandDef<Arguments> }>;
 }
 
 export interface CommandModule {

@@ -1,0 +1,63 @@
+/** Formats errors, JSON, counts and relative times for display. */
+import { shortDuration } from "./duration.ts";
+import { OutboxError } from "./errors.ts";
+import { hidePasswords, replaceControls } from "./text.ts";
+
+/** Returns the error as part of a line: `WHAT; HINT`. */
+export function errorText(error: unknown): string {
+  const { message, hint } =
+    error instanceof OutboxError
+      ? error
+      : {
+          message: `this should not happen: ${error instanceof Error ? error.message : String(error)}`,
+          hint: "please report it",
+        };
+  return `${shortened(message)}${hint === "" ? "" : `; ${hidePasswords(hint)}`}`;
+}
+
+/**
+ * Returns the value as one line of JSON. Characters that JSON allows but a terminal does not show
+ * are escaped. A parser still reads the same value.
+ */
+export function jsonLine(value: unknown): string {
+  return `${jsonText(JSON.stringify(value))}\n`;
+}
+
+/** Does the same with a text that is JSON already. */
+export function jsonText(json: string): string {
+  return replaceControls(json, (character) =>
+    Array.from(
+      { length: character.length },
+      (_, at) => `\\u${character.charCodeAt(at).toString(16).padStart(4, "0")}`,
+    ).join(""),
+  );
+}
+
+const LONGEST = 1_500;
+
+/**
+ * Shortens what somebody typed and hides its passwords, so that a sentence can quote it. The empty
+ * text becomes `""`.
+ */
+export function shortened(typed: string): string {
+  if (typed === "") return '""';
+  const text = hidePasswords(typed);
+  return text.length <= LONGEST
+    ? text
+    : `${text.slice(0, LONGEST).replace(/[\uD800-\uDBFF]$/, "")}…`;
+}
+
+/**
+ * Returns how far a time is from now.
+ * @example relative(now + 90, now) === "in 1m30s"
+ */
+export function relative(epochS: number, now: number): string {
+  const ms = (epochS - now) * 1_000;
+  if (Math.abs(ms) < 500) return "now";
+  return ms > 0 ? `in ${shortDuration(ms)}` : `${shortDuration(ms)} ago`;
+}
+
+/** @example count(2, "row") === "2 rows" */
+export function count(number: number, singular: string): string {
+  return `${number} ${singular}${number === 1 ? "" : "s"}`;
+}

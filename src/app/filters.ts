@@ -1,4 +1,4 @@
-/** Reads the filter flags, for `ls` and for commands that change all matching messages. */
+/** Parses the filters of lists and bulk changes. */
 import { OutboxError } from "../core/errors.ts";
 import { REASONS, shortReason, STATUSES } from "../core/lifecycle.ts";
 import { nearest } from "../core/text.ts";
@@ -7,9 +7,29 @@ import { WITHDRAWN } from "../store/operations.ts";
 import type { Selection } from "../store/view.ts";
 import type { Args } from "../cli/args/args.ts";
 import type { Io } from "../cli/terminal/io.ts";
-import { notUtf8, pastTime } from "../cli/args/values.ts";
+import { warn } from "../cli/terminal/output.ts";
+import { notUtf8, readTime, type TimeReader } from "./values.ts";
 
+const LISTS = ["status", "kind", "to", "dedup-key", "ordering-key", "reason"] as const;
 const TIMES = ["since", "before"] as const;
+
+/** A filter as users write it. Flags and query parameters have these names. */
+export type FilterInput = {
+  readonly [K in (typeof LISTS)[number]]?: readonly string[] | undefined;
+} & {
+  readonly [K in (typeof TIMES)[number]]?: string | undefined;
+};
+
+/** Collects a filter from named values, such as flags or query parameters. */
+export function filterInput(values: {
+  list(name: string): readonly string[];
+  text(name: string): string | undefined;
+}): FilterInput {
+  return Object.fromEntries([
+    ...LISTS.map((name) => [name, values.list(name)]),
+    ...TIMES.map((name) => [name, values.text(name)]),
+  ]) as FilterInput;
+}
 
 /** A selection as the flags give it. `selectionIn` makes it fit for one database. */
 export interface Filter extends Selection {
@@ -23,21 +43,24 @@ export function selectionIn({ ago = [], ...selection }: Filter, aheadS: number):
   return { ...selection, ...Object.fromEntries(times) };
 }
 
-/**
- * Returns the filter in the flags. It is empty if there is no such flag.
- * @throws OutboxError `usage`; `data` for text that was not UTF-8
- */
 export function selectionOf(args: Args, io: Io): Filter {
-  const since = pastTime(args, "since", io);
-  const times = { since, before: pastTime(args, "before", io, since) };
+  return parseFilter(filterInput(args), { ...io, warn: (text) => warn(io, text) });
+}
+
+/** @throws OutboxError `usage`; `data` for text that was not UTF-8 */
+export function parseFilter(input: FilterInput, reader: TimeReader): Filter {
+  const time = (name: (typeof TIMES)[number], after?: number): number | undefined =>
+    readTime(input[name], { name: `--${name}`, reader, past: true, after });
+  const since = time("since");
+  const times = { since, before: time("before", since) };
   const lists = {
-    status: statuses(args),
-    kind: exactTexts(args, "kind"),
-    to: exactTexts(args, "to"),
-    dedupKey: exactTexts(args, "dedup-key"),
-    orderingKey: exactTexts(args, "ordering-key"),
-    reason: reasons(args),
-    ago: TIMES.filter((name) => isAgo(args.text(name) ?? "")),
+    status: statuses(input.status),
+    kind: exactTexts(input, "kind"),
+    to: exactTexts(input, "to"),
+    dedupKey: exactTexts(input, "dedup-key"),
+    orderingKey: exactTexts(input, "ordering-key"),
+    reason: reasons(input.reason),
+    ago: TIMES.filter((name) => isAgo(input[name] ?? "")),
   };
   return Object.fromEntries([
     ...Object.entries(lists).filter(([, values]) => values.length > 0),
@@ -89,8 +112,8 @@ const MEANT: Readonly<Record<string, string>> = {
   canceled: "cancelled",
 };
 
-function statuses(args: Args): NonNullable<Selection["status"]> {
-  return args.list("status").map((text) => {
+function statuses(texts: readonly string[] = []): NonNullable<Selection["status"]> {
+  return texts.map((text) => {
     const status = SHOWN.find((each) => each === text);
     if (status !== undefined) return status;
     const meant = (Object.hasOwn(MEANT, text) ? MEANT[text] : null) ?? nearest(text, SHOWN);
@@ -103,9 +126,9 @@ function statuses(args: Args): NonNullable<Selection["status"]> {
 }
 
 /** Reads `--reason`. Its value is the last word of a reason, as in lists. */
-function reasons(args: Args): readonly string[] {
+function reasons(texts: readonly string[] = []): readonly string[] {
   const known = [...new Set(REASONS.map(shortReason))];
-  return args.list("reason").map((text) => {
+  return texts.map((text) => {
     if (known.includes(text)) return text;
     const isWhole = REASONS.some((reason) => reason === text);
     const meant = nearest(text, known);
@@ -118,8 +141,8 @@ function reasons(args: Args): readonly string[] {
   });
 }
 
-function exactTexts(args: Args, flag: string): readonly string[] {
-  const texts = args.list(flag);
+function exactTexts(input: FilterInput, flag: (typeof LISTS)[number]): readonly string[] {
+  const texts = input[flag] ?? [];
   if (texts.some((text) => text.includes("\ufffd")))
     throw notUtf8(`--${flag}`, "convert it, or name messages by their numbers");
   return texts;

@@ -1,0 +1,88 @@
+/** Parses values that users type, in a flag or in the dashboard. Errors name the flag. */
+import type { Clock, Zone } from "../core/clock.ts";
+import { OutboxError } from "../core/errors.ts";
+import { parseTime } from "../core/time.ts";
+import { namedZone } from "../core/time_zones.ts";
+import { isUtc, localZoneName } from "../platform/zone.ts";
+
+export function notUtf8(what: string, hint = "convert it, or use a file or --batch"): OutboxError {
+  return new OutboxError(
+    "data",
+    `${what} holds bytes that are not UTF-8, or U+FFFD, which stands for them`,
+    hint,
+  );
+}
+
+/** What relative and local times depend on. Each reader gets a warning only once. */
+export interface TimeReader {
+  readonly clock: Clock;
+  readonly zone: Zone;
+  readonly env: Readonly<Record<string, string | undefined>>;
+  warn(text: string): void;
+}
+
+interface TimeOptions {
+  /** The flag or field, for errors and warnings. */
+  readonly name: string;
+  readonly errorKind?: "data";
+  readonly reader: TimeReader;
+  readonly past: boolean;
+  readonly after: number | undefined;
+}
+
+/** Parses a time into epoch seconds. */
+export function readTime(
+  text: string | undefined,
+  { name, errorKind, reader, past, after }: TimeOptions,
+): number | undefined {
+  if (text === undefined) return undefined;
+  let isLocal = false;
+  const zone = {
+    utcOffsetS: (epochS: number): number => {
+      isLocal = true;
+      return reader.zone.utcOffsetS(epochS);
+    },
+  };
+  const context = {
+    now: reader.clock.now(),
+    zone,
+    past,
+    after,
+    zoneName: () => localZoneName(reader.env["TZ"]),
+    warn: (warning: string) => warnOnce(reader, name, `${name} ${warning}`),
+  };
+  const epochS = naming(name, () => parseTime(text, context), errorKind);
+  if (isLocal) warnOfUnknownZone(reader);
+  return epochS;
+}
+
+const warned = new WeakMap<TimeReader, Set<string>>();
+
+/** Warns once per subject, because every message of a batch may have the same problem. */
+function warnOnce(reader: TimeReader, subject: string, text: string): void {
+  const subjects = warned.get(reader) ?? new Set();
+  if (!subjects.has(subject)) reader.warn(text);
+  warned.set(reader, subjects.add(subject));
+}
+
+/** Warns once if TZ names an unknown zone, because the system silently uses UTC then. */
+function warnOfUnknownZone(reader: TimeReader): void {
+  const name = reader.env["TZ"] ?? "";
+  if (name === "" || !isUtc(reader.zone) || namedZone(name.replace(/^:/, "")) !== null) return;
+  warnOnce(
+    reader,
+    "TZ",
+    `TZ "${name}" is no time zone known here, so local times are read as UTC; ` +
+      "name one such as Europe/Berlin, or write the time with its offset",
+  );
+}
+
+/** Puts the name of the flag or field before an error about its value. */
+export function naming<T>(name: string, read: () => T, kind?: "data"): T {
+  try {
+    return read();
+  } catch (error) {
+    if (!(error instanceof OutboxError)) throw error;
+    throw new OutboxError(kind ?? error.kind, `${name} ${error.message}`, error.hint);
+  }
+}

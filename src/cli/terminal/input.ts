@@ -1,6 +1,6 @@
 /** Reads the file that a flag names; `-` is stdin. The size is limited. */
 import { isDenied, OutboxError, refusedCode, refusedWords } from "../../core/errors.ts";
-import { expanded, homeOf } from "../../settings/file.ts";
+import { pathFrom } from "../../app/context.ts";
 import type { Io } from "./io.ts";
 import { warn } from "./output.ts";
 
@@ -93,22 +93,6 @@ function decode(bytes: Uint8Array, what: string, encoding: ReturnType<typeof enc
   }
 }
 
-/**
- * Makes a path absolute. Also expands `~`: the shell does not do so in `--db=~/a.db`, and cron does
- * not in its variables.
- * @throws OutboxError `data` if bytes of the path were replaced: two files could have the same path
- * then
- */
-export function pathFrom(io: Pick<Io, "env" | "cwd">, path: string): string {
-  const whole = expanded(path, { home: homeOf(io.env), directory: io.cwd });
-  if (!whole.includes("\ufffd")) return whole;
-  throw new OutboxError(
-    "data",
-    `the path ${whole} holds bytes that are not UTF-8, or U+FFFD, which stands for them`,
-    "rename it, or reach it by a link with another name",
-  );
-}
-
 function shownName(file: string): string {
   return file === "-" ? "stdin" : file;
 }
@@ -198,3 +182,5 @@ function unreadable(what: string, error: unknown): OutboxError {
     return new OutboxError("permission", text, "check owner and mode", { cause: error });
   return new OutboxError("io", text, "", { cause: error });
 }
+
+export { pathFrom };

@@ -1,0 +1,252 @@
+/**
+ * Finds the database of a command, and how the command names its messages. `--db` and `--source`
+ * come first, then `OUTBOX_DB`, then the settings.
+ */
+import { addressIdentity } from "../core/address.ts";
+import { inheritedPassword } from "../core/template.ts";
+import { OutboxError } from "../core/errors.ts";
+import type { Naming } from "../core/ref.ts";
+import {
+  hidePasswords,
+  isAddress,
+  isForeignAddress,
+  nearest,
+  quoted,
+  splitPassword,
+} from "../core/text.ts";
+import { libc } from "../platform/libc.ts";
+import type { Settings } from "../settings/settings.ts";
+import { type Context, pathFrom } from "./context.ts";
+
+interface Place {
+  /** The absolute path of a file, or the address of a server without its password. */
+  readonly path: string;
+  /** Whether this is the default path. The program creates a missing directory only there. */
+  readonly isDefault: boolean;
+}
+
+export interface Database extends Place {
+  /** Whether `--allow-shared-dir` was given. */
+  readonly allowSharedDir: boolean;
+  /** The password that stood in its address, in `OUTBOX_DB` or in the settings. */
+  readonly password: string | null;
+  /** Whether the command has other databases too, which wait while this one does not answer. */
+  readonly isOneOfSeveral?: boolean;
+}
+
+/** A database with the names that logs and commands use for it. */
+export interface Source extends Database {
+  /**
+   * The name in the settings. A database that they do not name has its path here, so that a log can
+   * tell two of them apart.
+   */
+  readonly name: string;
+  readonly naming: Naming;
+}
+
+/**
+ * Returns the database of a command that works on one.
+ * @param idSource the source in an ID. If it is set, no flag may name another database
+ * @throws OutboxError `usage` for an unknown source
+ */
+export function databaseOf(
+  context: Context,
+  settings: Settings,
+  idSource: string | null = null,
+): Database {
+  const place =
+    idSource === null ? placeOf(context, settings) : placeOfId(context, settings, idSource);
+  return withAccess(place, context, settings);
+}
+
+/** Returns the source that an ID names, for a command that reads messages. */
+export function sourceOfId(context: Context, settings: Settings, idSource: string): Source {
+  const database = databaseOf(context, settings, idSource);
+  return { ...database, name: idSource, naming: namingOf(context, settings, database.path) };
+}
+
+/** Returns the source with this name in the settings, even if flags name another one. */
+export function sourceNamed(context: Context, settings: Settings, name: string): Source {
+  const place = placeOfSource(settings, name);
+  const naming = namingOf(context, settings, place.path);
+  return { ...withAccess(place, context, settings), name, naming };
+}
+
+/**
+ * Returns the path or address that `--db` or `OUTBOX_DB` names, without a password. Null if the
+ * settings decide.
+ */
+export function namedDatabase(context: Context): string | null {
+  const given = givenDatabase(context);
+  if (given === null) return null;
+  const isOverruled = given.from === "OUTBOX_DB" && context.source !== undefined;
+  return isOverruled ? null : checkedPath(context, given);
+}
+
+/** A database as a flag or a variable writes it. */
+interface GivenDatabase {
+  readonly from: "--db" | "OUTBOX_DB";
+  readonly text: string;
+}
+
+/** Returns null if neither is set. An empty variable counts as unset. */
+export function givenDatabase(context: Context): GivenDatabase | null {
+  const flag = context.db;
+  if (flag !== undefined) return { from: "--db", text: flag };
+  const text = context.env["OUTBOX_DB"] ?? "";
+  return text === "" ? null : { from: "OUTBOX_DB", text };
+}
+
+/**
+ * Returns how commands name the messages of this database. The names work in every shell with the
+ * same settings.
+ */
+export function namingOf(context: Context, settings: Settings, path: string): Naming {
+  const source = sourceAt(settings, path);
+  if (source === undefined) return namingByPath(path);
+  const config = context.config;
+  const flags = config === undefined ? "" : ` --config ${quoted(pathFrom(context, config))}`;
+  // If OUTBOX_DB names another database, a number alone would mean a message in that one.
+  const variable = context.env["OUTBOX_DB"] ?? "";
+  const isNumberEnough =
+    source === "default" && (variable === "" || isSame(pathOf(context, variable), path));
+  return { source: isNumberEnough ? null : source, flags };
+}
+
+/** Returns how commands name the messages of a database that is not in the settings. */
+export function namingByPath(path: string): Naming {
+  return { source: null, flags: ` --db ${quoted(path)}` };
+}
+
+function placeOf(context: Context, settings: Settings): Place {
+  const path = namedDatabase(context);
+  if (path !== null) return { path, isDefault: false };
+  const source = context.source;
+  return source === undefined
+    ? { path: settings.database, isDefault: settings.databaseIsDefault }
+    : placeOfSource(settings, source);
+}
+
+function placeOfId(context: Context, settings: Settings, idSource: string): Place {
+  const place = placeOfSource(settings, idSource);
+  const flag = (["db", "source"] as const).find((each) => context[each] !== undefined);
+  if (flag === undefined || isSame(placeOf(context, settings).path, place.path)) return place;
+  throw new OutboxError(
+    "usage",
+    `an ID names the source ${idSource}, and --${flag} another database`,
+    "leave one of the two out",
+  );
+}
+
+function placeOfSource(settings: Settings, source: string): Place {
+  const path = settings.sources.get(source);
+  if (path !== undefined)
+    return { path, isDefault: source === "default" && settings.databaseIsDefault };
+  const known = [...settings.sources.keys()];
+  const meant = nearest(source, known);
+  throw new OutboxError(
+    "usage",
+    `unknown source "${source}"`,
+    meant === null ? `the settings name ${known.join(", ")}` : `did you mean ${meant}?`,
+  );
+}
+
+/** Adds to a place what is needed to open it. */
+function withAccess(place: Place, context: Context, { passwords }: Settings): Database {
+  const password = inheritedPassword(context.env, place.path) ?? passwords?.get(place.path) ?? null;
+  return { ...place, allowSharedDir: context.allowSharedDir, password };
+}
+
+/** @throws OutboxError `usage` for a text that names neither a file nor a PostgreSQL server */
+function checkedPath(context: Context, { from, text }: GivenDatabase): string {
+  const what =
+    text === ":memory:"
+      ? "a database in memory, which nobody could read again"
+      : /^file:/i.test(text) || isForeignAddress(text)
+        ? "an address that does not begin with postgres://"
+        : null;
+  if (what === null) return pathOf(context, text);
+  throw new OutboxError(
+    "usage",
+    `${from} ${text} is ${what}`,
+    `name a file; one that is really called so is ./${hidePasswords(text)}`,
+  );
+}
+
+function pathOf(context: Context, text: string): string {
+  return isAddress(text) ? splitPassword(text).address : pathFrom(context, text);
+}
+
+/** Returns the name of the database at this path in the settings. */
+export function sourceAt({ sources }: Settings, path: string): string | undefined {
+  return [...sources].find(([, each]) => isSame(each, path))?.[0];
+}
+
+/** Follows links. Avoids node:fs if possible, because it takes 5 ms to load. */
+function isSame(one: string, other: string): boolean {
+  if (one === other) return true;
+  if (isAddress(one) || isAddress(other)) return false;
+  const c = libc();
+  return c === null
+    ? fileIdentity(one) === fileIdentity(other)
+    : (c.realpath(one) ?? one) === (c.realpath(other) ?? other);
+}
+
+/**
+ * Returns the same text for every name of a file, even before the file exists. Without it, a runner
+ * could open one database under two names and be two runners in one process.
+ */
+function fileIdentity(path: string): string {
+  const file = inodeOf(path);
+  if (file !== null) return file;
+  const { basename, dirname } = process.getBuiltinModule("node:path");
+  const directory = inodeOf(dirname(path));
+  return directory === null ? path : `${directory}/${basename(path)}`;
+}
+
+function inodeOf(path: string): string | null {
+  try {
+    const stat = process.getBuiltinModule("node:fs").statSync(path, { throwIfNoEntry: false });
+    return stat === undefined ? null : `${stat.dev}:${stat.ino}`;
+  } catch {
+    return null; // no access; opening the database reports the error
+  }
+}
+
+/**
+ * Returns the databases of a command that works on all sources. `--db` or `--source` selects one.
+ * `OUTBOX_DB` replaces the setting `database`. A database with two names comes once.
+ */
+export function sourcesOf(context: Context, settings: Settings): readonly Source[] {
+  const first = firstSource(context, settings);
+  if (context.db !== undefined || context.source !== undefined) return [first];
+  const others = [...settings.sources.keys()]
+    .filter((name) => name !== "default")
+    .map((name) => sourceNamed(context, settings, name));
+  const databases = Map.groupBy([first, ...others], ({ path }) => identityOf(path));
+  const isOneOfSeveral = databases.size > 1;
+  return Array.from(databases.values(), ([source = first]) => ({ ...source, isOneOfSeveral }));
+}
+
+/**
+ * Returns the databases in which a command lists messages or looks for an ID. A flag or `OUTBOX_DB`
+ * selects one; otherwise these are all sources.
+ */
+export function sourcesToLookAt(context: Context, settings: Settings): readonly Source[] {
+  return namedDatabase(context) === null
+    ? sourcesOf(context, settings)
+    : [firstSource(context, settings)];
+}
+
+/** Returns the same text for all names of a file, and for all spellings of an address. */
+export function identityOf(path: string): string {
+  return isAddress(path) ? addressIdentity(path) : fileIdentity(path);
+}
+
+function firstSource(context: Context, settings: Settings): Source {
+  const database = databaseOf(context, settings);
+  const { path } = database;
+  const name =
+    context.db === undefined ? (context.source ?? "default") : (sourceAt(settings, path) ?? path);
+  return { ...database, name, naming: namingOf(context, settings, path) };
+}

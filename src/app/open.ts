@@ -1,0 +1,221 @@
+/** Opens and closes the databases that an operation works on. */
+import { OutboxError } from "../core/errors.ts";
+import type { Naming } from "../core/ref.ts";
+import { escapeControls, isAddress } from "../core/text.ts";
+import { readSettings } from "../settings/load.ts";
+import type { Store } from "../store/store.ts";
+import type { OpenTerms } from "../store/terms.ts";
+import type { Context } from "./context.ts";
+import {
+  type Database,
+  databaseOf,
+  namedDatabase,
+  namingByPath,
+  namingOf,
+  type Source,
+} from "./databases.ts";
+import { lenientSettings } from "./settings.ts";
+
+/**
+ * Opens the existing database of a command that reads or changes messages, and closes it after the
+ * work.
+ * @param idSource the source that an ID names
+ */
+export async function withDatabase<T>(
+  context: Context,
+  work: (store: Store, naming: Naming) => Promise<T>,
+  idSource: string | null = null,
+): Promise<T> {
+  const { settings } = await lenientSettings(context, [idSource]);
+  const database = databaseOf(context, settings, idSource);
+  return withStore(existingTerms(database, context), context, (store) =>
+    work(store, namingOf(context, settings, database.path)),
+  );
+}
+
+/** Opens a database, and closes it after the work. */
+export async function withStore<T>(
+  terms: OpenTerms,
+  context: Pick<Context, "clock" | "entropy">,
+  work: (store: Store) => Promise<T>,
+): Promise<T> {
+  const { openStore, troubleOf } = await import("../store/store.ts");
+  const store = await openStore(terms, context);
+  try {
+    return await work(store);
+  } catch (error) {
+    throw await troubleOf(error, terms.path);
+  } finally {
+    await store.close();
+  }
+}
+
+/**
+ * Finds the database of a command that needs nothing else from the settings. If a flag or variable
+ * names the database, the settings file is read only for the password of a server. So a runner's
+ * command can acknowledge its message even if that file is broken.
+ * @param idSource the source that an ID names
+ */
+export async function findDatabase(
+  context: Context,
+  idSource: string | null,
+): Promise<Database & { readonly naming: Naming }> {
+  const path = idSource === null ? namedDatabase(context) : null;
+  if (path !== null && isAddress(path)) {
+    const { settings } = await readSettings(context);
+    return { ...databaseOf(context, settings), naming: namingByPath(path) };
+  }
+  if (path !== null) {
+    const allowSharedDir = context.allowSharedDir;
+    return { path, isDefault: false, allowSharedDir, password: null, naming: namingByPath(path) };
+  }
+  const { settings } = await lenientSettings(context, [idSource]);
+  const database = databaseOf(context, settings, idSource);
+  return { ...database, naming: namingOf(context, settings, database.path) };
+}
+
+/** How long a command waits for a lock (docs/decisions.md#locks). */
+const BUSY_MS = 30_000;
+/** How long a silent server may keep a command from showing the other sources. */
+const BRIEF_CONNECT_MS = 3_000;
+
+/** Returns the terms to open an existing database. They never create one. */
+export function existingTerms(database: Database, context: Context): OpenTerms {
+  return {
+    path: database.path,
+    password: database.password,
+    env: context.env,
+    limits: database.isOneOfSeveral === true ? { connectMs: BRIEF_CONNECT_MS } : {},
+    isInterrupted: context.isInterrupted,
+    missing: "refuse",
+    mayMakeDirectory: false,
+    checkFileSystem: false,
+    allowNetworkFs: true,
+    allowSharedDir: database.allowSharedDir,
+    busyMs: isAddress(database.path) ? BUSY_MS : (context.fileLockTimeoutMs ?? BUSY_MS),
+    uid: context.uid,
+    onForeignCode: guardIn(database.path),
+    onCopy: (copy) => context.inform?.(copyText(database, copy)),
+  };
+}
+
+/** Returns the terms to open a database read-only, if a runner would accept its file system. */
+export function readOnlyTerms(
+  database: Database,
+  context: Context,
+  allowNetworkFs: boolean,
+): OpenTerms {
+  return {
+    ...existingTerms(database, context),
+    checkFileSystem: true,
+    allowNetworkFs,
+    readOnly: true,
+  };
+}
+
+/** Returns the terms to open a database for submitting. A missing one is created. */
+export function submitTerms(
+  database: Database,
+  context: Context,
+  allowNetworkFs: boolean,
+): OpenTerms {
+  return {
+    ...existingTerms(database, context),
+    limits: {}, // a runner serves its other sources meanwhile
+    missing: "make",
+    mayMakeDirectory: database.isDefault,
+    allowNetworkFs,
+  };
+}
+
+/**
+ * Lets a watchdog end the process if a statement never returns. Triggers and views of other users
+ * can cause that, and no signal is handled while SQLite works.
+ */
+function guardIn(path: string): NonNullable<OpenTerms["onForeignCode"]> {
+  return async (name, longestS) => {
+    const { guard } = await import("../platform/watchdog.ts");
+    const what =
+      `database ${path} does not come to an end with a statement: ` +
+      `${name}, which others wrote, runs with it`;
+    const words = `outbox: ${escapeControls(what)}; remove that, or name another database`;
+    return guard(words, 74, longestS);
+  };
+}
+
+/** Says where the copy is that was made before the schema changed. */
+export function copyText({ path }: Database, copy: string): string {
+  return (
+    `how ${path} was before it got this schema is kept in ${copy}, ` +
+    "until retention is over or something is purged"
+  );
+}
+
+export interface OpenSource extends Source {
+  readonly store: Store;
+  /** By how many seconds its clock is ahead of the clock of this machine. */
+  readonly aheadS: number;
+}
+
+export interface Unopened {
+  readonly source: Source;
+  readonly error: OutboxError;
+}
+
+/** An error that looks like our bug may come from a damaged database: then says so. */
+export async function troubleIn(opened: readonly OpenSource[], error: unknown): Promise<unknown> {
+  if (error instanceof OutboxError && error.kind !== "bug") return error;
+  const { troubleOf } = await import("../store/store.ts");
+  for (const { path } of opened) {
+    const trouble = await troubleOf(error, path);
+    if (trouble instanceof OutboxError && trouble.kind !== "bug") return trouble;
+  }
+  return error;
+}
+
+/** Opens as many of the databases as it can. The caller closes them. */
+export async function openSources(
+  sources: readonly Source[],
+  context: Context,
+): Promise<{ readonly opened: readonly OpenSource[]; readonly unopened: readonly Unopened[] }> {
+  const all = await Promise.all(sources.map((source) => openSource(source, context)));
+  return {
+    opened: all.filter((each) => "store" in each),
+    unopened: all.filter((each) => "error" in each),
+  };
+}
+
+async function openSource(source: Source, context: Context): Promise<OpenSource | Unopened> {
+  const { openStore } = await import("../store/store.ts");
+  let store: Store | undefined;
+  try {
+    store = await openStore(existingTerms(source, context), context);
+    return { ...source, store, aheadS: await clockAheadS(store, context) };
+  } catch (error) {
+    await store?.close();
+    if (!(error instanceof OutboxError)) throw error;
+    return { source, error };
+  }
+}
+
+/**
+ * Returns by how many seconds the clock of the database is ahead. The time that the question takes
+ * does not count, so the answer for a file is 0 (docs/decisions.md#the-servers-clock).
+ */
+export async function clockAheadS(
+  store: Pick<Store, "now">,
+  { clock }: Pick<Context, "clock">,
+): Promise<number> {
+  const askedAt = clock.now();
+  const now = await store.now();
+  return now - Math.min(Math.max(now, askedAt), clock.now());
+}
+
+/** Returns what the clock of this machine shows at a time of the database. */
+export async function byOwnClock(
+  epochS: number | null,
+  store: Pick<Store, "now">,
+  context: Pick<Context, "clock">,
+): Promise<number | null> {
+  return epochS === null ? null : epochS - (await clockAheadS(store, context));
+}

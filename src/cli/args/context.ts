@@ -1,0 +1,58 @@
+/** Turns the flags that all commands share into the context of an operation. */
+import type { Context } from "../../app/context.ts";
+import { givenDatabase } from "../../app/databases.ts";
+import { parseAddress } from "../../core/address.ts";
+import { OutboxError } from "../../core/errors.ts";
+import { isAddress, splitPassword } from "../../core/text.ts";
+import { actorOf, type Io } from "../terminal/io.ts";
+import { warn } from "../terminal/output.ts";
+import type { Args } from "./args.ts";
+
+/** A command that accepts several `--source` flags passes the one to use. */
+export function contextOf(
+  args: Pick<Args, "text" | "on">,
+  io: Io,
+  { source }: Pick<Context, "source"> = { source: args.text("source") },
+): Context {
+  return {
+    env: io.env,
+    cwd: io.cwd,
+    uid: io.uid,
+    clock: io.clock,
+    entropy: io.entropy,
+    zone: io.zone,
+    isInterrupted: () => io.isInterrupted?.() ?? false,
+    config: args.text("config"),
+    db: args.text("db"),
+    source,
+    allowSharedDir: args.on("allow-shared-dir"),
+    actor: actorOf(io),
+    fileLockTimeoutMs: io.isForPage === true ? 200 : undefined,
+    warn: (text) => warn(io, text),
+    inform: (text) => {
+      if (io.terminal().stderr) warn(io, text);
+    },
+  };
+}
+
+/**
+ * Checks a connection URL in `--db` or `OUTBOX_DB`, before any output can quote it.
+ * @throws OutboxError `usage`
+ */
+export async function checkDatabaseUrl(args: Args, io: Io): Promise<void> {
+  const given = givenDatabase(contextOf(args, io, {}));
+  if (given === null || !isAddress(given.text)) return;
+  const { from, text } = given;
+  if (from === "--db" && io.isForPage !== true && splitPassword(text).password !== null)
+    throw new OutboxError(
+      "usage",
+      "--db has a password, which ps shows to every user",
+      "put it into ~/.pgpass or PGPASSWORD, or the whole address into the settings or OUTBOX_DB",
+    );
+  try {
+    parseAddress(text);
+  } catch (error) {
+    if (!(error instanceof OutboxError)) throw error;
+    throw new OutboxError(error.kind, `${from}: ${error.message}`, error.hint);
+  }
+}

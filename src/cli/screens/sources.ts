@@ -1,0 +1,55 @@
+/** Runs a command on the databases that can be opened, and reports the others. */
+import type { Context } from "../../app/context.ts";
+import type { Source } from "../../app/databases.ts";
+import { type OpenSource, openSources, troubleIn } from "../../app/open.ts";
+import type { OutboxError } from "../../core/errors.ts";
+import { quoted } from "../../core/text.ts";
+import { whyUnopened } from "../../diagnostics/database_problems.ts";
+import { inShell } from "../../diagnostics/fixes.ts";
+import { exitCode, OK } from "../exit.ts";
+import type { Io } from "../terminal/io.ts";
+import { printNotes } from "./trouble_text.ts";
+
+/**
+ * Opens the databases, and closes them after the work.
+ * @param terms `command`: the command that a hint repeats for a database that did not open. `told`:
+ *   whether these errors are printed before the work or after it
+ * @returns the exit code of the work, or that of an I/O error if a source did not open
+ * @throws OutboxError if no database can be opened
+ */
+export async function withSources(
+  sources: readonly Source[],
+  context: Context,
+  io: Io,
+  { command, told }: { readonly command: string; readonly told: "before" | "after" },
+  work: (opened: readonly OpenSource[]) => Promise<number>,
+): Promise<number> {
+  const { opened, unopened } = await openSources(sources, context);
+  try {
+    const [first] = unopened;
+    if (opened.length === 0 && first !== undefined) throw first.error;
+    // The built-in database does not exist until somebody enqueues into it. That is no error if
+    // another source opens.
+    const left = unopened.filter(({ source, error }) => !source.isDefault || error.kind !== "no");
+    const tell = (): void => {
+      for (const { source, error } of left) printUnopened(source, error, command, io);
+    };
+    if (told === "before") tell();
+    const code = await work(opened).catch(async (error: unknown) => {
+      throw await troubleIn(opened, error);
+    });
+    if (told === "after") tell();
+    return code === OK && left.length > 0 ? exitCode("io") : code;
+  } finally {
+    for (const { store } of opened) await store.close();
+  }
+}
+
+/** Prints which source does not answer, and the command that asks it again. */
+function printUnopened(source: Source, error: OutboxError, command: string, io: Io): void {
+  const { stdout, stderr } = io.terminal();
+  if (stdout && stderr) io.err(""); // a list stands above it
+  const why = `Source ${source.name} does not answer: ${whyUnopened(error, source.path)}`;
+  const ask = `outbox ${command} --source ${quoted(source.name)}`;
+  printNotes([{ why, remedies: [inShell("Ask again", ask)] }], io);
+}

@@ -3,6 +3,7 @@ import { OutboxError } from "../core/errors.ts";
 import type { Naming } from "../core/ref.ts";
 import { escapeControls, isAddress } from "../core/text.ts";
 import { readSettings } from "../settings/load.ts";
+import { openStore, troubleOf } from "../store/open.ts";
 import type { Store } from "../store/store.ts";
 import type { OpenTerms } from "../store/terms.ts";
 import type { Context } from "./context.ts";
@@ -39,7 +40,6 @@ export async function withStore<T>(
   context: Pick<Context, "clock" | "entropy">,
   work: (store: Store) => Promise<T>,
 ): Promise<T> {
-  const { openStore, troubleOf } = await import("../store/store.ts");
   const store = await openStore(terms, context);
   try {
     return await work(store);
@@ -165,7 +165,6 @@ export interface Unopened {
 /** An error that looks like our bug may come from a damaged database: then says so. */
 export async function troubleIn(opened: readonly OpenSource[], error: unknown): Promise<unknown> {
   if (error instanceof OutboxError && error.kind !== "bug") return error;
-  const { troubleOf } = await import("../store/store.ts");
   for (const { path } of opened) {
     const trouble = await troubleOf(error, path);
     if (trouble instanceof OutboxError && trouble.kind !== "bug") return trouble;
@@ -186,7 +185,6 @@ export async function openSources(
 }
 
 async function openSource(source: Source, context: Context): Promise<OpenSource | Unopened> {
-  const { openStore } = await import("../store/store.ts");
   let store: Store | undefined;
   try {
     store = await openStore(existingTerms(source, context), context);

@@ -1,6 +1,6 @@
 /** Reads the settings for an operation, and decides whether a mistake in them stops it. */
 import type { OutboxError } from "../core/errors.ts";
-import { errorText } from "../cli/terminal/output.ts";
+import { errorText } from "../core/format.ts";
 import { ignoredFiles } from "../settings/file.ts";
 import { readSettings } from "../settings/load.ts";
 import type { Loaded, Origin, Reading, Settings } from "../settings/settings.ts";

@@ -1,6 +1,7 @@
 /**
  * `outbox ack`: a consumer confirms that it has the message (docs/decisions.md#acknowledgement).
  */
+import { defineCommand } from "citty";
 import { OutboxError } from "../../core/errors.ts";
 import { readRef } from "../../core/ref.ts";
 import type { AckOutcome } from "../../store/operations.ts";
@@ -12,6 +13,28 @@ import type { Io } from "../terminal/io.ts";
 import { withMessageIds } from "../../app/message_ids.ts";
 import { existingTerms, findDatabase, withStore } from "../open_database.ts";
 import { jsonLine, warn } from "../terminal/output.ts";
+import { type Arguments, handler } from "../args/command.ts";
+import { ID_HELP, JSON_FLAG } from "../args/flags.ts";
+
+export default defineCommand<Arguments>({
+  meta: {
+    name: "ack",
+    group: "Receive",
+    description: "Acknowledge a message with its token",
+    usage: "ack [ID TOKEN]",
+    details: [
+      "Without arguments it reads OUTBOX_ID and OUTBOX_ACK_TOKEN, which a command has in its environment when its message was enqueued with --ack.",
+    ],
+    examples: [{ line: "outbox ack", description: "Within a delivered command" }],
+    exits: [1, 65, 74, 75, 77, 78],
+  },
+  args: {
+    ID: { type: "positional", description: ID_HELP, required: false },
+    TOKEN: { type: "positional", description: "The token that was sent with it", required: false },
+    ...JSON_FLAG,
+  },
+  run: handler(run),
+});
 
 const REFUSALS: Readonly<Record<Exclude<AckOutcome, "acked" | "already_acked">, string>> = {
   not_found: "there is no such message",
@@ -21,7 +44,7 @@ const REFUSALS: Readonly<Record<Exclude<AckOutcome, "acked" | "already_acked">, 
   lost_race: "it moved at the same moment; ask again",
 };
 
-export async function run(args: Args, io: Io): Promise<number> {
+async function run(args: Args, io: Io): Promise<number> {
   const { id, token } = idAndToken(args, io);
   const { source, ref } = readRef(id);
   const ack = async (store: Store): Promise<number> =>

@@ -1,4 +1,5 @@
 /** `outbox backup FILE`: copies a database that is in use, and prints how to restore the copy. */
+import { defineCommand } from "citty";
 import { realpathSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { parseAddress, withoutSchema } from "../../core/address.ts";
@@ -15,8 +16,37 @@ import { pathFrom } from "../terminal/input.ts";
 import type { Io } from "../terminal/io.ts";
 import { existingTerms } from "../open_database.ts";
 import { jsonLine } from "../terminal/output.ts";
+import { type Arguments, handler } from "../args/command.ts";
+import { JSON_FLAG } from "../args/flags.ts";
 
-export async function run(args: Args, io: Io): Promise<number> {
+export default defineCommand<Arguments>({
+  meta: {
+    name: "backup",
+    group: "Set up",
+    description: "Copy the database to a file while others work",
+    usage: "backup FILE",
+    details: [
+      "The copy is whole or not there at all, and only you can read it. An older backup of that name is replaced, and nothing else is. Says how to put it back. For PostgreSQL it names the pg_dump to use instead.",
+    ],
+    excludes: [["quiet", "json"]],
+    examples: [
+      { line: "outbox backup ~/outbox.backup", description: "Before a change, or each night" },
+      {
+        line: "outbox backup --source shop /mnt/disk/shop.backup",
+        description: "Another database of the settings",
+      },
+    ],
+    exits: [1, 65, 74, 75, 77, 78],
+  },
+  args: {
+    FILE: { type: "positional", description: "Where the copy goes" },
+    quiet: { type: "boolean", description: "Say nothing when all is well, for cron" },
+    ...JSON_FLAG,
+  },
+  run: handler(run),
+});
+
+async function run(args: Args, io: Io): Promise<number> {
   const [word = ""] = args.words;
   if (word === "" || word === "-")
     throw new OutboxError("usage", "backup needs the name of a file", "write backup FILE");

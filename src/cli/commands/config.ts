@@ -1,4 +1,5 @@
 /** `outbox config check|show|edit|path|schema`: checks, prints and edits the settings. */
+import { defineCommand } from "citty";
 import { realpathSync } from "node:fs";
 import { dirname } from "node:path";
 import {
@@ -24,10 +25,44 @@ import type { Io } from "../terminal/io.ts";
 import { jsonLine, warn } from "../terminal/output.ts";
 import { table } from "../screens/text_table.ts";
 import { printNotes } from "../screens/trouble_text.ts";
+import { type Arguments, handler } from "../args/command.ts";
+import { JSON_FLAG } from "../args/flags.ts";
+
+export default defineCommand<Arguments>({
+  meta: {
+    name: "config",
+    group: "Set up",
+    description: "Check, show or edit the settings",
+    usage: "config check|show|edit|path|schema",
+    details: [
+      "edit opens $VISUAL or $EDITOR at the first error, and saves the file only if it is valid.",
+      "check reports errors with line numbers, missing commands (exit 1) and likely mistakes. show prints each setting and its origin. path prints the file in use. schema prints a JSON Schema for editors.",
+    ],
+    examples: [
+      { line: "outbox config check", description: "Before the next run meets it" },
+      { line: "outbox config edit", description: "Correct what status says is wrong" },
+      { line: "outbox config show --json", description: "One setting a line" },
+    ],
+    exits: [1, 65, 77, 78],
+  },
+  args: {
+    WHAT: {
+      type: "positional",
+      description: "check, show, edit, path or schema",
+      choices: ["check", "show", "edit", "path", "schema"],
+    },
+    force: {
+      type: "boolean",
+      description: "With edit: save even if the draft has errors or the file has changed",
+    },
+    ...JSON_FLAG,
+  },
+  run: handler(run),
+});
 
 type Question = "check" | "show" | "edit" | "path" | "schema";
 
-export async function run(args: Args, io: Io): Promise<number> {
+async function run(args: Args, io: Io): Promise<number> {
   const question = args.words[0] as Question;
   if (args.on("force") && question !== "edit")
     throw new OutboxError("usage", "--force only applies to config edit", "remove the flag");

@@ -2,6 +2,7 @@
  * `outbox inbox run`: runs a command and records its success. Does not run it again if a success is
  * recorded for this message and consumer.
  */
+import { defineCommand } from "citty";
 import { inheritedEnv } from "../../core/template.ts";
 import type { DispatchRef } from "../../core/dispatch.ts";
 import { OutboxError } from "../../core/errors.ts";
@@ -21,8 +22,46 @@ import type { Io } from "../terminal/io.ts";
 import { existingTerms, findDatabase } from "../open_database.ts";
 import { errorText, relative, warn } from "../terminal/output.ts";
 import { exactText, notUtf8 } from "../args/values.ts";
+import { type Arguments, handler } from "../args/command.ts";
+import { ID_HELP } from "../args/flags.ts";
 
-export async function run(args: Args, io: Io): Promise<number> {
+export default defineCommand<Arguments>({
+  meta: {
+    name: "inbox run",
+    group: "Receive",
+    description: "Run a command once for each message, however often it comes",
+    usage: "inbox run [ID] [--consumer NAME] -- CMD...",
+    details: [
+      "Runs CMD unless its success is recorded for this message and consumer: then it does nothing and exits 0. CMD has our streams, terminal and environment. Exit 0 of it is recorded; after anything else the next call runs it again. While another process works at the message, exit 75.",
+      "The exit code is that of CMD: also 128 and the number of a signal that ended it, 127 when there is no such command, 126 when it cannot be executed.",
+      "The record follows the work. Killed between the two, or when the record cannot be written (74), CMD runs again at the next call.",
+    ],
+    rest: { name: "CMD", description: "A command and its arguments: everything after --" },
+    examples: [
+      {
+        line: "outbox inbox run -- ./charge-card",
+        description: "Within a delivered command: never charge twice",
+      },
+      {
+        line: "outbox inbox run 417 --consumer audit -- sh -c 'date >> audit.log'",
+        description: "By hand, for a consumer of its own",
+      },
+    ],
+    exits: [1, 65, 74, 75, 77, 78],
+  },
+  args: {
+    ID: { type: "positional", description: `${ID_HELP}; $OUTBOX_ID unless given`, required: false },
+    consumer: {
+      type: "string",
+      valueHint: "NAME",
+      description:
+        "Whose success counts: each consumer handles each message once; default unless given",
+    },
+  },
+  run: handler(run),
+});
+
+async function run(args: Args, io: Io): Promise<number> {
   const { ref, source, name } = messageOf(args, io);
   const consumer = consumerOf(args);
   if (args.rest.some((word) => word.includes("\ufffd")))

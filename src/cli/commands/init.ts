@@ -1,4 +1,5 @@
 /** `outbox init [FILE]`: writes a first settings file. It works without changes. */
+import { defineCommand } from "citty";
 import { mkdirSync } from "node:fs";
 import { dirname } from "node:path";
 import { OutboxError } from "../../core/errors.ts";
@@ -16,8 +17,29 @@ import { pathFrom } from "../terminal/input.ts";
 import type { Io } from "../terminal/io.ts";
 import { errorText, jsonLine, warn } from "../terminal/output.ts";
 import { explainingRefusal, writeNewFile } from "../../platform/write_file.ts";
+import { type Arguments, handler } from "../args/command.ts";
+import { JSON_FLAG } from "../args/flags.ts";
 
-export function run(args: Args, io: Io): Promise<number> {
+export default defineCommand<Arguments>({
+  meta: {
+    name: "init",
+    group: "Set up",
+    description: "Create a working settings file",
+    usage: "init [FILE]",
+    details: [
+      "The new file works immediately: it appends each message to ~/messages.txt until you set your own command. All other settings are listed as comments. An existing file is never overwritten. Without FILE, the default location is used.",
+    ],
+    examples: [{ line: "outbox init", description: "In ~/.config/outbox/settings.yaml" }],
+    exits: [1, 65, 74, 77],
+  },
+  args: {
+    FILE: { type: "positional", description: "The file to write", required: false },
+    ...JSON_FLAG,
+  },
+  run: handler(run),
+});
+
+function run(args: Args, io: Io): Promise<number> {
   const [word] = args.words;
   if (word === "-") {
     io.out(skeleton());

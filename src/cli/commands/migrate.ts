@@ -2,6 +2,7 @@
  * `outbox migrate`: updates a database to the schema of this program. With `--install`, adds the
  * tables to a database of another program, if it has none. With `--grant`, gives a right to a role.
  */
+import { defineCommand } from "citty";
 import { OutboxError } from "../../core/errors.ts";
 import { commandIn } from "../../core/ref.ts";
 import { escapeControls, isAddress } from "../../core/text.ts";
@@ -16,13 +17,46 @@ import { OK } from "../exit.ts";
 import type { Io } from "../terminal/io.ts";
 import { copyText, existingTerms } from "../open_database.ts";
 import { jsonLine, warn } from "../terminal/output.ts";
+import { type Arguments, handler } from "../args/command.ts";
+import { JSON_FLAG } from "../args/flags.ts";
+
+export default defineCommand<Arguments>({
+  meta: {
+    name: "migrate",
+    group: "Set up",
+    description: "Bring a database to the schema of this outbox",
+    usage: "migrate [--install] [--grant ROLE RIGHT]",
+    details: [
+      "On PostgreSQL, the owner gives other roles their rights. enqueue hands messages in and reads none. look reads everything and changes nothing. run does everything but migrate.",
+    ],
+    examples: [
+      {
+        line: "outbox migrate --install --db ./state.db",
+        description: "Keep the outbox in your program's database",
+      },
+    ],
+    exits: [1, 65, 74, 75, 77, 78],
+  },
+  args: {
+    RIGHT: {
+      type: "positional",
+      description: "With --grant: enqueue, run or look",
+      required: false,
+      choices: ["enqueue", "run", "look"],
+    },
+    install: { type: "boolean", description: "Add the tables to a database of your own program" },
+    grant: { type: "string", valueHint: "ROLE", description: "Give RIGHT to a role of PostgreSQL" },
+    ...JSON_FLAG,
+  },
+  run: handler(run),
+});
 
 interface Granted {
   readonly role: string;
   readonly right: Right;
 }
 
-export async function run(args: Args, io: Io): Promise<number> {
+async function run(args: Args, io: Io): Promise<number> {
   const granted = grantOf(args);
   const { settings } = await lenientSettings(args, io);
   const database = databaseOf(args, io, settings);

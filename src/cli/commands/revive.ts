@@ -2,6 +2,7 @@
  * `outbox revive`: enqueues a heartbeat for each seat, once per epoch
  * (docs/decisions.md#heartbeats).
  */
+import { defineCommand } from "citty";
 import { OutboxError } from "../../core/errors.ts";
 import { inheritedOrigin } from "../../core/origin.ts";
 import { type CheckedRequest, checkRequest } from "../../core/request.ts";
@@ -13,8 +14,95 @@ import type { Io } from "../terminal/io.ts";
 import { maxAttempts } from "../args/request.ts";
 import { submit } from "../../app/enqueue.ts";
 import { delayS, duration, durationS, freeText, notUtf8, startTime, time } from "../args/values.ts";
+import { type Arguments, handler } from "../args/command.ts";
+import { ACK_FLAG, ENQUEUE_OUTPUT, NETWORK_FS } from "../args/flags.ts";
 
-export async function run(args: Args, io: Io): Promise<number> {
+export default defineCommand<Arguments>({
+  meta: {
+    name: "revive",
+    group: "Send",
+    description: "Store one heartbeat for each seat",
+    usage: "revive SEAT... --reset-epoch T [flags]",
+    details: [
+      "One revival_ping a seat, sent when its limit is lifted, once for each such time: calling it again changes nothing. Prints one id a seat, in the order given.",
+      "Its origin is that of the environment: $OUTBOX_TENANT_ID, $OUTBOX_USER_ID, $OUTBOX_USER_ROLES, $OUTBOX_CORRELATION_ID.",
+    ],
+    excludes: [
+      ["quiet", "json"],
+      ["delay", "not-before"],
+      ["reset-epoch", "reset-in"],
+    ],
+    examples: [
+      {
+        line: "outbox revive seat-1 seat-2 --reset-epoch 18:00",
+        description: "Two seats whose limit is lifted at six",
+      },
+      {
+        line: "outbox revive seat-1 --reset-epoch 1767225600 --text 'go on'",
+        description: "The time as an agent says it, and a word for it",
+      },
+      {
+        line: "outbox revive seat-1 --reset-in 5h --replace",
+        description: "Move the seat's ping to five hours from now",
+      },
+    ],
+    exits: [65, 74, 75, 77, 78],
+  },
+  args: {
+    SEAT: { type: "positional", description: "Destination to keep alive", max: Infinity },
+    "reset-epoch": {
+      type: "string",
+      valueHint: "T",
+      description:
+        "When the limit is lifted; 0 if not known: sent at once, but only once while it is kept",
+    },
+    "reset-in": {
+      type: "string",
+      valueHint: "D",
+      description: "Time until the reset, instead of --reset-epoch",
+    },
+    replace: {
+      type: "boolean",
+      description: "Withdraw the seat's other waiting pings: its reset time has moved",
+    },
+    text: {
+      type: "string",
+      valueHint: "TEXT",
+      description: "What the seat is told; one that is stored already keeps its text",
+      allowEmpty: true,
+    },
+    ttl: {
+      type: "string",
+      valueHint: "D",
+      description: "Do not send once this long has passed since then (1h)",
+      group: "Time",
+    },
+    delay: {
+      type: "string",
+      valueHint: "D",
+      description: "Send after this long, and not at the reset; 0: at once",
+      group: "Time",
+    },
+    "not-before": {
+      type: "string",
+      valueHint: "T",
+      description: "Send from this time on, and not at the reset",
+      group: "Time",
+    },
+    ack: ACK_FLAG,
+    "max-attempts": {
+      type: "string",
+      valueHint: "N",
+      description: "Send at most this often",
+      group: "Bounds",
+    },
+    ...ENQUEUE_OUTPUT,
+    ...NETWORK_FS,
+  },
+  run: handler(run),
+});
+
+async function run(args: Args, io: Io): Promise<number> {
   if (args.words.some((seat) => seat.includes("\ufffd"))) throw notUtf8("a seat", "convert it");
   const terms = {
     resetEpoch: resetEpoch(args, io),

@@ -2,6 +2,7 @@
  * `outbox service cron|systemd|launchd`: prints the file or line that starts a runner for
  * this user. Installs nothing.
  */
+import { defineCommand } from "citty";
 import { realpathSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { inheritedPassword } from "../../core/template.ts";
@@ -27,10 +28,49 @@ import {
   type Service,
   systemdUnit,
 } from "../screens/service_units.ts";
+import { type Arguments, handler } from "../args/command.ts";
+import { NETWORK_FS } from "../args/flags.ts";
+
+export default defineCommand<Arguments>({
+  meta: {
+    name: "service",
+    group: "Set up",
+    description: "Print what keeps a runner at work: for cron, systemd or launchd",
+    usage: "service cron|systemd|launchd [--ping URL]",
+    details: [
+      "The text is for this user and this program, with the PATH of this shell, and with --config, --db and --source as they are given here. Installs nothing. At a terminal it says how to.",
+    ],
+    examples: [
+      {
+        line: "outbox service cron --ping https://ping.example/me",
+        description: "A line for your crontab, and an address that is asked while all is well",
+      },
+      {
+        line: "outbox service systemd --db /srv/shop/shop.db",
+        description: "A unit for one database",
+      },
+    ],
+    exits: [65],
+  },
+  args: {
+    MANAGER: {
+      type: "positional",
+      description: "cron, systemd or launchd",
+      choices: ["cron", "systemd", "launchd"],
+    },
+    ping: {
+      type: "string",
+      valueHint: "URL",
+      description: "With cron: ask for this address after each run that could do its work",
+    },
+    ...NETWORK_FS,
+  },
+  run: handler(run),
+});
 
 type Manager = "cron" | "systemd" | "launchd";
 
-export async function run(args: Args, io: Io): Promise<number> {
+async function run(args: Args, io: Io): Promise<number> {
   const manager = args.words[0] as Manager;
   const service = await serviceOf(args, io);
   const ping = pingOf(args, io, manager);

@@ -1,15 +1,20 @@
 /** Collects what `status` shows about all sources: troubles, who delivers, what happened. */
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
+import type { Args } from "../cli/args/args.ts";
+import { isDatabaseKnown } from "../cli/context.ts";
+import { namingByPath } from "../cli/database.ts";
+import { existingTerms, withStore } from "../cli/open_database.ts";
+import { sourcesOf } from "../cli/sources.ts";
+import type { Io } from "../cli/terminal/io.ts";
+import { OutboxError } from "../core/errors.ts";
+import { isAddress } from "../core/text.ts";
 import type { View } from "../diagnostics/causes.ts";
 import { diskTrouble, sentence, unopenedTrouble } from "../diagnostics/database_problems.ts";
 import type { Deliverer } from "../diagnostics/deliverer.ts";
-import { OutboxError } from "../core/errors.ts";
-import { type Missed, missedTroubles } from "../diagnostics/missed.ts";
-import { type Totals, withClaimed } from "../diagnostics/overview.ts";
 import { inShell } from "../diagnostics/fixes.ts";
-import { serverTroubles } from "../diagnostics/server_problems.ts";
-import { isAddress } from "../core/text.ts";
+import { missedTroubles } from "../diagnostics/missed.ts";
+import { type Totals, withClaimed } from "../diagnostics/overview.ts";
 import {
   clockTrouble,
   diedTrouble,
@@ -22,19 +27,16 @@ import {
   trouble,
   waitingTroubles,
 } from "../diagnostics/problems.ts";
-import { SettingsError } from "../settings/mistakes.ts";
-import type { Store } from "../store/store.ts";
-import type { Runners } from "../store/runners.ts";
-import type { DeadLetters, Figures, Happened, Samples, WaitingGroup } from "../store/view.ts";
-import type { Args } from "../cli/args/args.ts";
-import { isDatabaseKnown } from "../cli/context.ts";
-import { namingByPath, type Source } from "../cli/database.ts";
-import { byOwnClock } from "./database_clock.ts";
+import { serverTroubles } from "../diagnostics/server_problems.ts";
 import { diskTroubleAt } from "../platform/disk.ts";
-import type { Io } from "../cli/terminal/io.ts";
-import { existingTerms, withStore } from "../cli/open_database.ts";
-import { sourcesOf } from "../cli/sources.ts";
+import type { Source } from "../settings/file.ts";
+import { SettingsError } from "../settings/mistakes.ts";
+import type { Runners } from "../store/runners.ts";
+import type { Store } from "../store/store.ts";
+import type { DeadLetters, Figures, Happened, Samples, WaitingGroup } from "../store/view.ts";
+import { byOwnClock } from "./database_clock.ts";
 import { lookAround, type Onlooker, onlookerOf } from "./surroundings.ts";
+import { NEW_DEATH_S } from "./unseen.ts";
 
 export interface Facts {
   readonly view: View;
@@ -262,14 +264,8 @@ async function contentOf(
   };
 }
 
-/** Returns the expiries of the last day that need attention and are not marked as seen. */
-export async function unseenMissed(store: Store): Promise<readonly Missed[]> {
-  const since = Math.max((await store.now()) - NEW_DEATH_S, (await store.deathsSeenAt()) ?? 0);
-  return (await store.survey()).missed(since);
-}
+export { NEW_DEATH_S, unseenMissed };
 
-/** For so long a dead letter or an expiry is a problem, unless somebody has seen it. */
-export const NEW_DEATH_S = 86_400;
 /** Smaller corrections of a clock are normal. */
 const MOST_SKEW_S = 60;
 

@@ -1,9 +1,10 @@
 /** Sums up the facts of all sources, in the words that `status` and the page share. */
-import { death, lasting } from "../diagnostics/causes.ts";
-import { hostsAtWork } from "../diagnostics/deliverer.ts";
-import { delivererText, headline, runnersText, type Totals } from "../diagnostics/overview.ts";
-import { inShell, type Remedy, runnerFlags } from "../diagnostics/fixes.ts";
+import { death } from "../core/lifecycle.ts";
 import { escapeControls } from "../core/text.ts";
+import { lasting } from "../diagnostics/causes.ts";
+import { hostsAtWork } from "../diagnostics/deliverer.ts";
+import { inShell, type Remedy, runnerFlags } from "../diagnostics/fixes.ts";
+import { delivererText, headline, runnersText, type Totals } from "../diagnostics/overview.ts";
 import { parseHolder, standingOf } from "../platform/host.ts";
 import type { Content, Facts } from "./status.ts";
 

@@ -32,7 +32,8 @@ export async function watchOnTerminal(
     drawnAtMs = nowMs;
     const { rows, columns } = io.terminal();
     // One row is left for the cursor.
-    const text = await draw((rows ?? 24) - 1);
+    const height = Math.max(2, (rows ?? 24) - 1);
+    const text = (await draw(height)).split(/(?<=\n)/, height).join("");
     // In a window that got narrower, the old lines may have been wrapped into more lines.
     const isNarrower = (columns ?? 0) < width;
     width = columns ?? 0;

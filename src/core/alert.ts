@@ -1,9 +1,7 @@
 /** Makes the messages that tell a person that other messages have died or expired. */
-import { isMissed } from "../diagnostics/cause_of.ts";
-import { death } from "../diagnostics/causes.ts";
-import type { Dispatch } from "./dispatch.ts";
 import { shownDestination } from "./destination.ts";
-import { shortReason } from "./lifecycle.ts";
+import type { Dispatch } from "./dispatch.ts";
+import { death, shortReason } from "./lifecycle.ts";
 import { commandFor, commandIn, type Naming, refOf } from "./ref.ts";
 import { type CheckedRequest, checkRequest } from "./request.ts";
 import { firstLine } from "./text.ts";
@@ -37,6 +35,11 @@ const HOUR_S = 3_600;
 export function alertEventOf({ reason_code: reason }: Dead): AlertEvent | null {
   if (reason === "dispatch.expired.deadline") return "expired";
   return reason.startsWith("dispatch.dead_letter.") ? "dead_letter" : null;
+}
+
+/** Whether the expiry of this message needs attention: it is a revival ping, or it was tried. */
+export function isMissed(row: Pick<Dispatch, "kind" | "attempt" | "last_error">): boolean {
+  return row.kind === "revival_ping" || row.attempt > 0 || row.last_error !== null;
 }
 
 /** An expiry counts only for a revival ping or after an attempt. Alerts never cause alerts. */

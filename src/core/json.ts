@@ -196,3 +196,15 @@ function parserWords(error: unknown): string {
     ? error.message.replace(/^JSON Parse error: /, "").slice(0, 120)
     : "unreadable";
 }
+
+/**
+ * Parses JSON. Invalid JSON stays text: it can occur if a program removed the checks from the
+ * database.
+ */
+export function parseOrText(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return text;
+  }
+}

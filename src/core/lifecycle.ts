@@ -84,3 +84,18 @@ export const REASONS: readonly Reason[] = [...new Set(EDGES.map((edge) => edge.r
 export function shortReason(reason: string): string {
   return reason.slice(reason.lastIndexOf(".") + 1);
 }
+
+const DEATHS: Readonly<Record<string, string>> = {
+  max_attempts: "every attempt failed",
+  rejected: "refused for good",
+  ack_timeout: "never acknowledged",
+  unresolvable: "no command for this kind",
+};
+
+/**
+ * Returns how a message died.
+ * @param reason the last word of its reason code
+ */
+export function death(reason: string): string {
+  return DEATHS[reason] ?? reason;
+}

@@ -1,7 +1,7 @@
 /** Reads how an attempt ended from the history of a message. */
 import type { Transition } from "../core/dispatch.ts";
+import { parseOrText } from "../core/json.ts";
 import { shortReason } from "../core/lifecycle.ts";
-import { nested } from "../cli/screens/dispatch_json.ts";
 
 /** One run of the command for the message. */
 export interface Attempt {
@@ -56,7 +56,7 @@ export interface Report {
 }
 
 export function reportOf({ metadata }: Transition): Report {
-  const report = nested(metadata);
+  const report = parseOrText(metadata);
   return typeof report === "object" && report !== null ? report : {};
 }
 

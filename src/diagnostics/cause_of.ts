@@ -1,4 +1,8 @@
 /** Finds the reason why a message has not been sent yet. Pure. */
+import { errorLine } from "../core/error_line.ts";
+import { shortReason } from "../core/lifecycle.ts";
+import { refOf } from "../core/ref.ts";
+import { isTimeout } from "../core/transition.ts";
 import {
   ahead,
   behind,
@@ -14,11 +18,7 @@ import {
 } from "./causes.ts";
 import { CRON_TICK_S, patienceS } from "./deliverer.ts";
 import type { Around, Explainable } from "./explain.ts";
-import { shortReason } from "../core/lifecycle.ts";
-import { isTimeout } from "../core/transition.ts";
-import { refOf } from "../core/ref.ts";
-import { inShell, NEW_EXPIRY, runnerFlags, onMessage, type Remedy, sendAgain } from "./fixes.ts";
-import { errorLine } from "../core/error_line.ts";
+import { inShell, NEW_EXPIRY, onMessage, type Remedy, runnerFlags, sendAgain } from "./fixes.ts";
 
 /** Returns why the message waits, or that its command is running. */
 export function causeOf(row: Explainable, around: Around): Cause {
@@ -74,11 +74,6 @@ export function causeOf(row: Explainable, around: Around): Cause {
 
 function runUnlessRunning(around: Around): readonly Remedy[] {
   return around.deliverer.is === "running" ? [] : [runOnce(around)];
-}
-
-/** Whether the expiry of this message needs attention: it is a revival ping, or it was tried. */
-export function isMissed(row: Pick<Explainable, "kind" | "attempt" | "last_error">): boolean {
-  return row.kind === "revival_ping" || row.attempt > 0 || row.last_error !== null;
 }
 
 /** Offers the settings if the error says that the command in them cannot succeed. */

@@ -1,6 +1,6 @@
 /**
  * The words for each reason why messages wait: a sentence, what happens next, and the commands that
- * help. `cause_of.ts` finds the reason for one message. `troubles.ts` groups messages with the same
+ * help. `explain.ts` finds the reason for one message. `problems.ts` groups messages with the same
  * reason. Pure.
  */
 import type { Zone } from "../core/clock.ts";
@@ -271,20 +271,7 @@ export function printCronLine(view: View): Remedy {
   return inShell("Print the cron line", `outbox service cron${runnerFlags(view)}`);
 }
 
-const DEATHS: Readonly<Record<string, string>> = {
-  max_attempts: "every attempt failed",
-  rejected: "refused for good",
-  ack_timeout: "never acknowledged",
-  unresolvable: "no command for this kind",
-};
-
-/**
- * Returns how a message died.
- * @param reason the last word of its reason code
- */
-export function death(reason: string): string {
-  return DEATHS[reason] ?? reason;
-}
+export { death } from "../core/lifecycle.ts";
 
 /** Returns the time since a moment: `5m`. */
 export function lasting(sinceS: number, { now }: Pick<View, "now">): string {

@@ -2,24 +2,24 @@
  * Explains one message: its state and the reason, what happens next, and the commands that help.
  * Pure.
  */
-import { causeOf, expiresFirst, isMissed } from "./cause_of.ts";
+import { isMissed } from "../core/alert.ts";
+import type { Standing } from "../core/clock.ts";
+import type { Dispatch } from "../core/dispatch.ts";
+import { errorLine } from "../core/error_line.ts";
+import { death, shortReason } from "../core/lifecycle.ts";
+import { refOf } from "../core/ref.ts";
+import { causeOf, expiresFirst } from "./cause_of.ts";
 import {
   ahead,
   type Cause,
-  death,
   type FailingDestination,
   type Held,
   lasting,
   type Tone,
   type View,
 } from "./causes.ts";
-import type { Standing } from "../core/clock.ts";
 import type { Deliverer } from "./deliverer.ts";
-import type { Dispatch } from "../core/dispatch.ts";
-import { shortReason } from "../core/lifecycle.ts";
-import { refOf } from "../core/ref.ts";
 import { onMessage, type Remedy, sendAgain } from "./fixes.ts";
-import { errorLine } from "../core/error_line.ts";
 
 /**
  * The obstacles that keep a row from being claimed, apart from its due time. Null: no such

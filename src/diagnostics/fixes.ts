@@ -1,6 +1,6 @@
 /** Commands that help: as text to copy, and in parts for programs without a shell. */
 import { commandFor, commandIn, type Naming, refOf } from "../core/ref.ts";
-import { quoted } from "../core/text.ts";
+import { copyable, quoted } from "../core/text.ts";
 
 export interface Remedy {
   /** What the command does, in the imperative. On a page it is the text of the button. */
@@ -84,4 +84,19 @@ export function sendAgain(
 ): Remedy {
   const isExpired = expires_at !== null && expires_at <= now;
   return onMessage("Send it again", "retry", seq, naming, isExpired ? NEW_EXPIRY : {});
+}
+
+/** A hint beside the output of a command. */
+export interface Note {
+  readonly why: string;
+  readonly remedies: readonly Pick<Remedy, "label" | "command">[];
+}
+
+/** Formats a hint and its first command as one line, like an error. */
+export function noteLine({ why, remedies: [first] }: Note): string {
+  const parts = [
+    why.replace(/\.$/, ""),
+    ...(first ? [`${first.label}: ${copyable(first.command)}`] : []),
+  ];
+  return parts.map((part) => part.slice(0, 1).toLowerCase() + part.slice(1)).join("; ");
 }

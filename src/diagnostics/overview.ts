@@ -82,7 +82,9 @@ function calmHeadline(troubles: readonly Trouble[], now: number): string {
     ({ cause, first }) =>
       cause?.is === "no command" && first !== null && first.next_attempt_at <= now,
   );
-  return isDelegated ? "Some messages need another runner." : "All is well.";
+  if (isDelegated) return "Some messages need another runner.";
+  const isHeld = troubles.some(({ cause, count }) => cause?.is === "held" && count > 0);
+  return isHeld ? "Some messages are on hold." : "All is well.";
 }
 
 function totalsText(

@@ -3,10 +3,14 @@
  * happens without any action, and the commands that help. `status`, `ls` and `run --once` use the
  * same words. Pure.
  */
+import { isMissed } from "../core/alert.ts";
+import { shortDuration } from "../core/duration.ts";
+import { death } from "../core/lifecycle.ts";
+import { commandFor, refOf } from "../core/ref.ts";
+import { causeOf } from "./cause_of.ts";
 import {
   ahead,
   type Cause,
-  death,
   editSettings,
   type Held,
   heldBy,
@@ -17,10 +21,7 @@ import {
   type Tone,
   type View,
 } from "./causes.ts";
-import { shortDuration } from "../core/duration.ts";
-import { causeOf, isMissed } from "./cause_of.ts";
-import { type Around, type Explainable } from "./explain.ts";
-import { commandFor, refOf } from "../core/ref.ts";
+import type { Around, Explainable } from "./explain.ts";
 import {
   byFilter,
   flagsOf,

@@ -72,7 +72,7 @@ async function printList(
   if (listings.length === 0) return 0;
   const { io } = onlooker;
   const terminal = io.terminal();
-  io.out(listTable(await explained(listings, opened, onlooker), io, terminal));
+  io.out(listTable(await explained(listings, opened, onlooker), io.clock.now(), terminal));
   if (!isFiltered && terminal.stdout && terminal.stderr)
     await printRest(listings, opened, onlooker);
   return listings.length;
@@ -105,7 +105,7 @@ async function windowText(
   const shown = Math.max(1, Math.min(limit === 0 ? rows : limit, rows - 1));
   const listings = await readAll(readChunks(opened, { ...page, limit: shown, after: null }));
   if (listings.length > 0)
-    return listTable(await explained(listings, opened, onlooker), io, io.terminal());
+    return listTable(await explained(listings, opened, onlooker), io.clock.now(), io.terminal());
   return Object.keys(page.selection).length > 0 ? "No message matches.\n" : "No message yet.\n";
 }
 

@@ -1,18 +1,18 @@
 /**
- * Formats the table of `ls`. On a narrow terminal, names are cut and the reason is whole. On a wide
- * one, the last error follows the reason.
+ * Formats the table of `ls`. On a narrow terminal, names are cut and the reason is whole. The last
+ * error follows the reason if there is room, and otherwise gets a line of its own.
  */
+import type { Listing } from "../../app/messages.ts";
+import { type Onlooker, surroundingsOf } from "../../app/surroundings.ts";
+import { errorLine } from "../../core/error_line.ts";
+import { refOf } from "../../core/ref.ts";
+import { escapeControls } from "../../core/text.ts";
 import { lasting } from "../../diagnostics/causes.ts";
 import { summarize, type Summary } from "../../diagnostics/explain.ts";
-import { refOf } from "../../core/ref.ts";
-import { errorLine } from "../../core/error_line.ts";
-import { escapeControls } from "../../core/text.ts";
-import type { Io, Terminal } from "../terminal/io.ts";
-import type { Listing } from "../../app/messages.ts";
 import type { OpenSource } from "../open_sources.ts";
-import { type Onlooker, surroundingsOf } from "../../app/surroundings.ts";
-import { toned } from "./trouble_text.ts";
+import type { Terminal } from "../terminal/io.ts";
 import { type Column, cut, table } from "./text_table.ts";
+import { saidLine, toned } from "./trouble_text.ts";
 
 interface Shown extends Listing {
   readonly explained: Summary;
@@ -57,55 +57,51 @@ const ALL: readonly Column[] = [
   { title: "AGE", right: true },
 ];
 
-export function listTable(
-  shown: readonly Shown[],
-  io: Pick<Io, "clock">,
-  terminal: Terminal,
-): string {
-  const now = io.clock.now();
+/** The least width of an error that shares a line with its reason. */
+const MIN_ERROR_WIDTH = 32;
+const MIN_DESTINATION_WIDTH = 4;
+
+export function listTable(shown: readonly Shown[], now: number, terminal: Terminal): string {
   const { columns } = terminal;
-  const rows = shown.map((each) => cellsOf(each, now));
-  const isWide = columns === null || (columns > USUAL_WIDTH && leastWidth(shown, rows) <= columns);
-  const text = isWide
-    ? table(ALL, rows, terminal)
-    : table(NARROW, narrowRows(shown, rows, columns), terminal);
+  const rowsWith = (errorWidth: number): Rows =>
+    shown.map((each) => cellsOf(each, now, errorWidth));
+  const fits = (errorWidth: number): boolean =>
+    columns === null || (columns > USUAL_WIDTH && widthOf(ALL, rowsWith(errorWidth)) <= columns);
+  const isInline = fits(MIN_ERROR_WIDTH);
+  const text =
+    columns === null || fits(0)
+      ? table(ALL, rowsWith(isInline ? Infinity : 0), terminal)
+      : table(NARROW, narrowRows(rowsWith(0), columns), terminal);
   const [head = "", ...lines] = text.trimEnd().split("\n");
-  const colored = lines.map((line, at) =>
-    toned(line, shown[at]?.explained.tone ?? "waits", terminal),
-  );
-  return [head, ...colored].map((line) => `${line}\n`).join("");
+  const body = shown.flatMap(({ explained: { tone, said } }, at) => [
+    toned(lines[at] ?? "", tone, terminal),
+    ...(isInline || said === null ? [] : [saidLine(said, terminal)]),
+  ]);
+  return [head, ...body].map((line) => `${line}\n`).join("");
 }
 
-/** No destination is cut to less than this. */
-const LEAST_DESTINATION = 4;
+type Rows = readonly (readonly string[])[];
 
 /**
  * Returns the cells for a narrow terminal. A reason is cut only where the row would not fit even
  * with the shortest destination: a line that wraps is harder to read, and `show` has it all.
  */
-function narrowRows(
-  shown: readonly Shown[],
-  rows: readonly (readonly string[])[],
-  columns: number,
-): readonly (readonly string[])[] {
-  const widest = (at: number, title: string): number =>
-    Math.max(title.length, ...rows.map((row) => Bun.stringWidth(row[at] ?? "")));
-  const others = widest(0, ID.title) + widest(1, STATUS.title) + LEAST_DESTINATION;
-  const room = Math.max(WHY.title.length, columns - others - 2 * (NARROW.length - 1));
-  return rows.map(([id = "", status = "", , to = ""], at) => [
-    id,
-    status,
-    cut(escapeControls(shown[at]?.explained.brief ?? ""), room),
-    to,
-  ]);
+function narrowRows(rows: Rows, columns: number): Rows {
+  const others = widthOf([ID, STATUS], rows) + MIN_DESTINATION_WIDTH + 2 * GAP;
+  const room = Math.max(WHY.title.length, columns - others);
+  return rows.map((row) => row.with(2, cut(escapeControls(row[2] ?? ""), room)));
 }
 
-function cellsOf({ row, naming, createdAt, explained }: Shown, now: number): readonly string[] {
+function cellsOf(
+  { row, naming, createdAt, explained }: Shown,
+  now: number,
+  errorWidth: number,
+): readonly string[] {
   const { brief, said, status } = explained;
   return [
     refOf(row.seq, naming),
     status,
-    said === null ? brief : `${brief}: ${errorLine(said)}`,
+    said === null || errorWidth === 0 ? brief : `${brief}: ${cut(errorLine(said), errorWidth)}`,
     row.deliver_to,
     row.kind,
     `${row.attempt} of ${row.max_attempts}`,
@@ -113,15 +109,12 @@ function cellsOf({ row, naming, createdAt, explained }: Shown, now: number): rea
   ];
 }
 
-/** Returns the smallest width of the whole table that cuts no reason. */
-function leastWidth(shown: readonly Shown[], rows: readonly (readonly string[])[]): number {
-  const widths = ALL.map(({ title }, at) => {
-    const cells = rows.map((row, index) =>
-      at === ALL.findIndex((column) => column.title === "WHY")
-        ? (shown[index]?.explained.brief ?? "")
-        : (row[at] ?? ""),
-    );
-    return Math.max(title.length, ...cells.map((cell) => Bun.stringWidth(cell)));
-  });
-  return widths.reduce((sum, width) => sum + width + 2, -2);
+const GAP = 2;
+
+/** Returns the width of a table in which no cell is cut. */
+function widthOf(columns: readonly Column[], rows: Rows): number {
+  const widths = columns.map(({ title }, at) =>
+    rows.reduce((widest, row) => Math.max(widest, Bun.stringWidth(row[at] ?? "")), title.length),
+  );
+  return widths.reduce((sum, width) => sum + width + GAP, -GAP);
 }

@@ -3,20 +3,20 @@
  * with its output, the history and the audit. That includes the token, which belongs to the user
  * (docs/decisions.md#acknowledgement).
  */
-import { type Report, reportOf, resultOf } from "../../diagnostics/attempt_report.ts";
 import type { Zone } from "../../core/clock.ts";
 import type { AdminEvent, Transition } from "../../core/dispatch.ts";
 import { shortDuration } from "../../core/duration.ts";
-import type { Explained } from "../../diagnostics/explain.ts";
-import { indentJson } from "../../core/json.ts";
+import { relative } from "../../core/format.ts";
+import { indentJson, parseOrText } from "../../core/json.ts";
 import { shortReason } from "../../core/lifecycle.ts";
 import { type Naming, refOf } from "../../core/ref.ts";
 import { escapeControls } from "../../core/text.ts";
 import { formatTime } from "../../core/time.ts";
+import { type Report, reportOf, resultOf } from "../../diagnostics/attempt_report.ts";
+import type { Explained } from "../../diagnostics/explain.ts";
 import type { Found, Hold } from "../../store/view.ts";
-import { nested } from "./dispatch_json.ts";
 import type { Terminal } from "../terminal/io.ts";
-import { bold, relative } from "../terminal/output.ts";
+import { bold } from "../terminal/output.ts";
 import { type Column, table } from "./text_table.ts";
 import { explanationLines } from "./trouble_text.ts";
 
@@ -105,7 +105,7 @@ function holdText(
 
 /** Returns the envelope, indented. `--json` has the exact text. */
 export function envelopeLines(payload: string): readonly string[] {
-  const text = typeof nested(payload) === "string" ? payload : indentJson(payload);
+  const text = typeof parseOrText(payload) === "string" ? payload : indentJson(payload);
   return text.split("\n").map(escapeControls);
 }
 

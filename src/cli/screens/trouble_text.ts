@@ -2,11 +2,11 @@
  * Formats troubles: the reason, the last error, what happens next, and the commands that help. Each
  * command ends its line and is never cut, so that it can be copied.
  */
-import type { Tone } from "../../diagnostics/causes.ts";
-import type { Explained } from "../../diagnostics/explain.ts";
-import type { Remedy } from "../../diagnostics/fixes.ts";
 import { errorLine } from "../../core/error_line.ts";
 import { copyable, escapeControls } from "../../core/text.ts";
+import type { Tone } from "../../diagnostics/causes.ts";
+import type { Explained } from "../../diagnostics/explain.ts";
+import { type Note, noteLine, type Remedy } from "../../diagnostics/fixes.ts";
 import type { Trouble } from "../../diagnostics/problems.ts";
 import type { Io } from "../terminal/io.ts";
 import { dim, red, warn, yellow } from "../terminal/output.ts";
@@ -93,12 +93,6 @@ export function toned(text: string, tone: Tone, { color }: Pick<TableStyle, "col
   }
 }
 
-/** A hint beside the output of a command. */
-export interface Note {
-  readonly why: string;
-  readonly remedies: readonly Pick<Remedy, "label" | "command">[];
-}
-
 /**
  * Prints hints on stderr. On a terminal the commands stand below each reason. Elsewhere each hint
  * is one line, like an error.
@@ -106,15 +100,9 @@ export interface Note {
 export function printNotes(notes: readonly Note[], io: Io): void {
   const width = labelWidth(notes.flatMap(({ remedies }) => remedies));
   for (const { why, remedies } of notes) {
-    if (io.terminal().stderr) {
-      for (const line of [escapeControls(why), ...remedyLines(remedies, width)]) io.err(line);
-      continue;
-    }
-    const [first] = remedies;
-    const parts = [
-      why.replace(/\.$/, ""),
-      ...(first ? [`${first.label}: ${copyable(first.command)}`] : []),
-    ];
-    warn(io, parts.map((part) => part.slice(0, 1).toLowerCase() + part.slice(1)).join("; "));
+    if (!io.terminal().stderr) warn(io, noteLine({ why, remedies }));
+    else for (const line of [escapeControls(why), ...remedyLines(remedies, width)]) io.err(line);
   }
 }
+
+export type { Note };

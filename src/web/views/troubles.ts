@@ -71,7 +71,10 @@ function within(scope: Shape.Terms, terms: Shape.Terms): Shape.Terms {
  */
 function lookOf(trouble: Trouble, { naming }: Source, isOneGroup: boolean): Shape.Terms | null {
   const { cause, first, count, remedies } = trouble;
-  const { all: _, "expires-in": _expiry, ...filter } = remedies[0]?.terms ?? {};
+  const flags = Object.entries(remedies[0]?.terms ?? {});
+  const filter = Object.fromEntries(
+    flags.filter(([flag]) => flag !== "all" && flag !== "expires-in"),
+  );
   if (cause === null || first === null) return count === 0 ? null : filter;
   if (cause.is === "key") return { id: refOf(first.waits_for ?? first.seq, naming) };
   if (count === 1) return { id: refOf(first.seq, naming) };

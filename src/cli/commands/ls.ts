@@ -1,4 +1,5 @@
 /** `outbox ls`: lists messages, without payload and token. */
+import { defineCommand } from "citty";
 import type { DispatchRef } from "../../core/dispatch.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { type GivenRef, readRef } from "../../core/ref.ts";
@@ -18,10 +19,50 @@ import { jsonLine } from "../terminal/output.ts";
 import { sourcesToLookAt } from "../sources.ts";
 import { type Onlooker, onlookerOf } from "../../app/surroundings.ts";
 import { wholeNumber } from "../args/values.ts";
+import { type Arguments, handler } from "../args/command.ts";
+import { FILTERS, JSON_FLAG } from "../args/flags.ts";
+
+export default defineCommand<Arguments>({
+  meta: {
+    name: "ls",
+    group: "Look",
+    description: "List messages, newest first",
+    usage: "ls [filters] [--limit N] [--after ID] [--watch]",
+    details: [
+      "Of every database in the settings, unless one is named. One that does not answer is left out and told, exit 74.",
+      "A filter may be given several times: any of its values matches. All filters that are given must match.",
+    ],
+    excludes: [["after", "watch"]],
+    examples: [
+      {
+        line: "outbox ls --status dead_letter --since 1d",
+        description: "What died since yesterday",
+      },
+      {
+        line: "outbox ls --to me --limit 0 --json | jq .id",
+        description: "Every id for one destination",
+      },
+    ],
+    exits: [1, 65, 74, 75, 77, 78, 130, 143],
+  },
+  args: {
+    ...FILTERS,
+    limit: { type: "string", valueHint: "N", description: "At most this many (50); 0 for all" },
+    after: { type: "string", valueHint: "ID", description: "Go on after this one: the next page" },
+    oldest: { type: "boolean", description: "Oldest first" },
+    watch: {
+      type: "boolean",
+      description:
+        "Draw the list anew at each change; with --json, print each message that changes",
+    },
+    ...JSON_FLAG,
+  },
+  run: handler(run),
+});
 
 const DEFAULT_LIMIT = 50;
 
-export async function run(args: Args, io: Io): Promise<number> {
+async function run(args: Args, io: Io): Promise<number> {
   const selection = selectionOf(args, io);
   const limit = wholeNumber(args, "limit", 0) ?? DEFAULT_LIMIT;
   const after = afterOf(args);

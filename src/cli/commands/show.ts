@@ -2,6 +2,7 @@
  * `outbox show ID...`: explains messages and prints their details. On a terminal, prints only the
  * details that there is room for.
  */
+import { defineCommand } from "citty";
 import { rawBody } from "../../core/envelope.ts";
 import { explain } from "../../diagnostics/explain.ts";
 import type { Found } from "../../store/view.ts";
@@ -15,8 +16,48 @@ import { messageText } from "../screens/message_text.ts";
 import { jsonLine, jsonText, shortened, warn } from "../terminal/output.ts";
 import { onlookerOf, surroundingsOf } from "../../app/surroundings.ts";
 import { waitFor, waitTerms } from "../wait.ts";
+import { type Arguments, handler } from "../args/command.ts";
+import { IDS, JSON_FLAG } from "../args/flags.ts";
 
-export async function run(args: Args, io: Io): Promise<number> {
+export default defineCommand<Arguments>({
+  meta: {
+    name: "show",
+    group: "Look",
+    description: "Say why a message is where it is, with its attempts",
+    usage: "show ID... [--wait delivered|acked [--timeout D]]",
+    details: [
+      "--wait shows them once all have come so far, exit 0, or one cannot any more, exit 1. After --timeout it is exit 75: ask again, that sends nothing.",
+    ],
+    excludes: [["body", "json"]],
+    examples: [
+      { line: "outbox show 417", description: "By the number that ls prints" },
+      {
+        line: "outbox show 417 --body | outbox enqueue --kind K --to OTHER --body-file -",
+        description: "Send the same elsewhere",
+      },
+      {
+        line: "outbox show 417 --wait delivered --timeout 1m",
+        description: "Go on when it is delivered",
+      },
+    ],
+    exits: [1, 65, 74, 75, 77, 78],
+  },
+  args: {
+    ID: IDS,
+    wait: {
+      type: "string",
+      valueHint: "delivered|acked",
+      description:
+        "First wait until its command took it (delivered), or its consumer said so (acked)",
+    },
+    timeout: { type: "string", valueHint: "D", description: "Wait no longer than this" },
+    body: { type: "boolean", description: "Print the body alone, to the letter" },
+    ...JSON_FLAG,
+  },
+  run: handler(run),
+});
+
+async function run(args: Args, io: Io): Promise<number> {
   const wait = waitTerms(args);
   const onlooker = onlookerOf(args, io);
   return withMessageIds(args, io, async (given) => {

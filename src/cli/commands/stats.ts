@@ -2,13 +2,40 @@
  * `outbox stats`: the old name of `status`. Its exit code is 0 even if a person is needed, as
  * scripts expect, unless a database cannot be read.
  */
+import { defineCommand } from "citty";
 import type { Args } from "../args/args.ts";
 import { exitCode, OK } from "../exit.ts";
 import { isForProgram, printFigures } from "../screens/metrics.ts";
 import type { Io } from "../terminal/io.ts";
 import { printMetrics, printStatus } from "./status.ts";
+import { type Arguments, handler } from "../args/command.ts";
+import { JSON_FLAG, METRICS_FILE, METRICS_FLAGS, METRICS_HELP } from "../args/flags.ts";
 
-export async function run(args: Args, io: Io): Promise<number> {
+export default defineCommand<Arguments>({
+  meta: {
+    name: "stats",
+    group: "Old names",
+    description: "Print what status prints, for scripts that know this name",
+    usage: "stats [--json | --prometheus [FILE] | --check [limits]]",
+    details: [
+      "Alone it prints what status prints, and exits 0 unless a database cannot be read.",
+      ...METRICS_HELP,
+      "--check without limits uses --max-age 15m.",
+    ],
+    excludes: [["json", "prometheus", "check"]],
+    examples: [
+      {
+        line: "outbox stats --json",
+        description: "Depth, oldest due age, rows by status, dead letters by reason",
+      },
+    ],
+    exits: [1, 65, 74, 75, 77, 78],
+  },
+  args: { FILE: METRICS_FILE, ...JSON_FLAG, ...METRICS_FLAGS },
+  run: handler(run),
+});
+
+async function run(args: Args, io: Io): Promise<number> {
   if (args.on("prometheus")) return printMetrics(args, io, "stats");
   if (isForProgram(args)) return printFigures(args, io);
   const { sources } = await printStatus(args, io, "stats");

@@ -2,6 +2,7 @@
  * `outbox status`: says whether outbox works, and if not, why and what helps. Prints one screen for
  * all sources, or the same for programs.
  */
+import { defineCommand } from "citty";
 import { shownDestination } from "../../core/destination.ts";
 import { flagsOf } from "../../diagnostics/fixes.ts";
 import { escapeControls } from "../../core/text.ts";
@@ -15,8 +16,45 @@ import { type Io, StdoutClosed } from "../terminal/io.ts";
 import { existingTerms, withStore } from "../open_database.ts";
 import { statusScreen } from "../screens/status.ts";
 import { sourcesOf } from "../sources.ts";
+import { type Arguments, handler } from "../args/command.ts";
+import { JSON_FLAG, METRICS_FILE, METRICS_FLAGS, METRICS_HELP, NETWORK_FS } from "../args/flags.ts";
 
-export async function run(args: Args, io: Io): Promise<number> {
+export default defineCommand<Arguments>({
+  meta: {
+    name: "status",
+    group: "Look",
+    description: "Say whether it works, and what to do if not",
+    usage: "status [--seen | --json | --prometheus [FILE] | --check [limits]]",
+    details: [
+      "Of every database in the settings, unless one is named. Exit 1: somebody has to do something.",
+      "With --json, one object for each database, the exit code is 0 then too, and needs_person says it. A database that cannot be read is left out and told, exit 74.",
+      ...METRICS_HELP,
+      "--check without limits prints one line for each problem that needs attention and exits 1. The metric outbox_needs_attention has the same verdict.",
+    ],
+    excludes: [["seen", "json", "prometheus", "check"]],
+    examples: [
+      { line: "outbox status", description: "The first command when something does not arrive" },
+      {
+        line: "outbox status --check",
+        description: "For cron: silent as long as all is well",
+      },
+    ],
+    exits: [1, 65, 74, 75, 77, 78],
+  },
+  args: {
+    FILE: METRICS_FILE,
+    seen: {
+      type: "boolean",
+      description: "Mark the current dead letters and expiries as seen",
+    },
+    ...JSON_FLAG,
+    ...METRICS_FLAGS,
+    ...NETWORK_FS,
+  },
+  run: handler(run),
+});
+
+async function run(args: Args, io: Io): Promise<number> {
   if (args.on("seen")) return noteSeen(args, io);
   if (!isForProgram(args)) return verdictOf(await printStatus(args, io, "status"));
   if (args.on("prometheus")) return printMetrics(args, io, "status");

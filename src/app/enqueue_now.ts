@@ -14,7 +14,7 @@ import { lacksRoute, NO_ROUTE, type Plan, routeOf } from "../runner/plan.ts";
 import { leaseS } from "../runner/leases.ts";
 import type { Reading } from "../settings/settings.ts";
 import { openStore, type Store } from "../store/store.ts";
-import { createSpawnTransport } from "../transport/command/spawn.ts";
+import { createSpawn } from "../transport/command/spawn.ts";
 import { databaseOf, namingOf } from "../cli/database.ts";
 import { lineFor } from "../cli/screens/event_lines.ts";
 import { interruptedCode } from "../cli/exit.ts";
@@ -51,8 +51,8 @@ export async function enqueueNow(
   const database = databaseOf(args, io, settings);
   const naming = namingOf(args, io, settings, database.path);
   const terms = submitTerms(database, io, args.on("allow-network-fs"));
-  const transport = createSpawnTransport(io.clock);
-  const plan = runnerPlan(loaded, { io, transport });
+  const spawn = createSpawn(io.clock);
+  const plan = runnerPlan(loaded, { io, spawn });
   const fault = faultOf(request.kind, plan, loaded);
   const { own: holder } = await hostHolders();
   // From here on a signal does not end the process at once. The process still prints the id, and
@@ -83,7 +83,7 @@ export async function enqueueNow(
     naming,
     open: () => openStore({ ...terms, missing: "refuse", busyMs: BUSY_MS }, io),
   };
-  const deps = { clock: io.clock, transport, source, plan, beforeClaim, holder, stop, now };
+  const deps = { clock: io.clock, source, plan, beforeClaim, holder, stop, now };
   await deliver(claim, deps, naming, io);
   return now.aborted ? interruptedCode(now) : code;
 }
@@ -93,7 +93,7 @@ function faultOf(kind: string, plan: Plan, { wrong }: Reading): string | null {
   // The mistake itself has been printed.
   if (wrong !== null) return "nothing is executed from settings in which something is wrong";
   const route = routeOf(plan, kind);
-  if (route !== null) return route.fault();
+  if (route !== null) return route.transport.check();
   return lacksRoute(plan, kind) ? NO_ROUTE : "other runners send its kind";
 }
 

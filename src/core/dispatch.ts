@@ -121,7 +121,12 @@ export interface Report {
   readonly tail: string;
 }
 
-/** How an attempt ended. The transport reports it, and `move.ts` decides what follows. */
+/** Returns the report of an attempt that ran no process and has no output. */
+export function plainReport(durationMs: number): Report {
+  return { exit: null, signal: null, durationMs, head: "", tail: "" };
+}
+
+/** How an attempt ended. The transport reports it, and `transition.ts` decides what follows. */
 export type Outcome =
   /** The command exited with 0. That means only that it took the message. */
   | { readonly kind: "ok"; readonly report: Report }

@@ -1,7 +1,7 @@
 /**
- * Limits the number of running commands while the machine is out of processes, memory or file
- * descriptors. When the machine refuses a command, the limit becomes the number that runs then. A
- * second later the runner tries one more command. Each further refusal doubles this wait, and each
+ * Limits the number of running attempts while the machine is out of processes, memory or file
+ * descriptors. When the machine refuses an attempt, the limit becomes the number that runs then. A
+ * second later the runner tries one more attempt. Each further refusal doubles this wait, and each
  * success ends it. A refusal costs the message no attempt.
  */
 import { OutboxError } from "../core/errors.ts";
@@ -10,7 +10,7 @@ import type { Clock } from "../core/clock.ts";
 import type { Notices } from "./notices.ts";
 
 const FIRST_WAIT_MS = 1_000;
-/** How long a runner that drains waits for room while the machine refuses every command. */
+/** How long a runner that drains waits for room while the machine refuses every attempt. */
 const PATIENCE_MS = 30_000;
 /** Topic of the notice. */
 const MACHINE = "machine";
@@ -18,32 +18,32 @@ const MACHINE = "machine";
 export interface CapacityDeps {
   readonly clock: Clock;
   readonly notices: Notices;
-  /** Returns the number of running commands. */
+  /** Returns the number of running attempts. */
   readonly running: () => number;
-  /** Returns the longest wait before the runner tries one more command. */
+  /** Returns the longest wait before the runner tries one more attempt. */
   readonly longestWaitMs: () => number;
 }
 
-/** The start of a command. */
+/** The start of an attempt. */
 export interface Start {
-  /** The pass that started the command. A refusal arrives before the next pass begins. */
+  /** The pass that started the attempt. A refusal arrives before the next pass begins. */
   readonly pass: number;
-  /** How many commands ran after the start, this one included. */
+  /** How many attempts ran after the start, this one included. */
   readonly running: number;
 }
 
 interface Shortage {
-  /** The machine has had room for this many commands. */
+  /** The machine has had room for this many attempts. */
   readonly limit: number;
-  /** Why the machine refused the latest command. */
+  /** Why the machine refused the latest attempt. */
   readonly error: string;
-  /** The pass that tried to start that command. */
+  /** The pass that tried to start that attempt. */
   readonly pass: number;
   /** When the machine refused it, on the monotonic clock. */
   readonly refusedAtMs: number;
-  /** Whether a command of a later pass has run. */
+  /** Whether an attempt of a later pass has run. */
   readonly hasRunSince: boolean;
-  /** When the current series of refusals began. No command has run since. */
+  /** When the current series of refusals began. No attempt has run since. */
   readonly stuckSinceMs: number;
   /** The wait after the latest refusal. The next refusal doubles it. */
   readonly waitMs: number;
@@ -61,7 +61,7 @@ export class Capacity {
     this.deps = deps;
   }
 
-  /** How many more commands may start now. */
+  /** How many more attempts may start now. */
   slots(concurrency: number): number {
     const running = this.deps.running();
     const free = Math.max(0, concurrency - running);
@@ -71,17 +71,17 @@ export class Capacity {
     return Math.min(free, Math.max(0, limit - running) + another);
   }
 
-  /** Whether one more command would be more than the settings allow. */
+  /** Whether one more attempt would be more than the settings allow. */
   isFull(concurrency: number): boolean {
     return this.deps.running() >= concurrency;
   }
 
-  /** Notes the start of a command. Call it when `running` includes the command. */
+  /** Notes the start of an attempt. Call it when `running` includes the attempt. */
   started(): Start {
     return { pass: this.pass, running: this.deps.running() };
   }
 
-  /** Notes the outcome of a command. Call it when `running` no longer includes the command. */
+  /** Notes the outcome of an attempt. Call it when `running` no longer includes the attempt. */
   ended(start: Start, outcome: Outcome): void {
     if (outcome.kind === "released" && outcome.exhausted) return this.refuse(start, outcome.error);
     if (!("report" in outcome) || outcome.report === null) return;
@@ -92,7 +92,7 @@ export class Capacity {
   }
 
   /**
-   * Begins a pass. Raises the limit if more commands run, and checks whether the shortage is over.
+   * Begins a pass. Raises the limit if more attempts run, and checks whether the shortage is over.
    */
   beginPass(concurrency: number): void {
     this.pass += 1;
@@ -104,7 +104,7 @@ export class Capacity {
   }
 
   /**
-   * Returns the milliseconds until the runner tries one more command. Returns Infinity if nothing
+   * Returns the milliseconds until the runner tries one more attempt. Returns Infinity if nothing
    * is short, or if the last pass, which began at `sinceMs`, could try already.
    */
   retryInMs(sinceMs: number): number {
@@ -112,7 +112,7 @@ export class Capacity {
     return retryAtMs > sinceMs ? Math.max(0, retryAtMs - this.nowMs()) : Infinity;
   }
 
-  /** The error when the machine has no room for any command; null otherwise. */
+  /** The error when the machine has no room for any attempt; null otherwise. */
   get trouble(): OutboxError | null {
     if (this.shortage === null || this.deps.running() > 0 || this.slots(1) > 0) return null;
     return new OutboxError(
@@ -128,7 +128,7 @@ export class Capacity {
     return this.trouble !== null && stuckMs < PATIENCE_MS;
   }
 
-  /** Ends a shortage that another runner reported, if this runner can start commands. */
+  /** Ends a shortage that another runner reported, if this runner can start attempts. */
   finish(): void {
     if (this.hasRun && this.shortage === null) this.recover();
   }
@@ -154,7 +154,7 @@ export class Capacity {
   }
 
   /**
-   * Raises the limit to the number of commands that ran at once. One more may then start at once.
+   * Raises the limit to the number of attempts that ran at once. One more may then start at once.
    */
   private growTo(running: number): void {
     if (this.shortage === null || running <= this.shortage.limit) return;

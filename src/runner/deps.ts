@@ -3,7 +3,6 @@ import type { Clock } from "../core/clock.ts";
 import type { Naming } from "../core/ref.ts";
 import type { Store } from "../store/store.ts";
 import type { Watcher } from "../store/watcher.ts";
-import type { Transport } from "../transport/transport.ts";
 import type { Counters, OnEvent } from "./events.ts";
 import type { Faults } from "./faults.ts";
 import type { Notices } from "./notices.ts";
@@ -14,7 +13,6 @@ import type { EntryDeps } from "./entry.ts";
 
 export interface RunnerDeps extends EntryDeps {
   readonly clock: Clock;
-  readonly transport: Transport;
   /**
    * Returns the databases to deliver from, each file once. Called at every pass, because the
    * settings may change.
@@ -28,12 +26,12 @@ export interface RunnerDeps extends EntryDeps {
   /** Watches a database and calls `onChange` when others may have written to it. */
   readonly watch: (path: string, onChange: () => void) => Watcher;
   /**
-   * Aborts at the first signal: the runner claims nothing more and lets running commands finish.
+   * Aborts at the first signal: the runner claims nothing more and lets running attempts finish.
    */
   readonly stop: AbortSignal;
-  /** Aborts at the second signal: the runner kills running commands. */
+  /** Aborts at the second signal: the runner kills running attempts. */
   readonly now: AbortSignal;
-  /** Identifies the settings and PATH. With another PATH, a runner may find other commands. */
+  /** The same for runners whose transports have the same configuration, and so the same faults. */
   readonly settings: string;
   /** Whether a person reads along. Troubles are then reported at every start, not once an hour. */
   readonly isWatched: boolean;
@@ -56,11 +54,10 @@ export interface SourceSpec {
 /** What all sources of a runner share. */
 export interface SourceDeps extends EntryDeps {
   readonly clock: Clock;
-  readonly transport: Transport;
   readonly signals: Signals;
   /** Null for `enqueue --now`, which checks the route before the claim. */
   readonly faults: Faults | null;
-  /** Null for `enqueue --now`, which runs a single command. */
+  /** Null for `enqueue --now`, which runs a single attempt. */
   readonly capacity: Capacity | null;
   readonly notices: Notices;
   readonly counters: Counters;

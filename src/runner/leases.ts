@@ -1,22 +1,23 @@
-/** How long the lease of a claim lasts: a little longer than its command can run. */
+/** How long the lease of a claim lasts: a little longer than its attempt can run. */
 import type { Plan, Route } from "./plan.ts";
 
-/** The longest time from SIGTERM until the process group is gone and its output is read. */
-const KILL_MS = 3_000;
+/** The longest time that a transport may take to end an attempt after its timeout. */
+const ABORT_MS = 3_000;
 
-/** Returns the longest time that a command can last. After that, its lease is not renewed. */
+/** Returns the longest time that an attempt can last. After that, its lease is not renewed. */
 export function longestRunMs(route: Route | null): number {
-  return (route?.timeoutMs ?? 0) + KILL_MS;
+  if (route?.transport.mayOutliveTimeout === true) return Infinity;
+  return (route?.timeoutMs ?? 0) + ABORT_MS;
 }
 
 /** Time to write the outcome, even if the database is locked at first. */
 const SETTLE_MS = 2_000;
 
-/** A lease lasts this much longer than the timeout of its command. */
-const LEASE_MARGIN_MS = KILL_MS + SETTLE_MS;
+/** A lease lasts this much longer than the timeout of its attempt. */
+const LEASE_MARGIN_MS = ABORT_MS + SETTLE_MS;
 
 /**
- * Returns the lease in seconds. Without a route it is only the margin: no command runs, and the
+ * Returns the lease in seconds. Without a route it is only the margin: no attempt runs, and the
  * dispatch is settled at once.
  */
 export function leaseS(route: Route | null): number {

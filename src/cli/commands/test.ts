@@ -2,17 +2,18 @@
  * `outbox test DEST`: runs the command once with a test message, and prints its input and its
  * result.
  */
-import { type CommandFields, messageOf } from "../../core/template.ts";
+import { defineCommand } from "citty";
+import type { CommandFields } from "../../core/template.ts";
 import type { Outcome, Report } from "../../core/dispatch.ts";
 import { formatDuration, shortDuration } from "../../core/duration.ts";
 import { envelope } from "../../core/envelope.ts";
 import { checkRequest } from "../../core/request.ts";
 import { escapeControls } from "../../core/text.ts";
-import { NO_ROUTE, routeOf } from "../../runner/plan.ts";
+import { NO_ROUTE } from "../../runner/plan.ts";
 import { policyFor, type RunnerSettings } from "../../settings/settings.ts";
 import { find } from "../../transport/command/look_up.ts";
-import { createSpawnTransport } from "../../transport/command/spawn.ts";
-import type { Job } from "../../transport/transport.ts";
+import { createSpawn } from "../../transport/command/spawn.ts";
+import type { Job } from "../../transport/command/start.ts";
 import type { Args } from "../args/args.ts";
 import { commandFaults } from "../../app/command_faults.ts";
 import { strictSettings } from "../context.ts";
@@ -20,25 +21,57 @@ import { databaseOf } from "../database.ts";
 import { exitCode, interruptedCode, OK } from "../exit.ts";
 import { type Io, StdoutClosed, type Terminal } from "../terminal/io.ts";
 import { dim, jsonLine } from "../terminal/output.ts";
-import { messageSettings, runnerPlan } from "../../app/worker.ts";
+import { transportFor } from "../../app/worker.ts";
 import { onlookerOf } from "../../app/surroundings.ts";
 import { cut } from "../screens/text_table.ts";
 import { printNotes } from "../screens/trouble_text.ts";
 import { exactText, freeText, notUtf8 } from "../args/values.ts";
+import { type Arguments, handler } from "../args/command.ts";
+import { JSON_FLAG } from "../args/flags.ts";
+
+export default defineCommand<Arguments>({
+  meta: {
+    name: "test",
+    group: "Send",
+    description: "Run your command once with a test message",
+    usage: "test DEST [--kind KIND] [--text TEXT]",
+    details: [
+      "Shows what the command was given and what it answered. Exit 0 if it took the message, 1 if not.",
+      "Nothing is stored: an `outbox ack` or `outbox inbox run` within the command does not find the message. The command has the environment of this shell; under cron or systemd it has that of the runner.",
+    ],
+    examples: [
+      { line: "outbox test me", description: "Does it work?" },
+      {
+        line: "outbox test seat-1 --kind revival_ping",
+        description: "With the command of that kind",
+      },
+    ],
+    exits: [1, 65, 77, 78, 130, 143],
+  },
+  args: {
+    DEST: { type: "positional", description: "Where the test message goes" },
+    kind: {
+      type: "string",
+      valueHint: "KIND",
+      description: "Its kind, which selects a route (test)",
+    },
+    text: { type: "string", valueHint: "TEXT", description: "Its text", allowEmpty: true },
+    ...JSON_FLAG,
+  },
+  run: handler(run),
+});
 
 const KIND = "test";
 const TEXT = "Test message of outbox";
 
-export async function run(args: Args, io: Io): Promise<number> {
+async function run(args: Args, io: Io): Promise<number> {
   const loaded = await strictSettings(args, io);
   const { settings } = loaded;
   const message = testMessage(args, io, settings);
-  const transport = createSpawnTransport(io.clock);
-  const plan = runnerPlan(loaded, { io, transport });
-  const route = routeOf(plan, message.kind);
   const policy = policyFor(settings, message.kind);
-  const fault = route === null ? NO_ROUTE : route.fault();
-  if (route === null || policy === null || fault !== null) {
+  const transport = policy && transportFor(policy, loaded, { io, spawn: createSpawn(io.clock) });
+  const fault = transport === null ? NO_ROUTE : transport.check();
+  if (transport === null || policy === null || fault !== null) {
     const { reading, view } = onlookerOf(args, io);
     const whole = { ...view, naming: { source: null, flags: "" }, now: io.clock.now() };
     const cause = commandFaults(await reading(), null, io, whole).faultOf(message.kind);
@@ -47,15 +80,10 @@ export async function run(args: Args, io: Io): Promise<number> {
     return exitCode("no");
   }
   const { path: database } = databaseOf(args, io, settings);
-  const job: Job = {
-    ...messageOf(message, { ...messageSettings(policy, loaded, io), database }),
-    cwd: plan.cwd,
-    timeoutMs: route.timeoutMs,
-    outputLimit: plan.outputLimit,
-    permanentExitCodes: route.permanentExitCodes,
-  };
   const { stop, now } = io.interrupts();
-  const outcome = await transport.run(job, stop, now);
+  const options = { database, timeoutMs: policy.timeoutMs, abort: stop, force: now };
+  const job = transport.job(message, options);
+  const outcome = await transport.send(message, options);
   const variables = [
     ...SHOWN.map((name) => `${name}=${job.env[name] ?? ""}`),
     // The values of these variables are often secrets.

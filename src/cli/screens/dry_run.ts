@@ -9,7 +9,7 @@ import { dryRunOf } from "../../runner/dry_run.ts";
 import { lacksRoute, NO_ROUTE, type Plan } from "../../runner/plan.ts";
 import { type Loaded, policyFor } from "../../settings/settings.ts";
 import type { DryMove, DryRun, Left } from "../../store/dry_run.ts";
-import { createSpawnTransport } from "../../transport/command/spawn.ts";
+import { createSpawn } from "../../transport/command/spawn.ts";
 import type { Args } from "../args/args.ts";
 import type { Source } from "../database.ts";
 import { readOnlyTerms, withStore } from "../open_database.ts";
@@ -33,7 +33,7 @@ interface Shown {
 
 /** @returns the exit code: of the first source that cannot be opened, otherwise of a fault */
 export async function dryRun(args: Args, io: Io, loaded: Loaded): Promise<number> {
-  const plan = runnerPlan(loaded, { io, transport: createSpawnTransport(io.clock) });
+  const plan = runnerPlan(loaded, { io, spawn: createSpawn(io.clock) });
   const { terms, faults } = dryRunOf(plan);
   const sources = sourcesOf(args, io, loaded.settings);
   const log = createLog(

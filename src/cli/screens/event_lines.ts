@@ -11,7 +11,7 @@ import { commandFor, commandIn, type Naming, refOf } from "../../core/ref.ts";
 import type { Event } from "../../runner/events.ts";
 import { namingByPath, type Source } from "../database.ts";
 import { count, shortened } from "../terminal/output.ts";
-import { NO_TEMPLATE } from "../../app/worker.ts";
+import { NO_TEMPLATE } from "../../transport/command/command.ts";
 
 export interface Line {
   readonly level: "error" | "warn" | "info" | "debug";

@@ -6,9 +6,7 @@ import type { Outcome } from "../../core/dispatch.ts";
 import type { Clock } from "../../core/clock.ts";
 import { createCapture } from "./capture.ts";
 import { endGroup } from "./group.ts";
-import { lookUp } from "./look_up.ts";
-import { type Child, start } from "./start.ts";
-import type { Job, Transport } from "../transport.ts";
+import { type Child, type Job, start } from "./start.ts";
 import { type Stopped, verdict } from "./verdict.ts";
 
 /**
@@ -28,8 +26,17 @@ const COLLECT_BYTES = 16 * 1_048_576;
 /** How many turns of the event loop the exit of a killed command may take to arrive. */
 const EXIT_TURNS = 50;
 
-/** Makes the transport that starts commands on this machine. */
-export function createSpawnTransport(clock: Clock): Transport {
+/**
+ * Runs one command until it ends. Never rejects: every failure is an outcome.
+ * @param kill ends the process group when it aborts: SIGTERM, and SIGKILL 2 s later. The outcome
+ *   is a failed attempt, because the command did start.
+ * @param now sends SIGKILL at once to a group that is being ended. It does not end a group by
+ *   itself.
+ */
+export type Spawn = (job: Job, kill: AbortSignal, now: AbortSignal) => Promise<Outcome>;
+
+/** All routes of a process share one `Spawn`, because they share its memory and descriptors. */
+export function createSpawn(clock: Clock): Spawn {
   let commands = 0;
   let bytes = 0;
   const collect = (): void => {
@@ -42,28 +49,22 @@ export function createSpawnTransport(clock: Clock): Transport {
     bytes += stdin.length;
     if (commands >= COLLECT_COMMANDS || bytes >= COLLECT_BYTES) collect();
   };
-  return {
-    async run(job, kill, now) {
-      if (kill.aborted)
-        return {
-          kind: "released",
-          error: "the runner stopped before the command started",
-          exhausted: false,
-        };
-      const startedAt = clock.monotonicMs();
-      let child = start(job);
-      if (lacksRoom(child) && commands > 0) {
-        // Earlier commands may still hold memory and descriptors. Frees them and tries again.
-        collect();
-        child = start(job);
-      }
-      if (!("kind" in child)) count(job.stdin);
-      return "kind" in child ? child : attend(child, job, { kill, now }, startedAt, clock);
-    },
-    fault(argv0, env) {
-      const found = lookUp(argv0, env);
-      return found.kind === "fault" ? found.error : null;
-    },
+  return async (job, kill, now) => {
+    if (kill.aborted)
+      return {
+        kind: "released",
+        error: "the runner stopped before the command started",
+        exhausted: false,
+      };
+    const startedAt = clock.monotonicMs();
+    let child = start(job);
+    if (lacksRoom(child) && commands > 0) {
+      // Earlier commands may still hold memory and descriptors. Frees them and tries again.
+      collect();
+      child = start(job);
+    }
+    if (!("kind" in child)) count(job.stdin);
+    return "kind" in child ? child : attend(child, job, { kill, now }, startedAt, clock);
   };
 }
 
@@ -72,7 +73,7 @@ function lacksRoom(child: Child | Outcome): boolean {
   return "kind" in child && child.kind === "released" && child.exhausted;
 }
 
-/** Ends a command from outside. See `Transport.run`. */
+/** Ends a command from outside. See `Spawn`. */
 interface Ends {
   readonly kill: AbortSignal;
   readonly now: AbortSignal;

@@ -4,7 +4,23 @@ import { ELEMENT_LIMIT } from "../../core/template.ts";
 import type { Outcome } from "../../core/dispatch.ts";
 import { refusedCode } from "../../core/errors.ts";
 import { lookUp, NO_SCRIPT } from "./look_up.ts";
-import type { Job } from "../transport.ts";
+
+/** One command to run. The template is already expanded. */
+export interface Job {
+  /** Element 0 is the program: a path, or a name to look up in the PATH of `env`. */
+  readonly argv: readonly string[];
+  /** The whole environment of the command. */
+  readonly env: Readonly<Record<string, string>>;
+  /** Bytes for its stdin; empty for no stdin. */
+  readonly stdin: Uint8Array;
+  readonly cwd: string;
+  /** Time from the start to SIGTERM. */
+  readonly timeoutMs: number;
+  /** How many bytes of output to keep, head and tail together. */
+  readonly outputLimit: number;
+  /** Exit codes that reject the dispatch: another attempt would be pointless. */
+  readonly permanentExitCodes: readonly number[];
+}
 
 export type Child = Bun.Subprocess<"ignore" | Uint8Array, "pipe", "pipe">;
 

@@ -65,45 +65,38 @@ export function newCommand(
   return { ...of, by, isProgram, endedMs: null, outcome: null, retryAfterMs: null };
 }
 
-export function transportOf(stage: Stage, process: Process): Transport {
+export function senderOf(stage: Stage, process: Process): Transport["send"] {
   const { clock, starts, refuses, acknowledge } = stage;
-  return {
-    fault: () => null,
-    async run(job, kill, now) {
-      const seq = Number(job.argv[1]);
-      const act = nextAct(stage, seq, job.argv[3] ?? "");
-      if (act.outcome === "fault" || act.outcome === "exhausted") refuses();
-      if (act.outcome === "fault") return { kind: "fault", error: "no interpreter" };
-      if (act.outcome === "exhausted")
-        return { kind: "released", error: "no room (EAGAIN)", exhausted: true };
-      const command = newCommand(process, {
-        seq,
-        token: job.argv[2] ?? "",
-        startedMs: clock.monotonicMs(),
-        ownTimeMs: ownTimeMs(job.timeoutMs),
-      });
-      starts(command);
-      const hangs = act.outcome === "hang" || act.outcome === "never";
-      if (act.outcome === "stuck") await clock.sleep(ORPHAN_MS);
-      await clock.sleep(
-        act.outcome === "never" ? ORPHAN_MS * 10 : hangs ? job.timeoutMs : act.ms,
-        kill,
-      );
-      // While a group is being ended, its processes may take 2 s. If the runner is dead, nobody
-      // ends them, and they go on.
-      if (hangs || kill.aborted)
-        await (process.isAlive() ? clock.sleep(2_000, now) : clock.sleep(ORPHAN_MS));
-      if (act.acks === true) acknowledge(seq);
-      const outcome = kill.aborted
-        ? failed("stopped by the runner")
-        : hangs
-          ? failed("timed out")
-          : cameTo(act);
-      command.endedMs = clock.monotonicMs();
-      command.outcome = outcome.kind;
-      command.retryAfterMs = outcome.kind === "failed" ? outcome.retryAfterMs : null;
-      return process.cross(outcome);
-    },
+  return async ({ seq, lock_token, payload }, { timeoutMs, abort: kill, force: now }) => {
+    const act = nextAct(stage, seq, payload);
+    if (act.outcome === "fault" || act.outcome === "exhausted") refuses();
+    if (act.outcome === "fault") return { kind: "fault", error: "no interpreter" };
+    if (act.outcome === "exhausted")
+      return { kind: "released", error: "no room (EAGAIN)", exhausted: true };
+    const command = newCommand(process, {
+      seq,
+      token: lock_token ?? "",
+      startedMs: clock.monotonicMs(),
+      ownTimeMs: ownTimeMs(timeoutMs),
+    });
+    starts(command);
+    const hangs = act.outcome === "hang" || act.outcome === "never";
+    if (act.outcome === "stuck") await clock.sleep(ORPHAN_MS);
+    await clock.sleep(act.outcome === "never" ? ORPHAN_MS * 10 : hangs ? timeoutMs : act.ms, kill);
+    // While a group is being ended, its processes may take 2 s. If the runner is dead, nobody
+    // ends them, and they go on.
+    if (hangs || kill.aborted)
+      await (process.isAlive() ? clock.sleep(2_000, now) : clock.sleep(ORPHAN_MS));
+    if (act.acks === true) acknowledge(seq);
+    const outcome = kill.aborted
+      ? failed("stopped by the runner")
+      : hangs
+        ? failed("timed out")
+        : cameTo(act);
+    command.endedMs = clock.monotonicMs();
+    command.outcome = outcome.kind;
+    command.retryAfterMs = outcome.kind === "failed" ? outcome.retryAfterMs : null;
+    return process.cross(outcome);
   };
 }
 

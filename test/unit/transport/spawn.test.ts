@@ -16,10 +16,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Outcome, Report } from "../../../src/core/dispatch.ts";
 import { hostClock } from "../../../src/platform/host.ts";
-import { createSpawnTransport } from "../../../src/transport/command/spawn.ts";
-import type { Job } from "../../../src/transport/transport.ts";
+import { createSpawn } from "../../../src/transport/command/spawn.ts";
+import type { Job } from "../../../src/transport/command/start.ts";
+import { CommandTransport } from "../../../src/transport/command/command.ts";
 
-const transport = createSpawnTransport(hostClock);
+const spawn = createSpawn(hostClock);
 const home = realpathSync(mkdtempSync(join(tmpdir(), "outbox-spawn-")));
 afterAll(() => rmSync(home, { recursive: true }));
 
@@ -30,6 +31,11 @@ const PATH = process.env["PATH"] ?? "";
  */
 const AFTER_TIMEOUT_MS = 5_000;
 setDefaultTimeout(20_000);
+
+function check(program: string, runnerEnv: Job["env"]): string | null {
+  const settings = { template: [program], stdin: null, runnerEnv, settingsEnv: {}, config: null };
+  return new CommandTransport({ ...job(), ...settings }, hostClock, spawn).check();
+}
 
 function job(change: Partial<Job> = {}): Job {
   return {
@@ -51,7 +57,7 @@ function run(
   kill: AbortSignal = NEVER,
   now: AbortSignal = NEVER,
 ): Promise<Outcome> {
-  return transport.run(job(change), kill, now);
+  return spawn(job(change), kill, now);
 }
 
 function sh(
@@ -257,9 +263,9 @@ describe("a command that is over its time", () => {
     // The first wait after SIGTERM takes long, and lets no event in.
     const sleep: typeof hostClock.sleep = async (ms, signal) =>
       ms === 10 ? Bun.sleepSync(300) : hostClock.sleep(ms, signal);
-    const late = createSpawnTransport({ ...hostClock, sleep });
+    const late = createSpawn({ ...hostClock, sleep });
     const hanging = job({ argv: ["sh", "-c", "exec sleep 30 >&- 2>&-"], timeoutMs: 300 });
-    expect(reportOf(await late.run(hanging, NEVER, NEVER)).signal).toBe("SIGTERM");
+    expect(reportOf(await late(hanging, NEVER, NEVER)).signal).toBe("SIGTERM");
   });
   test("has not timed out when only the event loop was late", async () => {
     const running = sh("exit 0", { timeoutMs: 200 });
@@ -361,8 +367,8 @@ describe("a command that cannot start", () => {
       kind: "fault",
       error,
     });
-    expect(transport.fault("nope", { PATH: `${home}:/bin` })).toBe(error);
-    expect(transport.fault("sh", { PATH })).toBeNull();
+    expect(check("nope", { PATH: `${home}:/bin` })).toBe(error);
+    expect(check("sh", { PATH })).toBeNull();
   });
   test.each([
     [

@@ -1,24 +1,22 @@
 /**
- * The commands that a runner has started for one database, and their leases. A lease is renewed
+ * The attempts that a runner has started for one database, and their leases. A lease is renewed
  * after a third of its time. So it runs out only if the runner is dead, frozen or cut off from the
  * database.
  */
 import type { Dispatch, Outcome } from "../core/dispatch.ts";
 import { type Clock, hasClockJumped, type Moment, momentOf } from "../core/clock.ts";
 import type { Renewal, Settlement } from "../store/delivery.ts";
-import type { Transport } from "../transport/transport.ts";
 import { leaseS, longestRunMs } from "./leases.ts";
 import { NO_ROUTE, type Plan, policyOf, routeOf } from "./plan.ts";
 import type { Capacity, Start } from "./capacity.ts";
 import type { Signals } from "./signals.ts";
 
-export interface RunningCommandsDeps {
+export interface InFlightDeps {
   readonly clock: Clock;
-  readonly transport: Transport;
-  /** Path of the database. Commands find it in their environment. */
+  /** Path or connection URL of the database. */
   readonly database: string;
   readonly signals: Signals;
-  /** Null for `enqueue --now`, which runs a single command. */
+  /** Null for `enqueue --now`, which runs a single attempt. */
   readonly capacity: Capacity | null;
 }
 
@@ -26,26 +24,26 @@ interface Lease {
   readonly renewal: Renewal;
   /** When to renew it next, on the monotonic clock. */
   readonly renewAtMs: number;
-  /** No command lasts longer than this, so the lease is not renewed later. Monotonic clock. */
+  /** No attempt lasts longer than this, so the lease is not renewed later. Monotonic clock. */
   readonly renewUntilMs: number;
 }
 
 /** A renewal that met a locked dispatch is tried again after this time. */
 const LOCKED_AGAIN_MS = 1_000;
 
-export class RunningCommands {
+export class InFlight {
   /** Outcomes to write, oldest first. A pass takes them out when it writes them. */
   readonly finished: Settlement[] = [];
-  /** When a command last ended, on the monotonic clock. */
+  /** When an attempt last ended, on the monotonic clock. */
   lastFinishedMs = 0;
 
-  private readonly deps: RunningCommandsDeps;
-  /** The lease of each running command by the `seq` of its dispatch; null if the lease is lost. */
+  private readonly deps: InFlightDeps;
+  /** The lease of each running attempt by the `seq` of its dispatch; null if the lease is lost. */
   private readonly leases = new Map<number, Lease | null>();
   /** When the latest jump of the wall clock was noticed; before the first one, the start. */
   private steadySince: Moment;
 
-  constructor(deps: RunningCommandsDeps) {
+  constructor(deps: InFlightDeps) {
     this.deps = deps;
     this.steadySince = momentOf(deps.clock);
   }
@@ -54,12 +52,12 @@ export class RunningCommands {
     return this.leases.size;
   }
 
-  /** `seq` of each dispatch whose command runs. */
+  /** `seq` of each dispatch whose attempt runs. */
   get seqs(): readonly number[] {
     return [...this.leases.keys()];
   }
 
-  /** Starts the command of a claimed dispatch. Its outcome will appear in `finished`. */
+  /** Starts the attempt of a claimed dispatch. Its outcome will appear in `finished`. */
   start(dispatch: Dispatch, plan: Plan): void {
     const route = routeOf(plan, dispatch.kind);
     const nowMs = this.deps.clock.monotonicMs();
@@ -70,10 +68,10 @@ export class RunningCommands {
       renewUntilMs: nowMs + longestRunMs(route),
     });
     const start = this.deps.capacity?.started();
-    void this.run(dispatch, plan).then((outcome) => this.finish(dispatch, plan, outcome, start));
+    void this.send(dispatch, plan).then((outcome) => this.finish(dispatch, plan, outcome, start));
   }
 
-  /** Gives a claimed dispatch back without starting its command. */
+  /** Gives a claimed dispatch back without starting its attempt. */
   release(dispatch: Dispatch, plan: Plan, reason: string): void {
     const error = `${reason} before the command started`;
     this.finish(dispatch, plan, { kind: "released", error, exhausted: false });
@@ -116,21 +114,19 @@ export class RunningCommands {
     );
   }
 
-  /** Runs the command of a dispatch to its end. Never rejects. */
-  private async run(dispatch: Dispatch, plan: Plan): Promise<Outcome> {
-    const { transport, signals, database } = this.deps;
+  /** Makes one attempt. Never rejects. */
+  private async send(dispatch: Dispatch, plan: Plan): Promise<Outcome> {
+    const { signals, database } = this.deps;
     try {
       const route = routeOf(plan, dispatch.kind);
       if (route === null) return { kind: "unresolvable", error: NO_ROUTE };
-      const fault = route.fault();
+      const { transport, timeoutMs } = route;
+      const fault = transport.check();
       if (fault !== null) return { kind: "fault", error: fault };
-      const { timeoutMs, permanentExitCodes } = route;
-      const { cwd, outputLimit } = plan;
-      const message = route.message(dispatch, database);
-      const job = { ...message, cwd, timeoutMs, outputLimit, permanentExitCodes };
-      return await transport.run(job, signals.kill, signals.now);
+      const options = { database, timeoutMs, abort: signals.kill, force: signals.now };
+      return await transport.send(dispatch, options);
     } catch (thrown) {
-      // A transport never rejects, so no message could be made of this dispatch.
+      // A transport throws only for a malformed message.
       const reason = thrown instanceof Error ? thrown.message : String(thrown);
       const error = `no message can be made of it: ${reason}`;
       return { kind: "rejected", report: null, error };

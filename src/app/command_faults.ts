@@ -4,10 +4,10 @@
  */
 import { type Cause, type CommandFault, noCommand, type View } from "../diagnostics/causes.ts";
 import { programHead } from "../platform/files.ts";
-import { policyFor, type Reading, type Settings } from "../settings/settings.ts";
+import { policyFor, type Reading } from "../settings/settings.ts";
 import type { GroupTerms } from "../store/view.ts";
 import { find } from "../transport/command/look_up.ts";
-import type { Io } from "../cli/terminal/io.ts";
+import type { Context } from "./context.ts";
 
 export interface CommandFaults {
   /** Returns why no command can start for a kind; null if one can. */
@@ -29,9 +29,9 @@ const ANY_OTHER = "";
  * shell counts
  */
 export function commandFaults(
-  reading: Reading<Settings>,
+  reading: Reading,
   path: string | null,
-  { env }: Pick<Io, "env">,
+  { env }: Pick<Context, "env">,
   view: View,
 ): CommandFaults {
   const { routes, onConfigError } = reading.settings.dispatch;
@@ -58,10 +58,10 @@ export function commandFaults(
 }
 
 function faultIn(
-  { settings, file }: Reading<Settings>,
+  { settings, file }: Reading,
   kind: string,
   path: string | null,
-  env: Io["env"],
+  env: Context["env"],
 ): CommandFault | null {
   const { routes } = settings.dispatch;
   if (routes.get(kind) === null) return { is: "left to others", kind };

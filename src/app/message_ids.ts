@@ -1,16 +1,13 @@
-/** Finds the messages whose IDs are on the command line, each in its database. */
+/** Finds messages by ID, each in its database. */
 import type { DispatchRef } from "../core/dispatch.ts";
+import { OutboxError } from "../core/errors.ts";
 import { type GivenRef, type Naming, readRef, refOf } from "../core/ref.ts";
 import type { Store } from "../store/store.ts";
 import type { Found } from "../store/view.ts";
-import type { Args } from "../cli/args/args.ts";
-import { lenientSettings } from "../cli/context.ts";
-import { databaseOf, namingOf, type Source } from "../cli/database.ts";
-import { exitCode, OK } from "../cli/exit.ts";
-import type { Io } from "../cli/terminal/io.ts";
-import { type OpenSource, openSources } from "../cli/open_sources.ts";
-import { errorText, warn } from "../cli/terminal/output.ts";
-import { sourcesToLookAt } from "../cli/sources.ts";
+import type { Context } from "./context.ts";
+import { databaseOf, namingOf, type Source, sourcesToLookAt } from "./databases.ts";
+import { type OpenSource, openSources } from "./open.ts";
+import { lenientSettings } from "./settings.ts";
 
 export interface MessageId {
   /** The ID as it was written. */
@@ -25,83 +22,77 @@ export interface MessageId {
 
 type Given = GivenRef & { readonly text: string };
 
+/** Disposing of it closes the databases. */
+export interface ResolvedIds extends AsyncDisposable {
+  readonly ids: readonly MessageId[];
+  /** Ambiguous IDs, and databases that may hold one of the messages but did not open. */
+  readonly errors: readonly OutboxError[];
+  /** The first of the errors that concerns a database. */
+  readonly openError: OutboxError | undefined;
+}
+
 /**
- * Finds the messages in their databases, does the work, and closes the databases. An ID of 32 hex
- * digits names no source, so every source is searched. If a database that may have one of the
- * messages cannot be opened, its error is printed, and the work goes on in the others.
- * @param terms `texts`: the IDs; by default the words of the command line. `except`: a database
- *   that is not searched
- * @returns the exit code for the first database that could not be opened; else that of the work, or
- *   1 if an ID is in several sources
+ * Opens the database of each message. An ID of 32 hex digits names no source, so every source but
+ * `except` is searched.
  */
-export async function withMessageIds(
-  args: Args,
-  io: Io,
-  work: (ids: readonly MessageId[]) => Promise<number>,
-  {
-    texts = args.words,
-    except = null,
-  }: { readonly texts?: readonly string[]; readonly except?: string | null } = {},
-): Promise<number> {
+export async function resolveIds(
+  context: Context,
+  texts: readonly string[],
+  { except = null }: { readonly except?: string | null } = {},
+): Promise<ResolvedIds> {
   const refs = texts.map((text) => ({ text, ...readRef(text) }));
-  const { settings } = await lenientSettings(
-    args,
-    io,
-    refs.map(({ source }) => source),
-  );
+  const idSources = refs.map(({ source }) => source);
+  const { settings } = await lenientSettings(context, idSources);
   const everywhere = refs.some(isWithoutPlace)
-    ? sourcesToLookAt(args, io, settings).filter(({ path }) => path !== except)
+    ? sourcesToLookAt(context, settings).filter(({ path }) => path !== except)
     : [];
   const isLookedFor = (ref: Given): boolean =>
     (everywhere.length > 1 || except !== null) && isWithoutPlace(ref);
   const pathOf = new Map<Given, string>();
   const sources = new Map<string, Source>();
   for (const ref of refs.filter((each) => !isLookedFor(each))) {
-    const database = databaseOf(args, io, settings, ref.source);
+    const database = databaseOf(context, settings, ref.source);
     const { path } = database;
     pathOf.set(ref, path);
-    sources.set(path, { ...database, name: path, naming: namingOf(args, io, settings, path) });
+    sources.set(path, { ...database, name: path, naming: namingOf(context, settings, path) });
   }
   const named = new Set(sources.keys());
   if (refs.some(isLookedFor)) for (const source of everywhere) sources.set(source.path, source);
 
-  const { opened, unopened } = await openSources([...sources.values()], io);
+  const { opened, unopened } = await openSources([...sources.values()], context);
+  const close = async (): Promise<void> => {
+    for (const { store } of opened) await store.close();
+  };
   try {
     const [first] = unopened;
     if (first !== undefined && (sources.size === 1 || opened.length + named.size === 0))
       throw first.error;
     const ids: MessageId[] = [];
     const missed = new Set(unopened.filter(({ source }) => named.has(source.path)));
-    let hasTwins = false;
-    for (const ref of refs) {
-      const path = pathOf.get(ref);
-      const searched =
-        path === undefined
-          ? opened.filter((source) => everywhere.some(({ path }) => path === source.path))
-          : [];
-      const [place, ...twins] =
-        path === undefined
-          ? await placesOf(ref, searched)
-          : opened.filter((source) => source.path === path);
-      if (twins.length > 0 && place !== undefined) {
-        hasTwins = true;
-        warn(io, await twinText(ref, [place, ...twins]));
+    const errors: OutboxError[] = [];
+    const searched = opened.filter((source) => everywhere.some(({ path }) => path === source.path));
+    for (const given of refs) {
+      const { text, ref } = given;
+      const path = pathOf.get(given);
+      const sources = path === undefined ? searched : [];
+      const copy = currentCopy(text, await copiesOf(ref, sources));
+      if (copy instanceof OutboxError) {
+        errors.push(copy);
         continue;
       }
-      const { store, naming } = place ?? (path === undefined ? opened[0] : undefined) ?? {};
-      if (store !== undefined && naming !== undefined)
-        ids.push({ text: ref.text, ref: ref.ref, store, naming, sources: searched });
+      const place = copy ?? opened.find((source) => path === undefined || source.path === path);
+      if (place !== undefined)
+        ids.push({ text, ref, store: place.store, naming: place.naming, sources });
       // A message that was not found may be in a database that did not open.
-      if (place === undefined && path === undefined)
+      if (copy === undefined && path === undefined)
         for (const each of unopened) if (each.error.kind !== "no") missed.add(each);
     }
-    for (const { error } of missed) warn(io, errorText(error));
-    const code = await work(ids);
-    const [error] = missed;
-    if (error !== undefined) return exitCode(error.error.kind);
-    return code === OK && hasTwins ? exitCode("no") : code;
-  } finally {
-    for (const { store } of opened) await store.close();
+    const failed = Array.from(missed, ({ error }) => error);
+    errors.push(...failed);
+    return { ids, errors, openError: failed[0], [Symbol.asyncDispose]: close };
+  } catch (error) {
+    await close();
+    throw error;
   }
 }
 
@@ -110,32 +101,47 @@ function isWithoutPlace({ source, ref }: GivenRef): boolean {
   return source === null && ref !== null && "id" in ref;
 }
 
-/**
- * Returns the sources that have this message. During a move both databases have it for a moment, or
- * for longer if the move was interrupted. Then only the new one counts.
- */
-async function placesOf({ ref }: GivenRef, sources: readonly OpenSource[]): Promise<OpenSource[]> {
-  const places: OpenSource[] = [];
-  const leaving: OpenSource[] = [];
-  for (const source of sources) {
-    const found = ref === null ? null : await source.store.find(ref);
-    if (found === null) continue;
-    (isLeaving(found) ? leaving : places).push(source);
-  }
-  return places.length > 0 ? places : leaving;
+type Location = Pick<OpenSource, "store" | "naming">;
+
+/** A message with its history, and the database that holds it. */
+export interface StoredMessage extends Location {
+  readonly found: Found;
 }
 
-/** Whether `outbox move` has set this message aside for another database. */
-export function isLeaving({ hold }: Found): boolean {
-  return (hold?.moving_to ?? null) !== null;
-}
-
-/** Asks for a source, because several databases have this message: one is a copy of another. */
-async function twinText({ text, ref }: Given, places: readonly OpenSource[]): Promise<string> {
-  const names: string[] = [];
-  for (const { store, naming } of places) {
+export async function copiesOf(
+  ref: DispatchRef | null,
+  sources: readonly Location[],
+): Promise<StoredMessage[]> {
+  const copies: StoredMessage[] = [];
+  for (const { store, naming } of sources) {
     const found = ref === null ? null : await store.find(ref);
-    if (found !== null) names.push(refOf(found.row.seq, naming));
+    if (found !== null) copies.push({ store, naming, found });
   }
-  return `${text} is in ${places.length} sources: ${names.join(" and ")}; name one of them`;
+  return copies;
 }
+
+/**
+ * Chooses among the copies of a message. During a move, or after an interrupted one, only the new
+ * copy counts. Returns an error if several remain, because one database is a copy of another.
+ */
+export function currentCopy<T extends StoredMessage>(
+  id: string,
+  copies: readonly T[],
+): T | OutboxError | undefined {
+  const staying = copies.filter(({ found }) => found.hold?.moving_to == null);
+  const current = staying.length > 0 ? staying : copies;
+  if (current.length <= 1) return current[0];
+  const refs = current.map(({ found, naming }) => refOf(found.row.seq, naming)).join(" and ");
+  return new OutboxError(
+    "no",
+    `${id} is in ${current.length} sources: ${refs}`,
+    "name one of them",
+  );
+}
+
+/** Reads a message where it was, or else in the source to which it has been moved. */
+export async function findMessage(id: MessageId): Promise<StoredMessage | null> {
+  return (await copiesOf(id.ref, [id]))[0] ?? (await copiesOf(id.ref, id.sources))[0] ?? null;
+}
+
+export { withMessageIds } from "../cli/args/message_ids.ts";

@@ -2,13 +2,18 @@
  * Lists the messages of several databases by the time at which they were enqueued. Messages of the
  * same database keep the order in which they were stored, even if its clock was set back.
  */
+import type { DispatchRef } from "../core/dispatch.ts";
+import { OutboxError } from "../core/errors.ts";
 import type { Naming } from "../core/ref.ts";
-import type { Page } from "../store/view.ts";
+import { type Around, summarize, type Summary } from "../diagnostics/explain.ts";
+import { merged, needsPerson, type Trouble, waitingTroubles } from "../diagnostics/problems.ts";
 import type { Store } from "../store/store.ts";
+import type { Page } from "../store/view.ts";
 import { type Filter, selectionIn } from "./filters.ts";
-import type { OpenSource } from "../cli/open_sources.ts";
+import type { OpenSource } from "./open.ts";
+import { lookAround, type Onlooker, surroundingsOf } from "./surroundings.ts";
 
-export type Row = Awaited<ReturnType<Store["list"]>>[number];
+type Row = Awaited<ReturnType<Store["list"]>>[number];
 
 /** A message, and how output names it. */
 export interface Listing {
@@ -18,16 +23,42 @@ export interface Listing {
   readonly createdAt: number;
 }
 
-/** A page as the flags give it. */
-export type AskedPage = Page & { readonly selection: Filter };
+export interface ExplainedListing extends Listing {
+  readonly explained: Summary;
+}
+
+export interface ListOptions extends Pick<Page, "limit" | "oldestFirst"> {
+  readonly selection: Filter;
+  /** The message after which the page begins. Requires a single source. */
+  readonly after: DispatchRef | null;
+}
+
+/** Returns a page of messages, each with the reason for its status. */
+export async function listMessages(
+  sources: readonly OpenSource[],
+  options: ListOptions,
+  onlooker: Onlooker,
+): Promise<readonly ExplainedListing[]> {
+  const listings = (await Array.fromAsync(streamMessages(sources, options))).flat();
+  const surroundings = new Map<Naming, Around>();
+  for (const { store, naming } of sources) {
+    const rows = listings.filter((each) => each.naming === naming).map(({ row }) => row);
+    if (rows.length > 0)
+      surroundings.set(naming, await surroundingsOf(rows, store, naming, onlooker));
+  }
+  return listings.flatMap((listing) => {
+    const around = surroundings.get(listing.naming);
+    return around === undefined ? [] : { ...listing, explained: summarize(listing.row, around) };
+  });
+}
 
 /** How many rows one query reads. */
 const CHUNK = 500;
 
 /** Reads a page in chunks, so that printing begins before a million rows are read. */
-export async function* readChunks(
+export async function* streamMessages(
   sources: readonly OpenSource[],
-  page: AskedPage,
+  page: ListOptions,
 ): AsyncGenerator<readonly Listing[]> {
   const [only, ...others] = sources;
   if (only !== undefined && others.length === 0) {
@@ -37,7 +68,7 @@ export async function* readChunks(
   let chunk: Listing[] = [];
   let left = page.limit === 0 ? Number.POSITIVE_INFINITY : page.limit;
   const lists = sources.map((source) => rowsOf(source, page));
-  for await (const listing of merged(lists, page)) {
+  for await (const listing of mergeLists(lists, page)) {
     if (left === 0) break;
     left -= 1;
     chunk.push(listing);
@@ -50,10 +81,10 @@ export async function* readChunks(
 
 async function* chunksOf(
   { store, naming, aheadS }: OpenSource,
-  page: AskedPage,
+  page: ListOptions,
 ): AsyncGenerator<readonly Listing[]> {
   const selection = selectionIn(page.selection, aheadS);
-  let { after } = page;
+  let after = page.after === null ? null : await seqOf(store, page.after);
   for (let left = page.limit === 0 ? Number.POSITIVE_INFINITY : page.limit; left > 0;) {
     const limit = Math.min(left, CHUNK);
     const rows = await store.list({ ...page, selection, after, limit });
@@ -69,7 +100,7 @@ async function* chunksOf(
  * Merges the lists of all databases. Each time, it yields the oldest of their next rows, or the
  * newest if the page begins with the newest.
  */
-export async function* merged<L extends Listing>(
+export async function* mergeLists<L extends Listing>(
   lists: readonly (AsyncIterator<L, undefined> | Iterator<L, undefined>)[],
   page: Pick<Page, "oldestFirst">,
 ): AsyncGenerator<L> {
@@ -89,6 +120,46 @@ export async function* merged<L extends Listing>(
   }
 }
 
-async function* rowsOf(source: OpenSource, page: AskedPage): AsyncGenerator<Listing, undefined> {
+async function* rowsOf(source: OpenSource, page: ListOptions): AsyncGenerator<Listing, undefined> {
   for await (const chunk of chunksOf(source, page)) yield* chunk;
+}
+
+async function seqOf(store: Store, ref: DispatchRef): Promise<number> {
+  if ("seq" in ref) return ref.seq;
+  const found = await store.find(ref);
+  if (found !== null) return found.row.seq;
+  throw new OutboxError(
+    "no",
+    `there is no message ${ref.id}`,
+    "give the number that ls prints: it works after the row is gone, too",
+  );
+}
+
+export interface Backlog {
+  /** The problem that blocks every waiting message, if they all share one. */
+  readonly problem: Trouble | null;
+  readonly counts: { readonly pending: number; readonly dead_letter: number };
+}
+
+/** Counts the waiting and dead-lettered messages that are missing from a page. */
+export async function getBacklog(
+  listings: readonly Listing[],
+  sources: readonly OpenSource[],
+  onlooker: Onlooker,
+): Promise<Backlog> {
+  const problems: Trouble[] = [];
+  const counts = { pending: 0, dead_letter: 0 };
+  for (const { store, naming } of sources) {
+    const { faults, around } = await lookAround(store, naming, onlooker);
+    const groups = await store.waitingGroups(faults.groups);
+    problems.push(...waitingTroubles(groups, await around(groups.map(({ first }) => first))));
+    const { status } = await store.figures();
+    counts.pending += status.pending;
+    counts.dead_letter += status.dead_letter;
+  }
+  const [first, ...others] = merged(problems);
+  const blocksAll = others.length === 0 && first?.count === counts.pending && needsPerson(first);
+  for (const { row } of listings)
+    if (row.status === "pending" || row.status === "dead_letter") counts[row.status] -= 1;
+  return { problem: blocksAll ? first : null, counts };
 }

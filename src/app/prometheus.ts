@@ -4,7 +4,7 @@
  * unreadable.
  */
 import { escapeControls } from "../core/text.ts";
-import type { SourceFigures } from "./shown_circuits.ts";
+import type { SourceFigures } from "./metrics.ts";
 
 /** The figures of a source that the page shows. */
 export interface PageFigures extends Pick<SourceFigures, "source" | "figures"> {

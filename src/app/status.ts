@@ -1,16 +1,15 @@
 /** Collects what `status` shows about all sources: troubles, who delivers, what happened. */
-import { existsSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { dirname } from "node:path";
-import type { Args } from "../cli/args/args.ts";
-import { isDatabaseKnown } from "../cli/context.ts";
-import { namingByPath } from "../cli/database.ts";
-import { existingTerms, withStore } from "../cli/open_database.ts";
-import { sourcesOf } from "../cli/sources.ts";
-import type { Io } from "../cli/terminal/io.ts";
 import { OutboxError } from "../core/errors.ts";
 import { isAddress } from "../core/text.ts";
 import type { View } from "../diagnostics/causes.ts";
-import { diskTrouble, sentence, unopenedTrouble } from "../diagnostics/database_problems.ts";
+import {
+  type Disk,
+  diskTrouble,
+  sentence,
+  unopenedTrouble,
+} from "../diagnostics/database_problems.ts";
 import type { Deliverer } from "../diagnostics/deliverer.ts";
 import { inShell } from "../diagnostics/fixes.ts";
 import { missedTroubles } from "../diagnostics/missed.ts";
@@ -28,15 +27,18 @@ import {
   waitingTroubles,
 } from "../diagnostics/problems.ts";
 import { serverTroubles } from "../diagnostics/server_problems.ts";
-import { diskTroubleAt } from "../platform/disk.ts";
-import type { Source } from "../settings/file.ts";
 import { SettingsError } from "../settings/mistakes.ts";
 import type { Runners } from "../store/runners.ts";
 import type { Store } from "../store/store.ts";
 import type { DeadLetters, Figures, Happened, Samples, WaitingGroup } from "../store/view.ts";
-import { byOwnClock } from "./database_clock.ts";
+import type { Context } from "./context.ts";
+import { type Source, sourcesOf } from "./databases.ts";
+import { byOwnClock, existingTerms, withStore } from "./open.ts";
+import { isDatabaseKnown } from "./settings.ts";
 import { lookAround, type Onlooker, onlookerOf } from "./surroundings.ts";
-import { NEW_DEATH_S } from "./unseen.ts";
+import { NEW_DEATH_S, unseenMissed } from "./unseen.ts";
+import { isFull, isReadOnly } from "../platform/files.ts";
+import { networkAt } from "../store/sqlite/file/file.ts";
 
 export interface Facts {
   readonly view: View;
@@ -74,7 +76,7 @@ export interface Content {
   readonly totals: Totals;
 }
 
-export interface FactsTerms {
+export interface StatusOptions {
   /** Whether the user accepts a database on a network disk. */
   readonly allowNetworkFs: boolean;
   /** Returns the text to show for a destination. */
@@ -91,27 +93,26 @@ interface Read {
   readonly troubles: readonly Trouble[];
 }
 
-export async function gatherFacts(args: Args, io: Io, asked: FactsTerms): Promise<Facts> {
-  const { shown } = asked;
-  const everybody = onlookerOf(args, io);
+export async function getStatus(context: Context, options: StatusOptions): Promise<Facts> {
+  const { shown } = options;
+  const everybody = onlookerOf(context);
   const onlooker =
     shown === undefined ? everybody : { ...everybody, view: { ...everybody.view, shown } };
   const reading = await onlooker.reading();
-  const isKnown = isDatabaseKnown(args, io, reading, null);
-  const all = isKnown ? sourcesOf(args, io, reading.settings) : [];
+  const all = await knownSources(onlooker);
+  const isKnown = all.length > 0;
   const looked = await Promise.all(
-    all.map((source) => factsOf(source, onlooker, all.length === 1, asked)),
+    all.map((source) => factsOf(source, onlooker, all.length === 1, options)),
   );
   const isMissing = ({ source, error }: SourceFacts): boolean =>
     error?.kind === "no" && !isAddress(source.path);
   // The default database is not shown beside other sources until somebody uses it.
   const isUnused = (each: SourceFacts): boolean => each.source.isDefault && isMissing(each);
   const sources = looked.length > 1 ? looked.filter((each) => !isUnused(each)) : looked;
-  const naming = all[0]?.naming ?? namingByPath("");
   const view = {
     ...onlooker.view,
-    naming: isKnown ? naming : { source: null, flags: "" },
-    now: io.clock.now(),
+    naming: all[0]?.naming ?? { source: null, flags: "" },
+    now: context.clock.now(),
   };
   const hasRunner = sources.some(({ content }) => content?.deliverer.is === "running");
   const runner = !isKnown ? "unknown" : hasRunner ? "at work" : "none";
@@ -131,6 +132,12 @@ export async function gatherFacts(args: Args, io: Io, asked: FactsTerms): Promis
     isFresh,
     hasSettings: reading.file !== null,
   };
+}
+
+/** Returns no source if the settings are too broken to identify the database. */
+export async function knownSources({ context, reading }: Onlooker): Promise<readonly Source[]> {
+  const read = await reading();
+  return isDatabaseKnown(context, read, null) ? sourcesOf(context, read.settings) : [];
 }
 
 /** If the settings do not tell the database for certain, `enqueue` refuses too. */
@@ -166,19 +173,19 @@ async function factsOf(
   source: Source,
   onlooker: Onlooker,
   isOnly: boolean,
-  { allowNetworkFs, busyMs, read }: FactsTerms,
+  { allowNetworkFs, busyMs, read }: StatusOptions,
 ): Promise<SourceFacts> {
-  const { io } = onlooker;
+  const { context } = onlooker;
   const { path, naming } = source;
-  const view = { ...onlooker.view, naming, now: io.clock.now() };
+  const view = { ...onlooker.view, naming, now: context.clock.now() };
   const disk = diskTroubleAt(path, allowNetworkFs);
   const diskTroubles = disk === null ? [] : [diskTrouble(disk, view)];
   // The database is opened read-only, so that a full or read-only disk does not prevent it.
-  const usual = existingTerms(source, io);
+  const usual = existingTerms(source, context);
   const terms = { ...usual, readOnly: true, busyMs: busyMs ?? usual.busyMs } as const;
   const work = (store: Store): Promise<Read> => contentOf(store, source, onlooker, isOnly);
   try {
-    const { content, troubles } = await (read?.(source, work) ?? withStore(terms, io, work));
+    const { content, troubles } = await (read?.(source, work) ?? withStore(terms, context, work));
     return { source, content, error: null, troubles: [...diskTroubles, ...troubles] };
   } catch (caught) {
     if (!(caught instanceof OutboxError)) throw caught;
@@ -242,7 +249,9 @@ async function contentOf(
     held: held.reduce((sum, { count }) => sum + count, 0),
     dead: figures.status.dead_letter,
     nextDueAt:
-      isLater && coming.due === 0 ? await byOwnClock(coming.nextDueAt, store, onlooker.io) : null,
+      isLater && coming.due === 0
+        ? await byOwnClock(coming.nextDueAt, store, onlooker.context)
+        : null,
   };
   const deadLetters = await store.deadLetters();
   const health = await store.health();
@@ -283,4 +292,28 @@ export function sumOf(all: readonly Happened[]): Happened {
     died: sum(({ died }) => died),
     expired: sum(({ expired }) => expired),
   };
+}
+
+// Checks the disk of a database: whether it is full, read-only or on the network.
+
+/** Returns null if nothing is wrong, or if the disk cannot be checked. */
+export function diskTroubleAt(path: string, allowNetworkFs: boolean): Disk | null {
+  if (isAddress(path)) return null;
+  const directory = dirname(path);
+  try {
+    if (isFull(directory)) return { is: "full", mount: mountOf(directory) };
+    if (isReadOnly(directory)) return { is: "read-only", mount: mountOf(directory) };
+    if (!allowNetworkFs && networkAt(path) !== null)
+      return { is: "network", mount: mountOf(directory) };
+    return null;
+  } catch {
+    return null; // opening the database reports the error
+  }
+}
+
+/** Returns the mount point of a directory. */
+function mountOf(directory: string): string {
+  const { dev } = statSync(directory);
+  const above = dirname(directory);
+  return above === directory || statSync(above).dev !== dev ? directory : mountOf(above);
 }

@@ -2,42 +2,44 @@
  * Collects what `diagnostics/explain.ts` needs to explain messages: who delivers, which commands exist,
  * what is held.
  */
+import type { Naming } from "../core/ref.ts";
+import { isAddress, quoted } from "../core/text.ts";
 import type { View } from "../diagnostics/causes.ts";
 import { type Deliverer, delivererOf } from "../diagnostics/deliverer.ts";
 import type { Around, Explainable } from "../diagnostics/explain.ts";
-import type { Naming } from "../core/ref.ts";
-import { isAddress, quoted } from "../core/text.ts";
-import { nameOf } from "../platform/users.ts";
 import { users } from "../platform/files.ts";
 import { parseHolder, standingOf } from "../platform/host.ts";
+import { nameOf } from "../platform/users.ts";
 import { readSettings } from "../settings/load.ts";
-import type { Reading, Settings } from "../settings/settings.ts";
-import type { Store } from "../store/store.ts";
+import type { Reading } from "../settings/settings.ts";
 import type { Runners } from "../store/runners.ts";
+import type { Store } from "../store/store.ts";
+import { contextOf } from "../cli/args/context.ts";
 import type { Args } from "../cli/args/args.ts";
-import type { CommandFaults } from "./command_faults.ts";
-import { choiceOf } from "../cli/context.ts";
-import { pathFrom } from "../cli/terminal/input.ts";
 import type { Io } from "../cli/terminal/io.ts";
+import type { CommandFaults } from "./command_faults.ts";
+import { type Context, pathFrom } from "./context.ts";
 
 /** What is the same for all databases. */
 export interface Onlooker {
-  readonly io: Io;
+  readonly context: Context;
   /** Reads the settings at the first call, and keeps them. */
-  readonly reading: () => Promise<Reading<Settings>>;
+  readonly reading: () => Promise<Reading>;
   readonly view: Omit<View, "naming" | "now">;
 }
 
 /** @param known the settings, if the caller has read them already */
-export function onlookerOf(args: Args, io: Io, known?: Reading<Settings>): Onlooker {
-  const config = args.text("config");
-  let reading: Promise<Reading<Settings>> | undefined;
+export function onlookerOf(context: Context | Args, given?: Reading | Io): Onlooker {
+  if ("words" in context) return onlookerOf(contextOf(context, given as Io));
+  const known = given as Reading | undefined;
+  const { config } = context;
+  let reading: Promise<Reading> | undefined;
   return {
-    io,
-    reading: async () => known ?? (reading ??= readSettings(choiceOf(args, io))),
+    context,
+    reading: async () => known ?? (reading ??= readSettings(context)),
     view: {
-      zone: io.zone,
-      configFlag: config === undefined ? "" : ` --config ${quoted(pathFrom(io, config))}`,
+      zone: context.zone,
+      configFlag: config === undefined ? "" : ` --config ${quoted(pathFrom(context, config))}`,
       personOf,
       shown: (deliverTo) => deliverTo,
       service: process.platform === "darwin" ? "launchd" : "systemd",
@@ -71,7 +73,7 @@ export async function lookAround(
   onlooker: Onlooker,
   known?: Deliverer,
 ): Promise<Surroundings> {
-  const { io } = onlooker;
+  const { context } = onlooker;
   const view = { ...onlooker.view, naming, now: await store.now() };
   const runners = await store.runners();
   const deliverer = known ?? delivererOf(runners, view.now, { standingOf, parseHolder });
@@ -82,7 +84,7 @@ export async function lookAround(
     known === undefined && isAddress(store.path) && runsElsewhere(deliverer, runners);
   const faults = isElsewhere
     ? NO_FAULTS
-    : commandFaults(await onlooker.reading(), deliverer.path, io, view);
+    : commandFaults(await onlooker.reading(), deliverer.path, context, view);
   const { isFallbackFaulty, soundKinds, delegatedKinds = [] } = faults.groups;
   const common = {
     ...view,

@@ -1,8 +1,10 @@
 /** Tells open pages when to ask again. While no page listens, no database is open. */
-import { Changes } from "../app/changes.ts";
-import type { Source } from "../cli/database.ts";
-import type { Io } from "../cli/terminal/io.ts";
-import { existingTerms, withStore } from "../cli/open_database.ts";
+import type { Context } from "../app/context.ts";
+import type { Source } from "../app/databases.ts";
+import { existingTerms, withStore } from "../app/open.ts";
+import { knownSources } from "../app/status.ts";
+import { onlookerOf } from "../app/surroundings.ts";
+import { wakeups } from "../app/watch.ts";
 import { isAddress } from "../core/text.ts";
 import { Refusal } from "./access.ts";
 
@@ -16,8 +18,7 @@ const MAX_UNREAD = 8;
 type Listener = ReadableStreamDefaultController<string>;
 
 export class Events {
-  private readonly io: Io;
-  private readonly sources: () => Promise<readonly Source[]>;
+  private readonly context: Context;
   private readonly listeners = new Set<Listener>();
   /** Aborted when the last listener leaves. */
   private watching = new AbortController();
@@ -26,9 +27,8 @@ export class Events {
   /** Whether the latest change was told less than `GAP_MS` ago. */
   private isResting = false;
 
-  constructor(io: Io, sources: () => Promise<readonly Source[]>) {
-    this.io = io;
-    this.sources = sources;
+  constructor(context: Context) {
+    this.context = context;
   }
 
   /** @throws Refusal if too many pages listen */
@@ -70,7 +70,7 @@ export class Events {
     const watched = new Map<string, AbortController>();
     while (!stop.aborted) {
       // The views say what is wrong with the settings.
-      const sources = await this.sources().catch(() => []);
+      const sources = await knownSources(onlookerOf(this.context)).catch(() => []);
       for (const [path, watch] of watched) {
         if (sources.some((source) => source.path === path)) continue;
         watch.abort();
@@ -81,7 +81,7 @@ export class Events {
         watched.set(source.path, watch);
         void this.watch(source, AbortSignal.any([stop, watch.signal]));
       }
-      await this.io.clock.sleep(TICK_MS, stop);
+      await this.context.clock.sleep(TICK_MS, stop);
       if (!stop.aborted) send(this.listeners, "tick");
     }
   }
@@ -90,22 +90,15 @@ export class Events {
   private async watch(source: Source, stop: AbortSignal): Promise<void> {
     while (!stop.aborted) {
       await this.watchOpen(source, stop).catch(() => undefined);
-      await this.io.clock.sleep(isAddress(source.path) ? TICK_MS : GAP_MS, stop);
+      await this.context.clock.sleep(isAddress(source.path) ? TICK_MS : GAP_MS, stop);
     }
   }
 
   private watchOpen(source: Source, stop: AbortSignal): Promise<void> {
-    const { io } = this;
-    return withStore(existingTerms(source, io), io, async (store) => {
-      const changes = new Changes([source.path], io.clock, stop);
-      try {
-        while (!stop.aborted) {
-          if (await store.changed()) void this.tell();
-          await changes.next(GAP_MS);
-        }
-      } finally {
-        changes.close();
-      }
+    const { context } = this;
+    return withStore(existingTerms(source, context), context, async (store) => {
+      const options = { clock: context.clock, stop, maxWaitMs: () => GAP_MS };
+      for await (const _ of wakeups([source], options)) if (await store.changed()) void this.tell();
     });
   }
 
@@ -117,7 +110,7 @@ export class Events {
     while (this.hasNews) {
       this.hasNews = false;
       send(this.listeners, "changed");
-      await this.io.clock.sleep(GAP_MS, this.watching.signal);
+      await this.context.clock.sleep(GAP_MS, this.watching.signal);
     }
     this.isResting = false;
   }

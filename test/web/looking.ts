@@ -1,10 +1,7 @@
 /** Asks the views without a server, with the clock and the user that a test chooses. */
+import { parseArgs } from "node:util";
 import type { Io } from "../../src/cli/terminal/io.ts";
-import { parse } from "../../src/cli/args/parse.ts";
-import { COMMANDS } from "../../src/cli/table/commands.ts";
-import { COMMON } from "../../src/cli/table/flags.ts";
 import { hostClock } from "../../src/platform/host.ts";
-import { pageIo } from "../../src/web/page_io.ts";
 import type { Message, Messages, Overview, Terms } from "../../src/web/shapes.ts";
 import { messageView } from "../../src/web/views/message.ts";
 import { messagesView } from "../../src/web/views/messages.ts";
@@ -21,10 +18,23 @@ export class Looking {
   private readonly reader: Reader;
 
   constructor(place: Place, io: Partial<Io> = {}, flags: readonly string[] = []) {
-    const parsed = parse(["web", ...flags], { commands: COMMANDS, common: COMMON });
-    if (parsed.what !== "run") throw new Error("these flags start no server");
-    const own = ioIn({ cwd: place.home, env: place.env() });
-    this.reader = new Reader(parsed.args, pageIo({ ...own, ...io }));
+    const text = { type: "string" } as const;
+    const { values } = parseArgs({
+      args: [...flags],
+      options: { db: text, source: text, "read-only": { type: "boolean" } },
+    });
+    const host = { ...ioIn({ cwd: place.home, env: place.env() }), ...io };
+    this.reader = new Reader(
+      {
+        ...host,
+        ...values,
+        allowSharedDir: false,
+        actor: "web",
+        fileLockTimeoutMs: 200,
+        warn: () => undefined,
+      },
+      { readOnly: values["read-only"] === true, allowNetworkFs: false },
+    );
   }
 
   overview(range = "day"): Promise<Overview> {

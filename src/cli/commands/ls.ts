@@ -1,26 +1,32 @@
 /** `outbox ls`: lists messages, without payload and token. */
 import { defineCommand } from "citty";
+import { sourceOfId, sourcesToLookAt } from "../../app/databases.ts";
+import { filterInput, parseFilter } from "../../app/filters.ts";
+import {
+  getBacklog,
+  type Listing,
+  listMessages,
+  type ListOptions,
+  streamMessages,
+} from "../../app/messages.ts";
+import type { OpenSource } from "../../app/open.ts";
+import { lenientSettings } from "../../app/settings.ts";
+import { type Onlooker, onlookerOf } from "../../app/surroundings.ts";
 import type { DispatchRef } from "../../core/dispatch.ts";
 import { OutboxError } from "../../core/errors.ts";
+import { jsonLine } from "../../core/format.ts";
 import { type GivenRef, readRef } from "../../core/ref.ts";
-import type { Store } from "../../store/store.ts";
 import type { Args } from "../args/args.ts";
-import { lenientSettings } from "../context.ts";
-import { sourceOfId } from "../database.ts";
-import { listedJson } from "../screens/dispatch_json.ts";
-import { OK } from "../exit.ts";
-import { selectionOf } from "../../app/filters.ts";
-import type { Io } from "../terminal/io.ts";
-import { printNoMatch, printNoMessage, printNoMore, printRest } from "../screens/list_notes.ts";
-import { explained, listTable } from "../screens/list.ts";
-import { type AskedPage, type Listing, readChunks } from "../../app/messages.ts";
-import { type OpenSource, withSources } from "../open_sources.ts";
-import { jsonLine } from "../terminal/output.ts";
-import { sourcesToLookAt } from "../sources.ts";
-import { type Onlooker, onlookerOf } from "../../app/surroundings.ts";
-import { wholeNumber } from "../args/values.ts";
 import { type Arguments, handler } from "../args/command.ts";
+import { contextOf } from "../args/context.ts";
 import { FILTERS, JSON_FLAG } from "../args/flags.ts";
+import { wholeNumber } from "../args/values.ts";
+import { interruptedCode, OK } from "../exit.ts";
+import { listedJson } from "../screens/dispatch_json.ts";
+import { listTable } from "../screens/list.ts";
+import { printNoMatch, printNoMessage, printNoMore, printRest } from "../screens/list_notes.ts";
+import { withSources } from "../screens/sources.ts";
+import type { Io } from "../terminal/io.ts";
 
 export default defineCommand<Arguments>({
   meta: {
@@ -63,66 +69,65 @@ export default defineCommand<Arguments>({
 const DEFAULT_LIMIT = 50;
 
 async function run(args: Args, io: Io): Promise<number> {
-  const selection = selectionOf(args, io);
+  const context = contextOf(args, io);
+  const selection = parseFilter(filterInput(args), context);
   const limit = wholeNumber(args, "limit", 0) ?? DEFAULT_LIMIT;
   const after = afterOf(args);
   if (args.on("watch")) checkWatch(args, io);
-  const reading = await lenientSettings(args, io, [after?.source ?? null]);
+  const reading = await lenientSettings(context, [after?.source ?? null]);
   const { settings } = reading;
   const sources =
     after?.source == null
-      ? sourcesToLookAt(args, io, settings)
-      : [sourceOfId(args, io, settings, after.source)];
+      ? sourcesToLookAt(context, settings)
+      : [sourceOfId(context, settings, after.source)];
   if (after !== null && sources.length > 1)
     throw new OutboxError(
       "usage",
       "--after needs --source where there are several sources",
       `the settings name ${sources.map(({ name }) => name).join(", ")}`,
     );
-  const page = { selection, limit, oldestFirst: args.on("oldest") };
-  const isFiltered = Object.keys(selection).length > 0;
-  const print = async (opened: readonly OpenSource[]): Promise<number> => {
-    const [first] = opened;
-    const seq = after === null || first === undefined ? null : await seqOf(first.store, after.ref);
-    const chunks = readChunks(opened, { ...page, after: seq });
-    const printed = args.on("json")
-      ? await printJson(chunks, io)
-      : await printList(await readAll(chunks), opened, onlookerOf(args, io, reading), isFiltered);
-    if (printed === 0 && after !== null) printNoMore(io);
-    else if (printed === 0 && isFiltered) await printNoMatch(selection, opened, io);
-    else if (printed === 0) printNoMessage(opened, io);
-    return OK;
-  };
+  const options = { selection, limit, oldestFirst: args.on("oldest"), after: after?.ref ?? null };
+  const onlooker = onlookerOf(context, reading);
   const told = args.on("watch") ? "before" : "after";
-  return withSources(sources, io, { command: "ls", told }, async (opened) => {
-    if (!args.on("watch")) return print(opened);
-    const { watchAsJson, watchOnTerminal } = await import("../watch.ts");
-    if (args.on("json")) return watchAsJson(opened, selection, io);
-    const onlooker = onlookerOf(args, io);
-    return watchOnTerminal(opened, io, (rows) => windowText(opened, page, rows, onlooker));
+  return withSources(sources, context, io, { command: "ls", told }, async (opened) => {
+    if (args.on("watch")) {
+      const { watchJson, watchTable } = await import("../screens/watch.ts");
+      const { stop } = io.interrupts();
+      try {
+        await (args.on("json")
+          ? watchJson(opened, selection, io)
+          : watchTable(opened, options, onlooker, io));
+      } catch (error) {
+        // If nobody reads the output, only a signal ends the wait for a reader.
+        if (!stop.aborted) throw error;
+      }
+      return interruptedCode(stop);
+    }
+    const printed = args.on("json")
+      ? await printJson(streamMessages(opened, options), io)
+      : await printTable(opened, options, onlooker, io);
+    if (printed > 0) return OK;
+    if (after !== null) printNoMore(io);
+    else if (Object.keys(selection).length > 0) await printNoMatch(selection, opened, io);
+    else printNoMessage(opened, io);
+    return OK;
   });
 }
 
 /** Prints all rows as one table, because any of them may be the widest. Returns their number. */
-async function printList(
-  listings: readonly Listing[],
+async function printTable(
   opened: readonly OpenSource[],
+  options: ListOptions,
   onlooker: Onlooker,
-  isFiltered: boolean,
+  io: Io,
 ): Promise<number> {
+  const listings = await listMessages(opened, options, onlooker);
   if (listings.length === 0) return 0;
-  const { io } = onlooker;
   const terminal = io.terminal();
-  io.out(listTable(await explained(listings, opened, onlooker), io.clock.now(), terminal));
-  if (!isFiltered && terminal.stdout && terminal.stderr)
-    await printRest(listings, opened, onlooker);
+  io.out(listTable(listings, io.clock.now(), terminal));
+  if (Object.keys(options.selection).length === 0 && terminal.stdout && terminal.stderr)
+    printRest(await getBacklog(listings, opened, onlooker), opened, io);
   return listings.length;
-}
-
-async function readAll(chunks: AsyncIterable<readonly Listing[]>): Promise<readonly Listing[]> {
-  const listings: Listing[] = [];
-  for await (const chunk of chunks) listings.push(...chunk);
-  return listings;
 }
 
 /** @throws OutboxError `usage` if the output is not a terminal that can be redrawn */
@@ -135,21 +140,6 @@ function checkWatch(args: Args, io: Io): void {
   );
 }
 
-/** Returns as many messages as fit into the window. */
-async function windowText(
-  opened: readonly OpenSource[],
-  { limit, ...page }: Omit<AskedPage, "after">,
-  rows: number,
-  onlooker: Onlooker,
-): Promise<string> {
-  const { io } = onlooker;
-  const shown = Math.max(1, Math.min(limit === 0 ? rows : limit, rows - 1));
-  const listings = await readAll(readChunks(opened, { ...page, limit: shown, after: null }));
-  if (listings.length > 0)
-    return listTable(await explained(listings, opened, onlooker), io.clock.now(), io.terminal());
-  return Object.keys(page.selection).length > 0 ? "No message matches.\n" : "No message yet.\n";
-}
-
 /** Returns the message after which the page begins. Null for the first page. */
 function afterOf(args: Args): (GivenRef & { readonly ref: DispatchRef }) | null {
   const text = args.text("after");
@@ -160,17 +150,6 @@ function afterOf(args: Args): (GivenRef & { readonly ref: DispatchRef }) | null 
     "usage",
     `--after "${text}" is no ID`,
     "write the number or the 32 hex digits that ls prints",
-  );
-}
-
-async function seqOf(store: Store, ref: DispatchRef): Promise<number> {
-  if ("seq" in ref) return ref.seq;
-  const found = await store.find(ref);
-  if (found !== null) return found.row.seq;
-  throw new OutboxError(
-    "no",
-    `there is no message ${ref.id}`,
-    "give the number that ls prints: it works after the row is gone, too",
   );
 }
 

@@ -3,21 +3,27 @@
  * details that there is room for.
  */
 import { defineCommand } from "citty";
+import { explainMessage } from "../../app/message_details.ts";
+import { findMessage, type MessageId } from "../../app/message_ids.ts";
+import { onlookerOf } from "../../app/surroundings.ts";
+import { waitForMessages, type WaitOptions } from "../../app/watch.ts";
 import { rawBody } from "../../core/envelope.ts";
-import { explain } from "../../diagnostics/explain.ts";
+import { OutboxError } from "../../core/errors.ts";
+import { jsonLine, jsonText, shortened } from "../../core/format.ts";
+import { nearest } from "../../core/text.ts";
 import type { Found } from "../../store/view.ts";
 import type { Args } from "../args/args.ts";
+import { type Arguments, handler } from "../args/command.ts";
+import { contextOf } from "../args/context.ts";
+import { IDS, JSON_FLAG } from "../args/flags.ts";
+import { withMessageIds } from "../args/message_ids.ts";
+import { duration } from "../args/values.ts";
+import { exitCode, interruptedCode, OK } from "../exit.ts";
 import { dispatchJson } from "../screens/dispatch_json.ts";
-import { exitCode, OK } from "../exit.ts";
-import type { Io } from "../terminal/io.ts";
-import { withMessageIds } from "../../app/message_ids.ts";
 import { messageScreen } from "../screens/message.ts";
 import { messageText } from "../screens/message_text.ts";
-import { jsonLine, jsonText, shortened, warn } from "../terminal/output.ts";
-import { onlookerOf, surroundingsOf } from "../../app/surroundings.ts";
-import { waitFor, waitTerms } from "../wait.ts";
-import { type Arguments, handler } from "../args/command.ts";
-import { IDS, JSON_FLAG } from "../args/flags.ts";
+import type { Io } from "../terminal/io.ts";
+import { warn } from "../terminal/output.ts";
 
 export default defineCommand<Arguments>({
   meta: {
@@ -58,30 +64,28 @@ export default defineCommand<Arguments>({
 });
 
 async function run(args: Args, io: Io): Promise<number> {
-  const wait = waitTerms(args);
-  const onlooker = onlookerOf(args, io);
-  return withMessageIds(args, io, async (given) => {
-    const waited = wait === null ? { code: OK, ids: given } : await waitFor(given, wait, io);
-    const { ids } = waited;
-    let { code } = waited;
+  const wait = waitOptions(args);
+  const onlooker = onlookerOf(contextOf(args, io));
+  return withMessageIds(args, io, async (ids) => {
+    let code = wait === null ? OK : await waitFor(ids, wait, io);
     if (wait !== null && io.interrupts().stop.aborted) return code;
     // With a wait, signals no longer end the program, so printing must not block it.
     const print = async (text: string): Promise<void> =>
       wait === null ? io.out(text) : io.outAsync(text);
     let isFirst = true;
-    for (const { text, ref, store, naming } of ids) {
-      const found = ref === null ? null : await store.find(ref);
-      if (found === null) {
-        warn(io, `there is no message ${shortened(text)}`);
+    for (const id of ids) {
+      const message = await findMessage(id);
+      if (message === null) {
+        warn(io, `there is no message ${shortened(id.text)}`);
         code = exitCode("no");
         continue;
       }
+      const { found, naming } = message;
       if (args.on("body")) await print(`${isFirst ? "" : "\n"}${bodyText(found, io)}`);
       else if (args.on("json")) await print(jsonLine(dispatchJson(found, naming)));
       else {
-        const around = await surroundingsOf([found.row], store, naming, onlooker);
         const terminal = io.terminal();
-        const page = { ...around, explained: explain(found.row, around), terminal };
+        const page = { ...(await explainMessage(message, onlooker)), terminal };
         const text = terminal.stdout ? messageScreen(found, page) : messageText(found, page);
         await print(isFirst ? text : `\n${text}`);
       }
@@ -98,4 +102,37 @@ async function run(args: Args, io: Io): Promise<number> {
 function bodyText({ row }: Found, io: Io): string {
   const body = rawBody(row.payload) ?? "{}";
   return io.terminal().stdout ? `${jsonText(body)}\n` : body;
+}
+
+const GOALS = ["delivered", "acked"] as const;
+
+/**
+ * Returns null without `--wait`.
+ * @throws OutboxError `usage`
+ */
+function waitOptions(args: Args): WaitOptions | null {
+  const text = args.text("wait");
+  const timeoutMs = duration(args, "timeout") ?? Number.POSITIVE_INFINITY;
+  if (text === undefined) {
+    if (args.text("timeout") === undefined) return null;
+    throw new OutboxError("usage", "--timeout says how long --wait waits", "add --wait delivered");
+  }
+  const goal = GOALS.find((each) => each === text);
+  if (goal !== undefined) return { goal, timeoutMs };
+  const meant = nearest(text, GOALS);
+  throw new OutboxError(
+    "usage",
+    `--wait "${text}" is nothing to wait for`,
+    meant === null ? `write one of ${GOALS.join(", ")}` : `did you mean ${meant}?`,
+  );
+}
+
+async function waitFor(ids: readonly MessageId[], options: WaitOptions, io: Io): Promise<number> {
+  const { stop } = io.interrupts();
+  const result = await waitForMessages(ids, { ...options, clock: io.clock, stop });
+  if (result.outcome === "stopped") return interruptedCode(stop);
+  if (result.outcome !== "timeout") return result.outcome === "reached" ? OK : exitCode("no");
+  const id = shortened(result.waiting.text);
+  warn(io, `message ${id} is not ${options.goal} yet; ask again, that sends nothing`);
+  return exitCode("busy");
 }

@@ -4,12 +4,12 @@
  */
 import { defineCommand } from "citty";
 import type { Args } from "../args/args.ts";
-import { exitCode, OK } from "../exit.ts";
-import { isForProgram, printFigures } from "../screens/metrics.ts";
-import type { Io } from "../terminal/io.ts";
-import { printMetrics, printStatus } from "./status.ts";
 import { type Arguments, handler } from "../args/command.ts";
 import { JSON_FLAG, METRICS_FILE, METRICS_FLAGS, METRICS_HELP } from "../args/flags.ts";
+import { exitCode, OK } from "../exit.ts";
+import { isForProgram, printMetrics } from "../screens/metrics.ts";
+import type { Io } from "../terminal/io.ts";
+import { printStatus, statusFor } from "./status.ts";
 
 export default defineCommand<Arguments>({
   meta: {
@@ -36,8 +36,8 @@ export default defineCommand<Arguments>({
 });
 
 async function run(args: Args, io: Io): Promise<number> {
-  if (args.on("prometheus")) return printMetrics(args, io, "stats");
-  if (isForProgram(args)) return printFigures(args, io);
+  if (args.on("prometheus")) return printMetrics(args, io, await statusFor(args, io, "stats"));
+  if (isForProgram(args)) return printMetrics(args, io);
   const { sources } = await printStatus(args, io, "stats");
   // A database that does not exist yet is not a failure.
   const kind = sources.flatMap(({ error }) => error?.kind ?? []).find((each) => each !== "no");

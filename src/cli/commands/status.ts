@@ -3,21 +3,29 @@
  * all sources, or the same for programs.
  */
 import { defineCommand } from "citty";
+import type { Context } from "../../app/context.ts";
+import { sourcesOf } from "../../app/databases.ts";
+import { existingTerms, withStore } from "../../app/open.ts";
+import { lenientSettings, readAndWarn } from "../../app/settings.ts";
+import { type Facts, getStatus } from "../../app/status.ts";
 import { shownDestination } from "../../core/destination.ts";
-import { flagsOf } from "../../diagnostics/fixes.ts";
 import { escapeControls } from "../../core/text.ts";
+import { flagsOf } from "../../diagnostics/fixes.ts";
 import { needsPerson } from "../../diagnostics/problems.ts";
 import type { Args } from "../args/args.ts";
-import { lenientSettings, readAndWarn } from "../context.ts";
-import { exitCode, OK } from "../exit.ts";
-import { type Facts, gatherFacts, type SourceFacts } from "../../app/status.ts";
-import { hasLimitOrFile, isForProgram, printFigures, unreadableError } from "../screens/metrics.ts";
-import { type Io, StdoutClosed } from "../terminal/io.ts";
-import { existingTerms, withStore } from "../open_database.ts";
-import { statusScreen } from "../screens/status.ts";
-import { sourcesOf } from "../sources.ts";
 import { type Arguments, handler } from "../args/command.ts";
+import { contextOf } from "../args/context.ts";
 import { JSON_FLAG, METRICS_FILE, METRICS_FLAGS, METRICS_HELP, NETWORK_FS } from "../args/flags.ts";
+import { exitCode, OK } from "../exit.ts";
+import {
+  hasLimitOrFile,
+  isForProgram,
+  printMetrics,
+  printReport,
+  unreadableError,
+} from "../screens/metrics.ts";
+import { statusScreen } from "../screens/status.ts";
+import type { Io } from "../terminal/io.ts";
 
 export default defineCommand<Arguments>({
   meta: {
@@ -55,16 +63,15 @@ export default defineCommand<Arguments>({
 });
 
 async function run(args: Args, io: Io): Promise<number> {
-  if (args.on("seen")) return noteSeen(args, io);
+  const context = contextOf(args, io);
+  if (args.on("seen")) return markSeen(context);
   if (!isForProgram(args)) return verdictOf(await printStatus(args, io, "status"));
-  if (args.on("prometheus")) return printMetrics(args, io, "status");
-  if (hasLimitOrFile(args)) return printFigures(args, io);
-  // Figures are more public than messages, so web addresses are shortened.
-  const terms = { allowNetworkFs: args.on("allow-network-fs"), shown: shownDestination };
-  const facts = await gatherFacts(args, io, terms);
-  if (args.on("check")) return check(facts, io);
-  const bySource = new Map(facts.sources.map((each) => [each.source.name, each]));
-  return printFigures(args, io, { extraKeys: (name) => jsonOf(facts, bySource.get(name)) });
+  if (args.on("prometheus")) return printMetrics(args, io, await statusFor(args, io, "status"));
+  if (hasLimitOrFile(args)) return printMetrics(args, io);
+  // Metrics are more public than messages, so URLs are shortened.
+  const options = { allowNetworkFs: args.on("allow-network-fs"), shown: shownDestination };
+  const status = await getStatus(context, options);
+  return args.on("check") ? check(status, io) : printMetrics(args, io, status);
 }
 
 function verdictOf({ isFresh, troubles }: Facts): number {
@@ -81,20 +88,9 @@ function check(facts: Facts, io: Io): number {
       troubles.filter(needsPerson).map(({ why }) => `${source.name}: ${why}`),
     ),
   ];
-  print(lines.map((line) => `${escapeControls(line)}\n`).join(""), io);
+  printReport(lines.map((line) => `${escapeControls(line)}\n`).join(""), io);
   if (facts.sources.length === 0) return exitCode("settings");
   return error === undefined ? verdictOf(facts) : exitCode("io");
-}
-
-export async function printMetrics(args: Args, io: Io, name: Name): Promise<number> {
-  const { common, sources } = await factsFor(args, io, name);
-  const verdicts = new Map(
-    sources.map(({ source, troubles }) => [
-      source.name,
-      [...common, ...troubles].some(needsPerson),
-    ]),
-  );
-  return printFigures(args, io, { verdicts });
 }
 
 type Name = "status" | "stats";
@@ -102,52 +98,27 @@ type Name = "status" | "stats";
 /** How long a locked source may keep a person waiting. */
 const BUSY_MS = 5_000;
 
-function factsFor(args: Args, io: Io, name: Name): Promise<Facts> {
+export function statusFor(args: Args, io: Io, name: Name): Promise<Facts> {
   const allowNetworkFs = name === "status" && args.on("allow-network-fs");
-  return gatherFacts(args, io, { allowNetworkFs, busyMs: BUSY_MS });
+  return getStatus(contextOf(args, io), { allowNetworkFs, busyMs: BUSY_MS });
 }
 
 export async function printStatus(args: Args, io: Io, name: Name): Promise<Facts> {
-  await readAndWarn(args, io);
-  const facts = await factsFor(args, io, name);
+  await readAndWarn(contextOf(args, io));
+  const facts = await statusFor(args, io, name);
   const given = ["config", "db", "source"].flatMap((flag) => {
     const value = args.text(flag);
     return value === undefined ? [] : [[flag, value] as const];
   });
   const command = `outbox ${name}${flagsOf(Object.fromEntries(given))}`;
-  print(statusScreen(facts, io.terminal(), command), io);
+  printReport(statusScreen(facts, io.terminal(), command), io);
   return facts;
 }
 
-function print(text: string, io: Io): void {
-  try {
-    io.out(text);
-  } catch (error) {
-    // A reader that stops early still gets the exit code.
-    if (!(error instanceof StdoutClosed)) throw error;
-  }
-}
-
 /** Records in each source that a person knows of the dead letters and expiries so far. */
-async function noteSeen(args: Args, io: Io): Promise<number> {
-  const { settings } = await lenientSettings(args, io);
-  for (const source of sourcesOf(args, io, settings))
-    await withStore(existingTerms(source, io), io, (store) => store.seeDeaths());
+async function markSeen(context: Context): Promise<number> {
+  const { settings } = await lenientSettings(context);
+  for (const source of sourcesOf(context, settings))
+    await withStore(existingTerms(source, context), context, (store) => store.seeDeaths());
   return OK;
-}
-
-/** Returns the keys of a source for `--json`, besides its figures. */
-function jsonOf({ common }: Facts, source: SourceFacts | undefined): object {
-  const troubles = [...common, ...(source?.troubles ?? [])];
-  return {
-    needs_person: troubles.some(needsPerson),
-    troubles: troubles.map(({ tone, why, then, remedies }) => ({
-      tone,
-      why,
-      then,
-      remedies: remedies.filter(({ terms: { to = "" } }) => shownDestination(to) === to),
-    })),
-    runner: source?.content?.deliverer ?? null,
-    happened: source?.content?.happened ?? null,
-  };
 }

@@ -2,42 +2,14 @@
  * Formats the table of `ls`. On a narrow terminal, names are cut and the reason is whole. The last
  * error follows the reason if there is room, and otherwise gets a line of its own.
  */
-import type { Listing } from "../../app/messages.ts";
-import { type Onlooker, surroundingsOf } from "../../app/surroundings.ts";
+import type { ExplainedListing } from "../../app/messages.ts";
 import { errorLine } from "../../core/error_line.ts";
 import { refOf } from "../../core/ref.ts";
 import { escapeControls } from "../../core/text.ts";
 import { lasting } from "../../diagnostics/causes.ts";
-import { summarize, type Summary } from "../../diagnostics/explain.ts";
-import type { OpenSource } from "../open_sources.ts";
 import type { Terminal } from "../terminal/io.ts";
 import { type Column, cut, table } from "./text_table.ts";
 import { saidLine, toned } from "./trouble_text.ts";
-
-interface Shown extends Listing {
-  readonly explained: Summary;
-}
-
-/** Adds its explanation to each message. */
-export async function explained(
-  listings: readonly Listing[],
-  opened: readonly OpenSource[],
-  onlooker: Onlooker,
-): Promise<readonly Shown[]> {
-  const byNaming = Map.groupBy(listings, ({ naming }) => naming);
-  const found = new Map<Listing, Summary>();
-  for (const { store, naming } of opened) {
-    const own = byNaming.get(naming) ?? [];
-    if (own.length === 0) continue;
-    const rows = own.map(({ row }) => row);
-    const around = await surroundingsOf(rows, store, naming, onlooker);
-    for (const listing of own) found.set(listing, summarize(listing.row, around));
-  }
-  return listings.flatMap((listing) => {
-    const its = found.get(listing);
-    return its === undefined ? [] : [{ ...listing, explained: its }];
-  });
-}
 
 /** A terminal of this width, the usual one, gets the short table. A wider one gets what fits. */
 const USUAL_WIDTH = 80;
@@ -61,7 +33,11 @@ const ALL: readonly Column[] = [
 const MIN_ERROR_WIDTH = 32;
 const MIN_DESTINATION_WIDTH = 4;
 
-export function listTable(shown: readonly Shown[], now: number, terminal: Terminal): string {
+export function listTable(
+  shown: readonly ExplainedListing[],
+  now: number,
+  terminal: Terminal,
+): string {
   const { columns } = terminal;
   const rowsWith = (errorWidth: number): Rows =>
     shown.map((each) => cellsOf(each, now, errorWidth));
@@ -93,7 +69,7 @@ function narrowRows(rows: Rows, columns: number): Rows {
 }
 
 function cellsOf(
-  { row, naming, createdAt, explained }: Shown,
+  { row, naming, createdAt, explained }: ExplainedListing,
   now: number,
   errorWidth: number,
 ): readonly string[] {

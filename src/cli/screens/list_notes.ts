@@ -2,33 +2,21 @@
  * Prints the notes below the table of `ls` on a terminal: how many messages are not in it, and what
  * to do.
  */
+import type { Backlog } from "../../app/messages.ts";
+import type { OpenSource } from "../../app/open.ts";
 import { nearest } from "../../core/text.ts";
 import { flagsOf, inShell, type Remedy, sourceFlags } from "../../diagnostics/fixes.ts";
-import { merged, needsPerson, type Trouble, waitingTroubles } from "../../diagnostics/problems.ts";
 import type { Selection } from "../../store/view.ts";
 import type { Io } from "../terminal/io.ts";
-import type { Listing } from "../../app/messages.ts";
-import type { OpenSource } from "../open_sources.ts";
-import { lookAround, type Onlooker } from "../../app/surroundings.ts";
 import { printNotes } from "./trouble_text.ts";
 
 /** Prints how many waiting and dead messages the page does not show. */
-export async function printRest(
-  listings: readonly Listing[],
+export function printRest(
+  { problem: only, counts }: Backlog,
   opened: readonly OpenSource[],
-  onlooker: Onlooker,
-): Promise<void> {
-  const { io } = onlooker;
-  const only = await onlyTrouble(opened, onlooker);
+  io: Io,
+): void {
   if (only !== null) printBelow(only.why, only.remedies, io);
-  const counts = { pending: 0, dead_letter: 0 };
-  for (const { store } of opened) {
-    const { status } = await store.figures();
-    counts.pending += status.pending;
-    counts.dead_letter += status.dead_letter;
-  }
-  for (const { row } of listings)
-    if (row.status === "pending" || row.status === "dead_letter") counts[row.status] -= 1;
   const parts = [
     counts.pending > 0 ? `${counts.pending} more ${counts.pending === 1 ? "waits" : "wait"}` : "",
     counts.dead_letter > 0
@@ -52,27 +40,6 @@ function scopeFlags([first, ...others]: readonly OpenSource[]): string {
 function printBelow(why: string, remedies: readonly Remedy[], io: Io): void {
   io.err("");
   printNotes([{ why, remedies }], io);
-}
-
-/**
- * Returns the trouble of all waiting messages. Null if they wait for several reasons, or if none
- * waits.
- */
-async function onlyTrouble(
-  opened: readonly OpenSource[],
-  onlooker: Onlooker,
-): Promise<Trouble | null> {
-  const troubles: Trouble[] = [];
-  let waiting = 0;
-  for (const { store, naming } of opened) {
-    const { faults, around } = await lookAround(store, naming, onlooker);
-    const groups = await store.waitingGroups(faults.groups);
-    troubles.push(...waitingTroubles(groups, await around(groups.map(({ first }) => first))));
-    waiting += (await store.figures()).status.pending;
-  }
-  const [only, ...others] = merged(troubles);
-  const isOnly = only !== undefined && others.length === 0 && only.count === waiting;
-  return isOnly && needsPerson(only) ? only : null;
 }
 
 /** Prints that no message matches, and suggests a similar name. */

@@ -2,18 +2,18 @@
  * Formats a message for a terminal: first its explanation, then as many details as there is room
  * for. The last lines name what was left out.
  */
-import { type Attempt, attemptsOf } from "../../diagnostics/attempt_report.ts";
-import { ahead, inLocalTime, lasting, whenText } from "../../diagnostics/causes.ts";
 import { shortDuration } from "../../core/duration.ts";
 import { rawBody } from "../../core/envelope.ts";
 import { findError } from "../../core/error_line.ts";
+import { count } from "../../core/format.ts";
 import { compactJson } from "../../core/json.ts";
 import { commandFor } from "../../core/ref.ts";
 import { escapeControls, firstLine } from "../../core/text.ts";
+import { type Attempt, attemptsOf } from "../../diagnostics/attempt_report.ts";
+import { ahead, inLocalTime, lasting, whenText } from "../../diagnostics/causes.ts";
 import type { Found } from "../../store/view.ts";
 import type { PageView } from "./message_text.ts";
-import { count } from "../terminal/output.ts";
-import { cut, type Column, table } from "./text_table.ts";
+import { type Column, cut, table } from "./text_table.ts";
 import { explanationLines, remedyLines, saidLine } from "./trouble_text.ts";
 
 /** How many lines of the last output are shown. */

@@ -3,11 +3,10 @@
  * with its output, the history and the audit. That includes the token, which belongs to the user
  * (docs/decisions.md#acknowledgement).
  */
+import { envelopeLines, fieldsOf } from "../../app/message_details.ts";
 import type { Zone } from "../../core/clock.ts";
 import type { AdminEvent, Transition } from "../../core/dispatch.ts";
 import { shortDuration } from "../../core/duration.ts";
-import { relative } from "../../core/format.ts";
-import { indentJson, parseOrText } from "../../core/json.ts";
 import { shortReason } from "../../core/lifecycle.ts";
 import { type Naming, refOf } from "../../core/ref.ts";
 import { escapeControls } from "../../core/text.ts";
@@ -58,55 +57,6 @@ function rowLines(row: Found["row"], hold: Hold | null, view: PageView): readonl
   return fieldsOf(row, hold, view).map(
     ([label, value]) => `${INDENT}${label.padEnd(13)}${escapeControls(value)}`,
   );
-}
-
-/** Returns the fields of a message that have a value. */
-export function fieldsOf(
-  row: Found["row"],
-  hold: Hold | null,
-  view: Pick<PageView, "now" | "zone">,
-): readonly (readonly [label: string, value: string])[] {
-  const at = (epochS: number): string =>
-    `${formatTime(epochS, view.zone)}, ${relative(epochS, view.now)}`;
-  const isOpen = row.status === "pending" || row.status === "delivering";
-  const fields: Readonly<Record<string, string | null>> = {
-    kind: row.kind,
-    to: row.deliver_to,
-    attempt: `${row.attempt} of ${row.max_attempts}`,
-    held: hold === null ? null : holdText(hold, at),
-    "last error": row.last_error,
-    created: at(row.created_at),
-    "last move": at(row.updated_at),
-    [row.status === "delivering" ? "lease ends" : "due"]: isOpen ? at(row.next_attempt_at) : null,
-    expires: row.expires_at === null ? null : at(row.expires_at),
-    "dedup key": row.dedup_key,
-    "ordering key": row.ordering_key,
-    session: row.session_id,
-    "schedule run": row.schedule_run_id,
-    tenant: row.tenant_id,
-    user: row.user_id,
-    roles: row.user_roles,
-    correlation: row.correlation_id,
-    "ack token": row.ack_token,
-    holder: row.holder,
-  };
-  return Object.entries(fields).flatMap(([label, value]) =>
-    value === null ? [] : [[label, value] as const],
-  );
-}
-
-function holdText(
-  { created_at, ends_at, actor, note }: Hold,
-  at: (epochS: number) => string,
-): string {
-  const end = ends_at === null ? "" : `, until ${at(ends_at)}`;
-  return `since ${at(created_at)}${end}, by ${actor}${note === null ? "" : `: ${note}`}`;
-}
-
-/** Returns the envelope, indented. `--json` has the exact text. */
-export function envelopeLines(payload: string): readonly string[] {
-  const text = typeof parseOrText(payload) === "string" ? payload : indentJson(payload);
-  return text.split("\n").map(escapeControls);
 }
 
 /** Returns the attempt that ended with this transition, and its output. Empty if none did. */

@@ -1,21 +1,26 @@
 /** Prints the figures of `status` for programs, for all sources unless one is named. */
-import { formatDuration, shortDuration } from "../../core/duration.ts";
-import { OutboxError } from "../../core/errors.ts";
-import { escapeControls } from "../../core/text.ts";
-import type { Figures } from "../../store/view.ts";
-import type { Args } from "../args/args.ts";
-import { lenientSettings } from "../context.ts";
-import type { Source } from "../database.ts";
-import { exitCode, OK } from "../exit.ts";
-import { pathFrom } from "../terminal/input.ts";
-import { type Io, StdoutClosed } from "../terminal/io.ts";
-import { existingTerms, withStore } from "../open_database.ts";
-import { count, errorText, jsonLine, warn } from "../terminal/output.ts";
+import { pathFrom } from "../../app/context.ts";
+import {
+  getMetrics,
+  type Limits,
+  needsAttention,
+  passedLimits,
+  type SourceFigures,
+} from "../../app/metrics.ts";
 import { prometheus } from "../../app/prometheus.ts";
-import { byShownName, type SourceFigures } from "../../app/shown_circuits.ts";
-import { sourcesOf } from "../sources.ts";
-import { duration, wholeNumber } from "../args/values.ts";
+import type { Facts, SourceFacts } from "../../app/status.ts";
+import { shownDestination } from "../../core/destination.ts";
+import { OutboxError } from "../../core/errors.ts";
+import { errorText, jsonLine } from "../../core/format.ts";
+import { escapeControls } from "../../core/text.ts";
+import { needsPerson } from "../../diagnostics/problems.ts";
 import { replaceFile } from "../../platform/write_file.ts";
+import type { Args } from "../args/args.ts";
+import { contextOf } from "../args/context.ts";
+import { duration, wholeNumber } from "../args/values.ts";
+import { exitCode, OK } from "../exit.ts";
+import { type Io, StdoutClosed } from "../terminal/io.ts";
+import { warn } from "../terminal/output.ts";
 
 const LIMIT_FLAGS = ["max-age", "max-dead", "max-pending"];
 
@@ -28,41 +33,29 @@ export function hasLimitOrFile(args: Args): boolean {
   return args.words.length > 0 || LIMIT_FLAGS.some((flag) => args.text(flag) !== undefined);
 }
 
-interface Extras {
-  /** Returns more keys of a source for `--json`. */
-  readonly extraKeys?: (source: string) => object;
-  /** Whether each source needs attention, for `--prometheus`. */
-  readonly verdicts?: ReadonlyMap<string, boolean>;
-}
-
-/** @returns the exit code */
-export async function printFigures(
-  args: Args,
-  io: Io,
-  { extraKeys = () => ({}), verdicts }: Extras = {},
-): Promise<number> {
+/**
+ * @param status adds the verdict to `--prometheus` and the problems to `--json`
+ * @returns the exit code
+ */
+export async function printMetrics(args: Args, io: Io, status?: Facts): Promise<number> {
   const limits = limitsOf(args);
   const file = fileOf(args, io);
-  const { settings } = await lenientSettings(args, io);
-  const sources = sourcesOf(args, io, settings);
-  const { all, unread } = await readFigures(sources, io);
+  const { all, unread } = await getMetrics(contextOf(args, io));
   // If the only source cannot be read, there is nothing to print, except for Prometheus.
-  const onlyFailure = sources.length === 1 ? unread[0] : undefined;
+  const onlyFailure = all.length + unread.length === 1 ? unread[0] : undefined;
   if (onlyFailure !== undefined && !args.on("prometheus"))
     throw limits === null ? onlyFailure.error : unreadableError(onlyFailure.error);
   if (onlyFailure === undefined)
     for (const { source, error } of unread)
       warn(io, `source ${source} is left out: ${errorText(error)}`);
-  const exceeded = limits === null ? [] : all.flatMap((each) => limitLines(each, limits));
-  try {
-    if (limits !== null) io.out(exceeded.map((line) => `${escapeControls(line)}\n`).join(""));
-    else if (file !== null) replaceFile(file, prometheus(all, unread, verdicts), io.entropy.id());
-    else if (args.on("prometheus")) io.out(prometheus(all, unread, verdicts));
-    else io.out(all.map((each) => jsonOf(each, extraKeys(each.source))).join(""));
-  } catch (error) {
-    // A reader that stops early still gets the exit code.
-    if (!(error instanceof StdoutClosed)) throw error;
-  }
+  const exceeded = all.flatMap(({ source, figures }) =>
+    passedLimits(figures, limits ?? {}).map((line) => `${escapeControls(`${source}: ${line}`)}\n`),
+  );
+  const text = args.on("prometheus")
+    ? prometheus(all, unread, status && needsAttention(status))
+    : (limits === null ? all.map((each) => jsonOf(each, status)) : exceeded).join("");
+  if (file === null) printReport(text, io);
+  else replaceFile(file, text, io.entropy.id());
   if (onlyFailure !== undefined) throw unreadableError(onlyFailure.error);
   if (unread.length > 0) return exitCode("io");
   return exceeded.length > 0 ? exitCode("no") : OK;
@@ -81,59 +74,12 @@ function fileOf(args: Args, io: Io): string | null {
   return file === "-" ? null : pathFrom(io, file);
 }
 
-interface Unread {
-  readonly source: string;
-  readonly error: OutboxError;
-}
-
-/** How many circuits of each source are read at most. */
-const MOST_CIRCUITS = 100;
-
-async function readFigures(
-  sources: readonly Source[],
-  io: Io,
-): Promise<{ readonly all: readonly SourceFigures[]; readonly unread: readonly Unread[] }> {
-  const read = await Promise.all(sources.map((source) => figuresOf(source, io)));
-  return {
-    all: read.filter((each) => "figures" in each),
-    unread: read.filter((each) => "error" in each),
-  };
-}
-
-async function figuresOf(source: Source, io: Io): Promise<SourceFigures | Unread> {
-  try {
-    return await withStore(existingTerms(source, io), io, async (store) => ({
-      source: source.name,
-      path: source.path,
-      figures: await store.figures(),
-      circuits: byShownName(await store.circuits(MOST_CIRCUITS)),
-    }));
-  } catch (error) {
-    if (!(error instanceof OutboxError)) throw error;
-    return { source: source.name, error };
-  }
-}
-
 /**
  * For a monitor, exit 1 means that a limit is exceeded. So a missing database has another exit
  * code.
  */
 export function unreadableError(error: OutboxError): OutboxError {
   return error.kind === "no" ? new OutboxError("io", error.message, error.hint) : error;
-}
-
-function jsonOf({ figures, circuits, source, path }: SourceFigures, extraKeys: object): string {
-  return jsonLine({ ...figures, circuits, source, path, ...extraKeys });
-}
-
-/** The limits of `--check`. A figure may be equal to its limit. */
-export interface Limits {
-  /** How long a message may have been due. */
-  readonly ageMs?: number | undefined;
-  /** Dead letters. */
-  readonly dead?: number | undefined;
-  /** Messages that have not ended. */
-  readonly pending?: number | undefined;
 }
 
 /** The limits of `stats --check` without flags. They suit a runner that cron starts each minute. */
@@ -154,24 +100,32 @@ function limitsOf(args: Args): Limits | null {
   };
 }
 
-function limitLines({ source, figures }: SourceFigures, limits: Limits): readonly string[] {
-  return passedLimits(figures, limits).map((line) => `${source}: ${line}`);
+export function printReport(text: string, io: Io): void {
+  try {
+    io.out(text);
+  } catch (error) {
+    // A reader that stops early still gets the exit code.
+    if (!(error instanceof StdoutClosed)) throw error;
+  }
 }
 
-/** Returns a sentence for each limit that is exceeded. */
-export function passedLimits(
-  { depth, oldest_due_age: ageS, status }: Figures,
-  { ageMs, dead, pending }: Limits,
-): readonly string[] {
-  const lines: string[] = [];
-  if (ageMs !== undefined && ageS * 1_000 > ageMs)
-    lines.push(
-      `the oldest due message has waited for ${shortDuration(ageS * 1_000)}, ` +
-        `more than ${formatDuration(ageMs)}`,
-    );
-  if (dead !== undefined && status.dead_letter > dead)
-    lines.push(`${count(status.dead_letter, "dead letter")}, more than ${dead}`);
-  if (pending !== undefined && depth > pending)
-    lines.push(`${count(depth, "unfinished message")}, more than ${pending}`);
-  return lines;
+function jsonOf({ figures, circuits, source, path }: SourceFigures, status?: Facts): string {
+  const own = status?.sources.find((each) => each.source.name === source);
+  return jsonLine({ ...figures, circuits, source, path, ...(status && statusJson(status, own)) });
+}
+
+/** Returns the keys of a source for `--json`, besides its figures. */
+function statusJson({ common }: Facts, source: SourceFacts | undefined): object {
+  const troubles = [...common, ...(source?.troubles ?? [])];
+  return {
+    needs_person: troubles.some(needsPerson),
+    troubles: troubles.map(({ tone, why, then, remedies }) => ({
+      tone,
+      why,
+      then,
+      remedies: remedies.filter(({ terms: { to = "" } }) => shownDestination(to) === to),
+    })),
+    runner: source?.content?.deliverer ?? null,
+    happened: source?.content?.happened ?? null,
+  };
 }

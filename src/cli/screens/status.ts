@@ -2,13 +2,13 @@
  * Draws the screen of `status`. On a terminal it leaves two rows free, for the command and the next
  * prompt. The last lines name what was left out.
  */
-import { needsPerson, type Trouble } from "../../diagnostics/problems.ts";
 import { type Content, type Facts, type SourceFacts, sumOf } from "../../app/status.ts";
+import { deadByReason, firstSteps, headlineOf, whoDelivers } from "../../app/summary.ts";
+import { needsPerson, type Trouble } from "../../diagnostics/problems.ts";
 import type { Terminal } from "../terminal/io.ts";
 import { bold } from "../terminal/output.ts";
-import { deadByReason, firstSteps, headlineOf, whoDelivers } from "../../app/summary.ts";
-import { remedyLines, troubleLines } from "./trouble_text.ts";
 import { type Column, table } from "./text_table.ts";
+import { remedyLines, troubleLines } from "./trouble_text.ts";
 
 /** Which parts are shown. */
 interface Parts {

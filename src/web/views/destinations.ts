@@ -1,11 +1,11 @@
 /** The table of destinations: what waits for each, and whether anything gets through. */
+import type { OpenSource } from "../../app/open.ts";
 import type { Content } from "../../app/status.ts";
-import type { OpenSource } from "../../cli/open_sources.ts";
 import { type Onlooker, surroundingsOf } from "../../app/surroundings.ts";
-import { causeOf } from "../../diagnostics/cause_of.ts";
 import { shortDuration } from "../../core/duration.ts";
 import { shortReason } from "../../core/lifecycle.ts";
 import { escapeControls } from "../../core/text.ts";
+import { causeOf } from "../../diagnostics/cause_of.ts";
 import type { Store } from "../../store/store.ts";
 import { age } from "../page/words.ts";
 import type { Destination, Overview } from "../shapes.ts";

@@ -1,53 +1,49 @@
 /** The view of one message: what `show` prints, without the token. */
-import type { Source } from "../../cli/database.ts";
-import { isLeaving } from "../../app/message_ids.ts";
-import type { OpenSource } from "../../cli/open_sources.ts";
-import { shortened } from "../../cli/terminal/output.ts";
-import { attemptsOf } from "../../diagnostics/attempt_report.ts";
-import { envelopeLines, fieldsOf } from "../../cli/screens/message_text.ts";
-import { type Onlooker, onlookerOf, surroundingsOf } from "../../app/surroundings.ts";
+import * as v from "valibot";
+import type { Source } from "../../app/databases.ts";
+import { envelopeLines, explainMessage, fieldsOf } from "../../app/message_details.ts";
+import { copiesOf, currentCopy } from "../../app/message_ids.ts";
+import type { OpenSource } from "../../app/open.ts";
+import { knownSources } from "../../app/status.ts";
+import { type Onlooker, onlookerOf } from "../../app/surroundings.ts";
 import { ALERT_KIND } from "../../core/alert.ts";
-import type { View } from "../../diagnostics/causes.ts";
 import { rawBody } from "../../core/envelope.ts";
-import { OutboxError } from "../../core/errors.ts";
-import { explain, type Explained } from "../../diagnostics/explain.ts";
-import { commandFor, type GivenRef, readRef, refOf } from "../../core/ref.ts";
-import { inShell, onMessage } from "../../diagnostics/fixes.ts";
 import { errorLine } from "../../core/error_line.ts";
+import { OutboxError } from "../../core/errors.ts";
+import { shortened } from "../../core/format.ts";
+import { commandFor, type GivenRef, readRef, refOf } from "../../core/ref.ts";
 import { escapeControls } from "../../core/text.ts";
+import { attemptsOf } from "../../diagnostics/attempt_report.ts";
+import type { View } from "../../diagnostics/causes.ts";
+import type { Explained } from "../../diagnostics/explain.ts";
+import { inShell, onMessage } from "../../diagnostics/fixes.ts";
 import type { Found } from "../../store/view.ts";
 import type { Field, Frame, Message, Remedy, Tone } from "../shapes.ts";
+import { parseQuery, single } from "./query.ts";
 import type { Reader } from "./reader.ts";
 import { rowOf } from "./row.ts";
 import { withoutPasswords, withoutSecrets, withoutToken } from "./secrets.ts";
 import { scopeOf, shownRemedy } from "./troubles.ts";
 
+const QUERY = v.object({ id: v.pipe(single, v.optional(v.string(), ""), v.trim()) });
+
 /** @throws OutboxError `no` if there is no such message; another kind if its source is away */
 export async function messageView(reader: Reader, query: URLSearchParams): Promise<Message> {
-  const text = (query.get("id") ?? "").trim();
+  const text = parseQuery(QUERY, query).id;
   const given = readRef(text);
-  const onlooker = onlookerOf(reader.args, reader.io);
-  const sources = await reader.sources(onlooker);
+  const onlooker = onlookerOf(reader.context);
+  const sources = await knownSources(onlooker);
   const { wrong } = await onlooker.reading();
   if (sources.length === 0 && wrong !== null) throw wrong;
   const { answers, unopened } = await reader.readAll(
     sources.filter((source) => mayHave(source, given)),
     async (source) => {
-      const found = given.ref === null ? null : await source.store.find(given.ref);
-      return found === null ? [] : [{ found, message: await messageOf(found, source, onlooker) }];
+      const [copy] = await copiesOf(given.ref, [source]);
+      return copy ? [{ ...copy, message: await messageOf(copy.found, source, onlooker) }] : [];
     },
   );
-  const places = answers.flat();
-  const staying = places.filter(({ found }) => !isLeaving(found));
-  if (staying.length > 1) {
-    const refs = staying.map(({ message }) => message.ref).join(" and ");
-    throw new OutboxError(
-      "no",
-      `${text} is in ${staying.length} sources: ${refs}`,
-      "name one of them",
-    );
-  }
-  const place = staying[0] ?? places[0];
+  const place = currentCopy(text, answers.flat());
+  if (place instanceof OutboxError) throw place;
   if (place !== undefined) return { ...reader.frame(sources), ...place.message };
   const away = unopened.find(({ error }) => error.kind !== "no");
   throw away?.error ?? new OutboxError("no", `there is no message ${shortened(text)}`, "");
@@ -66,10 +62,10 @@ async function messageOf(
   source: OpenSource,
   onlooker: Onlooker,
 ): Promise<Omit<Message, keyof Frame>> {
-  const { store, naming, aheadS } = source;
+  const { aheadS } = source;
   const row = { ...found.row, ack_token: null };
-  const around = await surroundingsOf([row], store, naming, onlooker);
-  const explained = explain(row, around);
+  const around = await explainMessage({ ...source, found: { ...found, row } }, onlooker);
+  const { explained } = around;
   const hide = (text: string): string =>
     knowsToken(found.row) ? withoutSecrets(text, row.id) : withoutPasswords(text);
   const shown = (text: string): string => escapeControls(hide(text));

@@ -1,22 +1,21 @@
 /** The list of messages: what `ls` prints, page by page, with counts. */
-import { ParsedArgs } from "../../cli/args/args.ts";
-import { namingByPath, type Source } from "../../cli/database.ts";
-import { wrongSettings } from "../../app/status.ts";
-import { type Filter, selectionIn, selectionOf } from "../../app/filters.ts";
-import type { OpenSource, Unopened } from "../../cli/open_sources.ts";
-import { shortened } from "../../cli/terminal/output.ts";
+import * as v from "valibot";
+import { namingByPath, type Source } from "../../app/databases.ts";
+import { type Filter, type FilterInput, parseFilter, selectionIn } from "../../app/filters.ts";
+import type { OpenSource, Unopened } from "../../app/open.ts";
+import { knownSources, wrongSettings } from "../../app/status.ts";
 import { type Onlooker, onlookerOf, surroundingsOf } from "../../app/surroundings.ts";
-import { FILTERS } from "../../cli/table/flags.ts";
-import { death } from "../../diagnostics/causes.ts";
-import { unopenedTrouble } from "../../diagnostics/database_problems.ts";
 import { OutboxError } from "../../core/errors.ts";
-import { summarize } from "../../diagnostics/explain.ts";
-import { REASONS, shortReason, type Status, STATUSES } from "../../core/lifecycle.ts";
+import { shortened } from "../../core/format.ts";
+import { death, REASONS, shortReason, type Status, STATUSES } from "../../core/lifecycle.ts";
 import { escapeControls, isAddress } from "../../core/text.ts";
+import { unopenedTrouble } from "../../diagnostics/database_problems.ts";
+import { summarize } from "../../diagnostics/explain.ts";
 import { isWithdrawn } from "../../store/operations.ts";
 import type { Searched } from "../../store/search/search.ts";
 import type { Choice, Count, Messages, Trouble } from "../shapes.ts";
-import { type Entry, PAGE_ROWS, pageOf, Cursor } from "./paging.ts";
+import { Cursor, type Entry, PAGE_ROWS, pageOf } from "./paging.ts";
+import { parseQuery, single } from "./query.ts";
 import type { Reader } from "./reader.ts";
 import { rowOf } from "./row.ts";
 import { shownTrouble } from "./troubles.ts";
@@ -42,14 +41,30 @@ interface Part {
   readonly destinations: readonly string[];
 }
 
+/** An empty form field is no filter. PostgreSQL rejects NUL, and no command line can contain it. */
+const list = v.pipe(
+  v.array(v.pipe(v.string(), v.excludes("\0", "a filter holds a NUL character"))),
+  v.filterItems((text) => text !== ""),
+);
+const time = v.pipe(list, single);
+const QUERY = v.object({
+  ...v.entriesFromList(["status", "kind", "to", "dedup-key", "ordering-key", "reason"], list),
+  since: time,
+  before: time,
+  source: list,
+  after: single,
+  upto: single,
+} satisfies Record<keyof FilterInput, unknown> & v.ObjectEntries);
+
 /** @throws OutboxError `usage` for a filter that `ls` refuses too */
 export async function messagesView(reader: Reader, query: URLSearchParams): Promise<Messages> {
-  const filter = selectionOf(filterFlags(query), reader.io);
-  const [after, upto] = [new Cursor(query.get("after")), new Cursor(query.get("upto"))];
-  const onlooker = onlookerOf(reader.args, reader.io);
-  const sources = await reader.sources(onlooker);
+  const input = parseQuery(QUERY, query, "leave it out");
+  const filter = parseFilter(input, reader.context);
+  const [after, upto] = [new Cursor(input.after ?? null), new Cursor(input.upto ?? null)];
+  const onlooker = onlookerOf(reader.context);
+  const sources = await knownSources(onlooker);
   const { answers: parts, unopened } = await reader.readAll(
-    chosen(sources, query.getAll("source")),
+    chosen(sources, input.source),
     (source) => partOf(source, { filter, after, upto }, onlooker),
   );
   for (const { source, top } of parts) upto.set(source, top);
@@ -76,19 +91,7 @@ export async function messagesView(reader: Reader, query: URLSearchParams): Prom
   };
 }
 
-/** Takes only the filters from the address. An empty field of a form is no filter. */
-function filterFlags(query: URLSearchParams): ParsedArgs {
-  const given = new Map(
-    Object.keys(FILTERS).map((flag) => [flag, query.getAll(flag).filter((text) => text !== "")]),
-  );
-  // No command line can have this character, and PostgreSQL refuses it.
-  if ([...given.values()].flat().some((text) => text.includes("\0")))
-    throw new OutboxError("usage", "a filter holds a NUL character", "leave it out");
-  return new ParsedArgs({ words: [], rest: [], flags: FILTERS, given });
-}
-
-function chosen(sources: readonly Source[], given: readonly string[]): readonly Source[] {
-  const names = given.filter((name) => name !== "");
+function chosen(sources: readonly Source[], names: readonly string[]): readonly Source[] {
   if (names.length === 0 || sources.length === 0) return sources;
   const known = sources.map(({ name }) => name);
   const unknown = names.find((name) => !known.includes(name));
@@ -157,7 +160,7 @@ async function whyIncomplete(
   unopened: readonly Unopened[],
   onlooker: Onlooker,
 ): Promise<readonly Trouble[]> {
-  const view = { ...onlooker.view, naming: namingByPath(""), now: onlooker.io.clock.now() };
+  const view = { ...onlooker.view, naming: namingByPath(""), now: onlooker.context.clock.now() };
   const { wrong } = await onlooker.reading();
   if (sources.length === 0 && wrong !== null)
     return [shownTrouble(wrongSettings(wrong, "unknown", view))];

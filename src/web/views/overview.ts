@@ -1,15 +1,16 @@
 /** The first view: what `status` prints, with figures by time and by destination. */
-import { type Content, type Facts, gatherFacts } from "../../app/status.ts";
-import { shortened } from "../../cli/terminal/output.ts";
+import * as v from "valibot";
+import { type Content, type Facts, getStatus } from "../../app/status.ts";
 import { deadByReason, firstSteps, headlineOf, whoDelivers } from "../../app/summary.ts";
 import { onlookerOf } from "../../app/surroundings.ts";
-import { OutboxError } from "../../core/errors.ts";
+import { shortened } from "../../core/format.ts";
 import { escapeControls } from "../../core/text.ts";
 import { needsPerson } from "../../diagnostics/problems.ts";
 import type { DeadExample } from "../../store/search/search.ts";
-import type { Dead, Destination, Overview, Range } from "../shapes.ts";
+import type { Dead, Destination, Overview } from "../shapes.ts";
 import { busiest, destinationsOf } from "./destinations.ts";
 import { figuresOf, RANGES, type Timed } from "./figures.ts";
+import { parseQuery, single } from "./query.ts";
 import type { Reader } from "./reader.ts";
 import { shownError } from "./secrets.ts";
 import { shownRemedy, troublesOf } from "./troubles.ts";
@@ -20,13 +21,19 @@ interface Detailed extends Timed {
   readonly examples: readonly DeadExample[];
 }
 
+const RANGE = v.picklist(
+  ["hour", "day", "week"],
+  ({ input }) => `"${shortened(String(input))}" is no range`,
+);
+const QUERY = v.object({ range: v.pipe(single, v.optional(RANGE)) });
+
 export async function overviewView(reader: Reader, query: URLSearchParams): Promise<Overview> {
-  const { args, io } = reader;
-  const range = rangeOf(query.get("range") ?? "day");
-  const onlooker = onlookerOf(args, io);
+  const { context } = reader;
+  const { range = "day" } = parseQuery(QUERY, query, "one of hour, day, week");
+  const onlooker = onlookerOf(context);
   const details = new Map<Content | null, Detailed>();
-  const facts = await gatherFacts(args, io, {
-    allowNetworkFs: args.on("allow-network-fs"),
+  const facts = await getStatus(context, {
+    allowNetworkFs: reader.options.allowNetworkFs,
     read: (source, work) =>
       reader.read(source, async (open) => {
         const { content, troubles } = await work(open.store);
@@ -56,11 +63,6 @@ export async function overviewView(reader: Reader, query: URLSearchParams): Prom
     ...busiest(read.flatMap(({ destinations }) => destinations)),
     dead: deadOf(read),
   };
-}
-
-function rangeOf(text: string): Range {
-  if (text === "hour" || text === "day" || text === "week") return text;
-  throw new OutboxError("usage", `"${shortened(text)}" is no range`, "one of hour, day, week");
 }
 
 function stateOf({ isFresh, troubles }: Facts): Overview["state"] {

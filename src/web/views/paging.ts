@@ -1,8 +1,8 @@
 /** Cuts the lists of several sources into pages, in the order of `ls`. */
-import type { Source } from "../../cli/database.ts";
-import { type Listing, merged } from "../../app/messages.ts";
-import { shortened } from "../../cli/terminal/output.ts";
+import type { Source } from "../../app/databases.ts";
+import { type Listing, mergeLists } from "../../app/messages.ts";
 import { OutboxError } from "../../core/errors.ts";
+import { shortened } from "../../core/format.ts";
 import { readRef, refOf } from "../../core/ref.ts";
 import type { Row } from "../shapes.ts";
 
@@ -22,7 +22,7 @@ export async function pageOf(
   after: Cursor,
 ): Promise<{ readonly rows: readonly Row[]; readonly next: string | null }> {
   const rows: Row[] = [];
-  for await (const entry of merged(
+  for await (const entry of mergeLists(
     lists.map((list) => list.values()),
     { oldestFirst: false },
   )) {

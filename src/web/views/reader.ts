@@ -2,16 +2,16 @@
  * Reads the sources for the views. Each view reads the settings and opens the databases anew, so it
  * follows changed settings and replaced files, and nothing stays open between two views.
  */
-import type { Args } from "../../cli/args/args.ts";
-import { isDatabaseKnown } from "../../cli/context.ts";
-import type { Source } from "../../cli/database.ts";
-import { clockAheadS } from "../../app/database_clock.ts";
+import type { Context } from "../../app/context.ts";
+import type { Source } from "../../app/databases.ts";
+import {
+  clockAheadS,
+  existingTerms,
+  type OpenSource,
+  type Unopened,
+  withStore,
+} from "../../app/open.ts";
 import { unmounted } from "../../app/status.ts";
-import type { Io } from "../../cli/terminal/io.ts";
-import { existingTerms, withStore } from "../../cli/open_database.ts";
-import type { OpenSource, Unopened } from "../../cli/open_sources.ts";
-import { sourcesOf } from "../../cli/sources.ts";
-import type { Onlooker } from "../../app/surroundings.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { isAddress } from "../../core/text.ts";
 import type { Frame } from "../shapes.ts";
@@ -23,28 +23,26 @@ const BUSY_MS = 2_000;
 
 type Work<T> = (source: OpenSource) => Promise<T>;
 
+interface ReaderOptions {
+  readonly readOnly: boolean;
+  readonly allowNetworkFs: boolean;
+}
+
 export class Reader {
-  readonly args: Args;
-  readonly io: Io;
+  readonly context: Context;
+  readonly options: ReaderOptions;
   /** The last error of each silent server, by its address, and whether it is being asked again. */
   private readonly silent = new Map<string, { readonly error: OutboxError; isAsked: boolean }>();
 
-  constructor(args: Args, io: Io) {
-    this.args = args;
-    this.io = io;
-  }
-
-  /** Returns no source if the settings are too wrong to tell. */
-  async sources(onlooker: Onlooker): Promise<readonly Source[]> {
-    const { args, io } = this;
-    const reading = await onlooker.reading();
-    return isDatabaseKnown(args, io, reading, null) ? sourcesOf(args, io, reading.settings) : [];
+  constructor(context: Context, options: ReaderOptions) {
+    this.context = context;
+    this.options = options;
   }
 
   frame(sources: readonly Source[]): Frame {
     return {
-      now: this.io.clock.now(),
-      isReadOnly: this.args.on("read-only"),
+      now: this.context.clock.now(),
+      isReadOnly: this.options.readOnly,
       sources: sources.map(({ name }) => name),
     };
   }
@@ -84,18 +82,19 @@ export class Reader {
   }
 
   private async ask<T>(source: Source, work: Work<T>): Promise<T> {
-    const { io } = this;
-    const usual = existingTerms({ ...source, isOneOfSeveral: true }, io);
+    const { context } = this;
+    const usual = existingTerms({ ...source, isOneOfSeveral: true }, context);
     const terms = { ...usual, readOnly: true, busyMs: Math.min(usual.busyMs, BUSY_MS) } as const;
-    const askedAtMs = io.clock.monotonicMs();
+    const askedAtMs = context.clock.monotonicMs();
     try {
-      const answer = await withStore(terms, io, async (store) =>
-        work({ ...source, store, aheadS: await clockAheadS(store, io) }),
+      const answer = await withStore(terms, context, async (store) =>
+        work({ ...source, store, aheadS: await clockAheadS(store, context) }),
       );
       this.silent.delete(source.path);
       return answer;
     } catch (error) {
-      const isSilent = isAddress(source.path) && io.clock.monotonicMs() - askedAtMs >= SILENT_MS;
+      const isSilent =
+        isAddress(source.path) && context.clock.monotonicMs() - askedAtMs >= SILENT_MS;
       if (isSilent && error instanceof OutboxError)
         this.silent.set(source.path, { error, isAsked: false });
       else this.silent.delete(source.path);

@@ -1,8 +1,8 @@
 /** One message as a line of a list. */
-import type { OpenSource } from "../../cli/open_sources.ts";
-import type { Summary } from "../../diagnostics/explain.ts";
+import type { OpenSource } from "../../app/open.ts";
 import { refOf } from "../../core/ref.ts";
 import { escapeControls } from "../../core/text.ts";
+import type { Summary } from "../../diagnostics/explain.ts";
 import type { Listed } from "../../store/view.ts";
 import type { Row } from "../shapes.ts";
 import { shownError } from "./secrets.ts";

@@ -1,12 +1,12 @@
 /** Gives the troubles of `status` what a page has and a terminal lacks: links and buttons. */
-import type { Source } from "../../cli/database.ts";
+import type { Source } from "../../app/databases.ts";
 import type { Facts } from "../../app/status.ts";
 import { refOf } from "../../core/ref.ts";
-import type { Remedy } from "../../diagnostics/fixes.ts";
 import { copyable, escapeControls } from "../../core/text.ts";
+import type { Remedy } from "../../diagnostics/fixes.ts";
 import { MANY_FAILURES, type Trouble, troubleKey } from "../../diagnostics/problems.ts";
-import type * as Shape from "../shapes.ts";
 import { shownError } from "./secrets.ts";
+import type * as Shape from "../shapes.ts";
 
 export function troublesOf({ troubles, sources }: Facts): readonly Shape.Trouble[] {
   const groups = sources.flatMap(({ content }) => content?.groups ?? []);

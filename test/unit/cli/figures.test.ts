@@ -1,6 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { passedLimits } from "../../../src/cli/screens/metrics.ts";
-import { byShownName } from "../../../src/app/shown_circuits.ts";
+import { byShownName, passedLimits } from "../../../src/app/metrics.ts";
 import type { Figures } from "../../../src/store/view.ts";
 
 const EMPTY: Figures = {

@@ -1,0 +1,112 @@
+/** Reads the metrics of all sources, and checks them against limits. */
+import { shownDestination } from "../core/destination.ts";
+import { formatDuration, shortDuration } from "../core/duration.ts";
+import { OutboxError } from "../core/errors.ts";
+import { count } from "../core/format.ts";
+import { needsPerson } from "../diagnostics/problems.ts";
+import type { Circuit, Figures } from "../store/view.ts";
+import type { Context } from "./context.ts";
+import { type Source, sourcesOf } from "./databases.ts";
+import { existingTerms, withStore } from "./open.ts";
+import { lenientSettings } from "./settings.ts";
+import type { Facts } from "./status.ts";
+
+export interface SourceFigures {
+  readonly source: string;
+  readonly path: string;
+  readonly figures: Figures;
+  /** The circuits that have been open longest. `figures.open_circuits` counts all of them. */
+  readonly circuits: readonly ShownCircuit[];
+}
+
+/** The open circuits of all destinations with the same shown text. */
+export interface ShownCircuit extends Circuit {
+  /** How many destinations these are. Each other figure is the worst of them. */
+  readonly destinations: number;
+}
+
+/** Figures are more public than messages. So they show only the scheme and host of an address. */
+export function byShownName(circuits: readonly Circuit[]): readonly ShownCircuit[] {
+  const byName = Map.groupBy(circuits, ({ deliver_to }) => shownDestination(deliver_to));
+  return [...byName].map(([deliver_to, alike]) => ({
+    deliver_to,
+    failures: Math.max(...alike.map(({ failures }) => failures)),
+    failing_since: Math.min(...alike.map(({ failing_since }) => failing_since)),
+    failed_at: Math.max(...alike.map(({ failed_at }) => failed_at)),
+    opened_at: Math.min(...alike.map(({ opened_at }) => opened_at)),
+    open_until: Math.min(...alike.map(({ open_until }) => open_until)),
+    destinations: alike.length,
+  }));
+}
+
+interface Unread {
+  readonly source: string;
+  readonly error: OutboxError;
+}
+
+/** How many circuits of each source are read at most. */
+const MOST_CIRCUITS = 100;
+
+export interface Metrics {
+  readonly all: readonly SourceFigures[];
+  /** The sources that could not be read. */
+  readonly unread: readonly Unread[];
+}
+
+export async function getMetrics(context: Context): Promise<Metrics> {
+  const sources = sourcesOf(context, (await lenientSettings(context)).settings);
+  const read = await Promise.all(sources.map((source) => figuresOf(source, context)));
+  return {
+    all: read.filter((each) => "figures" in each),
+    unread: read.filter((each) => "error" in each),
+  };
+}
+
+async function figuresOf(source: Source, context: Context): Promise<SourceFigures | Unread> {
+  try {
+    return await withStore(existingTerms(source, context), context, async (store) => ({
+      source: source.name,
+      path: source.path,
+      figures: await store.figures(),
+      circuits: byShownName(await store.circuits(MOST_CIRCUITS)),
+    }));
+  } catch (error) {
+    if (!(error instanceof OutboxError)) throw error;
+    return { source: source.name, error };
+  }
+}
+
+/** Returns the verdict of `status` by source name. */
+export function needsAttention({ common, sources }: Facts): ReadonlyMap<string, boolean> {
+  return new Map(
+    sources.map((each) => [each.source.name, [...common, ...each.troubles].some(needsPerson)]),
+  );
+}
+
+/** The limits of `--check`. A figure may be equal to its limit. */
+export interface Limits {
+  /** How long a message may have been due. */
+  readonly ageMs?: number | undefined;
+  /** Dead letters. */
+  readonly dead?: number | undefined;
+  /** Messages that have not ended. */
+  readonly pending?: number | undefined;
+}
+
+/** Returns a sentence for each limit that is exceeded. */
+export function passedLimits(
+  { depth, oldest_due_age: ageS, status }: Figures,
+  { ageMs, dead, pending }: Limits,
+): readonly string[] {
+  const lines: string[] = [];
+  if (ageMs !== undefined && ageS * 1_000 > ageMs)
+    lines.push(
+      `the oldest due message has waited for ${shortDuration(ageS * 1_000)}, ` +
+        `more than ${formatDuration(ageMs)}`,
+    );
+  if (dead !== undefined && status.dead_letter > dead)
+    lines.push(`${count(status.dead_letter, "dead letter")}, more than ${dead}`);
+  if (pending !== undefined && depth > pending)
+    lines.push(`${count(depth, "unfinished message")}, more than ${pending}`);
+  return lines;
+}

@@ -1,0 +1,81 @@
+/** `ls --watch`: redraws the list at each change, or prints each change as a line of JSON. */
+import type { Filter } from "../../app/filters.ts";
+import { listMessages, type ListOptions } from "../../app/messages.ts";
+import type { OpenSource } from "../../app/open.ts";
+import type { Onlooker } from "../../app/surroundings.ts";
+import { wakeups, watchMessages } from "../../app/watch.ts";
+import { jsonLine } from "../../core/format.ts";
+import type { Io } from "../terminal/io.ts";
+import { listedJson } from "./dispatch_json.ts";
+import { listTable } from "./list.ts";
+
+/** How often the ages are redrawn. It is a little less than the poll interval of `wakeups`. */
+const REDRAWN_MS = 900;
+
+export async function watchTable(
+  opened: readonly OpenSource[],
+  options: ListOptions,
+  onlooker: Onlooker,
+  io: Io,
+): Promise<void> {
+  const { stop } = io.interrupts();
+  const empty =
+    Object.keys(options.selection).length > 0 ? "No message matches.\n" : "No message yet.\n";
+  let before = "";
+  let width = 0;
+  let drawnAtMs = Number.NEGATIVE_INFINITY;
+  // After a pause by Ctrl-Z, the lines above the cursor are those of the shell.
+  io.interrupts().onContinue(() => {
+    before = "";
+  });
+  try {
+    for await (const _ of wakeups(opened, { clock: io.clock, stop })) {
+      // One change may wake this several times. Without a new change, only the ages are redrawn.
+      const changes = await Promise.all(opened.map(({ store }) => store.changed()));
+      const nowMs = io.clock.monotonicMs();
+      if (!changes.includes(true) && nowMs - drawnAtMs < REDRAWN_MS) continue;
+      drawnAtMs = nowMs;
+      const { rows, columns } = io.terminal();
+      // One row is left for the cursor.
+      const height = Math.max(2, (rows ?? 24) - 1);
+      const limit = Math.min(options.limit || height, height - 1);
+      const listings = await listMessages(opened, { ...options, limit }, onlooker);
+      const all = listings.length > 0 ? listTable(listings, io.clock.now(), io.terminal()) : empty;
+      const text = all.split(/(?<=\n)/, height).join("");
+      // In a window that got narrower, the old lines may have been wrapped into more lines.
+      const isNarrower = (columns ?? 0) < width;
+      width = columns ?? 0;
+      if (isNarrower) await io.outAsync(`${CLEAR}${redrawn("", text)}`);
+      else if (text !== before) await io.outAsync(redrawn(before, text));
+      before = text;
+    }
+  } finally {
+    // Ctrl-C makes the terminal forget what it has not shown yet, which may end with `PLAIN`.
+    if (stop.aborted) await io.outAsync(PLAIN).catch(() => undefined);
+  }
+}
+
+/** Moves the cursor to the top of the window, and clears the window. */
+const CLEAR = "\u001b[H\u001b[J";
+/** Ends colours, and lets the terminal wrap lines again. */
+const PLAIN = "\u001b[m\u001b[?7h";
+
+/**
+ * Returns the text with the escape codes that draw it over the text before. Each line clears only
+ * its own rest. A line that is too wide is cut instead of wrapped.
+ */
+function redrawn(before: string, text: string): string {
+  const lines = before.split("\n").length - 1;
+  const up = lines === 0 ? "" : `\u001b[${lines}A\r`;
+  return `\u001b[?7l${up}${text.replaceAll("\n", "\u001b[K\n")}\u001b[J\u001b[?7h`;
+}
+
+export async function watchJson(
+  opened: readonly OpenSource[],
+  filter: Filter,
+  io: Io,
+): Promise<void> {
+  const { stop } = io.interrupts();
+  for await (const batch of watchMessages(opened, filter, { clock: io.clock, stop }))
+    await io.outAsync(batch.map(({ row, naming }) => jsonLine(listedJson(row, naming))).join(""));
+}

@@ -194,7 +194,7 @@ test("a home that is no absolute path is looked up like a missing one", async ()
   using place = new Place();
   const path = async (env: Record<string, string>): Promise<string> =>
     (await place.start(["config", "path", "--json"], { env })).stderr.replace(
-      /^.*init writes /,
+      /^.*init to create /,
       "",
     );
   const child = Bun.spawnSync(

@@ -20,7 +20,7 @@
  * }).immediate();
  * @module
  */
-import type { Database } from "bun:sqlite";
+import type { Database } from "./store/sqlite/drivers/bun.ts";
 import type { Answer, Dispatch } from "./core/dispatch.ts";
 import type { Status } from "./core/lifecycle.ts";
 import type { EnqueueRequest } from "./core/request.ts";
@@ -60,8 +60,7 @@ import { install as addTables } from "./store/sqlite/migrate.ts";
 import type { AckOutcome, OperatorOutcome } from "./store/operations.ts";
 import { byRef, list as page } from "./store/sqlite/read.ts";
 import { type Listed } from "./store/view.ts";
-import { sampled } from "./store/sqlite/samples.ts";
-import { ack as acknowledge } from "./store/sqlite/acknowledge.ts";
+import { acknowledge } from "./store/sqlite/sync.ts";
 
 export { OutboxError, type Trouble } from "./core/errors.ts";
 export {
@@ -210,11 +209,7 @@ export function revive(db: Database, seats: readonly string[], options: RevivalO
 export function ack(db: Database, id: Id, token: string): AckOutcome {
   const ref = refOf(id);
   checkToken(token);
-  if (ref === null) return onOurs(db, () => "not_found");
-  return onOurs(db, () => {
-    const now = hostClock.now();
-    return sampled(db, now, () => acknowledge(db, ref, token, now));
-  });
+  return onOurs(db, () => (ref === null ? "not_found" : acknowledge(db, hostClock, ref, token)));
 }
 
 /**

@@ -1,11 +1,10 @@
 /** Changes by an operator, for programs: retry, cancel and purge, by id or by filter. */
-import type { Database } from "bun:sqlite";
-import type { DispatchRef } from "../core/dispatch.ts";
+import type { Database } from "../store/sqlite/drivers/bun.ts";
 import { hostClock } from "../platform/host.ts";
-import { cancel as end, purge as remove, retry as putBack } from "../store/sqlite/change.ts";
+import { changeOne } from "../store/sqlite/sync.ts";
 import { erasePurged } from "../store/sqlite/file/erase.ts";
-import type { Operation } from "../store/objections.ts";
-import { type OperatorOutcome } from "../store/operations.ts";
+import type { RetryTerms } from "../store/objections.ts";
+import type { Change, OperatorOutcome } from "../store/operations.ts";
 import { boolean, checkOptions, type Id, refOf, text, time } from "./arguments.ts";
 import { onOurs } from "./handle.ts";
 import { changeBy, type Changed, type ChangeFilter } from "./filter.ts";
@@ -56,9 +55,7 @@ export function retry(
   const { not_before: dueAt = null, expires_at: expiresAt = null, force = false } = options;
   if (isFilter(which))
     return changeBy(db, which, { verb: "retry", dueAt, gapS: 0, expiresAt, force }, options);
-  return operate(db, which, options, (ref, operation) =>
-    putBack(db, ref, { ...operation, ...(dueAt === null ? {} : { dueAt }), expiresAt }),
-  );
+return operate(db, "retry", which, options, { ...(dueAt === null ? {} : { dueAt }), expiresAt });
 }
 
 /**
@@ -80,7 +77,7 @@ export function cancel(
   checkOptions("the options of cancel", options, OPERATOR_OPTIONS);
   if (isFilter(which))
     return changeBy(db, which, { verb: "cancel", force: options.force === true }, options);
-  return operate(db, which, options, (ref, operation) => end(db, ref, operation));
+  return operate(db, "cancel", which, options);
 }
 
 export interface PurgeOptions extends OperatorOptions {
@@ -112,7 +109,7 @@ export function purge(
   const force = options.force === true;
   const result = isFilter(which)
     ? changeBy(db, which, { verb: "purge", force }, options)
-    : operate(db, which, options, (ref, operation) => remove(db, ref, operation));
+    : operate(db, "purge", which, options);
   const hasChanged = "outcome" in result ? result.outcome === "changed" : result.changed > 0;
   if (hasChanged && options.dry_run !== true) erasePurged(db, hostClock.now());
   return result;
@@ -125,15 +122,16 @@ function isFilter(which: Id | ChangeFilter): which is ChangeFilter {
 
 function operate(
   db: Database,
+  verb: Change["verb"],
   id: Id,
   options: OperatorOptions,
-  change: (ref: DispatchRef, operation: Operation) => OperatorOutcome,
+  times: Pick<RetryTerms, "dueAt" | "expiresAt"> = {},
 ): OperatorOutcome {
   const ref = refOf(id);
   const { actor = "library", dry_run: dryRun = false, force = false } = options;
   return onOurs(db, () =>
     ref === null
       ? { outcome: "not_found" }
-      : change(ref, { now: hostClock.now(), actor, dryRun, force }),
+      : changeOne(db, hostClock, verb, ref, { ...times, actor, dryRun, force }),
   );
 }

@@ -1,5 +1,5 @@
 /** Filters as programs write them: named like the columns, each with one value or several. */
-import type { Database } from "bun:sqlite";
+import type { Database } from "../store/sqlite/drivers/bun.ts";
 import { OutboxError } from "../core/errors.ts";
 import { REASONS, shortReason, STATUSES, type Status } from "../core/lifecycle.ts";
 import { hostClock } from "../platform/host.ts";
@@ -11,6 +11,7 @@ import {
   type Withdrawn,
 } from "../store/operations.ts";
 import { changeAll } from "../store/sqlite/change_batch.ts";
+import { asOperator } from "../store/sqlite/sync.ts";
 import type { Selection } from "../store/view.ts";
 import { bad, boolean, checkOptions, number, texts } from "./arguments.ts";
 import { onOurs } from "./handle.ts";
@@ -130,11 +131,8 @@ export function changeBy(
     );
   const { actor = "library", dry_run: dryRun = false } = options;
   return onOurs(db, () => {
-    const { changed, refused } = changeAll(
-      db,
-      { change, selection, actor, dryRun },
-      hostClock.now(),
-    );
+const terms = { change, selection, actor, dryRun };
+const { changed, refused } = asOperator(db, hostClock, () => changeAll(db, terms, hostClock.now()), dryRun);
     return { changed, refused: countRefused(refused) };
   });
 }

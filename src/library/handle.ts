@@ -3,7 +3,7 @@
  * are there.
  */
 import type { Clock, Entropy } from "../core/clock.ts";
-import type { Database } from "bun:sqlite";
+import { type Handle, inSavepoint, inWriteTransaction } from "../store/sqlite/sqlite.ts";
 import { OutboxError } from "../core/errors.ts";
 import { readSchemaState, SCHEMA_REVISION } from "../store/sqlite/version.ts";
 import { asTrouble } from "../store/sqlite/errors.ts";
@@ -13,7 +13,7 @@ import { bringForward } from "../store/sqlite/migrate.ts";
 import { withSecureDelete } from "../store/sqlite/secure_delete.ts";
 
 /** Runs a change in one transaction, which first migrates older outbox tables. */
-export function onOurs<T>(db: Database, change: () => T): T {
+export function onOurs<T>(db: Handle, change: () => T): T {
   return whole(db, () => {
     if (needsMigration(db)) bringForward(db);
     return change();
@@ -24,12 +24,12 @@ export function onOurs<T>(db: Database, change: () => T): T {
  * Runs `body` completely or not at all: as a savepoint in the caller's transaction, else in a
  * transaction of its own.
  */
-export function whole<T>(db: Database, body: () => T): T {
-  return translated(db, () => withSecureDelete(db, () => db.transaction(body).immediate()));
+export function whole<T>(db: Handle, body: () => T): T {
+  return translated(db, () => withSecureDelete(db, () => (db.inTransaction ? inSavepoint : inWriteTransaction)(db, body)));
 }
 
 /** Migrates only if the query needs it, so a read-only handle works and no write lock is taken. */
-export function reading<T>(db: Database, query: () => T): T {
+export function reading<T>(db: Handle, query: () => T): T {
   return translated(db, () => {
     const isOlder = needsMigration(db);
     try {
@@ -41,7 +41,7 @@ export function reading<T>(db: Database, query: () => T): T {
   });
 }
 
-function translated<T>(db: Database, body: () => T): T {
+function translated<T>(db: Handle, body: () => T): T {
   try {
     return body();
   } catch (error) {
@@ -53,12 +53,12 @@ function translated<T>(db: Database, body: () => T): T {
  * Whether the outbox tables are at least those of this library. A newer `outbox run` may have
  * brought them forward, and must not stop the program. Steps only add, so the library can go on.
  */
-export function isComplete(db: Database): boolean {
+export function isComplete(db: Handle): boolean {
   return (translated(db, () => readSchemaState(db))?.revision ?? 0) >= SCHEMA_REVISION;
 }
 
 /** @throws OutboxError `no` if the database has no outbox tables */
-function needsMigration(db: Database): boolean {
+function needsMigration(db: Handle): boolean {
   if (isComplete(db)) return false;
   const owner = ownership(db);
   if (owner.whose !== "ours")

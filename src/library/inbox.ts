@@ -25,7 +25,7 @@
  * }
  * @module
  */
-import type { Database } from "bun:sqlite";
+import type { Database } from "../store/sqlite/drivers/bun.ts";
 import { consumerProblem } from "../core/request.ts";
 import { OutboxError } from "../core/errors.ts";
 import { hostClock, hostEntropy, ownHolder, standingOf } from "../platform/host.ts";

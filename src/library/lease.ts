@@ -1,5 +1,5 @@
 /** Renews the lease while a program delivers, and retries writes while the database is locked. */
-import type { Database } from "bun:sqlite";
+import type { Database } from "../store/sqlite/drivers/bun.ts";
 import { OutboxError } from "../core/errors.ts";
 import { momentOf } from "../store/sqlite/lease_clock.ts";
 import { byRef } from "../store/sqlite/read.ts";

@@ -9,8 +9,7 @@ import type { Settlement } from "../delivery.ts";
 import { BESIDE } from "./ordering.ts";
 import { DUE, OBSTACLE, obstacleParams, OURS } from "./claim.ts";
 import { install } from "./migrate.ts";
-import { openBytes } from "./open.ts";
-import { type Handle, inWriteTransaction, statement } from "./sqlite.ts";
+import { driverOf, type Handle, inWriteTransaction, statement } from "./sqlite.ts";
 
 /** The actor of all transitions in the copy. */
 const HOLDER = "dry run";
@@ -33,7 +32,7 @@ export async function dryRun(
   const still = { ...clock, now: () => now, monotonicMs: () => 0, machine: () => machine };
   const bytes = await read(() => whatIsOpen(db, terms.kindsDiffer, dueBy, now));
   if (bytes === null) return { moves: [], left: [] };
-  const copy = openBytes(bytes);
+  const copy = driverOf(db).deserialize(bytes);
   try {
     return inWriteTransaction(copy, () => {
       fill(copy);

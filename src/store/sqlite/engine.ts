@@ -9,7 +9,8 @@ import { forOperators } from "./for_operators.ts";
 import { forReaders } from "./for_readers.ts";
 import { forRunners } from "./for_runners.ts";
 import { checkedTransaction, type OpenTerms, openDatabase } from "./open.ts";
-import { type Handle, troubleOf } from "./sqlite.ts";
+import type { Handle } from "./sqlite.ts";
+import { troubleOf } from "./connection.ts";
 import { type Run, transactionsOf } from "./transactions.ts";
 import { keepLog } from "./file/write_ahead_log.ts";
 
@@ -29,7 +30,7 @@ export async function openSqlite(terms: OpenTerms, deps: StoreDeps): Promise<Sto
     return createStore(db, terms.path, deps, { run, companions });
   } catch (error) {
     db.close();
-    throw await troubleOf(error, terms.path);
+    throw await troubleOf(error, terms.path, terms);
   }
 }
 
@@ -55,7 +56,7 @@ export function createStore(
       try {
         if (companions?.areLost() !== true) await cleanup.finish();
       } catch (error) {
-        throw await troubleOf(error, path);
+        throw await troubleOf(error, path, db);
       } finally {
         await (companions ?? db).close();
       }

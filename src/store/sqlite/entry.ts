@@ -2,7 +2,8 @@
 import type { Entry, StoreDeps } from "../entry.ts";
 import type { Answer } from "../../core/dispatch.ts";
 import { endings, enqueue } from "./enqueue.ts";
-import { type Handle, inWriteTransaction, troubleOf } from "./sqlite.ts";
+import { type Handle, inWriteTransaction } from "./sqlite.ts";
+import { troubleOf } from "./connection.ts";
 import { openDatabase, type OpenTerms } from "./open.ts";
 
 /**
@@ -22,7 +23,7 @@ export function createEntry(db: Handle, path: string, { clock, entropy }: StoreD
     try {
       return inWriteTransaction(db, body);
     } catch (error) {
-      throw await troubleOf(error, path);
+      throw await troubleOf(error, path, db);
     }
   };
   return {

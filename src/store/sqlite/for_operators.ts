@@ -2,10 +2,8 @@
 import { circuitTopic } from "../delivery.ts";
 import type { StoreDeps } from "../entry.ts";
 import { retryAt } from "../objections.ts";
-import type { OperatorTerms } from "../operations.ts";
 import type { ForOperators } from "../store.ts";
-import { ack } from "./acknowledge.ts";
-import { cancel, purge, retry } from "./change.ts";
+import { acknowledge, changeOne } from "./sync.ts";
 import { many } from "./change_many.ts";
 import type { Cleanup } from "./file/cleanup.ts";
 import { seeDeaths } from "./deaths.ts";
@@ -18,24 +16,17 @@ export function forOperators(
   db: Handle,
   path: string,
   { clock }: StoreDeps,
-  { read, write, end, change }: Transactions,
+  { read, write, change }: Transactions,
   cleanup: Cleanup,
 ): ForOperators {
-  const operation = (terms: OperatorTerms): { now: number; actor: string; dryRun: boolean } => ({
-    ...terms,
-    now: clock.now(),
-  });
   return {
     seeDeaths: () => write(() => seeDeaths(db, clock.now())),
-    ack: (ref, token) => end(() => ack(db, ref, token, clock.now())),
-    retry: (ref, terms) => change(() => retry(db, ref, retryAt(clock.now(), terms)), terms.dryRun),
-    cancel: (ref, terms) => change(() => cancel(db, ref, operation(terms)), terms.dryRun),
-    purge: async (ref, terms) => {
-      if (!terms.dryRun) cleanup.deleting();
-      const answer = await change(
-        () => purge(db, ref, { ...operation(terms), force: terms.force }),
-        terms.dryRun,
-      );
+ack: (ref, token) => write(() => acknowledge(db, clock, ref, token)),
+retry: (ref, terms) => write(() => changeOne(db, clock, "retry", ref, retryAt(clock.now(), terms))),
+cancel: (ref, terms) => write(() => changeOne(db, clock, "cancel", ref, terms)),
+purge: async (ref, terms) => {
+if (!terms.dryRun) cleanup.deleting();
+const answer = await write(() => changeOne(db, clock, "purge", ref, terms));
       if (answer.outcome === "changed" && !terms.dryRun) cleanup.purged();
       return answer;
     },

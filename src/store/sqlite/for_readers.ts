@@ -5,7 +5,8 @@ import { failing, openCircuits } from "./circuits.ts";
 import { newDeaths } from "./deaths.ts";
 import { holds } from "./holds.ts";
 import { audit, byRef, history, list, moved, situated, waiting } from "./read.ts";
-import { reasonsIn } from "./reasons.ts";
+import { deadLetters, deathsSeenAt } from "./dead_letters.ts";
+import { names, obstacles, setBackS, waitingGroups } from "./obstacles.ts";
 import { runners } from "./runners.ts";
 import { samples } from "./samples.ts";
 import type { Handle } from "./sqlite.ts";
@@ -42,7 +43,12 @@ export function forReaders(
       }),
     waiting: () => read(() => waiting(db, clock.now())),
     figures: () => read(() => figures(db, clock.now())),
-    ...reasonsIn(db, () => clock.now(), read),
+    names: (of) => read(() => names(db, of)),
+    waitingGroups: (terms) => read(() => waitingGroups(db, terms, clock.now())),
+    setBackS: () => read(() => setBackS(db, clock.now())),
+    deadLetters: () => read(() => deadLetters(db)),
+    deathsSeenAt: () => read(() => deathsSeenAt(db)),
+    obstacles: (rows) => read(() => obstacles(db, rows, clock.now())),
     dryRun: async (terms) => {
       const { dryRun } = await import("./dry_run.ts");
       return dryRun(db, terms, { clock, entropy }, read);

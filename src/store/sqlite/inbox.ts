@@ -13,7 +13,8 @@ import type { DispatchRef } from "../../core/dispatch.ts";
 import { invariant } from "../../core/errors.ts";
 import { machineParams, type Moment, momentOf } from "./lease_clock.ts";
 import { openDatabase, type OpenTerms } from "./open.ts";
-import { type Handle, inWriteTransaction, type Params, statement, troubleOf } from "./sqlite.ts";
+import { type Handle, inWriteTransaction, type Params, statement } from "./sqlite.ts";
+import { troubleOf } from "./connection.ts";
 
 export interface BeginTerms extends Moment {
   /** Host, process ID and start time of this process. */
@@ -232,7 +233,7 @@ export async function openSqliteInbox(
     try {
       return inWriteTransaction(db, body);
     } catch (error) {
-      throw await troubleOf(error, terms.path);
+      throw await troubleOf(error, terms.path, terms);
     }
   };
   return {

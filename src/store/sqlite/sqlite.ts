@@ -2,20 +2,37 @@
  * Prepares statements, runs transactions, and reads the codes of SQLite's errors. Each SQL text
  * stands beside the function that runs it.
  */
-import { OutboxError } from "../../core/errors.ts";
-import type { Database, Statement } from "bun:sqlite";
+import type { Driver, DriverOption, Handle, Statement } from "./driver.ts";
+import { bunDriver } from "./drivers/bun.ts";
 
-export type Handle = Database;
-/** Named parameters, without `$`. Bun accepts them on strict and other handles alike. */
-export type Params = Record<string, string | number | null>;
+export type { Handle, Params } from "./driver.ts";
+export { troubleOf } from "./connection.ts";
+
+export function driverOf({ driver = bunDriver }: DriverOption): Driver {
+  return driver;
+}
+
+/** Opens a connection without our checks and pragmas; by default to an empty database in memory. */
+export function openAside(source: DriverOption, path = ":memory:", busyMs = 0): Handle {
+  const db = driverOf(source).open(path, "readwrite");
+  db.run(`PRAGMA busy_timeout = ${busyMs}`);
+  return db;
+}
 
 /**
  * Prepares a statement, or takes it from the handle's cache. A program may have opened the handle
  * with `safeIntegers`; our integers are small and need no bigint.
  */
-export function statement<Row>(db: Handle, sql: string): Statement<Row, [Params]> {
+export function statement<Row>(db: Handle, sql: string): Statement<Row> {
   progress?.();
-  return db.query<Row, [Params]>(sql).safeIntegers(false);
+  const prepared = db.query(sql);
+  prepared.safeIntegers?.(false);
+  return prepared as Statement<Row>;
+}
+
+/** Runs a query of one column and returns its values. */
+export function column(db: Handle, sql: string): unknown[] {
+  return statement<object>(db, sql).all({}).flatMap(Object.values);
 }
 
 /**
@@ -29,8 +46,7 @@ let progress: (() => void) | null = null;
 
 /**
  * Runs the body in one immediate transaction, which commits all of it or nothing. The body must be
- * synchronous: an asynchronous one would be committed at its first await. The handle's own
- * `transaction()` is not used, because it prepares nine statements first.
+ * synchronous: an asynchronous one would be committed at its first await.
  */
 export function inWriteTransaction<T>(db: Handle, body: () => T): T {
   return inTransaction(db, "BEGIN IMMEDIATE", body);
@@ -44,19 +60,24 @@ export function inReadTransaction<T>(db: Handle, body: () => T): T {
   return inTransaction(db, "BEGIN DEFERRED", body);
 }
 
+/** Runs the body inside the open transaction, and undoes only the body if it throws. */
+export function inSavepoint<T>(db: Handle, body: () => T): T {
+  const release = "RELEASE outbox";
+  return inTransaction(db, "SAVEPOINT outbox", body, release, `ROLLBACK TO outbox; ${release}`);
+}
+
 function inTransaction<T>(
   db: Handle,
-  begin: "BEGIN IMMEDIATE" | "BEGIN DEFERRED",
-  body: () => T,
+  begin: string, body: () => T, commit = "COMMIT", rollback = "ROLLBACK",
 ): T {
   db.run(begin);
   try {
     const answer = body();
-    db.run("COMMIT");
+    db.run(commit);
     return answer;
   } catch (error) {
     // After some errors, such as a full disk, SQLite has rolled back already.
-    if (db.inTransaction) db.run("ROLLBACK");
+    if (db.inTransaction) db.run(rollback);
     throw error;
   }
 }
@@ -72,19 +93,6 @@ export function extendedCode(error: unknown): number | null {
   if (!(error instanceof Error) || error.name !== "SQLiteError") return null;
   const { errno } = error as Error & { errno?: unknown };
   return typeof errno === "number" ? errno : null;
-}
-
-/**
- * Turns an error into one that a person understands. An error that looks like our bug may come from
- * a damaged file, or from a trigger that others wrote. The modules for this load only after an
- * error.
- */
-export async function troubleOf(error: unknown, path: string): Promise<unknown> {
-  const { asTrouble } = await import("./errors.ts");
-  const trouble = asTrouble(error, path);
-  if (trouble instanceof OutboxError && trouble.kind !== "bug") return trouble;
-  const { faultOfFile } = await import("./file/damage.ts");
-  return faultOfFile(error, path) ?? trouble;
 }
 
 /**

@@ -1,8 +1,9 @@
 /** Runs the transactions of the store's methods, and makes their errors readable. */
 import type { Clock } from "../../core/clock.ts";
-import { alignLeases, momentOf } from "./lease_clock.ts";
+import { asOperator } from "./sync.ts";
 import { sampled } from "./samples.ts";
-import { inReadTransaction, type Handle, inWriteTransaction, troubleOf } from "./sqlite.ts";
+import { inReadTransaction, type Handle, inWriteTransaction } from "./sqlite.ts";
+import { troubleOf } from "./connection.ts";
 
 /** Runs the body as one transaction. @throws OutboxError */
 export type Transaction = <T>(body: () => T) => Promise<T>;
@@ -13,11 +14,8 @@ export interface Transactions {
   readonly write: Transaction;
   /** For changes that may end attempts or dispatches. It also records them for `samples()`. */
   readonly end: Transaction;
-  /**
-   * Like `end`, for changes that depend on whether a lease is over. It corrects the ends of leases
-   * first, except in a dry run.
-   */
-  readonly change: <T>(body: () => T, dryRun?: boolean) => Promise<T>;
+  /** For changes that depend on whether a lease is over. @see asOperator */
+ readonly change: Transaction;
 }
 
 /** Runs a body in a transaction of the given type: `inWriteTransaction` or `inReadTransaction`. */
@@ -33,7 +31,7 @@ export function transactionsOf(
     try {
       return await run(transaction, body);
     } catch (error) {
-      throw await troubleOf(error, path);
+      throw await troubleOf(error, path, db);
     }
   };
   const end: Transaction = (body) =>
@@ -42,10 +40,6 @@ export function transactionsOf(
     read: (body) => inOne(inReadTransaction, body),
     write: (body) => inOne(inWriteTransaction, body),
     end,
-    change: (body, dryRun = false) =>
-      end(() => {
-        if (!dryRun) alignLeases(db, momentOf(clock));
-        return body();
-      }),
-  };
+change: (body) => inOne(inWriteTransaction, () => asOperator(db, clock, body)),
+};
 }

@@ -2,7 +2,8 @@
  * Reads the version of a schema, and checks with one sum whether tables and triggers are as outbox
  * makes them. The schema itself is in another module, because it is large and seldom needed.
  */
-import { type Handle, statement } from "./sqlite.ts";
+import { checksum } from "../../platform/hash.ts";
+import { column, type Handle, statement } from "./sqlite.ts";
 
 /** A database with a higher `version` is refused. Additive migrations do not raise it. */
 export const SCHEMA_VERSION: number = 7;
@@ -42,7 +43,7 @@ export interface SchemaFacts {
   /** Null if `dispatch_schema` is not a table, or holds no version. */
   readonly state: SchemaState | null;
   /** The sum of the SQL of all tables, views, triggers and indexes that run with our statements. */
-  readonly sum: number | bigint;
+  readonly sum: string;
 }
 
 /**
@@ -52,10 +53,10 @@ export interface SchemaFacts {
  */
 export function schemaOf(db: Handle): SchemaFacts | null {
   try {
-    const rows = statement(db, PARTS).values({});
-    const state = rows[0]?.[0] === null ? null : readSchemaState(db);
+    const rows = column(db, PARTS);
+    const state = rows[0] === null ? null : readSchemaState(db);
     // Sorted, because a copy of a database has its parts in another order.
-    return { state, sum: Bun.hash(rows.map(String).toSorted().join("\0")) };
+    return { state, sum: checksum(rows.map(String).toSorted().join("\0")) };
   } catch (error) {
     if (isNoTable(error)) return null;
     throw error;
@@ -68,7 +69,7 @@ export function schemaOf(db: Handle): SchemaFacts | null {
  */
 const PARTS = `
   SELECT CASE (SELECT type FROM main.sqlite_schema WHERE name = 'dispatch_schema')
-    WHEN 'table' THEN (SELECT version FROM main.dispatch_schema) END
+    WHEN 'table' THEN (SELECT version FROM main.dispatch_schema) END AS part
   UNION ALL
   SELECT sql FROM main.sqlite_schema
   WHERE tbl_name LIKE 'dispatch^_%' ESCAPE '^'

@@ -7,8 +7,7 @@ import { isDenied, OutboxError, refusedCode, refusedWords } from "../../../core/
 import { asTrouble } from "../errors.ts";
 import { look } from "./file.ts";
 import { sync } from "./make_file.ts";
-import { openAside, openBytes } from "../open.ts";
-import { extendedCode, type Handle, sqliteCode, statement } from "../sqlite.ts";
+import { driverOf, extendedCode, type Handle, openAside, sqliteCode, statement } from "../sqlite.ts";
 import { SCHEMA_REVISION } from "../version.ts";
 import {
   closeSync,
@@ -91,7 +90,7 @@ function write(db: Handle, { target, isShared, partial, edit }: CopyTerms): void
     if (isShared || !vacuumInto(db, partial)) {
       ftruncateSync(made);
       writeFileSync(made, bytesOf(db, edit));
-    } else if (edit !== undefined) editFile(partial, edit);
+    } else if (edit !== undefined) editFile(db, partial, edit);
     markAsCopy(made);
     fsyncSync(made);
     renameSync(partial, target);
@@ -140,13 +139,13 @@ function bytesOf(db: Handle, edit: CopyTerms["edit"]): Uint8Array {
   if (edit === undefined) return bytes;
   // A database in memory can have no write-ahead log.
   bytes.fill(1, WRITE_VERSION, READ_VERSION + 1);
-  using copy = openBytes(bytes);
+  using copy = driverOf(db).deserialize(bytes);
   edit(copy);
   return copy.serialize();
 }
 
-function editFile(path: string, edit: (copy: Handle) => void): void {
-  using copy = openAside(path, 0);
+function editFile(db: Handle, path: string, edit: (copy: Handle) => void): void {
+  using copy = openAside(db, path);
   copy.run("PRAGMA journal_mode = MEMORY");
   edit(copy);
 }

@@ -3,10 +3,11 @@ import { OutboxError, refusedCode } from "../../../core/errors.ts";
 import { copyTo, isMarkedAsCopy } from "./backup.ts";
 import { checkPlace, look } from "./file.ts";
 import { checkLength } from "./make_file.ts";
-import { missing, openAny, type OpenTerms } from "../open.ts";
+import { missing, openAny, troubleOf } from "../connection.ts";
+import type { OpenTerms } from "../open.ts";
 import { foreign, ownership, refuseImpostor } from "./ownership.ts";
 import { siteOf } from "./site.ts";
-import { type Handle, statement, troubleOf } from "../sqlite.ts";
+import { type Handle, statement } from "../sqlite.ts";
 import { closeSync, constants, openSync, readdirSync, rmSync, statSync } from "node:fs";
 import { basename, dirname } from "node:path";
 
@@ -32,7 +33,7 @@ export async function backUp(terms: OpenTerms, target: string): Promise<number> 
     copyTo(db, { target: real, isShared: terms.allowSharedDir, partial, edit: forgetRunners });
     return statSync(real).size;
   } catch (error) {
-    throw await troubleOf(error, terms.path);
+    throw await troubleOf(error, terms.path, terms);
   } finally {
     db.close();
   }

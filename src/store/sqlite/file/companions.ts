@@ -4,7 +4,7 @@
  * into the new database, at the latest when the handle is closed.
  */
 import { statSync } from "node:fs";
-import { openReadOnly } from "../open.ts";
+import { openReadOnly } from "../connection.ts";
 import { type Handle, statement } from "../sqlite.ts";
 
 export class Companions {
@@ -39,18 +39,18 @@ export class Companions {
    * does so only if it can lock the whole database, and here a second handle reads meanwhile.
    */
   async close(): Promise<void> {
-    const reader = this.areLost() ? await readerOf(this.file) : null;
+    const reader = this.areLost() ? await readerOf(this.db, this.file) : null;
     this.db.close();
     reader?.close();
   }
 }
 
 /** Returns a handle that is in the middle of reading. Null if the file cannot be read. */
-async function readerOf(path: string): Promise<Handle | null> {
+async function readerOf(db: Handle, path: string): Promise<Handle | null> {
   try {
-    const reader = await openReadOnly(path, 0);
+    const reader = await openReadOnly(path, 0, db);
     reader?.run("BEGIN");
-    reader?.query("SELECT count(*) FROM main.sqlite_schema").get();
+    reader?.query("SELECT count(*) FROM main.sqlite_schema").get({});
     return reader;
   } catch {
     return null;

@@ -5,9 +5,9 @@
 import { OutboxError } from "../../../core/errors.ts";
 import { firstLine } from "../../../core/text.ts";
 import { changedPart, foreignPart, sizeOf } from "./foreign_code.ts";
-import { openAside } from "../open.ts";
+import type { DriverOption } from "../driver.ts";
 import { isOurOwn } from "./ownership.ts";
-import { type Handle, sqliteCode, statement } from "../sqlite.ts";
+import { column, type Handle, openAside, sqliteCode } from "../sqlite.ts";
 import { readSchemaState, SCHEMA_REVISION, TABLES } from "../version.ts";
 
 /** The largest file to check, in bytes. That takes a second. A longer wait looks like a hang. */
@@ -20,9 +20,9 @@ const UNREADABLE = [1, 11, 26];
  * Looks in the database file for the cause of an unexpected error.
  * @returns null if the file shows no cause
  */
-export function faultOfFile(error: unknown, path: string): OutboxError | null {
+export function faultOfFile(error: unknown, path: string, source: DriverOption): OutboxError | null {
   const options = { cause: error };
-  const { damage, foreign } = lookInto(path);
+  const { damage, foreign } = lookInto(path, source);
   if (damage !== null) return damaged(path, damage, error);
   if (foreign === null || sqliteCode(error) === null) return null;
   const words = error instanceof Error ? error.message : String(error);
@@ -43,9 +43,9 @@ interface Findings {
   readonly foreign: string | null;
 }
 
-function lookInto(path: string): Findings {
+function lookInto(path: string, source: DriverOption): Findings {
   try {
-    using db = openAside(path, BUSY_MS);
+    using db = openAside(source, path, BUSY_MS);
     const revision = readSchemaState(db)?.revision;
     const isOurs = revision !== undefined && revision <= SCHEMA_REVISION;
     const changed = isOurs ? changedPart(db, revision) : null;
@@ -79,6 +79,6 @@ function damaged(path: string, damage: string, cause?: unknown): OutboxError {
 }
 
 function firstFinding(db: Handle, check: string): string | null {
-  const found = String(statement(db, `PRAGMA main.${check}`).values({})[0]?.[0]);
+  const found = String(column(db, `PRAGMA main.${check}`)[0]);
   return found === "ok" ? null : firstLine(found.replace(/^\*\*\* in database main \*\*\*\n/, ""));
 }

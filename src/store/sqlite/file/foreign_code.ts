@@ -3,9 +3,10 @@
  * run with our statements.
  */
 import { install, MIGRATIONS } from "../migrate.ts";
-import { openAside, type OpenTerms } from "../open.ts";
+import type { DriverOption } from "../driver.ts";
+import type { OpenTerms } from "../open.ts";
 import { refuseImpostor } from "./ownership.ts";
-import { type Handle, onProgress, statement } from "../sqlite.ts";
+import { type Handle, onProgress, openAside, statement } from "../sqlite.ts";
 import { SCHEMA_REVISION, schemaOf, TABLES } from "../version.ts";
 
 let sums: readonly string[] | undefined;
@@ -14,9 +15,9 @@ let sums: readonly string[] | undefined;
  * Returns the sums of a new database and of one that went through every migration. A database with
  * another sum may be sound too, but gets a slower check.
  */
-export function schemaSums(): readonly string[] {
+export function schemaSums(source: DriverOption = {}): readonly string[] {
   sums ??= [undefined, MIGRATIONS].map((steps) => {
-    using model = openAside(":memory:", 0);
+    using model = openAside(source);
     install(model, steps);
     return String(schemaOf(model)?.sum);
   });
@@ -64,7 +65,7 @@ export function sizeOf(db: Handle): number {
  * @param revision that of the database; what a later release added counts as foreign
  */
 export function foreignPart(db: Handle, revision: number = SCHEMA_REVISION): string | null {
-  using model = made(revision);
+  using model = made(db, revision);
   const ours = partsOf(model);
   const codes = new Set(ours.map(({ code }) => code));
   const owners = new Set(ours.map(({ owner }) => owner));
@@ -102,14 +103,14 @@ function behindReference(db: Handle): string | null {
  * columns. Null if nothing was changed.
  */
 export function changedPart(db: Handle, revision: number): string | null {
-  using model = made(revision);
+  using model = made(db, revision);
   const there = new Set(partsOf(db).map(({ code }) => code));
   const changed = partsOf(model).find(({ type, code }) => type !== "table" && !there.has(code));
   return changed?.name ?? (movesOf(db) === movesOf(model) ? null : "dispatch_edges");
 }
 
-function made(revision: number): Handle {
-  const model = openAside(":memory:", 0);
+function made(source: DriverOption, revision: number): Handle {
+  const model = openAside(source);
   install(model, MIGRATIONS.slice(0, revision));
   return model;
 }

@@ -57,9 +57,9 @@ export function trimLog(db: Handle): void {
 
 function sizeOf(file: string): number {
   try {
-    return Bun.file(file).size; // 0 if there is no file
+    return process.getBuiltinModule("node:fs").statSync(file).size;
   } catch {
-    return 0; // the file cannot be reached now; a later call may see it
+    return 0; // the file is missing or unreachable; a later call may see it
   }
 }
 

@@ -1,0 +1,170 @@
+/** Opens or creates a SQLite file after checking its location. `open.ts` checks the schema. */
+import { OutboxError } from "../../core/errors.ts";
+import type { DriverOption } from "./driver.ts";
+import { isSound, plainSize, siteOf } from "./file/site.ts";
+import type { OpenTerms } from "./open.ts";
+import { driverOf, type Handle, openAside, sqliteCode } from "./sqlite.ts";
+
+/** Opens or creates a file, whatever its tables are, and sets the pragmas. @throws OutboxError */
+export async function openAny(terms: OpenTerms): Promise<Handle> {
+  // SQLite does not get to open a missing file. When it cannot open a file for writing, it tries
+  // again for reading. If another process creates the file between the two, the handle can never
+  // write.
+  const bytes = await checkSite(terms);
+  const db =
+    (bytes !== null && bytes > 0 ? await openAs(terms) : null) ?? (await make(terms, bytes));
+  try {
+    setUp(db, terms);
+    return db;
+  } catch (error) {
+    db.close();
+    throw await troubleOf(error, terms.path, terms);
+  }
+}
+
+/**
+ * Checks the place of the file before SQLite reads it or the files beside it.
+ * @returns the size of the file in bytes; null if it does not exist and may be created
+ * @throws OutboxError
+ */
+export async function checkSite(terms: OpenTerms): Promise<number | null> {
+  const size = terms.checkFileSystem ? null : plainSize(terms.path, terms.uid);
+  if (size !== null && size > 0) return size;
+  const site = siteOf(terms.path, terms.uid);
+  const bytes = site.file?.size ?? null;
+  const isNew = bytes === null || bytes === 0;
+  if (isSound(site, terms.uid) && !isNew && !terms.checkFileSystem) return bytes;
+  const { checkFileSystem, checkPlace } = await import("./file/file.ts");
+  checkPlace(site, terms);
+  if (bytes === null && terms.missing === "refuse") throw missing(terms.path);
+  if ((isNew || terms.checkFileSystem) && !terms.allowNetworkFs) checkFileSystem(terms.path);
+  return bytes;
+}
+
+export function missing(path: string): OutboxError {
+  return new OutboxError(
+    "no",
+    `no database at ${path}`,
+    "name one with --db, or make it with the first `outbox enqueue`",
+  );
+}
+
+/**
+ * Creates the file if it is missing, and opens it.
+ * @throws OutboxError with the reason if it cannot be opened
+ */
+async function make(terms: OpenTerms, bytes: number | null): Promise<Handle> {
+  const { checkLength, makeFile } = await import("./file/make_file.ts");
+  checkLength(terms.path);
+  if (bytes === null) {
+    makeFile(terms.path, terms.mayMakeDirectory);
+    await checkSite(terms); // the directory may be new, or another process has created the file
+  }
+  const opened = await openAs(terms);
+  if (opened !== null) return opened;
+  throw new OutboxError(
+    (await checkSite(terms)) === null ? "io" : "permission",
+    `database ${terms.path} cannot be opened`,
+    "check that it is a file, and owner and mode of the file and its directory",
+  );
+}
+
+/**
+ * Sets the pragmas before the first read, so that the first commit is as durable as all others.
+ * They belong to the handle and change nothing in the file. Handles that a program opened keep
+ * their own.
+ */
+function setUp(db: Handle, { busyMs }: OpenTerms): void {
+  // A single call: one for each pragma would take longer than the pragmas themselves.
+  db.run(`PRAGMA busy_timeout = ${Math.round(busyMs)};${PRAGMAS}`);
+}
+
+const PRAGMAS = [
+  "synchronous = FULL",
+  "fullfsync = ON", // Apple's SQLite makes this a write barrier: see docs/guarantees.md
+  "checkpoint_fullfsync = ON",
+  "journal_size_limit = 4194304", // `LOG_LIMIT`, from a module that an enqueue does not load
+  "foreign_keys = ON",
+  "trusted_schema = OFF",
+  "secure_delete = ON",
+  // SQLite moves a statement journal of more than 64 KiB to a file. One claim touches some 15
+  // pages, so the later claims of a transaction took three times as long.
+  "temp_store = MEMORY",
+]
+  .map((pragma) => `PRAGMA ${pragma};`)
+  .join("");
+
+/** Opens the file for the given terms. Null if SQLite cannot open it. */
+async function openAs(terms: OpenTerms): Promise<Handle | null> {
+ const { path, readOnly, busyMs } = terms;
+  if (readOnly === true) return openReadOnly(path, busyMs, terms);
+  try {
+    return driverOf(terms).open(path, "readwrite");
+  } catch (error) {
+    if (sqliteCode(error) === CANTOPEN) return null;
+    throw await troubleOf(error, path, terms);
+  }
+}
+const [READONLY, CANTOPEN] = [8, 14];
+
+/**
+ * Opens a database for reading. SQLite needs the `-wal` and `-shm` files of a WAL database even
+ * then. If they are missing and cannot be created, no process writes to the database and no log
+ * holds commits. Then the file alone is complete, and is opened as immutable.
+ */
+export async function openReadOnly(path: string, busyMs: number, source: DriverOption = {}): Promise<Handle | null> {
+  const open = (mode: "readonly" | "immutable" = "readonly"): Handle =>
+    firstRead(driverOf(source).open(path, mode), busyMs);
+  const plain = await attempt(path, source, open);
+  if (plain !== "no companions") return plain;
+  // Apple's SQLite does not create the two files for a read-only handle, even where it could. A
+  // writer may start there at any time, so a writable handle creates them and the reader has locks.
+  const locking = await attempt(path, source, () => {
+    using creator = openAside(source, path, busyMs);
+    firstRead(creator, busyMs);
+    return open();
+  });
+  if (locking !== "no companions") return locking;
+  const alone = await attempt(path, source, () => open("immutable"));
+  return alone === "no companions" ? null : alone;
+}
+
+async function attempt(path: string, source: DriverOption, open: () => Handle): Promise<Handle | "no companions" | null> {
+  try {
+    return open();
+  } catch (error) {
+    const code = sqliteCode(error);
+    const { existsSync, realpathSync } = await import("node:fs");
+    const isThere = existsSync(path);
+    const hasLog = isThere && existsSync(`${realpathSync(path)}-wal`);
+    if (isThere && !hasLog && (code === CANTOPEN || code === READONLY)) return "no companions";
+    if (!isThere && code === CANTOPEN) return null;
+    throw await troubleOf(error, path, source);
+  }
+}
+
+/** Reads once, because SQLite reports some errors only then. */
+function firstRead(db: Handle, busyMs: number): Handle {
+  try {
+    db.run(`PRAGMA busy_timeout = ${Math.round(busyMs)}`);
+    db.query("PRAGMA main.schema_version").get({});
+    return db;
+  } catch (error) {
+    db.close();
+    throw error;
+  }
+}
+
+/**
+ * Turns an error into one that a person understands. An error that looks like our bug may come from
+ * a damaged file, or from a trigger that others wrote. The modules for this load only after an
+ * error.
+ */
+export async function troubleOf(error: unknown, path: string, source: DriverOption = {}): Promise<unknown> {
+  const { asTrouble } = await import("./errors.ts");
+  const trouble = asTrouble(error, path);
+  if (trouble instanceof OutboxError && trouble.kind !== "bug") return trouble;
+  const { faultOfFile } = await import("./file/damage.ts");
+  return faultOfFile(error, path, source) ?? trouble;
+}
+

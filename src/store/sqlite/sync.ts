@@ -1,0 +1,34 @@
+/**
+ * The operations that the store and the library share, with their bookkeeping. Each is synchronous
+ * and runs in the caller's write transaction.
+ */
+import type { Clock } from "../../core/clock.ts";
+import type { DispatchRef } from "../../core/dispatch.ts";
+import type { RetryTerms } from "../objections.ts";
+import type { AckOutcome, Change, OperatorOutcome } from "../operations.ts";
+import { ack } from "./acknowledge.ts";
+import { cancel, purge, retry } from "./change.ts";
+import { alignLeases, momentOf } from "./lease_clock.ts";
+import { sampled } from "./samples.ts";
+import type { Handle } from "./sqlite.ts";
+
+export function acknowledge(db: Handle, clock: Clock, ref: DispatchRef, token: string): AckOutcome {
+  const now = clock.now();
+  return sampled(db, now, () => ack(db, ref, token, now));
+}
+
+/** Retries, cancels or purges one message. */
+export function changeOne(db: Handle, clock: Clock, verb: Change["verb"], ref: DispatchRef, options: Omit<RetryTerms, "now">): OperatorOutcome {
+  const change = { retry, cancel, purge }[verb];
+  return asOperator(db, clock, () => change(db, ref, { ...options, now: clock.now() }), options.dryRun);
+}
+
+/**
+ * Runs a change that depends on whether leases have expired. Corrects them for jumps of the wall
+ * clock first, and counts the change in the per-minute samples. A dry run writes nothing.
+ */
+export function asOperator<T>(db: Handle, clock: Clock, change: () => T, dryRun = false): T {
+  if (dryRun) return change();
+  alignLeases(db, momentOf(clock));
+  return sampled(db, clock.now(), change);
+}

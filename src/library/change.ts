@@ -55,7 +55,7 @@ export function retry(
   const { not_before: dueAt = null, expires_at: expiresAt = null, force = false } = options;
   if (isFilter(which))
     return changeBy(db, which, { verb: "retry", dueAt, gapS: 0, expiresAt, force }, options);
-return operate(db, "retry", which, options, { ...(dueAt === null ? {} : { dueAt }), expiresAt });
+  return operate(db, "retry", which, options, { ...(dueAt === null ? {} : { dueAt }), expiresAt });
 }
 
 /**

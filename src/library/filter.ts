@@ -10,7 +10,7 @@ import {
   storedStatus,
   type Withdrawn,
 } from "../store/operations.ts";
-import { changeAll } from "../store/sqlite/change_batch.ts";
+import { changeAll } from "../store/sqlite/change.ts";
 import { asOperator } from "../store/sqlite/sync.ts";
 import type { Selection } from "../store/view.ts";
 import { bad, boolean, checkOptions, number, texts } from "./arguments.ts";
@@ -131,8 +131,13 @@ export function changeBy(
     );
   const { actor = "library", dry_run: dryRun = false } = options;
   return onOurs(db, () => {
-const terms = { change, selection, actor, dryRun };
-const { changed, refused } = asOperator(db, hostClock, () => changeAll(db, terms, hostClock.now()), dryRun);
+    const terms = { change, selection, actor, dryRun };
+    const { changed, refused } = asOperator(
+      db,
+      hostClock,
+      () => changeAll(db, terms, hostClock.now()),
+      dryRun,
+    );
     return { changed, refused: countRefused(refused) };
   });
 }

@@ -25,7 +25,9 @@ export function onOurs<T>(db: Handle, change: () => T): T {
  * transaction of its own.
  */
 export function whole<T>(db: Handle, body: () => T): T {
-  return translated(db, () => withSecureDelete(db, () => (db.inTransaction ? inSavepoint : inWriteTransaction)(db, body)));
+  return translated(db, () =>
+    withSecureDelete(db, () => (db.inTransaction ? inSavepoint : inWriteTransaction)(db, body)),
+  );
 }
 
 /** Migrates only if the query needs it, so a read-only handle works and no write lock is taken. */

@@ -5,7 +5,7 @@ import type { Outcome } from "../../src/core/dispatch.ts";
 import { checkRequest } from "../../src/core/request.ts";
 import type { SettleAndClaimTerms } from "../../src/store/delivery.ts";
 import { createStore } from "../../src/store/sqlite/engine.ts";
-import { sampled } from "../../src/store/sqlite/samples.ts";
+import { sampled } from "../../src/store/sqlite/stats.ts";
 import type { Happened } from "../../src/store/view.ts";
 import { ack, deliver, enqueue } from "../../src/index.ts";
 import { count, countedEntropy, handClock, memory, POLICY, T0 } from "../fixtures/world.ts";

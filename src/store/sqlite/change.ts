@@ -1,8 +1,8 @@
 /**
- * Changes of one dispatch by an operator: retry, cancel and purge. Each writes one audit row in the
+ * Retries, cancels and purges messages, by ID or by filter. Each change writes one audit row in the
  * same transaction.
  */
-import { cancelEntry, purgeEntry, retryEntry } from "../audit.ts";
+import { cancelEntry, manyEntry, purgeEntry, retryEntry } from "../audit.ts";
 import {
   againstCancel,
   againstPurge,
@@ -14,11 +14,26 @@ import {
   type PurgeTerms,
   type RetryTerms,
 } from "../objections.ts";
-import type { OperatorOutcome } from "../operations.ts";
+import { type Many, type ManyTerms, type OperatorOutcome, storedStatus } from "../operations.ts";
 import type { Dispatch, DispatchRef } from "../../core/dispatch.ts";
-import { record } from "./audit.ts";
-import { byRef } from "./read.ts";
-import { type Handle, statement } from "./sqlite.ts";
+import { amend, record } from "./audit.ts";
+import { byRef, whereOf } from "./read.ts";
+import { type Handle, type Params, statement } from "./sqlite.ts";
+import type { Clock } from "../../core/clock.ts";
+import type { Status } from "../../core/lifecycle.ts";
+import {
+  against,
+  changeAt,
+  type ChangeTerms,
+  counted,
+  needsAudit,
+  nextTerms,
+  noProgress,
+  type Progress,
+  stepOf,
+  type Targeted,
+  targeted,
+} from "../progress.ts";
 
 /**
  * Makes a dispatch pending again, with all its attempts and without its error
@@ -41,7 +56,7 @@ export function retry(db: Handle, ref: DispatchRef, terms: RetryTerms): Operator
  * Makes a dispatch pending again, without an audit row. A change of many dispatches keeps their
  * errors, so that people can still see what they had in common.
  */
-export function putBack(
+function putBack(
   db: Handle,
   row: Operable,
   terms: RetryTerms,
@@ -111,7 +126,7 @@ export function cancel(db: Handle, ref: DispatchRef, terms: Operation): Operator
   return { outcome: "changed", row };
 }
 
-export function end(db: Handle, row: Operable, terms: Operation): void {
+function end(db: Handle, row: Operable, terms: Operation): void {
   // The lifecycle trigger rejects the transition while the lease lasts.
   if (terms.force === true && isLive(row, terms.now))
     statement(db, `UPDATE main.dispatch_outbox SET next_attempt_at = $now WHERE seq = $seq`).run({
@@ -202,4 +217,204 @@ export function forgetDestinations(db: Handle, destinations: readonly string[]):
          AND substr(topic, -length($deliver_to) - 1) = ' ' || $deliver_to`,
     ).run({ deliver_to });
   }
+}
+
+// Runs the transactions of a change of many dispatches. The first one finds the candidates. Then
+// each step skips those that do not match, and changes one batch.
+
+interface Seams {
+  readonly clock: Clock;
+  readonly read: <T>(body: () => T) => Promise<T>;
+  readonly write: <T>(body: () => T) => Promise<T>;
+}
+
+/** How long a batch may work. With its commit it keeps others from writing for some 50 ms. */
+const BATCH_MS = 30;
+
+export function many(db: Handle, asked: ManyTerms, { clock, read, write }: Seams): Many {
+  let terms: ChangeTerms | null = null;
+  let progress: Progress | null = null;
+  const moment = (): { now: number; isLate: () => boolean } => {
+    const began = clock.monotonicMs();
+    return { now: clock.now(), isLate: () => clock.monotonicMs() - began >= BATCH_MS };
+  };
+  return {
+    async next() {
+      const own = (terms ??= changeAt(clock.now(), asked));
+      let now = progress ?? (await read(() => begin(db, own, clock.now())));
+      if (own.dryRun) now = await read(() => go(db, own, now, moment()));
+      else {
+        const { progress: after, found } = await read(() => skip(db, own, now, moment()));
+        now = found ? await write(() => go(db, own, after, moment())) : after;
+      }
+      progress = now;
+      return stepOf(own, now);
+    },
+  };
+}
+
+/**
+ * Returns the `seq` of all rows that may match, in order, from the index that gives the fewest.
+ * They are read only once, so the change ends even if new rows keep coming. Each row is checked
+ * again before it is changed. A million rows take a quarter of a second, in which others can read
+ * and write.
+ */
+function candidates(db: Handle, selection: Targeted): number[] {
+  const found: number[] = [];
+  for (const { sql, params } of lookUps(selection))
+    for (const { seq } of statement<{ seq: number }>(db, sql).iterate(params)) found.push(seq);
+  return found.toSorted((one, other) => one - other);
+}
+
+interface LookUp {
+  readonly sql: string;
+  readonly params: Params;
+}
+
+function lookUps({ status, dedupKey, orderingKey, since, before }: Targeted): readonly LookUp[] {
+  if (dedupKey !== undefined && dedupKey.length > 0)
+    return [
+      {
+        sql: `SELECT o.seq
+          FROM (SELECT DISTINCT value FROM json_each($keys)) k
+          CROSS JOIN main.dispatch_outbox o INDEXED BY dispatch_dedup
+          WHERE o.dedup_key = k.value AND o.dedup_key IS NOT NULL`,
+        params: { keys: JSON.stringify(dedupKey) },
+      },
+    ];
+  const stored = [...new Set(status.map(storedStatus))];
+  const unfinished = stored.filter(isUnfinished);
+  const finished = stored.filter((each) => !isUnfinished(each));
+  const waiting: readonly LookUp[] =
+    unfinished.length > 0 && orderingKey !== undefined && orderingKey.length > 0
+      ? [
+          {
+            sql: `SELECT o.seq
+              FROM (SELECT DISTINCT value FROM json_each($keys)) k
+              CROSS JOIN main.dispatch_outbox o INDEXED BY dispatch_line
+              WHERE o.ordering_key = k.value
+                AND o.ordering_key IS NOT NULL
+                AND o.status IN ('pending', 'delivering')`,
+            params: { keys: JSON.stringify(orderingKey) },
+          },
+        ]
+      : unfinished.map((each) => ({
+          sql: `SELECT seq
+            FROM main.dispatch_outbox INDEXED BY dispatch_due
+            WHERE status IN ('pending', 'delivering') AND status = $status`,
+          params: { status: each },
+        }));
+  const ended = finished.map((each) => ({
+    sql: `SELECT seq
+      FROM main.dispatch_outbox INDEXED BY dispatch_finished
+      WHERE status NOT IN ('pending', 'delivering')
+        AND status = $status
+        AND updated_at >= $since
+        AND updated_at < $before`,
+    params: { status: each, since: since ?? -EVER, before: before ?? EVER },
+  }));
+  return [...waiting, ...ended];
+}
+
+/** A time beyond all that a row can have. */
+const EVER = 1e16;
+
+function isUnfinished(status: Status): boolean {
+  return status === "pending" || status === "delivering";
+}
+
+// Retries, cancels or purges all dispatches that match a filter, oldest first, in short
+// transactions. One audit row holds the filter and the counts. Each transaction that changes
+// something updates it, so that it is right even after a crash.
+
+interface Moment {
+  /** Epoch seconds. */
+  readonly now: number;
+  /** Whether the time for this transaction is over. */
+  readonly isLate: () => boolean;
+}
+
+/** How many candidates one statement reads. */
+const PAGE = 64;
+
+/** Finds the candidates. Only reads. */
+function begin(db: Handle, terms: ChangeTerms, now: number): Progress {
+  return noProgress(candidates(db, targeted(terms)), now);
+}
+
+/**
+ * Skips candidates that do not match, until one matches or the time is over. Only reads, so that no
+ * writer has to wait.
+ * @returns the new progress, and whether a match follows
+ */
+function skip(
+  db: Handle,
+  terms: ChangeTerms,
+  progress: Progress,
+  { isLate }: Moment,
+): { progress: Progress; found: boolean } {
+  for (let { seen } = progress; ; seen += PAGE) {
+    const page = progress.candidates.slice(seen, seen + PAGE);
+    const found = matching(db, terms, page).length > 0;
+    if (found || page.length === 0 || isLate())
+      return { progress: { ...progress, seen: found ? seen : seen + page.length }, found };
+  }
+}
+
+/** Changes one batch in the caller's transaction. A dry run only counts what would change. */
+function go(db: Handle, terms: ChangeTerms, progress: Progress, { now, isLate }: Moment): Progress {
+  const { change, dryRun, actor } = terms;
+  let next = progress;
+  let { seen } = progress;
+  /** The destinations of the deleted dispatches. */
+  const gone = new Set<string>();
+  // Each batch takes at least one row. Otherwise a slow machine would never finish.
+  while (seen < progress.candidates.length && (seen === progress.seen || !isLate())) {
+    const page = progress.candidates.slice(seen, seen + PAGE);
+    let looked = page.length;
+    for (const { place, deliver_to: to, ...row } of matching(db, terms, page)) {
+      if (isLate() && seen + place > progress.seen) {
+        looked = place;
+        break;
+      }
+      const own = nextTerms(terms, next, now);
+      const objection = against(change, row, own, isMoving(db, row));
+      next = counted(next, row, objection);
+      if (objection !== null) continue;
+      if (dryRun) terms.onWouldChange?.(to);
+      else if (change.verb === "retry") putBack(db, row, own, "keep the error");
+      else if (change.verb === "cancel") end(db, row, own);
+      else {
+        removeDispatch(db, row);
+        gone.add(to);
+      }
+    }
+    seen += looked;
+  }
+  if (gone.size > 0) forgetDestinations(db, [...gone]);
+  if (dryRun || !needsAudit(progress, next)) return { ...next, seen };
+  const entry = manyEntry(terms, next, now);
+  if (next.auditId !== null) amend(db, next.auditId, entry);
+  return { ...next, seen, auditId: next.auditId ?? record(db, entry, { now, actor }) };
+}
+
+/** Does the whole change in the caller's transaction. */
+export function changeAll(db: Handle, terms: ChangeTerms, now: number): Progress {
+  return go(db, terms, begin(db, terms, now), { now, isLate: () => false });
+}
+
+type Candidate = Operable & Pick<Dispatch, "deliver_to"> & { readonly place: number };
+
+/** Returns the candidates of a page that match. `place` is the index in the page. */
+function matching(db: Handle, terms: ChangeTerms, page: readonly number[]): Candidate[] {
+  const { where, params } = whereOf(targeted(terms));
+  return statement<Candidate>(
+    db,
+    `SELECT page.key AS place, o.deliver_to, o.seq, o.id, o.status, o.attempt, o.next_attempt_at,
+       o.expires_at
+     FROM json_each($page) page
+     CROSS JOIN main.dispatch_outbox o ON o.seq = page.value
+     WHERE ${where}
+     ORDER BY page.key`,
+  ).all({ ...params, page: JSON.stringify(page) });
 }

@@ -96,7 +96,7 @@ const PRAGMAS = [
 
 /** Opens the file for the given terms. Null if SQLite cannot open it. */
 async function openAs(terms: OpenTerms): Promise<Handle | null> {
- const { path, readOnly, busyMs } = terms;
+  const { path, readOnly, busyMs } = terms;
   if (readOnly === true) return openReadOnly(path, busyMs, terms);
   try {
     return driverOf(terms).open(path, "readwrite");
@@ -112,7 +112,11 @@ const [READONLY, CANTOPEN] = [8, 14];
  * then. If they are missing and cannot be created, no process writes to the database and no log
  * holds commits. Then the file alone is complete, and is opened as immutable.
  */
-export async function openReadOnly(path: string, busyMs: number, source: DriverOption = {}): Promise<Handle | null> {
+export async function openReadOnly(
+  path: string,
+  busyMs: number,
+  source: DriverOption = {},
+): Promise<Handle | null> {
   const open = (mode: "readonly" | "immutable" = "readonly"): Handle =>
     firstRead(driverOf(source).open(path, mode), busyMs);
   const plain = await attempt(path, source, open);
@@ -129,7 +133,11 @@ export async function openReadOnly(path: string, busyMs: number, source: DriverO
   return alone === "no companions" ? null : alone;
 }
 
-async function attempt(path: string, source: DriverOption, open: () => Handle): Promise<Handle | "no companions" | null> {
+async function attempt(
+  path: string,
+  source: DriverOption,
+  open: () => Handle,
+): Promise<Handle | "no companions" | null> {
   try {
     return open();
   } catch (error) {
@@ -160,11 +168,14 @@ function firstRead(db: Handle, busyMs: number): Handle {
  * a damaged file, or from a trigger that others wrote. The modules for this load only after an
  * error.
  */
-export async function troubleOf(error: unknown, path: string, source: DriverOption = {}): Promise<unknown> {
+export async function troubleOf(
+  error: unknown,
+  path: string,
+  source: DriverOption = {},
+): Promise<unknown> {
   const { asTrouble } = await import("./errors.ts");
   const trouble = asTrouble(error, path);
   if (trouble instanceof OutboxError && trouble.kind !== "bug") return trouble;
   const { faultOfFile } = await import("./file/damage.ts");
   return faultOfFile(error, path, source) ?? trouble;
 }
-

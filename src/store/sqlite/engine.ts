@@ -1,18 +1,44 @@
-/** Builds the store over SQLite from its parts. */
+/** Implements `Store` over SQLite: wraps the synchronous operations in transactions. */
 import type { StoreDeps } from "../entry.ts";
-import type { Store } from "../store.ts";
+import type { ForMoves, ForOperators, ForReaders, ForRunners, Store } from "../store.ts";
 import { Cleanup } from "./file/cleanup.ts";
 import type { Companions } from "./file/companions.ts";
 import { createEntry } from "./entry.ts";
-import { forMoves } from "./for_moves.ts";
-import { forOperators } from "./for_operators.ts";
-import { forReaders } from "./for_readers.ts";
-import { forRunners } from "./for_runners.ts";
 import { checkedTransaction, type OpenTerms, openDatabase } from "./open.ts";
-import type { Handle } from "./sqlite.ts";
+import { type Handle, sqliteCode, statement } from "./sqlite.ts";
 import { troubleOf } from "./connection.ts";
-import { type Run, transactionsOf } from "./transactions.ts";
+import { type Run, type Transactions, transactionsOf } from "./transactions.ts";
 import { keepLog } from "./file/write_ahead_log.ts";
+import { circuitTopic, type SettleAndClaimTerms, type SettledAndClaimed } from "../delivery.ts";
+import { applyCircuitTerms, failing, openCircuits } from "./circuits.ts";
+import { enqueueClaimed } from "./deliver_now.ts";
+import { dueKinds } from "./kinds.ts";
+import { momentOf } from "./lease_clock.ts";
+import { beginNotice, endNotice, noticeTopics } from "./notices.ts";
+import { endPace } from "./pace.ts";
+import { audit, byRef, history, list, moved, nextMoment, situated, waiting } from "./read.ts";
+import { leave, runners } from "./runners.ts";
+import { settleAndClaim } from "./settle_and_claim.ts";
+import { deadLetters, deathsSeenAt, figures, newDeaths, samples, seeDeaths } from "./stats.ts";
+import { hold, holds, resume } from "./holds.ts";
+import { names, obstacles, setBackS, waitingGroups } from "./obstacles.ts";
+import { retryAt } from "../objections.ts";
+import { acknowledge, changeOne } from "./sync.ts";
+import { many } from "./change.ts";
+import { OutboxError } from "../../core/errors.ts";
+import { isAddress } from "../../core/text.ts";
+import type { Route } from "../move.ts";
+import {
+  bySeqs,
+  earlierPaths,
+  foresee,
+  letGo,
+  movable,
+  redirect,
+  setAside,
+  setAsideFor,
+  takeIn,
+} from "./move.ts";
 
 /**
  * Opens a database, and creates it if needed.
@@ -62,4 +88,253 @@ export function createStore(
       }
     },
   };
+}
+
+// The part of the store for runners, over SQLite.
+
+const [FULL, CONSTRAINT] = [13, 19];
+
+/**
+ * Whether a smaller transaction may succeed: the disk is full, or a constraint refuses something.
+ */
+function mayTakeLess(error: unknown): boolean {
+  return error instanceof Error && [FULL, CONSTRAINT].includes(sqliteCode(error.cause) ?? 0);
+}
+
+function forRunners(
+  db: Handle,
+  { clock, entropy }: StoreDeps,
+  { read, write, end }: Transactions,
+  cleanup: Cleanup,
+): ForRunners {
+  /** When the latest claim looked for due dispatches, epoch seconds; null if none did. */
+  let claimedAt: number | null = null;
+  /**
+   * The pace of the latest claim, in seconds. Null if unknown: an earlier runner may have had one.
+   */
+  let paceS: number | null = null;
+  let dataVersion: number | null = null;
+  /**
+   * Notes the pace of the settings. If they have none, an older one must stop holding dispatches
+   * back.
+   */
+  const followPace = (newPaceS: number): void => {
+    if (newPaceS === 0 && paceS !== 0) endPace(db);
+    paceS = newPaceS;
+  };
+  return {
+    settleAndClaim: async (terms) => {
+      if (terms.claim !== null) claimedAt = clock.now();
+      const work = (given: SettleAndClaimTerms): Promise<SettledAndClaimed> =>
+        end(() => {
+          if (given.claim !== null) followPace(given.claim.paceS ?? 0);
+          return settleAndClaim(db, given, { clock, entropy });
+        });
+      try {
+        return await work(terms);
+      } catch (error) {
+        paceS = null;
+        // If the alerts do not fit or are refused, the outcomes must still be written.
+        if (terms.alerts == null || !mayTakeLess(error)) throw error;
+        return work({ ...terms, alerts: null });
+      }
+    },
+    enqueueClaimed: (request, { leaseS, circuit, paceS = 0, ...terms }) =>
+      write(() => {
+        const moment = momentOf(clock);
+        applyCircuitTerms(db, circuit, moment.now);
+        followPace(paceS);
+        const claim = {
+          fallbackLeaseS: leaseS,
+          paceS,
+          kinds: new Map<string, number>(),
+          circuits: circuit.failures > 0,
+        };
+        return enqueueClaimed(db, request, { ...terms, ...moment, ...claim }, entropy);
+      }),
+    leave: (holder) => write(() => leave(db, holder, clock.now())),
+    nextInMs: () =>
+      read(() => {
+        const moment = momentOf(clock);
+        const { now } = moment;
+        // If the clock was set back since the claim, everything after the present time counts.
+        const at = nextMoment(db, Math.min(claimedAt ?? now, now), {
+          ...moment,
+          paceS: paceS ?? 0,
+        });
+        return at === null ? null : Math.max(0, (at - now) * 1_000);
+      }),
+    changed: () =>
+      read(() => {
+        const before = dataVersion;
+        dataVersion =
+          statement<{ data_version: number }>(db, `PRAGMA data_version`).get({})?.data_version ??
+          null;
+        return dataVersion !== before;
+      }),
+    dueKinds: ({ except, dueBy }) =>
+      read(() => dueKinds(db, except, Math.min(dueBy ?? Infinity, clock.now()))),
+    beginNotice: (topic, text) => write(() => beginNotice(db, topic, text, clock.now())),
+    endNotice: (topic) => write(() => endNotice(db, topic)),
+    noticeTopics: (prefix) => read(() => noticeTopics(db, prefix)),
+    sweep: (retention, isAlive) => cleanup.sweep(retention, isAlive),
+  };
+}
+
+// The part of the store that only reads, over SQLite.
+
+function forReaders(db: Handle, { clock, entropy }: StoreDeps, { read }: Transactions): ForReaders {
+  return {
+    find: (ref) =>
+      read(() => {
+        const row = byRef(db, ref);
+        const [found] = row === null ? [] : situated(db, [row], clock.now());
+        if (found === undefined) return null;
+        const heldBy =
+          found.held_by === null
+            ? null
+            : (holds(db).find(({ id }) => id === found.held_by) ?? null);
+        return {
+          row: found,
+          hold: heldBy,
+          history: history(db, found.id),
+          audit: audit(db, found.id),
+        };
+      }),
+    list: (page) => read(() => situated(db, list(db, page), clock.now())),
+    moved: (selection, mark) =>
+      read(() => {
+        const found = moved(db, selection, mark === null ? null : Number(mark));
+        return { ...found, rows: situated(db, found.rows, clock.now()) };
+      }),
+    waiting: () => read(() => waiting(db, clock.now())),
+    figures: () => read(() => figures(db, clock.now())),
+    names: (of) => read(() => names(db, of)),
+    waitingGroups: (terms) => read(() => waitingGroups(db, terms, clock.now())),
+    setBackS: () => read(() => setBackS(db, clock.now())),
+    deadLetters: () => read(() => deadLetters(db)),
+    deathsSeenAt: () => read(() => deathsSeenAt(db)),
+    obstacles: (rows) => read(() => obstacles(db, rows, clock.now())),
+    dryRun: async (terms) => {
+      const { dryRun } = await import("./dry_run.ts");
+      return dryRun(db, terms, { clock, entropy }, read);
+    },
+    holds: () => read(() => holds(db)),
+    circuits: (atMost) => read(() => openCircuits(db, atMost)),
+    failing: () => read(() => failing(db)),
+    runners: () => read(() => runners(db, clock.now())),
+    samples: () => read(() => samples(db, clock.now())),
+    newDeaths: (withinS) => read(() => newDeaths(db, clock.now() - withinS, clock.now())),
+    survey: async (reach) => (await import("./search.ts")).survey(db, clock, read, reach),
+  };
+}
+
+// The part of the store for operators and consumers, over SQLite.
+
+function forOperators(
+  db: Handle,
+  path: string,
+  { clock }: StoreDeps,
+  { read, write, change }: Transactions,
+  cleanup: Cleanup,
+): ForOperators {
+  return {
+    seeDeaths: () => write(() => seeDeaths(db, clock.now())),
+    ack: (ref, token) => write(() => acknowledge(db, clock, ref, token)),
+    retry: (ref, terms) =>
+      write(() => changeOne(db, clock, "retry", ref, retryAt(clock.now(), terms))),
+    cancel: (ref, terms) => write(() => changeOne(db, clock, "cancel", ref, terms)),
+    purge: async (ref, terms) => {
+      if (!terms.dryRun) cleanup.deleting();
+      const answer = await write(() => changeOne(db, clock, "purge", ref, terms));
+      if (answer.outcome === "changed" && !terms.dryRun) cleanup.purged();
+      return answer;
+    },
+    changeMany: (terms) => {
+      const isPurge = terms.change.verb === "purge" && !terms.dryRun;
+      if (isPurge) cleanup.deleting();
+      const each = many(db, terms, { clock, read, write: change });
+      return {
+        next: async () => {
+          const step = await each.next();
+          if (isPurge && step.changed > 0) cleanup.purged();
+          return step;
+        },
+      };
+    },
+    hold: (scope, { actor, forS, note }) =>
+      write(() => {
+        const now = clock.now();
+        return hold(db, scope, { now, actor, note, endsAt: forS === null ? null : now + forS });
+      }),
+    resume: (scope, { actor }) =>
+      write(() => {
+        const resumed = resume(db, scope, { now: clock.now(), actor });
+        // The operator knows that the circuit is closed. If it opens again, people must be told
+        // again.
+        if (resumed.circuit !== null) endNotice(db, circuitTopic(path, resumed.circuit));
+        return resumed;
+      }),
+  };
+}
+
+// The part of the store for moves to another database, over SQLite.
+
+function forMoves(
+  db: Handle,
+  { clock, entropy }: StoreDeps,
+  { read, write, change }: Transactions,
+  cleanup: Cleanup,
+): ForMoves {
+  return {
+    movable: (which) => read(() => movable(db, which)),
+    setAside: (seqs, terms) =>
+      terms.dryRun
+        ? read(() => {
+            const refused = setAside(db, seqs, terms, clock.now(), entropy);
+            return {
+              refused,
+              moving: bySeqs(
+                db,
+                seqs.filter((seq) => !refused.has(seq)),
+                clock.now(),
+              ),
+            };
+          })
+        : change(() => ({
+            refused: setAside(db, seqs, terms, clock.now(), entropy),
+            moving: [],
+          })),
+    setAsideFor: async (route) => {
+      const earlier = await read(() => earlierPaths(db, route));
+      if (earlier.length > 0) {
+        const { isThere } = await import("./file/file.ts");
+        // Only a file that is gone can have been renamed, and only to another file.
+        const there = earlier.find(
+          (path) => isAddress(path) || isAddress(route.into) || isThere(path),
+        );
+        if (there !== undefined) throw ambiguous(there, route);
+        await write(() => redirect(db, earlier, route));
+      }
+      return read(() => setAsideFor(db, route.into, clock.now()));
+    },
+    takeIn: (moving, terms) =>
+      terms.dryRun
+        ? read(() => foresee(db, moving, terms.route))
+        : write(() => takeIn(db, moving, terms, clock.now())),
+    letGo: (decided, terms) =>
+      write(() => {
+        if (decided.length > 0) cleanup.deleting();
+        return letGo(db, decided, terms, clock.now());
+      }),
+  };
+}
+
+/** The error for an interrupted move to a database that may still exist, but has lost its name. */
+function ambiguous(path: string, { name }: Route): OutboxError {
+  return new OutboxError(
+    "no",
+    `messages are on their way to ${path}, which was source ${name}, and may be there already`,
+    "give it a name under `sources` again, move them there, and go on from there",
+  );
 }

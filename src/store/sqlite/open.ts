@@ -116,7 +116,6 @@ async function knownSums(db: Handle): Promise<readonly string[]> {
   return (await import("./file/foreign_code.ts")).schemaSums(db);
 }
 
-
 /** Bun contains SQLite, except on macOS, where it uses that of the system. */
 export function sqliteVersion(): string {
   using db = openAside({});

@@ -68,7 +68,10 @@ export function inSavepoint<T>(db: Handle, body: () => T): T {
 
 function inTransaction<T>(
   db: Handle,
-  begin: string, body: () => T, commit = "COMMIT", rollback = "ROLLBACK",
+  begin: string,
+  body: () => T,
+  commit = "COMMIT",
+  rollback = "ROLLBACK",
 ): T {
   db.run(begin);
   try {

@@ -1,13 +1,16 @@
 /**
+ * Metrics, per-minute samples and dead-letter counts.
+ *
  * Reads the figures for `stats`: what waits and for how long, how attempts ended, what is stopped.
  * They come from counters that triggers keep, and from the ends of indexes. So reading takes the
  * same time however many dispatches there are.
  */
-import type { Figures } from "../view.ts";
-import { STATUSES, type Status } from "../../core/lifecycle.ts";
+import type { DeadLetters, Deaths, Figures, Happened, Samples } from "../view.ts";
+import { shortReason, type Status, STATUSES } from "../../core/lifecycle.ts";
 import { byReason, type Counter } from "../counters.ts";
 import { notWhole } from "../schema_errors.ts";
 import { type Handle, statement } from "./sqlite.ts";
+import { COARSE_S, DAY_S, MINUTE_S, NOTHING, type Sample, samplesOf, WEEK_S } from "../samples.ts";
 
 /**
  * The columns of `dispatch_figures` that count claims by lateness. Each counts the claims that were
@@ -113,4 +116,188 @@ function standingHolds(db: Handle, now: number): number {
       `SELECT count(*) AS n FROM main.dispatch_holds WHERE ends_at IS NULL OR ends_at > $now`,
     ).get({ now })?.n ?? 0
   );
+}
+
+// Tells how much happened in the last hour, day and week.
+// Triggers keep running totals, which never fall. For each minute in which a total rises, one row
+// stores the totals from before that minute. The difference between two rows is what happened in
+// the minute of the first one, even if no runner was there for long afterwards.
+
+type Totals = Omit<Sample, "at">;
+
+/**
+ * Runs a body that may raise the totals, in the caller's transaction. If this is the first rise in
+ * a minute, it stores the totals from before. Looking for that row takes 2 µs each time.
+ * @param now epoch seconds
+ */
+export function sampled<T>(db: Handle, now: number, body: () => T): T {
+  const minute = Math.floor(now / MINUTE_S) * MINUTE_S;
+  const { at, changes } = latest(db);
+  const before = at === minute ? null : totals(db);
+  const answer = body();
+  if (before !== null) {
+    if (!hasRisen(before, totals(db))) return answer;
+    keep(db, minute, before);
+    forgetAhead(db, now);
+  }
+  // Each move writes the page of the figures anyway. A body that changed nothing writes nothing.
+  statement(
+    db,
+    `UPDATE main.dispatch_figures SET pending_sampled = pending
+     WHERE one = 1 AND pending_sampled <> pending AND total_changes() > $changes`,
+  ).run({ changes });
+  return answer;
+}
+
+/** @param now epoch seconds */
+export function samples(db: Handle, now: number): Samples {
+  const rows = statement<Sample>(
+    db,
+    `SELECT at, delivered, failed, died, expired, waiting FROM main.dispatch_samples ORDER BY at`,
+  ).all({});
+  const ends = [...rows.slice(1), totals(db)];
+  const series = rows.map((row, index) => {
+    const end = ends[index] ?? row;
+    return { at: row.at, ...rise(row, end), waiting: end.waiting };
+  });
+  return samplesOf(series, now);
+}
+
+/** The latest minute that has a row, and how many rows this connection has changed so far. */
+function latest(db: Handle): { readonly at: number | null; readonly changes: number } {
+  return (
+    statement<{ at: number; changes: number }>(
+      db,
+      `SELECT at, total_changes() AS changes FROM main.dispatch_samples ORDER BY at DESC LIMIT 1`,
+    ).get({}) ?? { at: null, changes: 0 }
+  );
+}
+
+/**
+ * The totals now. An attempt that was released, or that a fault of the settings stopped, does not
+ * count as failed.
+ */
+function totals(db: Handle): Totals {
+  return (
+    statement<Totals>(
+      db,
+      `SELECT
+         coalesce(sum(n) FILTER (
+           WHERE name = 'attempts'
+             AND reason IN ('dispatch.delivered.transport_ok', 'dispatch.acked.consumer')
+         ), 0) AS delivered,
+         coalesce(sum(n) FILTER (
+           WHERE name = 'attempts'
+             AND reason NOT IN (
+               'dispatch.delivered.transport_ok', 'dispatch.acked.consumer',
+               'dispatch.pending.released', 'dispatch.pending.config_fault')
+         ), 0) AS failed,
+         coalesce(sum(n) FILTER (WHERE name = 'dead_letters'), 0) AS died,
+         (SELECT expired_ever FROM main.dispatch_figures WHERE one = 1) AS expired,
+         (SELECT pending_sampled FROM main.dispatch_figures WHERE one = 1) AS waiting
+       FROM main.dispatch_counters`,
+    ).get({}) ?? { ...NOTHING, waiting: 0 }
+  );
+}
+
+/**
+ * Stores the totals from before this minute. Later rows are from before the clock was set back.
+ * They are deleted, and what happened since the first of them counts for this minute.
+ */
+function keep(db: Handle, minute: number, before: Totals): void {
+  const ahead = statement<Sample>(
+    db,
+    `DELETE FROM main.dispatch_samples WHERE at > $minute
+     RETURNING at, delivered, failed, died, expired, waiting`,
+  ).all({ minute });
+  const [first = before] = ahead.toSorted((one, other) => one.at - other.at);
+  statement(
+    db,
+    `INSERT INTO main.dispatch_samples (at, delivered, failed, died, expired, waiting)
+     VALUES ($at, $delivered, $failed, $died, $expired, $waiting) ON CONFLICT (at) DO NOTHING`,
+  ).run({ ...first, at: minute });
+  statement(
+    db,
+    `DELETE FROM main.dispatch_samples AS s
+     WHERE at <= $day
+       AND (at <= $week OR EXISTS (
+         SELECT 1 FROM main.dispatch_samples e
+         WHERE e.at >= s.at - s.at % ${COARSE_S} AND e.at < s.at))`,
+  ).run({ day: minute - DAY_S - MINUTE_S, week: minute - WEEK_S - COARSE_S });
+}
+
+function hasRisen(before: Happened, after: Happened): boolean {
+  return Object.values(rise(before, after)).some((by) => by !== 0);
+}
+
+function rise(before: Happened, after: Happened): Happened {
+  return {
+    delivered: after.delivered - before.delivered,
+    failed: after.failed - before.failed,
+    died: after.died - before.died,
+    expired: after.expired - before.expired,
+  };
+}
+
+// Dead letters that no person has seen yet. `outbox status` asks for attention because of them.
+
+/** Returns the dead letters that died after `since` (epoch seconds) and that no person has seen. */
+export function newDeaths(db: Handle, since: number, now: number): Deaths[] {
+  return statement<Deaths>(
+    db,
+    `WITH unseen (since) AS (
+       SELECT max($since, coalesce((SELECT seen_until FROM main.dispatch_figures), $since)))
+     SELECT reason_code AS reason, deliver_to, count(*) AS count, seq, max(updated_at) AS died_at,
+       count(*) FILTER (WHERE expires_at <= $now) AS expired
+     FROM main.dispatch_outbox INDEXED BY dispatch_dead_to
+     WHERE status = 'dead_letter' AND updated_at > (SELECT since FROM unseen)
+       AND reason_code IN (
+         SELECT reason FROM main.dispatch_counters
+         WHERE kind = '' AND name = 'dead' AND (SELECT since FROM unseen) < (
+           SELECT max(updated_at) FROM main.dispatch_outbox INDEXED BY dispatch_dead
+           WHERE status = 'dead_letter' AND reason_code = reason))
+     GROUP BY reason_code, deliver_to
+     ORDER BY count DESC, died_at DESC`,
+  )
+    .all({ since, now })
+    .map((deaths) => ({ ...deaths, reason: shortReason(deaths.reason) }));
+}
+
+/** Records that a person has seen all deaths until `now`, epoch seconds. */
+export function seeDeaths(db: Handle, now: number): void {
+  statement(db, `UPDATE main.dispatch_figures SET seen_until = $now WHERE one = 1`).run({ now });
+}
+
+/**
+ * Corrects the time until which deaths are seen, if the clock was set back. Otherwise that time
+ * would hide new deaths.
+ * @param now epoch seconds; deaths from then on count as new
+ */
+export function forgetAhead(db: Handle, now: number): void {
+  statement(
+    db,
+    `UPDATE main.dispatch_figures SET seen_until = $before WHERE one = 1 AND seen_until > $now`,
+  ).run({ now, before: now - 0.001 });
+}
+
+// Counts dead letters by reason. Reads counters, so that many dead letters cost no more.
+
+export function deadLetters(db: Handle): DeadLetters[] {
+  return statement<DeadLetters>(
+    db,
+    `SELECT c.reason, c.n AS count, (
+       SELECT o.updated_at FROM main.dispatch_outbox o INDEXED BY dispatch_dead
+       WHERE o.status = 'dead_letter' AND o.reason_code = c.reason
+       ORDER BY o.updated_at DESC LIMIT 1) AS newest
+     FROM main.dispatch_counters c WHERE c.kind = '' AND c.name = 'dead' AND c.n > 0
+     ORDER BY c.n DESC, c.reason`,
+  )
+    .all({})
+    .map((each) => ({ ...each, reason: shortReason(each.reason), newest: each.newest ?? 0 }));
+}
+
+/** Returns when a person last ran `status --seen`, epoch seconds; null if never. */
+export function deathsSeenAt(db: Handle): number | null {
+  const sql = `SELECT seen_until FROM main.dispatch_figures WHERE one = 1`;
+  return statement<{ seen_until: number | null }>(db, sql).get({})?.seen_until ?? null;
 }

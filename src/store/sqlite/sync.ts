@@ -9,7 +9,7 @@ import type { AckOutcome, Change, OperatorOutcome } from "../operations.ts";
 import { ack } from "./acknowledge.ts";
 import { cancel, purge, retry } from "./change.ts";
 import { alignLeases, momentOf } from "./lease_clock.ts";
-import { sampled } from "./samples.ts";
+import { sampled } from "./stats.ts";
 import type { Handle } from "./sqlite.ts";
 
 export function acknowledge(db: Handle, clock: Clock, ref: DispatchRef, token: string): AckOutcome {
@@ -18,9 +18,20 @@ export function acknowledge(db: Handle, clock: Clock, ref: DispatchRef, token: s
 }
 
 /** Retries, cancels or purges one message. */
-export function changeOne(db: Handle, clock: Clock, verb: Change["verb"], ref: DispatchRef, options: Omit<RetryTerms, "now">): OperatorOutcome {
+export function changeOne(
+  db: Handle,
+  clock: Clock,
+  verb: Change["verb"],
+  ref: DispatchRef,
+  options: Omit<RetryTerms, "now">,
+): OperatorOutcome {
   const change = { retry, cancel, purge }[verb];
-  return asOperator(db, clock, () => change(db, ref, { ...options, now: clock.now() }), options.dryRun);
+  return asOperator(
+    db,
+    clock,
+    () => change(db, ref, { ...options, now: clock.now() }),
+    options.dryRun,
+  );
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Runs the transactions of the store's methods, and makes their errors readable. */
 import type { Clock } from "../../core/clock.ts";
 import { asOperator } from "./sync.ts";
-import { sampled } from "./samples.ts";
+import { sampled } from "./stats.ts";
 import { inReadTransaction, type Handle, inWriteTransaction } from "./sqlite.ts";
 import { troubleOf } from "./connection.ts";
 
@@ -15,7 +15,7 @@ export interface Transactions {
   /** For changes that may end attempts or dispatches. It also records them for `samples()`. */
   readonly end: Transaction;
   /** For changes that depend on whether a lease is over. @see asOperator */
- readonly change: Transaction;
+  readonly change: Transaction;
 }
 
 /** Runs a body in a transaction of the given type: `inWriteTransaction` or `inReadTransaction`. */
@@ -40,6 +40,6 @@ export function transactionsOf(
     read: (body) => inOne(inReadTransaction, body),
     write: (body) => inOne(inWriteTransaction, body),
     end,
-change: (body) => inOne(inWriteTransaction, () => asOperator(db, clock, body)),
-};
+    change: (body) => inOne(inWriteTransaction, () => asOperator(db, clock, body)),
+  };
 }

@@ -9,7 +9,14 @@ import { closeToOthers } from "./file/make_file.ts";
 import { bringForward, install } from "./migrate.ts";
 import type { OpenTerms } from "./open.ts";
 import { foreign, isOurOwn, ownership, refuseImpostor, refuseNewer } from "./file/ownership.ts";
-import { driverOf, type Handle, inWriteTransaction, openAside, sqliteCode, statement } from "./sqlite.ts";
+import {
+  driverOf,
+  type Handle,
+  inWriteTransaction,
+  openAside,
+  sqliteCode,
+  statement,
+} from "./sqlite.ts";
 import { SCHEMA_REVISION } from "./version.ts";
 
 /**

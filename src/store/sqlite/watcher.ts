@@ -4,8 +4,8 @@
  * after each event; with a single look it would miss half of the commits. Its heartbeat finds the
  * rest.
  */
-import { type FSWatcher, statSync, watch } from "node:fs";
-import { basename, dirname } from "node:path";
+// Every command imports this file, so Node's slow-loading modules are loaded on use.
+import type { FSWatcher } from "node:fs";
 import type { Watcher } from "../watcher.ts";
 
 export class FileWatcher implements Watcher {
@@ -20,7 +20,7 @@ export class FileWatcher implements Watcher {
   /** @param onChange called several times after each event */
   constructor(path: string, onChange: () => void) {
     this.path = path;
-    this.directory = dirname(path);
+    this.directory = process.getBuiltinModule("node:path").dirname(path);
     this.inode = inodeOf(path);
     this.looks = new DelayedLooks(onChange);
     this.watchDirectory();
@@ -50,9 +50,9 @@ export class FileWatcher implements Watcher {
     if (this.watched !== null && this.watched.inode === inode) return;
     this.unwatch();
     if (inode === null) return;
-    const name = basename(this.path);
+    const name = process.getBuiltinModule("node:path").basename(this.path);
     try {
-      const handle = watch(this.directory, (_, changed) => {
+      const handle = process.getBuiltinModule("node:fs").watch(this.directory, (_, changed) => {
         // The names of SQLite's other files begin with the name of the database.
         if (changed === null || changed.startsWith(name)) this.looks.begin();
       });
@@ -112,7 +112,9 @@ class DelayedLooks {
 /** Null if there is no file, or if it cannot be reached. Opening it will give the reason. */
 function inodeOf(path: string): number | null {
   try {
-    return statSync(path, { throwIfNoEntry: false })?.ino ?? null;
+    return (
+      process.getBuiltinModule("node:fs").statSync(path, { throwIfNoEntry: false })?.ino ?? null
+    );
   } catch {
     return null;
   }

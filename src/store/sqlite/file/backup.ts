@@ -7,7 +7,14 @@ import { isDenied, OutboxError, refusedCode, refusedWords } from "../../../core/
 import { asTrouble } from "../errors.ts";
 import { look } from "./file.ts";
 import { sync } from "./make_file.ts";
-import { driverOf, extendedCode, type Handle, openAside, sqliteCode, statement } from "../sqlite.ts";
+import {
+  driverOf,
+  extendedCode,
+  type Handle,
+  openAside,
+  sqliteCode,
+  statement,
+} from "../sqlite.ts";
 import { SCHEMA_REVISION } from "../version.ts";
 import {
   closeSync,

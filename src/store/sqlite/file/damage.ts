@@ -20,7 +20,11 @@ const UNREADABLE = [1, 11, 26];
  * Looks in the database file for the cause of an unexpected error.
  * @returns null if the file shows no cause
  */
-export function faultOfFile(error: unknown, path: string, source: DriverOption): OutboxError | null {
+export function faultOfFile(
+  error: unknown,
+  path: string,
+  source: DriverOption,
+): OutboxError | null {
   const options = { cause: error };
   const { damage, foreign } = lookInto(path, source);
   if (damage !== null) return damaged(path, damage, error);

@@ -39,6 +39,21 @@ forEachEngine((open) => {
     expect((await store.retry({ seq: 2 }, RETRY)).outcome).toBe("changed");
   });
 
+  test("a forced bulk retry skips a running message that was replaced", async () => {
+    await using world = await open();
+    await world.enter({ dedup_key: "k" });
+    only(await world.claim());
+    await world.enter({ dedup_key: "k", on_duplicate: "replace" });
+    const selection: Selection = { status: ["delivering"] };
+    for (const expiresInS of [null, 3600]) {
+      const change = { verb: "retry", force: true, gapS: 0, expiresInS } as const;
+      const preview = await (await world.store.survey()).foresee({ selection, change });
+      const { changed } = await finish(world.store.changeMany({ ...BY, selection, change }));
+      expect([expiresInS, changed, preview.changed.get("seat-1") ?? 0]).toEqual([expiresInS, 0, 0]);
+    }
+    expect(only(await world.claim()).seq).toBe(2);
+  });
+
   test.each([
     ["retry", "ID", 1],
     ["retry", "filter", 1],

@@ -10,7 +10,7 @@ import {
   TAKE_OVER_UNKNOWN_S,
 } from "../../src/store/sqlite/inbox.ts";
 import { type Begun, type InboxClaim, openInbox } from "../../src/store/inbox.ts";
-import { openDatabase } from "../../src/store/sqlite/open.ts";
+import { openDatabase } from "../fixtures/store/open.ts";
 import { terms } from "../fixtures/store/terms.ts";
 import { count, countedEntropy, enter, handClock, memory, scratch, T0 } from "../fixtures/world.ts";
 

@@ -24,7 +24,7 @@ async function fill(store: Store): Promise<void> {
 
 test("LOG_LIMIT is the journal_size_limit of a handle that we opened", async () => {
   using dir = scratch();
-  const { openDatabase } = await import("../../src/store/sqlite/open.ts");
+  const { openDatabase } = await import("../fixtures/store/open.ts");
   using db = await openDatabase(terms(dir.file("a.db")));
   expect(db.query<Record<string, number>, []>("PRAGMA journal_size_limit").get()).toEqual({
     journal_size_limit: LOG_LIMIT,

@@ -17,11 +17,11 @@ import { OutboxError } from "../../src/core/errors.ts";
 import { bringForward, install, MIGRATIONS, SCHEMA } from "../../src/store/sqlite/migrate.ts";
 import { closeToOthers } from "../../src/store/sqlite/file/make_file.ts";
 import { ownership } from "../../src/store/sqlite/file/ownership.ts";
-import { openDatabase, type OpenTerms } from "../../src/store/sqlite/open.ts";
+import { openDatabase } from "../fixtures/store/open.ts";
+import type { OpenTerms } from "../../src/store/sqlite/open.ts";
 import { installInto } from "../../src/store/sqlite/prepare.ts";
 import { SCHEMA_REVISION, SCHEMA_VERSION, TABLES } from "../../src/store/sqlite/version.ts";
 import { checkFileSystem } from "../../src/store/sqlite/file/file.ts";
-import type { Handle } from "../../src/store/sqlite/sqlite.ts";
 import { terms } from "../fixtures/store/terms.ts";
 import { count, enter, scratch, take, T0 } from "../fixtures/world.ts";
 
@@ -45,7 +45,7 @@ const open = (
   path: string,
   otherwise: Partial<OpenTerms> = {},
   steps?: readonly string[],
-): Promise<Handle> => openDatabase(terms(path, otherwise), steps);
+): Promise<Database> => openDatabase(terms(path, otherwise), steps);
 
 /** Makes a file of another program. */
 function foreign(path: string, more = ""): string {
@@ -58,7 +58,7 @@ function foreign(path: string, more = ""): string {
 
 async function ours(
   path: string,
-  work: (db: Handle) => unknown = () => undefined,
+  work: (db: Database) => unknown = () => undefined,
   steps?: readonly string[],
 ): Promise<string> {
   const db = await open(path, {}, steps);

@@ -13,7 +13,7 @@ import { breaches } from "./invariants.ts";
 import { bringForward, install, MIGRATIONS } from "../../src/store/sqlite/migrate.ts";
 import { schemaSums } from "../../src/store/sqlite/file/foreign_code.ts";
 import { ownership } from "../../src/store/sqlite/file/ownership.ts";
-import { openDatabase } from "../../src/store/sqlite/open.ts";
+import { openDatabase } from "../fixtures/store/open.ts";
 import { schemaOf, SCHEMA_REVISION, SCHEMA_VERSION } from "../../src/store/sqlite/version.ts";
 import { settle } from "../../src/store/sqlite/settle.ts";
 import { terms as openTerms } from "../fixtures/store/terms.ts";

@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { statSync } from "node:fs";
 import type { Status } from "../../src/core/lifecycle.ts";
 import { breaches } from "./invariants.ts";
-import { openDatabase } from "../../src/store/sqlite/open.ts";
+import { openDatabase } from "../fixtures/store/open.ts";
 import { type RetentionTerms } from "../../src/store/delivery.ts";
 import { sweep, type SweepTerms } from "../../src/store/sqlite/retention.ts";
 import { createStore } from "../../src/store/sqlite/engine.ts";

@@ -9,7 +9,7 @@ import { moveAfter } from "../../src/core/transition.ts";
 import { breaches } from "./invariants.ts";
 import { bringForward, install, MIGRATIONS, parts } from "../../src/store/sqlite/migrate.ts";
 import { ownership } from "../../src/store/sqlite/file/ownership.ts";
-import { openDatabase } from "../../src/store/sqlite/open.ts";
+import { openDatabase } from "../fixtures/store/open.ts";
 import { migrate } from "../../src/store/sqlite/prepare.ts";
 import { SCHEMA_REVISION, SCHEMA_VERSION } from "../../src/store/sqlite/version.ts";
 import { settle } from "../../src/store/sqlite/settle.ts";

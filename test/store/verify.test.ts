@@ -45,6 +45,6 @@ test("a reader sees later commits where SQLite creates no log for it, as on macO
   using reader = await openReadOnly(path, 0);
   using writer = new Database(path);
   writer.run("CREATE TABLE later AS SELECT 1 AS n");
-  expect(reader?.query("SELECT n FROM later").all()).toEqual([{ n: 1 }]);
+  expect(reader?.query("SELECT n FROM later").all({})).toEqual([{ n: 1 }]);
   expect(() => reader?.run("DELETE FROM later")).toThrow(/readonly/);
 });

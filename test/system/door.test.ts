@@ -6,7 +6,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
 import { checkRequest, DEFAULT_LIMITS } from "../../src/core/request.ts";
 import { breaches } from "../store/invariants.ts";
-import { openDatabase } from "../../src/store/sqlite/open.ts";
+import { openDatabase } from "../fixtures/store/open.ts";
 import { ID } from "../cli/outbox.ts";
 import { sh, until, Workstation } from "../cli/running.ts";
 import { type DoorRow, MODES } from "../fixtures/store/door.ts";

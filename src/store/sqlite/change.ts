@@ -56,7 +56,7 @@ export function retry(db: Handle, ref: DispatchRef, terms: RetryTerms): Operator
  * Makes a dispatch pending again, without an audit row. A change of many dispatches keeps their
  * errors, so that people can still see what they had in common.
  */
-function putBack(
+export function putBack(
   db: Handle,
   row: Operable,
   terms: RetryTerms,

@@ -90,8 +90,6 @@ export function createStore(
   };
 }
 
-// The part of the store for runners, over SQLite.
-
 const [FULL, CONSTRAINT] = [13, 19];
 
 /**
@@ -181,8 +179,6 @@ function forRunners(
   };
 }
 
-// The part of the store that only reads, over SQLite.
-
 function forReaders(db: Handle, { clock, entropy }: StoreDeps, { read }: Transactions): ForReaders {
   return {
     find: (ref) =>
@@ -228,8 +224,6 @@ function forReaders(db: Handle, { clock, entropy }: StoreDeps, { read }: Transac
     survey: async (reach) => (await import("./search.ts")).survey(db, clock, read, reach),
   };
 }
-
-// The part of the store for operators and consumers, over SQLite.
 
 function forOperators(
   db: Handle,
@@ -277,8 +271,6 @@ function forOperators(
       }),
   };
 }
-
-// The part of the store for moves to another database, over SQLite.
 
 function forMoves(
   db: Handle,

@@ -1,10 +1,8 @@
 /** Checks that the commands in the settings exist, and that no other user can change them. */
 import { ALERT_KIND } from "../core/alert.ts";
 import { isAddress, quoted } from "../core/text.ts";
-import { readableByOthers } from "../store/sqlite/file/site.ts";
-import { settingName } from "../settings/validators.ts";
-import { exposureOf, follow } from "../platform/trust.ts";
 import { filesBy } from "../platform/files.ts";
+import { exposureOf, follow } from "../platform/trust.ts";
 import type { Advice } from "../settings/advice.ts";
 import { homeOf, isVisible } from "../settings/file.ts";
 import type { Explained } from "../settings/mistakes.ts";
@@ -14,8 +12,10 @@ import {
   type RunnerPolicy,
   type RunnerSettings,
 } from "../settings/settings.ts";
+import { settingName } from "../settings/validators.ts";
+import { readableByOthers } from "../store/sqlite/file/site.ts";
 import { lookUp } from "../transport/command/look_up.ts";
-import type { Io } from "../cli/terminal/io.ts";
+import type { Host } from "./context.ts";
 
 export interface CommandAdvice {
   /** Commands that are missing or cannot start. Their messages cannot be sent. */
@@ -29,7 +29,7 @@ export interface CommandAdvice {
  */
 export function readableDatabases(
   { settings, file, lineOf }: Explained,
-  io: Io,
+  host: Host,
 ): readonly Advice[] {
   return [...settings.sources].flatMap(([name, path]) => {
     const line = lineOf(name === "default" ? ["database"] : ["sources", name]);
@@ -39,14 +39,14 @@ export function readableDatabases(
       return files.length === 0 ? [] : [{ line, message }];
     };
     if (!isAddress(path))
-      return warning(`the messages and acknowledgement tokens in ${path}`, path, io.uid);
+      return warning(`the messages and acknowledgement tokens in ${path}`, path, host.uid);
     if (file === null || settings.passwords?.has(path) !== true) return [];
-    return warning(`the password of ${path}`, file, filesBy().facts(file)?.uid ?? io.uid);
+    return warning(`the password of ${path}`, file, filesBy().facts(file)?.uid ?? host.uid);
   });
 }
 
 /** Looks for each command as a runner does. A problem that several routes share comes once. */
-export function checkCommands({ settings, lineOf }: Explained, io: Io): CommandAdvice {
+export function checkCommands({ settings, lineOf }: Explained, host: Host): CommandAdvice {
   const policies = policiesOf(settings);
   if (policies.every(([, { notifyTemplate }]) => notifyTemplate === null)) {
     const message = "dispatch.notify_template is not set, so nothing can be delivered";
@@ -64,20 +64,20 @@ export function checkCommands({ settings, lineOf }: Explained, io: Io): CommandA
       if (!advice.has(text))
         advice.set(text, { line, message: `${settingName(template)}: ${text}` });
     };
-    const script = relativeScript(notifyTemplate ?? [], homeOf(io.env));
+    const script = relativeScript(notifyTemplate ?? [], homeOf(host.env));
     if (script !== undefined) {
       const reason = /^[~$]/.test(script)
         ? "~ and variables are not expanded in arguments"
         : "commands run in the home directory";
       add(warnings, `${script} will not be found, because ${reason}; use an absolute path`);
     }
-    const found = lookUp(program, { ...io.env, ...env });
+    const found = lookUp(program, { ...host.env, ...env });
     if (found.kind === "fault") {
       add(missing, found.error);
       continue;
     }
     for (const file of [found.path, ...scriptsOf(notifyTemplate ?? [])]) {
-      const exposure = exposureText(file, io.uid);
+      const exposure = exposureText(file, host.uid);
       if (exposure !== null) add(warnings, `others can change ${file}, since ${exposure}`);
     }
   }

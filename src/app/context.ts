@@ -35,6 +35,9 @@ export interface Context extends Host {
   readonly inform?: ((text: string) => void) | undefined;
 }
 
+/** Thrown by a caller to stop an operation. It does not trigger a check for database damage. */
+export class Aborted extends Error {}
+
 /**
  * Makes a path absolute. Also expands `~`: the shell does not do so in `--db=~/a.db`, and cron does
  * not in its variables.

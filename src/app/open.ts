@@ -1,38 +1,11 @@
 /** Opens and closes the databases that an operation works on. */
 import { OutboxError } from "../core/errors.ts";
-import type { Naming } from "../core/ref.ts";
 import { escapeControls, isAddress } from "../core/text.ts";
-import { readSettings } from "../settings/load.ts";
 import { openStore, troubleOf } from "../store/open.ts";
 import type { Store } from "../store/store.ts";
 import type { OpenTerms } from "../store/terms.ts";
-import type { Context } from "./context.ts";
-import {
-  type Database,
-  databaseOf,
-  namedDatabase,
-  namingByPath,
-  namingOf,
-  type Source,
-} from "./databases.ts";
-import { lenientSettings } from "./settings.ts";
-
-/**
- * Opens the existing database of a command that reads or changes messages, and closes it after the
- * work.
- * @param idSource the source that an ID names
- */
-export async function withDatabase<T>(
-  context: Context,
-  work: (store: Store, naming: Naming) => Promise<T>,
-  idSource: string | null = null,
-): Promise<T> {
-  const { settings } = await lenientSettings(context, [idSource]);
-  const database = databaseOf(context, settings, idSource);
-  return withStore(existingTerms(database, context), context, (store) =>
-    work(store, namingOf(context, settings, database.path)),
-  );
-}
+import { Aborted, type Context } from "./context.ts";
+import type { Database, Source } from "./databases.ts";
 
 /** Opens a database, and closes it after the work. */
 export async function withStore<T>(
@@ -44,34 +17,10 @@ export async function withStore<T>(
   try {
     return await work(store);
   } catch (error) {
-    throw await troubleOf(error, terms.path);
+    throw error instanceof Aborted ? error : await troubleOf(error, terms.path);
   } finally {
     await store.close();
   }
-}
-
-/**
- * Finds the database of a command that needs nothing else from the settings. If a flag or variable
- * names the database, the settings file is read only for the password of a server. So a runner's
- * command can acknowledge its message even if that file is broken.
- * @param idSource the source that an ID names
- */
-export async function findDatabase(
-  context: Context,
-  idSource: string | null,
-): Promise<Database & { readonly naming: Naming }> {
-  const path = idSource === null ? namedDatabase(context) : null;
-  if (path !== null && isAddress(path)) {
-    const { settings } = await readSettings(context);
-    return { ...databaseOf(context, settings), naming: namingByPath(path) };
-  }
-  if (path !== null) {
-    const allowSharedDir = context.allowSharedDir;
-    return { path, isDefault: false, allowSharedDir, password: null, naming: namingByPath(path) };
-  }
-  const { settings } = await lenientSettings(context, [idSource]);
-  const database = databaseOf(context, settings, idSource);
-  return { ...database, naming: namingOf(context, settings, database.path) };
 }
 
 /** How long a command waits for a lock (docs/decisions.md#locks). */
@@ -139,12 +88,12 @@ function guardIn(path: string): NonNullable<OpenTerms["onForeignCode"]> {
       `database ${path} does not come to an end with a statement: ` +
       `${name}, which others wrote, runs with it`;
     const words = `outbox: ${escapeControls(what)}; remove that, or name another database`;
-    return guard(words, 74, longestS);
+    return guard(words, longestS);
   };
 }
 
 /** Says where the copy is that was made before the schema changed. */
-export function copyText({ path }: Database, copy: string): string {
+function copyText({ path }: Database, copy: string): string {
   return (
     `how ${path} was before it got this schema is kept in ${copy}, ` +
     "until retention is over or something is purged"

@@ -1,20 +1,24 @@
 /** Reads the settings for an operation, and decides whether a mistake in them stops it. */
 import type { OutboxError } from "../core/errors.ts";
 import { errorText } from "../core/format.ts";
-import { ignoredFiles } from "../settings/file.ts";
+import type { Naming } from "../core/ref.ts";
+import { escapeControls, quoted } from "../core/text.ts";
+import { ignoredFiles, isVisible } from "../settings/file.ts";
 import { readSettings } from "../settings/load.ts";
-import type { Loaded, Origin, Reading, Settings } from "../settings/settings.ts";
+import type { Loaded, Origin, Problem, Reading } from "../settings/settings.ts";
+import type { Store } from "../store/store.ts";
 import type { Context } from "./context.ts";
-import { namedDatabase } from "./databases.ts";
+import { databaseOf, namedDatabase, namingOf, sourceAt } from "./databases.ts";
+import { existingTerms, readOnlyTerms, withStore } from "./open.ts";
 
 /** Reads the settings, and warns if messages may be in another database than the user expects. */
 export async function readAndWarn(context: Context): Promise<Reading> {
   const reading = await readSettings(context);
-  const { origin, wrong, databases } = reading;
+  const { origin, wrong } = reading;
   // A misnamed file beside the user's own is probably a spare copy: only `config check` names it.
   if (origin !== "user" && wrong === null) warnOfIgnoredFiles(origin, context);
   if (context.db === undefined)
-    for (const { warning } of databases) if (warning !== null) context.warn(warning);
+    for (const { message } of await strandedMessages(context, reading)) context.warn(message);
   return reading;
 }
 
@@ -58,10 +62,56 @@ export function tellMistake(wrong: OutboxError, context: Context): void {
 /** Whether the database of the command is known, even if the settings are wrong. */
 export function isDatabaseKnown(
   context: Context,
-  { settings, tellsDatabase, tellsSources }: Reading<Settings>,
+  { settings, tellsDatabase, tellsSources }: Reading,
   ofId: string | null,
 ): boolean {
   if (ofId === null && namedDatabase(context) !== null) return true;
   const source = ofId ?? context.source ?? "default";
   return source === "default" ? tellsDatabase : tellsSources || settings.sources.has(source);
+}
+
+/**
+ * Version 0.1 did not expand variables, so it stored messages in a file with the literal name.
+ * Returns a warning for each setting whose old file still has undelivered messages.
+ */
+export async function strandedMessages(
+  context: Context,
+  { databases, settings }: Reading,
+): Promise<readonly Pick<Problem, "path" | "message">[]> {
+  const warnings = [];
+  for (const { path, unexpandedPath: file } of databases) {
+    if (file === null || !isVisible(file) || sourceAt(settings, file) !== undefined) continue;
+    if (!(await hasUndelivered(file, context))) continue;
+    const message = `undelivered messages remain in a database with the unexpanded name; see outbox status --db ${quoted(escapeControls(file))}`;
+    warnings.push({ path, message });
+  }
+  return warnings;
+}
+
+async function hasUndelivered(path: string, context: Context): Promise<boolean> {
+  const database = { path, isDefault: false, allowSharedDir: true, password: null };
+  const selection = { status: ["pending", "delivering", "dead_letter"] } as const;
+  const rows = await withStore(
+    { ...readOnlyTerms(database, context, true), busyMs: 200 },
+    context,
+    (store) => store.list({ selection, limit: 1, oldestFirst: true, after: null }),
+  ).catch(() => []); // an unreadable leftover must not stop work on the real database
+  return rows.length > 0;
+}
+
+/**
+ * Opens the existing database of a command that reads or changes messages, and closes it after the
+ * work.
+ * @param idSource the source that an ID names
+ */
+export async function withDatabase<T>(
+  context: Context,
+  work: (store: Store, naming: Naming) => Promise<T>,
+  idSource: string | null = null,
+): Promise<T> {
+  const { settings } = await lenientSettings(context, [idSource]);
+  const database = databaseOf(context, settings, idSource);
+  return withStore(existingTerms(database, context), context, (store) =>
+    work(store, namingOf(context, settings, database.path)),
+  );
 }

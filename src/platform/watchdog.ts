@@ -7,6 +7,7 @@
 import { endProcess } from "./libc.ts";
 
 const BEAT_MS = 500;
+const EX_IOERR = 74;
 
 interface Orders {
   /**
@@ -14,9 +15,8 @@ interface Orders {
    * progress.
    */
   readonly shared: Int32Array;
-  /** What to print before the process ends, and its exit code. */
+  /** What to print before the process ends. */
   readonly words: string;
-  readonly code: number;
 }
 const [BEATS, LONGEST_S] = [0, 1];
 
@@ -28,7 +28,7 @@ let guarded: Int32Array | null = null;
  * @param longestS how many seconds of processor time may pass without a sign of progress
  * @returns a function that gives such a sign; the event loop also gives one every 500 ms
  */
-export async function guard(words: string, code: number, longestS: number): Promise<() => void> {
+export async function guard(words: string, longestS: number): Promise<() => void> {
   const isFirst = guarded === null;
   const shared = (guarded ??= new Int32Array(new SharedArrayBuffer(8)));
   Atomics.store(shared, LONGEST_S, longestS);
@@ -36,7 +36,7 @@ export async function guard(words: string, code: number, longestS: number): Prom
   if (!isFirst) return beat;
   // This is not the Worker of node:worker_threads, which adds 190 kB to the executable.
   const watcher = new Worker(new URL("./watchdog.ts", import.meta.url));
-  watcher.postMessage({ shared, words, code } satisfies Orders, []);
+  watcher.postMessage({ shared, words } satisfies Orders, []);
   setInterval(beat, BEAT_MS).unref();
   await new Promise((resolve, reject) => {
     watcher.addEventListener("message", resolve, { once: true });
@@ -46,7 +46,7 @@ export async function guard(words: string, code: number, longestS: number): Prom
   return beat;
 }
 
-function watch({ shared, words, code }: Orders): void {
+function watch({ shared, words }: Orders): void {
   let seen = -1;
   let sinceS = 0;
   setInterval(() => {
@@ -54,11 +54,11 @@ function watch({ shared, words, code }: Orders): void {
     const nowS = (user + system) / 1e6;
     const beats = Atomics.load(shared, BEATS);
     if (beats !== seen) [seen, sinceS] = [beats, nowS];
-    else if (nowS - sinceS >= Atomics.load(shared, LONGEST_S)) endProcess(words, code);
+    else if (nowS - sinceS >= Atomics.load(shared, LONGEST_S)) endProcess(words, EX_IOERR);
   }, BEAT_MS);
 }
 
-if (!Bun.isMainThread)
+if (typeof Bun !== "undefined" && !Bun.isMainThread)
   addEventListener("message", ({ data }: MessageEvent<Orders>) => {
     watch(data);
     postMessage("watching");

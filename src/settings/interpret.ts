@@ -6,8 +6,8 @@ import * as v from "valibot";
 import { attemptsFor, type Backoff, DEFAULT_MAX_ATTEMPTS } from "../core/backoff.ts";
 import { formatDuration } from "../core/duration.ts";
 import { OutboxError } from "../core/errors.ts";
-import { escapeControls, isAddress, quoted, splitPassword } from "../core/text.ts";
-import { absolute, isVisible, type Place } from "./file.ts";
+import { isAddress, splitPassword } from "../core/text.ts";
+import { absolute, type Place } from "./file.ts";
 import { FILE, type File, type Route } from "./schema.ts";
 import type {
   DatabaseSetting,
@@ -19,19 +19,20 @@ import type {
 import { expandDatabase } from "./variables.ts";
 import { isMapping } from "./yaml.ts";
 
-export type Interpreted =
-  Pick<Reading, "settings" | "databases"> | { readonly problems: readonly Problem[] };
+export type Interpreted = Pick<Reading, "databases"> &
+  (Pick<Reading, "settings"> | { readonly problems: readonly Problem[] });
 type Policies = Pick<RunnerSettings["dispatch"], "default" | "routes">;
 
 /** @param raw the result of a YAML parser; null or undefined for an empty or missing file */
 export function interpret(raw: unknown, place: Place): Interpreted {
   const { value, databases, problems } = expandDatabases(raw ?? {}, place);
   const result = v.safeParse(FILE, value, { abortPipeEarly: true });
-  if (!result.success) return { problems: [...problems, ...result.issues.map(problemOf)] };
-  if (problems.length > 0) return { problems };
+  if (!result.success)
+    return { databases, problems: [...problems, ...result.issues.map(problemOf)] };
+  if (problems.length > 0) return { databases, problems };
   const policies = policiesOf(result.output.dispatch, place);
   return "problems" in policies
-    ? policies
+    ? { databases, problems: policies.problems }
     : { settings: settingsOf(result.output, policies, place), databases };
 }
 
@@ -50,19 +51,14 @@ function expandDatabases(
   const expand = (written: unknown, ...path: string[]): unknown => {
     if (typeof written !== "string") return written;
     const { text, variables, problem } = expandDatabase(written, place.env);
-    const warning = text === written && problem === null ? null : unexpandedFile(written, place);
     databases.push({
       path,
       variables,
-      warning,
+      unexpandedPath: text === written && problem === null ? null : absolute(written, place),
       isRelative: !isAddress(text) && !/^[~/]/.test(text),
     });
     if (problem === null) return text;
-    problems.push({
-      path,
-      of: "value",
-      message: warning === null ? problem : `${problem}; ${warning}`,
-    });
+    problems.push({ path, of: "value", message: problem });
     return place.database; // any valid value, so that the schema does not report this setting again
   };
   if (!isMapping(raw)) return { value: raw, databases, problems };
@@ -73,13 +69,6 @@ function expandDatabases(
       )
     : raw["sources"];
   return { value: { ...raw, database, sources }, databases, problems };
-}
-
-/** Version 0.1 did not expand variables, so it stored messages in a file with the literal name. */
-function unexpandedFile(written: string, place: Place): string | null {
-  const file = absolute(written, place);
-  if (!isVisible(file)) return null;
-  return `a database with the unexpanded name exists and may still hold messages; check with outbox status --db ${quoted(escapeControls(file))}, and delete it once they are delivered`;
 }
 
 function settingsOf(

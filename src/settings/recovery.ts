@@ -27,10 +27,12 @@ type Path = readonly Key[];
 export function recover(raw: unknown, place: Place, lost: readonly Path[]): Recovered {
   const wrong = [...lost];
   let problems: readonly Problem[] | null = null;
+  let databases: Reading["databases"] | undefined;
   for (let value = raw; ;) {
     const answer = interpret(value, place);
+    databases ??= answer.databases; // later rounds lack the invalid ones
     if ("settings" in answer)
-      return { ...answer, problems: problems ?? [], ...certaintyOf(wrong, value) };
+      return { ...answer, databases, problems: problems ?? [], ...certaintyOf(wrong, value) };
     problems ??= answer.problems.filter(({ lacks }) => !lost.some((path) => isIn(path, lacks)));
     const paths = answer.problems.map(({ path }) => path);
     const rest = without(value, paths);

@@ -6,7 +6,6 @@ import type { Backoff } from "../core/backoff.ts";
 import type { StdinContent } from "../core/template.ts";
 import type { OutboxError } from "../core/errors.ts";
 
-/** The settings that every command needs: where the databases are, and how a message is stored. */
 export interface Settings {
   /** An absolute path, or the address of a server without its password. */
   readonly database: string;
@@ -23,35 +22,6 @@ export interface Settings {
     readonly default: RoutePolicy;
     /** Null leaves the kind to runners with other settings. */
     readonly routes: ReadonlyMap<string, RoutePolicy | null>;
-    readonly onConfigError?: "wait" | "fail";
-  };
-  readonly limits: { readonly payloadBytes: number };
-}
-
-/** The part of a route that every command needs. */
-export interface RoutePolicy {
-  /**
-   * The command and its arguments, with placeholders. The command is a name without a slash, or an
-   * absolute path. Null if none is set.
-   */
-  readonly notifyTemplate: readonly string[] | null;
-  /**
-   * The part of the message that the command reads on stdin. Null: the envelope, or nothing if an
-   * argument already holds the message.
-   */
-  readonly stdin: StdinContent | null;
-  /** Attempts of a dispatch that names no number. `retry_for` is already turned into a number. */
-  readonly maxAttempts: number;
-  readonly backoff: Backoff;
-  /** Variables for the command. */
-  readonly env?: Readonly<Record<string, string>>;
-}
-
-/** All settings, as a runner needs them. */
-export interface RunnerSettings extends Settings {
-  readonly dispatch: {
-    readonly default: RunnerPolicy;
-    readonly routes: ReadonlyMap<string, RunnerPolicy | null>;
     /** Commands that one runner runs at once, over all sources. */
     readonly concurrency: number;
     /** Live claims for one destination of one source, over all runners. */
@@ -75,13 +45,29 @@ export interface RunnerSettings extends Settings {
   readonly log: { readonly level: LogLevel; readonly format: LogFormat };
 }
 
-/** How a runner sends dispatches of one kind. */
-export interface RunnerPolicy extends RoutePolicy {
+/** How messages of one kind are sent. */
+export interface RoutePolicy {
+  /**
+   * The command and its arguments, with placeholders. The command is a name without a slash, or an
+   * absolute path. Null if none is set.
+   */
+  readonly notifyTemplate: readonly string[] | null;
+  /**
+   * The part of the message that the command reads on stdin. Null: the envelope, or nothing if an
+   * argument already holds the message.
+   */
+  readonly stdin: StdinContent | null;
+  /** Attempts of a dispatch that names no number. `retry_for` is already turned into a number. */
+  readonly maxAttempts: number;
+  readonly backoff: Backoff;
   readonly timeoutMs: number;
   readonly permanentExitCodes: readonly number[];
   /** Variables for the command. The object has no prototype, so a look-up by any name is safe. */
   readonly env: Readonly<Record<string, string>>;
 }
+
+export type RunnerSettings = Settings;
+export type RunnerPolicy = RoutePolicy;
 
 export const ALERT_STATUSES = ["dead_letter", "expired"] as const;
 export type AlertStatus = (typeof ALERT_STATUSES)[number];
@@ -94,15 +80,7 @@ export type LogFormat = (typeof LOG_FORMATS)[number];
  * Returns how a kind is sent: by its route, else by the default. Null if it is not sent. Then its
  * route is null, or the settings have only routes for other kinds and no default template.
  */
-export function policyFor<Policy extends RoutePolicy>(
-  settings: {
-    readonly dispatch: {
-      readonly default: Policy;
-      readonly routes: ReadonlyMap<string, Policy | null>;
-    };
-  },
-  kind: string,
-): Policy | null {
+export function policyFor(settings: Settings, kind: string): RoutePolicy | null {
   const { default: fallback, routes } = settings.dispatch;
   const route = routes.get(kind);
   if (route !== undefined) return route;
@@ -157,10 +135,15 @@ export interface Reading<S extends Settings = RunnerSettings> extends Loaded<S> 
 export interface DatabaseSetting {
   readonly path: readonly Key[];
   /** The environment variables that it refers to. */
-  readonly variables: readonly string[];
+  readonly variables: readonly Variable[];
   readonly isRelative: boolean;
-  /** Set if messages may be left in a file with the unexpanded name. */
-  readonly warning: string | null;
+  /** The file that the value would name without expansion. Null if there is nothing to expand. */
+  readonly unexpandedPath: string | null;
+}
+
+export interface Variable {
+  readonly name: string;
+  readonly hasDefault: boolean;
 }
 
 /** A key of a mapping, or an index in a list. */

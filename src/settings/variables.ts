@@ -1,11 +1,11 @@
 /** Expands environment variables in the value of a setting. */
 import { isAddress } from "../core/text.ts";
-import type { Choice } from "./settings.ts";
+import type { Choice, Variable } from "./settings.ts";
 
 export interface Expansion {
   readonly text: string;
-  /** The names of the variables that the value refers to. */
-  readonly variables: readonly string[];
+  /** The variables that the value refers to. */
+  readonly variables: readonly Variable[];
   /** Why `text` must not be used, or null. Continues the setting's name and contains no value. */
   readonly problem: string | null;
 }
@@ -17,7 +17,7 @@ const UNSUPPORTED = "uses an unsupported substitution; write ${NAME} or ${NAME:-
  * counts as unset, and the value of a variable is not expanded again.
  */
 export function expandVariables(template: string, env: Choice["env"]): Expansion {
-  const variables: string[] = [];
+  const variables: Variable[] = [];
   let problem: string | null = null;
   const text = template.replace(/\$?\$\{[^{}]*[{}]/g, (reference) => {
     if (reference.startsWith("$$")) return reference.slice(1);
@@ -26,7 +26,7 @@ export function expandVariables(template: string, env: Choice["env"]): Expansion
       problem ??= UNSUPPORTED;
       return reference;
     }
-    variables.push(name);
+    variables.push({ name, hasDefault: fallback !== undefined });
     const value = Object.hasOwn(env, name) ? env[name] : undefined;
     if (value !== undefined && value !== "") return value;
     if (fallback === undefined)

@@ -90,6 +90,35 @@ test("a database with the unexpanded name is reported, whether or not the variab
   const stderr = /--db '\S+\/\$\{DB\}'/;
   await place.here(ENQUEUE, { code: 78, stderr });
   await place.here(ENQUEUE, { ...STORED, stderr }, { env: { DB: "a.db" } });
+  await place.here(["config", "check"], { code: 78, stderr });
+});
+
+test("a file with the unexpanded name is not reported if it has nothing to deliver", async () => {
+  using place = new Place();
+  const old = join(dirname(write(place, "database: ${DB}")), "${DB}");
+  const env = { DB: "a.db" };
+  await place.here([...ENQUEUE, "--db", old], STORED, { env });
+  await place.here(["cancel", "1", "--db", old], { stdout: /./ }, { env });
+  await place.here(ENQUEUE, STORED, { env });
+  for (const content of ["", "not a database"]) {
+    writeFileSync(old, content);
+    await place.here(ENQUEUE, STORED, { env });
+    expect(await Bun.file(old).text()).toBe(content);
+  }
+});
+
+test.each([
+  ["database: ${DB}", {}, / DB, .*fail/],
+  ["sources:\n  shop: $DB", { DB: "" }, / DB, .*fail/],
+  ["database: ${DB}", { DB: "postgres://me:secret@127.0.0.1/app" }, /^(?!.*secret).* DB, .*fail/],
+  ["database: ${DB:-a.db}", { DB: "b.db" }, / DB, .*default/],
+  ["database: ${DB:-a.db}", {}, ""],
+  ["database: $HOME/a.db", {}, ""],
+])("service says what happens to %j without the shell's %j", async (text, env, stderr) => {
+  using place = new Place();
+  write(place, text);
+  const line = await place.here(["service", "cron"], { stdout: /--once/, stderr }, { env });
+  expect(line).not.toContain("secret");
 });
 
 test("service names the variables that it does not pass on", async () => {

@@ -2,19 +2,22 @@
  * `outbox ack`: a consumer confirms that it has the message (docs/decisions.md#acknowledgement).
  */
 import { defineCommand } from "citty";
+import { namedDatabase } from "../../app/databases.ts";
+import { findDatabase } from "../../app/inbox.ts";
+import { withMessageIds } from "../../app/message_ids.ts";
+import { existingTerms, withStore } from "../../app/open.ts";
 import { OutboxError } from "../../core/errors.ts";
+import { jsonLine } from "../../core/format.ts";
 import { readRef } from "../../core/ref.ts";
 import type { AckOutcome } from "../../store/operations.ts";
 import type { Store } from "../../store/store.ts";
 import type { Args } from "../args/args.ts";
-import { namedDatabase } from "../database.ts";
+import { type Arguments, handler } from "../args/command.ts";
+import { contextOf } from "../args/context.ts";
+import { ID_HELP, JSON_FLAG } from "../args/flags.ts";
 import { exitCode, OK } from "../exit.ts";
 import type { Io } from "../terminal/io.ts";
-import { withMessageIds } from "../../app/message_ids.ts";
-import { existingTerms, findDatabase, withStore } from "../open_database.ts";
-import { jsonLine, warn } from "../terminal/output.ts";
-import { type Arguments, handler } from "../args/command.ts";
-import { ID_HELP, JSON_FLAG } from "../args/flags.ts";
+import { warn } from "../terminal/output.ts";
 
 export default defineCommand<Arguments>({
   meta: {
@@ -45,17 +48,18 @@ const REFUSALS: Readonly<Record<Exclude<AckOutcome, "acked" | "already_acked">, 
 };
 
 async function run(args: Args, io: Io): Promise<number> {
+  const context = contextOf(args, io);
   const { id, token } = idAndToken(args, io);
   const { source, ref } = readRef(id);
   const ack = async (store: Store): Promise<number> =>
     print(args, io, id, ref === null ? "not_found" : await store.ack(ref, token));
   // A delivered command has OUTBOX_DB, so it can acknowledge without the settings.
   const isNamed = source !== null || args.text("source") !== undefined;
-  if (!isNamed && namedDatabase(args, io) === null)
+  if (!isNamed && namedDatabase(context) === null)
     return withMessageIds(args, io, async ([found]) => (found ? ack(found.store) : OK), {
       texts: [id],
     });
-  return withStore(existingTerms(await findDatabase(args, io, source), io), io, ack);
+  return withStore(existingTerms(await findDatabase(context, source), context), context, ack);
 }
 
 function print(args: Args, io: Io, id: string, outcome: AckOutcome): number {

@@ -1,32 +1,27 @@
 /** `outbox config check|show|edit|path|schema`: checks, prints and edits the settings. */
 import { defineCommand } from "citty";
-import { realpathSync } from "node:fs";
-import { dirname } from "node:path";
-import {
-  type EffectiveSetting,
-  effectiveSettings,
-  type Override,
-} from "../../settings/effective.ts";
-import { checkCommands, readableDatabases } from "../../app/configured_commands.ts";
+import { basename } from "node:path";
+import { editSettings } from "../../app/edit_settings.ts";
+import { tellMistake, warnOfIgnoredFiles } from "../../app/settings.ts";
+import { checkSettings, listSettings } from "../../app/settings_file.ts";
 import { OutboxError } from "../../core/errors.ts";
+import { jsonLine } from "../../core/format.ts";
+import { escapeControls, quoted } from "../../core/text.ts";
 import { flagsOf, inShell } from "../../diagnostics/fixes.ts";
-import { escapeControls } from "../../core/text.ts";
-import { type Advice, advice } from "../../settings/advice.ts";
-import { ignoredFiles, locate, openSource, userFile } from "../../settings/file.ts";
+import type { EffectiveSetting } from "../../settings/effective.ts";
+import { locate, userFile } from "../../settings/file.ts";
 import { readSettings } from "../../settings/load.ts";
-import { type Explained, loadSettings, SettingsError } from "../../settings/mistakes.ts";
-import schema from "../../settings/schema.json";
-import { settingName } from "../../settings/validators.ts";
+import { runForeground } from "../../transport/command/foreground.ts";
 import type { Args } from "../args/args.ts";
-import { choiceOf, tellMistake, warnOfIgnoredFiles } from "../context.ts";
-import { databaseOf, namedDatabase } from "../database.ts";
+import { type Arguments, handler } from "../args/command.ts";
+import { contextOf } from "../args/context.ts";
+import { JSON_FLAG } from "../args/flags.ts";
 import { exitCode, OK } from "../exit.ts";
-import type { Io } from "../terminal/io.ts";
-import { jsonLine, warn } from "../terminal/output.ts";
 import { table } from "../screens/text_table.ts";
 import { printNotes } from "../screens/trouble_text.ts";
-import { type Arguments, handler } from "../args/command.ts";
-import { JSON_FLAG } from "../args/flags.ts";
+import type { Io } from "../terminal/io.ts";
+import { warn } from "../terminal/output.ts";
+import schema from "../../settings/schema.json";
 
 export default defineCommand<Arguments>({
   meta: {
@@ -63,20 +58,19 @@ export default defineCommand<Arguments>({
 type Question = "check" | "show" | "edit" | "path" | "schema";
 
 async function run(args: Args, io: Io): Promise<number> {
+  const context = contextOf(args, io);
   const question = args.words[0] as Question;
   if (args.on("force") && question !== "edit")
     throw new OutboxError("usage", "--force only applies to config edit", "remove the flag");
   if (question !== "check" && question !== "schema")
-    warnOfIgnoredFiles(locate(choiceOf(args, io))?.origin ?? "built-in", io);
+    warnOfIgnoredFiles(locate(context)?.origin ?? "built-in", context);
   switch (question) {
     case "check":
       return check(args, io);
     case "show":
       return show(args, io);
-    case "edit": {
-      const { editSettings } = await import("../edit_settings.ts");
-      return editSettings(args, io);
-    }
+    case "edit":
+      return edit(args, io);
     case "path":
       return path(args, io);
     case "schema":
@@ -87,63 +81,19 @@ async function run(args: Args, io: Io): Promise<number> {
   }
 }
 
-function check(args: Args, io: Io): number {
-  let explained: Explained;
-  try {
-    explained = loadSettings(choiceOf(args, io));
-  } catch (error) {
-    if (!(error instanceof SettingsError)) throw error;
-    const { problems } = error;
-    if (args.on("json")) {
-      const { file } = openSource(choiceOf(args, io));
-      io.out(jsonLine({ file, ok: false, problems, warnings: [] }));
-    } else for (const problem of problems) warn(io, problem);
-    return exitCode("settings");
-  }
-  const { file, lineOf } = explained;
-  const name = file ?? "built-in settings";
-  const commands = checkCommands(explained, io);
-  const problems = adviceLines(name, commands.missing);
-  const warnings = adviceLines(name, [
-    ...commands.warnings,
-    ...advice(explained, lineOf),
-    ...readableDatabases(explained, io),
-    ...databaseWarnings(explained, locate(choiceOf(args, io))?.path),
-    ...ignoredFiles(explained.origin, io.env).map((message) => ({ line: null, message })),
-  ]);
+async function check(args: Args, io: Io): Promise<number> {
+  const { file, isValid, problems, warnings } = await checkSettings(contextOf(args, io));
   const ok = problems.length === 0;
   if (args.on("json")) io.out(jsonLine({ file, ok, problems, warnings }));
   else {
-    if (ok) io.out(`${escapeControls(name)}: ok\n`);
+    if (ok) io.out(`${escapeControls(file ?? "built-in settings")}: ok\n`);
     for (const line of [...problems, ...warnings]) warn(io, line);
   }
-  return ok ? OK : exitCode("no");
-}
-
-/** @param located the path of the settings file before symlinks are followed */
-function databaseWarnings({ file, databases, lineOf }: Explained, located?: string): Advice[] {
-  if (file === null || located === undefined) return [];
-  const isLinked = realpathSync(dirname(located)) !== dirname(file);
-  return databases.flatMap(({ path: keys, isRelative, warning }) => {
-    const messages = warning === null ? [] : [warning];
-    if (isLinked && isRelative)
-      messages.push(
-        `${settingName(keys)} is relative to ${dirname(file)}, not to the symlink ${located}; use an absolute path`,
-      );
-    return messages.map((message) => ({ line: lineOf(keys), message }));
-  });
-}
-
-/** Returns the lines in the order of the file. */
-function adviceLines(name: string, all: readonly Advice[]): readonly string[] {
-  return all
-    .toSorted((one, other) => (one.line ?? 0) - (other.line ?? 0))
-    .map(({ line, message }) => `${name}${line === null ? "" : `:${line}`}: ${message}`);
+  return ok ? OK : exitCode(isValid ? "no" : "settings");
 }
 
 function show(args: Args, io: Io): number {
-  const explained = loadSettings(choiceOf(args, io));
-  const settings = effectiveSettings(explained, databaseOverride(args, io, explained));
+  const { file, settings } = listSettings(contextOf(args, io));
   if (args.on("json")) {
     io.out(settings.map((setting) => jsonLine(setting)).join(""));
     return OK;
@@ -156,7 +106,7 @@ function show(args: Args, io: Io): number {
   const terminal = io.terminal();
   // On a terminal, the path of the file in each row would leave no room for the values.
   const place = (from: string): string =>
-    terminal.columns === null ? from : from.replace(`${explained.file}:`, "line ");
+    terminal.columns === null ? from : from.replace(`${file}:`, "line ");
   const rows = settings.map(({ name, value, from }) => [name, valueText(value), place(from)]);
   const text = table(columns, rows, terminal);
   io.out(text);
@@ -173,17 +123,6 @@ function show(args: Args, io: Io): number {
   return OK;
 }
 
-/**
- * Returns the database that a flag or variable sets in place of the setting `database`. Null if
- * none does.
- */
-function databaseOverride(args: Args, io: Io, { settings }: Explained): Override | null {
-  const hasSource = args.text("source") !== undefined;
-  if (!hasSource && namedDatabase(args, io) === null) return null;
-  const named = args.text("db") === undefined ? "OUTBOX_DB" : "--db";
-  return { database: databaseOf(args, io, settings).path, from: hasSource ? "--source" : named };
-}
-
 function valueText(value: EffectiveSetting["value"]): string {
   if (value === null) return "-";
   return typeof value === "object" ? JSON.stringify(value) : String(value);
@@ -191,18 +130,62 @@ function valueText(value: EffectiveSetting["value"]): string {
 
 /** Prints the path even if the file has a mistake, so that the user can correct it. */
 async function path(args: Args, io: Io): Promise<number> {
-  const choice = choiceOf(args, io);
-  const located = locate(choice);
+  const context = contextOf(args, io);
+  const located = locate(context);
   if (located === null)
     throw new OutboxError(
       "no",
       "no settings file was found, so the defaults apply",
       `run outbox init to create ${userFile(io.env)}`,
     );
-  const { wrong, file } = await readSettings(choice);
-  if (wrong !== null) tellMistake(wrong, io);
+  const { wrong, file } = await readSettings(context);
+  if (wrong !== null) tellMistake(wrong, context);
   const name = file ?? located.path;
   const { origin } = located;
   io.out(args.on("json") ? jsonLine({ file: name, origin }) : `${escapeControls(name)}\n`);
   return OK;
+}
+
+async function edit(args: Args, io: Io): Promise<number> {
+  const { file, draft, problem } = await editSettings(contextOf(args, io), {
+    force: args.on("force"),
+    edit: (target, line) => runEditor(target, line, io),
+  });
+  if (draft !== null) printRefusal(problem === "invalid" ? null : file, draft, args, io);
+  return problem === null ? OK : exitCode(problem === "invalid" ? "settings" : "no");
+}
+
+/** @param outrun the settings file, if it was changed after the draft was made */
+function printRefusal(outrun: string | null, draft: string, args: Args, io: Io): void {
+  const config = args.text("config");
+  const command = `outbox config edit${config === undefined ? "" : ` --config ${quoted(config)}`}`;
+  const why =
+    outrun === null ? "the draft has errors" : `${outrun} was modified while you were editing`;
+  const remedies = [
+    outrun === null
+      ? inShell("Keep editing", command)
+      : inShell("Compare them", `diff ${quoted(outrun)} ${quoted(draft)}`),
+    inShell("Save anyway", `${command} --force`),
+    inShell("Discard", `rm ${quoted(draft)}`),
+  ];
+  printNotes([{ why: `Not saved: ${why}`, remedies }], io);
+}
+
+/** Editors that accept `+LINE` before the file. */
+const TAKE_LINE = /^(?:g?vim?|nvim|view|nano|pico|emacs(?:client)?|joe|jed|mg|kak|micro|ne)$/;
+
+/** Returns what went wrong with the editor; null if nothing did. */
+async function runEditor(file: string, line: number | null, io: Io): Promise<string | null> {
+  const named = [io.env["VISUAL"], io.env["EDITOR"]].map((each) => each?.trim() ?? "");
+  const editor = named.find((each) => each !== "") ?? "vi";
+  const name = basename(editor.split(" ")[0] ?? "");
+  const place = line !== null && TAKE_LINE.test(name) ? [`+${line}`] : [];
+  const { onSignal, ignoresHangup } = io.interrupts();
+  // The variable may contain flags, as in `code --wait`. With `exec` no shell stands between this
+  // process and the editor: it would end at a ^C that the editor handles.
+  const argv = ["/bin/sh", "-c", `exec env ${editor} "$@"`, editor, ...place, file];
+  const ran = await runForeground({ argv, env: io.env, onSignal, ignoresHangup });
+  if (ran.kind === "ended" && ran.code === 0) return null;
+  const what = ran.kind === "ended" ? `exited with code ${ran.code}` : ran.error;
+  return `the editor (${editor}) ${what}`;
 }

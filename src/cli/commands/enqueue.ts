@@ -1,15 +1,16 @@
 /** `outbox enqueue`: stores one message or a batch. Prints each id after the commit. */
 import { defineCommand } from "citty";
+import { enqueue } from "../../app/enqueue.ts";
+import { lenientSettings } from "../../app/settings.ts";
 import { invariant, OutboxError } from "../../core/errors.ts";
 import type { Args } from "../args/args.ts";
-import { lenientRunnerSettings, lenientSettings } from "../context.ts";
-import type { Io } from "../terminal/io.ts";
-import { warn } from "../terminal/output.ts";
-import { requestsOf } from "../args/request.ts";
-import { submit, submitNew } from "../../app/enqueue.ts";
-import { duration } from "../args/values.ts";
 import { type Arguments, handler } from "../args/command.ts";
+import { contextOf } from "../args/context.ts";
 import { ACK_FLAG, ENQUEUE_OUTPUT, NETWORK_FS } from "../args/flags.ts";
+import { requestsOf } from "../args/request.ts";
+import { duration } from "../args/values.ts";
+import { printEndings, printEnqueued, refuseDuplicate } from "../screens/enqueued.ts";
+import type { Io } from "../terminal/io.ts";
 
 export default defineCommand<Arguments>({
   meta: {
@@ -213,24 +214,37 @@ async function run(args: Args, io: Io): Promise<number> {
     );
   const mustBeNew = onDuplicate === "fail";
   const windowMs = duration(args, "dedup-window");
-  // The runner's settings take longer to load, so a plain enqueue does without them.
-  const loaded =
-    args.on("now") || windowMs !== undefined ? await lenientRunnerSettings(args, io) : null;
-  if ((windowMs ?? 0) > (loaded?.settings.retention.deliveredMs || Infinity))
-    warn(
-      io,
+  const context = contextOf(args, io);
+  const loaded = await lenientSettings(context);
+  const { settings } = loaded;
+  if ((windowMs ?? 0) > (settings.retention.deliveredMs || Infinity))
+    context.warn(
       "--dedup-window ends early when the message is deleted; raise retention.delivered to match",
     );
-  if (loaded !== null && args.on("now")) {
-    const context = { args, io, settings: loaded.settings };
-    const { requests } = await requestsOf(args, io, loaded.settings);
+  const { requests, lines } = await requestsOf(args, io, settings);
+  const output = { args, io, settings };
+  if (args.on("now")) {
     const [request] = requests;
     invariant(request !== undefined, "without a batch there is one message");
     const { enqueueNow } = await import("../../app/enqueue_now.ts");
-    return enqueueNow({ request, mustBeNew, loaded }, context);
+    return enqueueNow({ request, mustBeNew, loaded }, output);
   }
-  const { settings } = loaded ?? (await lenientSettings(args, io));
-  const context = { args, io, settings };
-  const asked = await requestsOf(args, io, settings);
-  return mustBeNew ? submitNew(asked, context) : submit(asked.requests, context);
+  const allowNetworkFs = args.on("allow-network-fs");
+  const result = await enqueue(context, settings, { requests, mustBeNew, allowNetworkFs });
+  const at = result.conflictAt;
+  if (at === null) return printEnqueued(result, output);
+  await printEndings(result, output);
+  const [request, answer] = [requests[at], result.answers[0]];
+  invariant(request !== undefined && answer !== undefined, "a conflict names its request");
+  if (lines === null) refuseDuplicate(request, answer, io);
+  const earlier = requests.slice(0, at).findIndex((each) => each.dedup_key === request.dedup_key);
+  const owner =
+    earlier === -1
+      ? `is taken by ${answer.id} (${answer.status})`
+      : `is that of line ${lines[earlier]}`;
+  throw new OutboxError(
+    "no",
+    `batch line ${lines[at]}: the dedup key "${request.dedup_key}" ${owner}; nothing was stored`,
+    "leave --on-duplicate fail out to get the first id of a known key",
+  );
 }

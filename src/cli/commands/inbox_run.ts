@@ -3,27 +3,25 @@
  * recorded for this message and consumer.
  */
 import { defineCommand } from "citty";
-import { inheritedEnv } from "../../core/template.ts";
-import type { DispatchRef } from "../../core/dispatch.ts";
+import { beginWork, type NamedMessage, type Work } from "../../app/inbox.ts";
 import { OutboxError } from "../../core/errors.ts";
-import { commandIn, readRef } from "../../core/ref.ts";
+import { errorText } from "../../core/format.ts";
+import { readRef } from "../../core/ref.ts";
 import { consumerProblem, DEFAULT_CONSUMER } from "../../core/request.ts";
-import { ownHolder, parseHolder, standingOf } from "../../platform/host.ts";
-import { type Begun, type Inbox, type InboxClaim, openInbox } from "../../store/inbox.ts";
-import type { OpenTerms } from "../../store/terms.ts";
+import { inheritedEnv } from "../../core/template.ts";
 import {
   type ForegroundTerms,
   runForeground,
   type Signal,
 } from "../../transport/command/foreground.ts";
 import type { Args } from "../args/args.ts";
+import { type Arguments, handler } from "../args/command.ts";
+import { contextOf } from "../args/context.ts";
+import { ID_HELP } from "../args/flags.ts";
+import { exactText, notUtf8 } from "../args/values.ts";
 import { exitCode, OK, SIGNALLED } from "../exit.ts";
 import type { Io } from "../terminal/io.ts";
-import { existingTerms, findDatabase } from "../open_database.ts";
-import { errorText, relative, warn } from "../terminal/output.ts";
-import { exactText, notUtf8 } from "../args/values.ts";
-import { type Arguments, handler } from "../args/command.ts";
-import { ID_HELP } from "../args/flags.ts";
+import { warn } from "../terminal/output.ts";
 
 export default defineCommand<Arguments>({
   meta: {
@@ -62,48 +60,32 @@ export default defineCommand<Arguments>({
 });
 
 async function run(args: Args, io: Io): Promise<number> {
-  const { ref, source, name } = messageOf(args, io);
+  const message = messageOf(args, io);
   const consumer = consumerOf(args);
   if (args.rest.some((word) => word.includes("\ufffd")))
     throw notUtf8("the command", "put it into a script");
   const { onSignal, ignoresHangup } = io.interrupts();
   const first: { signal: Signal | null } = { signal: null };
   onSignal((signal) => (first.signal ??= signal));
-  const database = await findDatabase(args, io, source);
-  const terms = existingTerms(database, io);
-
-  const begun = await withInbox(terms, io, async (inbox) => {
-    const answer = await inbox.begin(consumer, ref, { holder: ownHolder(), standing: standingOf });
-    if (answer?.outcome === "held") throw busyError(answer, { name, consumer }, await inbox.now());
-    return answer;
-  });
-  if (begun === null)
-    throw new OutboxError(
-      "no",
-      `there is no message ${name} in ${database.path}`,
-      `see ${commandIn("ls", database.naming)}`,
-    );
-  if (begun.outcome === "duplicate") return OK;
+  const work = await beginWork(contextOf(args, io), message, consumer);
+  if (work === null) return OK;
   // The command may take long. The database is closed meanwhile, because an open one counts as in
   // use.
   await io.clock.sleep(0); // lets pending signals arrive
-  const env = inheritedEnv(io.env, database.path);
+  const env = inheritedEnv(io.env, work.path);
   const isEnvChanged = env["OUTBOX_DB"] !== io.env["OUTBOX_DB"];
   const code =
     first.signal === null
       ? await runCommand({ argv: args.rest, env, isEnvChanged, onSignal, ignoresHangup }, io)
       : SIGNALLED[first.signal];
-  return record(begun.claim, code, terms, io);
+  return record(work, code, io);
 }
 
 /**
  * Returns the message on the command line, otherwise that of the delivered command around this one.
  * @throws OutboxError `usage`
  */
-function messageOf(
-  args: Args,
-  io: Io,
-): { readonly ref: DispatchRef; readonly source: string | null; readonly name: string } {
+function messageOf(args: Args, io: Io): NamedMessage {
   const [given] = args.words;
   const name = given ?? io.env["OUTBOX_ID"] ?? "";
   if (name === "" && given === undefined)
@@ -130,25 +112,6 @@ function consumerOf(args: Args): string {
   return name;
 }
 
-/** Returns the error for a message on which another process works. */
-function busyError(
-  begun: Begun & { readonly outcome: "held" },
-  { name, consumer }: { readonly name: string; readonly consumer: string },
-  now: number,
-): OutboxError {
-  const holder = parseHolder(begun.holder);
-  const who = holder === null ? begun.holder : `process ${holder.pid} of ${holder.host}`;
-  const since = relative(begun.begun_at, now);
-  return new OutboxError(
-    "busy",
-    `message ${name} is in work for consumer ${consumer}: ${who} began ${since}`,
-    standingOf(begun.holder) === "unknown"
-      ? "ask again when it has ended; " +
-          "it cannot be seen from here, so its work counts as lost only after a day"
-      : "ask again when it has ended",
-  );
-}
-
 /** Runs the user's command. Returns its exit code, or another one if it did not start. */
 async function runCommand(terms: ForegroundTerms, io: Io): Promise<number> {
   const ran = await runForeground(terms);
@@ -167,13 +130,13 @@ async function runCommand(terms: ForegroundTerms, io: Io): Promise<number> {
 }
 
 /** Records whether the command succeeded. A success is on disk before the exit code reports it. */
-async function record(claim: InboxClaim, code: number, terms: OpenTerms, io: Io): Promise<number> {
+async function record(work: Work, code: number, io: Io): Promise<number> {
   try {
     if (code !== OK) {
-      await withInbox(terms, io, (inbox) => inbox.abandon(claim));
+      await work.abandon();
       return code;
     }
-    const recorded = await withInbox(terms, io, (inbox) => inbox.complete(claim));
+    const recorded = await work.complete();
     if (recorded === "completed") return OK;
     warn(
       io,
@@ -191,17 +154,4 @@ async function record(claim: InboxClaim, code: number, terms: OpenTerms, io: Io)
     );
   }
   return exitCode("io");
-}
-
-async function withInbox<T>(
-  terms: OpenTerms,
-  io: Io,
-  work: (inbox: Inbox) => Promise<T>,
-): Promise<T> {
-  const inbox = await openInbox(terms, io);
-  try {
-    return await work(inbox);
-  } finally {
-    inbox.close();
-  }
 }

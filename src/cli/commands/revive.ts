@@ -3,19 +3,21 @@
  * (docs/decisions.md#heartbeats).
  */
 import { defineCommand } from "citty";
+import { enqueue } from "../../app/enqueue.ts";
+import { lenientSettings } from "../../app/settings.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { inheritedOrigin } from "../../core/origin.ts";
 import { type CheckedRequest, checkRequest } from "../../core/request.ts";
 import { DEFAULT_REVIVAL_TTL_S, revivalRequests, type RevivalTerms } from "../../core/revival.ts";
 import { policyFor } from "../../settings/settings.ts";
 import type { Args } from "../args/args.ts";
-import { lenientSettings } from "../context.ts";
-import type { Io } from "../terminal/io.ts";
-import { maxAttempts } from "../args/request.ts";
-import { submit } from "../../app/enqueue.ts";
-import { delayS, duration, durationS, freeText, notUtf8, startTime, time } from "../args/values.ts";
 import { type Arguments, handler } from "../args/command.ts";
+import { contextOf } from "../args/context.ts";
 import { ACK_FLAG, ENQUEUE_OUTPUT, NETWORK_FS } from "../args/flags.ts";
+import { maxAttempts } from "../args/request.ts";
+import { delayS, duration, durationS, freeText, notUtf8, startTime, time } from "../args/values.ts";
+import { printEnqueued } from "../screens/enqueued.ts";
+import type { Io } from "../terminal/io.ts";
 
 export default defineCommand<Arguments>({
   meta: {
@@ -115,7 +117,8 @@ async function run(args: Args, io: Io): Promise<number> {
   checkExpiry(args, terms);
   const origin = inheritedOrigin(io.env);
   const heartbeats = revivalRequests(args.words, terms);
-  const { settings } = await lenientSettings(args, io);
+  const context = contextOf(args, io);
+  const { settings } = await lenientSettings(context);
   const requests = heartbeats.map((heartbeat): CheckedRequest => {
     const policy = policyFor(settings, heartbeat.kind) ?? settings.dispatch.default;
     const checked = checkRequest(
@@ -128,7 +131,8 @@ async function run(args: Args, io: Io): Promise<number> {
       replaces: args.on("replace") ? "seat" : undefined,
     };
   });
-  return submit(requests, { args, io, settings });
+  const input = { requests, allowNetworkFs: args.on("allow-network-fs") };
+  return printEnqueued(await enqueue(context, settings, input), { args, io, settings });
 }
 
 /** The times that were given as durations. A database server adds them to its own clock. */

@@ -3,33 +3,24 @@
  * this user. Installs nothing.
  */
 import { defineCommand } from "citty";
-import { realpathSync } from "node:fs";
-import { basename, dirname, join } from "node:path";
-import { inheritedPassword } from "../../core/template.ts";
+import { type Service, serviceOf } from "../../app/service.ts";
 import { OutboxError } from "../../core/errors.ts";
-import { isAddress, quoted } from "../../core/text.ts";
-import { users } from "../../platform/files.ts";
-import { homeOf } from "../../settings/file.ts";
-import { readSettings } from "../../settings/load.ts";
-import type { Settings } from "../../settings/settings.ts";
+import { quoted } from "../../core/text.ts";
 import { lookUp } from "../../transport/command/look_up.ts";
 import type { Args } from "../args/args.ts";
-import { choiceOf } from "../context.ts";
-import { databaseOf, namedDatabase } from "../database.ts";
+import { type Arguments, handler } from "../args/command.ts";
+import { contextOf } from "../args/context.ts";
+import { NETWORK_FS } from "../args/flags.ts";
 import { OK } from "../exit.ts";
-import { pathFrom } from "../terminal/input.ts";
-import type { Io } from "../terminal/io.ts";
-import { warn } from "../terminal/output.ts";
 import {
   crontab,
   launchdPlist,
   MAX_CRON_BYTES,
   type Ping,
-  type Service,
   systemdUnit,
 } from "../screens/service_units.ts";
-import { type Arguments, handler } from "../args/command.ts";
-import { NETWORK_FS } from "../args/flags.ts";
+import type { Io } from "../terminal/io.ts";
+import { warn } from "../terminal/output.ts";
 
 export default defineCommand<Arguments>({
   meta: {
@@ -72,7 +63,7 @@ type Manager = "cron" | "systemd" | "launchd";
 
 async function run(args: Args, io: Io): Promise<number> {
   const manager = args.words[0] as Manager;
-  const service = await serviceOf(args, io);
+  const service = await serviceOf(contextOf(args, io), args.on("allow-network-fs"));
   const ping = pingOf(args, io, manager);
   io.out(textFor(manager, service, ping, io));
   if (io.terminal().stdout && io.terminal().stderr)
@@ -102,105 +93,6 @@ function textFor(manager: Manager, service: Service, ping: Ping | null, io: Io):
   }
 }
 
-/** The seconds that `run` may need to end its commands after their grace time. */
-const TO_END_S = 20;
-
-async function serviceOf(args: Args, io: Io): Promise<Service> {
-  const { settings, file, tellsSources, databases } = await readSettings(choiceOf(args, io));
-  // Refuses a source that the settings do not name. They may still be missing or wrong.
-  if (file !== null && tellsSources) databaseOf(args, io, settings);
-  const database = namedDatabase(args, io);
-  const servers = [database ?? "", ...settings.sources.values()].filter(isAddress);
-  if (servers.some((address) => needsShell(address, settings, io)))
-    warn(io, "a service does not get the password of this shell; put it into ~/.pgpass");
-  const env = environmentOf(args, io);
-  for (const name of new Set(databases.flatMap(({ variables }) => variables)))
-    if (name !== "HOME" && io.env[name] !== undefined && !(name in env))
-      warn(io, `the settings use ${name}, which a service does not inherit; set it there too`);
-  return {
-    program: launcherPath(io) ?? programIn(io),
-    flags: [
-      ...pathFlag(args, io, "config"),
-      ...(database === null || args.text("db") === undefined ? [] : ["--db", database]),
-      ...valueFlag(args, "source"),
-      ...["allow-shared-dir", "allow-network-fs"].flatMap((flag) =>
-        args.on(flag) ? [`--${flag}`] : [],
-      ),
-    ],
-    env,
-    home: homeOf(io.env),
-    isRoot: io.uid === 0,
-    stopS: Math.ceil(settings.run.shutdownGraceMs / 1_000) + TO_END_S,
-  };
-}
-
-/** Whether the password comes from a variable. Others can read a service, so it holds none. */
-function needsShell(address: string, { passwords }: Settings, { env }: Io): boolean {
-  const password = inheritedPassword(env, address) ?? env["PGPASSWORD"] ?? "";
-  return password !== "" && passwords?.has(address) !== true;
-}
-
-/**
- * Returns the launcher of an npm or Bun install, if it started this process. An update keeps the
- * launcher's path but deletes the compiled executable.
- */
-function launcherPath(io: Io): string | null {
-  const launcher = io.env["OUTBOX_LAUNCHER"] ?? "";
-  if (launcher === "" || lookUp(launcher, io.env).kind !== "found") return null;
-  // Node version managers put a symlinked directory in PATH that lasts for one shell session.
-  const path = join(realpathSync(dirname(launcher)), basename(launcher));
-  if (/\/(?:_npx\/|bunx-)/.test(path))
-    warn(io, "npx and bunx keep outbox in a temporary cache; install it before creating a service");
-  return path;
-}
-
-/**
- * Returns the path of outbox in PATH, because an upgrade may replace the file behind it. If PATH
- * leads to another program, returns the running file.
- */
-function programIn({ env }: Io): string {
-  const named = lookUp("outbox", env);
-  return named.kind === "found" && realpathSync(named.path) === process.execPath
-    ? named.path
-    : process.execPath;
-}
-
-/** Returns PATH, and the variables that lead to the settings and the database of this shell. */
-function environmentOf(args: Args, io: Io): Readonly<Record<string, string>> {
-  const { env, uid } = io;
-  const directories = (env["PATH"] ?? "").split(":").filter((each) => each.startsWith("/"));
-  const home = users().find((user) => user.uid === uid)?.home;
-  const isNamed = (flag: string): boolean => args.text(flag) !== undefined;
-  const leading = [
-    ["HOME", homeOf(env) === home],
-    ["XDG_CONFIG_HOME", isNamed("config")],
-    ["XDG_STATE_HOME", isNamed("db")],
-    ["OUTBOX_CONFIG", isNamed("config")],
-    ["PGPASSFILE", false],
-  ] as const;
-  const database = isNamed("db") ? null : namedDatabase(args, io);
-  return {
-    PATH: [...new Set(directories)].join(":") || "/usr/bin:/bin",
-    ...Object.fromEntries(
-      leading.flatMap(([name, isNeedless]) => {
-        const value = env[name] ?? "";
-        return isNeedless || value === "" ? [] : [[name, pathFrom(io, value)]];
-      }),
-    ),
-    ...(database === null ? {} : { OUTBOX_DB: database }),
-  };
-}
-
-function pathFlag(args: Args, io: Io, name: string): readonly string[] {
-  const value = args.text(name);
-  return value === undefined ? [] : [`--${name}`, pathFrom(io, value)];
-}
-
-function valueFlag(args: Args, name: string): readonly string[] {
-  const value = args.text(name);
-  return value === undefined ? [] : [`--${name}`, value];
-}
-
 function pingOf(args: Args, io: Io, manager: Manager): Ping | null {
   const url = args.text("ping");
   if (url === undefined) return null;
@@ -218,7 +110,10 @@ function pingOf(args: Args, io: Io, manager: Manager): Ping | null {
 
 /** Returns the commands that install the text, each after a label. */
 function howToInstall(manager: Manager, args: Args, { isRoot }: Service): readonly string[] {
-  const given = ["config", "db", "source", "ping"].flatMap((flag) => valueFlag(args, flag));
+  const given = ["config", "db", "source", "ping"].flatMap((flag) => {
+    const value = args.text(flag);
+    return value === undefined ? [] : [`--${flag}`, value];
+  });
   const on = ["allow-shared-dir", "allow-network-fs"].filter((flag) => args.on(flag));
   const words = ["outbox", "service", manager, ...given, ...on.map((flag) => `--${flag}`)];
   const command = words.map(quoted).join(" ");

@@ -2,14 +2,14 @@
  * Prints a note if `enqueue` gets a duplicate of a message that has ended. Nothing is stored or
  * sent then, and the user would not notice.
  */
+import type { Submitted } from "../../app/enqueue.ts";
 import { formatDuration, shortDuration } from "../../core/duration.ts";
+import { count } from "../../core/format.ts";
 import { shortReason } from "../../core/lifecycle.ts";
 import { commandFor, type Naming, refOf } from "../../core/ref.ts";
 import { type CheckedRequest, lifetimeS } from "../../core/request.ts";
 import type { Ending } from "../../store/entry.ts";
 import type { Io } from "../terminal/io.ts";
-import { count } from "../terminal/output.ts";
-import type { Submitted } from "../../app/enqueue.ts";
 import { type Note, printNotes } from "./trouble_text.ts";
 
 export interface EndedDuplicate {

@@ -2,16 +2,17 @@
  * Prints a hint after `enqueue` on a terminal if nothing would send the message: the settings name
  * no command, or there never was a runner.
  */
-import { noRunner } from "../../diagnostics/causes.ts";
+import { databaseOf, namingOf } from "../../app/databases.ts";
+import { existingTerms, withStore } from "../../app/open.ts";
+import { lookAround, onlookerOf, type Surroundings } from "../../app/surroundings.ts";
 import type { Answer } from "../../core/dispatch.ts";
 import { refOf } from "../../core/ref.ts";
+import { noRunner } from "../../diagnostics/causes.ts";
 import { waiting } from "../../diagnostics/problems.ts";
 import type { Store } from "../../store/store.ts";
 import type { Args } from "../args/args.ts";
-import { databaseOf, namingOf } from "../database.ts";
+import { contextOf } from "../args/context.ts";
 import type { Io } from "../terminal/io.ts";
-import { existingTerms, withStore } from "../open_database.ts";
-import { type Surroundings, lookAround, onlookerOf } from "../../app/surroundings.ts";
 import { type Note, printNotes } from "./trouble_text.ts";
 
 export async function printEnqueueHint(
@@ -21,12 +22,13 @@ export async function printEnqueueHint(
 ): Promise<void> {
   const created = answers.filter(({ outcome }) => outcome === "created");
   if (created.length === 0) return;
+  const context = contextOf(args, io);
   const onlooker = onlookerOf(args, io);
   const { wrong, settings } = await onlooker.reading();
   if (wrong !== null) return; // already printed
-  const database = databaseOf(args, io, settings);
-  const naming = namingOf(args, io, settings, database.path);
-  const note = await withStore(existingTerms(database, io), io, async (store) =>
+  const database = databaseOf(context, settings);
+  const naming = namingOf(context, settings, database.path);
+  const note = await withStore(existingTerms(database, context), context, async (store) =>
     noteOf(store, created, await lookAround(store, naming, onlooker)),
   );
   if (note !== null) printNotes([note], io);

@@ -3,23 +3,11 @@
  * the variables of the user's shell. So the text contains the program's path, PATH, and the
  * variables that lead to the settings and the database.
  */
+import type { Service } from "../../app/service.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { escapeControls, quoted } from "../../core/text.ts";
 
-export interface Service {
-  /** Absolute. */
-  readonly program: string;
-  /** Flags of `run`, each value absolute. */
-  readonly flags: readonly string[];
-  /** What the runner needs in its environment. */
-  readonly env: Readonly<Record<string, string>>;
-  /** Absolute. */
-  readonly home: string;
-  /** Whether the service belongs to root, and so to the whole machine. */
-  readonly isRoot: boolean;
-  /** How long `run` may take to end, in seconds. */
-  readonly stopS: number;
-}
+export type { Service };
 
 /**
  * A call to a monitoring service, made after each successful run. That service raises an alarm when

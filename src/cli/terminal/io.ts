@@ -2,19 +2,11 @@
  * The interface of a command to its process: environment, streams, terminal, clock, signals.
  * `stdio.ts` implements it, and tests pass their own.
  */
-import type { Clock, Entropy, Zone } from "../../core/clock.ts";
+import { Aborted, type Host } from "../../app/context.ts";
 
-export interface Io {
-  readonly env: Readonly<Record<string, string | undefined>>;
-  /** The absolute directory in which relative paths on the command line start. */
-  readonly cwd: string;
-  /** The user who runs this process. */
-  readonly uid: number;
+export interface Io extends Host {
   /** Whether the command runs for the page, in the process of `outbox web`. */
   readonly isForPage?: boolean;
-  readonly clock: Clock;
-  readonly entropy: Entropy;
-  readonly zone: Zone;
   /**
    * Writes the whole text to stdout, and blocks until a reader has taken it.
    * @throws StdoutClosed if nobody reads any more
@@ -44,8 +36,6 @@ export interface Io {
    * the name of the signal. SIGHUP counts as a first SIGTERM, and is ignored under `nohup`.
    */
   interrupts(): Interrupts;
-  /** Whether a signal has come. Asking does not change how signals are handled. */
-  isInterrupted?(): boolean;
 }
 
 /** Returns who makes a change, for the history and the audit. */
@@ -85,6 +75,6 @@ export interface Interrupts {
  * The reader of stdout has closed it. A list then ends quietly. A command whose answer is lost
  * reports that.
  */
-export class StdoutClosed extends Error {
+export class StdoutClosed extends Aborted {
   override readonly name = "StdoutClosed";
 }

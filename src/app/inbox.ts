@@ -1,0 +1,104 @@
+/** The operations of a consumer: acknowledging a message, and processing it only once. */
+import type { DispatchRef } from "../core/dispatch.ts";
+import { OutboxError } from "../core/errors.ts";
+import { relative } from "../core/format.ts";
+import { commandIn, type Naming } from "../core/ref.ts";
+import { isAddress } from "../core/text.ts";
+import { ownHolder, parseHolder, standingOf } from "../platform/host.ts";
+import { readSettings } from "../settings/load.ts";
+import type { Begun, Inbox } from "../store/inbox.ts";
+import { openInbox } from "../store/open.ts";
+import type { Context } from "./context.ts";
+import { type Database, databaseOf, namedDatabase, namingByPath, namingOf } from "./databases.ts";
+import { existingTerms } from "./open.ts";
+import { lenientSettings } from "./settings.ts";
+
+export interface NamedMessage {
+  readonly ref: DispatchRef;
+  readonly source: string | null;
+  /** The ID as the user wrote it. */
+  readonly name: string;
+}
+
+/** A consumer's claim on a message. The database stays closed until the outcome is recorded. */
+export interface Work {
+  readonly path: string;
+  complete(): ReturnType<Inbox["complete"]>;
+  abandon(): ReturnType<Inbox["abandon"]>;
+}
+
+/**
+ * Claims a message for a consumer. Returns null if the consumer has already processed it.
+ * @throws OutboxError `no` for an unknown message, `busy` while another process has the claim
+ */
+export async function beginWork(
+  context: Context,
+  { ref, source, name }: NamedMessage,
+  consumer: string,
+): Promise<Work | null> {
+  const database = await findDatabase(context, source);
+  const withInbox = async <T>(work: (inbox: Inbox) => Promise<T>): Promise<T> => {
+    const inbox = await openInbox(existingTerms(database, context), context);
+    return work(inbox).finally(() => inbox.close());
+  };
+  const begun = await withInbox(async (inbox) => {
+    const answer = await inbox.begin(consumer, ref, { holder: ownHolder(), standing: standingOf });
+    if (answer?.outcome === "held") throw busyError(answer, { name, consumer }, await inbox.now());
+    return answer;
+  });
+  if (begun === null)
+    throw new OutboxError(
+      "no",
+      `there is no message ${name} in ${database.path}`,
+      `see ${commandIn("ls", database.naming)}`,
+    );
+  if (begun.outcome === "duplicate") return null;
+  return {
+    path: database.path,
+    complete: () => withInbox((inbox) => inbox.complete(begun.claim)),
+    abandon: () => withInbox((inbox) => inbox.abandon(begun.claim)),
+  };
+}
+
+/** Returns the error for a message on which another process works. */
+function busyError(
+  begun: Begun & { readonly outcome: "held" },
+  { name, consumer }: { readonly name: string; readonly consumer: string },
+  now: number,
+): OutboxError {
+  const holder = parseHolder(begun.holder);
+  const who = holder === null ? begun.holder : `process ${holder.pid} of ${holder.host}`;
+  const since = relative(begun.begun_at, now);
+  return new OutboxError(
+    "busy",
+    `message ${name} is in work for consumer ${consumer}: ${who} began ${since}`,
+    standingOf(begun.holder) === "unknown"
+      ? "ask again when it has ended; " +
+          "it cannot be seen from here, so its work counts as lost only after a day"
+      : "ask again when it has ended",
+  );
+}
+
+/**
+ * Finds the database of a command that needs nothing else from the settings. If a flag or variable
+ * names the database, the settings file is read only for the password of a server. So a runner's
+ * command can acknowledge its message even if that file is broken.
+ * @param idSource the source that an ID names
+ */
+export async function findDatabase(
+  context: Context,
+  idSource: string | null,
+): Promise<Database & { readonly naming: Naming }> {
+  const path = idSource === null ? namedDatabase(context) : null;
+  if (path !== null && isAddress(path)) {
+    const { settings } = await readSettings(context);
+    return { ...databaseOf(context, settings), naming: namingByPath(path) };
+  }
+  if (path !== null) {
+    const allowSharedDir = context.allowSharedDir;
+    return { path, isDefault: false, allowSharedDir, password: null, naming: namingByPath(path) };
+  }
+  const { settings } = await lenientSettings(context, [idSource]);
+  const database = databaseOf(context, settings, idSource);
+  return { ...database, naming: namingOf(context, settings, database.path) };
+}

@@ -1,0 +1,108 @@
+/** Prints the result of `enqueue` and `revive`: IDs, warnings and hints. */
+import { databaseOf, namingOf } from "../../app/databases.ts";
+import { duplicateWarnings, enqueueWarnings, type Submitted } from "../../app/enqueue.ts";
+import type { Answer } from "../../core/dispatch.ts";
+import { OutboxError } from "../../core/errors.ts";
+import { count, jsonLine } from "../../core/format.ts";
+import type { CheckedRequest } from "../../core/request.ts";
+import type { Settings } from "../../settings/settings.ts";
+import type { Args } from "../args/args.ts";
+import { contextOf } from "../args/context.ts";
+import { exitCode, OK } from "../exit.ts";
+import { type Io, StdoutClosed } from "../terminal/io.ts";
+import { warn } from "../terminal/output.ts";
+
+export interface SubmitContext {
+  readonly args: Args;
+  readonly io: Io;
+  readonly settings: Settings;
+}
+
+/** @returns the exit code */
+export async function printEnqueued(submitted: Submitted, output: SubmitContext): Promise<number> {
+  const { args, io } = output;
+  const code = await printAnswers(submitted, output);
+  await printEndings(submitted, output);
+  if (io.terminal().stderr) {
+    const { printEnqueueHint } = await import("./enqueue_hint.ts");
+    await printEnqueueHint(submitted.answers, args, io);
+  }
+  return code;
+}
+
+/**
+ * Refuses a message whose dedup key had to be new. Warns if the first message differs.
+ * @throws OutboxError `no`
+ */
+export function refuseDuplicate(request: CheckedRequest, answer: Answer, io: Io): never {
+  for (const text of duplicateWarnings(request, answer)) warn(io, text);
+  throw new OutboxError(
+    "no",
+    `the dedup key is taken by ${answer.id} (${answer.status})`,
+    "leave --on-duplicate fail out to get its id",
+  );
+}
+
+/**
+ * Prints the ids and the warnings. The warnings do not wait until the ids are read.
+ * @param write writes the ids; by default it blocks until they are written
+ * @returns the exit code, once the ids are written
+ */
+export function printAnswers(
+  { requests, answers, now }: Submitted,
+  { args, io, settings }: SubmitContext,
+  write: (text: string) => void | Promise<void> = (text) => io.out(text),
+): Promise<number> {
+  const lines = answers.map((answer) => (args.on("json") ? jsonLine(answer) : `${answer.id}\n`));
+  const code = args.on("quiet")
+    ? Promise.resolve(OK)
+    : printIds(lines.join(""), answers, io, write);
+  // On a terminal, the hint says the same about a single message.
+  const isHinted = io.terminal().stderr && requests.length === 1;
+  for (const text of enqueueWarnings({ requests, answers, now }, settings, isHinted))
+    warn(io, text);
+  return code;
+}
+
+/**
+ * Prints the ids on stdout. If that fails, prints the first id on stderr, because the messages are
+ * stored all the same.
+ */
+async function printIds(
+  text: string,
+  answers: readonly Answer[],
+  io: Io,
+  write: (text: string) => void | Promise<void>,
+): Promise<number> {
+  try {
+    await write(text);
+    return OK;
+  } catch (error) {
+    if (!(error instanceof StdoutClosed) && !(error instanceof OutboxError)) throw error;
+    const [first] = answers;
+    const what =
+      answers.length === 1
+        ? `the message is stored as ${first?.id}`
+        : `${count(answers.length, "message")} are stored, the first as ${first?.id}`;
+    warn(io, `${error.message}; ${what}`);
+    return exitCode("io");
+  }
+}
+
+/**
+ * Says that a duplicate is not sent if the first message with its dedup key has ended.
+ * @returns whether anything was printed
+ */
+export async function printEndings(
+  submitted: Submitted,
+  { args, io, settings }: SubmitContext,
+): Promise<boolean> {
+  const endings = [...submitted.endings.values()];
+  const isUnsent = endings.some(({ status }) => status === "dead_letter" || status === "expired");
+  // A heartbeat is often a duplicate of a delivered message. Only a person wants to read that.
+  if (!isUnsent && (endings.length === 0 || !io.terminal().stderr)) return false;
+  const { printEndedDuplicates } = await import("./ended_duplicates.ts");
+  const context = contextOf(args, io);
+  const { path } = databaseOf(context, settings);
+  return printEndedDuplicates(submitted, namingOf(context, settings, path), io);
+}

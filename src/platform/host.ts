@@ -43,11 +43,16 @@ export const hostZone: Zone = {
 };
 
 export const hostEntropy: Entropy = {
-  id: () => Bun.randomUUIDv7().replaceAll("-", ""),
+  id: () => (typeof Bun === "undefined" ? uuidV7() : Bun.randomUUIDv7()).replaceAll("-", ""),
   signalId: () => crypto.randomUUID(),
-  token: () => crypto.getRandomValues(new Uint8Array(16)).toHex(),
+  token: () => crypto.getRandomValues(Buffer.alloc(16)).toString("hex"),
   random: () => Math.random(),
 };
+
+/** Replaces the first 48 bits of a random UUID with the time, and its version with 7. */
+function uuidV7(): string {
+  return `${Date.now().toString(16).padStart(12, "0")}7${crypto.randomUUID().slice(15)}`;
+}
 
 /**
  * A process that holds a claim or an inbox entry. The start time is there because process IDs are

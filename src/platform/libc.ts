@@ -3,7 +3,7 @@
  * faults; an empty program needs 28 and 700. `libc()` handles only the usual cases, on Linux with
  * glibc. For the rest it returns null, and the caller asks node:fs, which also explains errors.
  */
-import { dlopen, read as peek } from "bun:ffi";
+import { cText, ffi } from "./ffi.ts";
 import { loadedLibrary } from "./linux.ts";
 import { LIBSYSTEM } from "./macos.ts";
 
@@ -73,7 +73,7 @@ function load(): Libc | null {
 }
 
 function open() {
-  return dlopen(GLIBC, {
+  return ffi().dlopen(GLIBC, {
     write: { args: ["i32", "ptr", "usize"], returns: "i32" },
     open: { args: ["ptr", "i32"], returns: "i32" },
     read: { args: ["i32", "ptr", "usize"], returns: "i32" },
@@ -86,6 +86,7 @@ function open() {
 }
 
 function over(c: ReturnType<typeof open>, noFollow: number): Libc {
+  const peek = ffi().read;
   const errnoAt = c.__errno_location();
   // One buffer for all calls: an enqueue makes a dozen, and a new buffer costs as much as a call.
   const answer = new Uint8Array(STATX_BYTES);
@@ -128,7 +129,7 @@ function over(c: ReturnType<typeof open>, noFollow: number): Libc {
 
 /** Functions that an enqueue seldom needs. They are opened apart, because each takes time. */
 function openRare() {
-  return dlopen(GLIBC, {
+  return ffi().dlopen(GLIBC, {
     access: { args: ["ptr", "i32"], returns: "i32" },
     readlink: { args: ["ptr", "ptr", "usize"], returns: "i32" },
     getxattr: { args: ["ptr", "ptr", "ptr", "usize"], returns: "i32" },
@@ -137,7 +138,7 @@ function openRare() {
 let rare: ReturnType<typeof openRare> | undefined;
 
 function openTime() {
-  return dlopen(GLIBC, { localtime_r: { args: ["ptr", "ptr"], returns: "ptr" } }).symbols;
+  return ffi().dlopen(GLIBC, { localtime_r: { args: ["ptr", "ptr"], returns: "ptr" } }).symbols;
 }
 let time: ReturnType<typeof openTime> | undefined;
 
@@ -169,11 +170,14 @@ function libraryInUse(): string {
 
 /** Opens the clock that all processes of this machine share, in seconds; null if there is none. */
 export function openMachineClock(): (() => number) | null {
+  // On Linux, Node's hrtime is that clock. Bun's counts from the start of the process.
+  if (typeof Bun === "undefined" && process.platform === "linux")
+    return () => Number(process.hrtime.bigint()) / 1e9;
   const id = SHARED_CLOCK[process.platform];
   if (id === undefined) return null;
   const answer = new BigInt64Array(2);
   const c = fromLoaded((library) =>
-    dlopen(library, { clock_gettime: { args: ["i32", "ptr"], returns: "i32" } }),
+    ffi().dlopen(library, { clock_gettime: { args: ["i32", "ptr"], returns: "i32" } }),
   );
   if (c === null || c.clock_gettime(id, answer) !== 0) return null;
   return () => (c.clock_gettime(id, answer), Number(answer[0]) + Number(answer[1]) / 1e9);
@@ -187,7 +191,7 @@ const POLLOUT = 0x4;
  */
 export function openPoll(): ((descriptor: number) => boolean) | null {
   const c = fromLoaded((library) =>
-    dlopen(library, { poll: { args: ["ptr", "usize", "i32"], returns: "i32" } }),
+    ffi().dlopen(library, { poll: { args: ["ptr", "usize", "i32"], returns: "i32" } }),
   );
   if (c === null) return null;
   // struct pollfd: the descriptor, then 16 bits for the requested events and 16 for the result.
@@ -208,7 +212,7 @@ const SIG_IGN = 1n;
  */
 export function isHangupIgnored(): boolean {
   const c = fromLoaded((library) =>
-    dlopen(library, { sigaction: { args: ["i32", "ptr", "ptr"], returns: "i32" } }),
+    ffi().dlopen(library, { sigaction: { args: ["i32", "ptr", "ptr"], returns: "i32" } }),
   );
   // struct sigaction begins with the handler on every system that Bun supports.
   const answer = new BigUint64Array(32);
@@ -218,7 +222,7 @@ export function isHangupIgnored(): boolean {
 /** Writes a line to stderr and ends the process at once, whatever its other threads do. */
 export function endProcess(line: string, code: number): void {
   const bytes = new TextEncoder().encode(`${line}\n`);
-  const c = dlopen(libraryInUse(), {
+  const c = ffi().dlopen(libraryInUse(), {
     write: { args: ["i32", "ptr", "usize"], returns: "i32" },
     _exit: { args: ["i32"], returns: "void" },
   }).symbols;
@@ -260,12 +264,6 @@ function factsIn(view: DataView): Facts | null {
     mode: mode & 0o7777,
     size: view.getUint32(44, true) * 2 ** 32 + view.getUint32(40, true),
   };
-}
-
-/** @throws TypeError for a NUL, which would cut the text short. Callers check for it first. */
-function cText(text: string): Uint8Array {
-  if (text.includes("\0")) throw new TypeError("a path holds NUL");
-  return new TextEncoder().encode(`${text}\0`);
 }
 
 /** Decodes a path; null if it is not valid UTF-8, because text cannot hold it. */

@@ -3,7 +3,7 @@
  * written from the headers of macOS. It was built, but nobody has tried it yet. A function returns
  * null if a call fails.
  */
-import { dlopen } from "bun:ffi";
+import { cText, ffi } from "./ffi.ts";
 
 /** No file has this path, but the system opens the library by it. */
 export const LIBSYSTEM = "/usr/lib/libSystem.B.dylib";
@@ -11,7 +11,7 @@ export const LIBSYSTEM = "/usr/lib/libSystem.B.dylib";
 /** Identifies this boot of this machine. */
 export function bootSession(): string | null {
   try {
-    const c = dlopen(LIBSYSTEM, {
+    const c = ffi().dlopen(LIBSYSTEM, {
       sysctlbyname: { args: ["ptr", "ptr", "ptr", "ptr", "usize"], returns: "i32" },
     }).symbols;
     const [answer, size] = [new Uint8Array(64), new BigUint64Array([64n])];
@@ -37,7 +37,7 @@ export function networkFileSystem(path: string): string | null {
   // On x64, the plain name belongs to a function with an older structure.
   const name = process.arch === "x64" ? "statfs$INODE64" : "statfs";
   try {
-    const c = dlopen(LIBSYSTEM, { [name]: { args: ["ptr", "ptr"], returns: "i32" } }).symbols;
+    const c = ffi().dlopen(LIBSYSTEM, { [name]: { args: ["ptr", "ptr"], returns: "i32" } }).symbols;
     const answer = new Uint8Array(STATFS_BYTES);
     if (c[name]?.(cText(path), answer) !== 0) return null;
     return networkNameIn(answer);
@@ -50,10 +50,6 @@ export function networkFileSystem(path: string): string | null {
 export function networkNameIn(statfs: Uint8Array): string | null {
   const flags = new DataView(statfs.buffer, statfs.byteOffset).getUint32(FLAGS, true);
   return (flags & MNT_LOCAL) === 0 ? textIn(statfs, TYPE_NAME) : null;
-}
-
-function cText(text: string): Uint8Array {
-  return new TextEncoder().encode(`${text}\0`);
 }
 
 function textIn(bytes: Uint8Array, from: number): string {

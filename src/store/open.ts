@@ -3,11 +3,12 @@ import { isAddress } from "../core/text.ts";
 import type { Entry, StoreDeps } from "./entry.ts";
 import type { Inbox } from "./inbox.ts";
 import type { Client } from "./postgres/connection/client.ts";
+import type { PostgresDriver } from "./postgres/driver.ts";
 import { openSqliteEntry } from "./sqlite/entry.ts";
 import { troubleOf as troubleOfFile } from "./sqlite/sqlite.ts";
 import { FileWatcher } from "./sqlite/watcher.ts";
 import type { Store } from "./store.ts";
-import type { OpenTerms } from "./terms.ts";
+import type { OpenTerms, ServerOptions } from "./terms.ts";
 import type { ListenTerms, Watcher } from "./watcher.ts";
 
 /** Opens a database, and creates it if needed. To enqueue only, `openEntry` is faster. */
@@ -33,14 +34,19 @@ export async function openInbox(options: OpenTerms, deps: StoreDeps): Promise<In
 
 /** Creates a PostgreSQL client without checking the schema. It connects on first use. */
 export async function postgresClient(
-  options: ConstructorParameters<typeof Client>[0],
+  options: ServerOptions & Pick<OpenTerms, "path" | "busyMs">,
 ): Promise<Client> {
   const { Client } = await import("./postgres/connection/client.ts");
-  return new Client(options);
+  return new Client({ ...options, url: options.path, driver: await driverOf(options) });
+}
+
+async function driverOf(options: ServerOptions | null): Promise<PostgresDriver> {
+  return options?.postgresDriver ?? (await import("./postgres/drivers/bun.ts")).bunDriver;
 }
 
 async function openServer(options: OpenTerms): Promise<Client> {
-  return (await import("./postgres/open.ts")).openClient(options);
+  const { openClient } = await import("./postgres/open.ts");
+  return openClient(await postgresClient(options), options.missing);
 }
 
 /** An error that looks like our bug may come from a damaged file. Returns one that says so then. */
@@ -61,7 +67,7 @@ export function watchDatabase(
 ): Watcher {
   if (!isAddress(path)) return new FileWatcher(path, onChange);
   const loaded = import("./postgres/watcher.ts").then(
-    ({ ServerWatcher }) => new ServerWatcher(path, onChange, listen),
+    async ({ ServerWatcher }) => new ServerWatcher(await driverOf(listen), path, onChange, listen),
   );
   return {
     opened: () => void loaded.then((watcher) => watcher.opened()),

@@ -1,5 +1,6 @@
 /** How a database is opened, whatever its engine is. */
-import type { OpenTerms as FileTerms } from "./sqlite/open.ts";
+import type { PostgresDriver } from "./postgres/driver.ts";
+import type { OpenTerms as FileOptions } from "./sqlite/open.ts";
 
 export interface CommonTerms {
   /** The absolute path of a file, or the address of a server without its password. */
@@ -18,12 +19,14 @@ export interface Credentials {
   readonly env?: Readonly<Record<string, string | undefined>>;
 }
 
-export interface Patience {
+export interface ServerOptions extends Credentials {
+  /** The PostgreSQL client library. The default is the one built into Bun. */
+  readonly postgresDriver?: PostgresDriver;
   /** `connectMs`: how long a server may take to accept a login, if not as long as usual. */
   readonly limits?: { readonly connectMs?: number };
   /** While this returns true, a server has only a few seconds for each answer. */
   readonly isInterrupted?: (() => boolean) | undefined;
 }
 
-/** Each engine ignores the terms of the other. */
-export type OpenTerms = FileTerms & Credentials & Patience;
+/** Each engine ignores the options of the other. */
+export type OpenTerms = FileOptions & ServerOptions;

@@ -1,8 +1,8 @@
 /** Watches a database, so that an idle runner notices at once when another process writes to it. */
-import type { Credentials } from "./terms.ts";
+import type { Credentials, ServerOptions } from "./terms.ts";
 
 /** What a runner needs to listen to a server. */
-export interface ListenTerms {
+export interface ListenTerms extends Pick<ServerOptions, "postgresDriver"> {
   /** Called for each connection, because the password in the settings may change. */
   readonly credentials: () => Credentials;
   /** Called once, with a sentence for the log, if a pooler swallows the notifications. */

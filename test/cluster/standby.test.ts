@@ -1,6 +1,7 @@
 /** An address with a standby and its primary: which host is used, and what `status` says. */
 import { expect, test } from "bun:test";
 import { rmSync } from "node:fs";
+import { bunDriver } from "../../src/store/postgres/drivers/bun.ts";
 import { serverHealth } from "../../src/store/postgres/health.ts";
 import { ServerWatcher } from "../../src/store/postgres/watcher.ts";
 import { ID, Place } from "../cli/outbox.ts";
@@ -46,7 +47,7 @@ test("writers and the watcher pass a standby over, until it is promoted", async 
   const standby = await standbyOf(primary, stack);
   const both = primary.replace("@", `@${new URL(standby).host},`);
   const [writer, follower] = [stack.use(clientAt(both)), stack.use(clientAt(standby))];
-  const watcher = new ServerWatcher(both, () => {}, { credentials: () => ({}) });
+  const watcher = new ServerWatcher(bunDriver, both, () => {}, { credentials: () => ({}) });
   stack.defer(() => watcher.close());
 
   await until(async () => (await serverHealth(writer)).hasAsynchronousStandby);

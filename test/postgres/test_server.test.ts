@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { bunDriver } from "../../src/store/postgres/drivers/bun.ts";
 import { Client } from "../../src/store/postgres/connection/client.ts";
 import { createStore } from "../../src/store/postgres/engine.ts";
 import { SCHEMA } from "../../src/store/postgres/schema.ts";
@@ -21,7 +22,7 @@ test("an idle runner changes nothing on a server, which ends when its tests are 
     detached: true,
   });
   const url = new TextDecoder().decode((await tests.stdout.getReader().read()).value).trim();
-  const client = new Client({ path: `${url}/postgres`, busyMs: 60_000 });
+  const client = new Client({ driver: bunDriver, url: `${url}/postgres`, busyMs: 60_000 });
   await client.run(`CREATE SCHEMA outbox; ${SCHEMA}`);
   const store = createStore(client, { clock: handClock(), entropy: countedEntropy() });
   await store.enqueue([request({ ordering_key: "a" }), request({ ordering_key: "a" })]);

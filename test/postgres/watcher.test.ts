@@ -1,7 +1,8 @@
 /** The watcher of a server. While it listens, only a notification makes it report a change. */
 import { expect, test } from "bun:test";
+import { bunDriver } from "../../src/store/postgres/drivers/bun.ts";
 import { ServerWatcher } from "../../src/store/postgres/watcher.ts";
-import { watchDatabase } from "../../src/store/watcher.ts";
+import { watchDatabase } from "../../src/store/open.ts";
 import { until } from "../cli/running.ts";
 import { admin, SERVER_URL, uniqueName } from "../fixtures/postgres/database.ts";
 import { Relay } from "../fixtures/postgres/relay.ts";
@@ -14,7 +15,9 @@ test("it hears the server, looks while that is away, and then listens at another
   const address = first.address.replace("/postgres?", `,${new URL(second.address).host}$&`);
   let changes = 0;
   using stack = new DisposableStack();
-  const watcher = new ServerWatcher(address, () => (changes += 1), { credentials: () => ({}) });
+  const watcher = new ServerWatcher(bunDriver, address, () => (changes += 1), {
+    credentials: () => ({}),
+  });
   stack.defer(() => watcher.close());
   const hears = async (): Promise<void> => {
     await until(() => watcher.isListening);

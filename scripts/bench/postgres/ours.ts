@@ -2,7 +2,9 @@
 import type { Dispatch } from "../../../src/core/dispatch.ts";
 import { checkRequest } from "../../../src/core/request.ts";
 import { hostClock, hostEntropy } from "../../../src/platform/host.ts";
-import { openPostgres } from "../../../src/store/postgres/engine.ts";
+import { postgresClient } from "../../../src/store/open.ts";
+import { openClient } from "../../../src/store/postgres/open.ts";
+import { createStore } from "../../../src/store/postgres/engine.ts";
 import type { Store } from "../../../src/store/store.ts";
 import { passTerms, settlement } from "../../../test/fixtures/store/world.ts";
 import type { Lab } from "./lab.ts";
@@ -31,7 +33,8 @@ export class Ours implements Queue, AsyncDisposable {
   static async start(lab: Lab): Promise<Ours> {
     const path = await lab.database();
     const terms = { path, missing: "make", busyMs: 60_000 } as const;
-    const store = await openPostgres(terms, { clock: hostClock, entropy: hostEntropy });
+    const client = await openClient(await postgresClient(terms), terms.missing);
+    const store = createStore(client, { clock: hostClock, entropy: hostEntropy });
     return lab.keep(new Ours(store));
   }
 

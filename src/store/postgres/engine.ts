@@ -1,7 +1,6 @@
 /** Builds the store over PostgreSQL from its parts. */
 import type { StoreDeps } from "../entry.ts";
 import type { Store } from "../store.ts";
-import type { CommonTerms } from "../terms.ts";
 import type { Client } from "./connection/client.ts";
 import { createEntry } from "./entry.ts";
 import { forMoves } from "./for_moves.ts";
@@ -9,19 +8,6 @@ import { forOperators } from "./for_operators.ts";
 import { forReaders } from "./for_readers.ts";
 import { forRunners } from "./for_runners.ts";
 import { serverHealth } from "./health.ts";
-import type { ServerTerms } from "./connection/hosts.ts";
-import { openClient } from "./open.ts";
-
-/**
- * Opens an outbox on a server, and installs it if needed.
- * @throws OutboxError
- */
-export async function openPostgres(
-  terms: CommonTerms & ServerTerms,
-  deps: StoreDeps,
-): Promise<Store> {
-  return createStore(await openClient(terms), deps);
-}
 
 /** Creates the store for a client whose database has the current schema. */
 export function createStore(client: Client, deps: StoreDeps): Store {

@@ -5,6 +5,7 @@ import {
   refusedCode,
   type Trouble,
 } from "../../core/errors.ts";
+import { ServerError } from "./driver.ts";
 
 interface Meaning {
   /** Matches a SQLSTATE, or the code of an error that does not come from the server. */
@@ -114,9 +115,7 @@ function poolerState(said: string): string {
 /** Returns the SQLSTATE of an error, or of its cause. Null if the server did not send it. */
 export function sqlState(error: unknown): string | null {
   if (error instanceof OutboxError) return sqlState(error.cause);
-  return error instanceof Error && "errno" in error && typeof error.errno === "string"
-    ? error.errno
-    : null;
+  return error instanceof ServerError ? error.sqlState : null;
 }
 
 /** Whether a new connection may do better: this one is broken, or its server takes no writes. */

@@ -1,8 +1,7 @@
 /** Opens an outbox on a server. The schema as text loads only if it must be installed. */
 import type { CommonTerms } from "../terms.ts";
-import { Client } from "./connection/client.ts";
+import type { Client } from "./connection/client.ts";
 import { sqlState } from "./errors.ts";
-import type { ServerTerms } from "./connection/hosts.ts";
 import { readSchemaState, SCHEMA_VERSION } from "./version.ts";
 
 /**
@@ -10,11 +9,9 @@ import { readSchemaState, SCHEMA_VERSION } from "./version.ts";
  * existing schema is never migrated here.
  * @throws OutboxError
  */
-export async function openClient(terms: CommonTerms & ServerTerms): Promise<Client> {
-  const client = new Client(terms);
+export async function openClient(client: Client, missing: CommonTerms["missing"]): Promise<Client> {
   try {
-    if (!(await isUsable(client)))
-      await (await import("./migrate.ts")).prepare(client, terms.missing);
+    if (!(await isUsable(client))) await (await import("./migrate.ts")).prepare(client, missing);
     return client;
   } catch (error) {
     await client.close();

@@ -1,5 +1,6 @@
 /** Runs statements with named parameters. Each SQL text stands beside the function that runs it. */
 import { invariant } from "../../core/errors.ts";
+import type { Query, QueryResult } from "./driver.ts";
 
 /**
  * Named parameters, without `$`. All travel as text, so a statement casts other types:
@@ -8,22 +9,18 @@ import { invariant } from "../../core/errors.ts";
 export type Params = Readonly<Record<string, Value | readonly Value[]>>;
 type Value = string | number | boolean | null;
 
-/** Sends one statement with numbered parameters, and returns its rows. */
-export type Send = (text: string, values: readonly (string | null)[]) => Promise<Rows>;
-export type Rows = Record<string, unknown>[] & { readonly count: number };
-
 export class Queries {
   /** The name of the schema. It replaces `outbox` in qualified names. */
   readonly schema: string;
-  private readonly send: Send;
+  private readonly send: Query;
 
-  constructor(schema: string, send: Send) {
+  constructor(schema: string, send: Query) {
     this.schema = schema;
     this.send = send;
   }
 
   async all<Row>(sql: string, params: Params = {}): Promise<Row[]> {
-    return Array.from(await this.execute(sql, params), withNumbers) as Row[];
+    return (await this.execute(sql, params)).rows as Row[];
   }
 
   /** Returns the first row; null if there is none. */
@@ -40,7 +37,7 @@ export class Queries {
 
   /** Returns how many rows the statement changed. */
   async run(sql: string, params: Params = {}): Promise<number> {
-    return (await this.execute(sql, params)).count;
+    return (await this.execute(sql, params)).rowCount;
   }
 
   /** The time of the server, epoch seconds. */
@@ -48,7 +45,7 @@ export class Queries {
     return this.value(`SELECT outbox.clock()`);
   }
 
-  private execute(sql: string, params: Params): Promise<Rows> {
+  private execute(sql: string, params: Params): Promise<QueryResult> {
     const names: string[] = [];
     const text = inSchema(sql, this.schema).replace(/\$([a-z]\w*)/g, (_, name: string) => {
       invariant(name in params, `the parameter ${name} has a value`);
@@ -88,10 +85,4 @@ function textOf(value: Params[string]): string | null {
     each === null ? "NULL" : `"${String(each).replace(/["\\]/g, "\\$&")}"`,
   );
   return storable(`{${elements.join(",")}}`);
-}
-
-/** Our integers are small, and need no bigint. */
-function withNumbers(row: Record<string, unknown>): Record<string, unknown> {
-  for (const name in row) if (typeof row[name] === "bigint") row[name] = Number(row[name]);
-  return row;
 }

@@ -4,6 +4,7 @@
  */
 import { parseAddress } from "../../core/address.ts";
 import type { ListenTerms } from "../watcher.ts";
+import type { PostgresDriver } from "./driver.ts";
 import type { Connection } from "./connection/connection.ts";
 import { connect } from "./connection/hosts.ts";
 import { within } from "./connection/timeouts.ts";
@@ -16,6 +17,7 @@ const ECHO_MS = 2_000;
 const ECHO_AGAIN_MS = 30_000;
 
 export class ServerWatcher {
+  private readonly driver: PostgresDriver;
   private readonly address: string;
   private readonly onChange: () => void;
   private readonly closing = new AbortController();
@@ -26,12 +28,18 @@ export class ServerWatcher {
   /** The time until the next check of the connection. Infinite during one, and once deaf. */
   private checkInMs = 0;
 
-  /** @param terms null for a watcher that does not listen */
-  constructor(address: string, onChange: () => void, terms: ListenTerms | null) {
+  /** @param options null for a watcher that does not listen */
+  constructor(
+    driver: PostgresDriver,
+    address: string,
+    onChange: () => void,
+    options: ListenTerms | null,
+  ) {
+    this.driver = driver;
     this.address = address;
     this.onChange = onChange;
-    this.timer = setInterval(() => this.tick(terms), LOOK_MS);
-    if (terms !== null) void this.check(terms);
+    this.timer = setInterval(() => this.tick(options), LOOK_MS);
+    if (options !== null) void this.check(options);
   }
 
   get isListening(): boolean {
@@ -51,23 +59,23 @@ export class ServerWatcher {
     this.onEcho(); // ends the wait for it
   }
 
-  private tick(terms: ListenTerms | null): void {
+  private tick(options: ListenTerms | null): void {
     if (this.hasEcho && !this.isListening) this.opened();
     if (!this.isListening) this.onChange();
     this.checkInMs -= LOOK_MS;
-    if (terms !== null && this.checkInMs <= 0) void this.check(terms);
+    if (options !== null && this.checkInMs <= 0) void this.check(options);
   }
 
-  private async check(terms: ListenTerms): Promise<void> {
+  private async check(options: ListenTerms): Promise<void> {
     this.checkInMs = Infinity;
     // The store of the caller meets the same errors, and reports them.
-    const result = await this.echo(terms).catch(() => "away");
+    const result = await this.echo(options).catch(() => "away");
     if (this.closing.signal.aborted) return;
     if (!this.hasEcho) this.onChange(); // for what happened since the latest look
     this.hasEcho = result === "heard";
     if (!this.hasEcho) this.connection?.close();
     if (result === "swallowed")
-      terms.onDeaf?.(
+      options.onDeaf?.(
         `database ${this.address} is behind a pooler that passes no notifications on, ` +
           "so the runner looks four times a second",
       );
@@ -75,10 +83,15 @@ export class ServerWatcher {
   }
 
   /** Notifies itself, because behind a pooler LISTEN can succeed and then hear nothing. */
-  private async echo(terms: ListenTerms): Promise<"heard" | "swallowed" | "away"> {
+  private async echo(options: ListenTerms): Promise<"heard" | "swallowed" | "away"> {
     const { schema } = parseAddress(this.address);
     if (this.connection?.isOpen !== true) {
-      const server = { ...terms.credentials(), path: this.address, busyMs: 0 };
+      const server = {
+        ...options.credentials(),
+        driver: this.driver,
+        url: this.address,
+        busyMs: 0,
+      };
       this.connection = await connect(server, this.closing.signal);
       await this.connection.listen(schema, (payload) => {
         if (payload === "") this.onChange();

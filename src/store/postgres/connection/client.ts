@@ -6,8 +6,9 @@ import { parseAddress } from "../../../core/address.ts";
 import { splitPassword } from "../../../core/text.ts";
 import type { Connection } from "./connection.ts";
 import { sqlState } from "../errors.ts";
-import { connect, type ServerTerms } from "./hosts.ts";
-import { Queries, type Rows } from "../queries.ts";
+import { connect, type ClientOptions } from "./hosts.ts";
+import type { QueryResult } from "../driver.ts";
+import { Queries } from "../queries.ts";
 
 const READ = "ISOLATION LEVEL REPEATABLE READ READ ONLY";
 const WRITE = "ISOLATION LEVEL READ COMMITTED";
@@ -16,17 +17,17 @@ const DEADLOCK = "40P01";
 export class Client extends Queries {
   /** The address without a password, for messages. */
   readonly address: string;
-  private readonly terms: ServerTerms;
+  private readonly options: ClientOptions;
   private readonly closing = new AbortController();
   private connection: Connection | null = null;
   /** Resolves when all calls so far have ended. */
   private idle: Promise<unknown> = Promise.resolve();
 
-  constructor(terms: ServerTerms) {
-    super(parseAddress(terms.path).schema, (text, values) => this.alone(text, values));
-    const { address, password } = splitPassword(terms.path);
+  constructor(options: ClientOptions) {
+    super(parseAddress(options.url).schema, (text, values) => this.alone(text, values));
+    const { address, password } = splitPassword(options.url);
     this.address = address;
-    this.terms = { ...terms, path: address, password: password ?? terms.password };
+    this.options = { ...options, url: address, password: password ?? options.password };
   }
 
   /** Whether the latest connection led through a pooler. */
@@ -51,9 +52,9 @@ export class Client extends Queries {
   }
 
   /** The server undoes the loser of a deadlock, so a single statement can safely run again. */
-  private alone(text: string, values: readonly (string | null)[]): Promise<Rows> {
+  private alone(text: string, values: readonly (string | null)[]): Promise<QueryResult> {
     return this.inTurn((to) => {
-      const send = (): Promise<Rows> => to.send(text, values);
+      const send = (): Promise<QueryResult> => to.send(text, values);
       const run = to.isPooled ? () => inTransaction(to, WRITE, send) : send;
       return run().catch((error: unknown) => {
         if (sqlState(error) === DEADLOCK) return run();
@@ -65,7 +66,7 @@ export class Client extends Queries {
   private inTurn<T>(call: (connection: Connection) => Promise<T>): Promise<T> {
     const answer = this.idle.then(async () => {
       if (this.connection?.isOpen !== true)
-        this.connection = await connect(this.terms, this.closing.signal);
+        this.connection = await connect(this.options, this.closing.signal);
       return call(this.connection);
     });
     this.idle = answer.catch(() => {});

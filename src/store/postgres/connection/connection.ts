@@ -2,11 +2,12 @@
  * One connection to one host. Once it is lost, it stays lost: a silent reconnect would run the rest
  * of a transaction outside of it, or on a server that has become a standby.
  */
-import type { SQL } from "bun";
 import { OutboxError } from "../../../core/errors.ts";
 import { asTrouble, endsConnection, sqlState } from "../errors.ts";
 import { type Limits, within } from "./timeouts.ts";
-import type { Rows } from "../queries.ts";
+import type { PostgresDriver, QueryResult, Session, SessionConfig } from "../driver.ts";
+
+export type LoginConfig = Omit<SessionConfig, "parameters" | "prepare" | "onClose">;
 
 /** A setting in the login. It reaches the server only if no pooler stands between. */
 const DIRECT = "outbox.direct";
@@ -23,41 +24,38 @@ export class Connection {
   /** Whether each transaction may run in another session, which other programs use too. */
   isPooled = false;
   takesWrites = false;
+  isOpen = false;
 
+  private readonly driver: PostgresDriver;
   private readonly address: string;
   private readonly limits: Limits;
-  private pool: SQL | null = null;
-  private session: SQL | null = null;
+  private session: Session | null = null;
   private isClosed = false;
 
-  constructor(address: string, limits: Limits) {
+  constructor(driver: PostgresDriver, address: string, limits: Limits) {
+    this.driver = driver;
     this.address = address;
     this.limits = limits;
   }
 
-  get isOpen(): boolean {
-    return this.session !== null;
+  /** @throws OutboxError */
+  open(login: LoginConfig): Promise<void> {
+    return this.answer(this.limits.connectMs, this.logIn(login));
   }
 
   /** @throws OutboxError */
-  open(options: SQL.PostgresOrMySQLOptions): Promise<void> {
-    return this.answer(this.limits.connectMs, this.logIn(options));
-  }
-
-  /** @throws OutboxError */
-  async send(text: string, values: readonly (string | null)[] = []): Promise<Rows> {
+  async send(text: string, values: readonly (string | null)[] = []): Promise<QueryResult> {
     if (this.session === null) throw this.lost();
-    return this.answer(this.limits.answerMs, this.session.unsafe<Rows>(text, [...values]));
+    return this.answer(this.limits.answerMs, this.session.query(text, values));
   }
 
   async begin(mode: string): Promise<void> {
     await this.send(this.isPooled ? `BEGIN ${mode}; ${this.settings()}` : `BEGIN ${mode}`);
   }
 
-  /** Bun listens on a second connection to the same host, which closes with this one. */
   async listen(channel: string, onNotify: (payload: string) => void): Promise<void> {
-    if (this.pool === null) throw this.lost();
-    await this.answer(this.limits.connectMs, this.pool.listen(channel, onNotify));
+    if (this.session === null) throw this.lost();
+    await this.answer(this.limits.connectMs, this.session.listen(channel, onNotify));
   }
 
   /** Hangs up at once. The server rolls back what is not committed. */
@@ -66,29 +64,36 @@ export class Connection {
     this.hangUp();
   }
 
-  private async logIn(options: SQL.PostgresOrMySQLOptions): Promise<void> {
-    // Without `options`, Bun would send PGOPTIONS.
-    const connection = { ...options.connection, options: "", [DIRECT]: "on" };
-    const isDirect = await this.greet({ ...options, connection }).catch((error: unknown) => {
+  private async logIn(login: LoginConfig): Promise<void> {
+    const isDirect = await this.greet(login, "direct").catch((error: unknown) => {
       if (sqlState(error) === "08P01") return false; // PgBouncer refuses settings in a login
       throw error;
     });
     this.isPooled = !isDirect;
     // A prepared statement belongs to a session, as a setting does.
-    await (isDirect ? this.send(this.settings()) : this.greet({ ...options, prepare: false }));
+    await (isDirect ? this.send(this.settings()) : this.greet(login, "pooled"));
   }
 
   /** Connects, and checks the server. Returns whether the connection is direct. */
-  private async greet(options: SQL.PostgresOrMySQLOptions): Promise<boolean> {
+  private async greet(login: LoginConfig, assumed: "direct" | "pooled"): Promise<boolean> {
     this.hangUp();
     if (this.isClosed) throw this.lost();
-    const onclose = (): void => {
-      if (this.pool === pool && this.isOpen) this.close();
-    };
-    const pool: SQL = new Bun.SQL({ ...options, max: 1, bigint: true, onclose });
-    this.pool = pool;
-    this.session = await pool.reserve();
-    const [server = {}] = await this.send(GREETING);
+    const session = this.driver.connect({
+      ...login,
+      // An empty `options` overrides PGOPTIONS.
+      parameters: {
+        application_name: "outbox",
+        ...(assumed === "direct" && { options: "", [DIRECT]: "on" }),
+      },
+      prepare: assumed === "direct",
+      onClose: () => {
+        if (this.isOpen && this.session === session) this.close();
+      },
+    });
+    this.session = session;
+    await session.ready;
+    this.isOpen = this.session === session;
+    const [server = {}] = (await this.send(GREETING)).rows;
     const encoding = String(server["encoding"]);
     const version = Math.floor(Number(server["version"]) / 10_000);
     if (encoding !== "UTF8")
@@ -140,10 +145,9 @@ export class Connection {
   }
 
   private hangUp(): void {
-    const { pool } = this;
-    this.pool = null;
+    this.isOpen = false;
+    this.session?.close();
     this.session = null;
-    pool?.close({ timeout: 0 }).catch(() => {});
   }
 
   private lost(): OutboxError {

@@ -1,15 +1,18 @@
 /** Connects to the host of an address that takes writes. */
-import type { SQL } from "bun";
 import { type Address, type Host, isSocket, parseAddress } from "../../../core/address.ts";
 import { isLasting, OutboxError, refusedWords } from "../../../core/errors.ts";
-import type { CommonTerms, Credentials, Patience } from "../../terms.ts";
-import { Connection } from "./connection.ts";
+import type { Credentials, ServerOptions } from "../../terms.ts";
+import type { PostgresDriver } from "../driver.ts";
+import { Connection, type LoginConfig } from "./connection.ts";
 import { asTrouble } from "../errors.ts";
 import { type Limits, limitsFor, within } from "./timeouts.ts";
 import { passwordFor } from "./password.ts";
 
-export interface ServerTerms
-  extends Credentials, Pick<CommonTerms, "path" | "busyMs">, Pick<Patience, "isInterrupted"> {
+export interface ClientOptions extends Omit<ServerOptions, "postgresDriver"> {
+  readonly driver: PostgresDriver;
+  readonly url: string;
+  /** How long to wait for a lock, in milliseconds. */
+  readonly busyMs: number;
   /** Replaces limits that follow from `busyMs`. */
   readonly limits?: Partial<Limits>;
 }
@@ -23,26 +26,29 @@ const HEAD_START_MS = 500;
  * @param stop ends the search
  * @throws OutboxError
  */
-export async function connect(terms: ServerTerms, stop: AbortSignal): Promise<Connection> {
-  const address = parseAddress(terms.path);
+export async function connect(options: ClientOptions, stop: AbortSignal): Promise<Connection> {
+  const address = parseAddress(options.url);
   const limits = {
-    ...limitsFor(terms.busyMs),
-    ...terms.limits,
-    isInterrupted: terms.isInterrupted,
+    ...limitsFor(options.busyMs),
+    ...options.limits,
+    isInterrupted: options.isInterrupted,
   };
   const tried: Connection[] = [];
   const errors: OutboxError[] = [];
   const found = Promise.withResolvers<void>();
   const writable = (): Connection | undefined =>
     tried.find(({ isOpen, takesWrites }) => isOpen && takesWrites);
-  const all = address.hosts.map((host) => ({ host, to: new Connection(terms.path, limits) }));
+  const all = address.hosts.map((host) => ({
+    host,
+    to: new Connection(options.driver, options.url, limits),
+  }));
   const attempt = async ({ host, to }: (typeof all)[number]): Promise<void> => {
     try {
-      await to.open(await optionsFor(host, address, terms));
+      await to.open(loginFor(host, address, options));
       tried.push(to);
       if (to.takesWrites) found.resolve();
     } catch (error) {
-      errors.push(asTrouble(error, terms.path));
+      errors.push(asTrouble(error, options.url));
     }
   };
 
@@ -60,40 +66,24 @@ export async function connect(terms: ServerTerms, stop: AbortSignal): Promise<Co
   const chosen = stop.aborted ? undefined : (writable() ?? tried[0]);
   for (const { to } of all) if (to !== chosen) to.close();
   if (chosen !== undefined) return chosen;
-  throw errors.find(isLasting) ?? errors[0] ?? asTrouble("the client was closed", terms.path);
+  throw errors.find(isLasting) ?? errors[0] ?? asTrouble("the client was closed", options.url);
 }
 
-/** Names every option, because Bun takes a missing one from PGHOST, DATABASE_URL and the like. */
-async function optionsFor(
+function loginFor(
   host: Host,
   { user: named, database, rootCertificate }: Address,
   credentials: Credentials,
-): Promise<SQL.PostgresOrMySQLOptions> {
-  const user = named ?? credentials.env?.["USER"] ?? (await import("node:os")).userInfo().username;
-  const password = await passwordFor({ host, database, user }, credentials);
-  return {
-    adapter: "postgres",
-    url: `postgres://localhost?sslmode=${host.sslMode}`,
-    hostname: host.name,
-    port: host.port,
-    username: user,
-    password: () => password, // Bun would take an empty text for a missing option
-    database,
-    tls: await tlsFor(host, rootCertificate),
-    channelBinding: "disable",
-    connection: { application_name: "outbox" },
-  };
+): LoginConfig {
+  const user =
+    named ?? credentials.env?.["USER"] ?? process.getBuiltinModule("node:os").userInfo().username;
+  const password = passwordFor({ host, database, user }, credentials);
+  return { host, database, user, password, ca: trustedCertificates(host, rootCertificate) };
 }
 
-async function tlsFor(
-  host: Host,
-  rootCertificate: string | null,
-): Promise<SQL.PostgresOrMySQLOptions["tls"]> {
-  if (isSocket(host)) return "disable";
-  if (!host.sslMode.startsWith("verify")) return host.sslMode;
-  if (rootCertificate === null) return { rejectUnauthorized: true };
+function trustedCertificates(host: Host, rootCertificate: string | null): string | null {
+  if (rootCertificate === null || isSocket(host) || !host.sslMode.startsWith("verify")) return null;
   try {
-    return { rejectUnauthorized: true, ca: await Bun.file(rootCertificate).text() };
+    return process.getBuiltinModule("node:fs").readFileSync(rootCertificate, "utf8");
   } catch (error) {
     const message = `cannot read the certificate ${rootCertificate}: ${refusedWords(error)}`;
     throw new OutboxError("settings", message, "check sslrootcert in the address");

@@ -15,19 +15,19 @@ export interface Login {
  * @returns an empty text if there is no password
  * @throws OutboxError `permission` if the password stands in a file that is open to others
  */
-export async function passwordFor(
-  login: Login,
-  { password, env = {} }: Credentials,
-): Promise<string> {
+export function passwordFor(login: Login, { password, env = {} }: Credentials): string {
   const given = password ?? env["PGPASSWORD"] ?? "";
   if (given !== "") return given;
   const named = env["PGPASSFILE"] ?? "";
   const path = named === "" ? `${env["HOME"] ?? ""}/.pgpass` : named;
-  const file = Bun.file(path);
-  const facts = await file.stat().catch(() => null);
-  if (facts?.isFile() !== true) return "";
-  const found = passwordIn(await file.text().catch(() => ""), login);
-  if (found === "" || (facts.mode & 0o077) === 0) return found;
+  const { readFileSync, statSync } = process.getBuiltinModule("node:fs");
+  try {
+    const stats = statSync(path);
+    const found = stats.isFile() ? passwordIn(readFileSync(path, "utf8"), login) : "";
+    if (found === "" || (stats.mode & 0o077) === 0) return found;
+  } catch {
+    return "";
+  }
   const message = `the password file ${path} is open to others`;
   throw new OutboxError("permission", message, `run: chmod 600 ${quoted(path)}`);
 }

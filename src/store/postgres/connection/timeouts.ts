@@ -1,7 +1,7 @@
 /** How long anything may take on a server. */
-import type { Patience } from "../../terms.ts";
+import type { ServerOptions } from "../../terms.ts";
 
-export interface Limits extends Pick<Patience, "isInterrupted"> {
+export interface Limits extends Pick<ServerOptions, "isInterrupted"> {
   /** For a host to accept a login. */
   readonly connectMs: number;
   /** For a lock that another transaction holds. */
@@ -27,7 +27,7 @@ export function limitsFor(busyMs: number): Limits {
 /** After a signal, an answer may take about this long. A commit that is under way can finish. */
 const AFTER_SIGNAL_S = 3;
 
-/** Rejects if the answer takes longer. Bun's client alone would wait for ever. */
+/** Rejects if the answer takes longer. A driver alone would wait for ever. */
 export async function within<T>(
   ms: number,
   answer: Promise<T>,

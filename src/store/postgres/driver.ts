@@ -1,0 +1,60 @@
+/**
+ * What the engine needs from a PostgreSQL client library. Host selection, timeouts, transactions
+ * and reconnection belong to the engine, so a driver only connects and sends statements.
+ */
+import type { Host } from "../../core/address.ts";
+
+export interface PostgresDriver {
+  /** Starts to connect. Returns at once, so that the engine can abandon a slow login. */
+  connect(config: SessionConfig): Session;
+}
+
+/** Describes a login completely. A driver must take nothing from PGHOST or similar variables. */
+export interface SessionConfig {
+  readonly host: Host;
+  readonly database: string;
+  readonly user: string;
+  /** Empty if there is none. */
+  readonly password: string;
+  /** The certificates to trust, in PEM format. Null means the well-known authorities. */
+  readonly ca: string | null;
+  /** Run-time parameters for the startup message. */
+  readonly parameters: Readonly<Record<string, string>>;
+  /** Whether named prepared statements may be used. False behind a pooler. */
+  readonly prepare: boolean;
+  /** Called when the connection ends. */
+  readonly onClose: () => void;
+}
+
+/**
+ * One dedicated connection that never reconnects. Errors that the server sends are `ServerError`s.
+ * Any other error means that the connection is broken; errors.ts classifies those by their `code`.
+ */
+export interface Session {
+  /** Resolves when the login has succeeded. */
+  readonly ready: Promise<unknown>;
+  readonly query: Query;
+  listen(channel: string, onNotify: (payload: string) => void): Promise<unknown>;
+  /** Disconnects at once, even during the login or a query. Never throws. */
+  close(): void;
+}
+
+/** Runs SQL with numbered text parameters. Without parameters, it may hold several statements. */
+export type Query = (sql: string, values: readonly (string | null)[]) => Promise<QueryResult>;
+
+export interface QueryResult {
+  /** `bigint` columns are numbers. Booleans, JSON and arrays are parsed. */
+  readonly rows: Record<string, unknown>[];
+  /** How many rows the statement returned or changed. */
+  readonly rowCount: number;
+}
+
+/** An error response from the server or a pooler. */
+export class ServerError extends Error {
+  readonly sqlState: string;
+
+  constructor(sqlState: string, cause: Error) {
+    super(cause.message, { cause });
+    this.sqlState = sqlState;
+  }
+}

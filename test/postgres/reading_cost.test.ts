@@ -1,7 +1,6 @@
 /** Reads do not walk through the delivered dispatches, whatever the statistics say. */
 import { expect, test } from "bun:test";
-import { deadLetters, newDeaths } from "../../src/store/postgres/deaths.ts";
-import { figures, waiting } from "../../src/store/postgres/figures.ts";
+import { deadLetters, figures, newDeaths, waiting } from "../../src/store/postgres/stats.ts";
 import { setBackS, waitingGroups } from "../../src/store/postgres/obstacles.ts";
 import { preferIndexes } from "../../src/store/postgres/planner.ts";
 import type { Queries } from "../../src/store/postgres/queries.ts";

@@ -1,14 +1,50 @@
-/** Changes of one dispatch: retry, cancel, purge and acknowledge. */
+/** Retries, cancels, purges and acknowledges dispatches, and manages holds. */
 import type { Dispatch, DispatchRef } from "../../core/dispatch.ts";
-import { cancelEntry, purgeEntry, retryEntry } from "../audit.ts";
-import { againstAck, type Operation, type PurgeTerms, type RetryTerms } from "../objections.ts";
-import type { AckOutcome } from "../operations.ts";
-import { record } from "./audit.ts";
-import { dueAsProbe, endCooldown, forgetDestinations } from "./change_circuits.ts";
-import { cancelAll, putBack, remove } from "./change_rows.ts";
+import {
+  type AuditEntry,
+  cancelEntry,
+  holdEntry,
+  manyEntry,
+  purgeEntry,
+  resumeEntry,
+  retryEntry,
+} from "../audit.ts";
+import {
+  againstAck,
+  keptByTrigger,
+  type Operable,
+  type Operation,
+  type PurgeTerms,
+  type RetryTerms,
+} from "../objections.ts";
+import {
+  type AckOutcome,
+  destinationOf,
+  type Many,
+  type ManyTerms,
+  type Resumed,
+  type Step,
+} from "../operations.ts";
+import { amend, isRecorded, record } from "./audit.ts";
 import type { Queries } from "./queries.ts";
+import {
+  against,
+  changeAt,
+  type ChangeTerms,
+  counted,
+  needsAudit,
+  nextTerms,
+  noProgress,
+  type Progress,
+  stepOf,
+  targeted,
+} from "../progress.ts";
+import type { Client } from "./connection/client.ts";
+import { whereOf } from "./selection.ts";
+import { invariant } from "../../core/errors.ts";
+import type { Hold, HoldScope } from "../view.ts";
 
-export interface Target {
+interface Target {
   readonly row: Dispatch;
   readonly isMoving: boolean;
   /** The time after the wait for the lock, epoch seconds. */
@@ -77,4 +113,347 @@ export async function ack(db: Queries, ref: DispatchRef, token: string): Promise
     await db.run(wake, { schema: db.schema });
   }
   return changed === 1 ? "acked" : "lost_race";
+}
+
+// Retries, cancels or purges all dispatches that match a filter, oldest first, in batches.
+
+/** How many dispatches one transaction changes. Its round trips do not grow with their number. */
+const BATCH = 1_000;
+
+export class ChangeByFilter implements Many {
+  private readonly client: Client;
+  private readonly asked: ManyTerms;
+  /** What is known to be committed; null until the candidates have been read. */
+  private progress: Progress | null = null;
+  /**
+   * The batch whose commit got no answer. The audit row tells whether it was written. Retrying its
+   * dispatches once more could send them twice.
+   */
+  private inDoubt: { readonly progress: Progress; readonly entry: AuditEntry } | null = null;
+
+  constructor(client: Client, asked: ManyTerms) {
+    this.client = client;
+    this.asked = asked;
+  }
+
+  async next(): Promise<Step> {
+    const before = (this.progress ??= await begin(this.client, this.asked));
+    const terms = changeAt(before.startedAt, this.asked);
+    this.progress = terms.dryRun
+      ? (await decide(this.client, terms, before, await this.client.now())).after
+      : await this.client.write((db) => this.changeBatch(db, terms, before));
+    this.inDoubt = null;
+    return stepOf(terms, this.progress);
+  }
+
+  private async changeBatch(db: Queries, terms: ChangeTerms, before: Progress): Promise<Progress> {
+    // A commit that is still on its way holds these locks, so the doubt ends here.
+    const now = await lockDispatches(db, batchOf(before));
+    const { inDoubt } = this;
+    if (inDoubt !== null && (await isRecorded(db, inDoubt.progress.auditId, inDoubt.entry)))
+      return inDoubt.progress;
+
+    const { after, rows } = await decide(db, terms, before, now);
+    if (!needsAudit(before, after)) return after;
+    const by = { now, actor: terms.actor, force: terms.change.force === true };
+    const entry = manyEntry(terms, after, now);
+    if (after.auditId !== null) await amend(db, after.auditId, entry);
+    const progress = { ...after, auditId: after.auditId ?? (await record(db, [entry], by)) };
+    if (terms.change.verb === "retry") await putBack(db, rows, by, "keep the error");
+    else if (terms.change.verb === "cancel") await cancelAll(db, seqsOf(rows), by);
+    else {
+      await remove(db, seqsOf(rows));
+      await forgetDestinations(db, rows);
+    }
+    this.inDoubt = { progress, entry };
+    return progress;
+  }
+}
+
+/** Reads the candidates once, so that the change ends even if new dispatches keep coming. */
+async function begin(db: Queries, asked: ManyTerms): Promise<Progress> {
+  const now = await db.now();
+  const { where, params } = whereOf(targeted(changeAt(now, asked)));
+  const candidates = await db.value<number[] | null>(
+    `SELECT json_agg(seq ORDER BY seq) FROM outbox.dispatch_outbox o WHERE ${where}`,
+    params,
+  );
+  return noProgress(candidates ?? [], now);
+}
+
+function batchOf({ candidates, seen }: Progress): readonly number[] {
+  return candidates.slice(seen, seen + BATCH);
+}
+
+type Candidate = Operable & { readonly deliver_to: string; readonly is_moving: boolean };
+
+/** Counts the candidates of the next batch that still match, and returns those to change. */
+async function decide(
+  db: Queries,
+  terms: ChangeTerms,
+  before: Progress,
+  now: number,
+): Promise<{ after: Progress; rows: (Candidate & Retried)[] }> {
+  const seqs = batchOf(before);
+  const { where, params } = whereOf(targeted(terms));
+  // With IS TRUE, the planner cannot use the filter's index and read all matches for each batch.
+  const matching = await db.all<Candidate>(
+    `SELECT seq, id, deliver_to, status, attempt, next_attempt_at, expires_at,
+       moving_hold IS NOT NULL AS is_moving
+     FROM outbox.dispatch_outbox o WHERE ${AMONG_SEQS} AND (${where}) IS TRUE ORDER BY seq`,
+    { ...params, seqs },
+  );
+  let after = { ...before, seen: before.seen + seqs.length };
+  const rows = [];
+  for (const row of matching) {
+    const own = nextTerms(terms, after, now);
+    const objection = against(terms.change, row, own, row.is_moving);
+    after = counted(after, row, objection);
+    if (objection !== null) continue;
+    if (terms.dryRun) terms.onWouldChange?.(row.deliver_to);
+    else rows.push({ ...row, ...own });
+  }
+  return { after, rows };
+}
+
+// The statements with which operators change dispatches, any number at once. The caller locks the
+// dispatches, then reads them and decides.
+
+/** True for the dispatches in `$seqs`. The subquery makes the server parse the list only once. */
+export const AMONG_SEQS = `seq = ANY ((SELECT $seqs::bigint[])::bigint[])`;
+
+/** Locks dispatches until the commit. Returns the time after the wait, epoch seconds. */
+export function lockDispatches(db: Queries, seqs: readonly number[]): Promise<number> {
+  return db.value(`SELECT outbox.lock_dispatches($seqs::bigint[])`, { seqs });
+}
+
+export function seqsOf(rows: readonly { readonly seq: number }[]): number[] {
+  return rows.map(({ seq }) => seq);
+}
+
+/** A dispatch to put back, with its own times. */
+type Retried = Pick<Operable, "seq" | "status"> & Pick<RetryTerms, "dueAt" | "expiresAt">;
+
+/**
+ * Makes dispatches pending again, with all their attempts. They keep their places in their ordering
+ * keys, so this locks no key and waits for no program.
+ */
+export async function putBack(
+  db: Queries,
+  rows: readonly Retried[],
+  { now, actor, force = false }: Operation,
+  error: "clear the error" | "keep the error",
+): Promise<void> {
+  if (rows.length === 0) return;
+  // The lifecycle cannot reset the attempts of a claimed dispatch. So it first expires.
+  const claimed = rows.filter(({ status }) => status === "delivering");
+  await cancelAll(db, seqsOf(claimed), { now, actor, force });
+  await db.run(
+    `UPDATE outbox.dispatch_outbox
+     SET status = 'pending', reason_code = 'dispatch.pending.operator_retry',
+       reason_summary = CASE
+         WHEN status = 'pending' THEN 'all attempts again, by an operator'
+         ELSE 'put back by an operator from ' || status END,
+       attempt = 0, unresolved = 0, expires_at = coalesce(r.expiry, expires_at),
+       next_attempt_at = CASE
+         WHEN r.due IS NOT NULL THEN r.due
+         WHEN status = 'pending' THEN least(next_attempt_at, $now::float8)
+         ELSE least($now::float8, coalesce(r.expiry, expires_at)) END,
+       ready = ordering_key IS NULL, is_later = coalesce(r.due > $now::float8, false),
+       last_error = CASE WHEN $keep::boolean THEN last_error END, updated_at = $now::float8,
+       source = 'operator', actor = $actor, metadata = '{}'
+     FROM unnest($seqs::bigint[], $dues::float8[], $expiries::float8[]) r (retried, due, expiry)
+     WHERE seq = r.retried AND ${AMONG_SEQS}`,
+    {
+      seqs: seqsOf(rows),
+      dues: rows.map(({ dueAt }) => dueAt ?? null),
+      expiries: rows.map(({ expiresAt }) => expiresAt ?? null),
+      keep: error === "keep the error",
+      now,
+      actor,
+    },
+  );
+}
+
+/** Ends dispatches as cancelled. */
+async function cancelAll(
+  db: Queries,
+  seqs: readonly number[],
+  { now, actor, force }: Operation,
+): Promise<void> {
+  if (seqs.length === 0) return;
+  // The lifecycle trigger rejects the transition while the lease lasts.
+  if (force === true)
+    await db.run(
+      `UPDATE outbox.dispatch_outbox SET next_attempt_at = $now::float8
+       WHERE ${AMONG_SEQS} AND (status = 'delivering') IS TRUE`,
+      { seqs, now },
+    );
+  await db.run(
+    `UPDATE outbox.dispatch_outbox
+     SET status = 'expired', reason_code = 'dispatch.expired.cancelled',
+       reason_summary = 'cancelled by an operator', next_attempt_at = $now::float8,
+       lock_token = NULL, holder = NULL, updated_at = $now::float8, source = 'operator',
+       actor = $actor, metadata = '{"attempt":' || attempt || '}'
+     WHERE ${AMONG_SEQS}`,
+    { seqs, now, actor },
+  );
+}
+
+/**
+ * Deletes dispatches, their history, and their last errors in audit rows.
+ * @throws OutboxError `io` if a trigger of others keeps a dispatch
+ */
+export async function remove(db: Queries, seqs: readonly number[]): Promise<void> {
+  if (seqs.length === 0) return;
+  const kept = await db.value<number | null>(
+    `SELECT min(seq) FROM (
+       SELECT unnest($seqs::bigint[])
+       EXCEPT SELECT unnest(outbox.remove_dispatches($seqs::bigint[]))) kept (seq)`,
+    { seqs },
+  );
+  if (kept !== null) throw keptByTrigger(kept);
+}
+
+// What operators do to circuits. The claims of all hosts may wait for the row of a destination, so
+// each change here must be the last statement of its transaction.
+
+/** Ends the notices of the `closed` circuits. `circuitTopic` makes their topics. */
+const END_NOTICES = `DELETE FROM outbox.dispatch_told
+  WHERE substring(topic FROM '^circuit [^ ]+ (.*)') IN (SELECT deliver_to FROM closed)`;
+
+/** Neither a hold nor an earlier dispatch of its key keeps dispatch `o` back. */
+const MAY_GO = `o.moving_hold IS NULL
+  AND outbox.hold_on(o.deliver_to, o.kind, o.ordering_key, $now::float8) IS NULL
+  AND o.seq <= coalesce(outbox.first_of_key(o.ordering_key), o.seq)`;
+
+/**
+ * Returns the due time that makes a dispatch the probe of its destination. Null if there is no
+ * cooldown, or if a hold or an earlier dispatch of its key keeps this one back.
+ */
+async function dueAsProbe(db: Queries, { seq }: Dispatch, now: number): Promise<number | null> {
+  const probe = await db.get<{ due_at: number }>(
+    `SELECT least($now::float8, (
+       SELECT coalesce(min(next_attempt_at), $now::float8) - 0.001
+       FROM (
+         SELECT next_attempt_at
+         FROM (
+           SELECT seq, deliver_to, kind, ordering_key, moving_hold, next_attempt_at
+           FROM outbox.dispatch_outbox
+           WHERE to_key = d.to_key AND status IN ('pending', 'delivering')
+           ORDER BY next_attempt_at OFFSET 0) o
+         WHERE ${MAY_GO} LIMIT 1) first)) AS due_at
+     FROM outbox.dispatch_outbox o JOIN outbox.dispatch_destinations d ON d.to_key = o.to_key
+     WHERE o.seq = $seq::bigint AND d.open_until > $now::float8 AND ${MAY_GO}`,
+    { seq, now },
+  );
+  return probe?.due_at ?? null;
+}
+
+/** Lets a probe go. The circuit stays open. */
+async function endCooldown(db: Queries, to: string, now: number): Promise<void> {
+  await db.run(
+    `UPDATE outbox.dispatch_destinations SET open_until = $now::float8
+     WHERE to_key = outbox.short_key($to) AND open_until > $now::float8`,
+    { to, now },
+  );
+}
+
+function isCircuitOpen(db: Queries, to: string): Promise<boolean> {
+  return db.value(
+    `SELECT EXISTS (
+       SELECT FROM outbox.dispatch_destinations
+       WHERE to_key = outbox.short_key($to) AND open_until IS NOT NULL)`,
+    { to },
+  );
+}
+
+/** Closes a circuit. If it opens again, people are told again. */
+async function closeCircuit(db: Queries, to: string): Promise<void> {
+  await db.run(
+    `WITH closed AS (
+       UPDATE outbox.dispatch_destinations
+       SET failures = 0, failed_at = NULL, opened_at = NULL, open_until = NULL
+       WHERE to_key = outbox.short_key($to) AND open_until IS NOT NULL
+       RETURNING deliver_to)
+     ${END_NOTICES}`,
+    { to },
+  );
+}
+
+/**
+ * Deletes the record, the circuit and the notices of each of these destinations for which no
+ * dispatch waits any more. One that a runner has locked is in use, and stays.
+ */
+export async function forgetDestinations(
+  db: Queries,
+  purged: readonly Pick<Dispatch, "deliver_to">[],
+): Promise<void> {
+  await db.run(
+    `WITH closed AS (
+       DELETE FROM outbox.dispatch_destinations
+       WHERE to_key = ANY (ARRAY(
+         SELECT to_key FROM outbox.dispatch_destinations d
+         WHERE to_key IN (SELECT outbox.short_key(unnest($destinations::text[])))
+           AND NOT EXISTS (
+             SELECT FROM outbox.dispatch_outbox
+             WHERE to_key = d.to_key AND status IN ('pending', 'delivering'))
+         FOR UPDATE SKIP LOCKED))
+       RETURNING deliver_to)
+     ${END_NOTICES}`,
+    { destinations: [...new Set(purged.map(({ deliver_to }) => deliver_to))] },
+  );
+}
+
+// Begins and ends holds.
+
+const OF_SCOPE = `(deliver_to, kind, ordering_key)
+  IS NOT DISTINCT FROM ($deliverTo, $kind, $orderingKey)`;
+
+/** Begins a hold, or updates the end and the note of the one with the same scope. */
+export async function hold(
+  db: Queries,
+  scope: HoldScope,
+  terms: { readonly actor: string; readonly forS: number | null; readonly note: string | null },
+): Promise<Hold> {
+  const now = await db.value<number>(`SELECT outbox.lock_holds()`);
+  const begun = await db.get<Hold>(
+    `WITH changed AS (
+       UPDATE outbox.dispatch_holds
+       SET ends_at = $now::float8 + $forS::float8, note = coalesce($note, note), actor = $actor,
+         created_at = $now::float8
+       WHERE ${OF_SCOPE}
+       RETURNING *
+     ), added AS (
+       INSERT INTO outbox.dispatch_holds
+         (deliver_to, kind, ordering_key, note, created_at, ends_at, actor)
+       SELECT $deliverTo, $kind, $orderingKey, $note, $now::float8, $now::float8 + $forS::float8,
+         $actor
+       WHERE NOT EXISTS (SELECT FROM changed)
+       RETURNING *)
+     SELECT * FROM changed UNION ALL SELECT * FROM added`,
+    { ...scope, ...terms, now },
+  );
+  invariant(begun !== null, "a hold is either changed or added");
+  await record(db, [holdEntry(scope, begun)], { ...terms, now });
+  return begun;
+}
+
+/** Ends the hold with exactly this scope, or all holds. Only a move ends the hold of a move. */
+export async function resume(
+  db: Queries,
+  scope: HoldScope | "all",
+  actor: string,
+): Promise<Resumed> {
+  const now = await db.value<number>(`SELECT outbox.lock_holds()`);
+  const all = `DELETE FROM outbox.dispatch_holds WHERE moving_to IS NULL`;
+  const holds = await (scope === "all"
+    ? db.run(all)
+    : db.run(`${all} AND ${OF_SCOPE}`, { ...scope }));
+  const to = scope === "all" ? null : destinationOf(scope);
+  const circuit = to !== null && (await isCircuitOpen(db, to)) ? to : null;
+  const entry = resumeEntry(scope, { holds, circuit });
+  if (entry !== null) await record(db, [entry], { now, actor });
+  if (circuit !== null) await closeCircuit(db, circuit);
+  return { holds, circuit };
 }

@@ -1,13 +1,35 @@
 /** Builds the store over PostgreSQL from its parts. */
 import type { StoreDeps } from "../entry.ts";
-import type { Store } from "../store.ts";
+import type { ForMoves, ForOperators, ForReaders, ForRunners, Store } from "../store.ts";
 import type { Client } from "./connection/client.ts";
 import { createEntry } from "./entry.ts";
-import { forMoves } from "./for_moves.ts";
-import { forOperators } from "./for_operators.ts";
-import { forReaders } from "./for_readers.ts";
-import { forRunners } from "./for_runners.ts";
 import { serverHealth } from "./health.ts";
+import { enqueueClaimed } from "./deliver_now.ts";
+import { leave, recordIdleRun, runners } from "./runners.ts";
+import { Claimant, unlessLocked } from "./settle_and_claim.ts";
+import { beginNotice, endNotice, noticeTopics } from "./notices.ts";
+import type { Queries } from "./queries.ts";
+import { FOLD_EVERY, Retention } from "./retention.ts";
+import { failing, find, holds, list, openCircuits, situated } from "./read.ts";
+import {
+  deadLetters,
+  deathsSeenAt,
+  figures,
+  newDeaths,
+  samples,
+  seeDeaths,
+  waiting,
+} from "./stats.ts";
+import { dryRun } from "./dry_run.ts";
+import { moved } from "./follow_history.ts";
+import { names, obstacles, setBackS, waitingGroups } from "./obstacles.ts";
+import { indexedRead, preferIndexes } from "./planner.ts";
+import type { Dispatch, DispatchRef } from "../../core/dispatch.ts";
+import { againstCancel, againstPurge, againstRetry, retryAt } from "../objections.ts";
+import type { Objection, OperatorOutcome, OperatorTerms } from "../operations.ts";
+import { ack, cancel, ChangeByFilter, hold, purge, resume, retry, targetOf } from "./change.ts";
+import type { Decided } from "../move.ts";
+import { bySeqs, foresee, letGo, movable, setAside, setAsideFor, takeIn } from "./move.ts";
 
 /** Creates the store for a client whose database has the current schema. */
 export function createStore(client: Client, deps: StoreDeps): Store {
@@ -20,5 +42,168 @@ export function createStore(client: Client, deps: StoreDeps): Store {
     path: client.address,
     health: () => serverHealth(client),
     isOverwritten: async () => false,
+  };
+}
+
+/** An idle runner makes a pass this often, so that other hosts see that it lives. */
+const SIGN_OF_LIFE_MS = 30_000;
+
+/** The unanswered calls to each address. They outlive a store, which is closed after an error. */
+const UNANSWERED = new Map<string, Set<string>>();
+
+function forRunners(db: Client, { clock, entropy }: StoreDeps): ForRunners {
+  const unanswered = UNANSWERED.get(db.address) ?? new Set<string>();
+  UNANSWERED.set(db.address, unanswered);
+  const claimant = new Claimant(db, entropy, unanswered);
+  const retention = new Retention(db);
+  /** When the latest pass began, on the monotonic clock; null if there was none. */
+  let passedMs: number | null = null;
+  let snapshot: string | null = null;
+  return {
+    settleAndClaim: async (terms) => {
+      await retention.foldIfDue();
+      passedMs = clock.monotonicMs();
+      const passed = await unlessLocked(db, terms.settle, () => claimant.settleAndClaim(terms));
+      retention.noteTaken(passed.taken.length);
+      if (terms.enter?.once === true && passed.taken.length === 0 && !passed.outdated)
+        await recordIdleRun(db, terms.holder, terms.enter);
+      return passed;
+    },
+    enqueueClaimed: async (request, terms) => {
+      const enqueued = await enqueueClaimed(db, request, terms, entropy);
+      // Where no runner works, one of many such processes folds for all of them.
+      if (enqueued.answer.seq % FOLD_EVERY === 0) retention.noteTaken(FOLD_EVERY);
+      return enqueued;
+    },
+    sweep: (kept, isAlive) => retention.sweep(kept, isAlive),
+    leave: (holder) => leave(db, holder),
+    nextInMs: async () => {
+      if (claimant.hasMore) return 0;
+      const seconds = await db.value<number | null>(`SELECT outbox.next_in_s($since::float8)`, {
+        since: claimant.claimedAt,
+      });
+      return seconds === null ? null : Math.max(0, seconds * 1_000);
+    },
+    // The snapshot changes whenever a transaction ends that wrote anything on the server.
+    changed: async () => {
+      const before = snapshot;
+      snapshot = await db.value<string>(`SELECT pg_current_snapshot()::text`);
+      const isSilent = passedMs !== null && clock.monotonicMs() - passedMs >= SIGN_OF_LIFE_MS;
+      return snapshot !== before || isSilent;
+    },
+    dueKinds: ({ except, dueBy }) =>
+      db.value(`SELECT outbox.due_kinds($except::text[], $dueBy::float8)`, { except, dueBy }),
+    beginNotice: (topic, text) => beginNotice(db, topic, text),
+    endNotice: (topic) => endNotice(db, topic),
+    noticeTopics: (prefix) => noticeTopics(db, prefix),
+  };
+}
+
+function forReaders(client: Client, { entropy }: StoreDeps): ForReaders {
+  const read = indexedRead(client);
+  return {
+    find: (ref) => read((db) => find(db, ref)),
+    list: (page) => read(async (db) => situated(db, await list(db, page))),
+    moved: (selection, mark) => read((db) => moved(db, selection, mark)),
+    waiting: () => read(waiting),
+    names: (of) => read((db) => names(db, of)),
+    waitingGroups: (terms) => read((db) => waitingGroups(db, terms)),
+    setBackS: () => read(setBackS),
+    obstacles: (rows) => read((db) => obstacles(db, rows)),
+    deadLetters: () => read(deadLetters),
+    deathsSeenAt: () => deathsSeenAt(client),
+    newDeaths: (withinS) => read((db) => newDeaths(db, withinS)),
+    figures: () => read(figures),
+    samples: () => read(samples),
+    runners: () => runners(client),
+    dryRun: (terms) => dryRun(client, terms, entropy),
+    holds: () => holds(client),
+    circuits: (atMost) => openCircuits(client, atMost),
+    failing: () => failing(client),
+    survey: async (reach) => (await import("./search.ts")).survey(read, reach),
+  };
+}
+
+function forOperators(client: Client): ForOperators {
+  return {
+    seeDeaths: () => seeDeaths(client),
+    ack: (ref, token) => client.write((db) => ack(db, ref, token)),
+    retry: (ref, terms) =>
+      changeOne(client, ref, terms, {
+        at: (now) => retryAt(now, terms),
+        against: againstRetry,
+        apply: retry,
+      }),
+    cancel: (ref, terms) =>
+      changeOne(client, ref, terms, {
+        at: (now) => ({ ...terms, now }),
+        against: againstCancel,
+        apply: cancel,
+      }),
+    purge: (ref, terms) =>
+      changeOne(client, ref, terms, {
+        at: (now) => ({ ...terms, now }),
+        against: againstPurge,
+        apply: purge,
+      }),
+    changeMany: (terms) => new ChangeByFilter(client, terms),
+    hold: (scope, terms) => client.write((db) => hold(db, scope, terms)),
+    resume: (scope, { actor }) => client.write((db) => resume(db, scope, actor)),
+  };
+}
+
+interface Verb<Terms> {
+  /** Returns the terms at this time of the server. */
+  readonly at: (now: number) => Terms;
+  readonly against: (row: Dispatch, terms: Terms, isMoving: boolean) => Objection | null;
+  readonly apply: (db: Queries, row: Dispatch, terms: Terms) => Promise<void>;
+}
+
+function changeOne<Terms>(
+  client: Client,
+  ref: DispatchRef,
+  { dryRun }: OperatorTerms,
+  verb: Verb<Terms>,
+): Promise<OperatorOutcome> {
+  const change = async (db: Queries): Promise<OperatorOutcome> => {
+    const target = await targetOf(db, ref, { dryRun });
+    if (target === null) return { outcome: "not_found" };
+    const { row, isMoving, now } = target;
+    const terms = verb.at(now);
+    const objection = verb.against(row, terms, isMoving);
+    if (objection === null && !dryRun) await verb.apply(db, row, terms);
+    return { outcome: objection ?? "changed", row };
+  };
+  return dryRun ? change(client) : client.write(change);
+}
+
+function forMoves(client: Client, { entropy }: StoreDeps): ForMoves {
+  const read = indexedRead(client);
+  const write: Client["write"] = (body) =>
+    client.write(async (db) => {
+      await preferIndexes(db);
+      await db.run(`SELECT outbox.lock_moves()`);
+      return body(db);
+    });
+  /** What `letGo` carried out, until its commit is answered. */
+  let inDoubt: readonly Decided[] = [];
+  return {
+    movable: (which) => movable(client, which),
+    setAside: (seqs, terms) =>
+      (terms.dryRun ? read : write)(async (db) => {
+        const refused = await setAside(db, seqs, terms, entropy);
+        const leaving = seqs.filter((seq) => !refused.has(seq));
+        return { refused, moving: terms.dryRun ? await bySeqs(db, leaving) : [] };
+      }),
+    setAsideFor: (route) => read((db) => setAsideFor(db, route)),
+    takeIn: (moving, terms) =>
+      terms.dryRun
+        ? read((db) => foresee(db, moving, terms.route))
+        : write((db) => takeIn(db, moving, terms)),
+    letGo: async (decided, terms) => {
+      const own = await write(async (db) => (inDoubt = await letGo(db, decided, terms, inDoubt)));
+      inDoubt = [];
+      return own;
+    },
   };
 }

@@ -3,7 +3,7 @@ import type { AdminEvent, Dispatch, DispatchRef, Transition } from "../../core/d
 import { FREE, type Situation } from "../../diagnostics/explain.ts";
 import { STATUSES } from "../../core/lifecycle.ts";
 import { LISTED } from "../columns.ts";
-import type { Found, Hold, Listed, Page } from "../view.ts";
+import type { Circuit, Failing, Found, Hold, Listed, Page } from "../view.ts";
 import type { Queries } from "./queries.ts";
 import { whereOf } from "./selection.ts";
 
@@ -106,5 +106,24 @@ function situations(
      FROM outbox.dispatch_outbox o LEFT JOIN outbox.dispatch_destinations d USING (to_key)
      WHERE o.seq = ANY ($seqs::bigint[])`,
     { seqs },
+  );
+}
+
+// Reads which destinations fail. schema/destinations.sql opens and closes their circuits.
+
+export function openCircuits(db: Queries, atMost: number | null = null): Promise<Circuit[]> {
+  return db.all(
+    `SELECT deliver_to, failures, coalesce(failing_since, opened_at) AS failing_since, failed_at,
+       opened_at, open_until
+     FROM outbox.dispatch_destinations WHERE open_until IS NOT NULL
+     ORDER BY opened_at, deliver_to LIMIT $atMost::bigint`,
+    { atMost },
+  );
+}
+
+export function failing(db: Queries): Promise<Failing[]> {
+  return db.all(
+    `SELECT deliver_to, failing_since FROM outbox.dispatch_destinations
+     WHERE failing_since IS NOT NULL ORDER BY failing_since, deliver_to`,
   );
 }

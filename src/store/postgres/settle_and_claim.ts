@@ -19,6 +19,9 @@ import { withFinalMoves } from "./dedup.ts";
 import { toEnter } from "./enqueue.ts";
 import { jsonOf, type Queries } from "./queries.ts";
 import { hasRevision, SCHEMA_VERSION } from "./version.ts";
+import { OutboxError } from "../../core/errors.ts";
+import type { Client } from "./connection/client.ts";
+import { sqlState } from "./errors.ts";
 
 /** The argument of `outbox.settle_and_claim`. */
 interface Call {
@@ -207,4 +210,46 @@ function toSettle({ claim, outcome, move }: Decided): object {
     metadata: attemptMetadata(claim.attempt, move.report),
     is_success: countsForCircuit ? outcome.kind === "ok" : null,
   };
+}
+
+// Tells a locked dispatch from a locked database. Somebody may leave a transaction open on one row
+// for hours. Only its outcome is then refused, and the runner goes on with the others.
+
+const LOCK_TIMEOUT = "55P03";
+
+/** Outcomes that have waited for a lock in vain. They do not wait for their rows again. */
+const WAITED = new WeakSet<Settlement>();
+
+/**
+ * Runs the call that writes these outcomes.
+ * @throws OutboxError limited to this write, if others keep one of the dispatches locked
+ */
+export async function unlessLocked<T>(
+  db: Client,
+  outcomes: readonly Settlement[],
+  write: () => Promise<T>,
+): Promise<T> {
+  if (outcomes.some((each) => WAITED.has(each))) await refuseLocked(db, outcomes);
+  try {
+    return await write();
+  } catch (error) {
+    if (sqlState(error) !== LOCK_TIMEOUT || outcomes.length === 0) throw error;
+    for (const each of outcomes) WAITED.add(each);
+    await refuseLocked(db, outcomes);
+    throw error;
+  }
+}
+
+async function refuseLocked(db: Client, outcomes: readonly Settlement[]): Promise<void> {
+  const rows = `SELECT seq FROM outbox.dispatch_outbox WHERE seq = ANY ($seqs::bigint[])`;
+  const locked = await db.get(`${rows} AND seq NOT IN (${rows} FOR UPDATE SKIP LOCKED)`, {
+    seqs: outcomes.map(({ claim }) => claim.seq),
+  });
+  if (locked === null) return;
+  throw new OutboxError(
+    "busy",
+    `an open transaction has locked a message in database ${db.address}`,
+    "find it in pg_stat_activity, and end it",
+    { limitedTo: "this write" },
+  );
 }

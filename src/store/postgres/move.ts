@@ -1,25 +1,31 @@
-/** `outbox move` in the database that dispatches leave. The caller opens the transactions. */
+/** Both sides of `outbox move`, the source first. The caller opens the transactions. */
 import type { Entropy } from "../../core/clock.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import type { Decided, MoveTerms, Moving, Route, StaysBecause } from "../move.ts";
 import {
+  arrivalEntry,
   AT_ONCE,
   type Candidate,
+  decideInTurn,
   departureEntry,
+  dueOnArrival,
   fitting,
   isList,
   sortOut,
+  type Twin,
+  type Verdict,
+  verdictOn,
 } from "../move_rules.ts";
 import type { Operation } from "../objections.ts";
 import type { Selection } from "../view.ts";
 import { record } from "./audit.ts";
-import { AMONG_SEQS, lockDispatches, putBack, remove, seqsOf } from "./change_rows.ts";
+import { ack, AMONG_SEQS, lockDispatches, putBack, remove, seqsOf } from "./change.ts";
 import { holdsKey } from "./dedup.ts";
-import type { Queries } from "./queries.ts";
+import { jsonOf, type Queries } from "./queries.ts";
 import { whereOf } from "./selection.ts";
 
 /** The columns of a `Twin`. A `Candidate` has them too. */
-export const TWIN = `seq, id, status, attempt, next_attempt_at, expires_at,
+const TWIN = `seq, id, status, attempt, next_attempt_at, expires_at,
   (SELECT h.moving_to FROM outbox.dispatch_holds h WHERE h.id = moving_hold) AS moving_to`;
 
 const HOLD_OF_ROUTE = `(SELECT id FROM outbox.dispatch_holds WHERE moving_to = $into)`;
@@ -176,7 +182,7 @@ export async function letGo(
 }
 
 /** Ends the move of dispatches, which stay in this database, and the holds that are empty. */
-export async function release(db: Queries, seqs: readonly number[]): Promise<void> {
+async function release(db: Queries, seqs: readonly number[]): Promise<void> {
   await db.run(
     `UPDATE outbox.dispatch_outbox SET moving_hold = NULL, moving_token = NULL WHERE ${AMONG_SEQS}`,
     { seqs },
@@ -186,4 +192,96 @@ export async function release(db: Queries, seqs: readonly number[]): Promise<voi
      WHERE moving_to IS NOT NULL
        AND NOT EXISTS (SELECT FROM outbox.dispatch_outbox WHERE moving_hold = h.id)`,
   );
+}
+
+// The target database
+
+/** Enters dispatches of another database, in their order, and records a verdict for each token. */
+export async function takeIn(
+  db: Queries,
+  moving: readonly Moving[],
+  { route, actor }: MoveTerms,
+): Promise<Decided[]> {
+  const keys = moving.flatMap(({ row }) => row.ordering_key ?? []);
+  await db.run(`SELECT outbox.lock_keys($keys::text[])`, { keys });
+  const earlier = await earlierVerdicts(db, moving);
+  const setAside = [...(await twinsOf(db, moving)).values()].filter(
+    ({ moving_to }) => moving_to === route.from,
+  );
+  const by = { actor, now: await lockDispatches(db, seqsOf(setAside)) };
+  const twins = await twinsOf(db, moving);
+  const admit = ({ row }: Moving): Verdict =>
+    row.status === "pending" ? verdictOn(row, twins.get(row.id) ?? null, route) : "ended";
+  const entersNow = ({ token, verdict }: Decided): boolean =>
+    verdict === "entered" && !earlier.has(token);
+
+  // One statement inserts all. Only its answer tells which are refused, so the verdicts come after.
+  const hoped = decideInTurn(moving, earlier, admit).filter(entersNow);
+  const fresh = hoped.filter(({ row }) => !twins.has(row.id));
+  const failed = await insert(db, fresh, route, by);
+  const decided = decideInTurn(moving, earlier, (each) => failed[each.row.id] ?? admit(each));
+
+  const back = decided.filter(entersNow).flatMap(({ row }) => twins.get(row.id) ?? []);
+  if (back.length > 0) await release(db, seqsOf(back));
+  await putBack(db, back, by, "keep the error");
+  const entries = decided
+    .filter(({ token }) => !earlier.has(token))
+    .map((each) => arrivalEntry(each, route));
+  await record(db, entries, by);
+  for (const { row, verdict, isAcked } of decided)
+    if (isAcked && verdict === "entered") await ack(db, { id: row.id }, row.ack_token ?? "");
+  return decided;
+}
+
+/** Returns the verdicts that `takeIn` would give, for a dry run. It writes nothing. */
+export async function foresee(
+  db: Queries,
+  moving: readonly Moving[],
+  route: Route,
+): Promise<Decided[]> {
+  const twins = await twinsOf(db, moving);
+  return decideInTurn(moving, await earlierVerdicts(db, moving), ({ row }) =>
+    verdictOn(row, twins.get(row.id) ?? null, route),
+  );
+}
+
+async function earlierVerdicts(
+  db: Queries,
+  moving: readonly Moving[],
+): Promise<Map<string, Verdict>> {
+  const found = await db.all<{ token: string; verdict: Verdict }>(
+    `SELECT details::json ->> 'token' AS token, details::json ->> 'verdict' AS verdict
+     FROM outbox.admin_events WHERE target_id = ANY ($ids::text[]) AND action = 'dispatch.move'`,
+    { ids: moving.map(({ row }) => row.id) },
+  );
+  return new Map(found.map(({ token, verdict }) => [token, verdict]));
+}
+
+/** Finds the dispatches here with the id or dedup key of an arriving one, by the arriving id. */
+async function twinsOf(db: Queries, moving: readonly Moving[]): Promise<Map<string, Twin>> {
+  const found = await db.all<Twin & { arriving: string }>(
+    `SELECT arriving, twin.*
+     FROM unnest($ids::text[], $keys::text[]) a (arriving, key) CROSS JOIN LATERAL (
+       SELECT ${TWIN} FROM outbox.dispatch_outbox
+       WHERE id = arriving OR (dedup_key = key AND ${await holdsKey(db)}) LIMIT 1) twin`,
+    { ids: moving.map(({ row }) => row.id), keys: moving.map(({ row }) => row.dedup_key) },
+  );
+  return new Map(found.map((twin) => [twin.arriving, twin]));
+}
+
+/** Returns the verdicts of those that do not get in, by id. */
+function insert(
+  db: Queries,
+  moving: readonly Moving[],
+  { from }: Route,
+  { now, actor }: Operation,
+): Promise<Record<string, Verdict>> {
+  const arrivals = moving.map((each) => ({
+    ...each.row,
+    next_attempt_at: dueOnArrival(each, now),
+    updated_at: now,
+    reason_summary: `moved from ${from}`,
+    actor,
+  }));
+  return db.value(`SELECT outbox.take_in($arrivals::json)`, { arrivals: jsonOf(arrivals) });
 }

@@ -5,7 +5,7 @@ import type { Inbox } from "./inbox.ts";
 import type { Client } from "./postgres/connection/client.ts";
 import type { PostgresDriver } from "./postgres/driver.ts";
 import { openSqliteEntry } from "./sqlite/entry.ts";
-import { troubleOf as troubleOfFile } from "./sqlite/sqlite.ts";
+import { troubleOf as troubleOfFile } from "./sqlite/connection.ts";
 import { FileWatcher } from "./sqlite/watcher.ts";
 import type { Store } from "./store.ts";
 import type { OpenTerms, ServerOptions } from "./terms.ts";

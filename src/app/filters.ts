@@ -5,9 +5,6 @@ import { nearest } from "../core/text.ts";
 import { isAgo } from "../core/time.ts";
 import { WITHDRAWN } from "../store/operations.ts";
 import type { Selection } from "../store/view.ts";
-import type { Args } from "../cli/args/args.ts";
-import type { Io } from "../cli/terminal/io.ts";
-import { warn } from "../cli/terminal/output.ts";
 import { notUtf8, readTime, type TimeReader } from "./values.ts";
 
 const LISTS = ["status", "kind", "to", "dedup-key", "ordering-key", "reason"] as const;
@@ -43,10 +40,6 @@ export function selectionIn({ ago = [], ...selection }: Filter, aheadS: number):
   return { ...selection, ...Object.fromEntries(times) };
 }
 
-export function selectionOf(args: Args, io: Io): Filter {
-  return parseFilter(filterInput(args), { ...io, warn: (text) => warn(io, text) });
-}
-
 /** @throws OutboxError `usage`; `data` for text that was not UTF-8 */
 export function parseFilter(input: FilterInput, reader: TimeReader): Filter {
   const time = (name: (typeof TIMES)[number], after?: number): number | undefined =>
@@ -66,32 +59,6 @@ export function parseFilter(input: FilterInput, reader: TimeReader): Filter {
     ...Object.entries(lists).filter(([, values]) => values.length > 0),
     ...Object.entries(times).filter(([, time]) => time !== undefined),
   ]) as Filter;
-}
-
-/**
- * Returns which messages a command changes. Null if the command line names them by their IDs.
- * @throws OutboxError `usage` if it has neither IDs nor a filter nor `--all`, or several of these
- */
-export function selectionToChange(args: Args, io: Io, command: string): Filter | null {
-  const selection = selectionOf(args, io);
-  const hasIds = args.words.length > 0;
-  const hasFilter = Object.keys(selection).length > 0;
-  const all = args.on("all");
-  if (hasIds && (hasFilter || all))
-    throw new OutboxError(
-      "usage",
-      `${command} takes IDs or ${all ? "--all" : "a filter"}, not both`,
-      "leave one of them out",
-    );
-  if (hasFilter && all)
-    throw new OutboxError("usage", "--all and a filter exclude each other", "give one of them");
-  if (hasIds) return null;
-  if (hasFilter || all) return selection;
-  throw new OutboxError(
-    "usage",
-    `${command} needs an ID, a filter or --all`,
-    `see outbox ${command} --help`,
-  );
 }
 
 /** The statuses as lists print them. */

@@ -1,21 +1,55 @@
-/**
- * Changes all messages that a filter matches. Works in batches, so that other processes can write
- * in between. A signal stops it after a batch, and the changes so far stay.
- */
+/** Changes by an operator, as plain data, and `apply`, which makes them in an open store. */
+import type { Clock } from "../core/clock.ts";
+import type { DispatchRef } from "../core/dispatch.ts";
 import { OutboxError } from "../core/errors.ts";
-import { CHANGEABLE, countRefused, type Step, storedStatus } from "../store/operations.ts";
-import { type Args, withSource } from "../cli/args/args.ts";
-import type { Change } from "../cli/screens/change.ts";
-import { printResult, refusalText } from "../cli/screens/change_result.ts";
-import { lenientSettings } from "../cli/context.ts";
-import { type Database, databaseOf, type Source } from "../cli/database.ts";
-import { clockAheadS } from "./database_clock.ts";
-import { exitCode, interruptedCode, OK } from "../cli/exit.ts";
+import type { ManyTerms, OperatorOutcome, Resumed, Step } from "../store/operations.ts";
+import type { Store } from "../store/store.ts";
+import type { HoldScope } from "../store/view.ts";
 import { type Filter, selectionIn } from "./filters.ts";
-import { actorOf, type Io } from "../cli/terminal/io.ts";
-import { existingTerms, withStore } from "../cli/open_database.ts";
-import { count, warn } from "../cli/terminal/output.ts";
-import { sourcesToLookAt } from "../cli/sources.ts";
+import { type PlannedHold, plannedHold, plannedResume } from "./holds.ts";
+import { clockAheadS } from "./open.ts";
+
+export type MessageChange = ManyTerms["change"];
+export type ChangeByIds = MessageChange & { readonly refs: readonly DispatchRef[] };
+export type ChangeByFilter = MessageChange & { readonly filter: Filter };
+
+export interface HoldOperation {
+  readonly verb: "hold";
+  readonly scope: HoldScope;
+  /** Null holds until resumed. */
+  readonly forS: number | null;
+  readonly note: string | null;
+}
+
+export interface ResumeOperation {
+  readonly verb: "resume";
+  readonly scope: HoldScope | "all";
+}
+
+export type Operation =
+  ChangeByIds | ChangeByFilter | HoldOperation | ResumeOperation | { readonly verb: "seen" };
+
+export type ResultOf<O extends Operation> = O extends ChangeByIds
+  ? OperatorOutcome[]
+  : O extends ChangeByFilter
+    ? Step
+    : O extends HoldOperation
+      ? PlannedHold
+      : O extends ResumeOperation
+        ? Resumed
+        : void;
+
+export interface ApplyOptions {
+  /** The author of the change, for the history and the audit log. */
+  readonly actor: string;
+  readonly clock: Clock;
+  /** Returns the result without changing anything. */
+  readonly dryRun?: boolean;
+  /** Stops a bulk change after its current batch. Earlier batches stay committed. */
+  readonly signal?: AbortSignal;
+  /** Called after each batch of a bulk change, with the number of messages changed so far. */
+  readonly onProgress?: (changed: number) => void;
+}
 
 /** How long SQLite waits for a lock in one call. The process handles no signal during the call. */
 export const SHORT_BUSY_MS = 100;
@@ -27,7 +61,7 @@ const RETRY_MS = 50;
  */
 export const PAUSE_MS = 25;
 
-const NOTHING: Step = {
+export const NO_CHANGES: Step = {
   changed: 0,
   statuses: {},
   refused: { wrong_status: 0, live: 0, past_expiry: 0, expires_first: 0, moving: 0 },
@@ -35,186 +69,133 @@ const NOTHING: Step = {
   lastDueAt: null,
 };
 
-export async function changeByFilter(
-  args: Args,
-  io: Io,
-  change: Change,
-  selection: Filter,
-): Promise<number> {
-  checkStatuses(change, selection);
-  const names = new Set(args.list("source"));
-  const [first] = names;
-  const { settings } = await lenientSettings(withSource(args, first), io);
-  const dryRun = args.on("dry-run");
-  const { stop } = io.interrupts();
-  let result = NOTHING;
-  for (const name of names.size === 0 ? [undefined] : names) {
-    const database = databaseOf(withSource(args, name), io, settings);
-    const step = await changeIn(database, io, { change, selection, dryRun }, result);
-    result = sum(result, step);
-    if (!step.done) break;
+export function apply<O extends Operation>(
+  store: Store,
+  operation: O,
+  options: ApplyOptions,
+): Promise<ResultOf<O>>;
+export async function apply(
+  store: Store,
+  operation: Operation,
+  options: ApplyOptions,
+): Promise<ResultOf<Operation>> {
+  const { actor, dryRun = false } = options;
+  if ("filter" in operation) return applyToFilter(store, operation, options);
+  if ("refs" in operation) {
+    const targets = operation.refs.map((ref) => ({ store, ref }));
+    return Array.fromAsync(applyToEach(targets, operation, options), ([, outcome]) => outcome);
   }
-  for (const line of refusalLines(result.refused, change, dryRun)) warn(io, line);
-  const refused = countRefused(result.refused);
-  const lastDueAt = change.gapS === 0 ? null : result.lastDueAt;
-  await printResult(args, io, change, { ...result, refused, lastDueAt });
-  if (!result.done) {
-    warn(io, "interrupted, not all was looked at; the same command goes on with the rest");
-    return interruptedCode(stop);
+  if (operation.verb === "hold") {
+    const { scope, forS, note } = operation;
+    const hold = { actor, forS, note };
+    return dryRun ? plannedHold(store, scope, hold) : store.hold(scope, hold);
   }
-  if (names.size === 0) {
-    const others = sourcesToLookAt(withSource(args, undefined), io, settings).slice(1);
-    await tellOthers(others, io, change, selection);
-  }
-  return refused > 0 ? exitCode("no") : OK;
+  if (operation.verb === "resume")
+    return dryRun
+      ? plannedResume(store, operation.scope)
+      : store.resume(operation.scope, { actor });
+  return dryRun ? undefined : store.seeDeaths();
 }
 
-interface Asked {
-  readonly change: Change;
-  readonly selection: Filter;
-  readonly dryRun: boolean;
+/** Returns the seconds between the due times of two messages, or 0 if they are not spread. */
+export function gapOf(change: MessageChange): number {
+  return change.verb === "retry" ? change.gapS : 0;
 }
 
-/**
- * @param before the changes in earlier databases
- * @returns the changes, with `lastDueAt` by the clock of this machine
- */
-async function changeIn(
-  database: Database,
-  io: Io,
-  { change, selection, dryRun }: Asked,
-  before: Step,
-): Promise<Step> {
-  const { stop } = io.interrupts();
-  const asked = { change: change.many, actor: actorOf(io), dryRun };
-  let step = NOTHING;
-  let aheadS = 0;
-  try {
-    await withStore(
-      { ...existingTerms(database, io), busyMs: SHORT_BUSY_MS },
-      io,
-      async (store) => {
-        aheadS = await clockAheadS(store, io);
-        const batches = store.changeMany({ ...asked, selection: selectionIn(selection, aheadS) });
-        while (!step.done && !stop.aborted) {
-          step = await whenUnlocked(io, stop, () => batches.next());
-          if (!dryRun && !step.done) await io.clock.sleep(PAUSE_MS, stop);
-        }
-      },
-    );
-  } catch (error) {
-    if (!stop.aborted || !isBusy(error)) {
-      const changed = before.changed + step.changed;
-      if (changed > 0 && !dryRun)
-        warn(io, `${count(changed, "message")} ${change.participle} before this happened:`);
-      throw error;
+interface Target {
+  readonly store: Store;
+  /** Null for an ID that no message can have. */
+  readonly ref: DispatchRef | null;
+}
+
+/** Changes messages one by one, in any number of stores. A message named twice is changed once. */
+export async function* applyToEach<T extends Target>(
+  targets: readonly T[],
+  change: MessageChange,
+  { actor, dryRun = false }: ApplyOptions,
+): AsyncGenerator<readonly [T, OperatorOutcome]> {
+  const options = { actor, dryRun, force: change.force === true };
+  const done = new Set<string>();
+  let changed = 0;
+  for (const target of gapOf(change) === 0 ? targets : await oldestFirst(targets)) {
+    const { store, ref } = target;
+    const keyOf = (id: string | number): string => `${id} ${store.path}`;
+    if (ref === null) yield [target, { outcome: "not_found" }];
+    else if (!done.has(keyOf("id" in ref ? ref.id : ref.seq))) {
+      const result = await (change.verb === "retry"
+        ? store.retry(ref, {
+            ...options,
+            dueInS: changed * change.gapS,
+            expiresInS: change.expiresInS,
+          })
+        : store[change.verb](ref, options));
+      if (result.outcome !== "not_found") done.add(keyOf(result.row.seq)).add(keyOf(result.row.id));
+      if (result.outcome === "changed") changed += 1;
+      yield [target, result];
     }
+  }
+}
+
+/** Sorts by store, then by age. */
+async function oldestFirst<T extends Target>(targets: readonly T[]): Promise<T[]> {
+  const aged: (T & { readonly seq: number })[] = [];
+  for (const target of targets) {
+    const found = target.ref && (await target.store.find(target.ref));
+    aged.push({ ...target, seq: found?.row.seq ?? 0 });
+  }
+  return [...Map.groupBy(aged, ({ store }) => store).values()].flatMap((group) =>
+    group.toSorted((one, other) => one.seq - other.seq),
+  );
+}
+
+/** A leased message is sent with or without a retry, so that is no refusal. */
+export function isRefused({ outcome }: OperatorOutcome, { verb }: MessageChange): boolean {
+  return outcome !== "changed" && !(outcome === "live" && verb === "retry");
+}
+
+/** Works in batches, so that others can write in between. `lastDueAt` is by the local clock. */
+async function applyToFilter(
+  store: Store,
+  { filter, ...change }: ChangeByFilter,
+  options: ApplyOptions,
+): Promise<Step> {
+  const { actor, clock, dryRun = false, signal } = options;
+  const aheadS = await clockAheadS(store, options);
+  const batches = store.changeMany({
+    change,
+    actor,
+    dryRun,
+    selection: selectionIn(filter, aheadS),
+  });
+  let step = NO_CHANGES;
+  try {
+    while (!step.done && signal?.aborted !== true) {
+      step = await whenUnlocked(options, () => batches.next());
+      options.onProgress?.(step.changed);
+      if (!dryRun && !step.done) await clock.sleep(PAUSE_MS, signal);
+    }
+  } catch (error) {
+    if (signal?.aborted !== true || !isBusy(error)) throw error;
   }
   return { ...step, lastDueAt: step.lastDueAt === null ? null : step.lastDueAt - aheadS };
 }
 
-function sum(one: Step, other: Step): Step {
-  const add = <K extends string>(
-    some: Readonly<Partial<Record<K, number>>>,
-    more: Readonly<Partial<Record<K, number>>>,
-  ): Record<K, number> =>
-    Object.fromEntries(
-      [...new Set([...Object.keys(some), ...Object.keys(more)] as K[])].map((key) => [
-        key,
-        (some[key] ?? 0) + (more[key] ?? 0),
-      ]),
-    ) as Record<K, number>;
-  const times = [one.lastDueAt, other.lastDueAt].filter((time) => time !== null);
-  return {
-    changed: one.changed + other.changed,
-    statuses: add(one.statuses, other.statuses),
-    refused: add(one.refused, other.refused),
-    done: other.done,
-    lastDueAt: times.length === 0 ? null : Math.max(...times),
-  };
-}
-
-/** Prints how many messages match in the sources that this command did not change. */
-async function tellOthers(
-  others: readonly Source[],
-  io: Io,
-  change: Change,
-  selection: Filter,
-): Promise<void> {
-  const matches: string[] = [];
-  let all = 0;
-  for (const source of others) {
-    try {
-      const { changed, refused } = await changeIn(
-        source,
-        io,
-        { change, selection, dryRun: true },
-        NOTHING,
-      );
-      const number = changed + countRefused(refused);
-      all += number;
-      if (number > 0) matches.push(`${number} in ${source.name}`);
-    } catch (error) {
-      if (!(error instanceof OutboxError)) throw error;
-      // A missing database has no messages.
-      if (error.kind !== "no") matches.push(`? in ${source.name}, which does not answer`);
-    }
-  }
-  if (matches.length > 0)
-    warn(
-      io,
-      "other sources were left alone, and " +
-        `${all === 1 ? "1 message matches" : `${all} messages match`} there: ` +
-        `${matches.join(", ")}; name them with --source`,
-    );
-}
-
-export function checkStatuses({ verb, wrongStatus }: Change, { status = [] }: Filter): void {
-  const { allowed } = CHANGEABLE[verb];
-  const wrong = status.find((each) => !allowed.includes(storedStatus(each)));
-  if (wrong !== undefined)
-    throw new OutboxError(
-      "usage",
-      `--status ${wrong}: ${wrongStatus}`,
-      `the statuses are ${allowed.join(", ")}`,
-    );
-}
-
 /** Tries again while another process holds the lock. */
 export async function whenUnlocked<T>(
-  io: Io,
-  stop: AbortSignal,
+  { clock, signal }: Pick<ApplyOptions, "clock" | "signal">,
   work: () => Promise<T>,
 ): Promise<T> {
-  const untilMs = io.clock.monotonicMs() + PATIENCE_MS;
+  const untilMs = clock.monotonicMs() + PATIENCE_MS;
   for (;;) {
     try {
       return await work();
     } catch (error) {
-      if (!isBusy(error) || stop.aborted || io.clock.monotonicMs() >= untilMs) throw error;
-      await io.clock.sleep(RETRY_MS, stop);
+      if (!isBusy(error) || signal?.aborted === true || clock.monotonicMs() >= untilMs) throw error;
+      await clock.sleep(RETRY_MS, signal);
     }
   }
 }
 
-function isBusy(error: unknown): boolean {
+export function isBusy(error: unknown): boolean {
   return error instanceof OutboxError && error.kind === "busy";
-}
-
-/** Returns a line for each reason. */
-export function refusalLines(
-  refused: Step["refused"],
-  change: Change,
-  dryRun: boolean,
-): readonly string[] {
-  return (Object.keys(refused) as (keyof typeof refused)[])
-    .filter((why) => refused[why] > 0)
-    .map((why) => {
-      const number = refused[why];
-      const was = number === 1 ? "was not" : "were not";
-      return (
-        `${count(number, "message")} ${dryRun ? "would not be" : was} ${change.participle}: ` +
-        refusalText(why, number, change)
-      );
-    });
 }

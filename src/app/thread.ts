@@ -1,56 +1,55 @@
 /**
- * Runs a command line for the page in a thread of its own. In a file, a hold marks all its messages
- * in one statement. That takes seconds for 100,000, in which the server would answer nobody.
+ * Applies an operation to a SQLite file in a worker thread. A hold marks all its messages in one
+ * statement. That takes seconds for 100,000, during which the dashboard could not respond.
  */
-import { runParsed } from "../cli/command_line.ts";
-import type { Io } from "../cli/terminal/io.ts";
-import { Stdio } from "../cli/terminal/stdio.ts";
 import { OutboxError } from "../core/errors.ts";
-import { pageIo } from "../web/page_io.ts";
+import { hostClock, hostEntropy, hostZone } from "../platform/host.ts";
+import type { Context } from "./context.ts";
+import type { Database } from "./databases.ts";
+import { existingTerms, withStore } from "./open.ts";
+import { apply, type Operation, type ResultOf } from "./operations.ts";
 
-interface Orders extends Pick<Io, "env" | "cwd" | "uid"> {
-  readonly argv: readonly string[];
+interface Job extends Pick<Context, "cwd" | "uid" | "actor" | "fileLockTimeoutMs"> {
+  readonly database: Database;
+  readonly operation: Operation;
 }
 
-type Report =
-  | { readonly stream: "out" | "err"; readonly text: string }
-  | { readonly code: number }
-  | Pick<OutboxError, "kind" | "message" | "hint">;
+type Reply<T> = { readonly result: T } | Pick<OutboxError, "kind" | "message" | "hint">;
 
-/** Like `runParsed`, for a command on a file that handles no signals. */
-export function runInThread(argv: readonly string[], io: Io): Promise<number> {
-  const { promise, resolve, reject } = Promise.withResolvers<number>();
+export function applyInThread<O extends Operation>(
+  database: Database,
+  operation: O,
+  { cwd, uid, actor, fileLockTimeoutMs }: Context,
+): Promise<ResultOf<O>> {
+  const { promise, resolve, reject } = Promise.withResolvers<ResultOf<O>>();
   const thread = new Worker(new URL("./thread.ts", import.meta.url));
   thread.addEventListener("error", ({ message }) => reject(new Error(message)));
-  thread.addEventListener("message", ({ data }: MessageEvent<Report>) => {
-    if ("stream" in data) io[data.stream](data.text);
-    else if ("code" in data) resolve(data.code);
+  thread.addEventListener("message", ({ data }: MessageEvent<Reply<ResultOf<O>>>) => {
+    if ("result" in data) resolve(data.result);
     else reject(new OutboxError(data.kind, data.message, data.hint));
   });
-  thread.postMessage({ argv, env: { ...io.env }, cwd: io.cwd, uid: io.uid } satisfies Orders, []);
+  thread.postMessage({ database, operation, cwd, uid, actor, fileLockTimeoutMs } satisfies Job, []);
   return promise.finally(() => thread.terminate());
 }
 
-async function run({ argv, ...given }: Orders): Promise<void> {
-  const report = (what: Report): void => postMessage(what);
-  const interrupts = (): never => {
-    throw new Error("a thread gets no signals");
+async function run({ database, operation, ...given }: Job): Promise<void> {
+  const host = { env: {}, clock: hostClock, entropy: hostEntropy, zone: hostZone };
+  const context = {
+    ...given,
+    ...host,
+    allowSharedDir: database.allowSharedDir,
+    warn: () => undefined,
   };
-  const { clock, entropy, zone } = new Stdio(interrupts);
-  const io = pageIo(
-    { ...given, clock, entropy, zone, interrupts },
-    {
-      out: (text) => report({ stream: "out", text }),
-      err: (text) => report({ stream: "err", text }),
-    },
-  );
   try {
-    report({ code: await runParsed(argv, io) });
+    const result = await withStore(existingTerms(database, context), context, (store) =>
+      apply(store, operation, context),
+    );
+    postMessage({ result });
   } catch (error) {
     const { kind, message, hint } =
       error instanceof OutboxError ? error : new OutboxError("bug", String(error));
-    report({ kind, message, hint });
+    postMessage({ kind, message, hint });
   }
 }
 
-if (!Bun.isMainThread) addEventListener("message", ({ data }) => void run(data as Orders));
+if (!Bun.isMainThread) addEventListener("message", ({ data }) => void run(data as Job));

@@ -1,6 +1,7 @@
 /** Parses values that users type, in a flag or in the dashboard. Errors name the flag. */
 import type { Clock, Zone } from "../core/clock.ts";
 import { OutboxError } from "../core/errors.ts";
+import { shortened } from "../core/format.ts";
 import { parseTime } from "../core/time.ts";
 import { namedZone } from "../core/time_zones.ts";
 import { isUtc, localZoneName } from "../platform/zone.ts";
@@ -72,7 +73,7 @@ function warnOfUnknownZone(reader: TimeReader): void {
   warnOnce(
     reader,
     "TZ",
-    `TZ "${name}" is no time zone known here, so local times are read as UTC; ` +
+    `TZ "${shortened(name)}" is no time zone known here, so local times are read as UTC; ` +
       "name one such as Europe/Berlin, or write the time with its offset",
   );
 }

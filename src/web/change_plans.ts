@@ -1,61 +1,84 @@
 /**
- * Steps in for the page. A preview leaves a plan: a command line for each source. A change runs
- * these lines, so it can do nothing that was not shown, and nothing that a command would not do.
+ * Makes the dashboard's changes. A preview leaves a plan: an operation for each source. A change
+ * applies that plan, so it can do nothing that was not shown.
  */
-import type { Args } from "../cli/args/args.ts";
-import { whenUnlocked } from "../app/operations.ts";
-import { runParsed } from "../cli/command_line.ts";
-import type { Source } from "../cli/database.ts";
-import { OK } from "../cli/exit.ts";
-import type { Io } from "../cli/terminal/io.ts";
-import { existingTerms, withStore } from "../cli/open_database.ts";
-import { errorText } from "../cli/terminal/output.ts";
-import { runInThread } from "../app/thread.ts";
+import { changeDatabase } from "../app/bulk_change.ts";
+import type { Context } from "../app/context.ts";
+import { type Source, sourcesOf } from "../app/databases.ts";
+import { obstacleNotes } from "../app/obstacles.ts";
+import { existingTerms, withStore } from "../app/open.ts";
+import {
+  changedText,
+  heldText,
+  INTERRUPTED,
+  notHeldText,
+  refusalLines,
+  refusalOf,
+  resumedParts,
+  totalsOf,
+} from "../app/operation_text.ts";
+import {
+  apply,
+  type ApplyOptions,
+  isRefused,
+  type Operation,
+  type ResultOf,
+  whenUnlocked,
+} from "../app/operations.ts";
+import { type Effect, preview } from "../app/preview.ts";
+import { lenientSettings } from "../app/settings.ts";
+import { applyInThread } from "../app/thread.ts";
 import { OutboxError } from "../core/errors.ts";
+import { errorText } from "../core/format.ts";
 import { escapeControls, isAddress } from "../core/text.ts";
+import { noteLine } from "../diagnostics/fixes.ts";
+import { countRefused } from "../store/operations.ts";
 import { Refusal } from "./access.ts";
-import { argvOf, commandOf, readChangeRequest } from "./change_request.ts";
+import { commandOf, readChangeRequest } from "./change_request.ts";
 import type { ChangeReport, Preview } from "./change_shapes.ts";
-import { type Effect, effectOf } from "./effect.ts";
-import { pageIo } from "./page_io.ts";
-import { summaryOf } from "./preview.ts";
+import { notesOf, summaryOf } from "./preview.ts";
 
 /** Most dialogues are closed without a change, so the oldest plans make room. */
 export const MAX_PLANS = 100;
 
 /** What a plan does in one source. */
-interface Part extends Pick<Effect, "line" | "isCurrent"> {
+interface Part extends Pick<Effect, "operation" | "isCurrent"> {
   readonly source: Source;
 }
 
+export interface PlanOptions {
+  readonly readOnly: boolean;
+  /** Aborted when the server shuts down. */
+  readonly stop: AbortSignal;
+}
+
 export class ChangePlans {
-  /** Those of `outbox web`. */
-  private readonly args: Args;
-  private readonly io: Io;
-  private readonly sources: () => Promise<readonly Source[]>;
+  private readonly context: Context & ApplyOptions;
+  private readonly readOnly: boolean;
   /** By their names, the oldest first. */
   private readonly plans = new Map<string, readonly Part[]>();
   private readonly running = new Set<Promise<unknown>>();
 
-  constructor(args: Args, io: Io, sources: () => Promise<readonly Source[]>) {
-    this.args = args;
-    this.io = io;
-    this.sources = sources;
+  constructor(context: Context, { readOnly, stop }: PlanOptions) {
+    this.context = { ...context, signal: stop };
+    this.readOnly = readOnly;
   }
 
   /** @throws OutboxError if the request is wrong, or if none of its sources answers */
   async preview(query: URLSearchParams, stop: AbortSignal): Promise<Preview> {
-    const { args, io } = this;
-    const request = readChangeRequest(query, await this.sources());
-    const look = effectOf({ ...request, io, stop });
+    const { context, readOnly: isReadOnly } = this;
+    const request = readChangeRequest(query, await currentSources(context), context);
     const effects: (Effect & Part)[] = [];
     const errors: OutboxError[] = [];
     const notes: string[] = [];
     for (const source of request.sources) {
       try {
-        const effect = await withStore(existingTerms(source, io), io, look);
-        effects.push({ ...effect, source });
-        notes.push(...effect.notes.map((note) => sentence(source, note)));
+        await withStore(existingTerms(source, context), context, async (store) => {
+          const effect = await preview(store, request.operation, { ...context, signal: stop });
+          for (const note of notesOf(effect, query.get("id"), await store.now()))
+            notes.push(sentence(source, note));
+          effects.push({ ...effect, source });
+        });
       } catch (error) {
         if (!(error instanceof OutboxError)) throw error;
         errors.push(error);
@@ -66,11 +89,10 @@ export class ChangePlans {
     if (effects.length === 0) throw errors[0];
     const parts = effects.filter(({ changes }) => changes);
     const shown = parts.length === 0 ? effects : parts;
-    const isReadOnly = args.on("read-only");
     return {
-      ...summaryOf(request.verb, effects),
+      ...summaryOf(request.operation.verb, effects),
       notes,
-      command: shown.map(({ line, source }) => commandOf(line, source, args)).join("\n"),
+      command: shown.map(({ operation, source }) => commandOf(operation, query, source)).join("\n"),
       isReadOnly,
       plan: isReadOnly || parts.length === 0 ? null : this.keep(parts),
     };
@@ -81,7 +103,7 @@ export class ChangePlans {
    * @throws Refusal
    */
   change(name: string): Promise<ChangeReport> {
-    if (this.args.on("read-only"))
+    if (this.readOnly)
       throw new Refusal(403, "this page is read-only", "run the command in a terminal");
     const parts = this.plans.get(name);
     if (parts === undefined)
@@ -98,7 +120,7 @@ export class ChangePlans {
   }
 
   private keep(parts: readonly Part[]): string {
-    const name = this.io.entropy.token();
+    const name = this.context.entropy.token();
     this.plans.set(name, parts);
     const [oldest = ""] = this.plans.keys();
     if (this.plans.size > MAX_PLANS) this.plans.delete(oldest);
@@ -111,10 +133,7 @@ export class ChangePlans {
     for (const part of parts) {
       const say = (text: string): void => void says.push(sentence(part.source, text));
       try {
-        if ((await this.run(part, say)) !== OK) isDone = false;
-        // The command prints nothing.
-        else if (part.line.verb === "seen")
-          say("expired messages and dead letters are marked as seen");
+        if (!(await applyPart(part, { ...this.context, warn: say }, say))) isDone = false;
       } catch (error) {
         isDone = false;
         say(errorText(error));
@@ -122,39 +141,94 @@ export class ChangePlans {
     }
     return { isDone, says };
   }
+}
 
-  /** @returns the exit code of the command */
-  private run(part: Part, say: (text: string) => void): Promise<number> {
-    const { line, source } = part;
-    const needsThread = ["hold", "resume"].includes(line.verb) && !isAddress(source.path);
-    let hasResult = false;
-    const io = pageIo(this.io, {
-      out: (text) => {
-        hasResult = true;
-        say(text.trimEnd());
-      },
-      err: (text) => say(text.replace(/^outbox: /, "")),
-    });
-    const attempt = async (): Promise<number> => {
-      // The lock came after the commit, and a second retry could send the message twice.
-      if (hasResult) throw new OutboxError("io", "the database was locked after that");
-      await this.checkCurrent(part);
-      return (needsThread ? runInThread : runParsed)(argvOf(line, source, this.args, io), io);
-    };
-    // A change by filter waits for locks by itself, and so does a server.
-    const isPatient = line.flags.some(([name]) => name === "before") || isAddress(source.path);
-    return isPatient ? attempt() : whenUnlocked(io, io.interrupts().stop, attempt);
-  }
+/** The settings may change while the server runs. */
+async function currentSources(context: Context): Promise<readonly Source[]> {
+  return sourcesOf(context, (await lenientSettings(context)).settings);
+}
 
-  private async checkCurrent({ source, isCurrent }: Part): Promise<void> {
-    const { io } = this;
-    const now = (await this.sources()).find(({ name }) => name === source.name);
-    const isSame =
-      now?.path === source.path &&
-      (isCurrent === undefined || (await withStore(existingTerms(source, io), io, isCurrent)));
-    if (!isSame)
-      throw new OutboxError("no", "nothing was done: what you saw has changed since", "look again");
+/** Returns false if something was refused or left undone. */
+async function applyPart(
+  part: Part,
+  context: Context & ApplyOptions,
+  say: (text: string) => void,
+): Promise<boolean> {
+  const { operation, source } = part;
+  const { naming } = source;
+  if ("filter" in operation) {
+    await checkCurrent(part, context);
+    const step = await changeDatabase(source, operation, context);
+    for (const line of refusalLines(step.refused, operation, false)) say(line);
+    say(changedText(step, operation, context));
+    if (!step.done) say(INTERRUPTED);
+    return step.done && countRefused(step.refused) === 0;
   }
+  if ("refs" in operation) {
+    const outcomes = await applyIfCurrent(part, operation, context);
+    for (const each of outcomes)
+      if (each.outcome !== "changed")
+        say(
+          `cannot ${operation.verb} ${"row" in each ? each.row.seq : "it"}: ${refusalOf(each, operation)}`,
+        );
+    const totals = totalsOf(outcomes, operation, context.clock.now());
+    say(changedText(totals, operation, context));
+    if (operation.verb === "retry" && operation.gapS === 0 && totals.changed > 0)
+      await withStore(existingTerms(source, context), context, async (store) => {
+        const ids = operation.refs.map((ref) => ({ store, ref, naming }));
+        for (const note of await obstacleNotes(ids, context, false)) say(noteLine(note));
+      });
+    return !outcomes.some((each) => isRefused(each, operation));
+  }
+  if (operation.verb === "resume") {
+    const resumed = await applyIfCurrent(part, operation, context);
+    const isDone = resumed.holds > 0 || resumed.circuit !== null;
+    if (!isDone) say(notHeldText(operation.scope, naming));
+    for (const what of resumedParts(resumed)) say(`${what} ended`);
+    return isDone;
+  }
+  if (operation.verb === "hold")
+    say(heldText(operation.scope, await applyIfCurrent(part, operation, context), context));
+  else {
+    await applyIfCurrent(part, operation, context);
+    say("expired messages and dead letters are marked as seen");
+  }
+  return true;
+}
+
+/** Applies an operation of one transaction. The check is repeated after each wait for a lock. */
+function applyIfCurrent<O extends Operation>(
+  part: Part,
+  operation: O,
+  context: Context & ApplyOptions,
+): Promise<ResultOf<O>> {
+  const { source } = part;
+  const isFile = !isAddress(source.path);
+  const attempt = async (): Promise<ResultOf<O>> => {
+    await checkCurrent(part, context);
+    return isFile && "scope" in operation
+      ? applyInThread(source, operation, context)
+      : withStore(existingTerms(source, context), context, (store) =>
+          apply(store, operation, context),
+        );
+  };
+  // A database server waits for locks by itself.
+  return isFile ? whenUnlocked(context, attempt) : attempt();
+}
+
+async function checkCurrent(
+  { source, isCurrent }: Part,
+  context: Context & ApplyOptions,
+): Promise<void> {
+  const now = (await currentSources(context)).find(({ name }) => name === source.name);
+  const isSame =
+    now?.path === source.path &&
+    (isCurrent === undefined ||
+      (await withStore(existingTerms(source, context), context, (store) =>
+        isCurrent(store, context),
+      )));
+  if (!isSame)
+    throw new OutboxError("no", "nothing was done: what you saw has changed since", "look again");
 }
 
 function sentence({ name, isOneOfSeveral = false }: Source, text: string): string {

@@ -1,79 +1,119 @@
-/** Reads which change the page asks for, and writes it as a command line. */
-import type { Args } from "../cli/args/args.ts";
-import type { Source } from "../cli/database.ts";
-import type { Io } from "../cli/terminal/io.ts";
-import { parse } from "../cli/args/parse.ts";
-import { COMMANDS } from "../cli/table/commands.ts";
-import { COMMON, FILTERS } from "../cli/table/flags.ts";
-import { invariant, OutboxError } from "../core/errors.ts";
+/** Validates the dashboard's request for a change, and writes the equivalent command. */
+import * as v from "valibot";
+import type { Context } from "../app/context.ts";
+import type { Source } from "../app/databases.ts";
+import { parseFilter } from "../app/filters.ts";
+import {
+  checkSelection,
+  missingScope,
+  parseChange,
+  parseHoldDuration,
+  parseScope,
+} from "../app/operation_input.ts";
+import type { Operation } from "../app/operations.ts";
+import type { DispatchRef } from "../core/dispatch.ts";
+import { OutboxError } from "../core/errors.ts";
 import { commandFor, commandIn, readRef } from "../core/ref.ts";
-import { flagsOf } from "../diagnostics/fixes.ts";
 import { copyable } from "../core/text.ts";
-import type { Verb } from "./change_shapes.ts";
+import { flagsOf } from "../diagnostics/fixes.ts";
 
-const MESSAGES = ["id", "all", ...Object.keys(FILTERS)];
-const SCOPE = ["all", "to", "kind", "ordering-key"];
+// Each query parameter arrives as the list of its values.
+const cannotBe = ({ input }: v.BaseIssue<unknown>): string => `cannot be "${String(input)}"`;
+const TEXT = v.pipe(v.string(), v.nonEmpty(cannotBe), v.excludes("\0", cannotBe));
+const LIST = v.optional(v.array(TEXT));
+const TWICE = "is given twice; give it once";
+const ONE = v.optional(
+  v.pipe(
+    v.strictTuple([TEXT], TWICE),
+    v.transform(([text]) => text),
+  ),
+);
+const SWITCH = v.pipe(
+  v.optional(v.array(v.literal("", cannotBe)), []),
+  v.maxLength(1, TWICE),
+  v.transform((values) => values.length > 0),
+);
 
-/** What a request may say besides `source`. With `db` or `config` it could reach any file. */
-const TERMS: Readonly<Record<Verb, readonly string[]>> = {
-  retry: [...MESSAGES, "expires-in", "rate", "force"],
-  cancel: [...MESSAGES, "force"],
-  purge: MESSAGES,
-  hold: [...SCOPE, "for", "note"],
-  resume: SCOPE,
-  seen: [],
+const SCOPE = { all: SWITCH, to: ONE, kind: ONE, "ordering-key": ONE };
+const MESSAGES = {
+  id: LIST,
+  all: SWITCH,
+  status: LIST,
+  kind: LIST,
+  to: LIST,
+  "dedup-key": LIST,
+  "ordering-key": LIST,
+  reason: LIST,
+  since: ONE,
+  before: ONE,
 };
 
-export type Flag = readonly [name: string, value: string];
+/** Strict, because a request with `db` or `config` must not seem to reach another file. */
+const REQUEST = v.variant("verb", [
+  v.strictObject({
+    verb: v.literal("retry"),
+    ...MESSAGES,
+    "expires-in": ONE,
+    rate: ONE,
+    force: SWITCH,
+  }),
+  v.strictObject({ verb: v.literal("cancel"), ...MESSAGES, force: SWITCH }),
+  v.strictObject({ verb: v.literal("purge"), ...MESSAGES }),
+  v.strictObject({ verb: v.literal("hold"), ...SCOPE, for: ONE, note: ONE }),
+  v.strictObject({ verb: v.literal("resume"), ...SCOPE }),
+  v.strictObject({ verb: v.literal("seen") }),
+]);
 
-/** A command line, without its database. */
-export interface Line {
-  readonly verb: Verb;
-  /** Null unless it changes one message. */
-  readonly seq: number | null;
-  readonly flags: readonly Flag[];
-}
-
-export interface ChangeRequest {
-  readonly verb: Verb;
-  readonly flags: readonly Flag[];
-  /** The ID and the flags, as the command reads them. */
-  readonly args: Args;
-  readonly sources: readonly Source[];
-}
-
-/** @throws OutboxError `usage` */
-export function readChangeRequest(query: URLSearchParams, all: readonly Source[]): ChangeRequest {
+function validate(query: URLSearchParams): v.InferOutput<typeof REQUEST> {
   const verb = query.get("verb") ?? "";
-  if (!isVerb(verb))
-    throw new OutboxError(
-      "usage",
-      `"${verb}" is no verb`,
-      `one of ${Object.keys(TERMS).join(", ")}`,
-    );
-  const terms = [...query].filter(([name]) => name !== "verb" && name !== "source");
-  for (const [name, value] of terms) {
-    if (!TERMS[verb].includes(name)) throw new OutboxError("usage", `${verb} takes no "${name}"`);
-    if ((value === "") !== (name === "all" || name === "force") || value.includes("\0"))
-      throw new OutboxError("usage", `${name} cannot be "${value}"`);
-  }
+  const names = [...query.keys()].filter((name) => name !== "source");
+  const fields = Object.fromEntries(names.map((name) => [name, query.getAll(name)]));
+  const result = v.safeParse(REQUEST, { ...fields, verb });
+  if (result.success) return result.output;
+  const [{ type, path, message }] = result.issues;
+  const name = String(path?.[0].key);
+  const verbs = REQUEST.options.map(({ entries }) => entries.verb.literal).join(", ");
+  if (name === "verb") throw new OutboxError("usage", `"${verb}" is no verb`, `one of ${verbs}`);
+  if (type === "strict_object") throw new OutboxError("usage", `${verb} takes no "${name}"`);
+  throw new OutboxError("usage", `${message === TWICE ? "--" : ""}${name} ${message}`);
+}
+
+/** @throws OutboxError `usage`, `data` */
+export function readChangeRequest(
+  query: URLSearchParams,
+  all: readonly Source[],
+  context: Context,
+): { readonly operation: Operation; readonly sources: readonly Source[] } {
+  const input = validate(query);
   const ids = query.getAll("id");
   const [id] = ids.map(readRef);
   if (ids.length > 1 || id?.ref === null || ids[0]?.startsWith("-"))
     throw new OutboxError("usage", `"${ids.join(" ")}" is not the ID of a message`);
-  const flags = terms.filter(([name]) => name !== "id");
-  const argv = [...wordsOf({ verb, seq: null, flags }), ...ids];
-  const parsed = parse(argv, { commands: COMMANDS, common: COMMON });
-  invariant(parsed.what === "run", "a change is a command that runs");
   const sources = named(id?.source == null ? query.getAll("source") : [id.source], all);
   // A number without a source means the first one. A long id may be in any, or in two.
   if (id !== undefined && "id" in id.ref && sources.length > 1)
     throw new OutboxError("usage", `${ids[0]} names no source`, "give the number of the message");
-  return { verb, flags, args: parsed.args, sources: id ? sources.slice(0, 1) : sources };
+  const operation = operationOf(input, id?.ref, context);
+  return { operation, sources: id ? sources.slice(0, 1) : sources };
 }
 
-function isVerb(text: string): text is Verb {
-  return Object.hasOwn(TERMS, text);
+function operationOf(
+  input: v.InferOutput<typeof REQUEST>,
+  ref: DispatchRef | undefined,
+  context: Context,
+): Operation {
+  if (input.verb === "seen") return input;
+  if (input.verb === "hold" || input.verb === "resume") {
+    const scope = parseScope(input);
+    if (scope === null) throw missingScope(input.verb);
+    return input.verb === "hold"
+      ? { verb: "hold", scope, forS: parseHoldDuration(input.for), note: input.note ?? null }
+      : { verb: "resume", scope: input.all ? "all" : scope };
+  }
+  const change = parseChange(input.verb, { force: false, ...input });
+  const filter = parseFilter(input, context);
+  checkSelection(input.verb, filter, { hasIds: ref !== undefined, all: input.all });
+  return ref === undefined ? { ...change, filter } : { ...change, refs: [ref] };
 }
 
 /** A page that was started for one source reaches no other. */
@@ -83,37 +123,27 @@ function named(names: readonly string[], all: readonly Source[]): readonly Sourc
   return names.length === 0 ? all : all.filter(({ name }) => names.includes(name));
 }
 
-/** With `=`, no value can pass for a flag. */
-function wordsOf({ verb, seq, flags }: Line): readonly string[] {
-  return [
-    ...(verb === "seen" ? ["status", "--seen"] : [verb]),
-    ...(seq === null ? [] : [String(seq)]),
-    ...flags.map(([name, value]) => (value === "" ? `--${name}` : `--${name}=${value}`)),
-  ];
-}
-
-/**
- * Returns the arguments that the server runs. They name the database as the server was given it,
- * because the path of a source lacks the password that `OUTBOX_DB` may have.
- */
-export function argvOf(line: Line, source: Source, own: Args, { env }: Io): readonly string[] {
-  const isOfVariable = source.name === "default" && own.text("source") === undefined;
-  const db = own.text("db") ?? (isOfVariable ? env["OUTBOX_DB"] : undefined);
-  const config = own.text("config");
-  return [
-    ...wordsOf(line),
-    db ? `--db=${db}` : `--source=${source.name}`,
-    ...(config === undefined ? [] : [`--config=${config}`]),
-    ...(own.on("allow-shared-dir") ? ["--allow-shared-dir"] : []),
-  ];
-}
-
-/** Returns the same command for a person to paste. */
-export function commandOf({ verb, seq, flags }: Line, source: Source, own: Args): string {
-  const { naming } = source;
-  const shared = own.on("allow-shared-dir") ? " --allow-shared-dir" : "";
-  const rest = flags.map(([name, value]) => flagsOf({ [name]: value })).join("") + shared;
-  if (seq !== null) return copyable(commandFor(verb, seq, naming) + rest);
+/** Returns the command that does the same as a previewed operation, for the user to copy. */
+export function commandOf(
+  operation: Operation,
+  query: URLSearchParams,
+  { naming, allowSharedDir }: Source,
+): string {
+  const { verb } = operation;
+  const flags = new URLSearchParams(query);
+  for (const name of ["verb", "source", "id"]) flags.delete(name);
+  if ("filter" in operation) {
+    flags.delete("all");
+    for (const name of ["since", "before"] as const) {
+      const time = operation.filter[name];
+      flags.delete(name);
+      if (time !== undefined) flags.set(name, new Date(Math.round(time * 1_000)).toISOString());
+    }
+  }
+  if (allowSharedDir) flags.set("allow-shared-dir", "");
+  const rest = Array.from(flags, ([name, value]) => flagsOf({ [name]: value })).join("");
+  const [ref] = "refs" in operation ? operation.refs : [];
+  if (ref !== undefined && "seq" in ref) return copyable(commandFor(verb, ref.seq, naming) + rest);
   if (verb !== "seen") return copyable(commandIn(verb + rest, naming));
   // Without a source, `status` takes all of them.
   const name = naming.flags.startsWith(" --db") ? null : (naming.source ?? "default");

@@ -39,6 +39,6 @@ export interface Preview {
 export interface ChangeReport {
   /** False if something was refused or failed. The rest may have changed all the same. */
   readonly isDone: boolean;
-  /** What the commands printed, line by line. */
+  /** The results, in the sentences that the commands print. */
   readonly says: readonly string[];
 }

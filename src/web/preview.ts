@@ -1,8 +1,11 @@
 /** Puts into words what a change would do in all its sources. */
-import { count } from "../cli/terminal/output.ts";
+import { refusalLines, refusalOf, resumedParts } from "../app/operation_text.ts";
+import type { Effect } from "../app/preview.ts";
+import { OutboxError } from "../core/errors.ts";
+import { count } from "../core/format.ts";
 import { escapeControls } from "../core/text.ts";
+import { countRefused } from "../store/operations.ts";
 import type { Preview, Verb } from "./change_shapes.ts";
-import type { Effect } from "./effect.ts";
 
 const MOST_DESTINATIONS = 5;
 
@@ -47,7 +50,33 @@ export function summaryOf(
     count: total,
     destinations,
     moreDestinations: counts.size - destinations.length,
-    refused: effects.reduce((sum, { refused }) => sum + refused, 0),
+    refused: effects.reduce((sum, effect) => sum + refusedCount(effect), 0),
     isFinal: verb === "purge",
   };
+}
+
+function refusedCount({ refused, outcomes = [] }: Effect): number {
+  return refused
+    ? countRefused(refused)
+    : outcomes.filter(({ outcome }) => outcome !== "changed").length;
+}
+
+/**
+ * @param id the ID in the request, if any
+ * @param now the time of the database
+ * @throws OutboxError `no` if no message has that ID
+ */
+export function notesOf(effect: Effect, id: string | null, now: number): readonly string[] {
+  const { operation, counts, unread = 0, refused, outcomes: [result] = [], resumed } = effect;
+  if ("refs" in operation && result !== undefined && result.outcome !== "changed") {
+    const note = `cannot ${operation.verb} ${id}: ${refusalOf(result, operation, now)}`;
+    if (result.outcome === "not_found") throw new OutboxError("no", note);
+    return [note];
+  }
+  if ("filter" in operation && refused !== undefined) {
+    const read = counts.values().reduce((sum, each) => sum + each, 0);
+    const sample = `the total is exact; the destinations are from a sample of ${count(read, "message")}`;
+    return [...(unread === 0 ? [] : [sample]), ...refusalLines(refused, operation, true)];
+  }
+  return resumed === undefined ? [] : [`${resumedParts(resumed).join(" and ")} would be ended`];
 }

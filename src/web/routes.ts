@@ -1,13 +1,8 @@
 /** What the page can ask. `shapes.ts` and `change_shapes.ts` describe the answers. */
-import type { Args } from "../cli/args/args.ts";
-import { lenientSettings } from "../cli/context.ts";
-import type { Source } from "../cli/database.ts";
-import type { Io } from "../cli/terminal/io.ts";
-import { sourcesOf } from "../cli/sources.ts";
-import { ChangePlans } from "./change_plans.ts";
+import type { Context } from "../app/context.ts";
+import { ChangePlans, type PlanOptions } from "./change_plans.ts";
 import { Events } from "./events.ts";
-import { pageIo } from "./page_io.ts";
-import type { Route } from "./server.ts";
+import type { Handler } from "./server.ts";
 import { messageView } from "./views/message.ts";
 import { messagesView } from "./views/messages.ts";
 import { overviewView } from "./views/overview.ts";
@@ -15,19 +10,23 @@ import { Reader } from "./views/reader.ts";
 
 export class Routes implements AsyncDisposable {
   /** By method and path. */
-  readonly byName: ReadonlyMap<string, Route>;
+  readonly byName: ReadonlyMap<string, Handler>;
   private readonly events: Events;
   private readonly plans: ChangePlans;
 
-  constructor(args: Args, ownIo: Io) {
-    const io = pageIo(ownIo);
-    // The settings may change while the server runs.
-    const sources = async (): Promise<readonly Source[]> =>
-      sourcesOf(args, io, (await lenientSettings(args, io)).settings);
-    this.events = new Events(io, sources);
-    this.plans = new ChangePlans(args, io, sources);
-    const reader = new Reader(args, io);
-    this.byName = new Map<string, Route>([
+  constructor(own: Context, options: PlanOptions & { readonly allowNetworkFs: boolean }) {
+    const context: Context = {
+      ...own,
+      actor: `web ${own.actor}`,
+      // While SQLite waits for a lock, the server cannot respond.
+      fileLockTimeoutMs: 200,
+      warn: () => undefined,
+      inform: undefined,
+    };
+    this.events = new Events(context);
+    this.plans = new ChangePlans(context, options);
+    const reader = new Reader(context, options);
+    this.byName = new Map<string, Handler>([
       ["GET api/overview", (query) => overviewView(reader, query)],
       ["GET api/messages", (query) => messagesView(reader, query)],
       ["GET api/message", (query) => messageView(reader, query)],

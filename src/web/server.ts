@@ -1,18 +1,18 @@
 /** Answers the requests of a browser: checks who asks, and finds the file or the route. */
-import { errorText } from "../cli/terminal/output.ts";
+import { errorText } from "../core/format.ts";
 import { OutboxError } from "../core/errors.ts";
 import { escapeControls } from "../core/text.ts";
 import { type Access, checkCaller, checkSite, Refusal, SAFE_HEADERS } from "./access.ts";
 
 /** Returns a response, or a value that travels as JSON. */
-export type Route = (query: URLSearchParams, request: Request) => Promise<unknown>;
+export type Handler = (query: URLSearchParams, request: Request) => Promise<unknown>;
 
 export interface Site {
   readonly access: Access;
   /** By name. They hold no data, so they need no token. */
   readonly files: ReadonlyMap<string, Blob>;
   /** By method and path: `GET api/overview`. Each path begins with `api/`. */
-  readonly routes: ReadonlyMap<string, Route>;
+  readonly routes: ReadonlyMap<string, Handler>;
 }
 
 /** Never rejects. */

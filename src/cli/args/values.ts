@@ -1,13 +1,14 @@
 /** Reads the values of flags. The error for an invalid value names its flag. */
-import { isDuration, parseDuration } from "../../core/duration.ts";
+import { naming, notUtf8, readTime, type TimeReader } from "../../app/values.ts";
+import { parseDuration } from "../../core/duration.ts";
 import { OutboxError } from "../../core/errors.ts";
-import { MAX_TIME, parseTime } from "../../core/time.ts";
-import { namedZone } from "../../core/time_zones.ts";
+import { MAX_TIME } from "../../core/time.ts";
 import type { Args } from "./args.ts";
 import { warnOfReplacedBytes } from "../terminal/input.ts";
 import type { Io } from "../terminal/io.ts";
-import { shortened, warn } from "../terminal/output.ts";
-import { isUtc, localZoneName } from "../../platform/zone.ts";
+import { warn } from "../terminal/output.ts";
+
+export { notUtf8 };
 
 /**
  * Returns the text of a flag exactly as it was given.
@@ -35,14 +36,6 @@ export function freeText(args: Args, flag: string, io: Io): string | undefined {
     );
   // "$(cat FILE)" keeps the file's byte order mark.
   return text?.startsWith("\ufeff") === true ? text.slice(1) : text;
-}
-
-export function notUtf8(what: string, hint = "convert it, or use a file or --batch"): OutboxError {
-  return new OutboxError(
-    "data",
-    `${what} holds bytes that are not UTF-8, or U+FFFD, which stands for them`,
-    hint,
-  );
 }
 
 /** Nine digits are more than any of these flags can use. */
@@ -73,34 +66,12 @@ export function duration(args: Args, flag: string): number | undefined {
   return text === undefined ? undefined : naming(`--${flag}`, () => parseDuration(text));
 }
 
-/** Reads a rate such as `5/s`. Returns the seconds between two messages. */
-export function rate(args: Args, flag: string): number | undefined {
-  const text = args.text(flag);
-  if (text === undefined) return undefined;
-  const [, number, unit] = /^([1-9][0-9]{0,5}) ?\/ ?([a-z]+)$/.exec(text) ?? [];
-  if (number === undefined || !isDuration(`1${unit}`))
-    throw new OutboxError(
-      "usage",
-      `--${flag} "${text}" is no rate`,
-      "write how many per s, m, h or d: 5/s",
-    );
-  return parseDuration(`1${unit}`) / 1_000 / Number(number);
-}
-
 /**
  * Reads a time in the future. Returns epoch seconds.
  * @param after the first time of a pair; `18:00` then means the next 18:00 after it
  */
 export function time(args: Args, flag: string, io: Io, after?: number): number | undefined {
-  return readTime(args.text(flag), { name: `--${flag}`, io, past: false, after });
-}
-
-/**
- * Reads a time in the past. Returns epoch seconds. A duration means that long ago.
- * @param after as for `time`
- */
-export function pastTime(args: Args, flag: string, io: Io, after?: number): number | undefined {
-  return readTime(args.text(flag), { name: `--${flag}`, io, past: true, after });
+  return readTime(args.text(flag), { name: `--${flag}`, reader: readerOf(io), past: false, after });
 }
 
 /**
@@ -153,74 +124,25 @@ export function withBatchTimes(
     const value = fields[name];
     const isTime = typeof value === "string" || Number.isSafeInteger(value);
     if (isTime)
-      fields[name] = readTime(String(value), { name, io, past: false, after, errorKind: "data" });
+      fields[name] = readTime(String(value), {
+        name,
+        reader: readerOf(io),
+        past: false,
+        after,
+        errorKind: "data",
+      });
     const epochS = fields[name] ?? start;
     after = typeof epochS === "number" && epochS <= MAX_TIME ? epochS : undefined;
   }
   return fields;
 }
 
-interface TimeTerms {
-  /** The flag or field, for errors and warnings. */
-  readonly name: string;
-  readonly errorKind?: "data";
-  readonly io: Io;
-  readonly past: boolean;
-  readonly after: number | undefined;
-}
+const readers = new WeakMap<Io, TimeReader>();
 
-function readTime(
-  text: string | undefined,
-  { name, errorKind, io, past, after }: TimeTerms,
-): number | undefined {
-  if (text === undefined) return undefined;
-  let isLocal = false;
-  const zone = {
-    utcOffsetS: (epochS: number): number => {
-      isLocal = true;
-      return io.zone.utcOffsetS(epochS);
-    },
-  };
-  const context = {
-    now: io.clock.now(),
-    zone,
-    past,
-    after,
-    zoneName: () => localZoneName(io.env["TZ"]),
-    warn: (warning: string) => warnOnce(io, name, `${name} ${warning}`),
-  };
-  const epochS = naming(name, () => parseTime(text, context), errorKind);
-  if (isLocal) warnOfUnknownZone(io);
-  return epochS;
-}
-
-const warned = new WeakMap<Io, Set<string>>();
-
-/** Warns once per subject, because every message of a batch may have the same problem. */
-function warnOnce(io: Io, subject: string, text: string): void {
-  const subjects = warned.get(io) ?? new Set();
-  if (!subjects.has(subject)) warn(io, text);
-  warned.set(io, subjects.add(subject));
-}
-
-/** Warns once if TZ names an unknown zone, because the system silently uses UTC then. */
-function warnOfUnknownZone(io: Io): void {
-  const name = io.env["TZ"] ?? "";
-  if (name === "" || !isUtc(io.zone) || namedZone(name.replace(/^:/, "")) !== null) return;
-  warnOnce(
-    io,
-    "TZ",
-    `TZ "${shortened(name)}" is no time zone known here, so local times are read as UTC; ` +
-      "name one such as Europe/Berlin, or write the time with its offset",
-  );
-}
-
-/** Puts the name of the flag or field before an error about its value. */
-function naming<T>(name: string, read: () => T, kind?: "data"): T {
-  try {
-    return read();
-  } catch (error) {
-    if (!(error instanceof OutboxError)) throw error;
-    throw new OutboxError(kind ?? error.kind, `${name} ${error.message}`, error.hint);
-  }
+/** Returns the same reader for a whole command, so that each warning is printed once. */
+function readerOf(io: Io): TimeReader {
+  const { clock, zone, env } = io;
+  const reader = readers.get(io) ?? { clock, zone, env, warn: (text: string) => warn(io, text) };
+  readers.set(io, reader);
+  return reader;
 }

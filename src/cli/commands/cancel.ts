@@ -1,20 +1,40 @@
 /** `outbox cancel`: ends messages that wait, or whose runner vanished. They are `expired` then. */
+import { defineCommand } from "citty";
 import type { Args } from "../args/args.ts";
-import { type Change, changeMessages } from "../screens/change.ts";
+import { changeMessages } from "../screens/change.ts";
 import type { Io } from "../terminal/io.ts";
+import { type Arguments, handler } from "../args/command.ts";
+import {
+  DRY_RUN,
+  FILTERS_OR_ALL,
+  FILTER_HELP,
+  FORCE,
+  IDS_OR_FILTER,
+  JSON_FLAG,
+  LEASE_HELP,
+} from "../args/flags.ts";
 
-export function run(args: Args, io: Io): Promise<number> {
-  return changeMessages(args, io, changeOf(args));
-}
+export default defineCommand<Arguments>({
+  meta: {
+    name: "cancel",
+    group: "Change",
+    description: "Stop messages that wait to be sent",
+    usage: "cancel ID... | filters | --all [flags]",
+    details: [
+      "Cancelled messages are stored as expired. To undo, retry them by ID or with --status cancelled.",
+      LEASE_HELP,
+      ...FILTER_HELP,
+    ],
+    examples: [
+      { line: "outbox cancel 417", description: "Do not send it" },
+      { line: "outbox cancel --kind heartbeat --dry-run", description: "How many heartbeats wait" },
+    ],
+    exits: [1, 65, 74, 75, 77, 78, 130, 143],
+  },
+  args: { ID: IDS_OR_FILTER, ...FILTERS_OR_ALL, ...FORCE, ...DRY_RUN, ...JSON_FLAG },
+  run: handler(run),
+});
 
-export function changeOf(args?: Args): Change {
-  const force = args?.on("force") ?? false;
-  return {
-    verb: "cancel",
-    participle: "cancelled",
-    wrongStatus: "only messages that wait can be cancelled",
-    gapS: 0,
-    one: (store, ref, terms) => store.cancel(ref, { ...terms, force }),
-    many: { verb: "cancel", force },
-  };
+function run(args: Args, io: Io): Promise<number> {
+  return changeMessages(args, io, { verb: "cancel", force: args.on("force") });
 }

@@ -2,34 +2,72 @@
  * `outbox hold`: keeps back the messages of a destination, kind or key until `outbox resume`.
  * Without a scope, it lists the holds.
  */
-import { OutboxError } from "../../core/errors.ts";
-import { commandIn } from "../../core/ref.ts";
-import { escapeControls } from "../../core/text.ts";
-import { formatTime } from "../../core/time.ts";
-import type { Hold, HoldScope } from "../../store/view.ts";
-import type { Store } from "../../store/store.ts";
-import type { Args } from "../args/args.ts";
-import { OK } from "../exit.ts";
-import { hasScope, missingScope, scopeOf, scopeText } from "../args/hold_scope.ts";
-import { actorOf, type Io } from "../terminal/io.ts";
-import { withDatabase } from "../open_database.ts";
-import { currentHolds, isCovered, scopeCommand, tellOtherSources } from "../screens/other_holds.ts";
-import { count, jsonLine, relative, warn } from "../terminal/output.ts";
+import { defineCommand } from "citty";
+import { currentHolds, isCovered } from "../../app/holds.ts";
+import { withDatabase } from "../../app/settings.ts";
+import { missingScope, parseHoldDuration } from "../../app/operation_input.ts";
+import { heldText, scopeText } from "../../app/operation_text.ts";
+import { apply } from "../../app/operations.ts";
 import { personOf } from "../../app/surroundings.ts";
+import { count, jsonLine, relative } from "../../core/format.ts";
+import { commandIn } from "../../core/ref.ts";
+import type { Hold } from "../../store/view.ts";
+import type { Args } from "../args/args.ts";
+import { contextOf } from "../args/context.ts";
+import { freeText } from "../args/values.ts";
+import { OK } from "../exit.ts";
+import { scopeCommand, scopeOf, tellOtherSources } from "../screens/holds.ts";
 import { type Column, table } from "../screens/text_table.ts";
-import { duration, freeText } from "../args/values.ts";
+import type { Io } from "../terminal/io.ts";
+import { warn } from "../terminal/output.ts";
+import { type Arguments, handler } from "../args/command.ts";
+import { DRY_RUN, HOLD_SCOPE, JSON_FLAG } from "../args/flags.ts";
 
-export function run(args: Args, io: Io): Promise<number> {
+export default defineCommand<Arguments>({
+  meta: {
+    name: "hold",
+    group: "Change",
+    description: "Send nothing of a destination, kind or key; alone: list holds",
+    usage: "hold [--to DEST] [--kind KIND] [--ordering-key KEY] [flags]",
+    details: [
+      "What is held waits, however late it came, and spends no attempt; it still expires. All that is given must match. Holding the same again changes note and end. What is being sent is not stopped. A hold covers one source.",
+    ],
+    excludes: [
+      ["all", "to"],
+      ["all", "kind"],
+      ["all", "ordering-key"],
+    ],
+    examples: [
+      {
+        line: "outbox hold --to seat-1 --for 2h --note 'new keyboard'",
+        description: "Nothing to seat-1 for two hours",
+      },
+      { line: "outbox hold", description: "What is held" },
+    ],
+    exits: [1, 65, 74, 75, 77, 78],
+  },
+  args: {
+    ...HOLD_SCOPE,
+    all: { type: "boolean", description: "All messages", group: "What" },
+    for: { type: "string", valueHint: "D", description: "Resume by itself after this long" },
+    note: { type: "string", valueHint: "TEXT", description: "Why, for those who look at the list" },
+    ...DRY_RUN,
+    ...JSON_FLAG,
+  },
+  run: handler(run),
+});
+
+function run(args: Args, io: Io): Promise<number> {
   const scope = scopeOf(args);
-  const forMs = durationOfHold(args);
+  const forS = parseHoldDuration(args.text("for"));
   const note = freeText(args, "note", io) ?? null;
   const dryRun = args.on("dry-run");
-  if (scope === null && (forMs !== undefined || note !== null || dryRun))
-    throw missingScope("hold");
-  return withDatabase(args, io, async (store) => {
+  if (scope === null && (forS !== null || note !== null || dryRun)) throw missingScope("hold");
+  const context = { ...contextOf(args, io), dryRun };
+  return withDatabase(context, async (store) => {
     if (scope === null) {
       printHolds(await currentHolds(store), await store.now(), args, io);
-      await tellOtherSources(args, io, ({ name, naming }, holds) =>
+      await tellOtherSources(context, io, ({ name, naming }, holds) =>
         holds.length === 0
           ? null
           : {
@@ -39,18 +77,10 @@ export function run(args: Args, io: Io): Promise<number> {
       );
       return OK;
     }
-    const forS = forMs === undefined ? null : forMs / 1_000;
-    const terms = { actor: actorOf(io), forS, note };
-    const hold = dryRun ? await plannedHold(store, scope, terms) : await store.hold(scope, terms);
-    if (args.on("json")) io.out(jsonLine(hold));
-    else {
-      const end =
-        hold.ends_at === null ? "until resumed" : `until ${formatTime(hold.ends_at, io.zone)}`;
-      const text = `${scopeText(scope)} ${dryRun ? "would be" : "are"} held ${end}`;
-      io.out(`${escapeControls(text)}\n`);
-    }
+    const hold = await apply(store, { verb: "hold", scope, forS, note }, context);
+    io.out(args.on("json") ? jsonLine(hold) : `${heldText(scope, hold, context)}\n`);
     const more = { for: args.text("for"), note: args.text("note") };
-    await tellOtherSources(args, io, ({ name, naming }, holds) =>
+    await tellOtherSources(context, io, ({ name, naming }, holds) =>
       isCovered(scope, holds)
         ? null
         : {
@@ -62,39 +92,6 @@ export function run(args: Args, io: Io): Promise<number> {
     );
     return OK;
   });
-}
-
-/** Reads `--for`, in milliseconds. */
-export function durationOfHold(args: Args): number | undefined {
-  const forMs = duration(args, "for");
-  if (forMs === 0)
-    throw new OutboxError(
-      "usage",
-      "--for 0 would be over at once",
-      "give a longer time, or leave it out: until resumed",
-    );
-  return forMs;
-}
-
-/** Returns what `store.hold()` would return. A new hold has no number yet. */
-async function plannedHold(
-  store: Store,
-  scope: HoldScope,
-  { actor, forS, note }: Parameters<Store["hold"]>[1],
-): Promise<Omit<Hold, "id"> & { readonly id: number | null }> {
-  const now = await store.now();
-  const before = (await store.holds()).find((hold) => hasScope(hold, scope));
-  return {
-    id: before?.id ?? null,
-    deliver_to: scope.deliverTo,
-    kind: scope.kind,
-    ordering_key: scope.orderingKey,
-    note: note ?? before?.note ?? null,
-    created_at: now,
-    ends_at: forS === null ? null : now + forS,
-    actor,
-    moving_to: null,
-  };
 }
 
 const COLUMNS: readonly Column[] = [

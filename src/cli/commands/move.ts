@@ -2,28 +2,73 @@
  * `outbox move`: moves waiting messages to another source. Each arrives once, even if the command
  * is killed.
  */
-import { realpathSync } from "node:fs";
+import { defineCommand } from "citty";
+import {
+  type Database,
+  databaseOf,
+  namingOf,
+  type Source,
+  sourceNamed,
+} from "../../app/databases.ts";
+import { filterInput, parseFilter, selectionIn } from "../../app/filters.ts";
+import { holdsLostByMove } from "../../app/holds.ts";
+import type { MessageId } from "../../app/message_ids.ts";
+import { moveMessages } from "../../app/move.ts";
+import { clockAheadS, existingTerms, withStore } from "../../app/open.ts";
+import { checkSelection } from "../../app/operation_input.ts";
+import { scopeText } from "../../app/operation_text.ts";
+import { SHORT_BUSY_MS } from "../../app/operations.ts";
+import { lenientSettings } from "../../app/settings.ts";
 import { OutboxError } from "../../core/errors.ts";
+import { count, jsonLine } from "../../core/format.ts";
 import { type Naming, refOf } from "../../core/ref.ts";
-import { isAddress } from "../../core/text.ts";
-import { hostName } from "../../platform/host.ts";
-import { Move, type Moved, type Route, type StaysBecause } from "../../store/move.ts";
-import { routeBetween } from "../../store/move_route.ts";
+import type { Held } from "../../diagnostics/causes.ts";
+import type { Moved, StaysBecause } from "../../store/move.ts";
 import type { Store } from "../../store/store.ts";
-import type { Selection } from "../../store/view.ts";
+import type { Moved, Selection } from "../../store/view.ts";
 import { type Args, withSource } from "../args/args.ts";
-import { PAUSE_MS, SHORT_BUSY_MS, whenUnlocked } from "../../app/operations.ts";
-import { lenientSettings } from "../context.ts";
-import { databaseOf, namingOf, type Source, sourceNamed } from "../database.ts";
-import { clockAheadS } from "../../app/database_clock.ts";
+import { contextOf } from "../args/context.ts";
+import { withMessageIds } from "../args/message_ids.ts";
 import { exitCode, interruptedCode, OK } from "../exit.ts";
-import { type Filter, selectionIn, selectionOf, selectionToChange } from "../../app/filters.ts";
-import { actorOf, type Io } from "../terminal/io.ts";
-import { type MessageId, withMessageIds } from "../../app/message_ids.ts";
-import { existingTerms, withStore } from "../open_database.ts";
-import { tellLostHolds } from "../screens/other_holds.ts";
-import { count, jsonLine, warn } from "../terminal/output.ts";
-import { identityOf } from "../sources.ts";
+import { scopeCommand } from "../screens/holds.ts";
+import { printNotes } from "../screens/trouble_text.ts";
+import type { Io } from "../terminal/io.ts";
+import { warn } from "../terminal/output.ts";
+import { type Arguments, handler } from "../args/command.ts";
+import { DRY_RUN, FILTERS_OR_ALL, IDS_OR_FILTER, JSON_FLAG } from "../args/flags.ts";
+
+export default defineCommand<Arguments>({
+  meta: {
+    name: "move",
+    group: "Change",
+    description: "Hand waiting messages to another source",
+    usage: "move ID... | filters | --all --into SOURCE",
+    details: [
+      "Each is sent once, from here or from there, wherever the move is interrupted: it is set aside here, entered there and taken out here. Without an ID or a filter it goes on with what an interrupted move left.",
+      "Content, token, expiry and the order of a key stay; attempts begin anew, and a hold of this source no longer counts. Refused: what is being sent, or was sent and waits for its acknowledgement; what stands behind an earlier message of its key that stays. Let producers enqueue there first: what they enqueue here meanwhile stays here.",
+    ],
+    examples: [
+      { line: "outbox move --all --into shop", description: "All that waits" },
+      {
+        line: "outbox move 417 --source shop --into default",
+        description: "One message, back again",
+      },
+    ],
+    exits: [1, 65, 74, 75, 77, 78, 130, 143],
+  },
+  args: {
+    ID: IDS_OR_FILTER,
+    ...FILTERS_OR_ALL,
+    into: {
+      type: "string",
+      valueHint: "SOURCE",
+      description: "Its name under `sources` in the settings",
+    },
+    ...DRY_RUN,
+    ...JSON_FLAG,
+  },
+  run: handler(run),
+});
 
 /** The messages to move out of one database. */
 interface Part {
@@ -33,7 +78,7 @@ interface Part {
   readonly which: readonly number[] | Selection | null;
 }
 
-export async function run(given: Args, io: Io): Promise<number> {
+async function run(given: Args, io: Io): Promise<number> {
   const name = given.text("into");
   if (name === undefined)
     throw new OutboxError(
@@ -45,39 +90,34 @@ export async function run(given: Args, io: Io): Promise<number> {
   if (another !== undefined)
     throw new OutboxError("usage", "move takes one --source", "call it once for each");
   const args = withSource(given, source);
-  const filter = selectionToMove(args, io);
-  const { settings } = await lenientSettings(args, io);
-  const target = sourceNamed(args, io, settings, name);
-  const terms = { ...existingTerms(target, io), busyMs: SHORT_BUSY_MS };
-  return withStore(terms, io, async (into) => {
-    const mover = new Mover(args, io, { target, into });
-    if (args.words.length > 0)
-      return withMessageIds(args, io, (ids) => mover.moveIds(ids), { except: target.path });
-    const database = databaseOf(args, io, settings);
-    const naming = namingOf(args, io, settings, database.path);
-    return withStore(
-      { ...existingTerms(database, io), busyMs: SHORT_BUSY_MS },
-      io,
-      async (from) => {
-        const which = filter === null ? null : selectionIn(filter, await clockAheadS(from, io));
-        return mover.moveAll([{ from, naming, which }]);
-      },
-    );
+  const context = contextOf(args, io);
+  const filter = parseFilter(filterInput(args), context);
+  const [hasIds, all] = [args.words.length > 0, args.on("all")];
+  checkSelection("move", filter, { hasIds, all });
+  const wrong = filter.status?.find((each) => each !== "pending" && each !== "delivering");
+  if (wrong !== undefined)
+    throw new OutboxError("usage", `--status ${wrong}: ${WHY.wrong_status}`, "leave --status out");
+  const { settings } = await lenientSettings(context);
+  const target = sourceNamed(context, settings, name);
+  const open = (database: Database, work: (store: Store) => Promise<number>): Promise<number> =>
+    withStore({ ...existingTerms(database, context), busyMs: SHORT_BUSY_MS }, context, work);
+  return open(target, (into) => {
+    const moveIds = async (ids: readonly MessageId[]): Promise<number> =>
+      moveAll(args, io, { ...target, into }, await partsOf(ids, io));
+    if (hasIds) return withMessageIds(args, io, moveIds, { except: target.path });
+    const database = databaseOf(context, settings);
+    const naming = namingOf(context, settings, database.path);
+    return open(database, async (from) => {
+      const hasFilter = all || Object.keys(filter).length > 0;
+      const which = hasFilter ? selectionIn(filter, await clockAheadS(from, io)) : null;
+      return moveAll(
+        args,
+        io,
+        { ...target, into },
+        { parts: [{ from, naming, which }], missing: 0 },
+      );
+    });
   });
-}
-
-/**
- * Returns the filter. Null if there is none: then the command moves its IDs, or continues an
- * interrupted move.
- * @throws OutboxError `usage`
- */
-function selectionToMove(args: Args, io: Io): Filter | null {
-  const isNamed = args.words.length > 0 || args.on("all");
-  if (!isNamed && Object.keys(selectionOf(args, io)).length === 0) return null;
-  const selection = selectionToChange(args, io, "move");
-  const wrong = selection?.status?.find((each) => each !== "pending" && each !== "delivering");
-  if (wrong === undefined) return selection;
-  throw new OutboxError("usage", `--status ${wrong}: ${WHY.wrong_status}`, "leave --status out");
 }
 
 const WHY: Readonly<Record<StaysBecause, string>> = {
@@ -90,111 +130,69 @@ const WHY: Readonly<Record<StaysBecause, string>> = {
   taken: "that source has it already, or another message with its dedup key",
 };
 
-class Mover {
-  private readonly args: Args;
-  private readonly io: Io;
-  private readonly target: Source;
-  private readonly into: Store;
-  private moved = 0;
-  private refused = 0;
-  /** Whether an interrupted move cannot go on from here. */
-  private isUnfinished = false;
-
-  constructor(args: Args, io: Io, { target, into }: { target: Source; into: Store }) {
-    this.args = args;
-    this.io = io;
-    this.target = target;
-    this.into = into;
-  }
-
-  async moveIds(ids: readonly MessageId[]): Promise<number> {
-    const parts = new Map<Store, Part & { readonly which: number[] }>();
-    for (const { text, ref, store, naming } of ids) {
-      const found = ref === null ? null : await store.find(ref);
-      const part = parts.get(store) ?? { from: store, naming, which: [] };
-      if (found !== null) {
-        part.which.push(found.row.seq);
-        parts.set(store, part);
-        continue;
-      }
-      this.refused += 1;
-      warn(this.io, `cannot move ${text === "" ? '""' : text}: there is no such message`);
-    }
-    return this.moveAll([...parts.values()]);
-  }
-
-  /** Moves the messages of all parts, and prints the result. */
-  async moveAll(parts: readonly Part[]): Promise<number> {
-    const { stop } = this.io.interrupts();
-    let isDone = true;
-    for (const part of parts) {
-      isDone = await this.move(part);
-      if (!isDone) break;
-    }
-    const verb = this.args.on("dry-run") ? "would be moved" : "moved";
-    await this.io.outAsync(
-      this.args.on("json")
-        ? jsonLine({ changed: this.moved, refused: this.refused })
-        : `${count(this.moved, "message")} ${verb} to ${this.target.name}\n`,
-    );
-    if (!isDone) {
-      warn(this.io, "interrupted; the same command goes on with the rest");
-      return interruptedCode(stop);
-    }
-    return this.refused > 0 || this.isUnfinished ? exitCode("no") : OK;
-  }
-
-  /** Returns false if a signal stopped the move. */
-  private async move({ from, naming, which }: Part): Promise<boolean> {
-    const { args, io, target, into } = this;
-    const { stop, now } = io.interrupts();
-    const ends = { from: withoutLinks(from.path), into: withoutLinks(target.path) };
-    const route = routeBetween({ ...ends, name: target.name }, hostName());
-    if (identityOf(from.path) === identityOf(target.path))
-      throw new OutboxError("usage", `they are in ${target.name} already`, "name another source");
-    const dryRun = args.on("dry-run");
-    const move = new Move(from, into, { route, which, actor: actorOf(io), dryRun });
-    if (which !== null) await tellLostHolds({ from, which }, { into, naming: target.naming }, io);
-    let step: Moved = { moved: 0, refused: new Map(), done: false };
-    try {
-      while (!step.done && !(stop.aborted && move.isBetween) && !now.aborted) {
-        step = await whenUnlocked(io, now, () => move.next());
-        if (move.isBetween && !step.done && !dryRun) await io.clock.sleep(PAUSE_MS, stop);
-      }
-    } catch (error) {
-      // After a second signal, the command does not wait for a lock.
-      const isInterrupted = now.aborted && error instanceof OutboxError && error.kind === "busy";
-      if (!isInterrupted) {
-        const moved = count(this.moved + step.moved, "message");
-        if (!dryRun)
-          warn(io, `${moved} moved before this happened; the same command goes on with the rest`);
-        throw error;
-      }
-    }
-    this.moved += step.moved;
-    this.refused += step.refused.size;
-    for (const line of refusalLines(step, naming)) warn(io, line);
-    if (which === null && step.done && !dryRun)
-      this.isUnfinished = await tellOtherRoutes(from, route, io);
-    return step.done;
-  }
+interface Selected {
+  readonly parts: readonly Part[];
+  /** How many IDs name no message. */
+  readonly missing: number;
 }
 
-function withoutLinks(path: string): string {
-  return isAddress(path) ? path : realpathSync(path);
+async function partsOf(ids: readonly MessageId[], io: Io): Promise<Selected> {
+  let missing = 0;
+  const parts = new Map<Store, Part & { readonly which: number[] }>();
+  for (const { text, ref, store, naming } of ids) {
+    const found = ref === null ? null : await store.find(ref);
+    const part = parts.get(store) ?? { from: store, naming, which: [] };
+    if (found !== null) {
+      part.which.push(found.row.seq);
+      parts.set(store, part);
+      continue;
+    }
+    missing += 1;
+    warn(io, `cannot move ${text === "" ? '""' : text}: there is no such message`);
+  }
+  return { parts: [...parts.values()], missing };
 }
 
-/**
- * Warns of messages that are set aside for another database of the same name, as a move from
- * another machine leaves them. Returns whether there are any.
- */
-async function tellOtherRoutes(from: Store, { into, name }: Route, io: Io): Promise<boolean> {
-  const others = (await from.holds()).filter(
-    ({ moving_to, note }) => moving_to !== null && moving_to !== into && note === name,
-  );
-  for (const { moving_to } of others)
-    warn(io, `messages are on their way to ${moving_to}; go on where that is source ${name}`);
-  return others.length > 0;
+async function moveAll(
+  args: Args,
+  io: Io,
+  target: Source & { readonly into: Store },
+  { parts, missing }: Selected,
+): Promise<number> {
+  const { into, name } = target;
+  const { stop, now } = io.interrupts();
+  const dryRun = args.on("dry-run");
+  const options = { ...contextOf(args, io), dryRun, signal: stop, forceSignal: now };
+  let [changed, refused, isDone, isUnfinished] = [0, missing, true, false];
+  for (const { from, naming, which } of parts) {
+    const lost = which === null ? [] : await holdsLostByMove(from, into, which);
+    const notes = lost.map((scope) => ({
+      why: `Held ${scopeText(scope)} are no longer held once they are moved`,
+      remedies: [{ label: "Hold them there", command: scopeCommand("hold", scope, target.naming) }],
+    }));
+    printNotes(notes, io);
+    let soFar: string | undefined;
+    const onProgress = (moved: number): void => void (soFar = count(changed + moved, "message"));
+    const moving = moveMessages(from, { into, name, which }, { ...options, onProgress });
+    const result = await moving.catch((error: unknown) => {
+      if (soFar !== undefined && !dryRun)
+        warn(io, `${soFar} moved before this happened; the same command goes on with the rest`);
+      throw error;
+    });
+    changed += result.moved;
+    refused += result.refused.size;
+    for (const line of refusalLines(result, naming)) warn(io, line);
+    for (const other of result.unfinished)
+      warn(io, `messages are on their way to ${other}; go on where that is source ${name}`);
+    isUnfinished = result.unfinished.length > 0;
+    isDone = result.done;
+    if (!isDone) break;
+  }
+  const text = `${count(changed, "message")} ${dryRun ? "would be moved" : "moved"} to ${name}\n`;
+  await io.outAsync(args.on("json") ? jsonLine({ changed, refused }) : text);
+  if (isDone) return refused > 0 || isUnfinished ? exitCode("no") : OK;
+  warn(io, "interrupted; the same command goes on with the rest");
+  return interruptedCode(stop);
 }
 
 /** The most messages that a line names. The others are counted. */

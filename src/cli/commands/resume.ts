@@ -2,41 +2,65 @@
  * `outbox resume`: ends the hold with exactly this scope, or all holds. Also ends the pause of a
  * destination that kept failing.
  */
-import { commandIn } from "../../core/ref.ts";
-import { escapeControls } from "../../core/text.ts";
-import { destinationOf, type Resumed } from "../../store/operations.ts";
-import { type HoldScope } from "../../store/view.ts";
-import { type Store } from "../../store/store.ts";
+import { defineCommand } from "citty";
+import { hasScope } from "../../app/holds.ts";
+import { withDatabase } from "../../app/settings.ts";
+import { missingScope } from "../../app/operation_input.ts";
+import { notHeldText, resumedParts, scopeText } from "../../app/operation_text.ts";
+import { apply } from "../../app/operations.ts";
+import { jsonLine } from "../../core/format.ts";
 import type { Args } from "../args/args.ts";
+import { contextOf } from "../args/context.ts";
 import { exitCode, OK } from "../exit.ts";
-import { hasScope, missingScope, scopeOf, scopeText } from "../args/hold_scope.ts";
-import { actorOf, type Io } from "../terminal/io.ts";
-import { withDatabase } from "../open_database.ts";
-import { scopeCommand, tellOtherSources } from "../screens/other_holds.ts";
-import { count, jsonLine, warn } from "../terminal/output.ts";
+import { scopeCommand, scopeOf, tellOtherSources } from "../screens/holds.ts";
+import type { Io } from "../terminal/io.ts";
+import { warn } from "../terminal/output.ts";
+import { type Arguments, handler } from "../args/command.ts";
+import { DRY_RUN, HOLD_SCOPE, JSON_FLAG } from "../args/flags.ts";
 
-export function run(args: Args, io: Io): Promise<number> {
+export default defineCommand<Arguments>({
+  meta: {
+    name: "resume",
+    group: "Change",
+    description: "End a hold, or the pause after a destination's failures",
+    usage: "resume [--to DEST] [--kind KIND] [--ordering-key KEY] | --all",
+    details: [
+      "Ends the hold that names exactly this; --all ends every hold. Others that cover the same messages stay.",
+      "A destination that keeps failing is left alone for a while (dispatch.circuit): --to DEST alone ends that too.",
+    ],
+    excludes: [
+      ["all", "to"],
+      ["all", "kind"],
+      ["all", "ordering-key"],
+    ],
+    examples: [{ line: "outbox resume --to seat-1", description: "What was held is due at once" }],
+    exits: [1, 65, 74, 75, 77, 78],
+  },
+  args: {
+    ...HOLD_SCOPE,
+    all: { type: "boolean", description: "Every hold there is", group: "What" },
+    ...DRY_RUN,
+    ...JSON_FLAG,
+  },
+  run: handler(run),
+});
+
+function run(args: Args, io: Io): Promise<number> {
   const named = scopeOf(args);
   if (named === null) throw missingScope("resume");
   const scope = args.on("all") ? "all" : named;
   const dryRun = args.on("dry-run");
-  return withDatabase(args, io, async (store, naming) => {
-    const resumed = dryRun
-      ? await plannedResume(store, scope)
-      : await store.resume(scope, { actor: actorOf(io) });
+  const context = { ...contextOf(args, io), dryRun };
+  return withDatabase(context, async (store, naming) => {
+    const resumed = await apply(store, { verb: "resume", scope }, context);
     const changed = resumed.holds + (resumed.circuit === null ? 0 : 1);
-    if (changed === 0) {
-      const why =
-        scope === "all"
-          ? "nothing is held"
-          : `there is no hold on exactly ${scopeText(scope)}; ` +
-            `${commandIn("hold", naming)} lists what is held`;
-      warn(io, `nothing to resume: ${why}`);
-    }
+    if (changed === 0) warn(io, notHeldText(scope, naming));
     if (args.on("json"))
       io.out(jsonLine({ changed, refused: changed === 0 && scope !== "all" ? 1 : 0 }));
-    else for (const what of partsOf(resumed)) io.out(`${what} ${dryRun ? "would be " : ""}ended\n`);
-    await tellOtherSources(args, io, ({ name, naming }, holds) =>
+    else
+      for (const what of resumedParts(resumed))
+        io.out(`${what} ${dryRun ? "would be " : ""}ended\n`);
+    await tellOtherSources(context, io, ({ name, naming }, holds) =>
       !holds.some((hold) => scope === "all" || hasScope(hold, scope))
         ? null
         : {
@@ -48,23 +72,4 @@ export function run(args: Args, io: Io): Promise<number> {
     );
     return changed === 0 ? exitCode("no") : OK;
   });
-}
-
-/** Returns what `store.resume()` would return. */
-export async function plannedResume(store: Store, scope: HoldScope | "all"): Promise<Resumed> {
-  const holds = (await store.holds()).filter(({ moving_to }) => moving_to === null);
-  if (scope === "all") return { holds: holds.length, circuit: null };
-  const destination = destinationOf(scope);
-  const isOpen = (await store.circuits()).some(({ deliver_to }) => deliver_to === destination);
-  return {
-    holds: holds.filter((hold) => hasScope(hold, scope)).length,
-    circuit: isOpen ? destination : null,
-  };
-}
-
-/** Returns what was resumed, as subjects of a sentence. */
-export function partsOf({ holds, circuit }: Resumed): readonly string[] {
-  if (circuit === null) return [count(holds, "hold")];
-  const pause = escapeControls(`the pause after failures of ${circuit}`);
-  return holds === 0 ? [pause] : [count(holds, "hold"), pause];
 }

@@ -1,6 +1,11 @@
 /** `outbox web`: serves the page until a signal comes. */
+import { defineCommand } from "citty";
 import { resolve } from "node:path";
+import type { Context } from "../../app/context.ts";
+import { sourcesOf } from "../../app/databases.ts";
+import { isDatabaseKnown, readAndWarn, tellMistake } from "../../app/settings.ts";
 import { OutboxError } from "../../core/errors.ts";
+import { shortened } from "../../core/format.ts";
 import { escapeControls } from "../../core/text.ts";
 import { openBrowser } from "../../transport/command/browser.ts";
 import { type Endpoint, listen } from "../../web/listen.ts";
@@ -8,21 +13,66 @@ import { pageFiles } from "../../web/page_files.ts";
 import { Routes } from "../../web/routes.ts";
 import { answer } from "../../web/server.ts";
 import type { Args } from "../args/args.ts";
-import { isDatabaseKnown, readAndWarn, tellMistake } from "../context.ts";
+import { contextOf } from "../args/context.ts";
+import { exactText, wholeNumber } from "../args/values.ts";
 import { OK } from "../exit.ts";
 import type { Io } from "../terminal/io.ts";
-import { shortened, warn } from "../terminal/output.ts";
-import { sourcesOf } from "../sources.ts";
-import { exactText, wholeNumber } from "../args/values.ts";
+import { warn } from "../terminal/output.ts";
+import { type Arguments, handler } from "../args/command.ts";
+import { NETWORK_FS } from "../args/flags.ts";
 
-export async function run(args: Args, io: Io): Promise<number> {
+export default defineCommand<Arguments>({
+  meta: {
+    name: "web",
+    group: "Look",
+    description: "Watch and change messages in a browser",
+    usage: "web [--port N | --socket PATH] [--origin URL] [--open] [--read-only]",
+    details: [
+      "Serves a page on 127.0.0.1 until Ctrl-C, and prints its address. The page can also retry, cancel, hold, resume and purge. It sends nothing: that needs a runner.",
+      "The address holds a secret that is new at each start. A socket has none: whoever may open it may use the page.",
+    ],
+    excludes: [["port", "socket"]],
+    examples: [
+      { line: "outbox web --open", description: "Look at it now" },
+      {
+        line: "outbox web --socket web.sock --origin https://example.org/outbox",
+        description: "Behind a proxy, which decides who may come",
+      },
+    ],
+    exits: [65, 74, 75, 77, 78],
+  },
+  args: {
+    port: { type: "string", valueHint: "N", description: "Listen on this port (a free one)" },
+    socket: {
+      type: "string",
+      valueHint: "PATH",
+      description: "Listen on a socket that only you can open",
+    },
+    origin: {
+      type: "string",
+      valueHint: "URL",
+      description: "The address of the page at a reverse proxy",
+    },
+    open: { type: "boolean", description: "Open the page in a browser" },
+    "read-only": { type: "boolean", description: "Refuse every change" },
+    ...NETWORK_FS,
+  },
+  run: handler(run),
+});
+
+async function run(args: Args, io: Io): Promise<number> {
   const endpoint = endpointOf(args, io);
   const origin = originOf(args);
-  await checkSources(args, io);
+  const context = contextOf(args, io);
+  await checkSources(context);
   const { stop } = io.interrupts();
   const stopped = new Promise((done) => stop.addEventListener("abort", done));
   const token = "port" in endpoint ? io.entropy.token() : null;
-  await using routes = new Routes(args, io);
+  await using routes = new Routes(context, {
+    readOnly: args.on("read-only"),
+    allowNetworkFs: args.on("allow-network-fs"),
+    stop,
+  });
   const site = { access: { token, origin }, files: await pageFiles(), routes: routes.byName };
   const server = await listen(endpoint, io.uid, (request, self) => answer(site, request, self));
   using cleanUp = new DisposableStack();
@@ -46,10 +96,10 @@ export async function run(args: Args, io: Io): Promise<number> {
 }
 
 /** Refuses an unknown source. Wrong settings stop nothing: the page says how to correct them. */
-async function checkSources(args: Args, io: Io): Promise<void> {
-  const reading = await readAndWarn(args, io);
-  if (reading.wrong !== null) tellMistake(reading.wrong, io);
-  if (isDatabaseKnown(args, io, reading, null)) sourcesOf(args, io, reading.settings);
+async function checkSources(context: Context): Promise<void> {
+  const reading = await readAndWarn(context);
+  if (reading.wrong !== null) tellMistake(reading.wrong, context);
+  if (isDatabaseKnown(context, reading, null)) sourcesOf(context, reading.settings);
 }
 
 function greeting(hasToken: boolean, isReadOnly: boolean): string {

@@ -1,156 +1,180 @@
-/**
- * Changes messages, for `retry`, `cancel` and `purge`. Changes all that it can, and prints why it
- * refused the others.
- */
-import type { Dispatch, DispatchRef } from "../../core/dispatch.ts";
+/** Runs `retry`, `cancel` or `purge`, and prints what was changed and what was refused. */
+import { changeDatabase } from "../../app/bulk_change.ts";
+import type { Context } from "../../app/context.ts";
+import { databaseOf, type Source, sourcesToLookAt } from "../../app/databases.ts";
+import { filterInput, parseFilter } from "../../app/filters.ts";
+import type { MessageId } from "../../app/message_ids.ts";
+import { obstacleNotes } from "../../app/obstacles.ts";
+import { checkSelection } from "../../app/operation_input.ts";
+import {
+  changedText,
+  INTERRUPTED,
+  leaseText,
+  refusalLines,
+  refusalOf,
+  type Totals,
+  totalsOf,
+} from "../../app/operation_text.ts";
+import {
+  type ApplyOptions,
+  applyToEach,
+  type ChangeByFilter,
+  isRefused,
+  type MessageChange,
+  NO_CHANGES,
+} from "../../app/operations.ts";
+import { lenientSettings } from "../../app/settings.ts";
 import { OutboxError } from "../../core/errors.ts";
-import type { Status } from "../../core/lifecycle.ts";
+import { jsonLine, shortened } from "../../core/format.ts";
 import { commandFor, refOf } from "../../core/ref.ts";
 import { quoted } from "../../core/text.ts";
-import type { ManyTerms, OperatorOutcome, OperatorTerms } from "../../store/operations.ts";
-import type { Store } from "../../store/store.ts";
+import { countRefused, type OperatorOutcome, type Step } from "../../store/operations.ts";
 import { type Args, withSource } from "../args/args.ts";
-import { changeByFilter } from "../../app/operations.ts";
-import { printResult, refusalText } from "./change_result.ts";
-import { exitCode, OK } from "../exit.ts";
-import { selectionToChange } from "../../app/filters.ts";
-import { actorOf, type Io } from "../terminal/io.ts";
-import { type MessageId, withMessageIds } from "../../app/message_ids.ts";
-import { printObstacles } from "./obstacles.ts";
-import { relative, shortened, warn } from "../terminal/output.ts";
+import { contextOf } from "../args/context.ts";
+import { withMessageIds } from "../args/message_ids.ts";
+import { exitCode, interruptedCode, OK } from "../exit.ts";
+import type { Io } from "../terminal/io.ts";
+import { warn } from "../terminal/output.ts";
+import { printNotes } from "./trouble_text.ts";
 
-/** The change that a command makes, and the words for it. */
-export interface Change {
-  /** As in "cannot cancel 417". */
-  readonly verb: "retry" | "cancel" | "purge";
-  /** As in "2 messages cancelled". */
-  readonly participle: string;
-  /** A sentence for a message whose status does not allow the change. */
-  readonly wrongStatus: string;
-  /** Seconds between the due times of two messages. 0 if all are due at once. */
-  readonly gapS: number;
-  /**
-   * Changes one message.
-   * @param before how many messages are changed already
-   */
-  one(
-    store: Store,
-    ref: DispatchRef,
-    terms: OperatorTerms,
-    before: number,
-  ): Promise<OperatorOutcome>;
-  /** The same change, as `Store.changeMany` accepts it. */
-  readonly many: ManyTerms["change"];
-}
-
-/** Changes the messages that the IDs name, or all that a filter matches. */
-export async function changeMessages(args: Args, io: Io, change: Change): Promise<number> {
-  const selection = selectionToChange(args, io, change.verb);
-  const sources = args.list("source");
-  if (selection !== null) return changeByFilter(args, io, change, selection);
-  if (sources.length < 2) return changeByIds(withSource(args, sources[0]), io, change);
+export async function changeMessages(args: Args, io: Io, change: MessageChange): Promise<number> {
+  const [source, another] = args.list("source");
+  const context = { ...contextOf(args, io, { source }), dryRun: args.on("dry-run") };
+  const filter = parseFilter(filterInput(args), context);
+  const hasIds = args.words.length > 0;
+  checkSelection(change.verb, filter, { hasIds, all: args.on("all") });
+  const call = { args, io, context };
+  if (!hasIds) return changeByFilter(call, { ...change, filter });
+  if (another === undefined)
+    return withMessageIds(withSource(args, source), io, (ids) => changeByIds(call, change, ids));
   throw new OutboxError(
     "usage",
     "beside IDs --source is given once",
-    `an ID can have the name of its source: ${sources[0]}:12`,
+    `an ID can have the name of its source: ${source}:12`,
   );
 }
 
-function changeByIds(args: Args, io: Io, change: Change): Promise<number> {
-  return withMessageIds(args, io, async (ids) => {
-    const terms = { actor: actorOf(io), dryRun: args.on("dry-run") };
-    const statuses: Partial<Record<Status, number>> = {};
-    let [changed, refused] = [0, 0];
-    let lastDueAt: number | null = null;
-    const put: MessageId[] = [];
-    /**
-     * The `seq` and the `id` of each message that was found. If both are given for one message, it
-     * counts once.
-     */
-    const done = new Set<string>();
-    for (const id of await inOrder(ids, change)) {
-      const { text, ref, store } = id;
-      const nameOf = (name: string | number): string => `${name} ${store.path}`;
-      if (ref !== null && done.has(nameOf("id" in ref ? ref.id : ref.seq))) continue;
-      const result = await changeOne({ store, ref }, change, terms, changed);
-      if (result.outcome !== "not_found")
-        done.add(nameOf(result.row.seq)).add(nameOf(result.row.id));
-      if (result.outcome === "changed") {
-        if (change.gapS > 0) lastDueAt = io.clock.now() + changed * change.gapS;
-        changed += 1;
-        statuses[result.row.status] = (statuses[result.row.status] ?? 0) + 1;
-        put.push(id);
-      } else if (result.outcome === "live") {
-        const { seq } = result.row;
-        const lease = leaseText(result.row, await store.now());
-        const forced = `${commandFor(change.verb, seq, id.naming)} --force${expiryFlag(args, change)}`;
-        const advice = `${lease}; wait, or if that runner was killed: ${forced}`;
-        // A leased message is sent with or without the retry, so that is no refusal.
-        if (change.verb === "retry") warn(io, `message ${refOf(seq, id.naming)} is ${advice}`);
-        else {
-          refused += 1;
-          warn(io, `cannot ${change.verb} ${shortened(text)}: it is ${advice}`);
-        }
-      } else {
-        refused += 1;
-        const why = refusalOf(result, change);
-        warn(io, `cannot ${change.verb} ${shortened(text)}: ${why}`);
-      }
-    }
-    await printResult(args, io, change, { changed, statuses, refused, lastDueAt });
-    if (change.verb === "retry" && change.gapS === 0 && !terms.dryRun)
-      await printObstacles(put, args, io);
-    return refused > 0 ? exitCode("no") : OK;
-  });
+interface Call {
+  readonly args: Args;
+  readonly io: Io;
+  readonly context: Context & { readonly dryRun: boolean };
 }
 
-async function changeOne(
-  { store, ref }: Pick<MessageId, "store" | "ref">,
-  change: Change,
-  terms: OperatorTerms,
-  before: number,
-): Promise<OperatorOutcome> {
-  return ref === null ? { outcome: "not_found" } : change.one(store, ref, terms, before);
-}
-
-/**
- * Returns each ID once. If due times are spread, sorts by database and then by age, the oldest
- * first.
- */
-async function inOrder(all: readonly MessageId[], change: Change): Promise<readonly MessageId[]> {
-  const ids = [...new Map(all.map((id) => [id.text, id])).values()];
-  if (change.gapS === 0) return ids;
-  const stores = [...new Set(ids.map(({ store }) => store))];
-  const placed: { readonly id: MessageId; readonly store: number; readonly seq: number }[] = [];
-  for (const id of ids) {
-    const found = await changeOne(id, change, { actor: "", dryRun: true }, 0);
-    const seq = found.outcome === "not_found" ? 0 : found.row.seq;
-    placed.push({ id, store: stores.indexOf(id.store), seq });
+async function changeByIds(
+  call: Call,
+  change: MessageChange,
+  ids: readonly MessageId[],
+): Promise<number> {
+  const { args, io, context } = call;
+  const { verb } = change;
+  const outcomes: OperatorOutcome[] = [];
+  const changed: MessageId[] = [];
+  const distinct = [...new Map(ids.map((id) => [id.text, id])).values()];
+  for await (const [id, result] of applyToEach(distinct, change, context)) {
+    outcomes.push(result);
+    const cannot = `cannot ${verb} ${shortened(id.text)}:`;
+    if (result.outcome === "changed") changed.push(id);
+    else if (result.outcome === "live") {
+      const { seq } = result.row;
+      const subject = verb === "retry" ? `message ${refOf(seq, id.naming)}` : `${cannot} it`;
+      const lease = leaseText(result.row, await id.store.now());
+      const forced = `${commandFor(verb, seq, id.naming)} --force${expiryFlag(args, change)}`;
+      warn(io, `${subject} is ${lease}; wait, or if that runner was killed: ${forced}`);
+    } else warn(io, `${cannot} ${refusalOf(result, change)}`);
   }
-  return placed
-    .toSorted((one, other) => one.store - other.store || one.seq - other.seq)
-    .map(({ id }) => id);
+  const refused = outcomes.filter((each) => isRefused(each, change)).length;
+  await printResult(call, change, totalsOf(outcomes, change, io.clock.now()), refused);
+  if (verb === "retry" && change.gapS === 0 && !context.dryRun)
+    printNotes(await obstacleNotes(changed, context, io.terminal().stderr), io);
+  return refused > 0 ? exitCode("no") : OK;
 }
 
-function expiryFlag(args: Args, { verb }: Change): string {
+function expiryFlag(args: Args, { verb }: MessageChange): string {
   const expiry = verb === "retry" ? args.text("expires-in") : undefined;
   return expiry === undefined ? "" : ` --expires-in ${quoted(expiry)}`;
 }
 
-/** A lease outlives a killed runner, so it does not prove that the command is running. */
-function leaseText({ next_attempt_at }: Dispatch, now: number): string {
-  return `claimed by a runner whose lease ends ${relative(next_attempt_at, now)}`;
+function printResult(
+  { args, io, context }: Call,
+  change: MessageChange,
+  totals: Totals,
+  refused: number,
+): Promise<void> {
+  if (args.on("json")) return io.outAsync(jsonLine({ changed: totals.changed, refused }));
+  return io.outAsync(`${changedText(totals, change, context)}\n`);
 }
 
-/** @param now the time of the database, to say when a lease ends */
-export function refusalOf(
-  result: Exclude<OperatorOutcome, { outcome: "changed" }>,
-  change: Change,
-  now?: number,
-): string {
-  if (result.outcome === "not_found") return "there is no such message";
-  if (result.outcome === "live" && now !== undefined)
-    return `it is ${leaseText(result.row, now)}; wait, or use --force`;
-  const status = result.outcome === "wrong_status" ? `it is ${result.row.status}; ` : "";
-  return status + refusalText(result.outcome, 1, change);
+async function changeByFilter(call: Call, operation: ChangeByFilter): Promise<number> {
+  const { args, io, context } = call;
+  const names = new Set(args.list("source"));
+  const { settings } = await lenientSettings(context);
+  const options = { ...context, signal: io.interrupts().stop };
+  let result = NO_CHANGES;
+  for (const source of names.size === 0 ? [undefined] : names) {
+    const database = databaseOf({ ...context, source }, settings);
+    result = sum(result, await changeDatabase(database, operation, options, result.changed));
+    if (!result.done) break;
+  }
+  for (const line of refusalLines(result.refused, operation, context.dryRun)) warn(io, line);
+  const refused = countRefused(result.refused);
+  await printResult(call, operation, result, refused);
+  if (!result.done) {
+    warn(io, INTERRUPTED);
+    return interruptedCode(options.signal);
+  }
+  if (names.size === 0)
+    await tellOthers(sourcesToLookAt(context, settings).slice(1), operation, options);
+  return refused > 0 ? exitCode("no") : OK;
+}
+
+function sum(one: Step, other: Step): Step {
+  const add = <K extends string>(
+    some: Readonly<Partial<Record<K, number>>>,
+    more: Readonly<Partial<Record<K, number>>>,
+  ): Record<K, number> =>
+    Object.fromEntries(
+      [...new Set([...Object.keys(some), ...Object.keys(more)] as K[])].map((key) => [
+        key,
+        (some[key] ?? 0) + (more[key] ?? 0),
+      ]),
+    ) as Record<K, number>;
+  const times = [one.lastDueAt, other.lastDueAt].filter((time) => time !== null);
+  return {
+    changed: one.changed + other.changed,
+    statuses: add(one.statuses, other.statuses),
+    refused: add(one.refused, other.refused),
+    done: other.done,
+    lastDueAt: times.length === 0 ? null : Math.max(...times),
+  };
+}
+
+/** Prints how many messages match in the sources that this command did not change. */
+async function tellOthers(
+  others: readonly Source[],
+  operation: ChangeByFilter,
+  context: Context & ApplyOptions,
+): Promise<void> {
+  const matches: string[] = [];
+  let all = 0;
+  for (const source of others) {
+    try {
+      const { changed, refused } = await changeDatabase(source, operation, {
+        ...context,
+        dryRun: true,
+      });
+      const number = changed + countRefused(refused);
+      all += number;
+      if (number > 0) matches.push(`${number} in ${source.name}`);
+    } catch (error) {
+      if (!(error instanceof OutboxError)) throw error;
+      // A missing database has no messages.
+      if (error.kind !== "no") matches.push(`? in ${source.name}, which does not answer`);
+    }
+  }
+  if (matches.length > 0)
+    context.warn(
+      "other sources were left alone, and " +
+        `${all === 1 ? "1 message matches" : `${all} messages match`} there: ` +
+        `${matches.join(", ")}; name them with --source`,
+    );
 }

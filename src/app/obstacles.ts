@@ -1,13 +1,12 @@
-/** After `retry`, says what still delays the messages, and the commands that help. */
-import { type Cause } from "../../diagnostics/causes.ts";
-import { causeOf } from "../../diagnostics/cause_of.ts";
-import type { Explainable } from "../../diagnostics/explain.ts";
-import { refOf } from "../../core/ref.ts";
-import type { Args } from "../args/args.ts";
-import type { Io } from "../terminal/io.ts";
-import type { MessageId } from "../../app/message_ids.ts";
-import { lookAround, onlookerOf } from "../../app/surroundings.ts";
-import { printNotes } from "./trouble_text.ts";
+/** Finds what still delays retried messages, and the commands that help. */
+import { refOf } from "../core/ref.ts";
+import { causeOf } from "../diagnostics/cause_of.ts";
+import type { Cause } from "../diagnostics/causes.ts";
+import type { Explainable } from "../diagnostics/explain.ts";
+import type { Note } from "../diagnostics/fixes.ts";
+import type { Context } from "./context.ts";
+import type { MessageId } from "./message_ids.ts";
+import { lookAround, onlookerOf } from "./surroundings.ts";
 
 /** At most so many reasons are printed. */
 const MOST_REASONS = 5;
@@ -20,12 +19,14 @@ const KEEPS: readonly Cause["is"][] = ["held", "moving", "key", "no command", "n
  */
 const KEEPS_FOR_SCRIPTS: readonly Cause["is"][] = ["held", "moving", "key"];
 
-/** Prints each reason once, with the messages that it delays. */
-export async function printObstacles(ids: readonly MessageId[], args: Args, io: Io): Promise<void> {
-  if (ids.length === 0) return;
-  const isForPerson = io.terminal().stderr;
+/** Returns each reason once, with the messages that it delays. */
+export async function obstacleNotes(
+  ids: readonly Pick<MessageId, "store" | "ref" | "naming">[],
+  context: Context,
+  isForPerson: boolean,
+): Promise<Note[]> {
   const keeps = isForPerson ? KEEPS : KEEPS_FOR_SCRIPTS;
-  const onlooker = onlookerOf(args, io);
+  const onlooker = onlookerOf(context);
   /** What is said of destinations that keep failing. */
   const failing = new Set<string>();
   const kept = new Map<string, { readonly cause: Cause; readonly names: string[] }>();
@@ -57,7 +58,7 @@ export async function printObstacles(ids: readonly MessageId[], args: Args, io: 
     return { why: `${who}: ${cause.why}`, remedies: cause.remedies };
   });
   const tries = [...failing].slice(0, MOST_REASONS).map((why) => ({ why, remedies: [] }));
-  printNotes([...notes, ...tries], io);
+  return [...notes, ...tries];
 }
 
 function capital(text: string): string {

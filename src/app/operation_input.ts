@@ -1,0 +1,109 @@
+/** Parses the parts of an operation from what a user typed. Fields are named like the flags. */
+import { isDuration, parseDuration } from "../core/duration.ts";
+import { OutboxError } from "../core/errors.ts";
+import { CHANGEABLE, storedStatus } from "../store/operations.ts";
+import type { HoldScope } from "../store/view.ts";
+import type { Filter } from "./filters.ts";
+import { WRONG_STATUS } from "./operation_text.ts";
+import type { MessageChange } from "./operations.ts";
+import { naming, notUtf8 } from "./values.ts";
+
+interface ChangeInput {
+  readonly force: boolean;
+  readonly "expires-in"?: string | undefined;
+  readonly rate?: string | undefined;
+}
+
+export function parseChange(verb: MessageChange["verb"], input: ChangeInput): MessageChange {
+  const { force, rate } = input;
+  if (verb !== "retry") return { verb, force };
+  const expiresInS = seconds("--expires-in", input["expires-in"]);
+  return { verb, gapS: rate === undefined ? 0 : gapOfRate(rate), expiresInS, force };
+}
+
+function seconds(flag: string, text: string | undefined): number | null {
+  return text === undefined ? null : naming(flag, () => parseDuration(text)) / 1_000;
+}
+
+/** Reads a rate such as `5/s`. Returns the seconds between two messages. */
+function gapOfRate(text: string): number {
+  const [, number, unit] = /^([1-9][0-9]{0,5}) ?\/ ?([a-z]+)$/.exec(text) ?? [];
+  if (number === undefined || !isDuration(`1${unit}`))
+    throw new OutboxError(
+      "usage",
+      `--rate "${text}" is no rate`,
+      "write how many per s, m, h or d: 5/s",
+    );
+  return parseDuration(`1${unit}`) / 1_000 / Number(number);
+}
+
+/** @throws OutboxError `usage` unless messages are selected in exactly one way that fits the command */
+export function checkSelection(
+  command: MessageChange["verb"] | "move",
+  filter: Filter,
+  { hasIds, all }: { readonly hasIds: boolean; readonly all: boolean },
+): void {
+  const hasFilter = Object.keys(filter).length > 0;
+  if (hasIds && (hasFilter || all))
+    throw new OutboxError(
+      "usage",
+      `${command} takes IDs or ${all ? "--all" : "a filter"}, not both`,
+      "leave one of them out",
+    );
+  if (hasFilter && all)
+    throw new OutboxError("usage", "--all and a filter exclude each other", "give one of them");
+  // Without a selection, `move` continues an interrupted move.
+  if (command === "move") return;
+  if (!hasIds && !hasFilter && !all)
+    throw new OutboxError(
+      "usage",
+      `${command} needs an ID, a filter or --all`,
+      `see outbox ${command} --help`,
+    );
+  const { allowed } = CHANGEABLE[command];
+  const wrong = filter.status?.find((each) => !allowed.includes(storedStatus(each)));
+  if (wrong !== undefined)
+    throw new OutboxError(
+      "usage",
+      `--status ${wrong}: ${WRONG_STATUS[command]}`,
+      `the statuses are ${allowed.join(", ")}`,
+    );
+}
+
+const SCOPE_FIELDS = ["to", "kind", "ordering-key"] as const;
+
+type ScopeInput = { readonly [K in (typeof SCOPE_FIELDS)[number]]?: string | undefined } & {
+  readonly all: boolean;
+};
+
+/** Returns null if the input has no scope. */
+export function parseScope(input: ScopeInput): HoldScope | null {
+  const given = SCOPE_FIELDS.filter((name) => input[name] !== undefined);
+  for (const name of given) {
+    if (input.all)
+      throw new OutboxError("usage", `--all and --${name} exclude each other`, "give one of them");
+    if (input[name]?.includes("\ufffd") === true) throw notUtf8(`--${name}`, "convert it");
+  }
+  const { to = null, kind = null, "ordering-key": orderingKey = null } = input;
+  return input.all || given.length > 0 ? { deliverTo: to, kind, orderingKey } : null;
+}
+
+export function missingScope(command: string): OutboxError {
+  return new OutboxError(
+    "usage",
+    `${command} needs --to, --kind, --ordering-key or --all`,
+    `see outbox ${command} --help`,
+  );
+}
+
+/** Returns seconds, or null for a hold without an end. */
+export function parseHoldDuration(text: string | undefined): number | null {
+  const forS = seconds("--for", text);
+  if (forS === 0)
+    throw new OutboxError(
+      "usage",
+      "--for 0 would be over at once",
+      "give a longer time, or leave it out: until resumed",
+    );
+  return forS;
+}

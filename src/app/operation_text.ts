@@ -1,0 +1,165 @@
+/** The sentences in which both the CLI and the dashboard report an operation. */
+import type { Dispatch } from "../core/dispatch.ts";
+import { count, relative } from "../core/format.ts";
+import { type Status, STATUSES } from "../core/lifecycle.ts";
+import { commandIn, type Naming } from "../core/ref.ts";
+import { escapeControls } from "../core/text.ts";
+import { formatTime } from "../core/time.ts";
+import type { OperatorOutcome, Resumed, Step } from "../store/operations.ts";
+import type { HoldScope } from "../store/view.ts";
+import type { Context } from "./context.ts";
+import { isEverything, type PlannedHold } from "./holds.ts";
+import { gapOf, type MessageChange } from "./operations.ts";
+
+const PARTICIPLE = { retry: "put back", cancel: "cancelled", purge: "purged" } as const;
+
+export const WRONG_STATUS = {
+  retry: "only messages that wait, died or expired can be sent again",
+  cancel: "only messages that wait can be cancelled",
+  purge: "it cannot be purged",
+} as const;
+
+export const INTERRUPTED =
+  "interrupted, not all was looked at; the same command goes on with the rest";
+
+type TextOptions = Pick<Context, "clock" | "zone"> & { readonly dryRun?: boolean };
+
+export type Totals = Pick<Step, "changed" | "statuses" | "lastDueAt">;
+
+/** Adds up the outcomes of a change by IDs that has just ended. */
+export function totalsOf(
+  outcomes: readonly OperatorOutcome[],
+  change: MessageChange,
+  now: number,
+): Totals {
+  const rows = outcomes.flatMap((each) => (each.outcome === "changed" ? [each.row] : []));
+  const statuses: Partial<Record<Status, number>> = {};
+  for (const { status } of rows) statuses[status] = (statuses[status] ?? 0) + 1;
+  return { changed: rows.length, statuses, lastDueAt: now + (rows.length - 1) * gapOf(change) };
+}
+
+export function changedText(
+  { changed, statuses, lastDueAt }: Totals,
+  change: MessageChange,
+  { clock, zone, dryRun = false }: TextOptions,
+): string {
+  const spread =
+    lastDueAt === null || changed < 2 || gapOf(change) === 0
+      ? ""
+      : `, one after the other until ${formatTime(lastDueAt, zone)} ` +
+        `(${relative(lastDueAt, clock.now())})`;
+  // `ls` cannot show purged messages any more, so this line has their statuses.
+  const purged = change.verb === "purge" ? STATUSES.filter((status) => statuses[status]) : [];
+  const byStatus =
+    purged.length === 0
+      ? ""
+      : `: ${purged.map((status) => `${statuses[status]} ${status}`).join(", ")}`;
+  if (change.verb === "retry" && spread === "" && !dryRun)
+    return `${count(changed, "message")} ${changed === 1 ? "is" : "are"} due now.`;
+  const done = `${dryRun ? "would be " : ""}${PARTICIPLE[change.verb]}`;
+  return `${count(changed, "message")} ${done}${spread}${byStatus}`;
+}
+
+/** Precedes the error that stopped a bulk change. */
+export function partlyChangedText(changed: number, { verb }: MessageChange): string {
+  return `${count(changed, "message")} ${PARTICIPLE[verb]} before this happened:`;
+}
+
+/** Returns a line for each reason. */
+export function refusalLines(
+  refused: Step["refused"],
+  change: MessageChange,
+  dryRun: boolean,
+): readonly string[] {
+  return (Object.keys(refused) as (keyof typeof refused)[])
+    .filter((why) => refused[why] > 0)
+    .map((why) => {
+      const number = refused[why];
+      const was = number === 1 ? "was not" : "were not";
+      return (
+        `${count(number, "message")} ${dryRun ? "would not be" : was} ${PARTICIPLE[change.verb]}: ` +
+        refusalText(why, number, change)
+      );
+    });
+}
+
+/** A lease outlives a killed runner, so it does not prove that the command is running. */
+export function leaseText({ next_attempt_at }: Dispatch, now: number): string {
+  return `claimed by a runner whose lease ends ${relative(next_attempt_at, now)}`;
+}
+
+/** @param now the time of the database, to say when a lease ends */
+export function refusalOf(
+  result: Exclude<OperatorOutcome, { outcome: "changed" }>,
+  change: MessageChange,
+  now?: number,
+): string {
+  if (result.outcome === "not_found") return "there is no such message";
+  if (result.outcome === "live" && now !== undefined)
+    return `it is ${leaseText(result.row, now)}; wait, or use --force`;
+  const status = result.outcome === "wrong_status" ? `it is ${result.row.status}; ` : "";
+  return status + refusalText(result.outcome, 1, change);
+}
+
+/** Returns why messages were refused, and what to do about it. */
+function refusalText(why: keyof Step["refused"], number: number, { verb }: MessageChange): string {
+  const isOne = number === 1;
+  switch (why) {
+    case "wrong_status":
+      return WRONG_STATUS[verb];
+    case "live":
+      return (
+        `${isOne ? "it is" : "they are"} leased to a runner; ` +
+        "wait (outbox show ID says when a lease ends), or use --force"
+      );
+    case "past_expiry":
+      return `${isOne ? "its" : "their"} expiry has passed; give a new one with --expires-in`;
+    case "expires_first":
+      return (
+        `${isOne ? "it would expire before it is" : "they would expire before they are"} due; ` +
+        "give a later expiry with --expires-in, or a faster --rate"
+      );
+    case "moving":
+      return (
+        `${isOne ? "it is" : "they are"} on the way to another source; ` +
+        "outbox hold says where, and outbox move goes on"
+      );
+    default:
+      return why satisfies never;
+  }
+}
+
+/** @example scopeText(scope) === "messages of kind build to seat-1" */
+export function scopeText(scope: HoldScope): string {
+  const { deliverTo, kind, orderingKey } = scope;
+  if (isEverything(scope)) return "all messages";
+  const parts = [
+    kind === null ? "" : ` of kind ${kind}`,
+    orderingKey === null ? "" : ` of ordering key ${orderingKey}`,
+    deliverTo === null ? "" : ` to ${deliverTo}`,
+  ];
+  return `messages${parts.join("")}`;
+}
+
+export function heldText(
+  scope: HoldScope,
+  { ends_at }: PlannedHold,
+  { zone, dryRun = false }: TextOptions,
+): string {
+  const end = ends_at === null ? "resumed" : formatTime(ends_at, zone);
+  return escapeControls(`${scopeText(scope)} ${dryRun ? "would be" : "are"} held until ${end}`);
+}
+
+export function notHeldText(scope: HoldScope | "all", naming: Naming): string {
+  return scope === "all"
+    ? "nothing to resume: nothing is held"
+    : `nothing to resume: there is no hold on exactly ${scopeText(scope)}; ` +
+        `${commandIn("hold", naming)} lists what is held`;
+}
+
+/** Returns what was resumed, as subjects of a sentence. */
+export function resumedParts({ holds, circuit }: Resumed): readonly string[] {
+  if (circuit === null) return [count(holds, "hold")];
+  const pause = escapeControls(`the pause after failures of ${circuit}`);
+  return holds === 0 ? [pause] : [count(holds, "hold"), pause];
+}

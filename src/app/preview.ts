@@ -1,0 +1,208 @@
+/** Finds what an operation would do, so that a user can confirm it before it is applied. */
+import { OutboxError } from "../core/errors.ts";
+import type { Missed } from "../diagnostics/missed.ts";
+import type { OperatorOutcome, Resumed, Step } from "../store/operations.ts";
+import type { Foreseen, ForeseeTerms } from "../store/search/search.ts";
+import type { Store } from "../store/store.ts";
+import type { HoldScope, Selection } from "../store/view.ts";
+import { selectionIn } from "./filters.ts";
+import { hasScope, plannedResume } from "./holds.ts";
+import { clockAheadS } from "./open.ts";
+import {
+  apply,
+  type ApplyOptions,
+  type ChangeByFilter,
+  type ChangeByIds,
+  gapOf,
+  type HoldOperation,
+  type Operation,
+  type ResumeOperation,
+  whenUnlocked,
+} from "./operations.ts";
+import { NEW_DEATH_S, unseenMissed } from "./unseen.ts";
+
+export interface Effect {
+  /** Makes the previewed change and no larger one, even if it is applied later. */
+  readonly operation: Operation;
+  /** Whether anything would change. A hold does so even if no message waits. */
+  readonly changes: boolean;
+  /** How many messages would change, by destination. */
+  readonly counts: ReadonlyMap<string, number>;
+  /** How many more would change, whose destinations were not read. */
+  readonly unread?: number;
+  /** For a filter: how many matches would be refused, by reason. */
+  readonly refused?: Step["refused"];
+  /** For IDs: the outcome for each message. */
+  readonly outcomes?: readonly OperatorOutcome[];
+  readonly resumed?: Resumed;
+  /** Whether the operation would still do no more than this. If absent, that is always so. */
+  readonly isCurrent?: (store: Store, options: ApplyOptions) => Promise<boolean>;
+}
+
+export function preview(
+  store: Store,
+  operation: Operation,
+  options: ApplyOptions,
+): Promise<Effect> {
+  if ("refs" in operation) return previewIds(store, operation, options);
+  if ("filter" in operation) return previewFilter(store, operation, options);
+  return operation.verb === "seen" ? previewSeen(store) : previewScope(store, operation, options);
+}
+
+async function previewIds(
+  store: Store,
+  operation: ChangeByIds,
+  options: ApplyOptions,
+): Promise<Effect> {
+  const outcomes = await whenUnlocked(options, () =>
+    apply(store, operation, { ...options, dryRun: true }),
+  );
+  const found = outcomes.filter((each) => each.outcome !== "not_found");
+  const counts = new Map<string, number>();
+  for (const { outcome, row } of found)
+    if (outcome === "changed") counts.set(row.deliver_to, (counts.get(row.deliver_to) ?? 0) + 1);
+  return {
+    operation: { ...operation, refs: found.map(({ row }) => ({ seq: row.seq })) },
+    changes: counts.size > 0,
+    counts,
+    outcomes,
+    isCurrent: async (later) => {
+      for (const { row } of found) {
+        const now = (await later.find({ seq: row.seq }))?.row;
+        if (now?.id !== row.id || now.status !== row.status) return false;
+        // A waiting message may fail once more. One that ended again was retried by somebody else.
+        if (row.status !== "pending" && now.updated_at !== row.updated_at) return false;
+      }
+      return true;
+    },
+  };
+}
+
+/** Fixes the times of the filter, so that it leaves out what is updated while the user reads. */
+async function previewFilter(
+  store: Store,
+  { filter, ...change }: ChangeByFilter,
+  options: ApplyOptions,
+): Promise<Effect> {
+  const given = selectionIn(filter, await clockAheadS(store, options));
+  const now = await store.now();
+  const selection = {
+    ...given,
+    ...(given.since === undefined ? {} : { since: wholeMs(given.since) }),
+    before: wholeMs(Math.min(given.before ?? now, now)),
+  };
+  const shown = await countMatches(store, { change, selection, maySample: true }, options);
+  const { refused, changed: counts, unread } = shown;
+  return {
+    operation: { ...change, filter: selection },
+    changes: counts.size > 0,
+    counts,
+    unread,
+    refused,
+    // Old messages can join the filter too: a backup is put back, or what refused them is gone.
+    isCurrent: async (later, laterOptions) =>
+      isWithin((await countMatches(later, { change, selection }, laterOptions)).changed, shown),
+  };
+}
+
+/** Truncates a time to the precision of the equivalent command. */
+function wholeMs(epochS: number): number {
+  return Math.trunc(epochS * 1_000) / 1_000;
+}
+
+/** Whether a full count finds no more than was shown. What was not read may go to anybody. */
+function isWithin(found: Foreseen["changed"], { changed, unread }: Foreseen): boolean {
+  const more = found.entries().map(([to, count]) => Math.max(0, count - (changed.get(to) ?? 0)));
+  return more.reduce((sum, each) => sum + each, 0) <= unread;
+}
+
+async function previewScope(
+  store: Store,
+  operation: HoldOperation | ResumeOperation,
+  options: ApplyOptions,
+): Promise<Effect> {
+  const { verb, scope } = operation;
+  const resumed = verb === "resume" ? await plannedResume(store, scope) : null;
+  if (resumed?.holds === 0 && resumed.circuit === null)
+    return { operation, changes: false, counts: new Map() };
+  const only = (field: keyof HoldScope): readonly string[] =>
+    scope === "all" || scope[field] === null ? [] : [scope[field]];
+  const selection: Selection = {
+    status: ["pending"],
+    to: only("deliverTo"),
+    kind: only("kind"),
+    orderingKey: only("orderingKey"),
+  };
+  // What waits is what could be cancelled.
+  const { changed } = await countMatches(store, { change: { verb: "cancel" }, selection }, options);
+  const effect = { operation, changes: true, counts: changed };
+  if (resumed === null) return effect;
+  const shown = await holdsIn(store, scope);
+  return {
+    ...effect,
+    resumed,
+    isCurrent: async (later) => (await holdsIn(later, scope)).isSubsetOf(shown),
+  };
+}
+
+/** Names each hold by all that it says, because a new hold may get the number of an ended one. */
+async function holdsIn(store: Store, scope: HoldScope | "all"): Promise<Set<string>> {
+  const holds = (await store.holds()).filter((hold) => scope === "all" || hasScope(hold, scope));
+  return new Set(holds.map((hold) => JSON.stringify(hold)));
+}
+
+/** Returns the dead letters and expiries that `status --seen` would mark. */
+async function unseen(store: Store): Promise<Pick<Missed, "deliver_to" | "count" | "lastAt">[]> {
+  const dead = await store.newDeaths(NEW_DEATH_S);
+  return [
+    ...dead.map((each) => ({ ...each, lastAt: each.died_at })),
+    ...(await unseenMissed(store)),
+  ];
+}
+
+async function previewSeen(store: Store): Promise<Effect> {
+  const counts = new Map<string, number>();
+  let latest = 0;
+  for (const { deliver_to, count, lastAt } of await unseen(store)) {
+    counts.set(deliver_to, (counts.get(deliver_to) ?? 0) + count);
+    latest = Math.max(latest, lastAt);
+  }
+  return {
+    operation: { verb: "seen" },
+    changes: counts.size > 0,
+    counts,
+    isCurrent: async (later) => (await unseen(later)).every(({ lastAt }) => lastAt <= latest),
+  };
+}
+
+async function countMatches(
+  store: Store,
+  query: ForeseeTerms,
+  options: ApplyOptions,
+): Promise<Foreseen> {
+  const { change, selection } = query;
+  // Other requests get their turn.
+  const pause = async (): Promise<void> => {
+    await options.clock.sleep(0);
+    if (options.signal?.aborted === true)
+      throw new OutboxError("busy", "the count was interrupted, and nothing was done");
+  };
+  if (gapOf(change) === 0) {
+    const survey = await store.survey();
+    return whenUnlocked(options, () => survey.foresee(query, pause));
+  }
+  // With a rate, each message is due at its own time, and may expire before that.
+  const counts = new Map<string, number>();
+  const batches = store.changeMany({
+    selection,
+    change,
+    actor: options.actor,
+    dryRun: true,
+    onWouldChange: (to) => counts.set(to, (counts.get(to) ?? 0) + 1),
+  });
+  for (;;) {
+    const step = await whenUnlocked(options, () => batches.next());
+    if (step.done) return { refused: step.refused, changed: counts, unread: 0 };
+    await pause();
+  }
+}

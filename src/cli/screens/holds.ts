@@ -1,0 +1,61 @@
+/** Converts between flags and the scope of a hold, and reports holds in other sources. */
+import type { Context } from "../../app/context.ts";
+import { type Source, sourcesToLookAt } from "../../app/databases.ts";
+import { currentHolds, isEverything } from "../../app/holds.ts";
+import { readOnlyTerms, withStore } from "../../app/open.ts";
+import { parseScope } from "../../app/operation_input.ts";
+import { OutboxError } from "../../core/errors.ts";
+import { commandIn, type Naming } from "../../core/ref.ts";
+import { flagsOf, type Note } from "../../diagnostics/fixes.ts";
+import { readSettings } from "../../settings/load.ts";
+import type { Hold, HoldScope } from "../../store/view.ts";
+import type { Args } from "../args/args.ts";
+import type { Io } from "../terminal/io.ts";
+import { printNotes } from "./trouble_text.ts";
+
+export function scopeOf(args: Args): HoldScope | null {
+  const [to, kind, key] = ["to", "kind", "ordering-key"].map((flag) => args.text(flag));
+  return parseScope({ to, kind, "ordering-key": key, all: args.on("all") });
+}
+
+/** @example scopeCommand("hold", scope, naming) === "outbox hold --to me --source shop" */
+export function scopeCommand(
+  command: "hold" | "resume",
+  scope: HoldScope,
+  naming: Naming,
+  more: Readonly<Record<string, string | undefined>> = {},
+): string {
+  const flags = {
+    to: scope.deliverTo,
+    kind: scope.kind,
+    "ordering-key": scope.orderingKey,
+    all: isEverything(scope) ? "" : null,
+    ...more,
+  };
+  const given = Object.entries(flags).filter((flag): flag is [string, string] => flag[1] != null);
+  return commandIn(`${command}${flagsOf(Object.fromEntries(given))}`, naming);
+}
+
+/**
+ * Tells a person at a terminal about the sources that the command left alone.
+ * @param noteOf returns the note for a source with these holds; null if it needs none
+ */
+export async function tellOtherSources(
+  context: Context,
+  io: Io,
+  noteOf: (source: Source, holds: readonly Hold[]) => Note | null,
+): Promise<void> {
+  if (!io.terminal().stderr) return;
+  const { settings } = await readSettings(context);
+  const notes: Note[] = [];
+  for (const source of sourcesToLookAt(context, settings).slice(1)) {
+    try {
+      const holds = await withStore(readOnlyTerms(source, context, true), context, currentHolds);
+      notes.push(...[noteOf(source, holds)].filter((note) => note !== null));
+    } catch (error) {
+      // Without a database it has no messages. Other errors are the business of `status`.
+      if (!(error instanceof OutboxError)) throw error;
+    }
+  }
+  printNotes(notes, io);
+}

@@ -28,6 +28,11 @@ export function whereOf(selection: Selection): {
   anyOf("ordering_key", selection.orderingKey);
   anyOf("reason_code", reasonCodes(selection.reason));
   anyOf("reason_code NOT", reasonCodes(selection.exceptReason));
+  // A message that was replaced while running does not have that reason yet. Reading the row as
+  // JSON also works before the migration that adds the column.
+  if (status.includes("delivering") && selection.exceptReason?.includes("replaced"))
+    terms.push(`seq NOT IN (SELECT seq FROM outbox.dispatch_outbox running
+      WHERE status = 'delivering' AND to_json(running) ->> 'replaced_by' IS NOT NULL)`);
   if (since !== undefined) terms.push(`updated_at >= ${bind(since)}::float8`);
   if (before !== undefined) terms.push(`updated_at < ${bind(before)}::float8`);
   return { where: terms.length === 0 ? "TRUE" : terms.join(" AND "), params };

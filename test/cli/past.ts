@@ -6,7 +6,7 @@ import { Database } from "bun:sqlite";
 import type { Status } from "../../src/core/lifecycle.ts";
 import { parseDuration } from "../../src/core/duration.ts";
 import { hostClock, hostEntropy, ownHolder } from "../../src/platform/host.ts";
-import { openStore } from "../../src/store/store.ts";
+import { openStore } from "../../src/store/open.ts";
 
 export interface Told {
   readonly to: string;

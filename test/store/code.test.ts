@@ -7,7 +7,7 @@ import {
   watchForeignCode,
 } from "../../src/store/sqlite/file/foreign_code.ts";
 import { bringForward, install, MIGRATIONS } from "../../src/store/sqlite/migrate.ts";
-import { openStore } from "../../src/store/store.ts";
+import { openStore } from "../../src/store/open.ts";
 import { terms } from "../fixtures/store/terms.ts";
 import { count, entropy, handClock, scratch } from "../fixtures/world.ts";
 import { schemaOf, SCHEMA_REVISION } from "../../src/store/sqlite/version.ts";

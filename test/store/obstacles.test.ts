@@ -10,7 +10,8 @@ import { noCommand } from "../../src/diagnostics/causes.ts";
 import { causeOf } from "../../src/diagnostics/cause_of.ts";
 import { type Around, type Explainable } from "../../src/diagnostics/explain.ts";
 import { hostClock, hostEntropy } from "../../src/platform/host.ts";
-import { openStore, type Store } from "../../src/store/store.ts";
+import { openStore } from "../../src/store/open.ts";
+import type { Store } from "../../src/store/store.ts";
 import { Past } from "../cli/past.ts";
 
 const NOW = 1_797_492_397;

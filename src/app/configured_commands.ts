@@ -6,12 +6,7 @@ import { exposureOf, follow } from "../platform/trust.ts";
 import type { Advice } from "../settings/advice.ts";
 import { homeOf, isVisible } from "../settings/file.ts";
 import type { Explained } from "../settings/mistakes.ts";
-import {
-  type Key,
-  policyFor,
-  type RunnerPolicy,
-  type RunnerSettings,
-} from "../settings/settings.ts";
+import { type Key, policyFor, type RoutePolicy, type Settings } from "../settings/settings.ts";
 import { settingName } from "../settings/validators.ts";
 import { readableByOthers } from "../store/sqlite/file/site.ts";
 import { lookUp } from "../transport/command/look_up.ts";
@@ -95,7 +90,7 @@ export function checkCommands({ settings, lineOf }: Explained, host: Host): Comm
  * Returns a problem if alerts are on and no command can send them. If other runners send the kind,
  * they have the command.
  */
-function alertsProblem(settings: RunnerSettings): string | null {
+function alertsProblem(settings: Settings): string | null {
   const isLeft = settings.dispatch.routes.get(ALERT_KIND) === null;
   const hasCommand = policyFor(settings, ALERT_KIND)?.notifyTemplate != null;
   return settings.alerts.to === null || isLeft || hasCommand
@@ -145,7 +140,7 @@ function scriptsOf([program = "", script = ""]: readonly string[]): readonly str
  */
 function policiesOf({
   dispatch,
-}: RunnerSettings): readonly (readonly [path: readonly Key[], policy: RunnerPolicy])[] {
+}: Settings): readonly (readonly [path: readonly Key[], policy: RoutePolicy])[] {
   const routes = [...dispatch.routes].flatMap(([kind, policy]) =>
     policy === null ? [] : [[["dispatch", "routes", kind], policy] as const],
   );

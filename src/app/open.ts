@@ -5,6 +5,7 @@ import { openStore, troubleOf } from "../store/open.ts";
 import type { Store } from "../store/store.ts";
 import type { OpenTerms } from "../store/terms.ts";
 import { Aborted, type Context } from "./context.ts";
+import { clockAheadS } from "./database_clock.ts";
 import type { Database, Source } from "./databases.ts";
 
 /** Opens a database, and closes it after the work. */
@@ -145,24 +146,4 @@ async function openSource(source: Source, context: Context): Promise<OpenSource 
   }
 }
 
-/**
- * Returns by how many seconds the clock of the database is ahead. The time that the question takes
- * does not count, so the answer for a file is 0 (docs/decisions.md#the-servers-clock).
- */
-export async function clockAheadS(
-  store: Pick<Store, "now">,
-  { clock }: Pick<Context, "clock">,
-): Promise<number> {
-  const askedAt = clock.now();
-  const now = await store.now();
-  return now - Math.min(Math.max(now, askedAt), clock.now());
-}
-
-/** Returns what the clock of this machine shows at a time of the database. */
-export async function byOwnClock(
-  epochS: number | null,
-  store: Pick<Store, "now">,
-  context: Pick<Context, "clock">,
-): Promise<number | null> {
-  return epochS === null ? null : epochS - (await clockAheadS(store, context));
-}
+export { byOwnClock, clockAheadS } from "./database_clock.ts";

@@ -1,7 +1,7 @@
 /** Lists the value of each setting and where it comes from, for `config show`. */
 import { formatDuration } from "../core/duration.ts";
 import type { Explained } from "./mistakes.ts";
-import type { Key, RunnerPolicy } from "./settings.ts";
+import type { Key, RoutePolicy } from "./settings.ts";
 import { formatSize, settingName } from "./validators.ts";
 
 export interface EffectiveSetting {
@@ -69,7 +69,7 @@ export function effectiveSettings(
 /** @param levels paths of the sections that can set these values, the nearest first */
 function policy(
   explained: Explained,
-  route: RunnerPolicy,
+  route: RoutePolicy,
   levels: readonly (readonly Key[])[],
 ): EffectiveSetting[] {
   const [own = []] = levels;

@@ -9,19 +9,13 @@ import { OutboxError } from "../core/errors.ts";
 import { isAddress, splitPassword } from "../core/text.ts";
 import { absolute, type Place } from "./file.ts";
 import { FILE, type File, type Route } from "./schema.ts";
-import type {
-  DatabaseSetting,
-  Problem,
-  Reading,
-  RunnerPolicy,
-  RunnerSettings,
-} from "./settings.ts";
+import type { DatabaseSetting, Problem, Reading, RoutePolicy, Settings } from "./settings.ts";
 import { expandDatabase } from "./variables.ts";
 import { isMapping } from "./yaml.ts";
 
 export type Interpreted = Pick<Reading, "databases"> &
   (Pick<Reading, "settings"> | { readonly problems: readonly Problem[] });
-type Policies = Pick<RunnerSettings["dispatch"], "default" | "routes">;
+type Policies = Pick<Settings["dispatch"], "default" | "routes">;
 
 /** @param raw the result of a YAML parser; null or undefined for an empty or missing file */
 export function interpret(raw: unknown, place: Place): Interpreted {
@@ -75,7 +69,7 @@ function settingsOf(
   { database, sources, dispatch, run, alerts, retention, limits, log }: File,
   policies: Policies,
   place: Place,
-): RunnerSettings {
+): Settings {
   return {
     ...databasesOf(database, sources, place),
     dispatch: {
@@ -103,7 +97,7 @@ function databasesOf(
   name: string | undefined,
   sources: Iterable<readonly [string, string]>,
   place: Place,
-): Pick<RunnerSettings, "database" | "databaseIsDefault" | "sources" | "passwords"> {
+): Pick<Settings, "database" | "databaseIsDefault" | "sources" | "passwords"> {
   const passwords = new Map<string, string>();
   const resolved = (text: string): string => {
     if (!isAddress(text)) return absolute(text, place);
@@ -130,7 +124,7 @@ function policiesOf(
   // Routes inherit these mistakes, so only those of `dispatch` are reported.
   if (fallback.problems.length > 0) return fallback;
   const problems: Problem[] = [];
-  const routes = new Map<string, RunnerPolicy | null>();
+  const routes = new Map<string, RoutePolicy | null>();
   for (const [kind, route] of dispatch.routes) {
     const own =
       route === null ? null : policyOf(dispatch, route, ["dispatch", "routes", kind], place);
@@ -149,7 +143,7 @@ function policyOf(
   route: Route | null,
   path: readonly string[],
   place: Place,
-): { readonly policy: RunnerPolicy; readonly problems: readonly Problem[] } {
+): { readonly policy: RoutePolicy; readonly problems: readonly Problem[] } {
   const [own, shared] = [route?.backoff, dispatch.backoff];
   const backoff: Backoff = {
     baseMs: own?.base ?? shared.base,

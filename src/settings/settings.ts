@@ -107,8 +107,8 @@ export interface Choice {
  */
 export type Origin = "--config" | "OUTBOX_CONFIG" | "user" | "system" | "built-in";
 
-export interface Loaded<S extends Settings = RunnerSettings> {
-  readonly settings: S;
+export interface Loaded {
+  readonly settings: Settings;
   /** Absolute path with all links followed; null with built-in settings. */
   readonly file: string | null;
   readonly origin: Origin;
@@ -118,7 +118,7 @@ export interface Loaded<S extends Settings = RunnerSettings> {
  * What a settings file says, also if it has mistakes. Each wrong setting has its built-in value,
  * and callers run no command from such a file.
  */
-export interface Reading<S extends Settings = RunnerSettings> extends Loaded<S> {
+export interface Reading extends Loaded {
   /** What is wrong with the file, or why it cannot be read. Null if all is right. */
   readonly wrong: OutboxError | null;
   /** Whether `settings.database` is certainly the database that the file means. */

@@ -4,6 +4,7 @@
  */
 import { defineCommand } from "citty";
 import { beginWork, type NamedMessage, type Work } from "../../app/inbox.ts";
+import { notUtf8 } from "../../app/values.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { errorText } from "../../core/format.ts";
 import { readRef } from "../../core/ref.ts";
@@ -18,7 +19,7 @@ import type { Args } from "../args/args.ts";
 import { type Arguments, handler } from "../args/command.ts";
 import { contextOf } from "../args/context.ts";
 import { ID_HELP } from "../args/flags.ts";
-import { exactText, notUtf8 } from "../args/values.ts";
+import { exactText } from "../args/values.ts";
 import { exitCode, OK, SIGNALLED } from "../exit.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";

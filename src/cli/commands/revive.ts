@@ -5,6 +5,7 @@
 import { defineCommand } from "citty";
 import { enqueue } from "../../app/enqueue.ts";
 import { lenientSettings } from "../../app/settings.ts";
+import { notUtf8 } from "../../app/values.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { inheritedOrigin } from "../../core/origin.ts";
 import { type CheckedRequest, checkRequest } from "../../core/request.ts";
@@ -15,7 +16,7 @@ import { type Arguments, handler } from "../args/command.ts";
 import { contextOf } from "../args/context.ts";
 import { ACK_FLAG, ENQUEUE_OUTPUT, NETWORK_FS } from "../args/flags.ts";
 import { maxAttempts } from "../args/request.ts";
-import { delayS, duration, durationS, freeText, notUtf8, startTime, time } from "../args/values.ts";
+import { delayS, duration, durationS, freeText, startTime, time } from "../args/values.ts";
 import { printEnqueued } from "../screens/enqueued.ts";
 import type { Io } from "../terminal/io.ts";
 

@@ -2,6 +2,7 @@
  * Prints a hint after `enqueue` on a terminal if nothing would send the message: the settings name
  * no command, or there never was a runner.
  */
+import type { Context } from "../../app/context.ts";
 import { databaseOf, namingOf } from "../../app/databases.ts";
 import { existingTerms, withStore } from "../../app/open.ts";
 import { lookAround, onlookerOf, type Surroundings } from "../../app/surroundings.ts";
@@ -10,20 +11,17 @@ import { refOf } from "../../core/ref.ts";
 import { noRunner } from "../../diagnostics/causes.ts";
 import { waiting } from "../../diagnostics/problems.ts";
 import type { Store } from "../../store/store.ts";
-import type { Args } from "../args/args.ts";
-import { contextOf } from "../args/context.ts";
 import type { Io } from "../terminal/io.ts";
 import { type Note, printNotes } from "./trouble_text.ts";
 
 export async function printEnqueueHint(
   answers: readonly Answer[],
-  args: Args,
+  context: Context,
   io: Io,
 ): Promise<void> {
   const created = answers.filter(({ outcome }) => outcome === "created");
   if (created.length === 0) return;
-  const context = contextOf(args, io);
-  const onlooker = onlookerOf(args, io);
+  const onlooker = onlookerOf(context);
   const { wrong, settings } = await onlooker.reading();
   if (wrong !== null) return; // already printed
   const database = databaseOf(context, settings);

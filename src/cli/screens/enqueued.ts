@@ -25,7 +25,7 @@ export async function printEnqueued(submitted: Submitted, output: SubmitContext)
   await printEndings(submitted, output);
   if (io.terminal().stderr) {
     const { printEnqueueHint } = await import("./enqueue_hint.ts");
-    await printEnqueueHint(submitted.answers, args, io);
+    await printEnqueueHint(submitted.answers, contextOf(args, io), io);
   }
   return code;
 }

@@ -6,7 +6,7 @@ import { CONTROLS } from "../../../src/core/text.ts";
 import { explain, SettingsError } from "../../../src/settings/mistakes.ts";
 import { openSource } from "../../../src/settings/file.ts";
 import { readSettings } from "../../../src/settings/load.ts";
-import type { Choice, Reading, Settings } from "../../../src/settings/settings.ts";
+import type { Choice, Reading } from "../../../src/settings/settings.ts";
 import { documents } from "../../fixtures/settings/documents.ts";
 import { directory, removeAll, UID, write } from "./scratch.ts";
 
@@ -21,7 +21,7 @@ const choice: Choice = { config: file, env: { HOME: "/home/me" }, uid: UID };
 type Reader = (choice: Choice) => Promise<Reading>;
 
 /** What a reader answers, without what only the whole way knows. */
-const facts = ({ settings, wrong, tellsDatabase, tellsSources }: Reading<Settings>) => ({
+const facts = ({ settings, wrong, tellsDatabase, tellsSources }: Reading) => ({
   settings,
   said: wrong?.message,
   tellsDatabase,

@@ -1,7 +1,7 @@
 /** What is left of a settings file in which something is wrong, and what it still tells. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import type { RunnerSettings } from "../../../src/settings/settings.ts";
+import type { Settings } from "../../../src/settings/settings.ts";
 import { settings } from "../../fixtures/settings/values.ts";
 import { careful, explained } from "./scratch.ts";
 
@@ -12,7 +12,7 @@ const WRONG: readonly (readonly [
   string,
   boolean,
   boolean,
-  (settings: RunnerSettings) => unknown,
+  (settings: Settings) => unknown,
   unknown,
 ])[] = [
   // What lies beside a mistake is kept.

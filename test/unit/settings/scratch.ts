@@ -7,7 +7,7 @@ import { explain, type Explained, SettingsError } from "../../../src/settings/mi
 import { placeOf } from "../../../src/settings/file.ts";
 import { decode } from "../../../src/settings/contents.ts";
 import { interpret } from "../../../src/settings/interpret.ts";
-import type { RunnerSettings } from "../../../src/settings/settings.ts";
+import type { Settings } from "../../../src/settings/settings.ts";
 
 export const UID = process.getuid?.() ?? 0;
 const made: string[] = [];
@@ -57,7 +57,7 @@ export function careful(text: string): Explained {
 }
 
 /** The text as Bun's parser reads it; null where something is wrong. */
-export function quick(text: string): RunnerSettings | null {
+export function quick(text: string): Settings | null {
   try {
     const interpreted = interpret(Bun.YAML.parse(decoded(text)), PLACE);
     return "settings" in interpreted ? interpreted.settings : null;

@@ -9,9 +9,9 @@ import type { Context } from "./context.ts";
 import { type Source, sourcesOf } from "./databases.ts";
 import { existingTerms, withStore } from "./open.ts";
 import { lenientSettings } from "./settings.ts";
-import type { Facts } from "./status.ts";
+import type { StatusReport } from "./status.ts";
 
-export interface SourceFigures {
+export interface SourceMetrics {
   readonly source: string;
   readonly path: string;
   readonly figures: Figures;
@@ -48,7 +48,7 @@ interface Unread {
 const MOST_CIRCUITS = 100;
 
 export interface Metrics {
-  readonly all: readonly SourceFigures[];
+  readonly all: readonly SourceMetrics[];
   /** The sources that could not be read. */
   readonly unread: readonly Unread[];
 }
@@ -62,7 +62,7 @@ export async function getMetrics(context: Context): Promise<Metrics> {
   };
 }
 
-async function figuresOf(source: Source, context: Context): Promise<SourceFigures | Unread> {
+async function figuresOf(source: Source, context: Context): Promise<SourceMetrics | Unread> {
   try {
     return await withStore(existingTerms(source, context), context, async (store) => ({
       source: source.name,
@@ -77,7 +77,7 @@ async function figuresOf(source: Source, context: Context): Promise<SourceFigure
 }
 
 /** Returns the verdict of `status` by source name. */
-export function needsAttention({ common, sources }: Facts): ReadonlyMap<string, boolean> {
+export function needsAttention({ common, sources }: StatusReport): ReadonlyMap<string, boolean> {
   return new Map(
     sources.map((each) => [each.source.name, [...common, ...each.troubles].some(needsPerson)]),
   );
@@ -94,7 +94,7 @@ export interface Limits {
 }
 
 /** Returns a sentence for each limit that is exceeded. */
-export function passedLimits(
+export function exceededLimits(
   { depth, oldest_due_age: ageS, status }: Figures,
   { ageMs, dead, pending }: Limits,
 ): readonly string[] {

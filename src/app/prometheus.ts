@@ -4,13 +4,13 @@
  * unreadable.
  */
 import { escapeControls } from "../core/text.ts";
-import type { SourceFigures } from "./metrics.ts";
+import type { SourceMetrics } from "./metrics.ts";
 
 /** The figures of a source that the page shows. */
-export interface PageFigures extends Pick<SourceFigures, "source" | "figures"> {
+export interface PageFigures extends Pick<SourceMetrics, "source" | "figures"> {
   /** The circuits that are listed. `figures.open_circuits` counts all of them. */
   readonly circuits: readonly Pick<
-    SourceFigures["circuits"][number],
+    SourceMetrics["circuits"][number],
     "deliver_to" | "destinations"
   >[];
 }

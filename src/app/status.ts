@@ -2,18 +2,24 @@
 import { existsSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { OutboxError } from "../core/errors.ts";
-import { isAddress } from "../core/text.ts";
-import type { View } from "../diagnostics/causes.ts";
+import { escapeControls, isAddress } from "../core/text.ts";
+import { lasting, type View } from "../diagnostics/causes.ts";
 import {
   type Disk,
   diskTrouble,
   sentence,
   unopenedTrouble,
 } from "../diagnostics/database_problems.ts";
-import type { Deliverer } from "../diagnostics/deliverer.ts";
-import { inShell } from "../diagnostics/fixes.ts";
+import { type Deliverer, hostsAtWork } from "../diagnostics/deliverer.ts";
+import { inShell, type Remedy, runnerFlags } from "../diagnostics/fixes.ts";
 import { missedTroubles } from "../diagnostics/missed.ts";
-import { type Totals, withClaimed } from "../diagnostics/overview.ts";
+import {
+  delivererText,
+  headline,
+  runnersText,
+  type Totals,
+  withClaimed,
+} from "../diagnostics/overview.ts";
 import {
   clockTrouble,
   diedTrouble,
@@ -39,20 +45,22 @@ import { lookAround, type Onlooker, onlookerOf } from "./surroundings.ts";
 import { NEW_DEATH_S, unseenMissed } from "./unseen.ts";
 import { isFull, isReadOnly } from "../platform/files.ts";
 import { networkAt } from "../store/sqlite/file/file.ts";
+import { death } from "../core/lifecycle.ts";
+import { parseHolder, standingOf } from "../platform/host.ts";
 
-export interface Facts {
+export interface StatusReport {
   readonly view: View;
   /** The most important first. */
   readonly troubles: readonly Trouble[];
   /** The troubles of the settings, which concern all sources. */
   readonly common: readonly Trouble[];
-  readonly sources: readonly SourceFacts[];
+  readonly sources: readonly SourceStatus[];
   /** Whether there is no database yet, because nothing was ever enqueued. */
   readonly isFresh: boolean;
   readonly hasSettings: boolean;
 }
 
-export interface SourceFacts {
+export interface SourceStatus {
   readonly source: Source;
   /** Null if the database could not be read. */
   readonly content: Content | null;
@@ -93,7 +101,7 @@ interface Read {
   readonly troubles: readonly Trouble[];
 }
 
-export async function getStatus(context: Context, options: StatusOptions): Promise<Facts> {
+export async function getStatus(context: Context, options: StatusOptions): Promise<StatusReport> {
   const { shown } = options;
   const everybody = onlookerOf(context);
   const onlooker =
@@ -104,10 +112,10 @@ export async function getStatus(context: Context, options: StatusOptions): Promi
   const looked = await Promise.all(
     all.map((source) => factsOf(source, onlooker, all.length === 1, options)),
   );
-  const isMissing = ({ source, error }: SourceFacts): boolean =>
+  const isMissing = ({ source, error }: SourceStatus): boolean =>
     error?.kind === "no" && !isAddress(source.path);
   // The default database is not shown beside other sources until somebody uses it.
-  const isUnused = (each: SourceFacts): boolean => each.source.isDefault && isMissing(each);
+  const isUnused = (each: SourceStatus): boolean => each.source.isDefault && isMissing(each);
   const sources = looked.length > 1 ? looked.filter((each) => !isUnused(each)) : looked;
   const view = {
     ...onlooker.view,
@@ -174,7 +182,7 @@ async function factsOf(
   onlooker: Onlooker,
   isOnly: boolean,
   { allowNetworkFs, busyMs, read }: StatusOptions,
-): Promise<SourceFacts> {
+): Promise<SourceStatus> {
   const { context } = onlooker;
   const { path, naming } = source;
   const view = { ...onlooker.view, naming, now: context.clock.now() };
@@ -273,8 +281,6 @@ async function contentOf(
   };
 }
 
-export { NEW_DEATH_S, unseenMissed };
-
 /** Smaller corrections of a clock are normal. */
 const MOST_SKEW_S = 60;
 
@@ -316,4 +322,84 @@ function mountOf(directory: string): string {
   const { dev } = statSync(directory);
   const above = dirname(directory);
   return above === directory || statSync(above).dev !== dev ? directory : mountOf(above);
+}
+
+// Sums up the facts of all sources, in the words that `status` and the page share.
+
+export function headlineOf(facts: StatusReport): readonly [first: string, rest: string] {
+  const count = facts.hasSettings ? "Two" : "Three";
+  if (facts.isFresh) return ["No message yet.", `${count} commands deliver a first one.`];
+  const read = facts.sources.flatMap(({ content }) => content ?? []);
+  return headline(facts.troubles, read.length === 0 ? null : totalsOf(read), facts.view);
+}
+
+/** Returns the commands that lead to a first delivery. For an outbox without any message. */
+export function firstSteps({ hasSettings, view }: StatusReport): readonly Remedy[] {
+  const { configFlag, naming } = view;
+  return [
+    ...(hasSettings ? [] : [inShell("Say what delivers", `outbox init${configFlag}`)]),
+    inShell("Enqueue a message", `outbox enqueue --kind test --to me --text hello${naming.flags}`),
+    inShell("Deliver it", `outbox run${runnerFlags(view)}`),
+  ];
+}
+
+export function totalsOf(all: readonly Content[]): Totals {
+  const sum = (of: (totals: Totals) => number): number =>
+    all.reduce((total, { totals }) => total + of(totals), 0);
+  const waiting = all.filter(({ totals }) => totals.waiting > 0);
+  const nextDueAt = waiting.map(({ totals }) => totals.nextDueAt);
+  const isLater = nextDueAt.length > 0 && nextDueAt.every((at) => at !== null);
+  return {
+    waiting: sum((totals) => totals.waiting),
+    sending: sum(({ sending }) => sending),
+    due: sum(({ due }) => due),
+    held: sum(({ held }) => held),
+    dead: sum(({ dead }) => dead),
+    nextDueAt: isLater ? Math.min(...nextDueAt) : null,
+  };
+}
+
+/** Says who delivers. One runner serves all sources, so one source is enough. */
+export function whoDelivers(read: readonly Content[]): readonly string[] {
+  const team = read
+    .map(({ runners }) => hostsAtWork(runners, { standingOf, parseHolder }))
+    .find((hosts) => hosts.length > 1);
+  if (team !== undefined) return [escapeControls(runnersText(team))];
+  const found =
+    read.find(({ deliverer }) => deliverer.is === "running") ??
+    read.find(({ deliverer }) => deliverer.is === "cron") ??
+    read.find(hadRunner) ??
+    read[0];
+  if (found === undefined) return [];
+  const { deliverer, now } = found;
+  return [escapeControls(delivererText(deliverer, { now }))];
+}
+
+/** Whether a runner was at work that has ended. */
+function hadRunner({ deliverer }: Content): boolean {
+  return deliverer.is === "none" && deliverer.last !== null;
+}
+
+interface DeadOfReason {
+  /** The last word of the reason code. */
+  readonly reason: string;
+  readonly why: string;
+  readonly count: number;
+  /** `16h ago`. */
+  readonly newest: string;
+}
+
+/** Counts the dead letters by reason, the most frequent first. */
+export function deadByReason(read: readonly Content[]): readonly DeadOfReason[] {
+  const all = read.flatMap(({ deadLetters, now }) =>
+    deadLetters.map(({ reason, count, newest }) => ({ reason, count, ageS: now - newest })),
+  );
+  return [...Map.groupBy(all, ({ reason }) => reason)]
+    .map(([reason, alike]) => ({
+      reason,
+      why: death(reason),
+      count: alike.reduce((sum, { count }) => sum + count, 0),
+      newest: `${lasting(0, { now: Math.min(...alike.map(({ ageS }) => ageS)) })} ago`,
+    }))
+    .toSorted((one, other) => other.count - one.count);
 }

@@ -6,8 +6,9 @@ import { defineCommand } from "citty";
 import type { Context } from "../../app/context.ts";
 import { sourcesOf } from "../../app/databases.ts";
 import { existingTerms, withStore } from "../../app/open.ts";
+import { apply } from "../../app/operations.ts";
 import { lenientSettings, readAndWarn } from "../../app/settings.ts";
-import { type Facts, getStatus } from "../../app/status.ts";
+import { type StatusReport, getStatus } from "../../app/status.ts";
 import { shownDestination } from "../../core/destination.ts";
 import { escapeControls } from "../../core/text.ts";
 import { flagsOf } from "../../diagnostics/fixes.ts";
@@ -74,12 +75,12 @@ async function run(args: Args, io: Io): Promise<number> {
   return args.on("check") ? check(status, io) : printMetrics(args, io, status);
 }
 
-function verdictOf({ isFresh, troubles }: Facts): number {
+function verdictOf({ isFresh, troubles }: StatusReport): number {
   return isFresh || troubles.some(needsPerson) ? exitCode("no") : OK;
 }
 
 /** Prints one line for each problem. A database that cannot be read has its own exit code. */
-function check(facts: Facts, io: Io): number {
+function check(facts: StatusReport, io: Io): number {
   const [error] = facts.sources.flatMap((each) => each.error ?? []);
   if (error !== undefined && facts.sources.length === 1) throw unreadableError(error);
   const lines = [
@@ -98,12 +99,12 @@ type Name = "status" | "stats";
 /** How long a locked source may keep a person waiting. */
 const BUSY_MS = 5_000;
 
-export function statusFor(args: Args, io: Io, name: Name): Promise<Facts> {
+export function statusFor(args: Args, io: Io, name: Name): Promise<StatusReport> {
   const allowNetworkFs = name === "status" && args.on("allow-network-fs");
   return getStatus(contextOf(args, io), { allowNetworkFs, busyMs: BUSY_MS });
 }
 
-export async function printStatus(args: Args, io: Io, name: Name): Promise<Facts> {
+export async function printStatus(args: Args, io: Io, name: Name): Promise<StatusReport> {
   await readAndWarn(contextOf(args, io));
   const facts = await statusFor(args, io, name);
   const given = ["config", "db", "source"].flatMap((flag) => {
@@ -119,6 +120,8 @@ export async function printStatus(args: Args, io: Io, name: Name): Promise<Facts
 async function markSeen(context: Context): Promise<number> {
   const { settings } = await lenientSettings(context);
   for (const source of sourcesOf(context, settings))
-    await withStore(existingTerms(source, context), context, (store) => store.seeDeaths());
+    await withStore(existingTerms(source, context), context, (store) =>
+      apply(store, { verb: "seen" }, context),
+    );
   return OK;
 }

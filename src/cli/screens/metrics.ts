@@ -4,11 +4,11 @@ import {
   getMetrics,
   type Limits,
   needsAttention,
-  passedLimits,
-  type SourceFigures,
+  exceededLimits,
+  type SourceMetrics,
 } from "../../app/metrics.ts";
 import { prometheus } from "../../app/prometheus.ts";
-import type { Facts, SourceFacts } from "../../app/status.ts";
+import type { StatusReport, SourceStatus } from "../../app/status.ts";
 import { shownDestination } from "../../core/destination.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { errorText, jsonLine } from "../../core/format.ts";
@@ -37,7 +37,7 @@ export function hasLimitOrFile(args: Args): boolean {
  * @param status adds the verdict to `--prometheus` and the problems to `--json`
  * @returns the exit code
  */
-export async function printMetrics(args: Args, io: Io, status?: Facts): Promise<number> {
+export async function printMetrics(args: Args, io: Io, status?: StatusReport): Promise<number> {
   const limits = limitsOf(args);
   const file = fileOf(args, io);
   const { all, unread } = await getMetrics(contextOf(args, io));
@@ -49,7 +49,9 @@ export async function printMetrics(args: Args, io: Io, status?: Facts): Promise<
     for (const { source, error } of unread)
       warn(io, `source ${source} is left out: ${errorText(error)}`);
   const exceeded = all.flatMap(({ source, figures }) =>
-    passedLimits(figures, limits ?? {}).map((line) => `${escapeControls(`${source}: ${line}`)}\n`),
+    exceededLimits(figures, limits ?? {}).map(
+      (line) => `${escapeControls(`${source}: ${line}`)}\n`,
+    ),
   );
   const text = args.on("prometheus")
     ? prometheus(all, unread, status && needsAttention(status))
@@ -109,13 +111,13 @@ export function printReport(text: string, io: Io): void {
   }
 }
 
-function jsonOf({ figures, circuits, source, path }: SourceFigures, status?: Facts): string {
+function jsonOf({ figures, circuits, source, path }: SourceMetrics, status?: StatusReport): string {
   const own = status?.sources.find((each) => each.source.name === source);
   return jsonLine({ ...figures, circuits, source, path, ...(status && statusJson(status, own)) });
 }
 
 /** Returns the keys of a source for `--json`, besides its figures. */
-function statusJson({ common }: Facts, source: SourceFacts | undefined): object {
+function statusJson({ common }: StatusReport, source: SourceStatus | undefined): object {
   const troubles = [...common, ...(source?.troubles ?? [])];
   return {
     needs_person: troubles.some(needsPerson),

@@ -2,8 +2,16 @@
  * Draws the screen of `status`. On a terminal it leaves two rows free, for the command and the next
  * prompt. The last lines name what was left out.
  */
-import { type Content, type Facts, type SourceFacts, sumOf } from "../../app/status.ts";
-import { deadByReason, firstSteps, headlineOf, whoDelivers } from "../../app/summary.ts";
+import {
+  type Content,
+  deadByReason,
+  type StatusReport,
+  firstSteps,
+  headlineOf,
+  type SourceStatus,
+  sumOf,
+  whoDelivers,
+} from "../../app/status.ts";
 import { needsPerson, type Trouble } from "../../diagnostics/problems.ts";
 import type { Terminal } from "../terminal/io.ts";
 import { bold } from "../terminal/output.ts";
@@ -31,7 +39,7 @@ const CUTS: readonly (readonly [part: "said" | "rest" | "figures" | "dead", name
 const NAMED = ["figures", "dead", "said"] as const;
 
 /** @param command this command, for the hint that shows everything */
-export function statusScreen(facts: Facts, terminal: Terminal, command: string): string {
+export function statusScreen(facts: StatusReport, terminal: Terminal, command: string): string {
   const parts = {
     said: true,
     rest: true,
@@ -58,7 +66,7 @@ function heightOf(lines: readonly string[], { columns }: Terminal): number {
 }
 
 function screen(
-  facts: Facts,
+  facts: StatusReport,
   parts: Parts,
   terminal: Terminal,
   command: string,
@@ -88,7 +96,7 @@ function figure(value: number | undefined): string {
   return value === undefined ? "?" : value === 0 ? "-" : String(value);
 }
 
-function figureLines(sources: readonly SourceFacts[], terminal: Terminal): readonly string[] {
+function figureLines(sources: readonly SourceStatus[], terminal: Terminal): readonly string[] {
   const read = sources.flatMap(({ content }) => content ?? []);
   if (read.length === 0) return [];
   if (sources.length > 1) return figuresBySource(sources, terminal);
@@ -105,7 +113,7 @@ function figureLines(sources: readonly SourceFacts[], terminal: Terminal): reado
   return tableLines(["", "LAST HOUR", "LAST DAY", "LAST WEEK"], rows, terminal);
 }
 
-function figuresBySource(sources: readonly SourceFacts[], terminal: Terminal): readonly string[] {
+function figuresBySource(sources: readonly SourceStatus[], terminal: Terminal): readonly string[] {
   const rows = sources.map(({ source, content }) => {
     const day = content?.happened.day;
     const counts = [day?.delivered, day?.failed, day?.died, content?.totals.waiting];
@@ -139,7 +147,7 @@ function deadLines(read: readonly Content[], terminal: Terminal): readonly strin
 }
 
 function leftOut(
-  { troubles }: Facts,
+  { troubles }: StatusReport,
   read: readonly Content[],
   parts: Parts,
   command: string,

@@ -1,6 +1,5 @@
 /** Lays what happened in all sources on one time axis. */
-import { type Content, sumOf } from "../../app/status.ts";
-import { totalsOf } from "../../app/summary.ts";
+import { type Content, sumOf, totalsOf } from "../../app/status.ts";
 import { samplesOf } from "../../store/samples.ts";
 import type { Arrivals, Shift } from "../../store/search/search.ts";
 import type { Bucket, Figures, Range } from "../shapes.ts";

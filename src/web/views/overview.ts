@@ -1,7 +1,14 @@
 /** The first view: what `status` prints, with figures by time and by destination. */
 import * as v from "valibot";
-import { type Content, type Facts, getStatus } from "../../app/status.ts";
-import { deadByReason, firstSteps, headlineOf, whoDelivers } from "../../app/summary.ts";
+import {
+  type Content,
+  deadByReason,
+  type StatusReport,
+  firstSteps,
+  getStatus,
+  headlineOf,
+  whoDelivers,
+} from "../../app/status.ts";
 import { onlookerOf } from "../../app/surroundings.ts";
 import { shortened } from "../../core/format.ts";
 import { escapeControls } from "../../core/text.ts";
@@ -65,7 +72,7 @@ export async function overviewView(reader: Reader, query: URLSearchParams): Prom
   };
 }
 
-function stateOf({ isFresh, troubles }: Facts): Overview["state"] {
+function stateOf({ isFresh, troubles }: StatusReport): Overview["state"] {
   if (isFresh) return "fresh";
   if (troubles.some(({ weight }) => weight === "stops")) return "stopped";
   return troubles.some(needsPerson) ? "troubled" : "well";

@@ -1,6 +1,6 @@
 /** Gives the troubles of `status` what a page has and a terminal lacks: links and buttons. */
 import type { Source } from "../../app/databases.ts";
-import type { Facts } from "../../app/status.ts";
+import type { StatusReport } from "../../app/status.ts";
 import { refOf } from "../../core/ref.ts";
 import { copyable, escapeControls } from "../../core/text.ts";
 import type { Remedy } from "../../diagnostics/fixes.ts";
@@ -8,7 +8,7 @@ import { MANY_FAILURES, type Trouble, troubleKey } from "../../diagnostics/probl
 import { shownError } from "./secrets.ts";
 import type * as Shape from "../shapes.ts";
 
-export function troublesOf({ troubles, sources }: Facts): readonly Shape.Trouble[] {
+export function troublesOf({ troubles, sources }: StatusReport): readonly Shape.Trouble[] {
   const groups = sources.flatMap(({ content }) => content?.groups ?? []);
   const keys = sources.map((each) => new Set(each.troubles.map(troubleKey)));
   return troubles.map((trouble) => {

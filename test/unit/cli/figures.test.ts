@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { byShownName, passedLimits } from "../../../src/app/metrics.ts";
+import { byShownName, exceededLimits } from "../../../src/app/metrics.ts";
 import type { Figures } from "../../../src/store/view.ts";
 
 const EMPTY: Figures = {
@@ -71,16 +71,16 @@ describe("a limit", () => {
     status: { ...EMPTY.status, dead_letter: 1 },
   };
   test("that is just reached is not passed", () => {
-    expect(passedLimits(figures, { ageMs: 60_000, dead: 1, pending: 3 })).toEqual([]);
-    expect(passedLimits(EMPTY, { ageMs: 0, dead: 0, pending: 0 })).toEqual([]);
+    expect(exceededLimits(figures, { ageMs: 60_000, dead: 1, pending: 3 })).toEqual([]);
+    expect(exceededLimits(EMPTY, { ageMs: 0, dead: 0, pending: 0 })).toEqual([]);
   });
 
   test("that is passed is told, each in a line", () => {
-    expect(passedLimits(figures, { ageMs: 59_999, dead: 0, pending: 2 })).toEqual([
+    expect(exceededLimits(figures, { ageMs: 59_999, dead: 0, pending: 2 })).toEqual([
       "the oldest due message has waited for 1m, more than 59s999ms",
       "1 dead letter, more than 0",
       "3 unfinished messages, more than 2",
     ]);
-    expect(passedLimits(figures, {})).toEqual([]);
+    expect(exceededLimits(figures, {})).toEqual([]);
   });
 });

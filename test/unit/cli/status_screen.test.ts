@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Content, Facts, SourceFacts } from "../../../src/app/status.ts";
+import type { Content, StatusReport, SourceStatus } from "../../../src/app/status.ts";
 import type { Terminal } from "../../../src/cli/terminal/io.ts";
 import { statusScreen } from "../../../src/cli/screens/status.ts";
 import {
@@ -62,7 +62,7 @@ const happened = (delivered: number, failed: number): Happened => ({
   expired: 0,
 });
 
-function source(name: string, content: Partial<Content> | null): SourceFacts {
+function source(name: string, content: Partial<Content> | null): SourceStatus {
   return {
     source: {
       name,
@@ -105,10 +105,10 @@ function totals(count: number, nextDueAt: number | null = null): Content["totals
 
 function screenOf(
   troubles: readonly Trouble[],
-  sources: readonly SourceFacts[],
+  sources: readonly SourceStatus[],
   terminal: Partial<Terminal> = {},
 ): string {
-  const facts: Facts = {
+  const facts: StatusReport = {
     view: VIEW,
     troubles: inOrder(troubles),
     common: [],

@@ -6,7 +6,7 @@
 import { statSync } from "node:fs";
 import type { Clock } from "../core/clock.ts";
 import { OutboxError } from "../core/errors.ts";
-import type { Loaded, Reading, RunnerSettings } from "../settings/settings.ts";
+import type { Loaded, Reading, Settings } from "../settings/settings.ts";
 
 export interface ReloaderDeps {
   readonly clock: Clock;
@@ -149,7 +149,7 @@ export class SettingsReloader {
  * Returns the old settings with the databases of the new file, as far as that file names them
  * clearly.
  */
-function withDatabasesOf(fresh: Reading, before: RunnerSettings): RunnerSettings {
+function withDatabasesOf(fresh: Reading, before: Settings): Settings {
   const { database, databaseIsDefault } = fresh.tellsDatabase ? fresh.settings : before;
   const others = fresh.tellsSources ? [] : before.sources;
   const sources = new Map([...others, ...fresh.settings.sources]).set("default", database);

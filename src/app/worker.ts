@@ -1,95 +1,118 @@
-/** Makes the plan of a runner from the settings. */
-import { statSync } from "node:fs";
-import { ALERT_KIND } from "../core/alert.ts";
-import type { Policy } from "../core/transition.ts";
-import type { Plan, Route } from "../runner/plan.ts";
-import { homeOf } from "../settings/file.ts";
-import { type Loaded, policyFor, type RunnerPolicy } from "../settings/settings.ts";
-import { CommandTransport } from "../transport/command/command.ts";
-import type { Spawn } from "../transport/command/spawn.ts";
-import { pathFrom } from "../cli/terminal/input.ts";
-import type { Io } from "../cli/terminal/io.ts";
+/** Runs a runner with the routes and databases of the settings, and follows changes to them. */
+import { existsSync } from "node:fs";
+import { isAddress } from "../core/text.ts";
+import { hostHolders, hostName } from "../platform/host.ts";
+import type { RunnerDeps, SourceSpec } from "../runner/deps.ts";
+import { runForever, runOnce } from "../runner/loop.ts";
+import type { RunResult } from "../runner/runner.ts";
+import { namedFile, userFile } from "../settings/file.ts";
+import { readSettings } from "../settings/load.ts";
+import type { Loaded, Settings } from "../settings/settings.ts";
+import { openStore, watchDatabase } from "../store/open.ts";
+import type { Store } from "../store/store.ts";
+import { createSpawn } from "../transport/command/spawn.ts";
+import type { Context } from "./context.ts";
+import { type Source, sourcesOf } from "./databases.ts";
+import { submitTerms } from "./open.ts";
+import { RUNNER_BUSY_MS, runnerPlan } from "./plan.ts";
+import { SettingsReloader } from "./settings_reloader.ts";
 
-export interface PlanDeps {
-  readonly io: Pick<Io, "env" | "cwd" | "clock">;
-  readonly spawn: Spawn;
+export interface WorkerOptions extends Pick<RunnerDeps, "stop" | "now" | "isWatched" | "onEvent"> {
+  /** Sends what is due at the start, and then ends. */
+  readonly once: boolean;
+  readonly allowNetworkFs: boolean;
+  /** The program version that other processes see for this runner. */
+  readonly version: string;
+  readonly onSettingsChange: (settings: Settings) => void;
+  /** Called when a configured database file was missing, perhaps by mistake, and was created. */
+  readonly onDatabaseCreated: (source: Source) => void;
+  readonly log: (level: "info" | "error", text: string, fields?: Record<string, string>) => void;
 }
 
-export function runnerPlan(loaded: Loaded, deps: PlanDeps): Plan {
-  const { settings } = loaded;
-  const { dispatch, run, retention } = settings;
-  const route = (policy: RunnerPolicy | null): Route | null =>
-    policy === null
-      ? null
-      : {
-          transport: transportFor(policy, loaded, deps),
-          timeoutMs: policy.timeoutMs,
-          policy: policyOf(policy, loaded),
-        };
-  return {
-    routes: new Map([...dispatch.routes].map(([kind, policy]) => [kind, route(policy)])),
-    // No kind has an empty name, so this is the route of an unknown kind.
-    fallback: route(policyFor(settings, "")),
-    policy: policyOf(dispatch.default, loaded),
-    concurrency: dispatch.concurrency,
-    perDestination: dispatch.perDestination,
-    paceS: dispatch.paceMs / 1_000,
-    circuit: {
-      failures: dispatch.circuit.failures,
-      cooldownS: dispatch.circuit.cooldownMs / 1_000,
+export interface Worker {
+  /** The databases in the current settings. */
+  readonly sources: () => readonly Source[];
+  /** Reads the settings again, even if their file has not changed. */
+  readonly reload: () => void;
+  readonly run: () => Promise<RunResult>;
+}
+
+export function createWorker(context: Context, loaded: Loaded, options: WorkerOptions): Worker {
+  const { clock, env } = context;
+  const spawn = createSpawn(clock);
+  const file = namedFile(context)?.path ?? userFile(env);
+  const specOf = sourceOpener(context, options);
+  let plan = runnerPlan(loaded, context, spawn);
+  let sources = sourcesOf(context, loaded.settings);
+  let onPlanChange: (() => void) | undefined;
+  const reloader = new SettingsReloader(loaded, {
+    clock,
+    load: () => readSettings(context),
+    candidate: file,
+    log: options.log,
+    onChange(fresh) {
+      // One assignment, so that neither changes if the other throws.
+      [plan, sources] = [runnerPlan(fresh, context, spawn), sourcesOf(context, fresh.settings)];
+      options.onSettingsChange(fresh.settings);
+      onPlanChange?.();
     },
-    alerts:
-      settings.alerts.to === null
-        ? null
-        : {
-            to: settings.alerts.to,
-            on: settings.alerts.on,
-            maxAttempts: (policyFor(settings, ALERT_KIND) ?? dispatch.default).maxAttempts,
-          },
-    retention: {
-      deliveredS: retention.deliveredMs / 1_000,
-      deadLetterS: retention.deadLetterMs / 1_000,
-      inboxS: retention.inboxMs / 1_000,
-    },
-    intervalMs: run.intervalMs,
-    shutdownGraceMs: run.shutdownGraceMs,
+  });
+  const run = async (): Promise<RunResult> => {
+    const holders = await hostHolders();
+    return (options.once ? runOnce : runForever)({
+      ...options,
+      clock,
+      sources: () => sources.map(specOf),
+      plan() {
+        reloader.reloadIfChanged(); // a later call returns the new plan
+        return plan;
+      },
+      refreshPlan: () => reloader.refresh(),
+      onPlanChange: (listener) => void (onPlanChange = listener),
+      watch: (path, onChange) =>
+        watchDatabase(path, onChange, {
+          credentials: () => ({ password: sources.find((it) => it.path === path)?.password, env }),
+          onDeaf: (text) => options.log("info", text, { path }),
+        }),
+      holder: holders.own,
+      isAlive: (holder) => holders.isAlive(holder),
+      isGone: (holder) => holders.isGone(holder),
+      program: { version: options.version, path: env["PATH"] ?? "" },
+      settings: settingsName(file, sources, context),
+    });
   };
-}
-
-function policyOf({ backoff }: RunnerPolicy, { settings }: Loaded): Policy {
-  return { backoff, onConfigError: settings.dispatch.onConfigError };
-}
-
-/** Creates the transport that the settings choose for a route. */
-export function transportFor(
-  policy: RunnerPolicy,
-  { file, settings }: Loaded,
-  { io, spawn }: PlanDeps,
-): CommandTransport {
-  // Commands run in another directory, where a relative path leads elsewhere.
-  const passwords = io.env["PGPASSFILE"] ?? "";
-  const options = {
-    template: policy.notifyTemplate ?? [],
-    stdin: policy.stdin,
-    runnerEnv: passwords === "" ? io.env : { ...io.env, PGPASSFILE: pathFrom(io, passwords) },
-    settingsEnv: policy.env,
-    config: file,
-    cwd: workingDirectory(io),
-    outputLimit: settings.limits.outputBytes,
-    permanentExitCodes: policy.permanentExitCodes,
-  };
-  return new CommandTransport(options, io.clock, spawn);
+  return { sources: () => sources, reload: () => reloader.reload(), run };
 }
 
 /**
- * Returns the directory in which commands run: the user's home, or `/` if there is none. It does
- * not depend on where the runner was started.
+ * Returns the same text for runners that find the same commands. At a terminal, PATH may lead to a
+ * command that cron does not find. And of the hosts that share a server, one may lack it.
  */
-function workingDirectory({ env }: Pick<Io, "env">): string {
-  const home = homeOf(env);
-  try {
-    return statSync(home).isDirectory() ? home : "/";
-  } catch {
-    return "/";
-  }
+function settingsName(file: string, sources: readonly Source[], { env }: Context): string {
+  const isShared = sources.some(({ path }) => isAddress(path));
+  return JSON.stringify([file, env["PATH"] ?? "", ...(isShared ? [hostName()] : [])]);
+}
+
+function sourceOpener(context: Context, options: WorkerOptions): (source: Source) => SourceSpec {
+  // If their schema vanishes, somebody may be restoring it. A new one would be in the way.
+  const openedUrls = new Set<string>();
+  return (source) => {
+    const { name, path, naming } = source;
+    const open = async (): Promise<Store> => {
+      // At the default path, a missing database is one that nobody has used yet.
+      const isUnexpected = !source.isDefault && !isAddress(path) && !existsSync(path);
+      const opening = {
+        ...submitTerms(source, context, options.allowNetworkFs),
+        missing: openedUrls.has(path) ? "refuse" : "make",
+        checkFileSystem: true,
+        busyMs: RUNNER_BUSY_MS,
+        isInterrupted: undefined, // the runner decides how long to wait after a signal
+      } as const;
+      const store = await openStore(opening, context);
+      if (isAddress(path)) openedUrls.add(path);
+      if (isUnexpected) options.onDatabaseCreated(source);
+      return store;
+    };
+    return { name, path, naming, open };
+  };
 }

@@ -6,19 +6,18 @@ import { OutboxError } from "../core/errors.ts";
 import { isAddress } from "../core/text.ts";
 import type { Store } from "../store/store.ts";
 import { Errand, MOMENT_MS } from "./errand.ts";
-import type { PassResult } from "./pass.ts";
 import type { Plan } from "./plan.ts";
-import { type Ending, Source } from "./source.ts";
+import { type Ending, type PassResult, RunnerSource } from "./source.ts";
 import type { SourceDeps, SourceSpec } from "./deps.ts";
 
 /** A slow server that had nothing to send is asked again after this time. */
 const REST_MS = 500;
 
-export function newSource(spec: SourceSpec, deps: SourceDeps): Source {
-  return isAddress(spec.path) ? new ServerSource(spec, deps) : new Source(spec, deps);
+export function newSource(spec: SourceSpec, deps: SourceDeps): RunnerSource {
+  return isAddress(spec.path) ? new ServerSource(spec, deps) : new RunnerSource(spec, deps);
 }
 
-export class ServerSource extends Source {
+export class ServerSource extends RunnerSource {
   private readonly errand = new Errand(this.deps.clock, () => {
     this.isBack = true;
     this.deps.signals.wake();

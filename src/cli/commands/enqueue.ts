@@ -226,8 +226,8 @@ async function run(args: Args, io: Io): Promise<number> {
   if (args.on("now")) {
     const [request] = requests;
     invariant(request !== undefined, "without a batch there is one message");
-    const { enqueueNow } = await import("../../app/enqueue_now.ts");
-    return enqueueNow({ request, mustBeNew, loaded }, output);
+    const { submitNow } = await import("../screens/enqueue_now.ts");
+    return submitNow(request, loaded, output);
   }
   const allowNetworkFs = args.on("allow-network-fs");
   const result = await enqueue(context, settings, { requests, mustBeNew, allowNetworkFs });

@@ -2,25 +2,22 @@
  * `outbox run --dry-run`: lists what `run --once` would send or end now, and counts the due
  * messages that it would leave.
  */
-import { OutboxError } from "../../core/errors.ts";
+import type { OutboxError } from "../../core/errors.ts";
 import { shortReason } from "../../core/lifecycle.ts";
 import { refOf } from "../../core/ref.ts";
-import { dryRunOf } from "../../runner/dry_run.ts";
-import { lacksRoute, NO_ROUTE, type Plan } from "../../runner/plan.ts";
 import { type Loaded, policyFor } from "../../settings/settings.ts";
 import type { DryMove, DryRun, Left } from "../../store/dry_run.ts";
-import { createSpawn } from "../../transport/command/spawn.ts";
 import type { Args } from "../args/args.ts";
-import type { Source } from "../database.ts";
-import { readOnlyTerms, withStore } from "../open_database.ts";
 import { exitCode, OK } from "../exit.ts";
 import type { Io } from "../terminal/io.ts";
-import { createLog } from "../terminal/log.ts";
 import { lineFor } from "./event_lines.ts";
 import { type Column, table } from "./text_table.ts";
-import { jsonLine, warn } from "../terminal/output.ts";
-import { runnerPlan } from "../../app/worker.ts";
-import { sourcesOf } from "../sources.ts";
+import { jsonLine } from "../../core/format.ts";
+import { warn } from "../terminal/output.ts";
+import type { Context } from "../../app/context.ts";
+import { type Source, sourcesOf } from "../../app/databases.ts";
+import { dryRun } from "../../app/dry_run.ts";
+import { runnerLog } from "./run.ts";
 
 /** A row of the list. */
 interface Shown {
@@ -32,19 +29,14 @@ interface Shown {
 }
 
 /** @returns the exit code: of the first source that cannot be opened, otherwise of a fault */
-export async function dryRun(args: Args, io: Io, loaded: Loaded): Promise<number> {
-  const plan = runnerPlan(loaded, { io, spawn: createSpawn(io.clock) });
-  const { terms, faults } = dryRunOf(plan);
-  const sources = sourcesOf(args, io, loaded.settings);
-  const log = createLog(
-    { level: "warn", format: "plain" },
-    () => io.clock.now(),
-    (line, gapLine) => io.err(line, gapLine),
-  );
-  const sayFault = (route: string | null, error: string): void =>
-    log(lineFor({ kind: "fault", route, error }, sources));
-  for (const { route, error } of faults) sayFault(route, error);
-
+export async function printDryRun(
+  context: Context,
+  loaded: Loaded,
+  args: Args,
+  io: Io,
+): Promise<number> {
+  const sources = sourcesOf(context, loaded.settings);
+  const log = runnerLog("cron", io);
   const print = args.on("json") ? printJson : printTable();
   const commandOf = (kind: string): string | null =>
     policyFor(loaded.settings, kind)?.notifyTemplate?.[0] ?? null;
@@ -52,31 +44,28 @@ export async function dryRun(args: Args, io: Io, loaded: Loaded): Promise<number
   const rollbacks: string[] = [];
   let listed = 0;
   let firstError: OutboxError | null = null;
-  for (const source of sources) {
-    const openTerms = readOnlyTerms(source, io, args.on("allow-network-fs"));
-    try {
-      const found = await withStore(openTerms, io, (store) => store.dryRun(terms));
-      left.push(...found.left);
-      // A script must learn that a list is cut, too.
-      if (found.rolledBack !== undefined && (found.rolledBack.isCut || !args.on("json")))
-        rollbacks.push(rollbackText(found.rolledBack, sources.length > 1 ? source.name : null));
-      listed += found.moves.length;
-      for (let from = 0; from < found.moves.length; from += PAGE)
-        print(shownOf(found.moves.slice(from, from + PAGE), source, commandOf), io);
-    } catch (error) {
-      if (!(error instanceof OutboxError)) throw error;
-      firstError ??= error;
-      log(lineFor({ kind: "outage", source: source.name, error }, sources));
+  let hasFault = false;
+  for await (const found of dryRun(context, loaded, sources, args.on("allow-network-fs"))) {
+    if (found.kind !== "prediction") {
+      if (found.kind === "outage") firstError ??= found.error;
+      else hasFault = true;
+      log(lineFor(found, sources));
+      continue;
     }
+    const { source } = found;
+    left.push(...found.left);
+    // A script must learn that a list is cut, too.
+    if (found.rolledBack !== undefined && (found.rolledBack.isCut || !args.on("json")))
+      rollbacks.push(rollbackText(found.rolledBack, sources.length > 1 ? source.name : null));
+    listed += found.moves.length;
+    for (let from = 0; from < found.moves.length; from += PAGE)
+      print(shownOf(found.moves.slice(from, from + PAGE), source, commandOf), io);
   }
-  const kinds = left.flatMap((each) => (each.why === "no route" ? each.kind : []));
-  const unrouted = new Set(kinds.filter((kind) => lacksRoute(plan, kind)));
-  for (const route of unrouted) sayFault(route, NO_ROUTE);
   const hasOutput = listed > 0 || firstError !== null;
-  if (!args.on("json")) for (const line of remarks(hasOutput, left, plan)) warn(io, line);
+  if (!args.on("json")) for (const line of remarks(hasOutput, left, loaded)) warn(io, line);
   for (const line of rollbacks) warn(io, line);
   if (firstError !== null) return exitCode(firstError.kind);
-  return faults.length + unrouted.size > 0 ? exitCode("settings") : OK;
+  return hasFault ? exitCode("settings") : OK;
 }
 
 /** @param source null if there is only one */
@@ -162,9 +151,13 @@ function inWords(move: DryMove, command: string | null): string {
  * Returns the lines below the list. They say if it is empty, and how many due messages would be
  * left.
  */
-function remarks(hasOutput: boolean, left: readonly Left[], plan: Plan): readonly string[] {
+function remarks(
+  hasOutput: boolean,
+  left: readonly Left[],
+  { settings }: Loaded,
+): readonly string[] {
   const isOthers = (each: Left): boolean =>
-    each.why === "no route" && plan.routes.get(each.kind) === null;
+    each.why === "no route" && settings.dispatch.routes.get(each.kind) === null;
   const reasons: readonly (readonly [(each: Left) => boolean, string])[] = [
     [(each) => each.why === "no route" && !isOthers(each), "by a fault"],
     [isOthers, "to other runners"],

@@ -9,8 +9,8 @@ import { errorLine } from "../../core/error_line.ts";
 import { shortReason } from "../../core/lifecycle.ts";
 import { commandFor, commandIn, type Naming, refOf } from "../../core/ref.ts";
 import type { Event } from "../../runner/events.ts";
-import { namingByPath, type Source } from "../database.ts";
-import { count, shortened } from "../terminal/output.ts";
+import { namingByPath, type Source } from "../../app/databases.ts";
+import { count, shortened } from "../../core/format.ts";
 import { NO_TEMPLATE } from "../../transport/command/command.ts";
 
 export interface Line {

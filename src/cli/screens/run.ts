@@ -1,54 +1,36 @@
 /** The output of `run` on a terminal: first what waits, then a line for each outcome. */
-import { ahead, death, inLocalTime, type Tone } from "../../diagnostics/causes.ts";
-import { OutboxError } from "../../core/errors.ts";
+import { ahead, inLocalTime, type Tone } from "../../diagnostics/causes.ts";
 import { shortDuration } from "../../core/duration.ts";
-import { shortReason } from "../../core/lifecycle.ts";
-import { dueText, withClaimed } from "../../diagnostics/overview.ts";
+import { death, shortReason } from "../../core/lifecycle.ts";
+import { dueText } from "../../diagnostics/overview.ts";
 import { refOf } from "../../core/ref.ts";
 import { errorLine } from "../../core/error_line.ts";
 import { escapeControls } from "../../core/text.ts";
 import { waiting } from "../../diagnostics/problems.ts";
-import { standingOf } from "../../platform/host.ts";
 import type { Event } from "../../runner/events.ts";
 import type { Loaded } from "../../settings/settings.ts";
-import { namingByPath, type Source } from "../database.ts";
-import { byOwnClock } from "../../app/database_clock.ts";
+import { namingByPath, type Source } from "../../app/databases.ts";
+import type { Backlog } from "../../app/backlog.ts";
+import { createLog, type LogStyle } from "../terminal/log.ts";
 import { type Line, lineFor } from "./event_lines.ts";
 import type { Io } from "../terminal/io.ts";
-import { readOnlyTerms, withStore } from "../open_database.ts";
 import { cut } from "./text_table.ts";
 import { toned } from "./trouble_text.ts";
 
-/** Prints what waits, and how to end the program. */
-export async function printStart(
-  sources: readonly Source[],
-  io: Io,
-  allowNetworkFs: boolean,
-): Promise<void> {
-  const totals = { waiting: 0, due: 0, sending: 0 };
-  const dueTimes: number[] = [];
-  for (const source of sources) {
-    try {
-      await withStore(readOnlyTerms(source, io, allowNetworkFs), io, async (store) => {
-        const around = { now: await store.now(), standingOf };
-        const coming = withClaimed(await store.waiting(), around);
-        totals.waiting += coming.waiting;
-        totals.due += coming.due;
-        totals.sending += coming.sending;
-        const dueAt = await byOwnClock(coming.nextDueAt, store, io);
-        if (dueAt !== null) dueTimes.push(dueAt);
-      });
-    } catch (error) {
-      // The runner creates a missing database, and prints all other errors.
-      if (!(error instanceof OutboxError)) throw error;
-    }
-  }
-  const nextDueAt = dueTimes.length === 0 ? null : Math.min(...dueTimes);
-  const parts = [
-    totals.waiting === 0 ? "No message waits" : waiting(totals.waiting),
-    dueText({ ...totals, nextDueAt }, { now: io.clock.now() }),
-  ].filter((part) => part !== "");
-  io.err(`${parts.join(", ")}. Ctrl-C ends this.`);
+/** Returns what is waiting, and how to end the program. */
+export function startLine(backlog: Backlog, now: number): string {
+  const count = backlog.waiting === 0 ? "No message waits" : waiting(backlog.waiting);
+  return `${[count, dueText(backlog, { now })].filter(Boolean).join(", ")}. Ctrl-C ends this.`;
+}
+
+/** @param style `cron` logs only warnings and errors, because cron mails every line */
+export function runnerLog(style: LogStyle | "cron" | "screen", io: Io): (line: Line) => void {
+  if (style === "screen") return (line) => io.err(screenLine(line, io));
+  return createLog(
+    style === "cron" ? { level: "warn", format: "plain" } : style,
+    () => io.clock.now(),
+    (line, gapLine) => io.err(line, gapLine),
+  );
 }
 
 /** Whether `run` prints events this way: on a terminal, unless the settings change the log. */
@@ -58,7 +40,7 @@ export function isOnScreen({ settings }: Loaded, io: Io): boolean {
 }
 
 /** Returns a line that is not about a message. */
-export function screenLine(
+function screenLine(
   { level, text }: Pick<Line, "level" | "text">,
   io: Pick<Io, "clock" | "zone" | "terminal">,
 ): string {

@@ -1,0 +1,96 @@
+/** Makes the plan of a runner from the settings. */
+import { statSync } from "node:fs";
+import { ALERT_KIND } from "../core/alert.ts";
+import type { Policy } from "../core/transition.ts";
+import type { Plan, Route } from "../runner/plan.ts";
+import { homeOf } from "../settings/file.ts";
+import { type Loaded, policyFor, type RoutePolicy } from "../settings/settings.ts";
+import { CommandTransport } from "../transport/command/command.ts";
+import { createSpawn } from "../transport/command/spawn.ts";
+import { type Host, pathFrom } from "./context.ts";
+
+/**
+ * How long a runner waits for a lock in one call. Timers and signals are blocked meanwhile
+ * (docs/decisions.md#locks).
+ */
+export const RUNNER_BUSY_MS = 100;
+
+export function runnerPlan(loaded: Loaded, host: Host, spawn = createSpawn(host.clock)): Plan {
+  const { settings } = loaded;
+  const { dispatch, run, retention } = settings;
+  const route = (policy: RoutePolicy | null): Route | null =>
+    policy === null
+      ? null
+      : {
+          transport: transportFor(policy, loaded, host, spawn),
+          timeoutMs: policy.timeoutMs,
+          policy: policyOf(policy, loaded),
+        };
+  return {
+    routes: new Map([...dispatch.routes].map(([kind, policy]) => [kind, route(policy)])),
+    // No kind has an empty name, so this is the route of an unknown kind.
+    fallback: route(policyFor(settings, "")),
+    policy: policyOf(dispatch.default, loaded),
+    concurrency: dispatch.concurrency,
+    perDestination: dispatch.perDestination,
+    paceS: dispatch.paceMs / 1_000,
+    circuit: {
+      failures: dispatch.circuit.failures,
+      cooldownS: dispatch.circuit.cooldownMs / 1_000,
+    },
+    alerts:
+      settings.alerts.to === null
+        ? null
+        : {
+            to: settings.alerts.to,
+            on: settings.alerts.on,
+            maxAttempts: (policyFor(settings, ALERT_KIND) ?? dispatch.default).maxAttempts,
+          },
+    retention: {
+      deliveredS: retention.deliveredMs / 1_000,
+      deadLetterS: retention.deadLetterMs / 1_000,
+      inboxS: retention.inboxMs / 1_000,
+    },
+    intervalMs: run.intervalMs,
+    shutdownGraceMs: run.shutdownGraceMs,
+  };
+}
+
+function policyOf({ backoff }: RoutePolicy, { settings }: Loaded): Policy {
+  return { backoff, onConfigError: settings.dispatch.onConfigError };
+}
+
+/** Creates the transport that the settings choose for a route. */
+export function transportFor(
+  policy: RoutePolicy,
+  { file, settings }: Loaded,
+  host: Host,
+  spawn = createSpawn(host.clock),
+): CommandTransport {
+  // Commands run in another directory, where a relative path leads elsewhere.
+  const passwords = host.env["PGPASSFILE"] ?? "";
+  const options = {
+    template: policy.notifyTemplate ?? [],
+    stdin: policy.stdin,
+    runnerEnv: passwords === "" ? host.env : { ...host.env, PGPASSFILE: pathFrom(host, passwords) },
+    settingsEnv: policy.env,
+    config: file,
+    cwd: workingDirectory(host),
+    outputLimit: settings.limits.outputBytes,
+    permanentExitCodes: policy.permanentExitCodes,
+  };
+  return new CommandTransport(options, host.clock, spawn);
+}
+
+/**
+ * Returns the directory in which commands run: the user's home, or `/` if there is none. It does
+ * not depend on where the runner was started.
+ */
+function workingDirectory({ env }: Host): string {
+  const home = homeOf(env);
+  try {
+    return statSync(home).isDirectory() ? home : "/";
+  } catch {
+    return "/";
+  }
+}

@@ -1,0 +1,95 @@
+/** Sends a test message through its route, without storing it. */
+import type { Outcome } from "../core/dispatch.ts";
+import { envelope } from "../core/envelope.ts";
+import { checkRequest } from "../core/request.ts";
+import type { CommandFields } from "../core/template.ts";
+import type { Cause } from "../diagnostics/causes.ts";
+import type { RunnerDeps } from "../runner/deps.ts";
+import { NO_ROUTE } from "../runner/plan.ts";
+import { type Loaded, policyFor } from "../settings/settings.ts";
+import type { Job } from "../transport/command/start.ts";
+import { commandFaults } from "./command_faults.ts";
+import type { Context } from "./context.ts";
+import { databaseOf } from "./databases.ts";
+import { transportFor } from "./plan.ts";
+import { onlookerOf } from "./surroundings.ts";
+
+export interface TestOptions {
+  readonly kind: string;
+  readonly destination: string;
+  readonly text: string;
+  /** Called just before sending, for the signals that end the attempt. */
+  readonly interrupts: () => Pick<RunnerDeps, "stop" | "now">;
+}
+
+/** A command and its outcome, even if it did not start. */
+export interface TestResult {
+  readonly job: Job;
+  /** The environment variables worth showing, without secrets. */
+  readonly variables: readonly string[];
+  readonly outcome: Outcome;
+  /** The signal that ended the command, if any. */
+  readonly stoppedBy: AbortSignal | null;
+}
+
+/** @returns the result, or why the route cannot send */
+export async function testDelivery(
+  context: Context,
+  loaded: Loaded,
+  options: TestOptions,
+): Promise<TestResult | Pick<Cause, "why" | "remedies">> {
+  const message = testMessage(context, loaded, options);
+  const policy = policyFor(loaded.settings, message.kind);
+  const transport = policy && transportFor(policy, loaded, context);
+  const fault = transport?.check() ?? null;
+  if (transport === null || policy === null || fault !== null) {
+    const { reading, view } = onlookerOf(context);
+    const whole = { ...view, naming: { source: null, flags: "" }, now: context.clock.now() };
+    const cause = commandFaults(await reading(), null, context, whole).faultOf(message.kind);
+    return cause ?? { why: fault ?? NO_ROUTE, remedies: [] };
+  }
+  const { path: database } = databaseOf(context, loaded.settings);
+  const { stop, now } = options.interrupts();
+  const sending = { database, timeoutMs: policy.timeoutMs, abort: stop, force: now };
+  const job = transport.job(message, sending);
+  const outcome = await transport.send(message, sending);
+  const variables = [
+    ...SHOWN.map((name) => `${name}=${job.env[name] ?? ""}`),
+    // The values of these variables are often secrets.
+    ...Object.keys(policy.env).map((name) => `${name}=…`),
+  ];
+  return { job, variables, outcome, stoppedBy: stop.aborted ? stop : null };
+}
+
+/** The variables that are useful to see for a test message. */
+const SHOWN = [
+  "OUTBOX_KIND",
+  "OUTBOX_DELIVER_TO",
+  "OUTBOX_ID",
+  "OUTBOX_ATTEMPT",
+  "OUTBOX_MAX_ATTEMPTS",
+] as const;
+
+/** @throws OutboxError `data` if `enqueue` would refuse the message too */
+function testMessage(
+  { clock, entropy }: Context,
+  { settings }: Loaded,
+  { kind, destination, text }: TestOptions,
+): CommandFields {
+  const request = checkRequest(
+    { kind, deliver_to: destination, body: { text } },
+    { payloadBytes: settings.limits.payloadBytes, maxAttempts: 1 },
+  );
+  const id = entropy.id();
+  const payload = envelope({
+    signalId: entropy.signalId(),
+    createdAt: Math.round(clock.now() * 1_000) / 1_000,
+    emitterRole: null,
+    dispatchId: id,
+    kind: request.kind,
+    deliverTo: request.deliver_to,
+    ackToken: null,
+    body: request.body,
+  });
+  return { ...request, id, payload, attempt: 1, ack_token: null };
+}

@@ -1,0 +1,89 @@
+/** The output of `outbox test`: what the command received, and its result. */
+import type { TestResult } from "../../app/test_delivery.ts";
+import type { Outcome, Report } from "../../core/dispatch.ts";
+import { formatDuration, shortDuration } from "../../core/duration.ts";
+import { escapeControls } from "../../core/text.ts";
+import { find } from "../../transport/command/look_up.ts";
+import type { Terminal } from "../terminal/io.ts";
+import { dim } from "../terminal/output.ts";
+import { cut } from "./text_table.ts";
+
+export function testJson({ job, variables, outcome }: TestResult): unknown {
+  const report = reportOf(outcome);
+  return {
+    ok: outcome.kind === "ok",
+    exit: report?.exit ?? null,
+    signal: report?.signal ?? null,
+    duration_ms: report?.durationMs ?? null,
+    error: outcome.kind === "ok" ? null : outcome.error,
+    output: report === null ? null : outputOf(report),
+    argv: job.argv,
+    stdin: new TextDecoder().decode(job.stdin),
+    env: variables,
+  };
+}
+
+export function testText(test: TestResult, terminal: Terminal): string {
+  const { job, variables } = test;
+  const [program = "", ...values] = job.argv;
+  const found = find(program, job.env);
+  const stdin = new TextDecoder().decode(job.stdin).replace(/\n$/, "");
+  const lines = [
+    ["command", found.kind === "found" ? found.path : program],
+    ...values.map((value, at) => [`argument ${at + 1}`, value === "" ? '""' : value]),
+    ["stdin", stdin === "" ? "empty" : stdin],
+    ["environment", variables.join("\n")],
+  ].map(([label = "", value = ""]) => field(label, value));
+  return `${[headingOf(test), ...outputLines(test, terminal), "", ...lines].join("\n")}\n`;
+}
+
+/** Returns a label, and beside it the lines of its value. */
+function field(label: string, value: string): string {
+  const [first = "", ...more] = value.split("\n").map(escapeControls);
+  const indent = " ".repeat(LABEL_WIDTH);
+  return [`${label.padEnd(LABEL_WIDTH)}${first}`, ...more.map((line) => indent + line)].join("\n");
+}
+const LABEL_WIDTH = 13;
+
+function headingOf({ job, outcome, stoppedBy }: TestResult): string {
+  const report = reportOf(outcome);
+  if (report === null) {
+    const error = outcome.kind === "ok" ? "" : outcome.error;
+    return escapeControls(`Nothing was run: ${error}`);
+  }
+  const after = `after ${shortDuration(report.durationMs)}`;
+  if (stoppedBy !== null) return `Your command was stopped ${after}`;
+  const end = report.signal === null ? `exit ${report.exit}` : `signal ${report.signal}`;
+  if (outcome.kind === "ok") return `Your command took it: ${end} ${after}`;
+  if (outcome.kind === "rejected") return `Your command refused it for good: ${end} ${after}`;
+  const isLate = report.durationMs >= job.timeoutMs;
+  const late = `timed out after ${formatDuration(job.timeoutMs)}`;
+  return `Your command failed: ${isLate ? late : `${end} ${after}`}`;
+}
+
+/** Returns null if the command never started. */
+function reportOf(outcome: Outcome): Report | null {
+  return "report" in outcome ? outcome.report : null;
+}
+
+function outputOf({ head, tail }: Report): string {
+  return tail === "" ? head : `${head}\n…\n${tail}`;
+}
+
+/** The most lines of output on a terminal, so that the rest has room too. */
+const MOST_LINES = 10;
+
+/** Returns the output of the command. On a terminal, each line is cut to its width. */
+function outputLines({ outcome }: TestResult, { columns, color }: Terminal): readonly string[] {
+  const report = reportOf(outcome);
+  const text = report === null ? "" : outputOf(report).trimEnd();
+  if (text === "") return [];
+  const lines = text.split(/\r?\n/).map(escapeControls);
+  const shown = columns === null ? lines : lines.slice(0, MOST_LINES);
+  const left = lines.length - shown.length;
+  const all = left === 0 ? shown : [...shown, `… and ${left} more lines`];
+  return all.map((line) => {
+    const whole = `    ${columns === null ? line : cut(line, columns - 4)}`;
+    return color ? dim(whole) : whole;
+  });
+}

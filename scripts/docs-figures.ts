@@ -1,71 +1,177 @@
-/**
- * Prints the figures in the documents from stored results of `npm run bench` and `npm run torture`.
- */
-import { bound, figure, type Line, verdict } from "./bench/report.ts";
+/** Generates the manual's figures from stored results of `npm run bench` and `npm run torture`. */
+import { figure, type Line } from "./bench/report.ts";
 import { table } from "./docs-sections.ts";
-import onPostgres from "../test/fixtures/bench/postgres.json" with { type: "json" };
-import benchmark from "../test/fixtures/bench/results.json" with { type: "json" };
-import ofThePage from "../test/fixtures/bench/web.json" with { type: "json" };
-import tortured from "../test/fixtures/torture/results.json" with { type: "json" };
+import postgres from "../test/fixtures/bench/postgres.json" with { type: "json" };
+import sqlite from "../test/fixtures/bench/results.json" with { type: "json" };
+import web from "../test/fixtures/bench/web.json" with { type: "json" };
+import torture from "../test/fixtures/torture/results.json" with { type: "json" };
 
 interface Benchmark {
   readonly date: string;
   readonly machine: string;
+  readonly server?: string;
   readonly bun: string;
   readonly rounds: number;
-  readonly lines: readonly (Line & { readonly met: boolean | null })[];
+  readonly lines: readonly { readonly what: string }[];
 }
 
-interface Torture {
-  readonly date: string;
-  readonly parts: readonly Readonly<Record<string, string | number>>[];
+/** The first result whose name starts with `prefix`. Throws if it was not measured. */
+function result({ lines }: Benchmark, prefix: string): Line {
+  const line = lines.find(({ what }) => what.startsWith(prefix)) as Line | undefined;
+  if (line === undefined || line.value === null)
+    throw new Error(`docs: the stored benchmark has no result for "${prefix}"`);
+  return line;
 }
 
-/** A table of all results that have a goal. */
+/** Both sides of a comparison, each with its unit. */
+function sides(benchmark: Benchmark, prefix: string): [subject: string, baseline: string] {
+  const { note } = result(benchmark, prefix);
+  const match = /([\d.]+) against ([\d.]+) (a second|ms|MiB)/.exec(note);
+  if (match === null) throw new Error(`docs: "${prefix}" is not a comparison: ${note}`);
+  const unit = match[3] === "a second" ? "/s" : ` ${match[3]}`;
+  return [grouped(match[1]) + unit, grouped(match[2]) + unit];
+}
+
+function grouped(number: unknown): string {
+  return Number(number).toLocaleString("en-US");
+}
+
+function conditions({ date, machine, server, bun, rounds }: Benchmark, command: string): string {
+  const setup = [machine, `Bun ${bun}`, server].filter((part) => part !== undefined).join(", ");
+  return `\`${command}\`, medians of ${rounds} rounds on ${date}:\n${setup}.`;
+}
+
+/** A table with one measured value per row. `rows` maps each label to the prefix of its result. */
+function values(benchmark: Benchmark, head: string[], rows: Record<string, string>): string {
+  return table(
+    head,
+    Object.entries(rows).map(([label, prefix]) => [label, figure(result(benchmark, prefix))]),
+  );
+}
+
+export function headlineFigures(): string {
+  const [enqueue] = sides(sqlite, "enqueue, a run");
+  const [deliveries] = sides(sqlite, "run --once:");
+  const [ours, pgBoss] = sides(postgres, "claim and settle, 8 at a time: of pg-boss");
+  return [
+    `- SQLite: \`outbox enqueue\` takes ${enqueue}, and a runner delivers messages at ${deliveries}.`,
+    `- PostgreSQL: a runner claims and completes messages at ${ours} (pg-boss: ${pgBoss}).`,
+  ].join("\n");
+}
+
 export function performanceTable(): string {
-  const all = benchmark as Benchmark;
-  return resultsTable({ ...all, lines: all.lines.filter(({ met }) => met !== null) });
+  const compare = (label: string, prefix: string, baselineName: string): string[] => {
+    const [subject, baseline] = sides(sqlite, prefix);
+    return [label, subject, `${baselineName}: ${baseline}`];
+  };
+  const peers = ["plainjob", "bunqueue"].map(
+    (name) => `${result(sqlite, name).what.split(",")[0]}: ${sides(sqlite, name)[0]}`,
+  );
+  const value = (prefix: string): string => figure(result(sqlite, prefix));
+  const growth = result(sqlite, "claim of 8,").what.replace(/^.*?, /, "");
+  return [
+    conditions(sqlite, "npm run bench"),
+    table(
+      ["Measurement", "outbox", "Compared with"],
+      [
+        compare(
+          "`enqueue` beside a runner",
+          "enqueue: of sqlite3, the same",
+          "same SQL in `sqlite3`",
+        ),
+        compare("`enqueue` alone", "enqueue, nobody else", "minimal Bun program"),
+        compare("`enqueue` peak memory", "enqueue: peak memory", "empty Bun program"),
+        compare("`ls`", "outbox ls", "empty Bun program"),
+        ["`show`", sides(sqlite, "outbox show")[0], ""],
+        compare("Deliveries by `run --once`", "run --once:", "spawning only"),
+        ["Library enqueue, synced", sides(sqlite, "library, a commit")[0], peers.join("; ")],
+        compare("Library, 100 per commit", "library, 100", "synced 4 KiB writes"),
+        ["Syncs per enqueue", value("fsyncs, a run"), `no runner: ${value("fsyncs, nobody")}`],
+        ["Commit to claim", value("commit to claim"), `worst case: ${value("the longest of")}`],
+        ["Idle runner CPU", value("idle run:"), ""],
+      ],
+    ),
+    values(sqlite, ["Scaling", "Relative time"], {
+      [`Enqueue, from ${growth.replaceAll(/\d+/g, grouped)}`]: `enqueue, ${growth}`,
+      "Duplicate enqueue, same range": "enqueue of a known key",
+      "Claim, same range": "claim of 8,",
+      "List, same range": "newest page",
+      "Claim beside 100,000 rows behind one key": "claim behind 100000 rows of one failing",
+      "Claim beside 100,000 for a busy destination": "claim behind 100000 rows of one saturated",
+    }),
+  ].join("\n\n");
 }
 
-/** A table of all results on PostgreSQL. */
 export function postgresTable(): string {
-  return resultsTable(withServer(onPostgres));
+  const enqueue = (peer: string): string[] => sides(postgres, `enqueue, a commit each: of ${peer}`);
+  const claim = (peer: string): string[] =>
+    sides(postgres, `claim and settle, 8 at a time: of ${peer}`);
+  const row = (label: string, peer: string, side: number): string[] => [
+    label,
+    enqueue(peer)[side] ?? "",
+    claim(peer)[side] ?? "",
+  ];
+  const beside = "cost of a claim beside";
+  return [
+    conditions(postgres, "npm run bench -- postgres"),
+    table(
+      ["Queue", "Enqueue", "Claim and complete"],
+      [
+        row("outbox", "pg-boss", 0),
+        ["`outbox.enqueue()` in SQL", sides(postgres, "outbox.enqueue()")[0], ""],
+        row("pg-boss", "pg-boss", 1),
+        row("graphile-worker", "graphile-worker", 1),
+        ["graphile-worker, batched", "", claim("graphile-worker in batches")[1] ?? ""],
+        row("Bare `SKIP LOCKED` table in pgbench", "a bare table", 1),
+      ],
+    ),
+    values(postgres, ["Backlog", "Claim slowdown"], {
+      "100,000 behind one key": `${beside} 100000 rows behind one key`,
+      "The same in pg-boss": "pg-boss with keys",
+      "The same in graphile-worker": "graphile-worker: cost",
+      "100,000 for a busy destination": `${beside} 100000 rows for a full`,
+      "100,000 on hold": `${beside} 100000 rows on hold`,
+      "100,000 behind a circuit breaker": `${beside} 100000 rows behind an open`,
+      "100,000 due later": `${beside} 100000 rows that are due later`,
+      "1,000,000 finished": `${beside} 1000000 finished`,
+      "10,000 destinations": `${beside} 10000 destinations`,
+    }),
+    values(postgres, ["Latency", "Time"], {
+      "Enqueue to command start": "call of enqueue",
+      "Takeover from a runner killed 1 s into a 15 s lease": "kill -9",
+    }),
+  ].join("\n\n");
 }
 
 export function webTable(): string {
-  return resultsTable(withServer(ofThePage), "request").replaceAll(/to=https:[^&\s]+/g, "to=URL");
-}
-
-function withServer(results: typeof onPostgres | typeof ofThePage): Benchmark {
-  const { machine, load, server } = results;
-  return { ...(results as Benchmark), machine: `${machine}, load ${load},\n${server}` };
-}
-
-function resultsTable(
-  { date, machine, bun, rounds, lines }: Benchmark,
-  note = "both sides",
-): string {
-  const rows = lines.map((each) => [
-    each.what,
-    figure(each),
-    bound(each),
-    verdict(each),
-    each.note,
+  const requests = {
+    Overview: /overview/,
+    "List or search": /: list/,
+    Message: /: message/,
+    "Preview a change": /: dialog(?!.*by destination)/,
+    "Preview a purge with a full scan": /: dialog.*by destination/,
+  };
+  const engines = ["SQLite", "PostgreSQL"];
+  const rows = Object.entries(requests).map(([label, pattern]) => [
+    label,
+    ...engines.map((engine) => {
+      const slowest = web.lines
+        .filter(({ what }) => what.startsWith(engine) && pattern.test(what))
+        .reduce((a, b) => (b.value > a.value ? b : a));
+      return figure(slowest as Line);
+    }),
   ]);
-  const where = `Measured on ${date}: ${machine}, Bun ${bun}.`;
-  const how = `Medians of ${rounds} rounds. In each of them every side runs once, in a new order.`;
-  return `${where}\n${how}\n\n${table(["what", "is", "goal", "", note], rows)}`;
+  return `${conditions(web, "npm run bench -- web")}\n\n${table(["Request", ...engines], rows)}`;
 }
 
-/** A table of what the torture did, and how many violations it found. */
+/** The faults that `npm run torture` injected, and the violations that it found. */
 export function proofTable(): string {
-  const { date, parts } = tortured as unknown as Torture;
-  const rows = parts.map(({ part, violations, seconds: _, line: __, ...counts }) => [
-    `${part}`,
+  const rows = torture.parts.map(({ part, violations, seconds: _, line: __, ...counts }) => [
+    part,
     Object.entries(counts)
-      .map(([what, count]) => `${count.toLocaleString("en-US")} ${what}`)
+      .map(([what, count]) => `${grouped(count)} ${what}`)
       .join(", "),
     `${violations}`,
   ]);
-  return `On ${date}:\n\n${table(["part", "done", "violations"], rows)}`;
+  return table(["Fault", `Cases (${torture.date})`, "Violations"], rows);
 }

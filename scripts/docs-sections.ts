@@ -29,11 +29,35 @@ export function lifecycleDiagram(): string {
   ].join("\n");
 }
 
+const REASON_MEANINGS: Readonly<Record<string, string>> = {
+  enqueued: "Stored",
+  attempt: "Claimed for an attempt",
+  transport_ok: "The command exited 0; pending if an ack is required",
+  retry_backoff: "The command failed and will be retried",
+  released: "The command never started; no attempt used",
+  config_fault: "The command is missing or cannot start; no attempt used",
+  max_attempts: "Every attempt failed",
+  unresolvable: "No route, with `on_config_error: fail`",
+  rejected: "A permanent exit code, or arguments too long",
+  ack_timeout: "Never acknowledged",
+  deadline: "Reached its expiry",
+  cancelled: "Cancelled",
+  replaced: "Replaced by a newer message",
+  consumer: "Acknowledged",
+  operator_retry: "Retried manually",
+};
+
+/** The allowed transitions, with one row per reason. */
 export function lifecycleTable(): string {
-  return table(
-    ["from", "to", "reason code", "by"],
-    EDGES.map(({ from, to, reason, by }) => [from ?? "(none)", to, `\`${reason}\``, by]),
-  );
+  const byReason = Map.groupBy(EDGES, ({ reason }) => shortReason(reason));
+  const rows = [...byReason].map(([reason, edges]) => {
+    const meaning = REASON_MEANINGS[reason];
+    if (meaning === undefined) throw new Error(`docs: add ${reason} to REASON_MEANINGS`);
+    const distinct = (key: "from" | "to" | "by"): string =>
+      [...new Set(edges.map((edge) => edge[key]))].join(", ");
+    return [`\`${reason}\``, distinct("from"), distinct("to"), distinct("by"), meaning];
+  });
+  return table(["Reason", "From", "To", "Actor", "Meaning"], rows);
 }
 
 /** All commands in the order of `outbox --help`, by group. */
@@ -45,14 +69,14 @@ export function commandTable(): string {
       summary,
     ]),
   );
-  return table(["", "command", "what it does"], rows);
+  return table(["", "Command", "Description"], rows);
 }
 
 /** The placeholders and variables that a command gets. */
 export function givenTable(): string {
   const code = (text: string | null): string => (text === null ? "" : `\`${text}\``);
   return table(
-    ["placeholder", "environment", "what it is"],
+    ["Placeholder", "Variable", "Value"],
     GIVEN.map(({ placeholder, variable, about }) => [
       code(placeholder === null ? null : `{${placeholder}}`),
       code(variable),
@@ -63,7 +87,7 @@ export function givenTable(): string {
 
 export function exitCodeTable(): string {
   return table(
-    ["code", "meaning"],
+    ["Code", "Meaning"],
     EXIT_CODES.map(({ code, sentence }) => [String(code), sentence]),
   );
 }
@@ -125,7 +149,7 @@ export function settingsTable(): string {
     unset === null ? "" : `\`${unset}\``,
     about,
   ]);
-  return table(["setting", "type", "default", "description"], rows);
+  return table(["Setting", "Type", "Default", "Description"], rows);
 }
 
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {

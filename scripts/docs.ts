@@ -6,7 +6,13 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { performanceTable, postgresTable, proofTable, webTable } from "./docs-figures.ts";
+import {
+  headlineFigures,
+  performanceTable,
+  postgresTable,
+  proofTable,
+  webTable,
+} from "./docs-figures.ts";
 import {
   commandTable,
   cronSection,
@@ -30,16 +36,16 @@ const { check: checkOnly } = parseArgs({
  * -->`.
  */
 const SECTIONS: Readonly<Record<string, Readonly<Record<string, () => string>>>> = {
+  "README.md": { headline: headlineFigures },
   "ARCHITECTURE.md": { "lifecycle-diagram": lifecycleDiagram },
   "docs/commands.md": { commands: commandTable, "exit-codes": exitCodeTable },
-  "docs/cron.md": { crontab: cronSection, ping: pingSection },
+  "docs/cron.md": { crontab: cronSection, ping: pingSection, unit: unitSection },
   "docs/performance.md": { performance: performanceTable, postgres: postgresTable, web: webTable },
   "docs/settings.md": { settings: settingsTable },
-  "docs/remove-tables.md": { "drop-tables": dropStatements },
-  "docs/systemd.md": { unit: unitSection },
+  "docs/sql.md": { "drop-tables": dropStatements },
   "docs/transports.md": { given: givenTable },
-  "docs/statuses.md": { "lifecycle-table": lifecycleTable },
-  "docs/tests.md": { proof: proofTable },
+  "docs/guarantees.md": { "lifecycle-table": lifecycleTable },
+  "docs/testing.md": { proof: proofTable },
 };
 
 let stale = 0;

@@ -8,7 +8,7 @@
  */
 import { Database } from "bun:sqlite";
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
-import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { COMMANDS } from "../src/cli/table/commands.ts";
 import { hostClock } from "../src/platform/host.ts";
@@ -19,10 +19,8 @@ import {
   type Block,
   blocksOf,
   brokenLinks,
-  hasTest,
   longLines,
   namedFiles,
-  namedTests,
   stepsOf,
   strangers,
 } from "./docs/markdown.ts";
@@ -34,7 +32,7 @@ setDefaultTimeout(60_000);
 
 const read = (file: string): string | null =>
   existsSync(join(ROOT, file)) ? readFileSync(join(ROOT, file), "utf8") : null;
-const DOCUMENTS = [...PAGES, "ARCHITECTURE.md", "CHANGELOG.md"];
+const DOCUMENTS = [...PAGES, "ARCHITECTURE.md", "CHANGELOG.md", "CONTRIBUTING.md"];
 const block = (language: string, text: string, file: string | null = null): Block => ({
   language,
   text,
@@ -47,26 +45,26 @@ const block = (language: string, text: string, file: string | null = null): Bloc
  * were given what they should.
  */
 const LEFT: Readonly<Record<string, readonly (readonly [file: string, text: string])[]>> = {
-  "docs/another-machine.md": [["~/asked.txt", "scp -p"]],
-  "docs/acknowledgement.md": [["~/job.json", '"kind":"job"']],
-  "docs/cron.md": [["~/asked.txt", " run --once"]],
-  "docs/recipes.md": [
-    ["~/asked.txt", "--url https://hook.example/ok"],
-    ["~/asked.txt", '{"build":7}'],
-    ["~/asked.txt", "https://ntfy.example/my-topic\nthe disk is full"],
-    ["~/asked.txt", "mail -s News from the outbox me@mail.example: the disk is full"],
-    ["~/asked.txt", "notify-send -- build main is red"],
-  ],
-  "docs/heartbeats.md": [["~/typed.txt", "read your mail"]],
-  "docs/systemd.md": [
+  "README.md": [["~/messages.txt", "main is green"]],
+  "docs/cron.md": [
+    ["~/asked.txt", " run --once"],
     ["~/asked.txt", "systemctl --user enable --now outbox.service"],
     ["~/Library/LaunchAgents/outbox.plist", "<string>run</string>"],
   ],
-  "docs/transports.md": [
-    ["~/asked.txt", 'url = "https://hook.example/gone"'],
-    ["~/asked.txt", '"deliver_to":"https://hook.example/busy"'],
+  "docs/heartbeats.md": [["~/typed.txt", "read your mail"]],
+  "docs/library.md": [["~/messages.txt", '{"order":7}']],
+  "docs/sql.md": [
+    ["~/messages.txt", '{"order": 9}'],
+    ["~/messages.txt", '{"order":10}'],
   ],
-  "docs/typescript.md": [["~/shop/order_paid.json", '"body":{"order":7}']],
+  "docs/transports.md": [
+    ["~/asked.txt", '{"build":7}'],
+    ["~/asked.txt", 'url = "https://hook.example/ci"'],
+    ["~/asked.txt", "text/plain --data-binary @- -K /dev/fd/3\ndisk full"],
+    ["~/asked.txt", 'url = "https://ntfy.example/my-topic"'],
+    ["~/asked.txt", "mail -s outbox me@mail.example: disk full"],
+    ["~/asked.txt", "notify-send -- outbox disk full"],
+  ],
 };
 
 test.each(LOCAL_PAGES)("the examples of %s, in order, but for those in python", (page) => {
@@ -230,8 +228,10 @@ describe("an example that does not do what it says is noticed", () => {
       block("sh", shell("INSERT INTO dispatch_enqueue (deliver_to) VALUES ('a');")),
     ],
     ["a language that nobody runs", "ruby", block("ruby", "puts 1\n")],
+    ["a file in a directory that was never created", "no directory", block("sh", "", "~/bin/a")],
   ])("%s", (_, said, wrong) => {
     using reader = new Reader();
+    mkdirSync(reader.path("~/.config/outbox"), { recursive: true, mode: 0o700 });
     expect(firstWrong(reader, [wrong])?.wrong ?? "nothing was noticed").toContain(said);
   });
 
@@ -255,7 +255,7 @@ describe("an example that does not do what it says is noticed", () => {
 });
 
 test("the loop for a busy database asks again after 75 and after no other code", () => {
-  const loop = blockWith("docs/shell.md", "-eq 75").text;
+  const loop = blockWith("docs/enqueue.md", "-eq 75").text;
   for (const [codes, ends] of [
     ["75 75 0", 0],
     ["75 65", 1],
@@ -281,7 +281,7 @@ test("the loop for a busy database asks again after 75 and after no other code",
 });
 
 test("a heartbeat has expired when that of the next hour comes, so that never two wait", () => {
-  const heartbeat = blockWith("docs/shell.md", "--kind heartbeat").text;
+  const heartbeat = blockWith("docs/enqueue.md", "--kind heartbeat").text;
   using reader = new Reader();
   const nextHour = (Math.floor(hostClock.now() / 3_600) + 1) * 3_600;
   for (const now of [nextHour - 1, nextHour, nextHour + 3_599]) {
@@ -298,7 +298,7 @@ test("a heartbeat has expired when that of the next hour comes, so that never tw
 test("the dead man's switch fires only when its last delay is over, and can be rearmed", () => {
   const page = "docs/heartbeats.md";
   using reader = readerOf(page);
-  expect(firstWrong(reader, blocksOf(textOf(page)).slice(0, 2))).toBeNull();
+  expect(firstWrong(reader, blocksOf(textOf(page)).slice(0, 4))).toBeNull();
   const arm = blockWith(page, "--delay 25h").text;
   const overdue = arm.replace("25h", "0");
   const alertsAfter = (script: string): string =>
@@ -308,7 +308,7 @@ test("the dead man's switch fires only when its last delay is over, and can be r
 });
 
 test("docs/transports.md names every placeholder and every variable that a command is given, and no others", () => {
-  const table = /^\| placeholder \|[\s\S]*?\n\n/m.exec(textOf("docs/transports.md"))?.[0] ?? "";
+  const table = /^\| Placeholder \|[\s\S]*?\n\n/m.exec(textOf("docs/transports.md"))?.[0] ?? "";
   expect([...table.matchAll(/`\{(\w+)\}`/g)].map((match) => match[1] ?? "").toSorted()).toEqual(
     [...PLACEHOLDERS].toSorted(),
   );
@@ -345,11 +345,11 @@ test("the command for web addresses shows none in its arguments, and no address 
   ]);
 });
 
-test("docs/remove-tables.md takes out every table and view, and no other", () => {
+test("docs/sql.md takes out every table and view, and no other", () => {
   using db = new Database(":memory:");
   db.run("CREATE TABLE orders (id INTEGER PRIMARY KEY)");
   install(db);
-  db.run(blockWith("docs/remove-tables.md", "DROP TABLE").text.split("\n").slice(1, -2).join("\n"));
+  db.run(blockWith("docs/sql.md", "DROP TABLE").text.split("\n").slice(1, -2).join("\n"));
   const left = db
     .query<{ name: string }, []>("SELECT name FROM sqlite_schema WHERE name NOT LIKE 'sqlite%'")
     .all();
@@ -363,7 +363,7 @@ test("the texts for cron and systemd are what the program prints", () => {
   for (const [page, text, args] of [
     ["docs/cron.md", "run --once\n", "cron"],
     ["docs/cron.md", url, `cron --ping ${url}`],
-    ["docs/systemd.md", "ExecStart", "systemd"],
+    ["docs/cron.md", "ExecStart", "systemd"],
   ] as const) {
     const command = `PATH=${PATH.replaceAll("/home/me", reader.home)} outbox service ${args}`;
     const printed = reader.sh(command).text.replaceAll(reader.home, "/home/me");
@@ -379,11 +379,12 @@ function asUser(text: string): string {
     .replace("multi-user.target", "default.target");
 }
 
-test("who follows docs/uninstall.md has nothing of it left", () => {
-  using reader = readerOf("docs/uninstall.md");
+test("who follows docs/install.md has nothing of it left", () => {
+  using reader = readerOf("docs/install.md");
   const found = "find . -name '*outbox*' -not -path './src/*' -not -path './stand-ins/*'";
+  expect(reader.sh("outbox init && outbox enqueue --kind a --to b").code).toBe(0);
   expect(reader.sh(`cd\n${found}`).text).toContain("./.config/outbox");
-  expect(firstWrong(reader, blocksOf(textOf("docs/uninstall.md")))).toBeNull();
+  expect(firstWrong(reader, blocksOf(textOf("docs/install.md")))).toBeNull();
   expect(reader.sh(`cd\n${found}`).text).toBe("");
 });
 
@@ -395,18 +396,11 @@ test("the job that backs up enqueues a message when it fails, and only then", ()
     reader.cron(`PATH=${reader.home}/.local/bin:/usr/bin:/bin\n${job.replaceAll("\\%", "%")}`, {})
       .text;
   const alarms = (): string => reader.sh("outbox ls --kind alarm --json 2> /dev/null").text;
+  reader.sh("outbox init");
   expect([run(), alarms()]).toEqual(["", ""]);
-  reader.sh('rm -r "$HOME/delivered"');
-  expect(run()).toContain("delivered");
+  reader.sh('rm -r "$HOME/.config"');
+  expect(run()).toContain(".config");
   expect(alarms()).toContain('"kind":"alarm"');
-});
-
-test("the pages that use the database of one shop can be followed one after the other", () => {
-  using reader = readerOf("docs/sql.md");
-  for (const name of ["sql", "once", "typescript", "remove-tables"]) {
-    const wrong = firstWrong(reader, blocksOf(textOf(`docs/${name}.md`)));
-    expect({ name, wrong }).toEqual({ name, wrong: null });
-  }
 });
 
 test("every command that prints data takes --json", () => {
@@ -528,7 +522,10 @@ function foundIn(files: string, pattern: RegExp): string[] {
 }
 
 test("every page that the code names is there, with its heading", () => {
-  const links = foundIn("{src,scripts,test}/**/*.{ts,sql}", /\b(docs\/[\w-]+\.md(?:#[\w-]+)?)/g);
+  // The released PostgreSQL schema is left out because it is frozen, including its comments.
+  const links = ["{src,scripts,test}/**/*.{ts,cjs,sh}", "src/store/*/migrations/*.sql"].flatMap(
+    (files) => foundIn(files, /\b(docs\/[\w-]+\.md(?:#[\w-]+)?)/g),
+  );
   expect(links.length).toBeGreaterThan(0);
   expect(brokenLinks(links.map((link) => `[x](${link})`).join(" "), read)).toEqual([]);
 });
@@ -547,42 +544,20 @@ test.each([...PAGES, "ARCHITECTURE.md"])(
   },
 );
 
-test("docs/statuses.md explains every status and every reason", () => {
-  const explained = [...textOf("docs/statuses.md").matchAll(/^\| `(\w+)` \|/gm)].map(
+test("docs/guarantees.md explains every status and every reason", () => {
+  const explained = [...textOf("docs/guarantees.md").matchAll(/^\| `(\w+)` \|/gm)].map(
     (match) => match[1] ?? "",
   );
   expect(explained.toSorted()).toEqual([...STATUSES, ...REASONS.map(shortReason)].toSorted());
 });
 
-test("docs/metrics.md explains every metric", () => {
-  const explained = [...textOf("docs/metrics.md").matchAll(/^\| `(outbox_\w+)` \|/gm)].map(
+test("docs/monitoring.md explains every metric", () => {
+  const explained = [...textOf("docs/monitoring.md").matchAll(/^\| `(outbox_\w+)` \|/gm)].map(
     (match) => match[1] ?? "",
   );
   const named = foundIn("src/**/*.ts", /name: "(outbox_\w+)"/g);
   expect(named.length).toBeGreaterThan(5);
   expect(explained.toSorted()).toEqual(named.toSorted());
-});
-
-test("every promise in docs/tests.md names a test, and every test that it names exists", () => {
-  const promises = /^## Promises\n[\s\S]*/m.exec(textOf("docs/tests.md"))?.[0] ?? "";
-  const rows = promises
-    .split("\n")
-    .filter((line) => line.startsWith("| ") && !/^\| (?:promise|---)/.test(line));
-  expect(rows.length).toBeGreaterThan(9);
-  for (const row of rows) {
-    const named = namedTests(row);
-    expect({ row, named: named.length > 0 }).toEqual({ row, named: true });
-    // What is quoted and does not follow the form would not be looked for.
-    expect(named.map(({ name }) => name)).toEqual(
-      [...row.matchAll(/"([^"]+)"/g)].map((match) => match[1] ?? ""),
-    );
-    for (const { file, name } of named)
-      expect({ file, name, there: hasTest(read(file) ?? "", name) }).toEqual({
-        file,
-        name,
-        there: true,
-      });
-  }
 });
 
 describe("the looks at a document can fail", () => {
@@ -609,21 +584,6 @@ describe("the looks at a document can fail", () => {
     expect(
       namedFiles("`core/a.ts` `src/b` `test/c.test.ts` `x/y.ts`\n```sh\n`core/z.ts`\n```\n"),
     ).toEqual(["src/core/a.ts", "src/b", "test/c.test.ts"]);
-  });
-
-  test("namedTests() and hasTest()", () => {
-    expect(
-      namedTests(
-        '| a | `test/a.test.ts`: "one", "two (%s)"; `test/b.test.ts`: "three" (because) |',
-      ),
-    ).toEqual([
-      { file: "test/a.test.ts", name: "one" },
-      { file: "test/a.test.ts", name: "two (%s)" },
-      { file: "test/b.test.ts", name: "three" },
-    ]);
-    expect(hasTest('test("two (%s)", () => {})', "two (%s)")).toBe(true);
-    expect(hasTest('test.each(x)(\n  "two",\n  () => {})', "two")).toBe(true);
-    expect(hasTest('test("two and more", () => {}) // "two"', "two")).toBe(false);
   });
 
   test("strangers()", () => {

@@ -5,7 +5,7 @@ import { readerOf } from "../docs/pages.ts";
 import { deliveredOrders, firstWrongOnServer } from "../docs/server.ts";
 import { freshDatabase } from "../fixtures/postgres/database.ts";
 
-const PAGE = "docs/postgres-programs.md";
+const PAGE = "docs/postgres.md";
 
 /** The reader starts all JavaScript with `bun`. This gives the program for Node to Node. */
 const BUN_OR_NODE = `#!/bin/sh

@@ -1,4 +1,5 @@
 /** Follows a document block by block, and returns what does not work as written. */
+import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { parse } from "../../src/cli/args/parse.ts";
 import { COMMANDS } from "../../src/cli/table/commands.ts";
@@ -52,7 +53,10 @@ export function follower(reader: Reader): Follow {
   const variables: Record<string, string> = {};
   return (block) => {
     const { language, text, file } = block;
-    if (file !== null) reader.write(file, text);
+    if (file !== null) {
+      if (!existsSync(dirname(reader.path(file)))) return `no directory for ${file}`;
+      reader.write(file, text);
+    }
     switch (language) {
       case "sh":
         return file === null
@@ -63,11 +67,7 @@ export function follower(reader: Reader): Follow {
           const screen = reader.sh(command);
           const [wanted, got] = [
             documented(shown),
-            seen(
-              screen.text
-                .replaceAll(reader.home, "/home/me")
-                .replace(/\bheld by \S+ for\b/, "held by me for"),
-            ),
+            seen(screen.text.replaceAll(reader.home, "/home/me")),
           ];
           if (wanted !== got)
             return `$ ${command}\n--- documented\n${wanted}\n--- seen (exit ${screen.code})\n${got}`;
@@ -211,7 +211,7 @@ function wrongRunner(reader: Reader, job: Job, pings: boolean): string | null {
   // The end of the problem is also printed once, so that the following blocks find everything as
   // before.
   const mended = job({ OUTBOX_CONFIG: reader.path("~/fault.yaml") });
-  return mended.code === 0 && mended.text.includes("again")
+  return mended.code === 0 && mended.text !== "" && mended.text !== ill.text
     ? null
     : `no end is told: exit ${mended.code}: ${mended.text}`;
 }

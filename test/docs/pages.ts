@@ -1,8 +1,7 @@
 /** The pages of the documentation, and a reader for each. */
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
-import { hostClock } from "../../src/platform/host.ts";
-import { type Block, blocksOf, stepsOf } from "./markdown.ts";
+import { mkdirSync, readFileSync, symlinkSync } from "node:fs";
+import { join } from "node:path";
+import { type Block, blocksOf } from "./markdown.ts";
 import { writeRelease } from "../fixtures/release.ts";
 import { Reader, ROOT } from "./reader.ts";
 
@@ -12,14 +11,14 @@ export const PAGES: readonly string[] = [
   ...[...new Bun.Glob("docs/*.md").scanSync({ cwd: ROOT })].toSorted(),
 ];
 
-/** The pages that need a PostgreSQL server. test/docs/server.ts follows them. */
-export const SERVER_PAGES: readonly string[] = ["docs/postgres-programs.md", "docs/team.md"];
+/** The page that needs a PostgreSQL server. test/docs/server.ts follows it. */
+export const SERVER_PAGE = "docs/postgres.md";
 
 /** The page that needs a browser. test/browser/docs.test.ts follows it. */
-export const BROWSER_PAGE = "docs/web.md";
+export const BROWSER_PAGE = "docs/dashboard.md";
 
 export const LOCAL_PAGES: readonly string[] = PAGES.filter(
-  (page) => ![...SERVER_PAGES, BROWSER_PAGE].includes(page),
+  (page) => ![SERVER_PAGE, BROWSER_PAGE].includes(page),
 );
 
 export function textOf(page: string): string {
@@ -36,20 +35,11 @@ export function blockWith(page: string, text: string): Block {
   return block;
 }
 
-/**
- * Makes a reader at the beginning of a page. A reader of docs/ has already followed the README. So
- * the program, its settings, the first messages and the directory of the example program exist.
- * The heartbeat guide starts from an empty home.
- */
+/** Creates a reader who has installed outbox, but has no settings and no database. */
 export function readerOf(page: string, machine = false): Reader {
   const reader = new Reader(machine);
-  if (page === "README.md" || page === "docs/install.md") writeFirstRelease(reader);
-  if (page === "README.md" || page === "docs/heartbeats.md") return reader;
-  writeFirstSettings(reader);
-  mkdirSync(dirname(reader.path(DATABASE)), { recursive: true, mode: 0o700 });
-  writeFileSync(reader.path(DATABASE), recentDatabase(), { mode: 0o600 });
-  for (const directory of ["~/.local/bin", "~/shop"])
-    mkdirSync(reader.path(directory), { mode: 0o700 });
+  if (page === "docs/install.md") writeFirstRelease(reader);
+  mkdirSync(reader.path("~/.local/bin"), { recursive: true, mode: 0o700 });
   symlinkSync(join(ROOT, "dist/outbox"), reader.path("~/.local/bin/outbox"));
   return reader;
 }
@@ -58,33 +48,4 @@ export function readerOf(page: string, machine = false): Reader {
 function writeFirstRelease(reader: Reader): void {
   writeRelease(reader.clone, `#!/bin/sh\nexec '${join(ROOT, "dist/outbox")}' "$@"\n`);
   symlinkSync(join(ROOT, "scripts/release/install.sh"), join(reader.clone, "install.sh"));
-}
-
-const DATABASE = "~/.local/state/outbox/outbox.db";
-const REUSE_MS = 5_000;
-let latest: { readonly bytes: Uint8Array; readonly madeMs: number } | null = null;
-
-/** The pages expect that the failed message of the README still waits. In an old copy it is due. */
-function recentDatabase(): Uint8Array {
-  if (latest === null || hostClock.monotonicMs() - latest.madeMs > REUSE_MS)
-    latest = { bytes: databaseOfReadme(), madeMs: hostClock.monotonicMs() };
-  return latest.bytes;
-}
-
-function databaseOfReadme(): Uint8Array {
-  using reader = new Reader();
-  writeFirstSettings(reader);
-  const { code, text } = reader.sh(
-    stepsOf(blockWith("README.md", "$ outbox run --once").text)
-      .map(({ command }) => command)
-      .join("\n"),
-  );
-  if (code !== 0) throw new Error(`the first messages of the README: exit ${code}: ${text}`);
-  return readFileSync(reader.path(DATABASE));
-}
-
-function writeFirstSettings(reader: Reader): void {
-  const { file, text } = blockWith("README.md", "notify_template");
-  reader.write(file ?? "", text);
-  mkdirSync(reader.path("~/delivered"), { mode: 0o700 });
 }

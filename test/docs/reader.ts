@@ -54,13 +54,6 @@ const text = (argument ?? (await Bun.stdin.text())).split("\\n").filter((line) =
 if (text.startsWith("SELECT")) for (const row of db.query(text).values()) console.log(row.join("|"));
 else db.run(text);
 `;
-/** Copies files to the home, because the new machine of the example has the same one. */
-const SCP = `#!/bin/sh
-echo "scp $*" >> "$HOME/asked.txt"
-for file; do
-  case $file in -* | *: | "$HOME/\${file##*/}") ;; *) cp -p "$file" "$HOME" || exit ;; esac
-done
-`;
 /** Has every session, with a program that runs in it. */
 const TMUX = `#!/bin/sh
 case $1 in display-message) echo 0 ;; load-buffer) cat >> "$HOME/typed.txt" ;; *) echo "tmux $*" >> "$HOME/asked.txt" ;; esac
@@ -73,7 +66,6 @@ const STAND_INS: Readonly<Record<string, string>> = {
   "sqlite3.ts": SQLITE,
   crontab: `#!/bin/sh\n[ "$1" = -l ] || cat >> "$HOME/asked.txt"\n`,
   launchctl: `#!/bin/sh\necho "launchctl $*" >> "$HOME/asked.txt"\n`,
-  scp: SCP,
   "notify-send": `#!/bin/sh\necho "notify-send $*" >> "$HOME/asked.txt"\n`,
   mail: `#!/bin/sh\necho "mail $*: $(cat)" >> "$HOME/asked.txt"\n`,
   tmux: TMUX,

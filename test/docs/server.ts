@@ -1,6 +1,7 @@
 /** Follows the pages that need a PostgreSQL server. */
 import { readdirSync, readFileSync, symlinkSync } from "node:fs";
 import { clientModules } from "../fixtures/postgres/clients.ts";
+import { admin } from "../fixtures/postgres/database.ts";
 import { firstWrong, type Wrong } from "./follow.ts";
 import { blocksOf } from "./markdown.ts";
 import { textOf } from "./pages.ts";
@@ -25,12 +26,15 @@ export async function firstWrongOnServer(
   page: string,
   address: string,
 ): Promise<Wrong | null> {
+  // The guide grants rights to these roles, which may exist from an earlier run.
+  for (const role of ["shop", "support", "sender"])
+    await admin.run(`DO 'BEGIN CREATE ROLE ${role}; EXCEPTION WHEN duplicate_object THEN END'`);
   if (!reader.machine) reader.write("~/stand-ins/psql", PSQL);
-  symlinkSync(await clientModules(), reader.path("~/shop/node_modules"));
+  symlinkSync(await clientModules(), reader.path("~/node_modules"));
   return firstWrong(reader, blocksOf(textOf(page).replaceAll(ADDRESS, address)));
 }
 
-/** The orders whose messages have reached the command of the README. */
+/** The orders whose messages have reached the delivery command. */
 export function deliveredOrders(reader: Reader): number[] {
   return readdirSync(reader.path("~/delivered"))
     .map((name) => readFileSync(reader.path(`~/delivered/${name}`), "utf8"))

@@ -1,20 +1,15 @@
-/** The pages that need a server. test/cluster/docs.test.ts adds psql, Python and Node. */
+/** The page that needs a server. test/cluster/docs.test.ts adds psql, Python and Node. */
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { readerOf, SERVER_PAGES } from "../docs/pages.ts";
+import { readerOf, SERVER_PAGE } from "../docs/pages.ts";
 import { deliveredOrders, firstWrongOnServer } from "../docs/server.ts";
-import { admin, freshDatabase } from "../fixtures/postgres/database.ts";
+import { freshDatabase } from "../fixtures/postgres/database.ts";
 
 setDefaultTimeout(120_000);
 
-// docs/team.md gives rights to these roles. The server may have them from an earlier run.
-for (const role of ["shop", "support", "sender"])
-  await admin.run(`DO 'BEGIN CREATE ROLE ${role}; EXCEPTION WHEN duplicate_object THEN END'`);
-
-test.each(SERVER_PAGES)("the examples of %s, in order, but for those in python", async (page) => {
+test("the examples of the PostgreSQL guide, except Python", async () => {
   await using database = await freshDatabase();
-  using reader = readerOf(page);
-  expect(await firstWrongOnServer(reader, page, database.address)).toBeNull();
-  if (page !== "docs/postgres-programs.md") return;
+  using reader = readerOf(SERVER_PAGE);
+  expect(await firstWrongOnServer(reader, SERVER_PAGE, database.address)).toBeNull();
   expect(deliveredOrders(reader)).toEqual([7, 9, 10]);
   const tables = await database.db.all(`SELECT relname FROM pg_stat_user_tables`);
   expect(tables).toEqual([{ relname: "orders" }]);

@@ -1,6 +1,5 @@
 /** Tests the simulation: it must find each fault that is planted in a copy of the sources. */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
-import { join } from "node:path";
 import { production } from "./production.ts";
 import { FAULTS, SEED } from "./story/faults.ts";
 import { plant } from "./story/plant.ts";
@@ -35,12 +34,5 @@ test("the same stories go well with a copy in which nothing was changed", async 
 test("a fault whose text is not in the sources any more is told", () => {
   expect(() => plant([["store/sqlite/claim.ts", "no such text", ""]])).toThrow(
     "store/sqlite/claim.ts has this 0 times, not once: no such text",
-  );
-});
-
-test("the documentation says how many there are", async () => {
-  const page = await Bun.file(join(import.meta.dir, "../../docs/tests.md")).text();
-  expect(page.replaceAll(/\s+/g, " ")).toContain(
-    `in ${FAULTS.length} copies of the code a fault is planted`,
   );
 });

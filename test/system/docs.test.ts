@@ -12,6 +12,9 @@ import { Reader, ROOT } from "../docs/reader.ts";
 
 setDefaultTimeout(120_000);
 
+const POST = blockWith("docs/transports.md", "/dev/fd/3").text;
+const SETTINGS = blockWith("docs/transports.md", "notify_template").text;
+
 test.each(LOCAL_PAGES)(
   "the examples of %s, in order, with python3 and the sqlite3 shell",
   (page) => {
@@ -22,7 +25,8 @@ test.each(LOCAL_PAGES)(
 
 test("what python, JavaScript and the sqlite3 shell enter is delivered", () => {
   using reader = readerOf("docs/sql.md", true);
-  expect(firstWrong(reader, blocksOf(textOf("docs/sql.md")))).toBeNull();
+  const blocks = blocksOf(textOf("docs/sql.md")).filter(({ text }) => !text.includes("DROP TABLE"));
+  expect(firstWrong(reader, blocks)).toBeNull();
   using db = new Database(reader.path("~/shop/shop.db"), { readonly: true });
   const entered = db.query<{ body: string; status: string }, []>(
     "SELECT json(e.body) AS body, o.status FROM dispatch_enqueue e JOIN dispatch_outbox o USING (id) ORDER BY o.seq",
@@ -47,11 +51,7 @@ test.each(["/a[1-3]?x={a,b}", "/q\\x", "/$(id)`id`$HOME"])(
         },
       },
     });
-    // Nobody here has a certificate.
-    reader.write(
-      "~/bin/post",
-      blockWith("docs/transports.md", "/dev/fd/3").text.replace("=https", "=http"),
-    );
+    reader.write("~/bin/post", POST);
     const post = Bun.spawn([reader.path("~/bin/post")], {
       env: { PATH: "/usr/bin:/bin", OUTBOX_DELIVER_TO: `http://127.0.0.1:${server.port}${path}` },
       stdin: new TextEncoder().encode('{"body":{}}\n'),
@@ -60,7 +60,7 @@ test.each(["/a[1-3]?x={a,b}", "/q\\x", "/$(id)`id`$HOME"])(
     });
     expect({ code: await post.exited, said: await post.stderr.text() }).toEqual({
       code: 0,
-      said: "",
+      said: "HTTP 200 \n",
     });
     expect(requests.map((request) => request.split("\r\n")[0])).toEqual([`POST ${path} HTTP/1.1`]);
     expect(requests[0]).toEndWith('\r\n\r\n{"body":{}}\n');
@@ -68,7 +68,7 @@ test.each(["/a[1-3]?x={a,b}", "/q\\x", "/$(id)`id`$HOME"])(
 );
 
 test("the webhook of the recipes tells apart what a server answers", async () => {
-  using reader = readerOf("docs/recipes.md", true);
+  using reader = readerOf("docs/transports.md", true);
   const bodies: string[] = [];
   using server = Bun.serve({
     hostname: "127.0.0.1",
@@ -79,11 +79,20 @@ test("the webhook of the recipes tells apart what a server answers", async () =>
       return new Response("", { status, headers: status === 429 ? { "Retry-After": "600" } : {} });
     },
   });
-  const { file, text } = blockWith("docs/recipes.md", "retry-after");
-  reader.write(file ?? "", text);
+  reader.write("~/bin/post", POST);
+  reader.write("~/.config/outbox/settings.yaml", SETTINGS);
   const address = `http://127.0.0.1:${server.port}`;
   const answers = [204, 404, 429, 503, 302].map((status) => `${address}/${status}`);
-  const batch = [...answers, "http://127.0.0.1:9/"].map((deliver_to) =>
+  using hangsUp = Bun.listen({
+    hostname: "127.0.0.1",
+    port: 0,
+    socket: {
+      data(socket) {
+        socket.end();
+      },
+    },
+  });
+  const batch = [...answers, `http://127.0.0.1:${hangsUp.port}/`].map((deliver_to) =>
     JSON.stringify({ kind: "hook", deliver_to, body: { build: 7 } }),
   );
   const path = `PATH=${ROOT}/dist:/usr/bin:/bin`;
@@ -112,9 +121,7 @@ test("the webhook of the recipes tells apart what a server answers", async () =>
 });
 
 test.each([
-  ["the webhook recipe", blockWith("docs/recipes.md", "retry-after").text],
-  ["the ntfy recipe", blockWith("docs/recipes.md", "ntfy.example").text],
-  ["the transports page", blockWith("docs/transports.md", "me@mail.example").text],
+  ["the delivery guide", SETTINGS],
   ["help transport", TRANSPORTS[0]?.[1] ?? ""],
 ])("in %s only a 2xx over HTTP is a delivery", async (_, settings) => {
   using reader = new Reader(true);
@@ -125,13 +132,11 @@ test.each([
       new Response(null, { status: Number(url.slice(-3)), headers: { Location: "/200" } }),
   });
   reader.write("~/file", "text");
+  reader.write("~/bin/post", POST);
+  reader.write("~/.config/outbox/settings.yaml", settings);
   const urls = [200, 204, 301, 304, 307, 404, 500].map((status) => `${server.url.href}${status}`);
   const delivered: string[] = [];
   for (const url of [...urls, `file://${reader.path("~/file")}`]) {
-    reader.write(
-      "~/.config/outbox/settings.yaml",
-      settings.replace("https://ntfy.example/my-topic", url),
-    );
     const child = Bun.spawn([`${ROOT}/dist/outbox`, "test", url], {
       env: { HOME: reader.home, PATH: "/usr/bin:/bin" },
       stdio: ["ignore", "ignore", "ignore"],

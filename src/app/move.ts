@@ -35,7 +35,11 @@ export async function moveMessages(
   let step: Moved = { moved: 0, refused: new Map(), done: false };
   options.onProgress?.(0);
   try {
-    while (!step.done && !(signal?.aborted === true && move.isBetween) && !forceSignal.aborted) {
+    while (
+      !step.done &&
+      !(options.signal?.aborted === true && move.isBetween) &&
+      !forceSignal.aborted
+    ) {
       step = await whenUnlocked({ clock, signal: forceSignal }, () => move.next());
       options.onProgress?.(step.moved);
       if (move.isBetween && !step.done && !dryRun) await clock.sleep(PAUSE_MS, signal);

@@ -169,7 +169,7 @@ async function applyToFilter(
   });
   let step = NO_CHANGES;
   try {
-    while (!step.done && signal?.aborted !== true) {
+    while (!step.done && options.signal?.aborted !== true) {
       step = await whenUnlocked(options, () => batches.next());
       options.onProgress?.(step.changed);
       if (!dryRun && !step.done) await clock.sleep(PAUSE_MS, signal);

@@ -220,7 +220,9 @@ async function checkCurrent(
   { source, isCurrent }: Part,
   context: Context & ApplyOptions,
 ): Promise<void> {
-  const now = (await currentSources(context)).find(({ name }) => name === source.name);
+  const now = (await currentSources({ ...context, warn: () => undefined })).find(
+    ({ name }) => name === source.name,
+  );
   const isSame =
     now?.path === source.path &&
     (isCurrent === undefined ||

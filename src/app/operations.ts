@@ -7,7 +7,7 @@ import type { Store } from "../store/store.ts";
 import type { HoldScope } from "../store/view.ts";
 import { type Filter, selectionIn } from "./filters.ts";
 import { type PlannedHold, plannedHold, plannedResume } from "./holds.ts";
-import { clockAheadS } from "./open.ts";
+import { clockAheadS } from "./database_clock.ts";
 
 export type MessageChange = ManyTerms["change"];
 export type ChangeByIds = MessageChange & { readonly refs: readonly DispatchRef[] };

@@ -7,7 +7,7 @@ import type { Store } from "../store/store.ts";
 import type { HoldScope, Selection } from "../store/view.ts";
 import { selectionIn } from "./filters.ts";
 import { hasScope, plannedResume } from "./holds.ts";
-import { clockAheadS } from "./open.ts";
+import { clockAheadS } from "./database_clock.ts";
 import {
   apply,
   type ApplyOptions,

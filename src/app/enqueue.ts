@@ -120,10 +120,3 @@ function createdWarnings(
     );
   return warnings;
 }
-
-export {
-  printAnswers,
-  printEndings,
-  refuseDuplicate,
-  type SubmitContext,
-} from "../cli/screens/enqueued.ts";

@@ -6,9 +6,9 @@ import type { GivenDatabase } from "./database.ts";
 import type { Io } from "./terminal/io.ts";
 
 /** @throws OutboxError `usage` */
-export function checkAddress({ from, text }: GivenDatabase, { isForPage = false }: Io): void {
+export function checkAddress({ from, text }: GivenDatabase, _: Io): void {
   // The command lines of the page stay within its process.
-  if (from === "--db" && !isForPage && splitPassword(text).password !== null)
+  if (from === "--db" && splitPassword(text).password !== null)
     throw new OutboxError(
       "usage",
       "--db has a password, which ps shows to every user",

@@ -66,9 +66,6 @@ export interface RoutePolicy {
   readonly env: Readonly<Record<string, string>>;
 }
 
-export type RunnerSettings = Settings;
-export type RunnerPolicy = RoutePolicy;
-
 export const ALERT_STATUSES = ["dead_letter", "expired"] as const;
 export type AlertStatus = (typeof ALERT_STATUSES)[number];
 export const LOG_LEVELS = ["error", "warn", "info", "debug"] as const;

@@ -4,7 +4,7 @@ import { givenDatabase } from "../../app/databases.ts";
 import { parseAddress } from "../../core/address.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { isAddress, splitPassword } from "../../core/text.ts";
-import { actorOf, type Io } from "../terminal/io.ts";
+import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
 import type { Args } from "./args.ts";
 
@@ -26,8 +26,7 @@ export function contextOf(
     db: args.text("db"),
     source,
     allowSharedDir: args.on("allow-shared-dir"),
-    actor: actorOf(io),
-    fileLockTimeoutMs: io.isForPage === true ? 200 : undefined,
+    actor: `uid ${io.uid}`,
     warn: (text) => warn(io, text),
     inform: (text) => {
       if (io.terminal().stderr) warn(io, text);
@@ -39,11 +38,11 @@ export function contextOf(
  * Checks a connection URL in `--db` or `OUTBOX_DB`, before any output can quote it.
  * @throws OutboxError `usage`
  */
-export async function checkDatabaseUrl(args: Args, io: Io): Promise<void> {
+export function checkDatabaseUrl(args: Args, io: Io): void {
   const given = givenDatabase(contextOf(args, io, {}));
   if (given === null || !isAddress(given.text)) return;
   const { from, text } = given;
-  if (from === "--db" && io.isForPage !== true && splitPassword(text).password !== null)
+  if (from === "--db" && splitPassword(text).password !== null)
     throw new OutboxError(
       "usage",
       "--db has a password, which ps shows to every user",

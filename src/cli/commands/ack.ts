@@ -4,7 +4,6 @@
 import { defineCommand } from "citty";
 import { namedDatabase } from "../../app/databases.ts";
 import { findDatabase } from "../../app/inbox.ts";
-import { withMessageIds } from "../../app/message_ids.ts";
 import { existingTerms, withStore } from "../../app/open.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { jsonLine } from "../../core/format.ts";
@@ -15,6 +14,7 @@ import type { Args } from "../args/args.ts";
 import { type Arguments, handler } from "../args/command.ts";
 import { contextOf } from "../args/context.ts";
 import { ID_HELP, JSON_FLAG } from "../args/flags.ts";
+import { withMessageIds } from "../args/message_ids.ts";
 import { exitCode, OK } from "../exit.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";

@@ -8,9 +8,10 @@ import { count } from "../../core/format.ts";
 import { shortReason } from "../../core/lifecycle.ts";
 import { commandFor, type Naming, refOf } from "../../core/ref.ts";
 import { type CheckedRequest, lifetimeS } from "../../core/request.ts";
+import type { Note } from "../../diagnostics/fixes.ts";
 import type { Ending } from "../../store/entry.ts";
 import type { Io } from "../terminal/io.ts";
-import { type Note, printNotes } from "./trouble_text.ts";
+import { printNotes } from "./trouble_text.ts";
 
 export interface EndedDuplicate {
   readonly request: CheckedRequest;

@@ -9,10 +9,11 @@ import { lookAround, onlookerOf, type Surroundings } from "../../app/surrounding
 import type { Answer } from "../../core/dispatch.ts";
 import { refOf } from "../../core/ref.ts";
 import { noRunner } from "../../diagnostics/causes.ts";
+import type { Note } from "../../diagnostics/fixes.ts";
 import { waiting } from "../../diagnostics/problems.ts";
 import type { Store } from "../../store/store.ts";
 import type { Io } from "../terminal/io.ts";
-import { type Note, printNotes } from "./trouble_text.ts";
+import { printNotes } from "./trouble_text.ts";
 
 export async function printEnqueueHint(
   answers: readonly Answer[],

@@ -182,5 +182,3 @@ function unreadable(what: string, error: unknown): OutboxError {
     return new OutboxError("permission", text, "check owner and mode", { cause: error });
   return new OutboxError("io", text, "", { cause: error });
 }
-
-export { pathFrom };

@@ -5,8 +5,6 @@
 import { Aborted, type Host } from "../../app/context.ts";
 
 export interface Io extends Host {
-  /** Whether the command runs for the page, in the process of `outbox web`. */
-  readonly isForPage?: boolean;
   /**
    * Writes the whole text to stdout, and blocks until a reader has taken it.
    * @throws StdoutClosed if nobody reads any more
@@ -36,11 +34,6 @@ export interface Io extends Host {
    * the name of the signal. SIGHUP counts as a first SIGTERM, and is ignored under `nohup`.
    */
   interrupts(): Interrupts;
-}
-
-/** Returns who makes a change, for the history and the audit. */
-export function actorOf({ uid, isForPage = false }: Io): string {
-  return `${isForPage ? "web " : ""}uid ${uid}`;
 }
 
 /** Which streams are terminals, and what stdout can show. */

@@ -7,7 +7,8 @@ import { standingOf } from "../platform/host.ts";
 import type { Store } from "../store/store.ts";
 import type { Context } from "./context.ts";
 import type { Source } from "./databases.ts";
-import { byOwnClock, readOnlyTerms, withStore } from "./open.ts";
+import { byOwnClock } from "./database_clock.ts";
+import { readOnlyTerms, withStore } from "./open.ts";
 import { lookAround, onlookerOf } from "./surroundings.ts";
 
 export interface Backlog {

@@ -5,12 +5,13 @@
 import { defineCommand } from "citty";
 import { strictSettings } from "../../app/settings.ts";
 import { testDelivery } from "../../app/test_delivery.ts";
+import { notUtf8 } from "../../app/values.ts";
 import { jsonLine } from "../../core/format.ts";
 import type { Args } from "../args/args.ts";
 import { type Arguments, handler } from "../args/command.ts";
 import { contextOf } from "../args/context.ts";
 import { JSON_FLAG } from "../args/flags.ts";
-import { exactText, freeText, notUtf8 } from "../args/values.ts";
+import { exactText, freeText } from "../args/values.ts";
 import { exitCode, interruptedCode, OK } from "../exit.ts";
 import { testJson, testText } from "../screens/test_delivery.ts";
 import { printNotes } from "../screens/trouble_text.ts";

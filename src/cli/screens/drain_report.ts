@@ -5,12 +5,13 @@
 import { ahead } from "../../diagnostics/causes.ts";
 import { death, shortReason } from "../../core/lifecycle.ts";
 import { commandFor, refOf } from "../../core/ref.ts";
+import type { Note } from "../../diagnostics/fixes.ts";
 import { waiting } from "../../diagnostics/problems.ts";
 import type { Counters, Event } from "../../runner/events.ts";
 import type { Source } from "../../app/databases.ts";
 import type { Remaining } from "../../app/backlog.ts";
 import type { Io } from "../terminal/io.ts";
-import { type Note, printNotes, saidLine } from "./trouble_text.ts";
+import { printNotes, saidLine } from "./trouble_text.ts";
 
 /** The most reasons to print. The messages of the others are counted in one line. */
 const MOST_REASONS = 5;

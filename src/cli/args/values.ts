@@ -8,8 +8,6 @@ import { warnOfReplacedBytes } from "../terminal/input.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
 
-export { notUtf8 };
-
 /**
  * Returns the text of a flag exactly as it was given.
  * @param hint what to do if it is not UTF-8

@@ -143,5 +143,3 @@ export function currentCopy<T extends StoredMessage>(
 export async function findMessage(id: MessageId): Promise<StoredMessage | null> {
   return (await copiesOf(id.ref, [id]))[0] ?? (await copiesOf(id.ref, id.sources))[0] ?? null;
 }
-
-export { withMessageIds } from "../cli/args/message_ids.ts";

@@ -14,9 +14,6 @@ import { readSettings } from "../settings/load.ts";
 import type { Reading } from "../settings/settings.ts";
 import type { Runners } from "../store/runners.ts";
 import type { Store } from "../store/store.ts";
-import { contextOf } from "../cli/args/context.ts";
-import type { Args } from "../cli/args/args.ts";
-import type { Io } from "../cli/terminal/io.ts";
 import type { CommandFaults } from "./command_faults.ts";
 import { type Context, pathFrom } from "./context.ts";
 
@@ -29,9 +26,7 @@ export interface Onlooker {
 }
 
 /** @param known the settings, if the caller has read them already */
-export function onlookerOf(context: Context | Args, given?: Reading | Io): Onlooker {
-  if ("words" in context) return onlookerOf(contextOf(context, given as Io));
-  const known = given as Reading | undefined;
+export function onlookerOf(context: Context, known?: Reading): Onlooker {
   const { config } = context;
   let reading: Promise<Reading> | undefined;
   return {

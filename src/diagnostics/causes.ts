@@ -271,8 +271,6 @@ export function printCronLine(view: View): Remedy {
   return inShell("Print the cron line", `outbox service cron${runnerFlags(view)}`);
 }
 
-export { death } from "../core/lifecycle.ts";
-
 /** Returns the time since a moment: `5m`. */
 export function lasting(sinceS: number, { now }: Pick<View, "now">): string {
   return shortDuration(Math.max(0, now - sinceS) * 1_000);

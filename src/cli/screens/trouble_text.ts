@@ -104,5 +104,3 @@ export function printNotes(notes: readonly Note[], io: Io): void {
     else for (const line of [escapeControls(why), ...remedyLines(remedies, width)]) io.err(line);
   }
 }
-
-export type { Note };

@@ -4,13 +4,8 @@
  */
 import type { Context } from "../../app/context.ts";
 import type { Source } from "../../app/databases.ts";
-import {
-  clockAheadS,
-  existingTerms,
-  type OpenSource,
-  type Unopened,
-  withStore,
-} from "../../app/open.ts";
+import { clockAheadS } from "../../app/database_clock.ts";
+import { existingTerms, type OpenSource, type Unopened, withStore } from "../../app/open.ts";
 import { unmounted } from "../../app/status.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { isAddress } from "../../core/text.ts";

@@ -1,5 +1,7 @@
-/** A fast checksum. It differs between runtimes, so it must never be stored in a database. */
+/**
+ * Returns a value for comparing long texts: a fast hash on Bun, and the text itself elsewhere. It
+ * differs between runtimes, so it must never be stored in a database.
+ */
 export function checksum(text: string): string {
-  if (typeof Bun !== "undefined") return String(Bun.hash(text));
-  return process.getBuiltinModule("node:crypto").hash("sha256", text);
+  return typeof Bun === "undefined" ? text : String(Bun.hash(text));
 }

@@ -7,7 +7,7 @@ import type { Dispatch, Outcome } from "../core/dispatch.ts";
 import { type Clock, hasClockJumped, type Moment, momentOf } from "../core/clock.ts";
 import type { Renewal, Settlement } from "../store/delivery.ts";
 import { leaseS, longestRunMs } from "./leases.ts";
-import { NO_ROUTE, type Plan, policyOf, routeOf } from "./plan.ts";
+import { NO_ROUTE, policyOf, routeOf, type Routing } from "./plan.ts";
 import type { Capacity, Start } from "./capacity.ts";
 import type { Signals } from "./signals.ts";
 
@@ -15,7 +15,7 @@ export interface InFlightDeps {
   readonly clock: Clock;
   /** Path or connection URL of the database. */
   readonly database: string;
-  readonly signals: Signals;
+  readonly signals: Pick<Signals, "kill" | "now" | "wake">;
   /** Null for `enqueue --now`, which runs a single attempt. */
   readonly capacity: Capacity | null;
 }
@@ -58,7 +58,7 @@ export class InFlight {
   }
 
   /** Starts the attempt of a claimed dispatch. Its outcome will appear in `finished`. */
-  start(dispatch: Dispatch, plan: Plan): void {
+  start(dispatch: Dispatch, plan: Routing): void {
     const route = routeOf(plan, dispatch.kind);
     const nowMs = this.deps.clock.monotonicMs();
     const renewal = renewalOf(dispatch, plan);
@@ -72,7 +72,7 @@ export class InFlight {
   }
 
   /** Gives a claimed dispatch back without starting its attempt. */
-  release(dispatch: Dispatch, plan: Plan, reason: string): void {
+  release(dispatch: Dispatch, plan: Routing, reason: string): void {
     const error = `${reason} before the command started`;
     this.finish(dispatch, plan, { kind: "released", error, exhausted: false });
   }
@@ -115,7 +115,7 @@ export class InFlight {
   }
 
   /** Makes one attempt. Never rejects. */
-  private async send(dispatch: Dispatch, plan: Plan): Promise<Outcome> {
+  private async send(dispatch: Dispatch, plan: Routing): Promise<Outcome> {
     const { signals, database } = this.deps;
     try {
       const route = routeOf(plan, dispatch.kind);
@@ -133,7 +133,7 @@ export class InFlight {
     }
   }
 
-  private finish(claim: Dispatch, plan: Plan, outcome: Outcome, start?: Start): void {
+  private finish(claim: Dispatch, plan: Routing, outcome: Outcome, start?: Start): void {
     this.leases.delete(claim.seq);
     if (start !== undefined) this.deps.capacity?.ended(start, outcome);
     this.finished.push({ claim, outcome, policy: policyOf(plan, claim.kind) });
@@ -149,7 +149,7 @@ export class InFlight {
 }
 
 /** Returns the renewal of a claimed dispatch. */
-export function renewalOf({ seq, kind, lock_token }: Dispatch, plan: Plan): Renewal {
+export function renewalOf({ seq, kind, lock_token }: Dispatch, plan: Routing): Renewal {
   return { seq, lockToken: lock_token ?? "", leaseS: leaseS(routeOf(plan, kind)) };
 }
 

@@ -21,7 +21,7 @@ const LEASE_MARGIN_MS = ABORT_MS + SETTLE_MS;
  * dispatch is settled at once.
  */
 export function leaseS(route: Route | null): number {
-  return ((route?.timeoutMs ?? 0) + LEASE_MARGIN_MS) / 1_000;
+  return route?.leaseS ?? ((route?.timeoutMs ?? 0) + LEASE_MARGIN_MS) / 1_000;
 }
 
 /** The lease in seconds for each kind. Null means that the kind is not claimed now. */

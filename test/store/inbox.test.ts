@@ -9,7 +9,8 @@ import {
   idOf,
   TAKE_OVER_UNKNOWN_S,
 } from "../../src/store/sqlite/inbox.ts";
-import { type Begun, type InboxClaim, openInbox } from "../../src/store/inbox.ts";
+import { openInbox } from "../../src/store/open.ts";
+import type { Begun, InboxClaim } from "../../src/store/inbox.ts";
 import { openDatabase } from "../fixtures/store/open.ts";
 import { terms } from "../fixtures/store/terms.ts";
 import { count, countedEntropy, enter, handClock, memory, scratch, T0 } from "../fixtures/world.ts";

@@ -6,7 +6,8 @@ import { checkRequest } from "../../src/core/request.ts";
 import { LOG_LIMIT } from "../../src/store/sqlite/file/write_ahead_log.ts";
 import { TABLES } from "../../src/store/sqlite/version.ts";
 import { migrate } from "../../src/store/sqlite/prepare.ts";
-import { openStore, type Store } from "../../src/store/store.ts";
+import { openStore } from "../../src/store/open.ts";
+import type { Store } from "../../src/store/store.ts";
 import { terms } from "../fixtures/store/terms.ts";
 import { countedEntropy, handClock, memory, scratch } from "../fixtures/world.ts";
 

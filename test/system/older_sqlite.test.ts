@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { openDatabase } from "../../src/store/sqlite/open.ts";
+import { openDatabase } from "../fixtures/store/open.ts";
 import { history, list } from "../../src/store/sqlite/read.ts";
 import { terms } from "../fixtures/store/terms.ts";
 import { enter, scratch } from "../fixtures/world.ts";

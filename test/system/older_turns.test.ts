@@ -6,7 +6,7 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { figures } from "../../src/store/sqlite/stats.ts";
 import { breaches } from "../store/invariants.ts";
-import { openDatabase } from "../../src/store/sqlite/open.ts";
+import { openDatabase } from "../fixtures/store/open.ts";
 import { terms } from "../fixtures/store/terms.ts";
 import { scratch } from "../fixtures/world.ts";
 

@@ -6,7 +6,6 @@ import type { Driver, DriverOption, Handle, Statement } from "./driver.ts";
 import { bunDriver } from "./drivers/bun.ts";
 
 export type { Handle, Params } from "./driver.ts";
-export { troubleOf } from "./connection.ts";
 
 export function driverOf({ driver = bunDriver }: DriverOption): Driver {
   return driver;

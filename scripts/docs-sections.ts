@@ -2,13 +2,15 @@
  * The sections that `docs.ts` writes. Each is a pure function of data that the program itself uses.
  */
 import { Database } from "bun:sqlite";
-import { COMMANDS, GROUPS } from "../src/cli/table/commands.ts";
+import { loadCommands } from "../src/cli/commands/index.ts";
 import { GIVEN } from "../src/cli/screens/placeholders.ts";
 import { EXIT_CODES } from "../src/cli/exit.ts";
 import { crontab, type Service, systemdUnit } from "../src/cli/screens/service_units.ts";
 import { EDGES, shortReason } from "../src/core/lifecycle.ts";
 import { install } from "../src/index.ts";
 import { SETTINGS } from "../src/settings/reference.ts";
+
+const GROUPS = [...Map.groupBy(await loadCommands(), ({ group }) => group)];
 
 /** The lifecycle as a Mermaid diagram, with one arrow for each pair of statuses. */
 export function lifecycleDiagram(): string {
@@ -62,11 +64,11 @@ export function lifecycleTable(): string {
 
 /** All commands in the order of `outbox --help`, by group. */
 export function commandTable(): string {
-  const rows = GROUPS.flatMap((group) =>
-    COMMANDS.filter((command) => command.group === group).map(({ usage, summary }, at) => [
+  const rows = GROUPS.flatMap(([group, commands]) =>
+    commands.map(({ usage, description }, at) => [
       at === 0 ? group : "",
       `\`${usage}\``,
-      summary,
+      description,
     ]),
   );
   return table(["", "Command", "Description"], rows);

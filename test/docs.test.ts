@@ -10,7 +10,7 @@ import { Database } from "bun:sqlite";
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { COMMANDS } from "../src/cli/table/commands.ts";
+import { COMMANDS } from "./fixtures/cli/commands.ts";
 import { hostClock } from "../src/platform/host.ts";
 import { install } from "../src/index.ts";
 import { REASONS, shortReason, STATUSES } from "../src/core/lifecycle.ts";

@@ -1,9 +1,16 @@
 /** Writes the page for `man`, from the same data as the help. */
 import { EXIT_CODES } from "../../src/cli/exit.ts";
-import { INTRODUCTION, PLACEHOLDERS } from "../../src/cli/screens/help.ts";
-import { COMMANDS, GROUPS } from "../../src/cli/table/commands.ts";
-import { COMMON } from "../../src/cli/table/flags.ts";
-import type { CommandSpec, FlagSpec } from "../../src/cli/table/spec.ts";
+import {
+  argumentLines,
+  flagLines,
+  INTRODUCTION,
+  PLACEHOLDERS,
+} from "../../src/cli/screens/help.ts";
+import { COMMON } from "../../src/cli/args/flags.ts";
+import type { Command } from "../../src/cli/args/command.ts";
+import { loadCommands } from "../../src/cli/commands/index.ts";
+
+const GROUPS = [...Map.groupBy(await loadCommands(), ({ group }) => group)];
 
 /** @param date the date of the release, for example 2026-12-24 */
 export function manual(version: string, date: string): string {
@@ -12,11 +19,11 @@ export function manual(version: string, date: string): string {
     ...section("NAME", ["outbox \\- keeps a message until your command has taken it"]),
     ...section("SYNOPSIS", [`.B outbox`, `.I COMMAND`, "[flags]"]),
     ...section("DESCRIPTION", INTRODUCTION.map(text)),
-    ...GROUPS.flatMap((group) => [
+    ...GROUPS.flatMap(([group, commands]) => [
       `.SH ${quoted(group.toUpperCase())}`,
-      ...COMMANDS.filter((command) => command.group === group).flatMap(commandLines),
+      ...commands.flatMap(commandLines),
     ]),
-    ...section("COMMON FLAGS", ["Every command takes these.", ...flagLines(COMMON)]),
+    ...section("COMMON FLAGS", ["Every command takes these.", ...flagLines(COMMON).flatMap(entry)]),
     ...section("WORDS", PLACEHOLDERS.flatMap(entry)),
     ...section(
       "EXIT STATUS",
@@ -39,26 +46,20 @@ const ENVIRONMENT = [
   ["NO_COLOR", "no colours"],
 ] as const;
 
-function commandLines(spec: CommandSpec): string[] {
-  const words = [...spec.words, ...(spec.rest === undefined ? [] : [spec.rest])];
+function commandLines(spec: Command): string[] {
   return [
     `.SS ${quoted(`outbox ${spec.usage}`)}`,
-    text(`${spec.summary}.`),
-    ...(spec.about ?? []).flatMap((paragraph) => [".PP", text(paragraph)]),
-    ...words.flatMap(({ name, about }) => entry([name, about])),
-    ...flagLines(spec.flags),
+    text(`${spec.description}.`),
+    ...(spec.details ?? []).flatMap((paragraph) => [".PP", text(paragraph)]),
+    ...[...argumentLines(spec), ...flagLines(spec.flags)].flatMap(entry),
     ".PP",
-    ...spec.examples.flatMap(({ line, about }) => [".EX", text(`# ${about}`), text(line), ".EE"]),
-  ];
-}
-
-function flagLines(flags: Readonly<Record<string, FlagSpec>>): string[] {
-  return Object.entries(flags).flatMap(([name, flag]) =>
-    entry([
-      flag.kind === "boolean" ? `--${name}` : `--${name} ${flag.value}`,
-      flag.kind === "list" ? `${flag.about} (repeatable)` : flag.about,
+    ...spec.examples.flatMap(({ line, description }) => [
+      ".EX",
+      text(`# ${description}`),
+      text(line),
+      ".EE",
     ]),
-  );
+  ];
 }
 
 function section(name: string, lines: readonly string[]): string[] {

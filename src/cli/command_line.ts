@@ -1,15 +1,15 @@
 /** Runs a command line. An error becomes one line on stderr and an exit code. */
 import { runCommand } from "citty";
 import { OutboxError } from "../core/errors.ts";
-import { isAddress } from "../core/text.ts";
-import { givenDatabase } from "./database.ts";
+import { checkDatabaseUrl } from "./args/context.ts";
 import { exitCode, OK } from "./exit.ts";
 import { type Io, StdoutClosed } from "./terminal/io.ts";
-import { errorText, warn } from "./terminal/output.ts";
-import { type Borrowed, parse } from "./args/parse.ts";
-import { ENQUEUE } from "./table/enqueue.ts";
-import { COMMON } from "./table/flags.ts";
-import type { CommandSpec } from "./table/spec.ts";
+import { errorText } from "../core/format.ts";
+import { warn } from "./terminal/output.ts";
+import { argsOf } from "./args/args.ts";
+import type { Arguments, Invocation } from "./args/command.ts";
+import { commandName, parse } from "./args/parse.ts";
+import { loadCommands } from "./commands/index.ts";
 
 /**
  * Runs one command line. Never rejects.
@@ -30,25 +30,33 @@ export async function runCommandLine(argv: readonly string[], io: Io): Promise<n
 /** These commands work whatever `OUTBOX_DB` says. */
 const WITHOUT_DATABASE = new Set(["help", "version", "completion"]);
 
-/** Like `runCommandLine`, but leaves errors to the caller. */
-export async function runParsed(argv: readonly string[], io: Io): Promise<number> {
-  const parsed = parse(argv, { ...(await commandsFor(argv[0])), common: COMMON });
+async function runParsed(argv: readonly string[], io: Io): Promise<number> {
+  const name = commandName(argv);
+  const commands = await loadCommands(name === "--version" ? "version" : name);
+  const parsed = parse(argv, commands);
   switch (parsed.what) {
     case "run": {
-      const given = givenDatabase(parsed.args, io);
-      if (given !== null && isAddress(given.text) && !WITHOUT_DATABASE.has(parsed.command.name))
-        (await import("./given_address.ts")).checkAddress(given, io);
-      const loaded = await parsed.command.load();
-      if (!("default" in loaded)) return loaded.run(parsed.args, io);
-      const { args } = parsed;
-      return (
-        await runCommand(loaded.default, { rawArgs: ["--", ...args.words], data: { args, io } })
-      ).result as number;
+      const { command, line } = parsed;
+      const { result } = await runCommand<Arguments>(
+        {
+          ...command.definition,
+          args: line.given,
+          setup: ({ args }) => {
+            if (!WITHOUT_DATABASE.has(command.name)) checkDatabaseUrl(argsOf(args, line), io);
+          },
+        },
+        { rawArgs: line.rawArgs, data: { line, io, loadCommands } satisfies Invocation },
+      );
+      return result as number;
     }
     case "help": {
       const { commandHelp, overview } = await import("./screens/help.ts");
       const terminal = io.terminal();
-      io.out(parsed.command === null ? overview(terminal) : commandHelp(parsed.command, terminal));
+      io.out(
+        parsed.command === null
+          ? overview(commands, terminal)
+          : commandHelp(parsed.command, terminal),
+      );
       return OK;
     }
     case "version": {
@@ -58,20 +66,10 @@ export async function runParsed(argv: readonly string[], io: Io): Promise<number
     }
     case "nothing": {
       const { overview } = await import("./screens/help.ts");
-      io.err(overview({ columns: null, color: false }).trimEnd());
+      io.err(overview(commands, { columns: null, color: false }).trimEnd());
       return exitCode("usage");
     }
     default:
       return parsed satisfies never;
   }
-}
-
-/** `enqueue` and `revive` must start quickly, so they load only their own part of the table. */
-async function commandsFor(name: string | undefined): Promise<{
-  readonly commands: readonly CommandSpec[];
-  readonly borrowed?: Borrowed;
-}> {
-  if (ENQUEUE.some((command) => command.name === name)) return { commands: ENQUEUE };
-  const { BORROWED, COMMANDS } = await import("./table/commands.ts");
-  return { commands: COMMANDS, borrowed: BORROWED };
 }

@@ -4,8 +4,8 @@
 import { expect, test } from "bun:test";
 import { quoted } from "../../src/core/text.ts";
 import { MEANINGS, offerOf } from "../../src/cli/completion/offers.ts";
-import { COMMANDS } from "../../src/cli/table/commands.ts";
-import { COMMON, FILTERS } from "../../src/cli/table/flags.ts";
+import { COMMANDS } from "../fixtures/cli/commands.ts";
+import { COMMON, FILTERS } from "../../src/cli/args/flags.ts";
 import { inProcess } from "./in_process.ts";
 import { BINARY, Place } from "./outbox.ts";
 import { Workstation } from "./running.ts";

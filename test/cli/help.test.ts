@@ -7,7 +7,7 @@ import { statSync } from "node:fs";
 import { join } from "node:path";
 import { commandHelp, FIRST_STEPS, overview } from "../../src/cli/screens/help.ts";
 import { TOPICS, TRANSPORTS } from "../../src/cli/screens/help_topics.ts";
-import { COMMANDS } from "../../src/cli/table/commands.ts";
+import { COMMANDS } from "../fixtures/cli/commands.ts";
 import { GIVEN } from "../../src/cli/screens/placeholders.ts";
 import { PLACEHOLDERS } from "../../src/core/template.ts";
 import { problems } from "../unit/settings/scratch.ts";
@@ -117,7 +117,7 @@ test.each([40, 60, 79])(
   (columns) => {
     const terminal = { columns, color: false };
     const texts = [
-      overview(terminal),
+      overview(COMMANDS, terminal),
       ...COMMANDS.map((command) => commandHelp(command, terminal)),
       ...[...TOPICS.values()].map((topic) => topic(terminal)),
     ];

@@ -6,7 +6,7 @@ import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { COMMANDS } from "../../src/cli/table/commands.ts";
+import { COMMANDS } from "../fixtures/cli/commands.ts";
 import { hostClock } from "../../src/platform/host.ts";
 import { breaches } from "../store/invariants.ts";
 import { SCHEMA_REVISION, SCHEMA_VERSION } from "../../src/store/sqlite/version.ts";

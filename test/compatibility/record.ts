@@ -2,7 +2,7 @@
 import { Database } from "bun:sqlite";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { COMMANDS } from "../../src/cli/table/commands.ts";
+import { COMMANDS } from "../fixtures/cli/commands.ts";
 import { hostClock } from "../../src/platform/host.ts";
 import { Workstation } from "../cli/running.ts";
 import { buildRelease, fixtureOf, runWith } from "./releases.ts";

@@ -1,10 +1,8 @@
 /** Follows a document block by block, and returns what does not work as written. */
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
-import { parse } from "../../src/cli/args/parse.ts";
-import { COMMANDS } from "../../src/cli/table/commands.ts";
+import { parse } from "../fixtures/cli/commands.ts";
 import { EXIT_CODES } from "../../src/cli/exit.ts";
-import { COMMON } from "../../src/cli/table/flags.ts";
 import { type Block, screens, stepsOf } from "./markdown.ts";
 import type { Reader, Screen } from "./reader.ts";
 
@@ -234,7 +232,7 @@ function unit(text: string): string | null {
   const stray = text.split("\n").find((line) => !/^(?:|#.*|\[\w+\]|[A-Z]\w*=\S.*)$/.test(line));
   if (stray !== undefined) return `no line of a unit: ${stray}`;
   try {
-    parse(args, { commands: COMMANDS, common: COMMON });
+    parse(args);
     return null;
   } catch (error) {
     return String(error);

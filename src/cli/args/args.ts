@@ -1,66 +1,55 @@
 /** The parsed words and flags of a command line. */
 import { invariant } from "../../core/errors.ts";
-import type { FlagSpec } from "../table/spec.ts";
+import type { Flag } from "./command.ts";
 
-/**
- * The words and flags of a command line. A command may ask only for flags in its own table entry.
- */
+/** The arguments of a command. Asking for a flag that it does not define is a bug. */
 export interface Args {
   readonly words: readonly string[];
   /** The words after `--`: a command to run. */
   readonly rest: readonly string[];
   /** The value of a `string` flag. */
   text(flag: string): string | undefined;
-  /** The values of a `list` flag, in the order given. */
+  /** The values of a `multiple` flag, in the order given. */
   list(flag: string): readonly string[];
   /** Whether a `boolean` flag was given. */
   on(flag: string): boolean;
 }
 
-interface ParsedLine {
-  readonly words: readonly string[];
-  readonly rest: readonly string[];
+/** A command line that has passed the strict check. */
+export interface CheckedLine {
+  /** The arguments in the one form that citty cannot misread: `--flag --name=value -- WORD...`. */
+  readonly rawArgs: string[];
   /** Every flag that the command takes. */
-  readonly flags: Readonly<Record<string, FlagSpec>>;
-  /** The values of each given flag. A `boolean` flag has no values. */
-  readonly given: ReadonlyMap<string, readonly string[]>;
+  readonly flags: Readonly<Record<string, Flag>>;
+  /** The flags in `rawArgs`. citty gets only these, because each definition adds start-up time. */
+  readonly given: Readonly<Record<string, Flag>>;
+  readonly rest: readonly string[];
 }
 
-export class ParsedArgs implements Args {
-  private readonly line: ParsedLine;
-
-  constructor(line: ParsedLine) {
-    this.line = line;
-  }
-
-  get words(): readonly string[] {
-    return this.line.words;
-  }
-
-  get rest(): readonly string[] {
-    return this.line.rest;
-  }
-
-  text(flag: string): string | undefined {
-    return this.valuesOf(flag, "string")?.[0];
-  }
-
-  list(flag: string): readonly string[] {
-    return this.valuesOf(flag, "list") ?? [];
-  }
-
-  on(flag: string): boolean {
-    return this.valuesOf(flag, "boolean") !== undefined;
-  }
-
-  private valuesOf(flag: string, kind: FlagSpec["kind"]): readonly string[] | undefined {
-    const { flags, given } = this.line;
-    invariant(
-      Object.hasOwn(flags, flag) && flags[flag]?.kind === kind,
-      `--${flag} is not a ${kind} flag of this command`,
-    );
-    return given.get(flag);
-  }
+/** Wraps the values that citty has parsed from the line. */
+export function argsOf(
+  parsed: { readonly _: string[] },
+  { rawArgs, flags, rest }: CheckedLine,
+): Args {
+  // The copy drops citty's proxy, which tries other spellings of an absent flag.
+  const values: Readonly<Record<string, unknown>> = { ...parsed };
+  const defined = (name: string, type: Flag["type"] | "multiple"): string => {
+    const actual = flags[name]?.multiple === true ? "multiple" : flags[name]?.type;
+    invariant(actual === type, `--${name} is not a ${type} flag of this command`);
+    return name;
+  };
+  return {
+    words: parsed._,
+    rest,
+    text: (name) => values[defined(name, "string")] as string | undefined,
+    on: (name) => values[defined(name, "boolean")] === true,
+    // citty keeps only the last value of a repeated flag.
+    list: (name) => {
+      const prefix = `--${defined(name, "multiple")}=`;
+      const options = rawArgs.slice(0, rawArgs.indexOf("--"));
+      return options.filter((arg) => arg.startsWith(prefix)).map((arg) => arg.slice(prefix.length));
+    },
+  };
 }
 
 /**
@@ -68,11 +57,5 @@ export class ParsedArgs implements Args {
  * a time.
  */
 export function withSource(args: Args, name: string | undefined): Args {
-  return {
-    words: args.words,
-    rest: args.rest,
-    text: (flag) => (flag === "source" ? name : args.text(flag)),
-    list: (flag) => args.list(flag),
-    on: (flag) => args.on(flag),
-  };
+  return { ...args, text: (flag) => (flag === "source" ? name : args.text(flag)) };
 }

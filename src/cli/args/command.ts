@@ -1,7 +1,7 @@
 /** What outbox adds to citty's command definitions, for the strict check, help and completion. */
-import type { CommandContext } from "citty";
+import type { CommandContext, CommandDef, CommandMeta } from "citty";
 import type { Io } from "../terminal/io.ts";
-import type { Args } from "./args.ts";
+import { type Args, argsOf, type CheckedLine } from "./args.ts";
 
 declare module "citty" {
   interface CommandMeta {
@@ -45,7 +45,44 @@ export interface Positional {
 /** Flags by name, and positional arguments by placeholder. */
 export type Arguments = Readonly<Record<string, Flag | Positional>>;
 
+/** A definition with its flags and positional arguments separated. */
+export interface Command extends CommandMeta {
+  /** One word, or two: `inbox run`. */
+  readonly name: string;
+  readonly description: string;
+  readonly flags: Readonly<Record<string, Flag>>;
+  readonly words: readonly (Positional & { readonly name: string; readonly max: number })[];
+  readonly definition: CommandDef<Arguments>;
+}
+
+/** `meta` and `args` must be plain objects, although citty also accepts functions and promises. */
+export function commandOf(definition: CommandDef<Arguments>): Command {
+  const flags: Record<string, Flag> = {};
+  const words: Command["words"][number][] = [];
+  for (const [name, arg] of Object.entries(definition.args as Arguments)) {
+    if (arg.type === "positional") words.push({ name, max: 1, ...arg });
+    else flags[name] = arg;
+  }
+  const meta = definition.meta as CommandMeta & Pick<Command, "name" | "description">;
+  return { ...meta, flags, words, definition };
+}
+
+/** Loads every command. Help and completion receive it, because importing it would be a cycle. */
+export type LoadCommands = () => Promise<readonly Command[]>;
+
+/** The `data` that citty passes to a handler. */
+export interface Invocation {
+  readonly line: CheckedLine;
+  readonly io: Io;
+  readonly loadCommands: LoadCommands;
+}
+
 /** Adapts a function that returns an exit code to citty's `run`. */
-export function handler(run: (args: Args, io: Io) => Promise<number>) {
-  return ({ data }: CommandContext<Arguments>): Promise<number> => run(data.args, data.io);
+export function handler(
+  run: (args: Args, io: Io, loadCommands: LoadCommands) => Promise<number>,
+): (context: CommandContext<Arguments>) => Promise<number> {
+  return ({ args, data }) => {
+    const { line, io, loadCommands } = data as Invocation;
+    return run(argsOf(args, line), io, loadCommands);
+  };
 }

@@ -1,72 +1,84 @@
 /**
- * Parses the command line strictly. Anything that may be a typing mistake is an error, which says
- * what to write instead. The parser never guesses, because a wrong guess could send a wrong
- * message.
+ * The strict check in front of citty, which accepts unknown flags, missing values, repeats and
+ * surplus arguments. Each is an error here, because a typing mistake could send a wrong message.
  */
 import { OutboxError } from "../../core/errors.ts";
 import { nearest, quoted } from "../../core/text.ts";
-import { type Args, ParsedArgs } from "./args.ts";
-import type { CommandSpec, FlagSpec } from "../table/spec.ts";
+import type { CheckedLine } from "./args.ts";
+import type { Command, Flag } from "./command.ts";
+import { COMMON } from "./flags.ts";
 
 /** What a command line asks for. */
 export type Parsed =
-  | { readonly what: "run"; readonly command: CommandSpec; readonly args: Args }
-  | { readonly what: "help"; readonly command: CommandSpec | null }
+  | { readonly what: "run"; readonly command: Command; readonly line: CheckedLine }
+  | { readonly what: "help"; readonly command: Command | null }
   | { readonly what: "version" }
   /** The line names no command. */
   | { readonly what: "nothing" };
 
-interface Table {
-  readonly commands: readonly CommandSpec[];
-  /** The flags that may stand before the name of every command, and after it. */
-  readonly common: Readonly<Record<string, FlagSpec>>;
-  /** Command names of other programs, and what to write instead. */
-  readonly borrowed?: Borrowed;
-}
+/** Command names of other programs, and what to write instead. */
+const BORROWED: ReadonlyMap<string, readonly string[]> = new Map(
+  Object.entries({
+    add: ["enqueue"],
+    delete: ["purge"],
+    flush: ["run --once"],
+    list: ["ls"],
+    log: ["ls", "show ID"],
+    logs: ["ls", "show ID"],
+    pause: ["hold"],
+    publish: ["enqueue"],
+    push: ["enqueue"],
+    queue: ["ls"],
+    remove: ["purge"],
+    requeue: ["retry ID"],
+    resend: ["retry ID"],
+    rm: ["purge"],
+    send: ["enqueue"],
+    settings: ["config show", "help settings"],
+    start: ["run"],
+    why: ["show ID", "status"],
+  }),
+);
 
-export type Borrowed = ReadonlyMap<string, readonly string[]>;
-
-/** The values of each flag that was given. */
+/** Each given flag by name, with its occurrences as `--name` or `--name=value`. */
 type Given = Map<string, string[]>;
 
+/** Returns the first argument after the common flags, so that only that command is loaded. */
+export function commandName(argv: readonly string[]): string {
+  let at = 0;
+  for (let word; Object.hasOwn(COMMON, flagName((word = argv[at] ?? ""))) && isOption(word); at++)
+    if (COMMON[word.slice(2)]?.type === "string") at++;
+  return argv[at] ?? "";
+}
+
 /**
- * Parses a command line. Nothing after `--help` is read.
+ * Checks a command line. Nothing after `--help` is read.
  * @throws OutboxError `usage`
  */
-export function parse(argv: readonly string[], table: Table): Parsed {
+export function parse(argv: readonly string[], commands: readonly Command[]): Parsed {
   const given: Given = new Map();
   let at = 0;
   for (; isOption(argv[at] ?? ""); at++) {
     const word = argv[at] ?? "";
     if (isHelp(word)) return { what: "help", command: null };
     if (word === "--version") return versionAlone(argv.slice(at + 1));
-    refuseCommandFlag(flagName(word), table);
-    at += readFlag(argv, at, { flags: table.common, command: "", given });
+    refuseCommandFlag(flagName(word), commands);
+    at += readFlag(argv, at, { flags: COMMON, command: "", given });
   }
   const name = argv[at];
   if (name === undefined) return { what: "nothing" };
-  const family = table.commands.filter((each) => each.name.startsWith(`${name} `));
+  const family = commands.filter((each) => each.name.startsWith(`${name} `));
   const [first] = family;
   if (first === undefined)
-    return parseCommand(
-      findCommand(name, table.commands, table.borrowed),
-      argv.slice(at + 1),
-      table,
-      given,
-    );
+    return parseCommand(findCommand(name, commands), argv.slice(at + 1), given);
   const second = argv[at + 1];
   if (second !== undefined && isHelp(second)) return { what: "help", command: first };
-  return parseCommand(findSecondWord(name, second, family), argv.slice(at + 2), table, given);
+  return parseCommand(findSecondWord(name, second, family), argv.slice(at + 2), given);
 }
 
-/** Parses what follows the name of a command. */
-function parseCommand(
-  command: CommandSpec,
-  argv: readonly string[],
-  { common }: Table,
-  given: Given,
-): Parsed {
-  const flags = { ...common, ...command.flags };
+/** Checks what follows the name of a command. */
+function parseCommand(command: Command, argv: readonly string[], given: Given): Parsed {
+  const flags = { ...COMMON, ...command.flags };
   const words: string[] = [];
   let rest: readonly string[] | null = null;
   /** Whether `--` was read. After it, no word is a flag. */
@@ -84,18 +96,16 @@ function parseCommand(
   checkRest(rest, command);
   checkWords(words, command);
   checkExclusions(given, [["db", "source"], ...(command.excludes ?? [])]);
-  return { what: "run", command, args: new ParsedArgs({ words, rest: rest ?? [], flags, given }) };
+  const rawArgs = [...[...given.values()].flat(), "--", ...words];
+  const used = Object.fromEntries(Object.entries(flags).filter(([name]) => given.has(name)));
+  return { what: "run", command, line: { rawArgs, flags, given: used, rest: rest ?? [] } };
 }
 
 /** @throws OutboxError `usage`; its hint names a similar command if there is one */
-export function findCommand(
-  name: string,
-  commands: readonly CommandSpec[],
-  borrowed?: Borrowed,
-): CommandSpec {
+export function findCommand(name: string, commands: readonly Command[]): Command {
   const found = commands.find((command) => command.name === name);
   if (found !== undefined) return found;
-  const meanings = borrowed?.get(name)?.map((meaning) => `outbox ${meaning}`);
+  const meanings = BORROWED.get(name)?.map((meaning) => `outbox ${meaning}`);
   if (meanings !== undefined)
     throw new OutboxError(
       "usage",
@@ -119,8 +129,8 @@ export function findCommand(
 function findSecondWord(
   name: string,
   word: string | undefined,
-  family: readonly CommandSpec[],
-): CommandSpec {
+  family: readonly Command[],
+): Command {
   if (word !== undefined && !isOption(word)) return findCommand(`${name} ${word}`, family);
   const names = family.map((each) => each.name).join(", ");
   throw new OutboxError(
@@ -141,7 +151,7 @@ function couldBeFlag(word: string): boolean {
 }
 
 /** Whether the word is a destination such as the chat ID `-100123`. */
-function isNegativeDestination(word: string, { words: [first] }: CommandSpec): boolean {
+function isNegativeDestination(word: string, { words: [first] }: Command): boolean {
   return (first?.name === "DEST" || first?.name === "SEAT") && /^-\d+$/.test(word);
 }
 
@@ -155,7 +165,7 @@ function flagName(word: string): string {
 
 /** The flags that are allowed in a part of the line, and where their values are kept. */
 interface FlagScope {
-  readonly flags: Readonly<Record<string, FlagSpec>>;
+  readonly flags: Readonly<Record<string, Flag>>;
   /** The name of the command. Empty for flags that stand before it. */
   readonly command: string;
   readonly given: Given;
@@ -170,19 +180,19 @@ function readFlag(argv: readonly string[], at: number, scope: FlagScope): number
   if (flag === undefined) throw unknownFlag(word, scope);
   const equals = word.indexOf("=");
   const before = given.get(name);
-  if (flag.kind === "boolean" && equals !== -1)
+  if (flag.type === "boolean" && equals !== -1)
     throw new OutboxError("usage", `--${name} takes no value`, `write --${name} alone`);
-  if (flag.kind !== "list" && before !== undefined)
+  if (flag.multiple !== true && before !== undefined)
     throw new OutboxError("usage", `--${name} is given twice`, "give it once");
-  if (flag.kind === "boolean") {
-    given.set(name, []);
+  if (flag.type === "boolean") {
+    given.set(name, [word]);
     return 0;
   }
-  const placeholder = `--${name} ${flag.value}`;
+  const placeholder = `--${name} ${flag.valueHint}`;
   const value = equals === -1 ? nextWord(name, argv[at + 1], placeholder) : word.slice(equals + 1);
-  if (value === "" && flag.mayBeEmpty !== true)
+  if (value === "" && flag.allowEmpty !== true)
     throw new OutboxError("usage", `--${name} is empty`, `write ${placeholder}, or leave it out`);
-  given.set(name, [...(before ?? []), value]);
+  given.set(name, [...(before ?? []), `--${name}=${value}`]);
   return equals === -1 ? 1 : 0;
 }
 
@@ -214,8 +224,8 @@ function unknownFlag(word: string, { flags, command }: FlagScope): OutboxError {
 }
 
 /** Refuses a flag before the command's name if only commands have this flag. */
-function refuseCommandFlag(name: string, { commands, common }: Table): void {
-  if (Object.hasOwn(common, name)) return;
+function refuseCommandFlag(name: string, commands: readonly Command[]): void {
+  if (Object.hasOwn(COMMON, name)) return;
   if (commands.some((command) => Object.hasOwn(command.flags, name)))
     throw new OutboxError(
       "usage",
@@ -234,7 +244,7 @@ function versionAlone([surplus]: readonly string[]): Parsed {
   );
 }
 
-function checkWords(words: readonly string[], command: CommandSpec): void {
+function checkWords(words: readonly string[], command: Command): void {
   const help = `see outbox ${command.name} --help`;
   const most = command.words.reduce((sum, word) => sum + word.max, 0);
   const surplus = words[most];
@@ -242,7 +252,7 @@ function checkWords(words: readonly string[], command: CommandSpec): void {
     throw new OutboxError("usage", `surplus argument ${quote(surplus)}`, help);
   let at = 0;
   for (const word of command.words) {
-    if (words.length < at + word.min)
+    if (word.required !== false && words.length <= at)
       throw new OutboxError("usage", `${command.name} needs ${word.name}`, help);
     const value = words[at];
     if (word.choices !== undefined && value !== undefined && !word.choices.includes(value)) {
@@ -260,7 +270,7 @@ function checkWords(words: readonly string[], command: CommandSpec): void {
 /**
  * Demands `--` before the user's own command, so that its flags are not read as flags of outbox.
  */
-function checkRest(given: readonly string[] | null, { name, usage, rest }: CommandSpec): void {
+function checkRest(given: readonly string[] | null, { name, usage, rest }: Command): void {
   if (rest === undefined) return;
   if (given === null)
     throw new OutboxError("usage", `${name} needs -- before ${rest.name}`, `write outbox ${usage}`);

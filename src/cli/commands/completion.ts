@@ -4,11 +4,11 @@ import type { Args } from "../args/args.ts";
 import { bashCompletion } from "../completion/bash.ts";
 import { fishCompletion } from "../completion/fish.ts";
 import { zshCompletion } from "../completion/zsh.ts";
-import { choiceOf } from "../context.ts";
+import { contextOf } from "../args/context.ts";
 import { readSettings } from "../../settings/load.ts";
 import { OK } from "../exit.ts";
 import type { Io } from "../terminal/io.ts";
-import { type Arguments, handler } from "../args/command.ts";
+import { type Arguments, type Command, handler, type LoadCommands } from "../args/command.ts";
 
 export default defineCommand<Arguments>({
   meta: {
@@ -40,7 +40,7 @@ export default defineCommand<Arguments>({
 
 type Shell = "bash" | "zsh" | "fish";
 
-const SCRIPTS: Readonly<Record<Shell, () => string>> = {
+const SCRIPTS: Readonly<Record<Shell, (commands: readonly Command[]) => string>> = {
   bash: bashCompletion,
   zsh: zshCompletion,
   fish: fishCompletion,
@@ -53,14 +53,14 @@ const INSTALL: Readonly<Record<Shell, string>> = {
   fish: "mkdir -p ~/.config/fish/completions; outbox completion fish > ~/.config/fish/completions/outbox.fish",
 };
 
-async function run(args: Args, io: Io): Promise<number> {
+async function run(args: Args, io: Io, loadCommands: LoadCommands): Promise<number> {
   const asked = args.words[0] as Shell | "sources";
   if (asked === "sources") {
-    const { settings } = await readSettings(choiceOf(args, io));
+    const { settings } = await readSettings(contextOf(args, io));
     io.out([...settings.sources.keys()].map((name) => `${name}\n`).join(""));
     return OK;
   }
-  io.out(SCRIPTS[asked]());
+  io.out(SCRIPTS[asked](await loadCommands()));
   const { stdout, stderr } = io.terminal();
   if (stdout && stderr) for (const line of ["", `Install it:  ${INSTALL[asked]}`]) io.err(line);
   return OK;

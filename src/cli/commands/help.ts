@@ -6,9 +6,7 @@ import { commandHelp, overview } from "../screens/help.ts";
 import { TOPICS } from "../screens/help_topics.ts";
 import type { Io } from "../terminal/io.ts";
 import { findCommand } from "../args/parse.ts";
-import { BORROWED, COMMANDS } from "../table/commands.ts";
-import type { CommandSpec } from "../table/spec.ts";
-import { type Arguments, handler } from "../args/command.ts";
+import { type Arguments, handler, type LoadCommands } from "../args/command.ts";
 
 export default defineCommand<Arguments>({
   meta: {
@@ -36,19 +34,17 @@ export default defineCommand<Arguments>({
   run: handler(run),
 });
 
-function run(args: Args, io: Io): Promise<number> {
+async function run(args: Args, io: Io, loadCommands: LoadCommands): Promise<number> {
   const name = args.words.join(" ");
   const terminal = io.terminal();
   const topic = TOPICS.get(name);
   if (topic !== undefined) io.out(topic(terminal));
-  else io.out(name === "" ? overview(terminal) : commandHelp(commandOf(name), terminal));
-  return Promise.resolve(OK);
-}
-
-/** Accepts the first word of a name of two words: `inbox` for `inbox run`. */
-function commandOf(name: string): CommandSpec {
-  return (
-    COMMANDS.find((command) => command.name.startsWith(`${name} `)) ??
-    findCommand(name, COMMANDS, BORROWED)
-  );
+  else if (name === "") io.out(overview(await loadCommands(), terminal));
+  else {
+    const commands = await loadCommands();
+    // `help inbox` means `help inbox run`.
+    const byFirstWord = commands.find((command) => command.name.startsWith(`${name} `));
+    io.out(commandHelp(byFirstWord ?? findCommand(name, commands), terminal));
+  }
+  return OK;
 }

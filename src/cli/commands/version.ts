@@ -8,7 +8,7 @@ import { SCHEMA_VERSION } from "../../store/sqlite/version.ts";
 import type { Args } from "../args/args.ts";
 import { OK } from "../exit.ts";
 import type { Io } from "../terminal/io.ts";
-import { jsonLine } from "../terminal/output.ts";
+import { jsonLine } from "../../core/format.ts";
 import { type Arguments, handler } from "../args/command.ts";
 import { JSON_FLAG } from "../args/flags.ts";
 

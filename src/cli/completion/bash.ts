@@ -1,7 +1,14 @@
 /** The completion script for bash 3.2 and later. macOS has 3.2. */
-import { COMMANDS } from "../table/commands.ts";
-import type { FlagSpec } from "../table/spec.ts";
-import { families, FIRST, flagsOf, NAMES, type Offer, offerOf, offerOfWord } from "./offers.ts";
+import type { Command, Flag } from "../args/command.ts";
+import {
+  families,
+  FIRST,
+  firstWords,
+  flagsOf,
+  type Offer,
+  offerOf,
+  offerOfWord,
+} from "./offers.ts";
 
 /**
  * `$flags` holds the flags of the command. `=` marks a flag that takes a value, and `+` one that
@@ -50,17 +57,19 @@ const SCRIPT = `_outbox() {
 complete -F _outbox outbox
 `;
 
-export function bashCompletion(): string {
-  const commands = [
-    `    '') flags='${marked(FIRST)}' words='${NAMES.join(" ")}' ;;`,
-    ...families().map(([name, seconds]) => `    ${name}) flags= words='${seconds.join(" ")}' ;;`),
-    ...COMMANDS.map((command) => {
+export function bashCompletion(commands: readonly Command[]): string {
+  const cases = [
+    `    '') flags='${marked(FIRST)}' words='${firstWords(commands).join(" ")}' ;;`,
+    ...families(commands).map(
+      ([name, seconds]) => `    ${name}) flags= words='${seconds.join(" ")}' ;;`,
+    ),
+    ...commands.map((command) => {
       const [word] = command.words;
-      const words = word === undefined ? "" : listed(offerOfWord(word));
+      const words = word === undefined ? "" : listed(offerOfWord(word, commands));
       return `    '${command.name}') flags='${marked(flagsOf(command))}' words='${words}' ;;`;
     }),
   ];
-  const values = COMMANDS.flatMap((command) =>
+  const values = commands.flatMap((command) =>
     Object.entries(command.flags).map(([name, flag]) => [command.name, name, flag] as const),
   );
   const own = values.flatMap(([command, name, flag]) => {
@@ -75,7 +84,7 @@ export function bashCompletion(): string {
     `# Completion of outbox for bash. In ~/.bashrc: eval "$(outbox completion bash)"`,
     "_outbox_command() {",
     "  case $1 in",
-    ...commands,
+    ...cases,
     "    *) flags= words= ;;",
     "  esac",
     "}",
@@ -90,10 +99,10 @@ export function bashCompletion(): string {
   ].join("\n");
 }
 
-function marked(flags: Readonly<Record<string, FlagSpec>>): string {
-  const marks = { boolean: "", string: "=", list: "+" };
+function marked(flags: Readonly<Record<string, Flag>>): string {
+  const marks = { boolean: "", string: "=" };
   return Object.entries(flags)
-    .map(([name, flag]) => `--${name}${marks[flag.kind]}`)
+    .map(([name, flag]) => `--${name}${flag.multiple === true ? "+" : marks[flag.type]}`)
     .join(" ");
 }
 

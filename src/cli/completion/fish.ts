@@ -1,6 +1,5 @@
 /** The completion script for fish, which shows a description of each flag. */
-import { COMMANDS } from "../table/commands.ts";
-import type { CommandSpec, FlagSpec } from "../table/spec.ts";
+import type { Command, Flag } from "../args/command.ts";
 import { families, FIRST, MEANINGS, type Offer, offerOf, offerOfWord } from "./offers.ts";
 
 const SCRIPT = `# Completion of outbox for fish:
@@ -35,25 +34,27 @@ end
 complete -c outbox -f
 `;
 
-export function fishCompletion(): string {
-  const single = COMMANDS.filter((command) => !command.name.includes(" "));
+export function fishCompletion(commands: readonly Command[]): string {
+  const single = commands.filter((command) => !command.name.includes(" "));
   return [
     SCRIPT.trimEnd(),
     ...Object.entries(FIRST).map(([name, flag]) => flagLine("", name, flag)),
-    ...single.map(({ name, summary }) => line("__outbox_at", ["-a", name, "-d", quoted(summary)])),
-    ...families().flatMap(([name, seconds]) => [
+    ...single.map(({ name, description }) =>
+      line("__outbox_at", ["-a", name, "-d", quoted(description)]),
+    ),
+    ...families(commands).flatMap(([name, seconds]) => [
       line("__outbox_at", ["-a", name]),
       ...seconds.map((second) => line(`__outbox_at ${name}`, ["-a", second])),
     ]),
-    ...COMMANDS.flatMap(linesOf),
+    ...commands.flatMap((command) => linesOf(command, commands)),
     "",
   ].join("\n");
 }
 
-function linesOf(command: CommandSpec): readonly string[] {
+function linesOf(command: Command, commands: readonly Command[]): readonly string[] {
   const at = `__outbox_at ${command.name}`;
   const [word] = command.words;
-  const offered = word === undefined ? [] : values(offerOfWord(word));
+  const offered = word === undefined ? [] : values(offerOfWord(word, commands));
   const isRest = "contains -- -- (commandline -opc)";
   return [
     ...Object.entries(command.flags)
@@ -66,10 +67,10 @@ function linesOf(command: CommandSpec): readonly string[] {
   ];
 }
 
-function flagLine(at: string, name: string, flag: FlagSpec): string {
+function flagLine(at: string, name: string, flag: Flag): string {
   const offer = offerOf(name, flag);
-  const value = flag.kind === "boolean" ? [] : [offer === "files" ? "-r" : "-x", ...values(offer)];
-  return line(at, ["-l", name, ...value, "-d", quoted(flag.about)]);
+  const value = flag.type === "boolean" ? [] : [offer === "files" ? "-r" : "-x", ...values(offer)];
+  return line(at, ["-l", name, ...value, "-d", quoted(flag.description)]);
 }
 
 function values(offer: Offer): readonly string[] {

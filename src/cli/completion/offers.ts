@@ -1,22 +1,23 @@
-/** Finds what a shell can offer at the cursor. It all comes from the table of commands. */
+/** Finds what a shell can offer at the cursor. It all comes from the command definitions. */
 import { REASONS, shortReason } from "../../core/lifecycle.ts";
 import { TOPICS } from "../screens/help_topics.ts";
-import { COMMANDS } from "../table/commands.ts";
-import { COMMON, FILTERS } from "../table/flags.ts";
-import type { CommandSpec, FlagSpec, WordSpec } from "../table/spec.ts";
+import { COMMON, FILTERS } from "../args/flags.ts";
+import type { Command, Flag } from "../args/command.ts";
 
 /** Known values, names of files, names of sources in the settings, or nothing (null). */
 export type Offer = readonly string[] | "files" | "sources" | null;
 
 /** The first words of the commands. */
-export const NAMES: readonly string[] = [
-  ...new Set(COMMANDS.map((command) => command.name.split(" ")[0] ?? "")),
-];
+export function firstWords(commands: readonly Command[]): readonly string[] {
+  return [...new Set(commands.map((command) => command.name.split(" ")[0] ?? ""))];
+}
 
 /** Returns the first words of all commands that have two, each with its second words. */
-export function families(): readonly (readonly [name: string, seconds: readonly string[]])[] {
-  return NAMES.flatMap((name) => {
-    const seconds = COMMANDS.flatMap((command) => {
+export function families(
+  commands: readonly Command[],
+): readonly (readonly [name: string, seconds: readonly string[]])[] {
+  return firstWords(commands).flatMap((name) => {
+    const seconds = commands.flatMap((command) => {
       const [first, second] = command.name.split(" ");
       return first === name && second !== undefined ? [second] : [];
     });
@@ -24,13 +25,12 @@ export function families(): readonly (readonly [name: string, seconds: readonly 
   });
 }
 
-/** What is offered for each placeholder in the table of commands. */
+/** What is offered for each placeholder in the command definitions. */
 const BY_PLACEHOLDER: Readonly<Record<string, Offer>> = {
   FILE: "files",
   PATH: "files",
-  STATUS: FILTERS.status.about.split(", "),
+  STATUS: FILTERS.status.description.split(", "),
   WORD: [...new Set(REASONS.map(shortReason))].toSorted(),
-  COMMAND: [...NAMES, ...TOPICS.keys()],
 };
 
 /** Describes the values that have a description of their own. fish shows it beside the value. */
@@ -42,29 +42,34 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   dead_letter: "Failed for good",
   expired: "Was not delivered in time",
   cancelled: "Somebody cancelled it",
+  replaced: "Superseded by a newer message",
 };
 
-export function offerOf(name: string, flag: FlagSpec): Offer {
-  if (flag.kind === "boolean") return null;
+export function offerOf(name: string, { valueHint }: Flag): Offer {
+  if (valueHint === undefined) return null;
   if (name === "source" || name === "into") return "sources";
   // A placeholder such as `keep|fail` lists all values.
-  return flag.value.includes("|") ? flag.value.split("|") : (BY_PLACEHOLDER[flag.value] ?? null);
+  return valueHint.includes("|") ? valueHint.split("|") : (BY_PLACEHOLDER[valueHint] ?? null);
 }
 
-export function offerOfWord({ name, choices }: WordSpec): Offer {
+export function offerOfWord(
+  { name, choices }: Command["words"][number],
+  commands: readonly Command[],
+): Offer {
+  if (name === "COMMAND") return [...firstWords(commands), ...TOPICS.keys()];
   return choices ?? BY_PLACEHOLDER[name] ?? null;
 }
 
-const HELP: FlagSpec = { kind: "boolean", about: "Print help" };
+const HELP: Flag = { type: "boolean", description: "Print help" };
 
 /** The flags that may stand before the name of a command. */
-export const FIRST: Readonly<Record<string, FlagSpec>> = {
+export const FIRST: Readonly<Record<string, Flag>> = {
   ...COMMON,
   help: HELP,
-  version: { kind: "boolean", about: "Print the version" },
+  version: { type: "boolean", description: "Print the version" },
 };
 
 /** Returns the flags that may follow the name of the command. */
-export function flagsOf(command: CommandSpec): Readonly<Record<string, FlagSpec>> {
+export function flagsOf(command: Command): Readonly<Record<string, Flag>> {
   return { ...COMMON, ...command.flags, help: HELP };
 }

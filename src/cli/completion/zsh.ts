@@ -1,13 +1,16 @@
 /** The completion script for zsh, which shows a description of each flag. */
-import { COMMANDS } from "../table/commands.ts";
-import type { CommandSpec, FlagSpec } from "../table/spec.ts";
+import type { Command, Flag } from "../args/command.ts";
 import { families, FIRST, flagsOf, type Offer, offerOf, offerOfWord } from "./offers.ts";
 
-export function zshCompletion(): string {
-  const single = COMMANDS.filter((command) => !command.name.includes(" "));
+export function zshCompletion(commands: readonly Command[]): string {
+  const single = commands.filter((command) => !command.name.includes(" "));
   const described = [
-    ...single.map(({ name, summary }) => quoted(`${name}:${summary}`)),
-    ...families().map(([name, seconds]) => quoted(`${name}:${seconds.join(", ")}`)),
+    ...single.map(({ name, description }) => quoted(`${name}:${description}`)),
+    ...families(commands).map(([name, seconds]) => quoted(`${name}:${seconds.join(", ")}`)),
+  ];
+  const cases = [
+    ...single.map((command) => choice(command, commands)),
+    ...families(commands).map((family) => familyChoice(family, commands)),
   ];
   return `#compdef outbox
 # Completion of outbox for zsh. In ~/.zshrc: eval "$(outbox completion zsh)"
@@ -28,7 +31,7 @@ _outbox() {
     return
   fi
   case $words[1] in
-${[...single.map(choice), ...families().map(familyChoice)].join("\n")}
+${cases.join("\n")}
   esac
 }
 if [[ $funcstack[1] == _outbox ]]; then
@@ -40,15 +43,18 @@ fi
 `;
 }
 
-function choice(command: CommandSpec): string {
-  const all = [...specs(flagsOf(command), command.excludes ?? []), ...wordSpecs(command)];
+function choice(command: Command, commands: readonly Command[]): string {
+  const all = [...specs(flagsOf(command), command.excludes ?? []), ...wordSpecs(command, commands)];
   const name = command.name.split(" ").at(-1) ?? "";
   return `    ${name})\n      _arguments \\\n        ${all.join(" \\\n        ")} ;;`;
 }
 
 /** Completes commands of two words. What follows `--` is a command line of its own. */
-function familyChoice([name, seconds]: ReturnType<typeof families>[number]): string {
-  const members = COMMANDS.filter((command) => command.name.startsWith(`${name} `));
+function familyChoice(
+  [name, seconds]: ReturnType<typeof families>[number],
+  commands: readonly Command[],
+): string {
+  const members = commands.filter((command) => command.name.startsWith(`${name} `));
   return `    ${name})
       if (( CURRENT == 2 )); then
         compadd -- ${seconds.join(" ")}
@@ -64,12 +70,12 @@ function familyChoice([name, seconds]: ReturnType<typeof families>[number]): str
         return
       fi
       case $words[1] in
-${members.map(choice).join("\n")}
+${members.map((command) => choice(command, commands)).join("\n")}
       esac ;;`;
 }
 
 function specs(
-  flags: Readonly<Record<string, FlagSpec>>,
+  flags: Readonly<Record<string, Flag>>,
   excludes: readonly (readonly string[])[],
 ): readonly string[] {
   return Object.entries(flags).map(([name, flag]) => {
@@ -78,17 +84,19 @@ function specs(
       .flat()
       .filter((other) => other !== name && Object.hasOwn(flags, other));
     const begin =
-      flag.kind === "list" ? "*" : others.length === 0 ? "" : `(--${others.join(" --")})`;
-    const about = flag.about.replaceAll(/[\\[\]:]/g, "\\$&");
-    if (flag.kind === "boolean") return quoted(`${begin}--${name}[${about}]`);
-    return quoted(`${begin}--${name}=[${about}]:${flag.value}:${action(offerOf(name, flag))}`);
+      flag.multiple === true ? "*" : others.length === 0 ? "" : `(--${others.join(" --")})`;
+    const description = flag.description.replaceAll(/[\\[\]:]/g, "\\$&");
+    if (flag.type === "boolean") return quoted(`${begin}--${name}[${description}]`);
+    return quoted(
+      `${begin}--${name}=[${description}]:${flag.valueHint}:${action(offerOf(name, flag))}`,
+    );
   });
 }
 
-function wordSpecs({ words }: CommandSpec): readonly string[] {
+function wordSpecs({ words }: Command, commands: readonly Command[]): readonly string[] {
   return words.map((word, at) => {
     const place = word.max > 1 ? "*" : String(at + 1);
-    return quoted(`${place}:${word.name}:${action(offerOfWord(word))}`);
+    return quoted(`${place}:${word.name}:${action(offerOfWord(word, commands))}`);
   });
 }
 

@@ -1,14 +1,12 @@
 /**
- * Formats the help from the table of commands, which citty reads as definitions. The layout is our
- * own: citty's has no groups, width or examples, and colours pipes.
+ * Formats the help from the command definitions. citty's own layout has no groups, width or
+ * examples, and writes colours to pipes.
  */
-import { type ArgsDef, type CommandDef, defineCommand } from "citty";
 import { EXIT_CODES } from "../exit.ts";
 import type { Terminal } from "../terminal/io.ts";
 import { INDENT, labelWidth, type Line, Page, wrapped } from "./help_page.ts";
-import { COMMANDS, GROUPS } from "../table/commands.ts";
-import { COMMON, ID } from "../table/flags.ts";
-import type { CommandSpec, FlagSpec } from "../table/spec.ts";
+import { COMMON, ID_HELP } from "../args/flags.ts";
+import type { Command } from "../args/command.ts";
 
 /** Says what outbox is. */
 export const INTRODUCTION: readonly string[] = [
@@ -34,7 +32,7 @@ const TOPICS: readonly Line[] = [
 
 /** The words in capitals in usage lines. */
 export const PLACEHOLDERS: readonly Line[] = [
-  ["ID", ID],
+  ["ID", ID_HELP],
   ["D", "a duration: 90s, 1h30m, 250ms"],
   [
     "T",
@@ -47,15 +45,13 @@ export const PLACEHOLDERS: readonly Line[] = [
 const NAME_WIDTH = 9;
 
 /** What `outbox --help` prints. */
-export function overview(terminal: Pick<Terminal, "columns" | "color">): string {
+export function overview(
+  commands: readonly Command[],
+  terminal: Pick<Terminal, "columns" | "color">,
+): string {
   const page = new Page(terminal);
-  const commandsOf = (group: string): Line[] =>
-    COMMANDS.filter((command) => command.group === group).map(({ name, summary }) => [
-      name,
-      summary,
-    ]);
   const commonFlags: readonly Line[] = [
-    ...flagLines(argsOf(COMMON)),
+    ...flagLines(COMMON),
     ["-h, --help", "Print help, here or after a command"],
     ["--version", "Print the version"],
   ];
@@ -63,7 +59,9 @@ export function overview(terminal: Pick<Terminal, "columns" | "color">): string 
     INTRODUCTION.map((line) => page.paragraph(line)).join("\n"),
     `${page.title("First steps")}\n${FIRST_STEPS.join("\n")}`,
     WHEN_NOTHING_ARRIVES,
-    ...GROUPS.map((group) => page.section(group, commandsOf(group), NAME_WIDTH)),
+    ...[...Map.groupBy(commands, ({ group }) => group)].map(([group, members]) =>
+      page.section(group, members.map(described), NAME_WIDTH),
+    ),
     page.section("Common flags", commonFlags),
     page.section("Words", PLACEHOLDERS),
     page.section("Exit codes", exitLines(EXIT_CODES.map(({ code }) => code))),
@@ -72,24 +70,19 @@ export function overview(terminal: Pick<Terminal, "columns" | "color">): string 
 }
 
 /** What `outbox COMMAND --help` prints. */
-export function commandHelp(
-  spec: CommandSpec,
-  terminal: Pick<Terminal, "columns" | "color">,
-): string {
+export function commandHelp(spec: Command, terminal: Pick<Terminal, "columns" | "color">): string {
   const page = new Page(terminal);
-  const { args } = definitionOf(spec);
-  const words: Line[] = Object.entries(args).flatMap(([name, arg]) =>
-    arg.type === "positional" ? [[name, arg.description ?? ""] as const] : [],
-  );
-  const widest = labelWidth([...words, ...flagLines(args)]);
+  const flags = { ...spec.flags, ...COMMON };
+  const words = argumentLines(spec);
+  const widest = labelWidth([...words, ...flagLines(flags)]);
   const usage = wrapped(`outbox ${spec.usage}`, page.width - 2 * INDENT.length);
   return page.text([
-    page.paragraph(`${spec.summary}.`),
+    page.paragraph(`${spec.description}.`),
     `${page.title("Usage")}\n${INDENT}${usage.join(`\n${INDENT}${INDENT}`)}`,
-    ...(spec.about ?? []).map((paragraph) => page.paragraph(paragraph)),
+    ...(spec.details ?? []).map((paragraph) => page.paragraph(paragraph)),
     page.section("Arguments", words, widest),
-    ...flagGroups(spec, args).map(([group, lines]) => page.section(group, lines, widest)),
-    `${page.title("Examples")}\n${examples(spec, page.width)}`,
+    ...flagGroups(flags).map(([group, lines]) => page.section(group, lines, widest)),
+    page.examples(spec.examples.map(({ description, line }) => [description, line])),
     page.section("Exit codes", exitLines([0, 2, ...spec.exits])),
   ]);
 }
@@ -99,12 +92,9 @@ export function commandHelp(
  * common ones.
  */
 function flagGroups(
-  spec: CommandSpec,
-  args: ArgsDef,
+  flags: Command["flags"],
 ): readonly (readonly [group: string, lines: readonly Line[]])[] {
-  const specs = { ...COMMON, ...spec.flags };
-  const flags = Object.entries(args).filter(([, arg]) => arg.type !== "positional");
-  const byGroup = Map.groupBy(flags, ([name]) => specs[name]?.group ?? "Flags");
+  const byGroup = Map.groupBy(Object.entries(flags), ([, flag]) => flag.group ?? "Flags");
   const rank = (group: string): number => ["Flags", "Common"].indexOf(group);
   return [...byGroup]
     .toSorted(([one], [other]) => rank(one) - rank(other))
@@ -114,44 +104,19 @@ function flagGroups(
     });
 }
 
-function definitionOf(spec: CommandSpec): CommandDef & { readonly args: ArgsDef } {
-  const words = spec.words.map(({ name, about, min }) => [
-    name,
-    { type: "positional", description: about, required: min > 0 },
+function described({ name, description }: Pick<Command, "name" | "description">): Line {
+  return [name, description];
+}
+
+export function argumentLines({ words, rest }: Command): Line[] {
+  return [...words, ...(rest === undefined ? [] : [rest])].map(described);
+}
+
+export function flagLines(flags: Command["flags"]): Line[] {
+  return Object.entries(flags).map(([name, { valueHint, description, multiple }]) => [
+    valueHint === undefined ? `--${name}` : `--${name} ${valueHint}`,
+    multiple === true ? `${description} (repeatable)` : description,
   ]);
-  const rest =
-    spec.rest === undefined
-      ? []
-      : [[spec.rest.name, { type: "positional", description: spec.rest.about }]];
-  const args: ArgsDef = {
-    ...Object.fromEntries([...words, ...rest]),
-    ...argsOf({ ...spec.flags, ...COMMON }),
-  };
-  return { ...defineCommand({ meta: { name: spec.name, description: spec.summary }, args }), args };
-}
-
-function argsOf(flags: Readonly<Record<string, FlagSpec>>): ArgsDef {
-  return Object.fromEntries(
-    Object.entries(flags).map(([name, flag]) => [
-      name,
-      flag.kind === "boolean"
-        ? { type: "boolean", description: flag.about }
-        : {
-            type: "string",
-            description: flag.kind === "list" ? `${flag.about} (repeatable)` : flag.about,
-            valueHint: flag.value,
-          },
-    ]),
-  );
-}
-
-function flagLines(args: ArgsDef): Line[] {
-  return Object.entries(args)
-    .filter(([, arg]) => arg.type !== "positional")
-    .map(([name, { valueHint, description }]) => [
-      valueHint === undefined ? `--${name}` : `--${name} ${valueHint}`,
-      description ?? "",
-    ]);
 }
 
 function exitLines(codes: readonly number[]): Line[] {
@@ -159,13 +124,4 @@ function exitLines(codes: readonly number[]): Line[] {
     String(code),
     sentence,
   ]);
-}
-
-/** Wraps only the comments, so that a user can copy the commands. */
-function examples(spec: CommandSpec, width: number): string {
-  const comment = (about: string): string[] =>
-    wrapped(about, width - INDENT.length - 2).map((line) => `${INDENT}# ${line}`);
-  return spec.examples
-    .flatMap(({ line, about }) => [...comment(about), `${INDENT}${line}`])
-    .join("\n");
 }

@@ -52,6 +52,15 @@ export class Page {
     return [this.title(heading), ...laidOut].join("\n");
   }
 
+  /** Wraps only the comments, so that a user can copy the code. */
+  examples(examples: readonly (readonly [comment: string, code: string])[]): string {
+    const lines = examples.flatMap(([comment, code]) => [
+      ...wrapped(comment, this.width - INDENT.length - 2).map((line) => `# ${line}`),
+      ...code.split("\n"),
+    ]);
+    return [this.title("Examples"), ...lines.map((line) => INDENT + line)].join("\n");
+  }
+
   text(blocks: readonly string[]): string {
     return `${blocks.filter((block) => block !== "").join("\n\n")}\n`;
   }

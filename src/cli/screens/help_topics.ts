@@ -1,6 +1,6 @@
 /** `outbox help transport` and `outbox help settings`: the help that belongs to no command. */
 import { type Setting, SETTINGS } from "../../settings/reference.ts";
-import { INDENT, type Line, Page } from "./help_page.ts";
+import { type Line, Page } from "./help_page.ts";
 import type { Terminal } from "../terminal/io.ts";
 import { GIVEN } from "./placeholders.ts";
 
@@ -75,12 +75,8 @@ function transport(terminal: Style): string {
     page.section("Environment", variables),
     page.section("On stdin", STDIN),
     page.section("What it answers", ANSWERS),
-    `${page.title("Examples")}\n${TRANSPORTS.map(example).join("\n")}`,
+    page.examples(TRANSPORTS),
   ]);
-}
-
-function example([about, yaml]: readonly [string, string]): string {
-  return [`# ${about}`, ...yaml.split("\n")].map((line) => INDENT + line).join("\n");
 }
 
 function settings(terminal: Style): string {

@@ -1,8 +1,8 @@
-/** The log of a runner: one line per event on stderr, as text or JSON. */
+/** Diagnostics and runner logs: one line per event on stderr, as text or JSON. */
 import { createConsola, LogLevels } from "consola/core";
 import { escapeControls } from "../../core/text.ts";
 import type { Line } from "../screens/event_lines.ts";
-import { jsonLine } from "./output.ts";
+import { jsonLine } from "../../core/format.ts";
 import { type GapLine, gapText } from "./unread_lines.ts";
 
 export interface LogStyle {
@@ -10,13 +10,6 @@ export interface LogStyle {
   /** `plain`: like the errors of other commands, for the mail that cron sends. */
   readonly format: "plain" | "text" | "json";
 }
-
-const LEVELS = {
-  error: LogLevels.error,
-  warn: LogLevels.warn,
-  info: LogLevels.info,
-  debug: LogLevels.debug,
-} as const;
 
 /**
  * @param now returns epoch seconds
@@ -31,7 +24,7 @@ export function createLog(
   const gapLine: GapLine = (lines) =>
     format({ level: "warn", text: gapText(lines), fields: { lines } });
   const log = createConsola({
-    level: LEVELS[style.level],
+    level: LogLevels[style.level],
     throttle: 0, // otherwise consola drops the sixth equal line within a second
     reporters: [{ log: ({ args }) => write(format(args[0] as Line), gapLine) }],
   });

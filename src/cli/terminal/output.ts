@@ -1,12 +1,17 @@
 /** Diagnostics on stderr, and terminal colours. */
-import { escapeControls } from "../../core/text.ts";
 import type { Io } from "./io.ts";
+import { createLog } from "./log.ts";
 
 export { count, errorText, jsonLine, jsonText, relative, shortened } from "../../core/format.ts";
 
 /** Prints one line on stderr: `outbox: TEXT`. */
 export function warn(io: Pick<Io, "err">, text: string): void {
-  io.err(escapeControls(`outbox: ${text}`));
+  const log = createLog(
+    { level: "warn", format: "plain" },
+    () => 0,
+    (line) => io.err(line),
+  );
+  log({ level: "warn", text, fields: {} });
 }
 
 export function bold(text: string): string {

@@ -4,10 +4,8 @@
  */
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { COMMANDS } from "../../../src/cli/table/commands.ts";
+import { parse } from "../../fixtures/cli/commands.ts";
 import { EXIT_CODES } from "../../../src/cli/exit.ts";
-import { COMMON } from "../../../src/cli/table/flags.ts";
-import { parse } from "../../../src/cli/args/parse.ts";
 import { CONTROLS } from "../../../src/core/text.ts";
 import { Workstation } from "../../cli/running.ts";
 import { lines } from "../../fixtures/cli/lines.ts";
@@ -20,7 +18,7 @@ const LINES = fc.sample(lines.filter(ends), { numRuns: 60, seed });
 /** Whether it is more than a slip, and comes to an end by itself. */
 function ends(argv: readonly string[]): boolean {
   try {
-    const parsed = parse(argv, { commands: COMMANDS, common: COMMON });
+    const parsed = parse(argv);
     return parsed.what === "run" && (parsed.command.name !== "run" || parsed.args.on("once"));
   } catch {
     return argv.length % 4 === 0; // some of those that the parser refuses: it has its own test

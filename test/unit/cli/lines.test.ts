@@ -4,10 +4,9 @@
  */
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { COMMANDS } from "../../../src/cli/table/commands.ts";
-import { COMMON } from "../../../src/cli/table/flags.ts";
-import type { CommandSpec } from "../../../src/cli/table/spec.ts";
-import { parse } from "../../../src/cli/args/parse.ts";
+import { parse } from "../../fixtures/cli/commands.ts";
+import { COMMON } from "../../../src/cli/args/flags.ts";
+import type { Command } from "../../../src/cli/args/command.ts";
 import { OutboxError } from "../../../src/core/errors.ts";
 import { lines } from "../../fixtures/cli/lines.ts";
 
@@ -16,7 +15,7 @@ type Parser = typeof parse;
 /** What is wrong with the answer of a parser to this line; null when nothing is. */
 function flaw(argv: readonly string[], parser: Parser): string | null {
   try {
-    const parsed = parser(argv, { commands: COMMANDS, common: COMMON });
+    const parsed = parser(argv);
     return parsed.what === "run" ? readAll(parsed.command, parsed.args) : null;
   } catch (error) {
     if (!(error instanceof OutboxError)) return `threw ${String(error)}`;
@@ -27,14 +26,14 @@ function flaw(argv: readonly string[], parser: Parser): string | null {
 
 /** Every flag of the command can be asked for; a value that must not be empty is not. */
 function readAll(
-  command: CommandSpec,
+  command: Command,
   args: Extract<ReturnType<Parser>, { what: "run" }>["args"],
 ): string | null {
   for (const [name, flag] of Object.entries({ ...COMMON, ...command.flags })) {
-    if (flag.kind === "boolean") args.on(name);
+    if (flag.type === "boolean") args.on(name);
     else
-      for (const text of flag.kind === "list" ? args.list(name) : [args.text(name)])
-        if (text === "" && flag.mayBeEmpty !== true) return `--${name} is empty`;
+      for (const text of flag.multiple === true ? args.list(name) : [args.text(name)])
+        if (text === "" && flag.allowEmpty !== true) return `--${name} is empty`;
   }
   const most = command.words.reduce((sum, word) => sum + word.max, 0);
   return args.words.length > most ? "more words than the command takes" : null;
@@ -46,7 +45,7 @@ test("the parser takes a line or refuses it in a sentence", () => {
     fc.property(lines, (argv) => {
       expect(flaw(argv, parse)).toBeNull();
       try {
-        parse(argv, { commands: COMMANDS, common: COMMON });
+        parse(argv);
         came.taken += 1;
       } catch {
         came.refused += 1;
@@ -62,14 +61,12 @@ test.each([
   [
     "looks a name up as JavaScript does",
     (argv) =>
-      argv.some((word) => word.includes("__proto__"))
-        ? (undefined as never)
-        : parse(argv, { commands: COMMANDS, common: COMMON }),
+      argv.some((word) => word.includes("__proto__")) ? (undefined as never) : parse(argv),
   ],
   [
     "counts no words",
-    (argv, table) => {
-      const parsed = parse(argv, table);
+    (argv) => {
+      const parsed = parse(argv);
       if (parsed.what !== "run") return parsed;
       const { args } = parsed;
       const text = (flag: string) => args.text(flag);
@@ -87,9 +84,9 @@ test.each([
   ],
   [
     "forgets which kind its trouble is",
-    (argv, table) => {
+    (argv) => {
       try {
-        return parse(argv, table);
+        return parse(argv);
       } catch (error) {
         throw error instanceof OutboxError
           ? new OutboxError("data", error.message, error.hint)

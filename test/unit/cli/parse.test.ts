@@ -1,10 +1,11 @@
 import { describe, expect, test } from "bun:test";
-import { COMMANDS } from "../../../src/cli/table/commands.ts";
-import { COMMON } from "../../../src/cli/table/flags.ts";
-import { parse } from "../../../src/cli/args/parse.ts";
+import { COMMANDS, parse } from "../../fixtures/cli/commands.ts";
+import { COMMON } from "../../../src/cli/args/flags.ts";
+import { commandName } from "../../../src/cli/args/parse.ts";
+import { loadCommands } from "../../../src/cli/commands/index.ts";
 import { OutboxError } from "../../../src/core/errors.ts";
 
-const read = (...argv: string[]) => parse(argv, { commands: COMMANDS, common: COMMON });
+const read = (...argv: string[]) => parse(argv);
 
 function refusal(...argv: string[]): string {
   try {
@@ -22,7 +23,41 @@ function args(...argv: string[]) {
   return parsed.args;
 }
 
+test.each([
+  [["ls", "--kind", "run"], "ls"],
+  [["--db", "run", "--allow-shared-dir", "--config=show", "ls"], "ls"],
+  [["--source", "x", "inbox", "run"], "inbox run"],
+])("%j loads only %s", async (argv, name) => {
+  expect((await loadCommands(commandName(argv))).map((command) => command.name)).toEqual([name]);
+});
+
 describe("parse() accepts", () => {
+  test.each([
+    "--no-json",
+    "--no-such thing",
+    "-h",
+    "--",
+    "--kind=x",
+    "--_=x",
+    "=",
+    "false",
+    "é\n😀",
+  ])("%j unchanged through citty, as a value and as an argument", (text) => {
+    const given = args("retry", "--json", `--rate=${text}`, `--kind=${text}`, "--", text);
+    expect([given.on("json"), given.text("rate"), given.list("kind"), given.words]).toEqual([
+      true,
+      text,
+      [text],
+      [text],
+    ]);
+  });
+
+  test("a separate value that citty would take for a negated flag", () => {
+    expect(args("enqueue", "--text", "--no-verify was used").text("text")).toBe(
+      "--no-verify was used",
+    );
+  });
+
   test("a value as the next word or after an equals sign", () => {
     expect(args("enqueue", "--kind", "a", "--to=b=c").text("kind")).toBe("a");
     expect(args("enqueue", "--kind", "a", "--to=b=c").text("to")).toBe("b=c");
@@ -210,7 +245,7 @@ describe("the table of commands", () => {
       expect(`${command.usage} `).toStartWith(`${command.name} `);
       for (const { line } of command.examples)
         expect(line).toMatch(new RegExp(`^outbox (help )?${command.name}\\b|^outbox help`));
-      expect(command.summary).not.toEndWith(".");
+      expect(command.description).not.toEndWith(".");
       // Whoever opens files refuses a path that lost bytes, from --db and --config on.
       if (command.exits.length > 0) expect(command.exits).toContain(65);
     },

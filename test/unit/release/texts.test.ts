@@ -8,7 +8,7 @@ import { manual } from "../../../scripts/release/manual.ts";
 import { BLANK, placeOf } from "../../../scripts/release/place.ts";
 import { fileOf, TARGETS } from "../../../scripts/release/targets.ts";
 import { containerFile, formula, installer } from "../../../scripts/release/texts.ts";
-import { COMMANDS } from "../../../src/cli/table/commands.ts";
+import { COMMANDS } from "../../fixtures/cli/commands.ts";
 
 const names = [...TARGETS.map(fileOf), "outbox.1"];
 const sums = new Map(names.map((name, at) => [name, String(at).repeat(64)]));

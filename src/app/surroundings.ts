@@ -1,7 +1,4 @@
-/**
- * Collects what `diagnostics/explain.ts` needs to explain messages: who delivers, which commands exist,
- * what is held.
- */
+/** Collects the facts that explain a message: active runners, missing commands and holds. */
 import type { Naming } from "../core/ref.ts";
 import { isAddress, quoted } from "../core/text.ts";
 import type { View } from "../diagnostics/causes.ts";

@@ -66,7 +66,8 @@ export function runnerFlags({
 }
 
 /**
- * Returns the flags that limit `ls` or `status` to one database. Without them, both read all sources.
+ * Returns the flags that limit `ls` or `status` to one database. Without them, both read all
+ * sources.
  * @param isOnly whether there is no other source
  */
 export function sourceFlags({ source, flags }: Naming, isOnly: boolean): string {

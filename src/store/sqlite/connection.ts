@@ -3,7 +3,7 @@ import { OutboxError } from "../../core/errors.ts";
 import type { DriverOption } from "./driver.ts";
 import { isSound, plainSize, siteOf } from "./file/site.ts";
 import type { OpenTerms } from "./open.ts";
-import { driverOf, type Handle, openAside, sqliteCode } from "./sqlite.ts";
+import { driverOf, type Handle, inWriteTransaction, openAside, sqliteCode } from "./sqlite.ts";
 
 /** Opens or creates a file, whatever its tables are, and sets the pragmas. @throws OutboxError */
 export async function openAny(terms: OpenTerms): Promise<Handle> {
@@ -178,4 +178,15 @@ export async function troubleOf(
   if (trouble instanceof OutboxError && trouble.kind !== "bug") return trouble;
   const { faultOfFile } = await import("./file/damage.ts");
   return faultOfFile(error, path, source) ?? trouble;
+}
+
+/** Returns a function that runs its body in a write transaction and translates errors. */
+export function writerOf(db: Handle, path: string): <T>(body: () => T) => Promise<T> {
+  return async (body) => {
+    try {
+      return inWriteTransaction(db, body);
+    } catch (error) {
+      throw await troubleOf(error, path, db);
+    }
+  };
 }

@@ -2,8 +2,8 @@
 import type { Entry, StoreDeps } from "../entry.ts";
 import type { Answer } from "../../core/dispatch.ts";
 import { endings, enqueue } from "./enqueue.ts";
-import { type Handle, inWriteTransaction } from "./sqlite.ts";
-import { troubleOf } from "./connection.ts";
+import type { Handle } from "./sqlite.ts";
+import { writerOf } from "./connection.ts";
 import { openDatabase, type OpenTerms } from "./open.ts";
 
 /**
@@ -19,13 +19,7 @@ const KNOWN = new Error("one of the requests is known already");
 
 /** Creates the entry for an open handle of an outbox database that has the current schema. */
 export function createEntry(db: Handle, path: string, { clock, entropy }: StoreDeps): Entry {
-  const transact = async <T>(body: () => T): Promise<T> => {
-    try {
-      return inWriteTransaction(db, body);
-    } catch (error) {
-      throw await troubleOf(error, path, db);
-    }
-  };
+  const transact = writerOf(db, path);
   return {
     enqueue: (requests) =>
       transact(() => requests.map((request) => enqueue(db, request, clock.now(), entropy))),

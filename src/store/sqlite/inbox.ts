@@ -13,8 +13,8 @@ import type { DispatchRef } from "../../core/dispatch.ts";
 import { invariant } from "../../core/errors.ts";
 import { machineParams, type Moment, momentOf } from "./lease_clock.ts";
 import { openDatabase, type OpenTerms } from "./open.ts";
-import { type Handle, inWriteTransaction, type Params, statement } from "./sqlite.ts";
-import { troubleOf } from "./connection.ts";
+import { type Handle, type Params, statement } from "./sqlite.ts";
+import { writerOf } from "./connection.ts";
 
 export interface BeginTerms extends Moment {
   /** Host, process ID and start time of this process. */
@@ -229,13 +229,7 @@ export async function openSqliteInbox(
   { clock, entropy }: StoreDeps,
 ): Promise<Inbox> {
   const db = await openDatabase(terms);
-  const transact = async <T>(body: () => T): Promise<T> => {
-    try {
-      return inWriteTransaction(db, body);
-    } catch (error) {
-      throw await troubleOf(error, terms.path, terms);
-    }
-  };
+  const transact = writerOf(db, terms.path);
   return {
     begin: async (consumer, ref, { holder, standing }) => {
       const attempt = (other: BeginTerms["other"]): Promise<Begun | null> =>

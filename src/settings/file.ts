@@ -7,7 +7,7 @@ import type { Choice, Origin } from "./settings.ts";
 import { readTrusted } from "./trust.ts";
 
 /** The settings file as it was found. Nothing in it is interpreted yet. */
-export interface Source {
+export interface SettingsFile {
   readonly file: string | null;
   readonly origin: Origin;
   /** Null if there is no file. Then the built-in settings hold. */
@@ -20,7 +20,7 @@ export interface Source {
  * @throws OutboxError `settings` (a named one is missing, no regular file, empty, not text),
  *   `permission` (others could change it)
  */
-export function openSource(choice: Choice): Source {
+export function openSource(choice: Choice): SettingsFile {
   const located = locate(choice);
   const home = homeOf(choice.env);
   if (located === null) return builtInSource(choice.env);
@@ -37,7 +37,7 @@ export function openSource(choice: Choice): Source {
   return { file, origin: located.origin, text, place: placeOf(directory, home, choice.env) };
 }
 
-export function builtInSource(env: Choice["env"]): Source {
+export function builtInSource(env: Choice["env"]): SettingsFile {
   const home = homeOf(env);
   // Without a file no setting has a relative path, so any directory will do.
   return { file: null, origin: "built-in", text: null, place: placeOf(home, home, env) };

@@ -1,6 +1,6 @@
 /** Loads the settings. The slower `yaml` package is loaded only for unusual or invalid files. */
 import { OutboxError } from "../core/errors.ts";
-import { builtInSource, openSource, type Source } from "./file.ts";
+import { builtInSource, openSource, type SettingsFile } from "./file.ts";
 import { interpret } from "./interpret.ts";
 import type { Choice, Reading } from "./settings.ts";
 import { parsePlain } from "./yaml.ts";
@@ -16,7 +16,7 @@ export async function readSettings(choice: Choice): Promise<Reading> {
   }
 }
 
-async function read(source: Source): Promise<Reading> {
+async function read(source: SettingsFile): Promise<Reading> {
   const { file, origin, text, place } = source;
   const value = text === null ? {} : parsePlain(text);
   const result = value === null ? null : interpret(value, place);

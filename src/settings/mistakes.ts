@@ -6,7 +6,7 @@
 import { OutboxError } from "../core/errors.ts";
 import { escapeControls } from "../core/text.ts";
 import { type Mistake, readDocument } from "./document.ts";
-import { openSource, type Source } from "./file.ts";
+import { openSource, type SettingsFile } from "./file.ts";
 import { recover } from "./recovery.ts";
 import { elsewhere } from "./reference.ts";
 import type { Choice, Key, Problem, Reading } from "./settings.ts";
@@ -33,7 +33,7 @@ export function loadSettings(choice: Choice): Explained {
 /**
  * Explains a settings file that has been read already. Mistakes do not throw: they are in `wrong`.
  */
-export function explain({ file, origin, text, place }: Source): Explained {
+export function explain({ file, origin, text, place }: SettingsFile): Explained {
   const { value, mistakes, lost, positionOf, lineOf } = readDocument(text ?? "");
   const { problems, ...recovered } = recover(value, place, lost);
   const all = [

@@ -1,4 +1,4 @@
-/** The operations of a consumer: acknowledging a message, and processing it only once. */
+/** Lets a consumer find the database of a message, and process the message only once. */
 import type { DispatchRef } from "../core/dispatch.ts";
 import { OutboxError } from "../core/errors.ts";
 import { relative } from "../core/format.ts";

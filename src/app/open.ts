@@ -145,5 +145,3 @@ async function openSource(source: Source, context: Context): Promise<OpenSource 
     return { source, error };
   }
 }
-
-export { byOwnClock, clockAheadS } from "./database_clock.ts";

@@ -33,7 +33,11 @@ let shared: (() => MachineTime) | "none" | undefined;
  * enqueue does not pay for it.
  */
 function openShared(): (() => MachineTime) | null {
-  const seconds = openMachineClock();
+  // On Linux, Node's hrtime is that clock. Bun's counts from the start of the process.
+  const seconds =
+    typeof Bun === "undefined" && process.platform === "linux"
+      ? () => Number(process.hrtime.bigint()) / 1e9
+      : openMachineClock();
   const boot = seconds === null ? null : process.platform === "darwin" ? bootSession() : bootId();
   return seconds === null || boot === null ? null : () => ({ boot, s: seconds() });
 }

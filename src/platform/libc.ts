@@ -170,9 +170,6 @@ function libraryInUse(): string {
 
 /** Opens the clock that all processes of this machine share, in seconds; null if there is none. */
 export function openMachineClock(): (() => number) | null {
-  // On Linux, Node's hrtime is that clock. Bun's counts from the start of the process.
-  if (typeof Bun === "undefined" && process.platform === "linux")
-    return () => Number(process.hrtime.bigint()) / 1e9;
   const id = SHARED_CLOCK[process.platform];
   if (id === undefined) return null;
   const answer = new BigInt64Array(2);

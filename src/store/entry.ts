@@ -12,8 +12,6 @@ export interface StoreDeps {
   readonly entropy: Entropy;
 }
 
-export { openEntry } from "./open.ts";
-
 /** The result of `enqueueNew`. */
 export type AllNew =
   | { readonly outcome: "created"; readonly answers: readonly Answer[] }

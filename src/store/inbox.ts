@@ -4,8 +4,6 @@
 import type { Standing } from "../core/clock.ts";
 import type { DispatchRef } from "../core/dispatch.ts";
 
-export { openInbox } from "./open.ts";
-
 /**
  * The right to complete or abandon begun work. It is plain data, so it can be stored and passed on.
  */

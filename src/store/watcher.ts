@@ -22,5 +22,3 @@ export interface Watcher {
   check(): "same" | "appeared" | "gone or replaced";
   close(): void;
 }
-
-export { watchDatabase } from "./open.ts";

@@ -25,8 +25,7 @@ export const DURATION_PATTERN = `^\\s*(0|${WORDS}|${ISO})\\s*$`;
 
 /** Whether the text consists of numbers with units. */
 export function isDuration(text: string): boolean {
-  // The common form comes first, because compiling the full pattern would slow every start.
-  return /^(\d+(ms|[smhd]))+$/.test(text) || new RegExp(`^(${WORDS}|${ISO})$`, "i").test(text);
+  return new RegExp(`^(${WORDS}|${ISO})$`, "i").test(text);
 }
 
 /**
@@ -43,6 +42,9 @@ export const MAX_DURATION_MS = 36_500 * UNIT_MS.d;
 export function parseDuration(text: string): number {
   const trimmed = text.trim();
   if (trimmed === "0") return 0;
+  // Every start parses the default settings, and compiling the patterns below would slow it.
+  const simple = /^(\d{1,4})(ms|[smhd])$/.exec(trimmed);
+  if (simple !== null) return Number(simple[1]) * UNIT_MS[simple[2] as Unit];
   if (/^[0-9]+(\.[0-9]+)?$/.test(trimmed))
     throw new OutboxError(
       "usage",

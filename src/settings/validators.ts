@@ -121,14 +121,22 @@ export const UNKNOWN_SETTING = "is not a known setting";
 /** A mapping with fixed keys. `v.strictObject` would report only the first unknown key. */
 export function section<const Entries extends v.ObjectEntries>(entries: Entries) {
   const names = Object.keys(entries);
-  const key = v.picklist(names, ({ input }) => UNKNOWN_SETTING + suggest(input, names));
-  const knownKeys = v.pipe(
-    dictionary(key, v.unknown()),
-    v.transform(() => ({})),
-  );
+  const object = v.object(entries);
+  const knownKeys = () => {
+    const key = v.picklist(names, ({ input }) => UNKNOWN_SETTING + suggest(input, names));
+    return v.pipe(
+      dictionary(key, v.unknown()),
+      v.transform(() => ({})),
+    );
+  };
   return v.pipe(
     mapping as v.GenericSchema,
-    v.intersect([v.object(entries), knownKeys]),
+    // Building the schema of the keys for valid files too would slow every start.
+    v.lazy((input) =>
+      Object.keys(input as object).every((name) => names.includes(name))
+        ? object
+        : v.intersect([object, knownKeys()]),
+    ),
     v.metadata({ words: "a mapping", entries }),
   );
 }

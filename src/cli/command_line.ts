@@ -60,7 +60,7 @@ async function runParsed(argv: readonly string[], io: Io): Promise<number> {
       return OK;
     }
     case "version": {
-      const { VERSION } = await import("./commands/version.ts");
+      const { VERSION } = await import("../app/version.ts");
       io.out(`outbox ${VERSION}\n`);
       return OK;
     }

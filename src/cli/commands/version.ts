@@ -3,8 +3,7 @@
  * Bun, SQLite and the schema.
  */
 import { defineCommand } from "citty";
-import { sqliteVersion } from "../../store/sqlite/open.ts";
-import { SCHEMA_VERSION } from "../../store/sqlite/version.ts";
+import { buildInfo, VERSION } from "../../app/version.ts";
 import type { Args } from "../args/args.ts";
 import { OK } from "../exit.ts";
 import type { Io } from "../terminal/io.ts";
@@ -27,27 +26,7 @@ export default defineCommand<Arguments>({
   run: handler(run),
 });
 
-/**
- * The build sets these two: the version from package.json, and the commit if the sources equal it.
- */
-declare const OUTBOX_VERSION: string | undefined;
-declare const OUTBOX_COMMIT: string | null | undefined;
-
-export const VERSION = typeof OUTBOX_VERSION === "string" ? OUTBOX_VERSION : "0.0.0-source";
-
 function run(args: Args, io: Io): Promise<number> {
-  io.out(
-    args.on("json")
-      ? jsonLine({
-          version: VERSION,
-          commit: typeof OUTBOX_COMMIT === "string" ? OUTBOX_COMMIT : null,
-          schema: SCHEMA_VERSION,
-          bun: Bun.version,
-          sqlite: sqliteVersion(),
-          platform: process.platform,
-          arch: process.arch,
-        })
-      : `outbox ${VERSION}\n`,
-  );
+  io.out(args.on("json") ? jsonLine(buildInfo()) : `outbox ${VERSION}\n`);
   return Promise.resolve(OK);
 }

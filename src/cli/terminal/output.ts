@@ -2,8 +2,6 @@
 import type { Io } from "./io.ts";
 import { createLog } from "./log.ts";
 
-export { count, errorText, jsonLine, jsonText, relative, shortened } from "../../core/format.ts";
-
 /** Prints one line on stderr: `outbox: TEXT`. */
 export function warn(io: Pick<Io, "err">, text: string): void {
   const log = createLog(

@@ -4,7 +4,7 @@
  * megabyte, new lines are dropped, and one line says how many.
  */
 import type { Clock } from "../../core/clock.ts";
-import { count } from "./output.ts";
+import { count } from "../../core/format.ts";
 
 /** Returns the line that replaces so many dropped lines. */
 export type GapLine = (lines: number) => string;

@@ -233,7 +233,7 @@ describe("parse() refuses", () => {
   });
 });
 
-describe("the table of commands", () => {
+describe("the command definitions", () => {
   test.each(COMMANDS.map((command) => [command.name, command] as const))(
     "%s is coherent",
     (_, command) => {

@@ -20,7 +20,7 @@
  * }).immediate();
  * @module
  */
-import type { Database } from "bun:sqlite";
+import type { Database } from "./store/sqlite/drivers/bun.js";
 import type { Answer, Dispatch } from "./core/dispatch.js";
 import type { Status } from "./core/lifecycle.js";
 import type { EnqueueRequest } from "./core/request.js";

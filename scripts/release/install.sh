@@ -93,7 +93,7 @@ install() {
     tell "$said is installed in place of $before: $to/outbox"
   fi
   if [ -n "$older" ] && [ -n "$newer" ] && [ "$newer" -lt "$older" ]; then
-    tell "It is older than your databases may be, and refuses those. docs/install.md says how to go back."
+    tell "It is older than your databases may be, and refuses those. docs/upgrading.md says how to go back."
   fi
   started_anew
   found=$(command -v outbox) || found=''

@@ -8,8 +8,8 @@ import type { Store } from "../store/store.ts";
 import type { Context } from "./context.ts";
 import type { Source } from "./databases.ts";
 import { byOwnClock } from "./database_clock.ts";
-import { readOnlyTerms, withStore } from "./open.ts";
-import { lookAround, onlookerOf } from "./surroundings.ts";
+import { readOnlyOptions, withStore } from "./open.ts";
+import { inspectSource, createInspector } from "./surroundings.ts";
 
 export interface Backlog {
   waiting: number;
@@ -31,7 +31,7 @@ export async function readBacklog(
   const total: Backlog = { waiting: 0, due: 0, sending: 0, nextDueAt: null, isComplete: true };
   for (const source of sources) {
     try {
-      await withStore(readOnlyTerms(source, context, allowNetworkFs), context, async (store) => {
+      await withStore(readOnlyOptions(source, context, allowNetworkFs), context, async (store) => {
         await inspect?.(store, source);
         const now = await store.now();
         const found = withClaimed(await store.waiting(), { now, standingOf });
@@ -65,11 +65,14 @@ export async function readRemaining(
 ): Promise<Remaining> {
   // This process has just delivered, so no runner is missing. Newer messages wait for the next run.
   const cron = { is: "cron", gapS: NEXT_RUN_S, path: context.env["PATH"] ?? "" } as const;
-  const onlooker = onlookerOf(context);
+  const inspector = createInspector(context);
   const problems: Trouble[] = [];
   let faultOf: Remaining["faultOf"] = () => null;
   const backlog = await readBacklog(context, sources, allowNetworkFs, async (store, { naming }) => {
-    const found = await lookAround(store, naming, onlooker, { ...cron, since: await store.now() });
+    const found = await inspectSource(store, naming, inspector, {
+      ...cron,
+      since: await store.now(),
+    });
     const groups = await store.waitingGroups(found.faults.groups);
     // The claims of a killed runner are due soon, and nothing else reports them.
     const due = groups.filter(({ due: n, first }) => n > 0 || first.status === "delivering");

@@ -2,7 +2,7 @@
 import type { Step } from "../store/operations.ts";
 import type { Context } from "./context.ts";
 import type { Database } from "./databases.ts";
-import { existingTerms, withStore } from "./open.ts";
+import { openOptions, withStore } from "./open.ts";
 import { partlyChangedText } from "./operation_text.ts";
 import {
   apply,
@@ -26,7 +26,7 @@ export async function changeDatabase(
 ): Promise<Step> {
   let changed = earlier;
   const onProgress = (here: number): void => void (changed = earlier + here);
-  const options = { ...existingTerms(database, context), busyMs: SHORT_BUSY_MS };
+  const options = { ...openOptions(database, context), lockTimeoutMs: SHORT_BUSY_MS };
   try {
     return await withStore(options, context, (store) =>
       apply(store, operation, { ...context, onProgress }),

@@ -9,7 +9,7 @@ import type { Event } from "../runner/events.ts";
 import type { Loaded } from "../settings/settings.ts";
 import type { Context } from "./context.ts";
 import type { Source } from "./databases.ts";
-import { readOnlyTerms, withStore } from "./open.ts";
+import { readOnlyOptions, withStore } from "./open.ts";
 import { runnerPlan } from "./plan.ts";
 
 export type DryRunResult =
@@ -29,7 +29,7 @@ export async function* dryRun(
   const unrouted = new Set<string>();
   for (const source of sources) {
     try {
-      const options = readOnlyTerms(source, context, allowNetworkFs);
+      const options = readOnlyOptions(source, context, allowNetworkFs);
       const found = await withStore(options, context, (store) => store.dryRun(terms));
       for (const left of found.left)
         if (left.why === "no route" && lacksRoute(plan, left.kind)) unrouted.add(left.kind);

@@ -7,7 +7,7 @@ import type { Ending } from "../store/entry.ts";
 import { openEntry } from "../store/open.ts";
 import type { Context } from "./context.ts";
 import { databaseOf } from "./databases.ts";
-import { submitTerms } from "./open.ts";
+import { createOptions } from "./open.ts";
 
 interface EnqueueInput {
   readonly requests: readonly CheckedRequest[];
@@ -41,7 +41,7 @@ export async function enqueue(
   { requests, mustBeNew = false, allowNetworkFs }: EnqueueInput,
 ): Promise<EnqueueResult> {
   const database = databaseOf(context, settings);
-  const entry = await openEntry(submitTerms(database, context, allowNetworkFs), context);
+  const entry = await openEntry(createOptions(database, context, allowNetworkFs), context);
   try {
     const now = await entry.now();
     const result = mustBeNew

@@ -14,7 +14,7 @@ import type { Store } from "../store/store.ts";
 import type { Context } from "./context.ts";
 import { databaseOf, namingOf } from "./databases.ts";
 import type { Submitted } from "./enqueue.ts";
-import { submitTerms, withStore } from "./open.ts";
+import { createOptions, withStore } from "./open.ts";
 import { RUNNER_BUSY_MS, runnerPlan } from "./plan.ts";
 
 export interface EnqueuedNow extends Submitted, Omit<EnqueuedClaimed, "claim"> {
@@ -33,12 +33,13 @@ export async function enqueueNow(
 ): Promise<EnqueuedNow> {
   const { clock } = context;
   const database = databaseOf(context, loaded.settings);
-  const options = submitTerms(database, context, allowNetworkFs);
+  const options = createOptions(database, context, allowNetworkFs);
   const source = {
     name: context.source ?? "default",
     path: database.path,
     naming: namingOf(context, loaded.settings, database.path),
-    open: () => openStore({ ...options, missing: "refuse", busyMs: RUNNER_BUSY_MS }, context),
+    open: () =>
+      openStore({ ...options, missing: "refuse", lockTimeoutMs: RUNNER_BUSY_MS }, context),
   };
   const plan = runnerPlan(loaded, context);
   const fault = faultOf(request.kind, plan, loaded);

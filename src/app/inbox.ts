@@ -10,7 +10,7 @@ import type { Begun, Inbox } from "../store/inbox.ts";
 import { openInbox } from "../store/open.ts";
 import type { Context } from "./context.ts";
 import { type Database, databaseOf, namedDatabase, namingByPath, namingOf } from "./databases.ts";
-import { existingTerms } from "./open.ts";
+import { openOptions } from "./open.ts";
 import { lenientSettings } from "./settings.ts";
 
 export interface NamedMessage {
@@ -38,7 +38,7 @@ export async function beginWork(
 ): Promise<Work | null> {
   const database = await findDatabase(context, source);
   const withInbox = async <T>(work: (inbox: Inbox) => Promise<T>): Promise<T> => {
-    const inbox = await openInbox(existingTerms(database, context), context);
+    const inbox = await openInbox(openOptions(database, context), context);
     return work(inbox).finally(() => inbox.close());
   };
   const begun = await withInbox(async (inbox) => {

@@ -11,10 +11,10 @@ import { backUp } from "../store/sqlite/file/backup_file.ts";
 import { companionsOf } from "../store/sqlite/file/site.ts";
 import { installInto, migrate } from "../store/sqlite/prepare.ts";
 import { SCHEMA_REVISION, SCHEMA_VERSION, type SchemaState } from "../store/sqlite/version.ts";
-import type { OpenTerms } from "../store/terms.ts";
+import type { OpenOptions } from "../store/options.ts";
 import { type Context, pathFrom } from "./context.ts";
 import { databaseOf, namingOf } from "./databases.ts";
-import { existingTerms } from "./open.ts";
+import { openOptions } from "./open.ts";
 import { lenientSettings } from "./settings.ts";
 
 export interface Granted {
@@ -30,7 +30,7 @@ export async function migrateDatabase(
   const { settings } = await lenientSettings(context);
   const database = databaseOf(context, settings);
   const { path } = database;
-  const terms = existingTerms(database, { ...context, inform: context.warn });
+  const terms = openOptions(database, { ...context, inform: context.warn });
   if (isAddress(path)) {
     const { version: schema, revision } = await migrateServer(terms, install, granted);
     return { path, schema, revision };
@@ -57,13 +57,13 @@ export async function migrateDatabase(
 const MIGRATION_MS = 600_000;
 
 async function migrateServer(
-  terms: OpenTerms,
+  terms: OpenOptions,
   mayInstall: boolean,
   granted?: Granted,
 ): Promise<SchemaState> {
   const { grant } = await import("../store/postgres/grants.ts");
   const server = await import("../store/postgres/migrate.ts");
-  const client = await postgresClient({ ...terms, busyMs: MIGRATION_MS });
+  const client = await postgresClient({ ...terms, lockTimeoutMs: MIGRATION_MS });
   try {
     const state = await server.migrate(client, mayInstall ? "install" : "refuse");
     if (granted !== undefined) await grant(client, granted.role, granted.right);
@@ -82,7 +82,7 @@ export async function backUpDatabase(
   const database = databaseOf(context, settings);
   const file = pathFrom(context, target);
   if (isAddress(database.path)) throw usePgDump(database.path, target);
-  const bytes = await backUp(existingTerms(database, context), file);
+  const bytes = await backUp(openOptions(database, context), file);
   const { path } = database;
   const verify = commandIn("migrate", namingOf(context, settings, path));
   return { file, bytes, database: path, restore: restoring(path, file, verify) };

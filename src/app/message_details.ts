@@ -7,14 +7,14 @@ import type { View } from "../diagnostics/causes.ts";
 import { explain, type Explained } from "../diagnostics/explain.ts";
 import type { Found, Hold } from "../store/view.ts";
 import type { StoredMessage } from "./message_ids.ts";
-import { type Onlooker, surroundingsOf } from "./surroundings.ts";
+import { type Inspector, surroundingsOf } from "./surroundings.ts";
 
 /** Returns why a message has its status, what happens next, and the commands that help. */
 export async function explainMessage(
   { found, store, naming }: StoredMessage,
-  onlooker: Onlooker,
+  inspector: Inspector,
 ): Promise<View & { readonly explained: Explained }> {
-  const around = await surroundingsOf([found.row], store, naming, onlooker);
+  const around = await surroundingsOf([found.row], store, naming, inspector);
   return { ...around, explained: explain(found.row, around) };
 }
 

@@ -11,7 +11,7 @@ import type { Store } from "../store/store.ts";
 import type { Page } from "../store/view.ts";
 import { type Filter, selectionIn } from "./filters.ts";
 import type { OpenSource } from "./open.ts";
-import { lookAround, type Onlooker, surroundingsOf } from "./surroundings.ts";
+import { inspectSource, type Inspector, surroundingsOf } from "./surroundings.ts";
 
 type Row = Awaited<ReturnType<Store["list"]>>[number];
 
@@ -37,14 +37,14 @@ export interface ListOptions extends Pick<Page, "limit" | "oldestFirst"> {
 export async function listMessages(
   sources: readonly OpenSource[],
   options: ListOptions,
-  onlooker: Onlooker,
+  inspector: Inspector,
 ): Promise<readonly ExplainedListing[]> {
   const listings = (await Array.fromAsync(streamMessages(sources, options))).flat();
   const surroundings = new Map<Naming, Around>();
   for (const { store, naming } of sources) {
     const rows = listings.filter((each) => each.naming === naming).map(({ row }) => row);
     if (rows.length > 0)
-      surroundings.set(naming, await surroundingsOf(rows, store, naming, onlooker));
+      surroundings.set(naming, await surroundingsOf(rows, store, naming, inspector));
   }
   return listings.flatMap((listing) => {
     const around = surroundings.get(listing.naming);
@@ -145,12 +145,12 @@ export interface Backlog {
 export async function getBacklog(
   listings: readonly Listing[],
   sources: readonly OpenSource[],
-  onlooker: Onlooker,
+  inspector: Inspector,
 ): Promise<Backlog> {
   const problems: Trouble[] = [];
   const counts = { pending: 0, dead_letter: 0 };
   for (const { store, naming } of sources) {
-    const { faults, around } = await lookAround(store, naming, onlooker);
+    const { faults, around } = await inspectSource(store, naming, inspector);
     const groups = await store.waitingGroups(faults.groups);
     problems.push(...waitingTroubles(groups, await around(groups.map(({ first }) => first))));
     const { status } = await store.figures();

@@ -7,7 +7,7 @@ import { needsPerson } from "../diagnostics/problems.ts";
 import type { Circuit, Figures } from "../store/view.ts";
 import type { Context } from "./context.ts";
 import { type Source, sourcesOf } from "./databases.ts";
-import { existingTerms, withStore } from "./open.ts";
+import { openOptions, withStore } from "./open.ts";
 import { lenientSettings } from "./settings.ts";
 import type { StatusReport } from "./status.ts";
 
@@ -64,7 +64,7 @@ export async function getMetrics(context: Context): Promise<Metrics> {
 
 async function figuresOf(source: Source, context: Context): Promise<SourceMetrics | Unread> {
   try {
-    return await withStore(existingTerms(source, context), context, async (store) => ({
+    return await withStore(openOptions(source, context), context, async (store) => ({
       source: source.name,
       path: source.path,
       figures: await store.figures(),

@@ -3,8 +3,7 @@ import { realpathSync } from "node:fs";
 import { OutboxError } from "../core/errors.ts";
 import { isAddress } from "../core/text.ts";
 import { hostName } from "../platform/host.ts";
-import { Move, type Moved, type MoveTerms } from "../store/move.ts";
-import { routeBetween } from "../store/move_route.ts";
+import { Transfer, type Moved, type MoveTerms, routeBetween } from "../store/move.ts";
 import type { Store } from "../store/store.ts";
 import { identityOf } from "./databases.ts";
 import { type ApplyOptions, isBusy, PAUSE_MS, whenUnlocked } from "./operations.ts";
@@ -31,7 +30,7 @@ export async function moveMessages(
   const route = routeBetween({ ...ends, name }, hostName());
   if (identityOf(from.path) === identityOf(into.path))
     throw new OutboxError("usage", `they are in ${name} already`, "name another source");
-  const move = new Move(from, into, { route, which, actor, dryRun });
+  const move = new Transfer(from, into, { route, which, actor, dryRun });
   let step: Moved = { moved: 0, refused: new Map(), done: false };
   options.onProgress?.(0);
   try {

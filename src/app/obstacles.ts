@@ -1,12 +1,11 @@
 /** Finds what still delays retried messages, and the commands that help. */
 import { refOf } from "../core/ref.ts";
-import { causeOf } from "../diagnostics/cause_of.ts";
+import { causeOf, type Explainable } from "../diagnostics/explain.ts";
 import type { Cause } from "../diagnostics/causes.ts";
-import type { Explainable } from "../diagnostics/explain.ts";
 import type { Note } from "../diagnostics/fixes.ts";
 import type { Context } from "./context.ts";
 import type { MessageId } from "./message_ids.ts";
-import { lookAround, onlookerOf } from "./surroundings.ts";
+import { inspectSource, createInspector } from "./surroundings.ts";
 
 /** At most so many reasons are printed. */
 const MOST_REASONS = 5;
@@ -26,7 +25,7 @@ export async function obstacleNotes(
   isForPerson: boolean,
 ): Promise<Note[]> {
   const keeps = isForPerson ? KEEPS : KEEPS_FOR_SCRIPTS;
-  const onlooker = onlookerOf(context);
+  const inspector = createInspector(context);
   /** What is said of destinations that keep failing. */
   const failing = new Set<string>();
   const kept = new Map<string, { readonly cause: Cause; readonly names: string[] }>();
@@ -39,7 +38,7 @@ export async function obstacleNotes(
       const found = ref === null ? null : await store.find(ref);
       if (found !== null) rows.push(found.row);
     }
-    const found = await (await lookAround(store, naming, onlooker)).around(rows);
+    const found = await (await inspectSource(store, naming, inspector)).around(rows);
     const around = isForPerson ? found : { ...found, faultOf: () => null };
     for (const row of rows) {
       const cause = causeOf(row, around);

@@ -3,14 +3,14 @@ import { OutboxError } from "../core/errors.ts";
 import { escapeControls, isAddress } from "../core/text.ts";
 import { openStore, troubleOf } from "../store/open.ts";
 import type { Store } from "../store/store.ts";
-import type { OpenTerms } from "../store/terms.ts";
+import type { OpenOptions } from "../store/options.ts";
 import { Aborted, type Context } from "./context.ts";
 import { clockAheadS } from "./database_clock.ts";
 import type { Database, Source } from "./databases.ts";
 
 /** Opens a database, and closes it after the work. */
 export async function withStore<T>(
-  terms: OpenTerms,
+  terms: OpenOptions,
   context: Pick<Context, "clock" | "entropy">,
   work: (store: Store) => Promise<T>,
 ): Promise<T> {
@@ -30,7 +30,7 @@ const BUSY_MS = 30_000;
 const BRIEF_CONNECT_MS = 3_000;
 
 /** Returns the terms to open an existing database. They never create one. */
-export function existingTerms(database: Database, context: Context): OpenTerms {
+export function openOptions(database: Database, context: Context): OpenOptions {
   return {
     path: database.path,
     password: database.password,
@@ -38,11 +38,11 @@ export function existingTerms(database: Database, context: Context): OpenTerms {
     limits: database.isOneOfSeveral === true ? { connectMs: BRIEF_CONNECT_MS } : {},
     isInterrupted: context.isInterrupted,
     missing: "refuse",
-    mayMakeDirectory: false,
+    createDirectory: false,
     checkFileSystem: false,
     allowNetworkFs: true,
     allowSharedDir: database.allowSharedDir,
-    busyMs: isAddress(database.path) ? BUSY_MS : (context.fileLockTimeoutMs ?? BUSY_MS),
+    lockTimeoutMs: isAddress(database.path) ? BUSY_MS : (context.fileLockTimeoutMs ?? BUSY_MS),
     uid: context.uid,
     onForeignCode: guardIn(database.path),
     onCopy: (copy) => context.inform?.(copyText(database, copy)),
@@ -50,13 +50,13 @@ export function existingTerms(database: Database, context: Context): OpenTerms {
 }
 
 /** Returns the terms to open a database read-only, if a runner would accept its file system. */
-export function readOnlyTerms(
+export function readOnlyOptions(
   database: Database,
   context: Context,
   allowNetworkFs: boolean,
-): OpenTerms {
+): OpenOptions {
   return {
-    ...existingTerms(database, context),
+    ...openOptions(database, context),
     checkFileSystem: true,
     allowNetworkFs,
     readOnly: true,
@@ -64,16 +64,16 @@ export function readOnlyTerms(
 }
 
 /** Returns the terms to open a database for submitting. A missing one is created. */
-export function submitTerms(
+export function createOptions(
   database: Database,
   context: Context,
   allowNetworkFs: boolean,
-): OpenTerms {
+): OpenOptions {
   return {
-    ...existingTerms(database, context),
+    ...openOptions(database, context),
     limits: {}, // a runner serves its other sources meanwhile
     missing: "make",
-    mayMakeDirectory: database.isDefault,
+    createDirectory: database.isDefault,
     allowNetworkFs,
   };
 }
@@ -82,7 +82,7 @@ export function submitTerms(
  * Lets a watchdog end the process if a statement never returns. Triggers and views of other users
  * can cause that, and no signal is handled while SQLite works.
  */
-function guardIn(path: string): NonNullable<OpenTerms["onForeignCode"]> {
+function guardIn(path: string): NonNullable<OpenOptions["onForeignCode"]> {
   return async (name, longestS) => {
     const { guard } = await import("../platform/watchdog.ts");
     const what =
@@ -137,7 +137,7 @@ export async function openSources(
 async function openSource(source: Source, context: Context): Promise<OpenSource | Unopened> {
   let store: Store | undefined;
   try {
-    store = await openStore(existingTerms(source, context), context);
+    store = await openStore(openOptions(source, context), context);
     return { ...source, store, aheadS: await clockAheadS(store, context) };
   } catch (error) {
     await store?.close();

@@ -1,6 +1,6 @@
 /** Finds what an operation would do, so that a user can confirm it before it is applied. */
 import { OutboxError } from "../core/errors.ts";
-import type { Missed } from "../diagnostics/missed.ts";
+import type { Missed } from "../diagnostics/problems.ts";
 import type { OperatorOutcome, Resumed, Step } from "../store/operations.ts";
 import type { Foreseen, ForeseeTerms } from "../store/search/search.ts";
 import type { Store } from "../store/store.ts";

@@ -9,7 +9,7 @@ import type { Loaded, Origin, Problem, Reading } from "../settings/settings.ts";
 import type { Store } from "../store/store.ts";
 import type { Context } from "./context.ts";
 import { databaseOf, namedDatabase, namingOf, sourceAt } from "./databases.ts";
-import { existingTerms, readOnlyTerms, withStore } from "./open.ts";
+import { openOptions, readOnlyOptions, withStore } from "./open.ts";
 
 /** Reads the settings, and warns if messages may be in another database than the user expects. */
 export async function readAndWarn(context: Context): Promise<Reading> {
@@ -50,12 +50,12 @@ export async function lenientSettings(
   const reading = await readAndWarn(context);
   if (reading.wrong === null) return reading;
   if (!ofIds.every((ofId) => isDatabaseKnown(context, reading, ofId))) throw reading.wrong;
-  tellMistake(reading.wrong, context);
+  warnOfInvalidSettings(reading.wrong, context);
   return reading;
 }
 
 /** Reports a mistake that does not stop this command. */
-export function tellMistake(wrong: OutboxError, context: Context): void {
+export function warnOfInvalidSettings(wrong: OutboxError, context: Context): void {
   context.warn(`${errorText(wrong)}; runners cannot start until this is fixed`);
 }
 
@@ -92,7 +92,7 @@ async function hasUndelivered(path: string, context: Context): Promise<boolean> 
   const database = { path, isDefault: false, allowSharedDir: true, password: null };
   const selection = { status: ["pending", "delivering", "dead_letter"] } as const;
   const rows = await withStore(
-    { ...readOnlyTerms(database, context, true), busyMs: 200 },
+    { ...readOnlyOptions(database, context, true), lockTimeoutMs: 200 },
     context,
     (store) => store.list({ selection, limit: 1, oldestFirst: true, after: null }),
   ).catch(() => []); // an unreadable leftover must not stop work on the real database
@@ -111,7 +111,7 @@ export async function withDatabase<T>(
 ): Promise<T> {
   const { settings } = await lenientSettings(context, [idSource]);
   const database = databaseOf(context, settings, idSource);
-  return withStore(existingTerms(database, context), context, (store) =>
+  return withStore(openOptions(database, context), context, (store) =>
     work(store, namingOf(context, settings, database.path)),
   );
 }

@@ -8,11 +8,24 @@ import {
   type Disk,
   diskTrouble,
   sentence,
+  serverTroubles,
   unopenedTrouble,
 } from "../diagnostics/database_problems.ts";
 import { type Deliverer, hostsAtWork } from "../diagnostics/deliverer.ts";
 import { inShell, type Remedy, runnerFlags } from "../diagnostics/fixes.ts";
-import { missedTroubles } from "../diagnostics/missed.ts";
+import {
+  clockTrouble,
+  diedTrouble,
+  idleHold,
+  inOrder,
+  merged,
+  missedTroubles,
+  settingsTrouble,
+  stoppedCronTrouble,
+  type Trouble,
+  trouble,
+  waitingTroubles,
+} from "../diagnostics/problems.ts";
 import {
   delivererText,
   headline,
@@ -20,19 +33,6 @@ import {
   type Totals,
   withClaimed,
 } from "../diagnostics/overview.ts";
-import {
-  clockTrouble,
-  diedTrouble,
-  idleHold,
-  inOrder,
-  merged,
-  settingsTrouble,
-  stoppedCronTrouble,
-  type Trouble,
-  trouble,
-  waitingTroubles,
-} from "../diagnostics/problems.ts";
-import { serverTroubles } from "../diagnostics/server_problems.ts";
 import { SettingsError } from "../settings/mistakes.ts";
 import type { Runners } from "../store/runners.ts";
 import type { Store } from "../store/store.ts";
@@ -40,9 +40,9 @@ import type { DeadLetters, Figures, Happened, Samples, WaitingGroup } from "../s
 import type { Context } from "./context.ts";
 import { type Source, sourcesOf } from "./databases.ts";
 import { byOwnClock } from "./database_clock.ts";
-import { existingTerms, withStore } from "./open.ts";
+import { openOptions, withStore } from "./open.ts";
 import { isDatabaseKnown } from "./settings.ts";
-import { lookAround, type Onlooker, onlookerOf } from "./surroundings.ts";
+import { inspectSource, type Inspector, createInspector } from "./surroundings.ts";
 import { NEW_DEATH_S, unseenMissed } from "./unseen.ts";
 import { isFull, isReadOnly } from "../platform/files.ts";
 import { networkAt } from "../store/sqlite/file/file.ts";
@@ -91,7 +91,7 @@ export interface StatusOptions {
   /** Returns the text to show for a destination. */
   readonly shown?: View["shown"];
   /** How long to wait for a locked source; by default, as long as every other command. */
-  readonly busyMs?: number;
+  readonly lockTimeoutMs?: number;
   /** Opens a source for some work, if the caller has its own way to do that. */
   readonly read?: (source: Source, work: (store: Store) => Promise<Read>) => Promise<Read>;
 }
@@ -104,14 +104,14 @@ interface Read {
 
 export async function getStatus(context: Context, options: StatusOptions): Promise<StatusReport> {
   const { shown } = options;
-  const everybody = onlookerOf(context);
-  const onlooker =
+  const everybody = createInspector(context);
+  const inspector =
     shown === undefined ? everybody : { ...everybody, view: { ...everybody.view, shown } };
-  const reading = await onlooker.reading();
-  const all = await knownSources(onlooker);
+  const reading = await inspector.reading();
+  const all = await knownSources(inspector);
   const isKnown = all.length > 0;
   const looked = await Promise.all(
-    all.map((source) => factsOf(source, onlooker, all.length === 1, options)),
+    all.map((source) => factsOf(source, inspector, all.length === 1, options)),
   );
   const isMissing = ({ source, error }: SourceStatus): boolean =>
     error?.kind === "no" && !isAddress(source.path);
@@ -119,7 +119,7 @@ export async function getStatus(context: Context, options: StatusOptions): Promi
   const isUnused = (each: SourceStatus): boolean => each.source.isDefault && isMissing(each);
   const sources = looked.length > 1 ? looked.filter((each) => !isUnused(each)) : looked;
   const view = {
-    ...onlooker.view,
+    ...inspector.view,
     naming: all[0]?.naming ?? { source: null, flags: "" },
     now: context.clock.now(),
   };
@@ -144,7 +144,7 @@ export async function getStatus(context: Context, options: StatusOptions): Promi
 }
 
 /** Returns no source if the settings are too broken to identify the database. */
-export async function knownSources({ context, reading }: Onlooker): Promise<readonly Source[]> {
+export async function knownSources({ context, reading }: Inspector): Promise<readonly Source[]> {
   const read = await reading();
   return isDatabaseKnown(context, read, null) ? sourcesOf(context, read.settings) : [];
 }
@@ -180,19 +180,23 @@ export function wrongSettings(
 
 async function factsOf(
   source: Source,
-  onlooker: Onlooker,
+  inspector: Inspector,
   isOnly: boolean,
-  { allowNetworkFs, busyMs, read }: StatusOptions,
+  { allowNetworkFs, lockTimeoutMs, read }: StatusOptions,
 ): Promise<SourceStatus> {
-  const { context } = onlooker;
+  const { context } = inspector;
   const { path, naming } = source;
-  const view = { ...onlooker.view, naming, now: context.clock.now() };
+  const view = { ...inspector.view, naming, now: context.clock.now() };
   const disk = diskTroubleAt(path, allowNetworkFs);
   const diskTroubles = disk === null ? [] : [diskTrouble(disk, view)];
   // The database is opened read-only, so that a full or read-only disk does not prevent it.
-  const usual = existingTerms(source, context);
-  const terms = { ...usual, readOnly: true, busyMs: busyMs ?? usual.busyMs } as const;
-  const work = (store: Store): Promise<Read> => contentOf(store, source, onlooker, isOnly);
+  const usual = openOptions(source, context);
+  const terms = {
+    ...usual,
+    readOnly: true,
+    lockTimeoutMs: lockTimeoutMs ?? usual.lockTimeoutMs,
+  } as const;
+  const work = (store: Store): Promise<Read> => contentOf(store, source, inspector, isOnly);
   try {
     const { content, troubles } = await (read?.(source, work) ?? withStore(terms, context, work));
     return { source, content, error: null, troubles: [...diskTroubles, ...troubles] };
@@ -221,10 +225,14 @@ export function unmounted({ kind }: OutboxError, { path, isDefault }: Source): O
 async function contentOf(
   store: Store,
   { naming, name, path }: Source,
-  onlooker: Onlooker,
+  inspector: Inspector,
   isOnly: boolean,
 ): Promise<Read> {
-  const { view, runners, deliverer, faults, around } = await lookAround(store, naming, onlooker);
+  const { view, runners, deliverer, faults, around } = await inspectSource(
+    store,
+    naming,
+    inspector,
+  );
   const groups = await store.waitingGroups(faults.groups);
   const surroundings = await around(groups.map(({ first }) => first));
   const setBackS = groups.some(({ ahead }) => ahead > 0) ? await store.setBackS() : 0;
@@ -259,7 +267,7 @@ async function contentOf(
     dead: figures.status.dead_letter,
     nextDueAt:
       isLater && coming.due === 0
-        ? await byOwnClock(coming.nextDueAt, store, onlooker.context)
+        ? await byOwnClock(coming.nextDueAt, store, inspector.context)
         : null,
   };
   const deadLetters = await store.deadLetters();

@@ -15,7 +15,7 @@ import type { CommandFaults } from "./command_faults.ts";
 import { type Context, pathFrom } from "./context.ts";
 
 /** What is the same for all databases. */
-export interface Onlooker {
+export interface Inspector {
   readonly context: Context;
   /** Reads the settings at the first call, and keeps them. */
   readonly reading: () => Promise<Reading>;
@@ -23,7 +23,7 @@ export interface Onlooker {
 }
 
 /** @param known the settings, if the caller has read them already */
-export function onlookerOf(context: Context, known?: Reading): Onlooker {
+export function createInspector(context: Context, known?: Reading): Inspector {
   const { config } = context;
   let reading: Promise<Reading> | undefined;
   return {
@@ -59,14 +59,14 @@ export interface Surroundings {
  * Collects the surroundings in one database.
  * @param known who delivers, if the caller knows it without the database
  */
-export async function lookAround(
+export async function inspectSource(
   store: Store,
   naming: Naming,
-  onlooker: Onlooker,
+  inspector: Inspector,
   known?: Deliverer,
 ): Promise<Surroundings> {
-  const { context } = onlooker;
-  const view = { ...onlooker.view, naming, now: await store.now() };
+  const { context } = inspector;
+  const view = { ...inspector.view, naming, now: await store.now() };
   const runners = await store.runners();
   const deliverer = known ?? delivererOf(runners, view.now, { standingOf, parseHolder });
   // Loaded only here, because a list of ended messages does not need it.
@@ -76,7 +76,7 @@ export async function lookAround(
     known === undefined && isAddress(store.path) && runsElsewhere(deliverer, runners);
   const faults = isElsewhere
     ? NO_FAULTS
-    : commandFaults(await onlooker.reading(), deliverer.path, context, view);
+    : commandFaults(await inspector.reading(), deliverer.path, context, view);
   const { isFallbackFaulty, soundKinds, delegatedKinds = [] } = faults.groups;
   const common = {
     ...view,
@@ -121,12 +121,12 @@ export async function surroundingsOf(
   rows: readonly Explainable[],
   store: Store,
   naming: Naming,
-  onlooker: Onlooker,
+  inspector: Inspector,
 ): Promise<Around> {
   if (rows.some(({ status }) => status === "pending" || status === "delivering"))
-    return (await lookAround(store, naming, onlooker)).around(rows);
+    return (await inspectSource(store, naming, inspector)).around(rows);
   return {
-    ...onlooker.view,
+    ...inspector.view,
     naming,
     now: await store.now(),
     deliverer: { is: "none", last: null, path: null },

@@ -12,7 +12,7 @@ import { commandFaults } from "./command_faults.ts";
 import type { Context } from "./context.ts";
 import { databaseOf } from "./databases.ts";
 import { transportFor } from "./plan.ts";
-import { onlookerOf } from "./surroundings.ts";
+import { createInspector } from "./surroundings.ts";
 
 export interface TestOptions {
   readonly kind: string;
@@ -43,7 +43,7 @@ export async function testDelivery(
   const transport = policy && transportFor(policy, loaded, context);
   const fault = transport?.check() ?? null;
   if (transport === null || policy === null || fault !== null) {
-    const { reading, view } = onlookerOf(context);
+    const { reading, view } = createInspector(context);
     const whole = { ...view, naming: { source: null, flags: "" }, now: context.clock.now() };
     const cause = commandFaults(await reading(), null, context, whole).faultOf(message.kind);
     return cause ?? { why: fault ?? NO_ROUTE, remedies: [] };

@@ -6,7 +6,7 @@ import { OutboxError } from "../core/errors.ts";
 import { hostClock, hostEntropy, hostZone } from "../platform/host.ts";
 import type { Context } from "./context.ts";
 import type { Database } from "./databases.ts";
-import { existingTerms, withStore } from "./open.ts";
+import { openOptions, withStore } from "./open.ts";
 import { apply, type Operation, type ResultOf } from "./operations.ts";
 
 interface Job extends Pick<Context, "cwd" | "uid" | "actor" | "fileLockTimeoutMs"> {
@@ -41,7 +41,7 @@ async function run({ database, operation, ...given }: Job): Promise<void> {
     warn: () => undefined,
   };
   try {
-    const result = await withStore(existingTerms(database, context), context, (store) =>
+    const result = await withStore(openOptions(database, context), context, (store) =>
       apply(store, operation, context),
     );
     postMessage({ result });

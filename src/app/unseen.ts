@@ -1,5 +1,5 @@
 /** Decides which dead letters and expiries still need attention. */
-import type { Missed } from "../diagnostics/missed.ts";
+import type { Missed } from "../diagnostics/problems.ts";
 import type { Store } from "../store/store.ts";
 
 /** Returns the expiries of the last day that need attention and are not marked as seen. */

@@ -13,7 +13,7 @@ import type { Store } from "../store/store.ts";
 import { createSpawn } from "../transport/command/spawn.ts";
 import type { Context } from "./context.ts";
 import { type Source, sourcesOf } from "./databases.ts";
-import { submitTerms } from "./open.ts";
+import { createOptions } from "./open.ts";
 import { RUNNER_BUSY_MS, runnerPlan } from "./plan.ts";
 import { SettingsReloader } from "./settings_reloader.ts";
 
@@ -72,7 +72,7 @@ export function createWorker(context: Context, loaded: Loaded, options: WorkerOp
       watch: (path, onChange) =>
         watchDatabase(path, onChange, {
           credentials: () => ({ password: sources.find((it) => it.path === path)?.password, env }),
-          onDeaf: (text) => options.log("info", text, { path }),
+          onPollingFallback: (text) => options.log("info", text, { path }),
         }),
       holder: holders.own,
       isAlive: (holder) => holders.isAlive(holder),
@@ -102,10 +102,10 @@ function sourceOpener(context: Context, options: WorkerOptions): (source: Source
       // At the default path, a missing database is one that nobody has used yet.
       const isUnexpected = !source.isDefault && !isAddress(path) && !existsSync(path);
       const opening = {
-        ...submitTerms(source, context, options.allowNetworkFs),
+        ...createOptions(source, context, options.allowNetworkFs),
         missing: openedUrls.has(path) ? "refuse" : "make",
         checkFileSystem: true,
-        busyMs: RUNNER_BUSY_MS,
+        lockTimeoutMs: RUNNER_BUSY_MS,
         isInterrupted: undefined, // the runner decides how long to wait after a signal
       } as const;
       const store = await openStore(opening, context);

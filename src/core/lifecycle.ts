@@ -1,6 +1,6 @@
 /**
  * The statuses of a dispatch and the moves between them, as data. The database holds the same
- * moves, and a trigger refuses all others. docs/statuses.md is printed from here. `move.ts` decides
+ * moves, and a trigger refuses all others. docs/guarantees.md is printed from here. `move.ts` decides
  * which move follows an outcome.
  */
 

@@ -1,6 +1,6 @@
 /**
  * The origin of a dispatch: for whom it is sent, and what it is a part of
- * (docs/decisions.md#origin). Its command gets the origin in variables, and messages that the
+ * (docs/transports.md#origin). Its command gets the origin in variables, and messages that the
  * command enqueues inherit it.
  */
 import { OutboxError } from "./errors.ts";
@@ -25,7 +25,7 @@ export const ORIGIN_FIELDS = [
 /** Longest tenant, user and correlation id, in code points, as SQLite counts them. */
 const ID_LIMIT = 64;
 
-/** Longest list of roles that is stored, in code points (docs/decisions.md#origin). */
+/** Longest list of roles that is stored, in code points (docs/transports.md#origin). */
 const ROLES_LIMIT = 512;
 
 /**

@@ -41,7 +41,7 @@ export interface MoveTerms {
   readonly random: number;
 }
 
-/** Longest error that a row keeps, in characters (docs/decisions.md#backoff). */
+/** Longest error that a row keeps, in characters (docs/transports.md#command-results). */
 export const LAST_ERROR_LIMIT = 2_000;
 
 /** Longest wait that a command may ask for with `retry-after`. */

@@ -3,8 +3,7 @@ import type { Database } from "../store/sqlite/drivers/bun.ts";
 import { hostClock } from "../platform/host.ts";
 import { changeOne } from "../store/sqlite/sync.ts";
 import { erasePurged } from "../store/sqlite/file/erase.ts";
-import type { RetryTerms } from "../store/objections.ts";
-import type { Change, OperatorOutcome } from "../store/operations.ts";
+import type { Change, OperatorOutcome, RetryTerms } from "../store/operations.ts";
 import { boolean, checkOptions, type Id, refOf, text, time } from "./arguments.ts";
 import { onOurs } from "./handle.ts";
 import { changeBy, type Changed, type ChangeFilter } from "./filter.ts";
@@ -29,7 +28,7 @@ const OPERATOR_OPTIONS = { actor: text, dry_run: boolean, force: boolean };
 
 /**
  * Sends a dispatch now that waits, died or expired: it becomes pending again, at attempt 0 and
- * without its error (docs/decisions.md#operator-commands). With a filter, does so for all dead and
+ * without its error (docs/operations.md). With a filter, does so for all dead and
  * expired dispatches that match, and for pending ones if the filter names that status; oldest
  * first, in one transaction; they keep their errors. A filter skips cancelled and replaced
  * dispatches unless its `status` or `reason` asks for them. Writes an audit entry.

@@ -8,7 +8,7 @@ import { formatDuration } from "../core/duration.ts";
 import { OutboxError } from "../core/errors.ts";
 import { isAddress, splitPassword } from "../core/text.ts";
 import { absolute, type Place } from "./file.ts";
-import { FILE, type File, type Route } from "./schema.ts";
+import { FILE, type File, type RouteSettings } from "./schema.ts";
 import type { DatabaseSetting, Problem, Reading, RoutePolicy, Settings } from "./settings.ts";
 import { expandDatabase } from "./variables.ts";
 import { isMapping } from "./yaml.ts";
@@ -140,7 +140,7 @@ function policiesOf(
  */
 function policyOf(
   dispatch: File["dispatch"],
-  route: Route | null,
+  route: RouteSettings | null,
   path: readonly string[],
   place: Place,
 ): { readonly policy: RoutePolicy; readonly problems: readonly Problem[] } {
@@ -186,7 +186,7 @@ function policyOf(
  */
 function attemptsOf(
   dispatch: File["dispatch"],
-  route: Route | null,
+  route: RouteSettings | null,
   path: readonly string[],
   backoff: Backoff,
 ): number | Problem {

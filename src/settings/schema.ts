@@ -229,4 +229,4 @@ export const FILE = is.section({
 
 /** The settings as in the file, with defaults. Paths and routes are not resolved yet. */
 export type File = v.InferOutput<typeof FILE>;
-export type Route = v.InferOutput<typeof route>;
+export type RouteSettings = v.InferOutput<typeof route>;

@@ -1,8 +1,13 @@
 /** What the audit says about each change by an operator. */
 import { shownDestination } from "../core/destination.ts";
 import type { Dispatch } from "../core/dispatch.ts";
-import { type Change, countRefused, type Resumed, type Tally } from "./operations.ts";
-import type { ChangeTerms } from "./progress.ts";
+import {
+  type Change,
+  type ChangeTerms,
+  countRefused,
+  type Resumed,
+  type Tally,
+} from "./operations.ts";
 import type { Hold, HoldScope, Selection } from "./view.ts";
 
 /** A row of `admin_events`, without its time and its actor. */

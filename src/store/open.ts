@@ -8,25 +8,25 @@ import { openSqliteEntry } from "./sqlite/entry.ts";
 import { troubleOf as troubleOfFile } from "./sqlite/connection.ts";
 import { FileWatcher } from "./sqlite/watcher.ts";
 import type { Store } from "./store.ts";
-import type { OpenTerms, ServerOptions } from "./terms.ts";
-import type { ListenTerms, Watcher } from "./watcher.ts";
+import type { OpenOptions, ServerOptions } from "./options.ts";
+import type { ListenOptions, Watcher } from "./watcher.ts";
 
 /** Opens a database, and creates it if needed. To enqueue only, `openEntry` is faster. */
-export async function openStore(options: OpenTerms, deps: StoreDeps): Promise<Store> {
+export async function openStore(options: OpenOptions, deps: StoreDeps): Promise<Store> {
   return isAddress(options.path)
     ? (await import("./postgres/engine.ts")).createStore(await openServer(options), deps)
     : (await import("./sqlite/engine.ts")).openSqlite(options, deps);
 }
 
 /** Opens a database for enqueuing. */
-export async function openEntry(options: OpenTerms, deps: StoreDeps): Promise<Entry> {
+export async function openEntry(options: OpenOptions, deps: StoreDeps): Promise<Entry> {
   return isAddress(options.path)
     ? (await import("./postgres/entry.ts")).createEntry(await openServer(options), deps)
     : openSqliteEntry(options, deps);
 }
 
 /** Opens a database for a consumer. */
-export async function openInbox(options: OpenTerms, deps: StoreDeps): Promise<Inbox> {
+export async function openInbox(options: OpenOptions, deps: StoreDeps): Promise<Inbox> {
   return isAddress(options.path)
     ? (await import("./postgres/inbox.ts")).createInbox(await openServer(options), deps)
     : (await import("./sqlite/inbox.ts")).openSqliteInbox(options, deps);
@@ -34,7 +34,7 @@ export async function openInbox(options: OpenTerms, deps: StoreDeps): Promise<In
 
 /** Creates a PostgreSQL client without checking the schema. It connects on first use. */
 export async function postgresClient(
-  options: ServerOptions & Pick<OpenTerms, "path" | "busyMs">,
+  options: ServerOptions & Pick<OpenOptions, "path" | "lockTimeoutMs">,
 ): Promise<Client> {
   const { Client } = await import("./postgres/connection/client.ts");
   return new Client({ ...options, url: options.path, driver: await driverOf(options) });
@@ -44,7 +44,7 @@ async function driverOf(options: ServerOptions | null): Promise<PostgresDriver> 
   return options?.postgresDriver ?? (await import("./postgres/drivers/bun.ts")).bunDriver;
 }
 
-async function openServer(options: OpenTerms): Promise<Client> {
+async function openServer(options: OpenOptions): Promise<Client> {
   const { openClient } = await import("./postgres/open.ts");
   return openClient(await postgresClient(options), options.missing);
 }
@@ -63,7 +63,7 @@ export async function troubleOf(error: unknown, path: string): Promise<unknown> 
 export function watchDatabase(
   path: string,
   onChange: () => void,
-  listen: ListenTerms | null = null,
+  listen: ListenOptions | null = null,
 ): Watcher {
   if (!isAddress(path)) return new FileWatcher(path, onChange);
   const loaded = import("./postgres/watcher.ts").then(

@@ -2,6 +2,7 @@
 import type { Dispatch } from "../core/dispatch.ts";
 import type { Status } from "../core/lifecycle.ts";
 import type { HoldScope, Selection } from "./view.ts";
+import { invariant, OutboxError } from "../core/errors.ts";
 
 /** Who makes a change, and whether to change nothing and only return what would happen. */
 export interface OperatorTerms {
@@ -144,4 +145,229 @@ export interface Resumed {
 /** Returns the destination if the scope has nothing else; otherwise null. */
 export function destinationOf({ deliverTo, kind, orderingKey }: HoldScope): string | null {
   return kind === null && orderingKey === null ? deliverTo : null;
+}
+
+// Decides whether a dispatch can be retried, cancelled, purged or acknowledged.
+
+export interface Operation {
+  /** Epoch seconds. */
+  readonly now: number;
+  /** The operator, for history and audit. */
+  readonly actor: string;
+  /** Whether to change nothing and only return what would happen. */
+  readonly dryRun?: boolean;
+  /** Also changes a leased dispatch. The outcome of its running attempt is then discarded. */
+  readonly force?: boolean;
+}
+
+export interface RetryTerms extends Operation {
+  /**
+   * When it is due again, epoch seconds; at once by default. By default, a dispatch that is due
+   * already keeps its due time, and so its place before later ones.
+   */
+  readonly dueAt?: number;
+  /** The new expiry, epoch seconds; null or absent keeps the old one. */
+  readonly expiresAt?: number | null;
+}
+
+export interface PurgeTerms extends Operation {
+  /** Deletes it even if its command is running or it is on its way to another database. */
+  readonly force?: boolean;
+}
+
+/** The columns that decide whether a change is possible. */
+export type Operable = Pick<
+  Dispatch,
+  "seq" | "id" | "status" | "attempt" | "next_attempt_at" | "expires_at"
+>;
+
+/** Turns the durations of a retry into times. */
+export function retryAt(
+  now: number,
+  {
+    dueInS,
+    expiresInS,
+    ...terms
+  }: OperatorTerms & { readonly dueInS: number; readonly expiresInS: number | null },
+): RetryTerms {
+  const due = dueInS === 0 ? {} : { dueAt: now + dueInS };
+  return { ...terms, ...due, now, expiresAt: expiresInS === null ? null : now + expiresInS };
+}
+
+export function againstRetry(row: Operable, terms: RetryTerms): Objection | null {
+  if (isLive(row, terms.now) && terms.force !== true) return "live";
+  if (row.status === "delivered" || row.status === "acked") return "wrong_status";
+  const expiresAt = terms.expiresAt ?? row.expires_at;
+  if (expiresAt === null) return null;
+  if (expiresAt <= terms.now) return "past_expiry";
+  return expiresAt <= (terms.dueAt ?? terms.now) ? "expires_first" : null;
+}
+
+/**
+ * @param isMoving whether it is on its way to another database. It may be there already, and would
+ *   be sent from there.
+ */
+export function againstCancel(
+  row: Operable,
+  { now, force }: Operation,
+  isMoving: boolean,
+): Objection | null {
+  if (isLive(row, now) && force !== true) return "live";
+  if (row.status !== "pending" && row.status !== "delivering") return "wrong_status";
+  return isMoving ? "moving" : null;
+}
+
+export function againstPurge(
+  row: Operable,
+  { now, force }: PurgeTerms,
+  isMoving: boolean,
+): Objection | null {
+  if (force === true) return null;
+  return isLive(row, now) ? "live" : isMoving ? "moving" : null;
+}
+
+/** Whether it is claimed and its lease is not over, so that its command may be running. */
+export function isLive(row: Operable, now: number): boolean {
+  return row.status === "delivering" && row.next_attempt_at > now;
+}
+
+export function againstAck(
+  row: Pick<Dispatch, "status" | "ack_token">,
+  token: string,
+): AckOutcome | null {
+  if (row.ack_token === null) return "not_requested";
+  if (!sameToken(row.ack_token, token)) return "mismatch";
+  if (row.status === "acked") return "already_acked";
+  if (row.status !== "pending" && row.status !== "delivering") return "wrong_status";
+  return null;
+}
+
+/** Compares every character, so that the duration does not reveal how many of them match. */
+function sameToken(stored: string, given: string): boolean {
+  let difference = stored.length ^ given.length;
+  for (let at = 0; at < stored.length; at++)
+    difference |= stored.charCodeAt(at) ^ (given.charCodeAt(at) || 0);
+  return difference === 0;
+}
+
+/** The error for a dispatch that a DELETE has left in its place. */
+export function keptByTrigger(seq: number): OutboxError {
+  return new OutboxError(
+    "io",
+    `a trigger in the database keeps message ${seq} from being deleted`,
+    "look for a trigger of the program that owns it",
+    { limitedTo: "this write" },
+  );
+}
+
+// Decides about each dispatch of a change by filter, and keeps the counts.
+
+export interface ChangeTerms extends Omit<ManyTerms, "change"> {
+  readonly change: Change;
+}
+
+/**
+ * How far a change has come. Nothing modifies it, so a failed transaction cannot leave it wrong.
+ */
+export interface Progress extends Tally {
+  /** The `seq` of each dispatch that may match, in order. */
+  readonly candidates: readonly number[];
+  /** How many candidates were examined so far. */
+  readonly seen: number;
+  readonly startedAt: number;
+  readonly auditId: number | null;
+}
+
+/** Turns the durations of a change into times. */
+export function changeAt(now: number, { change, ...terms }: ManyTerms): ChangeTerms {
+  if (change.verb !== "retry") return { ...terms, change };
+  const { expiresInS, ...rest } = change;
+  const expiresAt = expiresInS === null ? null : now + expiresInS;
+  return { ...terms, change: { ...rest, dueAt: null, expiresAt } };
+}
+
+/** A selection that names its statuses. */
+export type Targeted = Selection & { readonly status: NonNullable<Selection["status"]> };
+
+/** Applies the defaults of a verb. A retry skips withdrawn messages unless the filter names them. */
+export function targeted({ change, selection }: ChangeTerms): Targeted {
+  const { allowed, byDefault } = CHANGEABLE[change.verb];
+  const named = selection.status ?? [];
+  invariant(
+    named.every((each) => allowed.includes(storedStatus(each))),
+    `${change.verb} is told only of statuses that it can change`,
+  );
+  const asked = new Set([...named, ...(selection.reason ?? [])]);
+  const exceptReason = change.verb === "retry" ? WITHDRAWN.filter((word) => !asked.has(word)) : [];
+  return { ...selection, status: named.length > 0 ? named : byDefault, exceptReason };
+}
+
+export function noProgress(candidates: readonly number[], startedAt: number): Progress {
+  const refused = { wrong_status: 0, live: 0, past_expiry: 0, expires_first: 0, moving: 0 };
+  return { candidates, seen: 0, changed: 0, statuses: {}, refused, startedAt, auditId: null };
+}
+
+/** Returns the terms for the next dispatch that changes. */
+export function nextTerms(
+  { change, actor }: ChangeTerms,
+  { changed, startedAt }: Progress,
+  now: number,
+): RetryTerms {
+  const by = { now, actor, force: change.force === true };
+  if (change.verb !== "retry") return by;
+  const isSpread = change.gapS > 0 || change.dueAt !== null;
+  const due = isSpread ? { dueAt: (change.dueAt ?? startedAt) + changed * change.gapS } : {};
+  return { ...by, ...due, expiresAt: change.expiresAt };
+}
+
+export function against(
+  change: Change,
+  row: Operable,
+  terms: RetryTerms,
+  isMoving: boolean,
+): Objection | null {
+  switch (change.verb) {
+    case "retry":
+      return againstRetry(row, terms);
+    case "cancel":
+      return againstCancel(row, terms, isMoving);
+    case "purge":
+      return againstPurge(row, terms, isMoving);
+    default:
+      return change satisfies never;
+  }
+}
+
+/** Counts a dispatch as refused, or without an objection as changed. */
+export function counted(
+  progress: Progress,
+  { status }: Operable,
+  objection: Objection | null,
+): Progress {
+  const { changed, statuses, refused } = progress;
+  if (objection !== null)
+    return { ...progress, refused: { ...refused, [objection]: refused[objection] + 1 } };
+  const ofStatus = (statuses[status] ?? 0) + 1;
+  return { ...progress, changed: changed + 1, statuses: { ...statuses, [status]: ofStatus } };
+}
+
+/** Whether a batch has to write the audit row. A change that only refuses has none. */
+export function needsAudit(before: Progress, after: Progress): boolean {
+  return (
+    after.changed > before.changed ||
+    (before.auditId !== null && countRefused(after.refused) > countRefused(before.refused))
+  );
+}
+
+export function stepOf({ change }: ChangeTerms, progress: Progress): Step {
+  const { changed, statuses, refused, seen, candidates } = progress;
+  const done = seen >= candidates.length;
+  return { changed, statuses, refused, done, lastDueAt: lastDueAt(change, progress) };
+}
+
+/** Returns when the last retried dispatch is due, epoch seconds; null if none was retried. */
+function lastDueAt(change: Change, { changed, startedAt }: Progress): number | null {
+  return change.verb === "retry" && changed > 0
+    ? (change.dueAt ?? startedAt) + (changed - 1) * change.gapS
+    : null;
 }

@@ -1,12 +1,12 @@
 /** Watches a database, so that an idle runner notices at once when another process writes to it. */
-import type { Credentials, ServerOptions } from "./terms.ts";
+import type { Credentials, ServerOptions } from "./options.ts";
 
 /** What a runner needs to listen to a server. */
-export interface ListenTerms extends Pick<ServerOptions, "postgresDriver"> {
+export interface ListenOptions extends Pick<ServerOptions, "postgresDriver"> {
   /** Called for each connection, because the password in the settings may change. */
   readonly credentials: () => Credentials;
   /** Called once, with a sentence for the log, if a pooler swallows the notifications. */
-  readonly onDeaf?: (text: string) => void;
+  readonly onPollingFallback?: (text: string) => void;
 }
 
 export interface Watcher {

@@ -6,7 +6,7 @@ import { changeDatabase } from "../app/bulk_change.ts";
 import type { Context } from "../app/context.ts";
 import { type Source, sourcesOf } from "../app/databases.ts";
 import { obstacleNotes } from "../app/obstacles.ts";
-import { existingTerms, withStore } from "../app/open.ts";
+import { openOptions, withStore } from "../app/open.ts";
 import {
   changedText,
   heldText,
@@ -73,7 +73,7 @@ export class ChangePlans {
     const notes: string[] = [];
     for (const source of request.sources) {
       try {
-        await withStore(existingTerms(source, context), context, async (store) => {
+        await withStore(openOptions(source, context), context, async (store) => {
           const effect = await preview(store, request.operation, { ...context, signal: stop });
           for (const note of notesOf(effect, query.get("id"), await store.now()))
             notes.push(sentence(source, note));
@@ -174,7 +174,7 @@ async function applyPart(
     const totals = totalsOf(outcomes, operation, context.clock.now());
     say(changedText(totals, operation, context));
     if (operation.verb === "retry" && operation.gapS === 0 && totals.changed > 0)
-      await withStore(existingTerms(source, context), context, async (store) => {
+      await withStore(openOptions(source, context), context, async (store) => {
         const ids = operation.refs.map((ref) => ({ store, ref, naming }));
         for (const note of await obstacleNotes(ids, context, false)) say(noteLine(note));
       });
@@ -208,7 +208,7 @@ function applyIfCurrent<O extends Operation>(
     await checkCurrent(part, context);
     return isFile && "scope" in operation
       ? applyInThread(source, operation, context)
-      : withStore(existingTerms(source, context), context, (store) =>
+      : withStore(openOptions(source, context), context, (store) =>
           apply(store, operation, context),
         );
   };
@@ -226,7 +226,7 @@ async function checkCurrent(
   const isSame =
     now?.path === source.path &&
     (isCurrent === undefined ||
-      (await withStore(existingTerms(source, context), context, (store) =>
+      (await withStore(openOptions(source, context), context, (store) =>
         isCurrent(store, context),
       )));
   if (!isSame)

@@ -1,9 +1,9 @@
 /** Tells open pages when to ask again. While no page listens, no database is open. */
 import type { Context } from "../app/context.ts";
 import type { Source } from "../app/databases.ts";
-import { existingTerms, withStore } from "../app/open.ts";
+import { openOptions, withStore } from "../app/open.ts";
 import { knownSources } from "../app/status.ts";
-import { onlookerOf } from "../app/surroundings.ts";
+import { createInspector } from "../app/surroundings.ts";
 import { wakeups } from "../app/watch.ts";
 import { isAddress } from "../core/text.ts";
 import { Refusal } from "./access.ts";
@@ -70,7 +70,7 @@ export class Events {
     const watched = new Map<string, AbortController>();
     while (!stop.aborted) {
       // The views say what is wrong with the settings.
-      const sources = await knownSources(onlookerOf(this.context)).catch(() => []);
+      const sources = await knownSources(createInspector(this.context)).catch(() => []);
       for (const [path, watch] of watched) {
         if (sources.some((source) => source.path === path)) continue;
         watch.abort();
@@ -96,7 +96,7 @@ export class Events {
 
   private watchOpen(source: Source, stop: AbortSignal): Promise<void> {
     const { context } = this;
-    return withStore(existingTerms(source, context), context, async (store) => {
+    return withStore(openOptions(source, context), context, async (store) => {
       const options = { clock: context.clock, stop, maxWaitMs: () => GAP_MS };
       for await (const _ of wakeups([source], options)) if (await store.changed()) void this.tell();
     });

@@ -61,7 +61,7 @@ async function takePictures(folder: string, wanted: RegExp): Promise<void> {
   }
 }
 
-/** Writes the two pictures of docs/web.md. */
+/** Writes the two pictures of docs/dashboard.md. */
 async function illustrateDocs(): Promise<void> {
   using home = await homeIn("busy");
   await using served = await serveBy(home, WEB);

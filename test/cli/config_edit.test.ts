@@ -50,7 +50,7 @@ test("keeps the file as it is while the draft is wrong, unless somebody insists"
   await edit(place, 'sed -i s/timeout/time_out/ "$f"', refused);
   expect(readFileSync(place.settingsFile, "utf8")).toBe(RIGHT);
   // Editing continues with the draft.
-  const goesOn = /^outbox: resuming the draft \S+\.draft; delete it; /;
+  const goesOn = /^outbox: resuming the draft \S+\.draft; delete it to start over\n/;
   await edit(place, ":", { code: 78, stderr: goesOn });
   await edit(place, ":", { code: 78, stderr: goesOn }, "--force");
   expect(readFileSync(place.settingsFile, "utf8")).toBe(WRONG);

@@ -51,11 +51,11 @@ export class Past implements Disposable {
     const terms = {
       path,
       missing: "make",
-      mayMakeDirectory: true,
+      createDirectory: true,
       checkFileSystem: false,
       allowNetworkFs: true,
       allowSharedDir: true,
-      busyMs: 1_000,
+      lockTimeoutMs: 1_000,
       uid: process.getuid?.() ?? 0,
     } as const;
     await (await openStore(terms, { clock: hostClock, entropy: hostEntropy })).close();

@@ -50,7 +50,7 @@ test("a login through the pooler says what is wrong", async () => {
 test("our settings hold for each statement, and for no other user of the session", async () => {
   const sql = `SELECT concat_ws(', ', current_setting('synchronous_commit'),
     current_setting('transaction_isolation'), current_setting('lock_timeout'))`;
-  await using client = clientAt(`${POOLER}/single`, { busyMs: 30_000 });
+  await using client = clientAt(`${POOLER}/single`, { lockTimeoutMs: 30_000 });
   await using other = new Session(`${POOLER}/single`);
   expect(await client.value<string>(sql)).toBe("on, read committed, 30s");
   expect(await other.value<string>(sql)).toBe("off, repeatable read, 0");

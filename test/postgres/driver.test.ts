@@ -28,7 +28,7 @@ async function clientOver(query: Query) {
     },
   };
   const path = "postgres://app:secret@/shop?host=/nonexistent";
-  return { sessions, client: await postgresClient({ path, busyMs: 0, postgresDriver }) };
+  return { sessions, client: await postgresClient({ path, lockTimeoutMs: 0, postgresDriver }) };
 }
 
 test("a driver gets the whole login and text parameters", async () => {

@@ -1,4 +1,4 @@
-/** Enqueues beside the open transactions of programs (docs/postgres-programs.md). */
+/** Enqueues beside the open transactions of programs (docs/postgres.md). */
 import { expect, test } from "bun:test";
 import { callEnqueue, resultOf, untilAwaited } from "../fixtures/postgres/program.ts";
 import { PostgresWorld } from "../fixtures/postgres/world.ts";

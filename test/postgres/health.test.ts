@@ -1,6 +1,6 @@
 /** What `status` says about a server, and that its remedies help. */
 import { expect, test } from "bun:test";
-import { serverTroubles } from "../../src/diagnostics/server_problems.ts";
+import { serverTroubles } from "../../src/diagnostics/database_problems.ts";
 import { serverHealth } from "../../src/store/postgres/health.ts";
 import { Place } from "../cli/outbox.ts";
 import { until } from "../cli/running.ts";

@@ -1,6 +1,6 @@
 /** Moves against runners, programs, each other, and a network that fails. */
 import { expect, test } from "bun:test";
-import { routeBetween } from "../../src/store/move_route.ts";
+import { routeBetween } from "../../src/store/move.ts";
 import { SCHEMA } from "../../src/store/postgres/schema.ts";
 import { Workstation } from "../cli/running.ts";
 import { uncommitted } from "../fixtures/postgres/overlap.ts";

@@ -22,7 +22,7 @@ test("an idle runner changes nothing on a server, which ends when its tests are 
     detached: true,
   });
   const url = new TextDecoder().decode((await tests.stdout.getReader().read()).value).trim();
-  const client = new Client({ driver: bunDriver, url: `${url}/postgres`, busyMs: 60_000 });
+  const client = new Client({ driver: bunDriver, url: `${url}/postgres`, lockTimeoutMs: 60_000 });
   await client.run(`CREATE SCHEMA outbox; ${SCHEMA}`);
   const store = createStore(client, { clock: handClock(), entropy: countedEntropy() });
   await store.enqueue([request({ ordering_key: "a" }), request({ ordering_key: "a" })]);

@@ -195,7 +195,10 @@ describe("an inbox", () => {
     using dir = scratch();
     const path = dir.file("a.db");
     const first = await openDatabase(terms(path));
-    const second = await openInbox({ ...terms(path), busyMs: 0 }, { clock: handClock(), entropy });
+    const second = await openInbox(
+      { ...terms(path), lockTimeoutMs: 0 },
+      { clock: handClock(), entropy },
+    );
     const asked = { holder: "desk 2 2", standing: () => "alive" as const };
     first.run("BEGIN");
     begun(first);

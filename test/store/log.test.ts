@@ -39,7 +39,7 @@ test.each(["a.db", "link.db"])(
     const path = dir.file("a.db");
     symlinkSync(path, dir.file("link.db"));
     new Database(path, { create: true }).close();
-    const store = await openStore(terms(dir.file(opened), { busyMs: 10 }), {
+    const store = await openStore(terms(dir.file(opened), { lockTimeoutMs: 10 }), {
       clock: handClock(),
       entropy: countedEntropy(),
     });
@@ -67,7 +67,7 @@ test("a log within its limit is left as it is: a sweep that removes nothing writ
 test("a reader in its way is waited out until another time, and costs no sweep", async () => {
   using dir = scratch();
   const path = dir.file("a.db");
-  const store = await openStore(terms(path, { busyMs: 10 }), {
+  const store = await openStore(terms(path, { lockTimeoutMs: 10 }), {
     clock: handClock(),
     entropy: countedEntropy(),
   });
@@ -87,7 +87,10 @@ test("what a sweep deleted is gone from the file and its log with the next sweep
   using dir = scratch();
   const path = dir.file("a.db");
   const clock = handClock();
-  const store = await openStore(terms(path, { busyMs: 10 }), { clock, entropy: countedEntropy() });
+  const store = await openStore(terms(path, { lockTimeoutMs: 10 }), {
+    clock,
+    entropy: countedEntropy(),
+  });
   const mark = "what nobody may read";
   await store.enqueue([checkRequest({ kind: "ping", deliver_to: "seat-1", body: { text: mark } })]);
   await store.cancel({ seq: 1 }, { actor: "somebody", dryRun: false });
@@ -168,8 +171,11 @@ describe("a file that lost its write-ahead log", () => {
     reader.run("BEGIN");
     reader.query("SELECT count(*) FROM dispatch_outbox").get();
     // The test would time out if this waited for the reader.
-    const store = await openStore(terms(path, { checkFileSystem: true, busyMs: 600_000 }), seams());
-    expect(await migrate(terms(path, { busyMs: 600_000 }))).toBe("in use");
+    const store = await openStore(
+      terms(path, { checkFileSystem: true, lockTimeoutMs: 600_000 }),
+      seams(),
+    );
+    expect(await migrate(terms(path, { lockTimeoutMs: 600_000 }))).toBe("in use");
     reader.run("COMMIT");
     expect(modeOf(path)).toBe("delete");
     await sweep(store);

@@ -7,7 +7,7 @@ import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import fc from "fast-check";
 import type { Dispatch } from "../../src/core/dispatch.ts";
 import type { EnqueueRequest } from "../../src/core/request.ts";
-import { batchesOf, Move, type MoveTerms } from "../../src/store/move.ts";
+import { batchesOf, Transfer, type MoveTerms } from "../../src/store/move.ts";
 import type { Store } from "../../src/store/store.ts";
 import { createStore } from "../../src/store/sqlite/engine.ts";
 import { finish } from "../fixtures/store/changes.ts";
@@ -66,9 +66,9 @@ class World {
     return { db, path, store: createStore(db, path, { clock: this.clock, entropy: this.entropy }) };
   }
 
-  move(from: Place, into: Place, which: MoveTerms["which"] = {}, dryRun = false): Move {
+  move(from: Place, into: Place, which: MoveTerms["which"] = {}, dryRun = false): Transfer {
     const route = { from: from.path, into: into.path, name: into.path.slice(1, -".db".length) };
-    return new Move(from.store, into.store, { route, which, actor: "anna", dryRun });
+    return new Transfer(from.store, into.store, { route, which, actor: "anna", dryRun });
   }
 
   async start(at: Place): Promise<void> {
@@ -148,7 +148,7 @@ test("whoever moves, and whoever is killed when, each is delivered once and in t
         const { here, there } = world;
         const ids = requests.map((each) => enter(here.db, { max_attempts: 99, ...each }).id);
         // Two moves go the same way, and one goes back.
-        const begin = (who: number): Move =>
+        const begin = (who: number): Transfer =>
           who === 2 ? world.move(there, here) : world.move(here, there);
         const moves = [begin(0), begin(1), begin(2)];
         for (const each of deeds) {

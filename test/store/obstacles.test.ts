@@ -7,8 +7,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { noCommand } from "../../src/diagnostics/causes.ts";
-import { causeOf } from "../../src/diagnostics/cause_of.ts";
-import { type Around, type Explainable } from "../../src/diagnostics/explain.ts";
+import { type Around, causeOf, type Explainable } from "../../src/diagnostics/explain.ts";
 import { hostClock, hostEntropy } from "../../src/platform/host.ts";
 import { openStore } from "../../src/store/open.ts";
 import type { Store } from "../../src/store/store.ts";
@@ -53,11 +52,11 @@ async function open(path: string): Promise<Store> {
   const terms = {
     path,
     missing: "refuse",
-    mayMakeDirectory: false,
+    createDirectory: false,
     checkFileSystem: false,
     allowNetworkFs: true,
     allowSharedDir: true,
-    busyMs: 1_000,
+    lockTimeoutMs: 1_000,
     uid: process.getuid?.() ?? 0,
   } as const;
   return openStore(terms, { clock: { ...hostClock, now: () => NOW }, entropy: hostEntropy });

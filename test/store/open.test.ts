@@ -18,7 +18,7 @@ import { bringForward, install, MIGRATIONS, SCHEMA } from "../../src/store/sqlit
 import { closeToOthers } from "../../src/store/sqlite/file/make_file.ts";
 import { ownership } from "../../src/store/sqlite/file/ownership.ts";
 import { openDatabase } from "../fixtures/store/open.ts";
-import type { OpenTerms } from "../../src/store/sqlite/open.ts";
+import type { OpenOptions } from "../../src/store/sqlite/open.ts";
 import { installInto } from "../../src/store/sqlite/prepare.ts";
 import { SCHEMA_REVISION, SCHEMA_VERSION, TABLES } from "../../src/store/sqlite/version.ts";
 import { checkFileSystem } from "../../src/store/sqlite/file/file.ts";
@@ -43,7 +43,7 @@ async function refusal(attempt: () => unknown): Promise<string> {
 
 const open = (
   path: string,
-  otherwise: Partial<OpenTerms> = {},
+  otherwise: Partial<OpenOptions> = {},
   steps?: readonly string[],
 ): Promise<Database> => openDatabase(terms(path, otherwise), steps);
 
@@ -122,7 +122,7 @@ describe("a database that is made", () => {
     const old = process.umask(0);
     try {
       const path = join(dir.path, "state", "outbox", "outbox.db");
-      const db = await open(path, { mayMakeDirectory: true });
+      const db = await open(path, { createDirectory: true });
       enter(db);
       expect([path, `${path}-wal`, `${path}-shm`].map(mode)).toEqual(["600", "600", "600"]);
       expect([join(dir.path, "state"), join(dir.path, "state", "outbox")].map(mode)).toEqual([
@@ -150,7 +150,7 @@ describe("a database that is made", () => {
 
   test("has the schema, WAL and the settings of its handle", async () => {
     using dir = scratch();
-    const db = await open(dir.file("a.db"), { busyMs: 1_234 });
+    const db = await open(dir.file("a.db"), { lockTimeoutMs: 1_234 });
     const pragma = (name: string): unknown => db.query(`PRAGMA ${name}`).values()[0]?.[0];
     expect(ownership(db)).toEqual({
       whose: "ours",
@@ -263,7 +263,7 @@ describe("a missing database", () => {
       `io: cannot make database ${dir.file("disk/a.db")}: there is no directory`,
     );
     expect(existsSync(dir.file("disk"))).toBe(false);
-    (await open(dir.file("disk/a.db"), { mayMakeDirectory: true })).close();
+    (await open(dir.file("disk/a.db"), { createDirectory: true })).close();
     expect(existsSync(dir.file("disk/a.db"))).toBe(true);
   });
 
@@ -282,9 +282,9 @@ describe("a missing database", () => {
   test("whose directory is a file is refused", async () => {
     using dir = scratch();
     writeFileSync(dir.file("file"), "");
-    expect(
-      await refusal(() => open(dir.file("file/a.db"), { mayMakeDirectory: true })),
-    ).toStartWith("io: ");
+    expect(await refusal(() => open(dir.file("file/a.db"), { createDirectory: true }))).toStartWith(
+      "io: ",
+    );
   });
 });
 
@@ -356,7 +356,7 @@ describe("what is no database of ours", () => {
     const path = await ours(dir.file("a.db"));
     using other = new Database(path);
     other.run("PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE");
-    expect(await refusal(() => open(path, { busyMs: 10 }))).toMatch(
+    expect(await refusal(() => open(path, { lockTimeoutMs: 10 }))).toMatch(
       /^busy: database .*; try again$/,
     );
   });
@@ -367,7 +367,9 @@ describe("what is no database of ours", () => {
     using other = new Database(path);
     other.run("PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE");
     const began = performance.now();
-    expect(await refusal(() => open(path, { busyMs: 300, readOnly: true }))).toMatch(/^busy: /);
+    expect(await refusal(() => open(path, { lockTimeoutMs: 300, readOnly: true }))).toMatch(
+      /^busy: /,
+    );
     expect(performance.now() - began).toBeGreaterThan(250);
   });
 });

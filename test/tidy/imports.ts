@@ -54,7 +54,7 @@ export function reach(
   return from;
 }
 
-/** The chain of files that leads to `target`: `src/main.ts > src/cli/table/commands.ts > citty`. */
+/** The chain of files that leads to `target`: `src/main.ts > src/cli/command_line.ts > citty`. */
 export function chain(reached: ReadonlyMap<string, string>, target: string): string {
   const steps: string[] = [];
   for (let step = target; step !== ""; step = reached.get(step) ?? "") steps.unshift(step);

@@ -19,6 +19,8 @@ export interface AlertTerms {
 export type Dead = Pick<Dispatch, "seq" | "id" | "kind" | "deliver_to" | "attempt" | "reason_code" | "last_error">;
 /** Returns null for other endings, such as a cancelled or replaced message. */
 export declare function alertEventOf({ reason_code: reason }: Dead): AlertEvent | null;
+/** Whether the expiry of this message needs attention: it is a revival ping, or it was tried. */
+export declare function isMissed(row: Pick<Dispatch, "kind" | "attempt" | "last_error">): boolean;
 /** An expiry counts only for a revival ping or after an attempt. Alerts never cause alerts. */
 export declare function needsAlert(ended: Dead, { on }: AlertTerms): boolean;
 /**

@@ -111,7 +111,9 @@ export interface Report {
     /** Last bytes of its output; empty when `head` holds everything. */
     readonly tail: string;
 }
-/** How an attempt ended. The transport reports it, and `move.ts` decides what follows. */
+/** Returns the report of an attempt that ran no process and has no output. */
+export declare function plainReport(durationMs: number): Report;
+/** How an attempt ended. The transport reports it, and `transition.ts` decides what follows. */
 export type Outcome = 
 /** The command exited with 0. That means only that it took the message. */
 {

@@ -1,6 +1,6 @@
 /**
  * The statuses of a dispatch and the moves between them, as data. The database holds the same
- * moves, and a trigger refuses all others. docs/statuses.md is printed from here. `move.ts` decides
+ * moves, and a trigger refuses all others. docs/guarantees.md is printed from here. `move.ts` decides
  * which move follows an outcome.
  */
 export declare const STATUSES: readonly ["pending", "delivering", "delivered", "acked", "dead_letter", "expired"];
@@ -135,3 +135,8 @@ export declare const REASONS: readonly Reason[];
  * @example shortReason("dispatch.dead_letter.max_attempts") === "max_attempts"
  */
 export declare function shortReason(reason: string): string;
+/**
+ * Returns how a message died.
+ * @param reason the last word of its reason code
+ */
+export declare function death(reason: string): string;

@@ -35,7 +35,7 @@ export interface MoveTerms {
     /** Uniform in [0, 1). */
     readonly random: number;
 }
-/** Longest error that a row keeps, in characters (docs/decisions.md#backoff). */
+/** Longest error that a row keeps, in characters (docs/transports.md#command-results). */
 export declare const LAST_ERROR_LIMIT = 2000;
 export declare function moveAfter(outcome: Outcome, terms: MoveTerms): Move;
 /** The move to report for a message that was replaced during its attempt, and is not sent again. */

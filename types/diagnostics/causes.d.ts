@@ -1,6 +1,6 @@
 /**
  * The words for each reason why messages wait: a sentence, what happens next, and the commands that
- * help. `cause_of.ts` finds the reason for one message. `troubles.ts` groups messages with the same
+ * help. `explain.ts` finds the reason for one message. `problems.ts` groups messages with the same
  * reason. Pure.
  */
 import type { Zone } from "../core/clock.js";
@@ -118,11 +118,6 @@ export declare function noRunner(then: string, view: View & {
 }): Cause;
 export declare function runOnce(view: View): Remedy;
 export declare function printCronLine(view: View): Remedy;
-/**
- * Returns how a message died.
- * @param reason the last word of its reason code
- */
-export declare function death(reason: string): string;
 /** Returns the time since a moment: `5m`. */
 export declare function lasting(sinceS: number, { now }: Pick<View, "now">): string;
 /** Returns the time until a moment: `5m`. */

@@ -1,7 +1,7 @@
-import { type Cause, type FailingDestination, type Held, type Tone, type View } from "./causes.js";
 import type { Standing } from "../core/clock.js";
-import type { Deliverer } from "./deliverer.js";
 import type { Dispatch } from "../core/dispatch.js";
+import { type Cause, type FailingDestination, type Held, type Tone, type View } from "./causes.js";
+import { type Deliverer } from "./deliverer.js";
 import { type Remedy } from "./fixes.js";
 /**
  * The obstacles that keep a row from being claimed, apart from its due time. Null: no such
@@ -65,3 +65,9 @@ export declare function explain(row: Explainable, around: Around): Explained;
 /** The part of an explanation that a table shows. */
 export type Summary = Pick<Explained, "tone" | "status" | "brief" | "said">;
 export declare function summarize(row: Explainable, around: Around): Summary;
+/** Returns why the message waits, or that its command is running. */
+export declare function causeOf(row: Explainable, around: Around): Cause;
+/** Whether a message expires before it can be sent again. Its due time is then its expiry. */
+export declare function expiresFirst(row: Pick<Explainable, "expires_at" | "next_attempt_at">): boolean;
+/** For how many seconds after a pause that `dispatch.pace` asks for the next start counts as near. */
+export declare const PACED_S = 60;

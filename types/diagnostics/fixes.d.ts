@@ -28,7 +28,8 @@ export declare function runnerFlags({ naming, configFlag, }: {
     readonly configFlag: string;
 }): string;
 /**
- * Returns the flags that limit `ls` or `status` to one database. Without them, both read all sources.
+ * Returns the flags that limit `ls` or `status` to one database. Without them, both read all
+ * sources.
  * @param isOnly whether there is no other source
  */
 export declare function sourceFlags({ source, flags }: Naming, isOnly: boolean): string;
@@ -44,3 +45,10 @@ export declare function sendAgain({ seq, expires_at }: {
     readonly now: number;
     readonly naming: Naming;
 }): Remedy;
+/** A hint beside the output of a command. */
+export interface Note {
+    readonly why: string;
+    readonly remedies: readonly Pick<Remedy, "label" | "command">[];
+}
+/** Formats a hint and its first command as one line, like an error. */
+export declare function noteLine({ why, remedies: [first] }: Note): string;

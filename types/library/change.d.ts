@@ -1,6 +1,6 @@
 /** Changes by an operator, for programs: retry, cancel and purge, by id or by filter. */
-import type { Database } from "bun:sqlite";
-import { type OperatorOutcome } from "../store/operations.js";
+import type { Database } from "../store/sqlite/drivers/bun.js";
+import type { OperatorOutcome } from "../store/operations.js";
 import { type Id } from "./arguments.js";
 import { type Changed, type ChangeFilter } from "./filter.js";
 export interface OperatorOptions {
@@ -19,7 +19,7 @@ export interface RetryOptions extends OperatorOptions {
 }
 /**
  * Sends a dispatch now that waits, died or expired: it becomes pending again, at attempt 0 and
- * without its error (docs/decisions.md#operator-commands). With a filter, does so for all dead and
+ * without its error (docs/operations.md). With a filter, does so for all dead and
  * expired dispatches that match, and for pending ones if the filter names that status; oldest
  * first, in one transaction; they keep their errors. A filter skips cancelled and replaced
  * dispatches unless its `status` or `reason` asks for them. Writes an audit entry.

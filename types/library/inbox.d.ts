@@ -1,6 +1,6 @@
 /**
  * Remembers what a consumer has handled, so that it handles each message once
- * (docs/decisions.md#inbox). Begin the work, then complete or abandon it. Do all of that in one
+ * (docs/library.md#inbox). Begin the work, then complete or abandon it. Do all of that in one
  * transaction with the changes of the work, or around asynchronous work.
  *
  * @example
@@ -25,7 +25,7 @@
  * }
  * @module
  */
-import type { Database } from "bun:sqlite";
+import type { Database } from "../store/sqlite/drivers/bun.js";
 import { type Begun, type InboxClaim } from "../store/inbox.js";
 export type { Begun, InboxClaim } from "../store/inbox.js";
 /**

@@ -3,13 +3,6 @@
  */
 import type { Standing } from "../core/clock.js";
 import type { DispatchRef } from "../core/dispatch.js";
-import type { StoreDeps } from "./entry.js";
-import type { OpenTerms } from "./terms.js";
-/**
- * Opens a database for a consumer.
- * @throws OutboxError
- */
-export declare function openInbox(terms: OpenTerms, deps: StoreDeps): Promise<Inbox>;
 /**
  * The right to complete or abandon begun work. It is plain data, so it can be stored and passed on.
  */

@@ -2,7 +2,7 @@
 import { defineCommand } from "citty";
 import { basename } from "node:path";
 import { editSettings } from "../../app/edit_settings.ts";
-import { tellMistake, warnOfIgnoredFiles } from "../../app/settings.ts";
+import { warnOfInvalidSettings, warnOfIgnoredFiles } from "../../app/settings.ts";
 import { checkSettings, listSettings } from "../../app/settings_file.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { jsonLine } from "../../core/format.ts";
@@ -139,7 +139,7 @@ async function path(args: Args, io: Io): Promise<number> {
       `run outbox init to create ${userFile(io.env)}`,
     );
   const { wrong, file } = await readSettings(context);
-  if (wrong !== null) tellMistake(wrong, context);
+  if (wrong !== null) warnOfInvalidSettings(wrong, context);
   const name = file ?? located.path;
   const { origin } = located;
   io.out(args.on("json") ? jsonLine({ file: name, origin }) : `${escapeControls(name)}\n`);

@@ -11,7 +11,7 @@ import {
 } from "../../app/messages.ts";
 import type { OpenSource } from "../../app/open.ts";
 import { lenientSettings } from "../../app/settings.ts";
-import { type Onlooker, onlookerOf } from "../../app/surroundings.ts";
+import { type Inspector, createInspector } from "../../app/surroundings.ts";
 import type { DispatchRef } from "../../core/dispatch.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { jsonLine } from "../../core/format.ts";
@@ -87,7 +87,7 @@ async function run(args: Args, io: Io): Promise<number> {
       `the settings name ${sources.map(({ name }) => name).join(", ")}`,
     );
   const options = { selection, limit, oldestFirst: args.on("oldest"), after: after?.ref ?? null };
-  const onlooker = onlookerOf(context, reading);
+  const inspector = createInspector(context, reading);
   const told = args.on("watch") ? "before" : "after";
   return withSources(sources, context, io, { command: "ls", told }, async (opened) => {
     if (args.on("watch")) {
@@ -96,7 +96,7 @@ async function run(args: Args, io: Io): Promise<number> {
       try {
         await (args.on("json")
           ? watchJson(opened, selection, io)
-          : watchTable(opened, options, onlooker, io));
+          : watchTable(opened, options, inspector, io));
       } catch (error) {
         // If nobody reads the output, only a signal ends the wait for a reader.
         if (!stop.aborted) throw error;
@@ -105,7 +105,7 @@ async function run(args: Args, io: Io): Promise<number> {
     }
     const printed = args.on("json")
       ? await printJson(streamMessages(opened, options), io)
-      : await printTable(opened, options, onlooker, io);
+      : await printTable(opened, options, inspector, io);
     if (printed > 0) return OK;
     if (after !== null) printNoMore(io);
     else if (Object.keys(selection).length > 0) await printNoMatch(selection, opened, io);
@@ -118,15 +118,15 @@ async function run(args: Args, io: Io): Promise<number> {
 async function printTable(
   opened: readonly OpenSource[],
   options: ListOptions,
-  onlooker: Onlooker,
+  inspector: Inspector,
   io: Io,
 ): Promise<number> {
-  const listings = await listMessages(opened, options, onlooker);
+  const listings = await listMessages(opened, options, inspector);
   if (listings.length === 0) return 0;
   const terminal = io.terminal();
   io.out(listTable(listings, io.clock.now(), terminal));
   if (Object.keys(options.selection).length === 0 && terminal.stdout && terminal.stderr)
-    printRest(await getBacklog(listings, opened, onlooker), opened, io);
+    printRest(await getBacklog(listings, opened, inspector), opened, io);
   return listings.length;
 }
 

@@ -15,7 +15,7 @@ import { holdsLostByMove } from "../../app/holds.ts";
 import type { MessageId } from "../../app/message_ids.ts";
 import { moveMessages } from "../../app/move.ts";
 import { clockAheadS } from "../../app/database_clock.ts";
-import { existingTerms, withStore } from "../../app/open.ts";
+import { openOptions, withStore } from "../../app/open.ts";
 import { checkSelection } from "../../app/operation_input.ts";
 import { scopeText } from "../../app/operation_text.ts";
 import { SHORT_BUSY_MS } from "../../app/operations.ts";
@@ -100,7 +100,7 @@ async function run(given: Args, io: Io): Promise<number> {
   const { settings } = await lenientSettings(context);
   const target = sourceNamed(context, settings, name);
   const open = (database: Database, work: (store: Store) => Promise<number>): Promise<number> =>
-    withStore({ ...existingTerms(database, context), busyMs: SHORT_BUSY_MS }, context, work);
+    withStore({ ...openOptions(database, context), lockTimeoutMs: SHORT_BUSY_MS }, context, work);
   return open(target, (into) => {
     const moveIds = async (ids: readonly MessageId[]): Promise<number> =>
       moveAll(args, io, { ...target, into }, await partsOf(ids, io));

@@ -5,7 +5,7 @@
 import { defineCommand } from "citty";
 import { explainMessage } from "../../app/message_details.ts";
 import { findMessage, type MessageId } from "../../app/message_ids.ts";
-import { onlookerOf } from "../../app/surroundings.ts";
+import { createInspector } from "../../app/surroundings.ts";
 import { waitForMessages, type WaitOptions } from "../../app/watch.ts";
 import { rawBody } from "../../core/envelope.ts";
 import { OutboxError } from "../../core/errors.ts";
@@ -65,7 +65,7 @@ export default defineCommand<Arguments>({
 
 async function run(args: Args, io: Io): Promise<number> {
   const wait = waitOptions(args);
-  const onlooker = onlookerOf(contextOf(args, io));
+  const inspector = createInspector(contextOf(args, io));
   return withMessageIds(args, io, async (ids) => {
     let code = wait === null ? OK : await waitFor(ids, wait, io);
     if (wait !== null && io.interrupts().stop.aborted) return code;
@@ -85,7 +85,7 @@ async function run(args: Args, io: Io): Promise<number> {
       else if (args.on("json")) await print(jsonLine(dispatchJson(found, naming)));
       else {
         const terminal = io.terminal();
-        const page = { ...(await explainMessage(message, onlooker)), terminal };
+        const page = { ...(await explainMessage(message, inspector)), terminal };
         const text = terminal.stdout ? messageScreen(found, page) : messageText(found, page);
         await print(isFirst ? text : `\n${text}`);
       }

@@ -5,7 +5,7 @@
 import { defineCommand } from "citty";
 import type { Context } from "../../app/context.ts";
 import { sourcesOf } from "../../app/databases.ts";
-import { existingTerms, withStore } from "../../app/open.ts";
+import { openOptions, withStore } from "../../app/open.ts";
 import { apply } from "../../app/operations.ts";
 import { lenientSettings, readAndWarn } from "../../app/settings.ts";
 import { type StatusReport, getStatus } from "../../app/status.ts";
@@ -101,7 +101,7 @@ const BUSY_MS = 5_000;
 
 export function statusFor(args: Args, io: Io, name: Name): Promise<StatusReport> {
   const allowNetworkFs = name === "status" && args.on("allow-network-fs");
-  return getStatus(contextOf(args, io), { allowNetworkFs, busyMs: BUSY_MS });
+  return getStatus(contextOf(args, io), { allowNetworkFs, lockTimeoutMs: BUSY_MS });
 }
 
 export async function printStatus(args: Args, io: Io, name: Name): Promise<StatusReport> {
@@ -120,7 +120,7 @@ export async function printStatus(args: Args, io: Io, name: Name): Promise<Statu
 async function markSeen(context: Context): Promise<number> {
   const { settings } = await lenientSettings(context);
   for (const source of sourcesOf(context, settings))
-    await withStore(existingTerms(source, context), context, (store) =>
+    await withStore(openOptions(source, context), context, (store) =>
       apply(store, { verb: "seen" }, context),
     );
   return OK;

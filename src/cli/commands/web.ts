@@ -3,7 +3,7 @@ import { defineCommand } from "citty";
 import { resolve } from "node:path";
 import type { Context } from "../../app/context.ts";
 import { sourcesOf } from "../../app/databases.ts";
-import { isDatabaseKnown, readAndWarn, tellMistake } from "../../app/settings.ts";
+import { isDatabaseKnown, readAndWarn, warnOfInvalidSettings } from "../../app/settings.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { shortened } from "../../core/format.ts";
 import { escapeControls } from "../../core/text.ts";
@@ -98,7 +98,7 @@ async function run(args: Args, io: Io): Promise<number> {
 /** Refuses an unknown source. Wrong settings stop nothing: the page says how to correct them. */
 async function checkSources(context: Context): Promise<void> {
   const reading = await readAndWarn(context);
-  if (reading.wrong !== null) tellMistake(reading.wrong, context);
+  if (reading.wrong !== null) warnOfInvalidSettings(reading.wrong, context);
   if (isDatabaseKnown(context, reading, null)) sourcesOf(context, reading.settings);
 }
 

@@ -4,8 +4,8 @@
  */
 import type { Context } from "../../app/context.ts";
 import { databaseOf, namingOf } from "../../app/databases.ts";
-import { existingTerms, withStore } from "../../app/open.ts";
-import { lookAround, onlookerOf, type Surroundings } from "../../app/surroundings.ts";
+import { openOptions, withStore } from "../../app/open.ts";
+import { inspectSource, createInspector, type Surroundings } from "../../app/surroundings.ts";
 import type { Answer } from "../../core/dispatch.ts";
 import { refOf } from "../../core/ref.ts";
 import { noRunner } from "../../diagnostics/causes.ts";
@@ -22,13 +22,13 @@ export async function printEnqueueHint(
 ): Promise<void> {
   const created = answers.filter(({ outcome }) => outcome === "created");
   if (created.length === 0) return;
-  const onlooker = onlookerOf(context);
-  const { wrong, settings } = await onlooker.reading();
+  const inspector = createInspector(context);
+  const { wrong, settings } = await inspector.reading();
   if (wrong !== null) return; // already printed
   const database = databaseOf(context, settings);
   const naming = namingOf(context, settings, database.path);
-  const note = await withStore(existingTerms(database, context), context, async (store) =>
-    noteOf(store, created, await lookAround(store, naming, onlooker)),
+  const note = await withStore(openOptions(database, context), context, async (store) =>
+    noteOf(store, created, await inspectSource(store, naming, inspector)),
   );
   if (note !== null) printNotes([note], io);
 }

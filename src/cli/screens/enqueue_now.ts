@@ -8,7 +8,7 @@ import type { Reading } from "../../settings/settings.ts";
 import { contextOf } from "../args/context.ts";
 import { interruptedCode } from "../exit.ts";
 import { warn } from "../terminal/output.ts";
-import { printAnswers, printEndings, refuseDuplicate, type SubmitContext } from "./enqueued.ts";
+import { printAnswers, printEndings, refuseDuplicate, type EnqueueOutput } from "./enqueued.ts";
 import { lineFor } from "./event_lines.ts";
 
 /**
@@ -18,7 +18,7 @@ import { lineFor } from "./event_lines.ts";
 export async function submitNow(
   request: CheckedRequest,
   loaded: Reading,
-  output: SubmitContext,
+  output: EnqueueOutput,
 ): Promise<number> {
   const { args, io } = output;
   // From here on a signal does not end the process before it prints the ID and releases its claim.

@@ -12,14 +12,14 @@ import { exitCode, OK } from "../exit.ts";
 import { type Io, StdoutClosed } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
 
-export interface SubmitContext {
+export interface EnqueueOutput {
   readonly args: Args;
   readonly io: Io;
   readonly settings: Settings;
 }
 
 /** @returns the exit code */
-export async function printEnqueued(submitted: Submitted, output: SubmitContext): Promise<number> {
+export async function printEnqueued(submitted: Submitted, output: EnqueueOutput): Promise<number> {
   const { args, io } = output;
   const code = await printAnswers(submitted, output);
   await printEndings(submitted, output);
@@ -50,7 +50,7 @@ export function refuseDuplicate(request: CheckedRequest, answer: Answer, io: Io)
  */
 export function printAnswers(
   { requests, answers, now }: Submitted,
-  { args, io, settings }: SubmitContext,
+  { args, io, settings }: EnqueueOutput,
   write: (text: string) => void | Promise<void> = (text) => io.out(text),
 ): Promise<number> {
   const lines = answers.map((answer) => (args.on("json") ? jsonLine(answer) : `${answer.id}\n`));
@@ -95,7 +95,7 @@ async function printIds(
  */
 export async function printEndings(
   submitted: Submitted,
-  { args, io, settings }: SubmitContext,
+  { args, io, settings }: EnqueueOutput,
 ): Promise<boolean> {
   const endings = [...submitted.endings.values()];
   const isUnsent = endings.some(({ status }) => status === "dead_letter" || status === "expired");

@@ -2,7 +2,7 @@
 import type { Filter } from "../../app/filters.ts";
 import { listMessages, type ListOptions } from "../../app/messages.ts";
 import type { OpenSource } from "../../app/open.ts";
-import type { Onlooker } from "../../app/surroundings.ts";
+import type { Inspector } from "../../app/surroundings.ts";
 import { wakeups, watchMessages } from "../../app/watch.ts";
 import { jsonLine } from "../../core/format.ts";
 import type { Io } from "../terminal/io.ts";
@@ -15,7 +15,7 @@ const REDRAWN_MS = 900;
 export async function watchTable(
   opened: readonly OpenSource[],
   options: ListOptions,
-  onlooker: Onlooker,
+  inspector: Inspector,
   io: Io,
 ): Promise<void> {
   const { stop } = io.interrupts();
@@ -39,7 +39,7 @@ export async function watchTable(
       // One row is left for the cursor.
       const height = Math.max(2, (rows ?? 24) - 1);
       const limit = Math.min(options.limit || height, height - 1);
-      const listings = await listMessages(opened, { ...options, limit }, onlooker);
+      const listings = await listMessages(opened, { ...options, limit }, inspector);
       const all = listings.length > 0 ? listTable(listings, io.clock.now(), io.terminal()) : empty;
       const text = all.split(/(?<=\n)/, height).join("");
       // In a window that got narrower, the old lines may have been wrapped into more lines.

@@ -1,6 +1,6 @@
 /** Writes audit rows. Each write also wakes the runners. */
 import type { AuditEntry } from "../audit.ts";
-import type { Operation } from "../objections.ts";
+import type { Operation } from "../operations.ts";
 import { jsonOf, type Queries } from "./queries.ts";
 
 /** Returns the id of the first new row; null without entries. */

@@ -10,35 +10,31 @@ import {
   retryEntry,
 } from "../audit.ts";
 import {
-  againstAck,
-  keptByTrigger,
-  type Operable,
-  type Operation,
-  type PurgeTerms,
-  type RetryTerms,
-} from "../objections.ts";
-import {
   type AckOutcome,
-  destinationOf,
-  type Many,
-  type ManyTerms,
-  type Resumed,
-  type Step,
-} from "../operations.ts";
-import { amend, isRecorded, record } from "./audit.ts";
-import type { Queries } from "./queries.ts";
-import {
   against,
+  againstAck,
   changeAt,
   type ChangeTerms,
   counted,
+  destinationOf,
+  keptByTrigger,
+  type Many,
+  type ManyTerms,
   needsAudit,
   nextTerms,
   noProgress,
+  type Operable,
+  type Operation,
   type Progress,
+  type PurgeTerms,
+  type Resumed,
+  type RetryTerms,
+  type Step,
   stepOf,
   targeted,
-} from "../progress.ts";
+} from "../operations.ts";
+import { amend, isRecorded, record } from "./audit.ts";
+import type { Queries } from "./queries.ts";
 import type { Client } from "./connection/client.ts";
 import { whereOf } from "./selection.ts";
 import { invariant } from "../../core/errors.ts";

@@ -25,8 +25,15 @@ import { moved } from "./follow_history.ts";
 import { names, obstacles, setBackS, waitingGroups } from "./obstacles.ts";
 import { indexedRead, preferIndexes } from "./planner.ts";
 import type { Dispatch, DispatchRef } from "../../core/dispatch.ts";
-import { againstCancel, againstPurge, againstRetry, retryAt } from "../objections.ts";
-import type { Objection, OperatorOutcome, OperatorTerms } from "../operations.ts";
+import {
+  againstCancel,
+  againstPurge,
+  againstRetry,
+  type Objection,
+  type OperatorOutcome,
+  type OperatorTerms,
+  retryAt,
+} from "../operations.ts";
 import { ack, cancel, ChangeByFilter, hold, purge, resume, retry, targetOf } from "./change.ts";
 import type { Decided } from "../move.ts";
 import { bySeqs, foresee, letGo, movable, setAside, setAsideFor, takeIn } from "./move.ts";

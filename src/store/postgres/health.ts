@@ -1,5 +1,5 @@
 /** Asks a server for what `status` should say about it. Any role may ask. */
-import type { Advice, OldSnapshot, ServerHealth } from "../../diagnostics/server_problems.ts";
+import type { Advice, OldSnapshot, ServerHealth } from "../../diagnostics/database_problems.ts";
 import type { Client } from "./connection/client.ts";
 import type { Queries } from "./queries.ts";
 

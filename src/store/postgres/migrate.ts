@@ -2,7 +2,7 @@
 import { OutboxError } from "../../core/errors.ts";
 import { quoted } from "../../core/text.ts";
 import { newerSchema, notWhole } from "../schema_errors.ts";
-import type { CommonTerms } from "../terms.ts";
+import type { CommonOptions } from "../options.ts";
 import type { Client } from "./connection/client.ts";
 import { keepingGrants, lockSchema, requireOwner } from "./grants.ts";
 import type { Queries } from "./queries.ts";
@@ -10,7 +10,7 @@ import { MIGRATIONS, migrationSql, SCHEMA } from "./schema.ts";
 import { readSchemaState, SCHEMA_VERSION, type SchemaState } from "./version.ts";
 
 /** `make` installs only into a database without tables of others, `install` into any. */
-type IfMissing = CommonTerms["missing"] | "install";
+type IfMissing = CommonOptions["missing"] | "install";
 
 /** Adds the schema to a database, whatever other schemas it has, or brings it forward. */
 export async function install(client: Client): Promise<void> {

@@ -1,22 +1,26 @@
 /** Both sides of `outbox move`, the source first. The caller opens the transactions. */
 import type { Entropy } from "../../core/clock.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
-import type { Decided, MoveTerms, Moving, Route, StaysBecause } from "../move.ts";
 import {
   arrivalEntry,
   AT_ONCE,
   type Candidate,
+  type Decided,
   decideInTurn,
   departureEntry,
   dueOnArrival,
   fitting,
   isList,
+  type MoveTerms,
+  type Moving,
+  type TransferRoute,
   sortOut,
+  type StaysBecause,
   type Twin,
   type Verdict,
   verdictOn,
-} from "../move_rules.ts";
-import type { Operation } from "../objections.ts";
+} from "../move.ts";
+import type { Operation } from "../operations.ts";
 import type { Selection } from "../view.ts";
 import { record } from "./audit.ts";
 import { ack, AMONG_SEQS, lockDispatches, putBack, remove, seqsOf } from "./change.ts";
@@ -86,7 +90,7 @@ function candidates(db: Queries, seqs: readonly number[], now: number): Promise<
 async function whoIsBehind(
   db: Queries,
   rows: readonly Keyed[],
-  { into }: Route,
+  { into }: TransferRoute,
 ): Promise<(row: Keyed) => boolean> {
   const lastOfKey = new Map(rows.map(({ ordering_key, seq }) => [ordering_key, seq]));
   lastOfKey.delete(null);
@@ -106,7 +110,7 @@ async function whoIsBehind(
 
 async function beginHold(
   db: Queries,
-  { into, name }: Route,
+  { into, name }: TransferRoute,
   { now, actor }: Operation,
 ): Promise<void> {
   await db.run(
@@ -118,7 +122,7 @@ async function beginHold(
 }
 
 /** The first dispatches that are set aside for the route, as many as fit in one transaction. */
-export async function setAsideFor(db: Queries, route: Route): Promise<Moving[]> {
+export async function setAsideFor(db: Queries, route: TransferRoute): Promise<Moving[]> {
   const found = await db.all<Keyed & { bytes: number }>(
     `SELECT seq, ordering_key, octet_length(payload) AS bytes FROM outbox.dispatch_outbox
      WHERE moving_hold = ${HOLD_OF_ROUTE} ORDER BY seq LIMIT ${AT_ONCE.rows}`,
@@ -237,7 +241,7 @@ export async function takeIn(
 export async function foresee(
   db: Queries,
   moving: readonly Moving[],
-  route: Route,
+  route: TransferRoute,
 ): Promise<Decided[]> {
   const twins = await twinsOf(db, moving);
   return decideInTurn(moving, await earlierVerdicts(db, moving), ({ row }) =>
@@ -273,7 +277,7 @@ async function twinsOf(db: Queries, moving: readonly Moving[]): Promise<Map<stri
 function insert(
   db: Queries,
   moving: readonly Moving[],
-  { from }: Route,
+  { from }: TransferRoute,
   { now, actor }: Operation,
 ): Promise<Record<string, Verdict>> {
   const arrivals = moving.map((each) => ({

@@ -1,9 +1,8 @@
 /**
  * Finds out why messages wait: groups them by reason, and reads the obstacles. `causeOf` in
- * diagnostics/cause_of.ts has the same order of reasons.
+ * diagnostics/explain.ts has the same order of reasons.
  */
-import { PACED_S } from "../../diagnostics/cause_of.ts";
-import type { Explainable, Situation } from "../../diagnostics/explain.ts";
+import { type Explainable, PACED_S, type Situation } from "../../diagnostics/explain.ts";
 import { MANY_FAILURES } from "../../diagnostics/problems.ts";
 import { EXPLAINABLE } from "../columns.ts";
 import { MISSED } from "../search/missed.ts";

@@ -1,5 +1,5 @@
 /** Opens an outbox on a server. The schema as text loads only if it must be installed. */
-import type { CommonTerms } from "../terms.ts";
+import type { CommonOptions } from "../options.ts";
 import type { Client } from "./connection/client.ts";
 import { sqlState } from "./errors.ts";
 import { readSchemaState, SCHEMA_VERSION } from "./version.ts";
@@ -9,7 +9,10 @@ import { readSchemaState, SCHEMA_VERSION } from "./version.ts";
  * existing schema is never migrated here.
  * @throws OutboxError
  */
-export async function openClient(client: Client, missing: CommonTerms["missing"]): Promise<Client> {
+export async function openClient(
+  client: Client,
+  missing: CommonOptions["missing"],
+): Promise<Client> {
   try {
     if (!(await isUsable(client))) await (await import("./migrate.ts")).prepare(client, missing);
     return client;

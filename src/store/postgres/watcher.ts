@@ -3,7 +3,7 @@
  * four times a second, so that its caller looks.
  */
 import { parseAddress } from "../../core/address.ts";
-import type { ListenTerms } from "../watcher.ts";
+import type { ListenOptions } from "../watcher.ts";
 import type { PostgresDriver } from "./driver.ts";
 import type { Connection } from "./connection/connection.ts";
 import { connect } from "./connection/hosts.ts";
@@ -33,7 +33,7 @@ export class ServerWatcher {
     driver: PostgresDriver,
     address: string,
     onChange: () => void,
-    options: ListenTerms | null,
+    options: ListenOptions | null,
   ) {
     this.driver = driver;
     this.address = address;
@@ -59,14 +59,14 @@ export class ServerWatcher {
     this.onEcho(); // ends the wait for it
   }
 
-  private tick(options: ListenTerms | null): void {
+  private tick(options: ListenOptions | null): void {
     if (this.hasEcho && !this.isListening) this.opened();
     if (!this.isListening) this.onChange();
     this.checkInMs -= LOOK_MS;
     if (options !== null && this.checkInMs <= 0) void this.check(options);
   }
 
-  private async check(options: ListenTerms): Promise<void> {
+  private async check(options: ListenOptions): Promise<void> {
     this.checkInMs = Infinity;
     // The store of the caller meets the same errors, and reports them.
     const result = await this.echo(options).catch(() => "away");
@@ -75,7 +75,7 @@ export class ServerWatcher {
     this.hasEcho = result === "heard";
     if (!this.hasEcho) this.connection?.close();
     if (result === "swallowed")
-      options.onDeaf?.(
+      options.onPollingFallback?.(
         `database ${this.address} is behind a pooler that passes no notifications on, ` +
           "so the runner looks four times a second",
       );
@@ -83,14 +83,14 @@ export class ServerWatcher {
   }
 
   /** Notifies itself, because behind a pooler LISTEN can succeed and then hear nothing. */
-  private async echo(options: ListenTerms): Promise<"heard" | "swallowed" | "away"> {
+  private async echo(options: ListenOptions): Promise<"heard" | "swallowed" | "away"> {
     const { schema } = parseAddress(this.address);
     if (this.connection?.isOpen !== true) {
       const server = {
         ...options.credentials(),
         driver: this.driver,
         url: this.address,
-        busyMs: 0,
+        lockTimeoutMs: 0,
       };
       this.connection = await connect(server, this.closing.signal);
       await this.connection.listen(schema, (payload) => {

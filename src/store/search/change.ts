@@ -1,6 +1,6 @@
 /** Counts what a change by filter would do. A dry run decides row by row; this decides by groups. */
 import type { Status } from "../../core/lifecycle.ts";
-import { against, changeAt, nextTerms, noProgress, targeted } from "../progress.ts";
+import { against, changeAt, nextTerms, noProgress, targeted } from "../operations.ts";
 import type { Foreseen, ForeseeTerms } from "./search.ts";
 import { BETWEEN, topBelow } from "./messages.ts";
 import { filterOf, measured, type Part, type Reach, statusesOf, type Tables } from "./tables.ts";

@@ -1,6 +1,6 @@
 /** Finds the expired messages that need attention. Both engines understand this SQL. */
 import type { Dispatch } from "../../core/dispatch.ts";
-import { MAX_LISTED, type Missed } from "../../diagnostics/missed.ts";
+import { MAX_LISTED, type Missed } from "../../diagnostics/problems.ts";
 import type { Tables } from "./tables.ts";
 
 /** `isMissed` as an SQL condition. */

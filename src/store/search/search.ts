@@ -3,7 +3,7 @@
  * no index by kind, destination or key, because each delivery would pay for it. So the answers
  * read a limited number of rows, and say when they stopped early.
  */
-import type { Missed } from "../../diagnostics/missed.ts";
+import type { Missed } from "../../diagnostics/problems.ts";
 import type { Situation } from "../../diagnostics/explain.ts";
 import type { Status } from "../../core/lifecycle.ts";
 import type { ManyTerms, Tally } from "../operations.ts";

@@ -1,6 +1,5 @@
 /** Records that a consumer acknowledges a message. */
-import { againstAck } from "../objections.ts";
-import type { AckOutcome } from "../operations.ts";
+import { type AckOutcome, againstAck } from "../operations.ts";
 import type { DispatchRef } from "../../core/dispatch.ts";
 import { type Handle, statement } from "./sqlite.ts";
 import { byRef } from "./read.ts";

@@ -1,7 +1,7 @@
 /** Writes audit rows. */
 import { invariant } from "../../core/errors.ts";
 import type { AuditEntry } from "../audit.ts";
-import type { Operation } from "../objections.ts";
+import type { Operation } from "../operations.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
 /** Returns the id of the new row. */

@@ -4,40 +4,41 @@
  */
 import { cancelEntry, manyEntry, purgeEntry, retryEntry } from "../audit.ts";
 import {
+  against,
   againstCancel,
   againstPurge,
   againstRetry,
+  changeAt,
+  type ChangeTerms,
+  counted,
   isLive,
   keptByTrigger,
+  type Many,
+  type ManyTerms,
+  needsAudit,
+  nextTerms,
+  noProgress,
   type Operable,
   type Operation,
+  type OperatorOutcome,
+  type Progress,
   type PurgeTerms,
   type RetryTerms,
-} from "../objections.ts";
-import { type Many, type ManyTerms, type OperatorOutcome, storedStatus } from "../operations.ts";
+  stepOf,
+  storedStatus,
+  type Targeted,
+  targeted,
+} from "../operations.ts";
 import type { Dispatch, DispatchRef } from "../../core/dispatch.ts";
 import { amend, record } from "./audit.ts";
 import { byRef, whereOf } from "./read.ts";
 import { type Handle, type Params, statement } from "./sqlite.ts";
 import type { Clock } from "../../core/clock.ts";
 import type { Status } from "../../core/lifecycle.ts";
-import {
-  against,
-  changeAt,
-  type ChangeTerms,
-  counted,
-  needsAudit,
-  nextTerms,
-  noProgress,
-  type Progress,
-  stepOf,
-  type Targeted,
-  targeted,
-} from "../progress.ts";
 
 /**
  * Makes a dispatch pending again, with all its attempts and without its error
- * (docs/decisions.md#operator-commands). It keeps its place in its ordering key. If its destination
+ * (docs/operations.md). It keeps its place in its ordering key. If its destination
  * has a cooldown, this ends, and the dispatch is the probe. With `dueAt` the cooldown stays.
  */
 export function retry(db: Handle, ref: DispatchRef, terms: RetryTerms): OperatorOutcome {

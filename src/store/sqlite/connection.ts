@@ -2,11 +2,11 @@
 import { OutboxError } from "../../core/errors.ts";
 import type { DriverOption } from "./driver.ts";
 import { isSound, plainSize, siteOf } from "./file/site.ts";
-import type { OpenTerms } from "./open.ts";
+import type { OpenOptions } from "./open.ts";
 import { driverOf, type Handle, inWriteTransaction, openAside, sqliteCode } from "./sqlite.ts";
 
 /** Opens or creates a file, whatever its tables are, and sets the pragmas. @throws OutboxError */
-export async function openAny(terms: OpenTerms): Promise<Handle> {
+export async function openAny(terms: OpenOptions): Promise<Handle> {
   // SQLite does not get to open a missing file. When it cannot open a file for writing, it tries
   // again for reading. If another process creates the file between the two, the handle can never
   // write.
@@ -27,7 +27,7 @@ export async function openAny(terms: OpenTerms): Promise<Handle> {
  * @returns the size of the file in bytes; null if it does not exist and may be created
  * @throws OutboxError
  */
-export async function checkSite(terms: OpenTerms): Promise<number | null> {
+export async function checkSite(terms: OpenOptions): Promise<number | null> {
   const size = terms.checkFileSystem ? null : plainSize(terms.path, terms.uid);
   if (size !== null && size > 0) return size;
   const site = siteOf(terms.path, terms.uid);
@@ -53,11 +53,11 @@ export function missing(path: string): OutboxError {
  * Creates the file if it is missing, and opens it.
  * @throws OutboxError with the reason if it cannot be opened
  */
-async function make(terms: OpenTerms, bytes: number | null): Promise<Handle> {
+async function make(terms: OpenOptions, bytes: number | null): Promise<Handle> {
   const { checkLength, makeFile } = await import("./file/make_file.ts");
   checkLength(terms.path);
   if (bytes === null) {
-    makeFile(terms.path, terms.mayMakeDirectory);
+    makeFile(terms.path, terms.createDirectory);
     await checkSite(terms); // the directory may be new, or another process has created the file
   }
   const opened = await openAs(terms);
@@ -74,9 +74,9 @@ async function make(terms: OpenTerms, bytes: number | null): Promise<Handle> {
  * They belong to the handle and change nothing in the file. Handles that a program opened keep
  * their own.
  */
-function setUp(db: Handle, { busyMs }: OpenTerms): void {
+function setUp(db: Handle, { lockTimeoutMs }: OpenOptions): void {
   // A single call: one for each pragma would take longer than the pragmas themselves.
-  db.run(`PRAGMA busy_timeout = ${Math.round(busyMs)};${PRAGMAS}`);
+  db.run(`PRAGMA busy_timeout = ${Math.round(lockTimeoutMs)};${PRAGMAS}`);
 }
 
 const PRAGMAS = [
@@ -95,9 +95,9 @@ const PRAGMAS = [
   .join("");
 
 /** Opens the file for the given terms. Null if SQLite cannot open it. */
-async function openAs(terms: OpenTerms): Promise<Handle | null> {
-  const { path, readOnly, busyMs } = terms;
-  if (readOnly === true) return openReadOnly(path, busyMs, terms);
+async function openAs(terms: OpenOptions): Promise<Handle | null> {
+  const { path, readOnly, lockTimeoutMs } = terms;
+  if (readOnly === true) return openReadOnly(path, lockTimeoutMs, terms);
   try {
     return driverOf(terms).open(path, "readwrite");
   } catch (error) {
@@ -114,18 +114,18 @@ const [READONLY, CANTOPEN] = [8, 14];
  */
 export async function openReadOnly(
   path: string,
-  busyMs: number,
+  lockTimeoutMs: number,
   source: DriverOption = {},
 ): Promise<Handle | null> {
   const open = (mode: "readonly" | "immutable" = "readonly"): Handle =>
-    firstRead(driverOf(source).open(path, mode), busyMs);
+    firstRead(driverOf(source).open(path, mode), lockTimeoutMs);
   const plain = await attempt(path, source, open);
   if (plain !== "no companions") return plain;
   // Apple's SQLite does not create the two files for a read-only handle, even where it could. A
   // writer may start there at any time, so a writable handle creates them and the reader has locks.
   const locking = await attempt(path, source, () => {
-    using creator = openAside(source, path, busyMs);
-    firstRead(creator, busyMs);
+    using creator = openAside(source, path, lockTimeoutMs);
+    firstRead(creator, lockTimeoutMs);
     return open();
   });
   if (locking !== "no companions") return locking;
@@ -152,9 +152,9 @@ async function attempt(
 }
 
 /** Reads once, because SQLite reports some errors only then. */
-function firstRead(db: Handle, busyMs: number): Handle {
+function firstRead(db: Handle, lockTimeoutMs: number): Handle {
   try {
-    db.run(`PRAGMA busy_timeout = ${Math.round(busyMs)}`);
+    db.run(`PRAGMA busy_timeout = ${Math.round(lockTimeoutMs)}`);
     db.query("PRAGMA main.schema_version").get({});
     return db;
   } catch (error) {

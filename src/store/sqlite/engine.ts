@@ -4,7 +4,7 @@ import type { ForMoves, ForOperators, ForReaders, ForRunners, Store } from "../s
 import { Cleanup } from "./file/cleanup.ts";
 import type { Companions } from "./file/companions.ts";
 import { createEntry } from "./entry.ts";
-import { checkedTransaction, type OpenTerms, openDatabase } from "./open.ts";
+import { checkedTransaction, type OpenOptions, openDatabase } from "./open.ts";
 import { type Handle, sqliteCode, statement } from "./sqlite.ts";
 import { troubleOf } from "./connection.ts";
 import { type Run, type Transactions, transactionsOf } from "./transactions.ts";
@@ -22,12 +22,12 @@ import { settleAndClaim } from "./settle_and_claim.ts";
 import { deadLetters, deathsSeenAt, figures, newDeaths, samples, seeDeaths } from "./stats.ts";
 import { hold, holds, resume } from "./holds.ts";
 import { names, obstacles, setBackS, waitingGroups } from "./obstacles.ts";
-import { retryAt } from "../objections.ts";
+import { retryAt } from "../operations.ts";
 import { acknowledge, changeOne } from "./sync.ts";
 import { many } from "./change.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { isAddress } from "../../core/text.ts";
-import type { Route } from "../move.ts";
+import type { TransferRoute } from "../move.ts";
 import {
   bySeqs,
   earlierPaths,
@@ -44,7 +44,7 @@ import {
  * Opens a database, and creates it if needed.
  * @throws OutboxError
  */
-export async function openSqlite(terms: OpenTerms, deps: StoreDeps): Promise<Store> {
+export async function openSqlite(terms: OpenOptions, deps: StoreDeps): Promise<Store> {
   const db = await openDatabase(terms);
   try {
     // Restores a lost write-ahead log. Commands that do one thing leave this to a runner, which
@@ -323,7 +323,7 @@ function forMoves(
 }
 
 /** The error for an interrupted move to a database that may still exist, but has lost its name. */
-function ambiguous(path: string, { name }: Route): OutboxError {
+function ambiguous(path: string, { name }: TransferRoute): OutboxError {
   return new OutboxError(
     "no",
     `messages are on their way to ${path}, which was source ${name}, and may be there already`,

@@ -4,13 +4,13 @@ import type { Answer } from "../../core/dispatch.ts";
 import { endings, enqueue } from "./enqueue.ts";
 import type { Handle } from "./sqlite.ts";
 import { writerOf } from "./connection.ts";
-import { openDatabase, type OpenTerms } from "./open.ts";
+import { openDatabase, type OpenOptions } from "./open.ts";
 
 /**
  * Opens a database to enqueue into, and creates it if needed.
  * @throws OutboxError
  */
-export async function openSqliteEntry(terms: OpenTerms, deps: StoreDeps): Promise<Entry> {
+export async function openSqliteEntry(terms: OpenOptions, deps: StoreDeps): Promise<Entry> {
   return createEntry(await openDatabase(terms), terms.path, deps);
 }
 

@@ -12,7 +12,7 @@ import type { Standing } from "../../core/clock.ts";
 import type { DispatchRef } from "../../core/dispatch.ts";
 import { invariant } from "../../core/errors.ts";
 import { machineParams, type Moment, momentOf } from "./lease_clock.ts";
-import { openDatabase, type OpenTerms } from "./open.ts";
+import { openDatabase, type OpenOptions } from "./open.ts";
 import { type Handle, type Params, statement } from "./sqlite.ts";
 import { writerOf } from "./connection.ts";
 
@@ -225,7 +225,7 @@ export function forget(
 
 /** Each method is one transaction. @throws OutboxError */
 export async function openSqliteInbox(
-  terms: OpenTerms,
+  terms: OpenOptions,
   { clock, entropy }: StoreDeps,
 ): Promise<Inbox> {
   const db = await openDatabase(terms);

@@ -2,27 +2,31 @@
 import type { Entropy } from "../../core/clock.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import { invariant } from "../../core/errors.ts";
-import type { Decided, MoveTerms, Moving, Route, StaysBecause } from "../move.ts";
 import {
   arrivalEntry,
   AT_ONCE,
   type Candidate,
+  type Decided,
   decideInTurn,
   departureEntry,
   dueOnArrival,
   fitting,
   isList,
+  type MoveTerms,
+  type Moving,
+  type TransferRoute,
   sortOut,
+  type StaysBecause,
   type Twin,
   type Verdict,
   verdictOn,
-} from "../move_rules.ts";
+} from "../move.ts";
 import type { Selection } from "../view.ts";
 import { record } from "./audit.ts";
 import { putBack, removeDispatch } from "./change.ts";
 import { whereOf } from "./read.ts";
 import { COLUMNS, type Handle, sqliteCode, statement } from "./sqlite.ts";
-import type { Operation } from "../objections.ts";
+import type { Operation } from "../operations.ts";
 import { ack } from "./acknowledge.ts";
 
 /**
@@ -130,7 +134,7 @@ function isBehind(
  * Finds or creates the hold for all dispatches that move to this database. Its filters are empty
  * texts, which match no dispatch; `dispatch_moving` lists what it holds.
  */
-function holdFor(db: Handle, { into, name }: Route, actor: string, now: number): number {
+function holdFor(db: Handle, { into, name }: TransferRoute, actor: string, now: number): number {
   const hold =
     statement<{ id: number }>(db, `SELECT id FROM main.dispatch_holds WHERE moving_to = $into`).get(
       { into },
@@ -147,7 +151,7 @@ function holdFor(db: Handle, { into, name }: Route, actor: string, now: number):
 }
 
 /** The other paths to which interrupted moves went that gave the database the same name. */
-export function earlierPaths(db: Handle, { into, name }: Route): string[] {
+export function earlierPaths(db: Handle, { into, name }: TransferRoute): string[] {
   return statement<{ moving_to: string }>(
     db,
     `SELECT DISTINCT moving_to FROM main.dispatch_holds WHERE moving_to <> $into AND note = $name`,
@@ -157,7 +161,7 @@ export function earlierPaths(db: Handle, { into, name }: Route): string[] {
 }
 
 /** Lets interrupted moves to these paths go on to the path that the database has now. */
-export function redirect(db: Handle, paths: readonly string[], { into }: Route): void {
+export function redirect(db: Handle, paths: readonly string[], { into }: TransferRoute): void {
   statement(
     db,
     `UPDATE main.dispatch_holds SET moving_to = $into
@@ -276,7 +280,7 @@ export function takeIn(
 }
 
 /** Returns the verdicts that `takeIn` would give, for a dry run. It writes nothing. */
-export function foresee(db: Handle, moving: readonly Moving[], route: Route): Decided[] {
+export function foresee(db: Handle, moving: readonly Moving[], route: TransferRoute): Decided[] {
   return decideInTurn(moving, earlierVerdicts(db, moving), ({ row }) =>
     verdictOn(row, twinOf(db, row), route),
   );
@@ -307,7 +311,12 @@ function twinOf(db: Handle, row: Dispatch): Twin | null {
   ).get({ id: row.id, dedup: row.dedup_key });
 }
 
-function enter(db: Handle, moving: Moving, route: Route, { now, actor }: Operation): Verdict {
+function enter(
+  db: Handle,
+  moving: Moving,
+  route: TransferRoute,
+  { now, actor }: Operation,
+): Verdict {
   const { row } = moving;
   if (row.status !== "pending") return "ended";
   const twin = twinOf(db, row);

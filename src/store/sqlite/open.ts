@@ -5,7 +5,7 @@
  * Usually the file is ours and up to date. That case costs a dozen small system calls; the modules
  * for all other cases load only when they are needed.
  */
-import type { CommonTerms } from "../terms.ts";
+import type { CommonOptions } from "../options.ts";
 import { openAny, troubleOf } from "./connection.ts";
 import type { DriverOption } from "./driver.ts";
 import { column, type Handle, type inWriteTransaction, openAside, statement } from "./sqlite.ts";
@@ -14,9 +14,9 @@ import { SCHEMA_REVISION, SCHEMA_VERSION, schemaOf, type SchemaState } from "./v
 /** The result of `schemaSums`, joined by commas. The build defines it, to keep the start fast. */
 declare const OUTBOX_SCHEMA_SUMS: string | undefined;
 
-export interface OpenTerms extends CommonTerms, DriverOption {
+export interface OpenOptions extends CommonOptions, DriverOption {
   /** Whether the directory may be created too: only at the default path. */
-  readonly mayMakeDirectory: boolean;
+  readonly createDirectory: boolean;
   /**
    * Whether to check the file system of an existing file, and to restore its WAL mode if that was
    * lost (`run`). The file system of a new file is always checked.
@@ -49,7 +49,7 @@ export interface OpenTerms extends CommonTerms, DriverOption {
  * @param steps the migrations that make the wanted schema; by default, that of this binary
  * @throws OutboxError
  */
-export async function openDatabase(terms: OpenTerms, steps?: readonly string[]): Promise<Handle> {
+export async function openDatabase(terms: OpenOptions, steps?: readonly string[]): Promise<Handle> {
   const db = await openAny(terms);
   try {
     const state = await checkSchema(db, terms);
@@ -77,7 +77,7 @@ const checked = new WeakMap<Handle, number>();
  */
 export async function checkedTransaction<T>(
   db: Handle,
-  terms: OpenTerms,
+  terms: OpenOptions,
   transaction: typeof inWriteTransaction,
   body: () => T,
 ): Promise<T> {
@@ -100,7 +100,7 @@ function changeOfSchema(db: Handle): number {
  * Checks the schema before any table is read.
  * @returns null if the file has no outbox schema
  */
-async function checkSchema(db: Handle, terms: OpenTerms): Promise<SchemaState | null> {
+async function checkSchema(db: Handle, terms: OpenOptions): Promise<SchemaState | null> {
   // Read first: a change during the check then leads to another check.
   checked.set(db, changeOfSchema(db));
   const seen = schemaOf(db);

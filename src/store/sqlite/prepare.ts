@@ -7,7 +7,7 @@ import { verifyIntegrity } from "./file/damage.ts";
 import { refuseImpostor } from "./file/ownership.ts";
 import { keepLog } from "./file/write_ahead_log.ts";
 import { install, isInstalled, parts } from "./migrate.ts";
-import { openDatabase, type OpenTerms } from "./open.ts";
+import { openDatabase, type OpenOptions } from "./open.ts";
 import { inWriteTransaction, openAside } from "./sqlite.ts";
 
 /**
@@ -16,7 +16,7 @@ import { inWriteTransaction, openAside } from "./sqlite.ts";
  * @returns what `keepLog` returns
  * @throws OutboxError
  */
-export async function installInto(terms: OpenTerms): Promise<"kept" | "in use"> {
+export async function installInto(terms: OpenOptions): Promise<"kept" | "in use"> {
   const db = await openAny(terms);
   try {
     refuseImpostor(db);
@@ -38,7 +38,7 @@ export async function installInto(terms: OpenTerms): Promise<"kept" | "in use"> 
  * @throws OutboxError
  */
 export async function migrate(
-  terms: OpenTerms,
+  terms: OpenOptions,
   steps?: readonly string[],
 ): Promise<"kept" | "in use"> {
   const db = await openDatabase(terms, steps);

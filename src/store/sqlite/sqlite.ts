@@ -12,9 +12,9 @@ export function driverOf({ driver = bunDriver }: DriverOption): Driver {
 }
 
 /** Opens a connection without our checks and pragmas; by default to an empty database in memory. */
-export function openAside(source: DriverOption, path = ":memory:", busyMs = 0): Handle {
+export function openAside(source: DriverOption, path = ":memory:", lockTimeoutMs = 0): Handle {
   const db = driverOf(source).open(path, "readwrite");
-  db.run(`PRAGMA busy_timeout = ${busyMs}`);
+  db.run(`PRAGMA busy_timeout = ${lockTimeoutMs}`);
   return db;
 }
 
@@ -36,7 +36,7 @@ export function column(db: Handle, sql: string): unknown[] {
 
 /**
  * Sets a function that `statement` calls first. A call shows that the previous statement returned.
- * @see OpenTerms.onForeignCode
+ * @see OpenOptions.onForeignCode
  */
 export function onProgress(listener: () => void): void {
   progress = listener;

@@ -4,8 +4,7 @@
  */
 import type { Clock } from "../../core/clock.ts";
 import type { DispatchRef } from "../../core/dispatch.ts";
-import type { RetryTerms } from "../objections.ts";
-import type { AckOutcome, Change, OperatorOutcome } from "../operations.ts";
+import type { AckOutcome, Change, OperatorOutcome, RetryTerms } from "../operations.ts";
 import { ack } from "./acknowledge.ts";
 import { cancel, purge, retry } from "./change.ts";
 import { alignLeases, momentOf } from "./lease_clock.ts";

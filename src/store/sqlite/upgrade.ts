@@ -7,7 +7,7 @@ import { copyName, copyTo } from "./file/backup.ts";
 import { sizeOf } from "./file/foreign_code.ts";
 import { closeToOthers } from "./file/make_file.ts";
 import { bringForward, install } from "./migrate.ts";
-import type { OpenTerms } from "./open.ts";
+import type { OpenOptions } from "./open.ts";
 import { foreign, isOurOwn, ownership, refuseImpostor, refuseNewer } from "./file/ownership.ts";
 import {
   driverOf,
@@ -27,7 +27,7 @@ import { SCHEMA_REVISION } from "./version.ts";
  */
 export async function prepare(
   db: Handle,
-  terms: OpenTerms,
+  terms: OpenOptions,
   steps?: readonly string[],
 ): Promise<Handle> {
   refuseImpostor(db);
@@ -72,11 +72,11 @@ function migratedSnapshot(db: Handle, steps?: readonly string[]): Handle {
 }
 
 /** Sets the WAL mode of an empty file, and creates the tables in one transaction. */
-async function fill(db: Handle, terms: OpenTerms, steps?: readonly string[]): Promise<void> {
+async function fill(db: Handle, terms: OpenOptions, steps?: readonly string[]): Promise<void> {
   if (terms.missing === "refuse") throw missing(terms.path);
   await checkSite({ ...terms, checkFileSystem: true });
   closeToOthers(terms.path);
-  await switchToWal(db, terms.busyMs);
+  await switchToWal(db, terms.lockTimeoutMs);
   inWriteTransaction(db, () => {
     if (ownership(db).whose === "nobody") install(db, steps);
   });
@@ -86,8 +86,8 @@ async function fill(db: Handle, terms: OpenTerms, steps?: readonly string[]): Pr
  * Switches to WAL mode. During this switch, SQLite sometimes reports a lock at once, without
  * waiting for the busy timeout. So the switch is tried again.
  */
-async function switchToWal(db: Handle, busyMs: number): Promise<void> {
-  for (let left = busyMs; ; left -= WAL_AGAIN_MS) {
+async function switchToWal(db: Handle, lockTimeoutMs: number): Promise<void> {
+  for (let left = lockTimeoutMs; ; left -= WAL_AGAIN_MS) {
     try {
       statement(db, `PRAGMA journal_mode = WAL`).get({});
       return;
@@ -101,7 +101,7 @@ const WAL_AGAIN_MS = 20;
 const BUSY = 5;
 
 /** Brings an outbox database forward. If it has no tables but ours, a copy is made first. */
-function upgrade(db: Handle, terms: OpenTerms, wanted: number, steps?: readonly string[]): void {
+function upgrade(db: Handle, terms: OpenOptions, wanted: number, steps?: readonly string[]): void {
   const copy = inWriteTransaction(db, () => {
     const found = ownership(db);
     // Another process has brought it forward.
@@ -119,7 +119,7 @@ function upgrade(db: Handle, terms: OpenTerms, wanted: number, steps?: readonly 
  * because SQLite cannot copy from a handle that is in a transaction.
  * @returns the name of the copy
  */
-function copyBeside(terms: OpenTerms, version: number): string {
+function copyBeside(terms: OpenOptions, version: number): string {
   const copy = copyName(terms.path, version);
   using reader = openAside(terms, terms.path, 30_000);
   copyTo(reader, { target: copy, isShared: terms.allowSharedDir, partial: `${copy}.partial` });

@@ -1,11 +1,11 @@
 /** The table of destinations: what waits for each, and whether anything gets through. */
 import type { OpenSource } from "../../app/open.ts";
 import type { Content } from "../../app/status.ts";
-import { type Onlooker, surroundingsOf } from "../../app/surroundings.ts";
+import { type Inspector, surroundingsOf } from "../../app/surroundings.ts";
 import { shortDuration } from "../../core/duration.ts";
 import { shortReason } from "../../core/lifecycle.ts";
 import { escapeControls } from "../../core/text.ts";
-import { causeOf } from "../../diagnostics/cause_of.ts";
+import { causeOf } from "../../diagnostics/explain.ts";
 import type { Store } from "../../store/store.ts";
 import { age } from "../page/words.ts";
 import type { Destination, Overview } from "../shapes.ts";
@@ -18,12 +18,12 @@ export async function destinationsOf(
   source: OpenSource,
   content: Content,
   withinS: number,
-  onlooker: Onlooker,
+  inspector: Inspector,
 ): Promise<readonly Destination[]> {
   const survey = await source.store.survey();
   const traffic = await survey.destinations({ withinS, atMost: MOST_DESTINATIONS + 1 });
   const stateOf = await statesIn(source.store, content);
-  const abandoned = await abandonedIn(source, content, onlooker);
+  const abandoned = await abandonedIn(source, content, inspector);
   return traffic.map(({ deliver_to: to, waiting, running, delivered, failed, delay_s }) => {
     const left = Math.min(running, abandoned.filter((each) => each === to).length);
     return {
@@ -90,11 +90,11 @@ async function unacknowledgedIn(store: Store, groups: Content["groups"]): Promis
 async function abandonedIn(
   { store, naming }: OpenSource,
   { figures, totals }: Content,
-  onlooker: Onlooker,
+  inspector: Inspector,
 ): Promise<readonly string[]> {
   if (figures.status.delivering <= totals.sending) return [];
   const selection = { status: ["delivering"] } as const;
   const rows = await store.list({ selection, limit: 0, oldestFirst: false, after: null });
-  const around = await surroundingsOf(rows, store, naming, onlooker);
+  const around = await surroundingsOf(rows, store, naming, inspector);
   return rows.filter((row) => causeOf(row, around).is === "vanished").map((row) => row.deliver_to);
 }

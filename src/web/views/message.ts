@@ -5,7 +5,7 @@ import { envelopeLines, explainMessage, fieldsOf } from "../../app/message_detai
 import { copiesOf, currentCopy } from "../../app/message_ids.ts";
 import type { OpenSource } from "../../app/open.ts";
 import { knownSources } from "../../app/status.ts";
-import { type Onlooker, onlookerOf } from "../../app/surroundings.ts";
+import { type Inspector, createInspector } from "../../app/surroundings.ts";
 import { ALERT_KIND } from "../../core/alert.ts";
 import { rawBody } from "../../core/envelope.ts";
 import { errorLine } from "../../core/error_line.ts";
@@ -31,15 +31,15 @@ const QUERY = v.object({ id: v.pipe(single, v.optional(v.string(), ""), v.trim()
 export async function messageView(reader: Reader, query: URLSearchParams): Promise<Message> {
   const text = parseQuery(QUERY, query).id;
   const given = readRef(text);
-  const onlooker = onlookerOf(reader.context);
-  const sources = await knownSources(onlooker);
-  const { wrong } = await onlooker.reading();
+  const inspector = createInspector(reader.context);
+  const sources = await knownSources(inspector);
+  const { wrong } = await inspector.reading();
   if (sources.length === 0 && wrong !== null) throw wrong;
   const { answers, unopened } = await reader.readAll(
     sources.filter((source) => mayHave(source, given)),
     async (source) => {
       const [copy] = await copiesOf(given.ref, [source]);
-      return copy ? [{ ...copy, message: await messageOf(copy.found, source, onlooker) }] : [];
+      return copy ? [{ ...copy, message: await messageOf(copy.found, source, inspector) }] : [];
     },
   );
   const place = currentCopy(text, answers.flat());
@@ -60,11 +60,11 @@ const TONES: Readonly<Record<string, Tone>> = { "exit 0": "over", runs: "waits" 
 async function messageOf(
   found: Found,
   source: OpenSource,
-  onlooker: Onlooker,
+  inspector: Inspector,
 ): Promise<Omit<Message, keyof Frame>> {
   const { aheadS } = source;
   const row = { ...found.row, ack_token: null };
-  const around = await explainMessage({ ...source, found: { ...found, row } }, onlooker);
+  const around = await explainMessage({ ...source, found: { ...found, row } }, inspector);
   const { explained } = around;
   const hide = (text: string): string =>
     knowsToken(found.row) ? withoutSecrets(text, row.id) : withoutPasswords(text);

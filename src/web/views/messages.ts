@@ -4,7 +4,7 @@ import { namingByPath, type Source } from "../../app/databases.ts";
 import { type Filter, type FilterInput, parseFilter, selectionIn } from "../../app/filters.ts";
 import type { OpenSource, Unopened } from "../../app/open.ts";
 import { knownSources, wrongSettings } from "../../app/status.ts";
-import { type Onlooker, onlookerOf, surroundingsOf } from "../../app/surroundings.ts";
+import { type Inspector, createInspector, surroundingsOf } from "../../app/surroundings.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { shortened } from "../../core/format.ts";
 import { death, REASONS, shortReason, type Status, STATUSES } from "../../core/lifecycle.ts";
@@ -61,11 +61,11 @@ export async function messagesView(reader: Reader, query: URLSearchParams): Prom
   const input = parseQuery(QUERY, query, "leave it out");
   const filter = parseFilter(input, reader.context);
   const [after, upto] = [new Cursor(input.after ?? null), new Cursor(input.upto ?? null)];
-  const onlooker = onlookerOf(reader.context);
-  const sources = await knownSources(onlooker);
+  const inspector = createInspector(reader.context);
+  const sources = await knownSources(inspector);
   const { answers: parts, unopened } = await reader.readAll(
     chosen(sources, input.source),
-    (source) => partOf(source, { filter, after, upto }, onlooker),
+    (source) => partOf(source, { filter, after, upto }, inspector),
   );
   for (const { source, top } of parts) upto.set(source, top);
   const counts = Object.fromEntries(
@@ -87,7 +87,7 @@ export async function messagesView(reader: Reader, query: URLSearchParams): Prom
       label: death(value),
       value,
     })),
-    troubles: await whyIncomplete(sources, unopened, onlooker),
+    troubles: await whyIncomplete(sources, unopened, inspector),
   };
 }
 
@@ -100,7 +100,7 @@ function chosen(sources: readonly Source[], names: readonly string[]): readonly 
   throw new OutboxError("usage", `unknown source "${shortened(unknown)}"`, hint);
 }
 
-async function partOf(source: OpenSource, asked: Asked, onlooker: Onlooker): Promise<Part> {
+async function partOf(source: OpenSource, asked: Asked, inspector: Inspector): Promise<Part> {
   const { store, aheadS } = source;
   const selection = selectionIn(asked.filter, aheadS);
   const survey = await store.survey();
@@ -116,7 +116,7 @@ async function partOf(source: OpenSource, asked: Asked, onlooker: Onlooker): Pro
   return {
     source,
     top,
-    entries: await entriesOf(searched, source, onlooker),
+    entries: await entriesOf(searched, source, inspector),
     total: sum(matching),
     counts,
     newer: await survey.newer(selection, top),
@@ -128,10 +128,10 @@ async function partOf(source: OpenSource, asked: Asked, onlooker: Onlooker): Pro
 async function entriesOf(
   { rows, stoppedAt: after }: Searched,
   source: OpenSource,
-  onlooker: Onlooker,
+  inspector: Inspector,
 ): Promise<readonly Entry[]> {
   const { store, naming, aheadS } = source;
-  const around = await surroundingsOf(rows, store, naming, onlooker);
+  const around = await surroundingsOf(rows, store, naming, inspector);
   const unreached =
     after === null ? [] : await store.list({ selection: {}, limit: 1, oldestFirst: false, after });
   return [...rows, ...unreached].map((row, at) => ({
@@ -158,10 +158,10 @@ function choicesOf(names: readonly string[]): readonly Choice[] | null {
 async function whyIncomplete(
   sources: readonly Source[],
   unopened: readonly Unopened[],
-  onlooker: Onlooker,
+  inspector: Inspector,
 ): Promise<readonly Trouble[]> {
-  const view = { ...onlooker.view, naming: namingByPath(""), now: onlooker.context.clock.now() };
-  const { wrong } = await onlooker.reading();
+  const view = { ...inspector.view, naming: namingByPath(""), now: inspector.context.clock.now() };
+  const { wrong } = await inspector.reading();
   if (sources.length === 0 && wrong !== null)
     return [shownTrouble(wrongSettings(wrong, "unknown", view))];
   const isOnly = sources.length === 1;

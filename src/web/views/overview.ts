@@ -9,7 +9,7 @@ import {
   headlineOf,
   whoDelivers,
 } from "../../app/status.ts";
-import { onlookerOf } from "../../app/surroundings.ts";
+import { createInspector } from "../../app/surroundings.ts";
 import { shortened } from "../../core/format.ts";
 import { escapeControls } from "../../core/text.ts";
 import { needsPerson } from "../../diagnostics/problems.ts";
@@ -37,7 +37,7 @@ const QUERY = v.object({ range: v.pipe(single, v.optional(RANGE)) });
 export async function overviewView(reader: Reader, query: URLSearchParams): Promise<Overview> {
   const { context } = reader;
   const { range = "day" } = parseQuery(QUERY, query, "one of hour, day, week");
-  const onlooker = onlookerOf(context);
+  const inspector = createInspector(context);
   const details = new Map<Content | null, Detailed>();
   const facts = await getStatus(context, {
     allowNetworkFs: reader.options.allowNetworkFs,
@@ -50,7 +50,7 @@ export async function overviewView(reader: Reader, query: URLSearchParams): Prom
           aheadS: open.aheadS,
           shifts: await survey.shifts(),
           arrivals: content.deliverer.is === "none" ? await survey.arrivals(RANGES[range]) : [],
-          destinations: await destinationsOf(open, content, RANGES[range].spanS, onlooker),
+          destinations: await destinationsOf(open, content, RANGES[range].spanS, inspector),
           examples: await survey.deadExamples(),
         });
         return { content, troubles };

@@ -5,7 +5,7 @@
 import type { Context } from "../../app/context.ts";
 import type { Source } from "../../app/databases.ts";
 import { clockAheadS } from "../../app/database_clock.ts";
-import { existingTerms, type OpenSource, type Unopened, withStore } from "../../app/open.ts";
+import { openOptions, type OpenSource, type Unopened, withStore } from "../../app/open.ts";
 import { unmounted } from "../../app/status.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { isAddress } from "../../core/text.ts";
@@ -78,8 +78,12 @@ export class Reader {
 
   private async ask<T>(source: Source, work: Work<T>): Promise<T> {
     const { context } = this;
-    const usual = existingTerms({ ...source, isOneOfSeveral: true }, context);
-    const terms = { ...usual, readOnly: true, busyMs: Math.min(usual.busyMs, BUSY_MS) } as const;
+    const usual = openOptions({ ...source, isOneOfSeveral: true }, context);
+    const terms = {
+      ...usual,
+      readOnly: true,
+      lockTimeoutMs: Math.min(usual.lockTimeoutMs, BUSY_MS),
+    } as const;
     const askedAtMs = context.clock.monotonicMs();
     try {
       const answer = await withStore(terms, context, async (store) =>

@@ -1,7 +1,7 @@
 /** Connects to the host of an address that takes writes. */
 import { type Address, type Host, isSocket, parseAddress } from "../../../core/address.ts";
 import { isLasting, OutboxError, refusedWords } from "../../../core/errors.ts";
-import type { Credentials, ServerOptions } from "../../terms.ts";
+import type { Credentials, ServerOptions } from "../../options.ts";
 import type { PostgresDriver } from "../driver.ts";
 import { Connection, type LoginConfig } from "./connection.ts";
 import { asTrouble } from "../errors.ts";
@@ -12,8 +12,8 @@ export interface ClientOptions extends Omit<ServerOptions, "postgresDriver"> {
   readonly driver: PostgresDriver;
   readonly url: string;
   /** How long to wait for a lock, in milliseconds. */
-  readonly busyMs: number;
-  /** Replaces limits that follow from `busyMs`. */
+  readonly lockTimeoutMs: number;
+  /** Replaces limits that follow from `lockTimeoutMs`. */
   readonly limits?: Partial<Limits>;
 }
 
@@ -29,7 +29,7 @@ const HEAD_START_MS = 500;
 export async function connect(options: ClientOptions, stop: AbortSignal): Promise<Connection> {
   const address = parseAddress(options.url);
   const limits = {
-    ...limitsFor(options.busyMs),
+    ...limitsFor(options.lockTimeoutMs),
     ...options.limits,
     isInterrupted: options.isInterrupted,
   };

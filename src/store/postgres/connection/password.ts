@@ -2,7 +2,7 @@
 import { type Host, isSocket } from "../../../core/address.ts";
 import { OutboxError } from "../../../core/errors.ts";
 import { quoted } from "../../../core/text.ts";
-import type { Credentials } from "../../terms.ts";
+import type { Credentials } from "../../options.ts";
 
 export interface Login {
   readonly host: Pick<Host, "name" | "port">;

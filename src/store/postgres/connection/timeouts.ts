@@ -1,5 +1,5 @@
 /** How long anything may take on a server. */
-import type { ServerOptions } from "../../terms.ts";
+import type { ServerOptions } from "../../options.ts";
 
 export interface Limits extends Pick<ServerOptions, "isInterrupted"> {
   /** For a host to accept a login. */
@@ -16,10 +16,10 @@ export interface Limits extends Pick<ServerOptions, "isInterrupted"> {
 
 /**
  * A runner waits briefly for locks, and so gives up a silent server within a usual lease of 15 s.
- * @param busyMs how long the caller wants to wait for a lock
+ * @param lockTimeoutMs how long the caller wants to wait for a lock
  */
-export function limitsFor(busyMs: number): Limits {
-  const lockMs = Math.max(Math.round(busyMs), 2_000);
+export function limitsFor(lockTimeoutMs: number): Limits {
+  const lockMs = Math.max(Math.round(lockTimeoutMs), 2_000);
   const [statementMs, answerMs] = [lockMs + 6_000, lockMs + 8_000];
   return { connectMs: 10_000, lockMs, statementMs, answerMs, idleMs: 5_000 };
 }

@@ -4,7 +4,7 @@ import { copyTo, isMarkedAsCopy } from "./backup.ts";
 import { checkPlace, look } from "./file.ts";
 import { checkLength } from "./make_file.ts";
 import { missing, openAny, troubleOf } from "../connection.ts";
-import type { OpenTerms } from "../open.ts";
+import type { OpenOptions } from "../open.ts";
 import { foreign, ownership, refuseImpostor } from "./ownership.ts";
 import { siteOf } from "./site.ts";
 import { type Handle, statement } from "../sqlite.ts";
@@ -19,7 +19,7 @@ import { basename, dirname } from "node:path";
  * @returns the size of the copy in bytes
  * @throws OutboxError
  */
-export async function backUp(terms: OpenTerms, target: string): Promise<number> {
+export async function backUp(terms: OpenOptions, target: string): Promise<number> {
   const db = await openAny({ ...terms, missing: "refuse", readOnly: true });
   try {
     refuseImpostor(db);
@@ -43,10 +43,10 @@ export async function backUp(terms: OpenTerms, target: string): Promise<number> 
  * Returns the path for the copy, with all links followed.
  * @throws OutboxError if others could change the copy there, or if it would destroy something
  */
-async function placeFor(target: string, terms: OpenTerms): Promise<string> {
+async function placeFor(target: string, terms: OpenOptions): Promise<string> {
   const site = siteOf(target, terms.uid);
   const { real, companions } = site;
-  checkPlace(site, { ...terms, path: target, missing: "make", mayMakeDirectory: false });
+  checkPlace(site, { ...terms, path: target, missing: "make", createDirectory: false });
   const [there, source] = [look(real, statSync), statSync(terms.path)];
   if (there?.ino === source.ino && there.dev === source.dev)
     throw new OutboxError("no", `${target} is the database itself`, "name another file");
@@ -71,7 +71,7 @@ async function placeFor(target: string, terms: OpenTerms): Promise<string> {
  * @param path not of a database that this process has open: closing it here would drop SQLite's
  *   locks
  */
-async function isBackup(path: string, terms: OpenTerms): Promise<boolean> {
+async function isBackup(path: string, terms: OpenOptions): Promise<boolean> {
   const file = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
   try {
     if (!isMarkedAsCopy(file)) return false;

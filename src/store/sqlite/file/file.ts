@@ -21,7 +21,7 @@ export interface PlaceTerms {
   /** Whether a missing database will be created. If not, its directory does not matter. */
   readonly missing: "make" | "refuse";
   /** Whether a missing directory may be created: only at the default path, in the user's home. */
-  readonly mayMakeDirectory: boolean;
+  readonly createDirectory: boolean;
 }
 
 /**
@@ -38,7 +38,7 @@ export function checkPlace(site: Site, terms: PlaceTerms): void {
   if (file === null && missing === "refuse") return;
   if (file !== null && file.uid !== uid) throw ofAnotherUser(site, terms, file.uid);
   // If root created the default database in another user's home, that user could not use it.
-  const home = file === null && terms.mayMakeDirectory && uid === 0 ? foreign : null;
+  const home = file === null && terms.createDirectory && uid === 0 ? foreign : null;
   if (home !== null) throw openTo(path, home, uid, true);
   if (open !== null && !allowSharedDir) throw openTo(path, open, uid, false);
   checkCompanions(site, terms);

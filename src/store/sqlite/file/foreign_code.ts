@@ -4,7 +4,7 @@
  */
 import { install, MIGRATIONS } from "../migrate.ts";
 import type { DriverOption } from "../driver.ts";
-import type { OpenTerms } from "../open.ts";
+import type { OpenOptions } from "../open.ts";
 import { refuseImpostor } from "./ownership.ts";
 import { type Handle, onProgress, openAside, statement } from "../sqlite.ts";
 import { SCHEMA_REVISION, schemaOf, TABLES } from "../version.ts";
@@ -32,7 +32,7 @@ export function schemaSums(source: DriverOption = {}): readonly string[] {
 export async function watchForeignCode(
   db: Handle,
   revision: number,
-  found: OpenTerms["onForeignCode"],
+  found: OpenOptions["onForeignCode"],
 ): Promise<void> {
   refuseImpostor(db);
   if (found === undefined || revision === 0) return;

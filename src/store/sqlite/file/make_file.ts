@@ -20,13 +20,13 @@ import { dirname } from "node:path";
 /**
  * Creates an empty file with mode 0600, unless it exists. SQLite gives the files beside it the same
  * mode.
- * @param mayMakeDirectory true only for the default path. Elsewhere, a missing directory means a
+ * @param createDirectory true only for the default path. Elsewhere, a missing directory means a
  *   typo or a disk that is not mounted.
  * @throws OutboxError `io` or `permission`
  */
-export function makeFile(path: string, mayMakeDirectory: boolean): void {
+export function makeFile(path: string, createDirectory: boolean): void {
   const directory = dirname(path);
-  if (mayMakeDirectory) makeDirectory(directory);
+  if (createDirectory) makeDirectory(directory);
   try {
     makeDurably(directory, () => closeSync(openSync(path, "wx", 0o600)));
   } catch (error) {

@@ -1,14 +1,14 @@
 /** How a database is opened, whatever its engine is. */
 import type { PostgresDriver } from "./postgres/driver.ts";
-import type { OpenTerms as FileOptions } from "./sqlite/open.ts";
+import type { OpenOptions as FileOptions } from "./sqlite/open.ts";
 
-export interface CommonTerms {
+export interface CommonOptions {
   /** The absolute path of a file, or the address of a server without its password. */
   readonly path: string;
   /** What to do if there is no database: create it (`enqueue`, `revive`, `run`), or throw `no`. */
   readonly missing: "make" | "refuse";
   /** How long to wait for a lock, in milliseconds. With SQLite, the wait blocks the thread. */
-  readonly busyMs: number;
+  readonly lockTimeoutMs: number;
 }
 
 /** What a server needs for a login, beside the address. */
@@ -29,4 +29,4 @@ export interface ServerOptions extends Credentials {
 }
 
 /** Each engine ignores the options of the other. */
-export type OpenTerms = FileOptions & ServerOptions;
+export type OpenOptions = FileOptions & ServerOptions;

@@ -3,7 +3,6 @@
  * current settings. Starts nothing.
  */
 import { type Cause, type CommandFault, noCommand, type View } from "../diagnostics/causes.ts";
-import { programHead } from "../platform/files.ts";
 import { policyFor, type Reading } from "../settings/settings.ts";
 import type { GroupTerms } from "../store/view.ts";
 import { find } from "../transport/command/look_up.ts";
@@ -70,7 +69,7 @@ function faultIn(
   if (program === undefined)
     return { is: "unset", kind: routes.size === 0 ? null : kind, hasFile: file !== null };
   const where = { ...env, ...(path === null ? {} : { PATH: path }), ...policy?.env };
-  const found = find(program, where, programHead);
+  const found = find(program, where);
   if (found.kind === "found") return null;
   const { reason, locked } = found;
   if (locked !== null) return { is: "locked", reason, file: locked };

@@ -14,7 +14,6 @@ import {
   quoted,
   splitPassword,
 } from "../core/text.ts";
-import { libc } from "../platform/libc.ts";
 import type { Settings } from "../settings/settings.ts";
 import { type Context, pathFrom } from "./context.ts";
 
@@ -182,14 +181,11 @@ export function sourceAt({ sources }: Settings, path: string): string | undefine
   return [...sources].find(([, each]) => isSame(each, path))?.[0];
 }
 
-/** Follows links. Avoids node:fs if possible, because it takes 5 ms to load. */
+/** Follows links. */
 function isSame(one: string, other: string): boolean {
   if (one === other) return true;
   if (isAddress(one) || isAddress(other)) return false;
-  const c = libc();
-  return c === null
-    ? fileIdentity(one) === fileIdentity(other)
-    : (c.realpath(one) ?? one) === (c.realpath(other) ?? other);
+  return fileIdentity(one) === fileIdentity(other);
 }
 
 /**

@@ -1,7 +1,4 @@
-/**
- * Reads files and what the system knows about them. Asks the C library first, and node:fs only for
- * unusual cases, because loading node:fs is a large part of the cost of an enqueue.
- */
+/** Reads files and what the system knows about them. */
 import type { Stats } from "node:fs";
 import { type FileFacts, type Files } from "./trust.ts";
 import { type User, usersIn } from "./users.ts";
@@ -9,17 +6,13 @@ import { refusedCode } from "../core/errors.ts";
 import { libc } from "./libc.ts";
 
 /** The returned functions throw the system's own error if a file may not be examined. */
-export function filesBy(c = libc()): Files {
+export function filesBy(): Files {
   return {
-    facts: (path) => {
-      // In the C library, a NUL ends a path.
-      const known = path.includes("\0") ? null : (c?.facts(path, "stay") ?? null);
-      return known === null ? factsByNode(path) : known === "missing" ? null : known;
-    },
-    target: (link) => c?.target(link) ?? nodeFs().readlinkSync(link),
+    facts: factsAt,
+    target: (link) => nodeFs().readlinkSync(link),
     text: readText,
     // If we cannot ask, we assume that the file has an access control list.
-    hasAcl: (path) => c?.hasAcl(path) ?? true,
+    hasAcl: (path) => libc()?.hasAcl(path) ?? true,
   };
 }
 
@@ -35,30 +28,21 @@ export function isPlainWay(path: string, uid: number): boolean {
 
 /**
  * Returns the facts of a file that is of this kind, belongs to this user or root, and can be
- * written by nobody else. Returns null for any other file, and if only node:fs could tell.
+ * written by nobody else. Returns null for any other file, or if it cannot be examined.
  */
 export function plainFacts(path: string, kind: FileFacts["kind"], uid: number): FileFacts | null {
-  const facts = path.includes("\0") ? null : (libc()?.facts(path, "stay") ?? null);
+  const facts = tryFacts(path);
   if (facts === null || facts === "missing" || facts.kind !== kind) return null;
   return (facts.uid === uid || facts.uid === 0) && (facts.mode & 0o022) === 0 ? facts : null;
 }
 
-/**
- * Returns the first bytes of a file that this user may execute. Returns null for any other file,
- * and if only node:fs could tell.
- */
-export function programHead(path: string, atMost: number): Uint8Array | "missing" | null {
-  const c = libc();
-  if (c === null || path.includes("\0")) return null;
-  const facts = c.facts(path, "follow");
-  if (facts === "missing") return facts;
-  if (facts?.kind !== "file" || !c.mayExecute(path)) return null;
-  const descriptor = c.open(c.realpath(path) ?? path);
-  if (descriptor === null) return null;
-  const head = new Uint8Array(atMost);
-  const length = c.read(descriptor, head);
-  c.close(descriptor);
-  return length === null ? null : head.subarray(0, length);
+/** Does not follow a link. Returns null if the path cannot be examined. */
+export function tryFacts(path: string): FileFacts | "missing" | null {
+  try {
+    return factsAt(path) ?? "missing";
+  } catch {
+    return null;
+  }
 }
 
 /** Returns the users in /etc/passwd. */
@@ -97,14 +81,6 @@ export function specialKind(stats: Stats): string {
 
 /** Reads a whole small file; null if it cannot be read. */
 function readText(path: string): string | null {
-  const c = libc();
-  const descriptor = c?.open(path) ?? null;
-  if (c !== null && descriptor !== null) {
-    const bytes = new Uint8Array(c.factsOf(descriptor)?.size ?? 0);
-    const length = c.read(descriptor, bytes);
-    c.close(descriptor);
-    if (length === bytes.length) return new TextDecoder().decode(bytes);
-  }
   try {
     return nodeFs().readFileSync(path, "utf8");
   } catch {
@@ -112,9 +88,10 @@ function readText(path: string): string | null {
   }
 }
 
-function factsByNode(path: string): FileFacts | null {
+function factsAt(path: string): FileFacts | null {
   try {
-    return factsOf(nodeFs().lstatSync(path));
+    const stats = nodeFs().lstatSync(path, { throwIfNoEntry: false });
+    return stats === undefined ? null : factsOf(stats);
   } catch (error) {
     if (["ENOENT", "ENOTDIR"].includes(refusedCode(error))) return null;
     throw error;

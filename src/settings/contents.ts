@@ -1,7 +1,6 @@
 /** Reads the text of a settings file after `trust.ts` has checked its path. */
 import { OutboxError, refusedCode, refusedWords } from "../core/errors.ts";
 import { escapeControls, quoted } from "../core/text.ts";
-import type { Libc } from "../platform/libc.ts";
 
 /**
  * Largest settings file, in bytes. The one that `init` writes has 4 KB, so a file above this limit
@@ -10,40 +9,14 @@ import type { Libc } from "../platform/libc.ts";
 const LARGEST = 262_144;
 
 /**
- * Reads the file through the C library if it has a plain answer, else through node:fs.
  * @throws OutboxError `settings` when it is no text file, `permission` or `io` when it cannot be
  *   read
  */
-export function readText(file: string, c: Libc | null): string {
-  return decode((c === null ? null : read(c, file)) ?? readByNode(file), file);
+export function readText(file: string): string {
+  return decode(readBytes(file), file);
 }
 
-/**
- * Reads a small file. Returns null if the file is large, grows meanwhile or cannot be read this
- * way.
- */
-function read(c: Libc, file: string): Uint8Array | null {
-  const descriptor = c.open(file);
-  if (descriptor === null) return null;
-  try {
-    const size = c.factsOf(descriptor)?.size ?? LARGEST;
-    if (size >= LARGEST) return null;
-    const buffer = new Uint8Array(size + 1);
-    for (let length = 0; length <= size;) {
-      const count = c.read(descriptor, buffer.subarray(length));
-      if (count === null) return null;
-      if (count === 0) return buffer.subarray(0, length);
-      length += count;
-    }
-    return null;
-  } finally {
-    c.close(descriptor);
-  }
-}
-
-/** Reads a file on every system, and says in words why that fails. */
-function readByNode(file: string): Uint8Array {
-  // Loading node:fs is a good part of what an enqueue costs, so it is loaded only when needed.
+function readBytes(file: string): Uint8Array {
   const { closeSync, constants, openSync, readSync } = process.getBuiltinModule("node:fs");
   return attempt(file, () => {
     const descriptor = openSync(

@@ -1,8 +1,8 @@
 /** Finds the settings file, the paths that it names, and the default database. */
-import { isDenied, OutboxError, refusedCode, refusedWords } from "../core/errors.ts";
+import { isDenied, OutboxError, refusedWords } from "../core/errors.ts";
 import { escapeControls } from "../core/text.ts";
 import { users } from "../platform/files.ts";
-import { libc } from "../platform/libc.ts";
+import { filesBy } from "../platform/files.ts";
 import type { Choice, Origin } from "./settings.ts";
 import { readTrusted } from "./trust.ts";
 
@@ -133,14 +133,9 @@ export function userFile(env: Choice["env"]): string {
  * chose.
  */
 function exists(path: string): boolean {
-  const facts = libc()?.facts(path, "stay") ?? null;
-  if (facts !== null) return facts !== "missing";
   try {
-    process.getBuiltinModule("node:fs").lstatSync(path);
-    return true;
+    return filesBy().facts(path) !== null;
   } catch (error) {
-    const code = refusedCode(error);
-    if (code === "ENOENT" || code === "ENOTDIR") return false;
     throw new OutboxError(
       isDenied(error) ? "permission" : "settings",
       `cannot look for a settings file at ${escapeControls(path)}: ${refusedWords(error)}`,

@@ -7,14 +7,12 @@ import { escapeControls, quoted } from "../core/text.ts";
 import { type Exposure, exposureOf, type FileFacts, follow } from "../platform/trust.ts";
 import { sudoName } from "../platform/users.ts";
 import { filesBy, isPlainWay, plainFacts, users, specialKind } from "../platform/files.ts";
-import { libc } from "../platform/libc.ts";
 import { attempt, readText } from "./contents.ts";
 
 /**
  * Reads the settings file at `path`.
  * @param path absolute
  * @param uid the caller's
- * @param c null: use node:fs for everything, as on systems with another C library
  * @returns the path with all links followed, and the text
  * @throws OutboxError `permission` when others could change it or it cannot be read; `settings`
  *   when it is no text file
@@ -22,21 +20,20 @@ import { attempt, readText } from "./contents.ts";
 export function readTrusted(
   path: string,
   uid: number,
-  c = libc(),
 ): { readonly file: string; readonly text: string } {
-  const isPlain = c !== null && isPlainWay(path, uid) && plainFacts(path, "file", uid) !== null;
-  const file = isPlain ? path : trustedFile(path, uid, c);
-  return { file, text: readText(file, c) };
+  const isPlain = isPlainWay(path, uid) && plainFacts(path, "file", uid) !== null;
+  const file = isPlain ? path : trustedFile(path, uid);
+  return { file, text: readText(file) };
 }
 
 /**
  * Returns the path with all links followed. Nobody else could exchange the file there, so whoever
  * opens it gets the file that was checked.
  */
-export function trustedFile(path: string, uid: number, c = libc()): string {
+export function trustedFile(path: string, uid: number): string {
   // Many systems give each user a group whose members may write by default. For root that is not
   // usual, so for root such a mode counts as a mistake.
-  const way = attempt(path, () => follow(path, uid, filesBy(c), uid !== 0));
+  const way = attempt(path, () => follow(path, uid, filesBy(), uid !== 0));
   if (way.file === null && way.link?.is !== "planted")
     throw new OutboxError(
       "settings",

@@ -65,6 +65,7 @@ function reopened(descriptor: Standard): number {
  * which takes longer than a whole enqueue.
  */
 export function isTerminal(descriptor: Standard): boolean {
+  if (!process.getBuiltinModule("node:fs").fstatSync(descriptor).isCharacterDevice()) return false;
   return (
     libc()?.isTerminal(descriptor) ?? (descriptor === 1 ? process.stdout : process.stderr).isTTY
   );
@@ -86,8 +87,6 @@ export function hasTerminal(): boolean {
  * @throws the error of the system call
  */
 function write(descriptor: number, bytes: Uint8Array): number {
-  const count = libc()?.write(descriptor, bytes) ?? null;
-  if (count !== null) return count;
   try {
     return process.getBuiltinModule("node:fs").writeSync(descriptor, bytes);
   } catch (error) {

@@ -35,20 +35,12 @@ export type Found =
       readonly locked: string | null;
     };
 
-/** Reads the first bytes of an executable file. Null leaves the file to node:fs. */
-type ReadHead = (path: string, atMost: number) => Uint8Array | "missing" | null;
-
-/** @param readHead spares a short command the loading of node:fs, 5 % of the time of `ls` */
-export function find(
-  argv0: string,
-  env: Readonly<Record<string, string | undefined>>,
-  readHead: ReadHead = () => null,
-): Found {
+export function find(argv0: string, env: Readonly<Record<string, string | undefined>>): Found {
   if (argv0 === "") return missing("the command is an empty string");
   if (argv0.includes("\0"))
     return missing(`the command ${JSON.stringify(argv0)} has a NUL in its name`);
   if (argv0.includes("/")) {
-    const trouble = troubleWith(argv0, readHead);
+    const trouble = troubleWith(argv0);
     if (trouble === null) return { kind: "found", path: argv0 };
     const error = `${argv0} ${trouble}`;
     return trouble === MISSING
@@ -60,7 +52,7 @@ export function find(
   for (const directory of path.split(":")) {
     if (!directory.startsWith("/")) continue;
     const candidate = `${directory.replace(/(?<!\/)\/+$/, "")}/${argv0}`;
-    const trouble = troubleWith(candidate, readHead);
+    const trouble = troubleWith(candidate);
     if (trouble === null) return { kind: "found", path: candidate };
     if (trouble !== MISSING) near ??= { path: candidate, trouble };
   }
@@ -87,15 +79,12 @@ function refused(path: string, trouble: string, error: string): Found {
 }
 
 /** Says why this file cannot be executed; null if it can. */
-function troubleWith(path: string, readHead: ReadHead): string | null {
-  const head = readHead(path, LONGEST_FIRST_LINE);
-  if (head === "missing") return MISSING;
-  if (head !== null) return troubleWithText(head, readHead);
+function troubleWith(path: string): string | null {
   const { accessSync, constants, statSync } = process.getBuiltinModule("node:fs");
   try {
     if (!statSync(path).isFile()) return "is not a file";
     accessSync(path, constants.X_OK);
-    return troubleWithText(beginning(path), readHead);
+    return troubleWithText(beginning(path));
   } catch (error) {
     switch (refusedCode(error)) {
       case "ENOENT":
@@ -113,14 +102,14 @@ function troubleWith(path: string, readHead: ReadHead): string | null {
  * Says why a script cannot be started, judging by its first line. Null if the file is a binary, is
  * unreadable, or has a valid first line.
  */
-function troubleWithText(bytes: Uint8Array | null, readHead: ReadHead): string | null {
+function troubleWithText(bytes: Uint8Array | null): string | null {
   // A file with a NUL is a binary: a program, or data for an interpreter that the system has
   // registered.
   if (bytes === null || bytes.indexOf(0) !== -1) return null;
   const head = Buffer.from(bytes).toString("latin1");
   if (!head.startsWith("#!")) return NO_SCRIPT;
   const interpreter = /^#![ \t]*(\/[^ \t\n]*)[ \t\n]/.exec(head)?.[1];
-  if (interpreter === undefined || exists(interpreter, readHead)) return null;
+  if (interpreter === undefined || exists(interpreter)) return null;
   // With CR LF line ends, the interpreter's name is "/bin/sh\r", so the message escapes it.
   return `cannot be started: the interpreter in its first line does not exist (ENOENT): ${escapeControls(interpreter)}`;
 }
@@ -146,8 +135,7 @@ function beginning(path: string): Uint8Array | null {
 /** Linux reads this many bytes of a first line. */
 const LONGEST_FIRST_LINE = 256;
 
-function exists(path: string, readHead: ReadHead): boolean {
-  if (readHead(path, 1) instanceof Uint8Array) return true;
+function exists(path: string): boolean {
   try {
     process.getBuiltinModule("node:fs").statSync(path);
     return true;

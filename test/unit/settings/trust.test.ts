@@ -1,7 +1,7 @@
 import { afterAll, describe, expect, test } from "bun:test";
 import { chmodSync, chownSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { readTrusted as readByAny } from "../../../src/settings/trust.ts";
+import { readTrusted } from "../../../src/settings/trust.ts";
 import { directory, removeAll, trouble, UID, write } from "./scratch.ts";
 
 afterAll(removeAll);
@@ -21,10 +21,7 @@ function giveAway(path: string): number {
   return 0;
 }
 
-describe.each([
-  ["by the C library", readByAny],
-  ["by node:fs", (path: string, uid: number) => readByAny(path, uid, null)],
-] as const)("a settings file %s", (_, readTrusted) => {
+describe("a settings file", () => {
   test("reads a file that only its owner can write", () => {
     const file = write(join(directory(), "s.yaml"), "run: {}\n");
     expect(readTrusted(file, UID)).toEqual({ file, text: "run: {}\n" });

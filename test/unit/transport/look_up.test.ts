@@ -2,7 +2,6 @@ import { afterAll, describe, expect, test } from "bun:test";
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { programHead } from "../../../src/platform/files.ts";
 import { find, lookUp } from "../../../src/transport/command/look_up.ts";
 
 const home = mkdtempSync(join(tmpdir(), "outbox-look-up-"));
@@ -115,15 +114,4 @@ describe("lookUp()", () => {
   test.each(["", "a\0b", "/a\0b"])("refuses the name %p", (name) => {
     expect(errorOf(name)).not.toBeNull();
   });
-});
-
-test("find() answers the same by the C library as by node:fs", () => {
-  const texts = { empty: "", bare: "echo\n", orphan: "#!/nowhere/sh\n", crlf: "#!/bin/sh\r\n" };
-  mkdirSync(at("c"));
-  for (const [name, text] of Object.entries(texts))
-    writeFileSync(at(`c/${name}`), text, { mode: 0o755 });
-  const env = { PATH: `${at("a/tool")}:${PATH}:${at("c")}:/bin` };
-  const others = ["tool", "plain", "text", "link", "dangling", "folder", "nope", "sh", "/dev/null"];
-  for (const name of [...Object.keys(texts), ...others])
-    expect(find(name, env, programHead)).toEqual(find(name, env));
 });

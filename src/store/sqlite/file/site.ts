@@ -11,8 +11,7 @@ import {
   letsOthers,
   type Way,
 } from "../../../platform/trust.ts";
-import { filesBy, isPlainWay, plainFacts } from "../../../platform/files.ts";
-import { libc } from "../../../platform/libc.ts";
+import { filesBy, isPlainWay, plainFacts, tryFacts } from "../../../platform/files.ts";
 
 export interface Site extends Way {
   /** The files that SQLite keeps beside the database. SQLite trusts them, whoever created them. */
@@ -69,8 +68,7 @@ export function isStrange(companion: FileFacts, uid: number): boolean {
 export function plainSize(path: string, uid: number): number | null {
   if (!isPlainWay(path, uid)) return null;
   for (const each of companionsOf(path))
-    if (libc()?.facts(each, "stay") !== "missing" && plainFacts(each, "file", uid) === null)
-      return null;
+    if (tryFacts(each) !== "missing" && plainFacts(each, "file", uid) === null) return null;
   const file = plainFacts(path, "file", uid);
   return file?.uid === uid ? file.size : null;
 }

@@ -30,13 +30,13 @@ export function readableDatabases(
     const line = lineOf(name === "default" ? ["database"] : ["sources", name]);
     const warning = (what: string, holder: string, owner: number): readonly Advice[] => {
       const files = readableByOthers(holder, owner).map((each) => quoted(each.path));
-      const message = `others can read ${what}; restrict access with chmod go-r ${files.join(" ")}`;
+      const message = `other users can read ${what}; restrict access with chmod go-r ${files.join(" ")}`;
       return files.length === 0 ? [] : [{ line, message }];
     };
     if (!isAddress(path))
       return warning(`the messages and acknowledgement tokens in ${path}`, path, host.uid);
     if (file === null || settings.passwords?.has(path) !== true) return [];
-    return warning(`the password of ${path}`, file, filesBy().facts(file)?.uid ?? host.uid);
+    return warning(`the password for ${path}`, file, filesBy().facts(file)?.uid ?? host.uid);
   });
 }
 
@@ -73,7 +73,7 @@ export function checkCommands({ settings, lineOf }: Explained, host: Host): Comm
     }
     for (const file of [found.path, ...scriptsOf(notifyTemplate ?? [])]) {
       const exposure = exposureText(file, host.uid);
-      if (exposure !== null) add(warnings, `others can change ${file}, since ${exposure}`);
+      if (exposure !== null) add(warnings, `other users can modify ${file}, because ${exposure}`);
     }
   }
   const alerts = alertsProblem(settings);

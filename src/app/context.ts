@@ -49,7 +49,7 @@ export function pathFrom(context: Pick<Context, "env" | "cwd">, path: string): s
   if (!whole.includes("\ufffd")) return whole;
   throw new OutboxError(
     "data",
-    `the path ${whole} holds bytes that are not UTF-8, or U+FFFD, which stands for them`,
-    "rename it, or reach it by a link with another name",
+    `path ${whole} contains invalid UTF-8 or U+FFFD`,
+    "rename it, or use a symlink with a valid name",
   );
 }

@@ -132,8 +132,8 @@ function placeOfId(context: Context, settings: Settings, idSource: string): Plac
   if (flag === undefined || isSame(placeOf(context, settings).path, place.path)) return place;
   throw new OutboxError(
     "usage",
-    `an ID names the source ${idSource}, and --${flag} another database`,
-    "leave one of the two out",
+    `the ID is in source ${idSource}, but --${flag} selects a different database`,
+    `remove --${flag} or the ID's prefix`,
   );
 }
 
@@ -146,7 +146,7 @@ function placeOfSource(settings: Settings, source: string): Place {
   throw new OutboxError(
     "usage",
     `unknown source "${source}"`,
-    meant === null ? `the settings name ${known.join(", ")}` : `did you mean ${meant}?`,
+    meant === null ? `available sources: ${known.join(", ")}` : `did you mean ${meant}?`,
   );
 }
 
@@ -160,15 +160,15 @@ function withAccess(place: Place, context: Context, { passwords }: Settings): Da
 function checkedPath(context: Context, { from, text }: GivenDatabase): string {
   const what =
     text === ":memory:"
-      ? "a database in memory, which nobody could read again"
+      ? "in-memory databases are not supported"
       : /^file:/i.test(text) || isForeignAddress(text)
-        ? "an address that does not begin with postgres://"
+        ? "a connection URL must start with postgres://"
         : null;
   if (what === null) return pathOf(context, text);
   throw new OutboxError(
     "usage",
-    `${from} ${text} is ${what}`,
-    `name a file; one that is really called so is ./${hidePasswords(text)}`,
+    `${from} ${text}: ${what}`,
+    `for a file with that name, use ./${hidePasswords(text)}`,
   );
 }
 

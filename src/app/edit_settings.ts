@@ -35,7 +35,7 @@ export async function editSettings(
   if (located === null)
     throw new OutboxError(
       "no",
-      "there is no settings file to edit",
+      "no settings file found",
       `run outbox init to create ${userFile(context.env)}`,
     );
   const file = trustedFile(located.path, context.uid);
@@ -62,7 +62,7 @@ export async function editSettings(
   if (edited === null || edited.length === 0)
     throw new OutboxError(
       "no",
-      `${draft} is ${edited === null ? "gone" : "empty"}, so the settings were not changed`,
+      `${draft} is ${edited === null ? "missing" : "empty"}, so the settings were not changed`,
       "run outbox config edit again and save the file",
     );
   const problem = check();

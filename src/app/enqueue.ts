@@ -90,8 +90,8 @@ export function duplicateWarnings(request: CheckedRequest, answer: Answer): read
   const differing = answer.differs.filter((field) => COMPARED.includes(field));
   if (differing.length === 0) return [];
   return [
-    `dedup key "${request.dedup_key}" belongs to ${answer.id}, ` +
-      `which has another ${differing.join(" and ")}; the first one stands`,
+    `dedup key "${request.dedup_key}" is already used by ${answer.id} ` +
+      `with a different ${differing.join(" and ")}; keeping the existing message`,
   ];
 }
 
@@ -104,19 +104,19 @@ function createdWarnings(
   const warnings: string[] = [];
   const leftS = lifetimeS(request, now);
   if (leftS !== null && leftS <= 0)
-    warnings.push("the expiry has passed already; the message will end expired and not be sent");
+    warnings.push("the expiry time is in the past, so the message will not be sent");
   const policy = policyFor(settings, request.kind);
   const isLeftToOthers = settings.dispatch.routes.get(request.kind) === null;
   if (policy === null && !isLeftToOthers && !isHinted)
     warnings.push(
-      `no command is set for kind "${request.kind}", so the message is not sent; ` +
-        "name one in dispatch.routes or dispatch.notify_template",
+      `no command is set for kind "${request.kind}", so the message cannot be delivered yet; ` +
+        "set dispatch.routes or dispatch.notify_template",
     );
   const tooLong = overlongElement(policy?.notifyTemplate ?? [], request);
   if (tooLong !== null)
     warnings.push(
-      `the message is longer than {${tooLong}} may be in an argument (${ELEMENT_LIMIT} bytes), ` +
-        "so its command cannot start; let the command read it from stdin",
+      `{${tooLong}} exceeds the argument size limit (${ELEMENT_LIMIT} bytes), ` +
+        "so the delivery command cannot start; read the message from stdin instead",
     );
   return warnings;
 }

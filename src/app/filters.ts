@@ -86,8 +86,8 @@ function statuses(texts: readonly string[] = []): NonNullable<Selection["status"
     const meant = (Object.hasOwn(MEANT, text) ? MEANT[text] : null) ?? nearest(text, SHOWN);
     throw new OutboxError(
       "usage",
-      `--status "${text}" is no status`,
-      meant === null ? `one of ${SHOWN.join(", ")}` : `did you mean ${meant}?`,
+      `invalid --status "${text}"`,
+      meant === null ? `use one of ${SHOWN.join(", ")}` : `did you mean ${meant}?`,
     );
   });
 }
@@ -99,11 +99,11 @@ function reasons(texts: readonly string[] = []): readonly string[] {
     if (known.includes(text)) return text;
     const isWhole = REASONS.some((reason) => reason === text);
     const meant = nearest(text, known);
-    const hint = meant === null ? `one of ${known.join(", ")}` : `did you mean ${meant}?`;
+    const hint = meant === null ? `use one of ${known.join(", ")}` : `did you mean ${meant}?`;
     throw new OutboxError(
       "usage",
-      `--reason "${text}" is no reason`,
-      isWhole ? `write its last word alone: ${shortReason(text)}` : hint,
+      `invalid --reason "${text}"`,
+      isWhole ? `use the short form: ${shortReason(text)}` : hint,
     );
   });
 }
@@ -111,6 +111,6 @@ function reasons(texts: readonly string[] = []): readonly string[] {
 function exactTexts(input: FilterInput, flag: (typeof LISTS)[number]): readonly string[] {
   const texts = input[flag] ?? [];
   if (texts.some((text) => text.includes("\ufffd")))
-    throw notUtf8(`--${flag}`, "convert it, or name messages by their numbers");
+    throw notUtf8(`--${flag}`, "convert it to UTF-8, or select messages by ID");
   return texts;
 }

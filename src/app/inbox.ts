@@ -49,7 +49,7 @@ export async function beginWork(
   if (begun === null)
     throw new OutboxError(
       "no",
-      `there is no message ${name} in ${database.path}`,
+      `message ${name} not found in ${database.path}`,
       `see ${commandIn("ls", database.naming)}`,
     );
   if (begun.outcome === "duplicate") return null;
@@ -67,15 +67,14 @@ function busyError(
   now: number,
 ): OutboxError {
   const holder = parseHolder(begun.holder);
-  const who = holder === null ? begun.holder : `process ${holder.pid} of ${holder.host}`;
+  const who = holder === null ? begun.holder : `process ${holder.pid} on ${holder.host}`;
   const since = relative(begun.begun_at, now);
   return new OutboxError(
     "busy",
-    `message ${name} is in work for consumer ${consumer}: ${who} began ${since}`,
+    `consumer ${consumer} is already processing message ${name} (${who}, started ${since})`,
     standingOf(begun.holder) === "unknown"
-      ? "ask again when it has ended; " +
-          "it cannot be seen from here, so its work counts as lost only after a day"
-      : "ask again when it has ended",
+      ? "try again later; that process cannot be checked from here, so its claim lasts a day"
+      : "try again later",
   );
 }
 

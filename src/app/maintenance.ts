@@ -38,16 +38,15 @@ export async function migrateDatabase(
   if (granted !== undefined)
     throw new OutboxError(
       "usage",
-      `--grant is for PostgreSQL, and ${path} is a file`,
-      "name a server with --db postgres://USER@HOST/DATABASE",
+      `--grant requires PostgreSQL, but ${path} is a SQLite database`,
+      "use --db postgres://USER@HOST/DATABASE",
     );
   const log = await (install ? installInto(terms) : migrate(terms));
   if (log === "in use") {
     const again = commandIn("migrate", namingOf(context, settings, path));
     context.warn(
-      `${path} has lost its write-ahead log, ` +
-        "so that readers and writers wait for each other; " +
-        `somebody uses it now: repeat ${again} later, or leave it to outbox run`,
+      `${path} is not in WAL mode, so readers and writers block each other; ` +
+        `run ${again} again when it is not in use, or let outbox run fix it`,
     );
   }
   return { path, schema: SCHEMA_VERSION, revision: SCHEMA_REVISION };
@@ -92,7 +91,7 @@ function usePgDump(address: string, file: string): OutboxError {
   const { schema } = parseAddress(address);
   return new OutboxError(
     "usage",
-    "backup copies files, and this database is on a server",
+    "backup supports only SQLite",
     `use pg_dump --schema ${schema} --file ${quoted(file)} ${quoted(withoutSchema(address))}`,
   );
 }

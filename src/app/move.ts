@@ -29,7 +29,11 @@ export async function moveMessages(
   const ends = { from: withoutLinks(from.path), into: withoutLinks(into.path) };
   const route = routeBetween({ ...ends, name }, hostName());
   if (identityOf(from.path) === identityOf(into.path))
-    throw new OutboxError("usage", `they are in ${name} already`, "name another source");
+    throw new OutboxError(
+      "usage",
+      `the messages are already in ${name}`,
+      "choose a different source",
+    );
   const move = new Transfer(from, into, { route, which, actor, dryRun });
   let step: Moved = { moved: 0, refused: new Map(), done: false };
   options.onProgress?.(0);

@@ -85,10 +85,8 @@ export function createOptions(
 function guardIn(path: string): NonNullable<OpenOptions["onForeignCode"]> {
   return async (name, longestS) => {
     const { guard } = await import("../platform/watchdog.ts");
-    const what =
-      `database ${path} does not come to an end with a statement: ` +
-      `${name}, which others wrote, runs with it`;
-    const words = `outbox: ${escapeControls(what)}; remove that, or name another database`;
+    const what = `a statement timed out in database ${path}, possibly because of ${name}`;
+    const words = `outbox: ${escapeControls(what)}; remove it, or use another database`;
     return guard(words, longestS);
   };
 }
@@ -96,8 +94,8 @@ function guardIn(path: string): NonNullable<OpenOptions["onForeignCode"]> {
 /** Says where the copy is that was made before the schema changed. */
 function copyText({ path }: Database, copy: string): string {
   return (
-    `how ${path} was before it got this schema is kept in ${copy}, ` +
-    "until retention is over or something is purged"
+    `backed up ${path} to ${copy} before migrating; ` +
+    "the backup is deleted after the retention period or on the next purge"
   );
 }
 

@@ -31,8 +31,8 @@ function gapOfRate(text: string): number {
   if (number === undefined || !isDuration(`1${unit}`))
     throw new OutboxError(
       "usage",
-      `--rate "${text}" is no rate`,
-      "write how many per s, m, h or d: 5/s",
+      `invalid --rate "${text}"`,
+      "use a count per s, m, h or d, such as 5/s",
     );
   return parseDuration(`1${unit}`) / 1_000 / Number(number);
 }
@@ -47,17 +47,17 @@ export function checkSelection(
   if (hasIds && (hasFilter || all))
     throw new OutboxError(
       "usage",
-      `${command} takes IDs or ${all ? "--all" : "a filter"}, not both`,
-      "leave one of them out",
+      `IDs cannot be combined with ${all ? "--all" : "a filter"}`,
+      `see outbox ${command} --help`,
     );
   if (hasFilter && all)
-    throw new OutboxError("usage", "--all and a filter exclude each other", "give one of them");
+    throw new OutboxError("usage", "--all cannot be combined with a filter", "remove one");
   // Without a selection, `move` continues an interrupted move.
   if (command === "move") return;
   if (!hasIds && !hasFilter && !all)
     throw new OutboxError(
       "usage",
-      `${command} needs an ID, a filter or --all`,
+      `${command} requires an ID, a filter or --all`,
       `see outbox ${command} --help`,
     );
   const { allowed } = CHANGEABLE[command];
@@ -66,7 +66,7 @@ export function checkSelection(
     throw new OutboxError(
       "usage",
       `--status ${wrong}: ${WRONG_STATUS[command]}`,
-      `the statuses are ${allowed.join(", ")}`,
+      `use one of ${allowed.join(", ")}`,
     );
 }
 
@@ -81,8 +81,8 @@ export function parseScope(input: ScopeInput): HoldScope | null {
   const given = SCOPE_FIELDS.filter((name) => input[name] !== undefined);
   for (const name of given) {
     if (input.all)
-      throw new OutboxError("usage", `--all and --${name} exclude each other`, "give one of them");
-    if (input[name]?.includes("\ufffd") === true) throw notUtf8(`--${name}`, "convert it");
+      throw new OutboxError("usage", `--all cannot be combined with --${name}`, "remove one");
+    if (input[name]?.includes("\ufffd") === true) throw notUtf8(`--${name}`, "convert it to UTF-8");
   }
   const { to = null, kind = null, "ordering-key": orderingKey = null } = input;
   return input.all || given.length > 0 ? { deliverTo: to, kind, orderingKey } : null;
@@ -91,7 +91,7 @@ export function parseScope(input: ScopeInput): HoldScope | null {
 export function missingScope(command: string): OutboxError {
   return new OutboxError(
     "usage",
-    `${command} needs --to, --kind, --ordering-key or --all`,
+    `${command} requires --to, --kind, --ordering-key or --all`,
     `see outbox ${command} --help`,
   );
 }
@@ -100,10 +100,6 @@ export function missingScope(command: string): OutboxError {
 export function parseHoldDuration(text: string | undefined): number | null {
   const forS = seconds("--for", text);
   if (forS === 0)
-    throw new OutboxError(
-      "usage",
-      "--for 0 would be over at once",
-      "give a longer time, or leave it out: until resumed",
-    );
+    throw new OutboxError("usage", "--for must be greater than 0", "omit it to hold until resumed");
   return forS;
 }

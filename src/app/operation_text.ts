@@ -11,16 +11,15 @@ import type { Context } from "./context.ts";
 import { isEverything, type PlannedHold } from "./holds.ts";
 import { gapOf, type MessageChange } from "./operations.ts";
 
-const PARTICIPLE = { retry: "put back", cancel: "cancelled", purge: "purged" } as const;
+const PARTICIPLE = { retry: "requeued", cancel: "cancelled", purge: "purged" } as const;
 
 export const WRONG_STATUS = {
-  retry: "only messages that wait, died or expired can be sent again",
-  cancel: "only messages that wait can be cancelled",
-  purge: "it cannot be purged",
+  retry: "only waiting, dead-lettered or expired messages can be retried",
+  cancel: "only waiting messages can be cancelled",
+  purge: "messages with this status cannot be purged",
 } as const;
 
-export const INTERRUPTED =
-  "interrupted, not all was looked at; the same command goes on with the rest";
+export const INTERRUPTED = "interrupted; run the same command again to continue";
 
 type TextOptions = Pick<Context, "clock" | "zone"> & { readonly dryRun?: boolean };
 
@@ -46,7 +45,7 @@ export function changedText(
   const spread =
     lastDueAt === null || changed < 2 || gapOf(change) === 0
       ? ""
-      : `, one after the other until ${formatTime(lastDueAt, zone)} ` +
+      : `, spread out until ${formatTime(lastDueAt, zone)} ` +
         `(${relative(lastDueAt, clock.now())})`;
   // `ls` cannot show purged messages any more, so this line has their statuses.
   const purged = change.verb === "purge" ? STATUSES.filter((status) => statuses[status]) : [];
@@ -62,7 +61,7 @@ export function changedText(
 
 /** Precedes the error that stopped a bulk change. */
 export function partlyChangedText(changed: number, { verb }: MessageChange): string {
-  return `${count(changed, "message")} ${PARTICIPLE[verb]} before this happened:`;
+  return `${count(changed, "message")} ${PARTICIPLE[verb]} before this error:`;
 }
 
 /** Returns a line for each reason. */
@@ -85,7 +84,7 @@ export function refusalLines(
 
 /** A lease outlives a killed runner, so it does not prove that the command is running. */
 export function leaseText({ next_attempt_at }: Dispatch, now: number): string {
-  return `claimed by a runner whose lease ends ${relative(next_attempt_at, now)}`;
+  return `claimed by a runner whose lease expires ${relative(next_attempt_at, now)}`;
 }
 
 /** @param now the time of the database, to say when a lease ends */
@@ -94,10 +93,10 @@ export function refusalOf(
   change: MessageChange,
   now?: number,
 ): string {
-  if (result.outcome === "not_found") return "there is no such message";
+  if (result.outcome === "not_found") return "message not found";
   if (result.outcome === "live" && now !== undefined)
     return `it is ${leaseText(result.row, now)}; wait, or use --force`;
-  const status = result.outcome === "wrong_status" ? `it is ${result.row.status}; ` : "";
+  const status = result.outcome === "wrong_status" ? `its status is ${result.row.status}; ` : "";
   return status + refusalText(result.outcome, 1, change);
 }
 
@@ -109,20 +108,20 @@ function refusalText(why: keyof Step["refused"], number: number, { verb }: Messa
       return WRONG_STATUS[verb];
     case "live":
       return (
-        `${isOne ? "it is" : "they are"} leased to a runner; ` +
-        "wait (outbox show ID says when a lease ends), or use --force"
+        `${isOne ? "it is" : "they are"} claimed by a runner; ` +
+        "wait for the lease to expire (see outbox show ID), or use --force"
       );
     case "past_expiry":
-      return `${isOne ? "its" : "their"} expiry has passed; give a new one with --expires-in`;
+      return `${isOne ? "its" : "their"} expiry has passed; set a new one with --expires-in`;
     case "expires_first":
       return (
         `${isOne ? "it would expire before it is" : "they would expire before they are"} due; ` +
-        "give a later expiry with --expires-in, or a faster --rate"
+        "use a longer --expires-in or a faster --rate"
       );
     case "moving":
       return (
-        `${isOne ? "it is" : "they are"} on the way to another source; ` +
-        "outbox hold says where, and outbox move goes on"
+        `${isOne ? "it is" : "they are"} being moved to another source ` +
+        "(see outbox hold); run outbox move again to finish"
       );
     default:
       return why satisfies never;
@@ -135,7 +134,7 @@ export function scopeText(scope: HoldScope): string {
   if (isEverything(scope)) return "all messages";
   const parts = [
     kind === null ? "" : ` of kind ${kind}`,
-    orderingKey === null ? "" : ` of ordering key ${orderingKey}`,
+    orderingKey === null ? "" : ` with ordering key ${orderingKey}`,
     deliverTo === null ? "" : ` to ${deliverTo}`,
   ];
   return `messages${parts.join("")}`;
@@ -147,19 +146,19 @@ export function heldText(
   { zone, dryRun = false }: TextOptions,
 ): string {
   const end = ends_at === null ? "resumed" : formatTime(ends_at, zone);
-  return escapeControls(`${scopeText(scope)} ${dryRun ? "would be" : "are"} held until ${end}`);
+  return escapeControls(`${scopeText(scope)} ${dryRun ? "would be" : "are"} on hold until ${end}`);
 }
 
 export function notHeldText(scope: HoldScope | "all", naming: Naming): string {
   return scope === "all"
-    ? "nothing to resume: nothing is held"
-    : `nothing to resume: there is no hold on exactly ${scopeText(scope)}; ` +
-        `${commandIn("hold", naming)} lists what is held`;
+    ? "nothing to resume: there are no holds"
+    : `nothing to resume: no hold applies to exactly the ${scopeText(scope)}; ` +
+        `list holds with ${commandIn("hold", naming)}`;
 }
 
 /** Returns what was resumed, as subjects of a sentence. */
 export function resumedParts({ holds, circuit }: Resumed): readonly string[] {
   if (circuit === null) return [count(holds, "hold")];
-  const pause = escapeControls(`the pause after failures of ${circuit}`);
+  const pause = escapeControls(`the circuit breaker for ${circuit}`);
   return holds === 0 ? [pause] : [count(holds, "hold"), pause];
 }

@@ -185,7 +185,7 @@ async function countMatches(
   const pause = async (): Promise<void> => {
     await options.clock.sleep(0);
     if (options.signal?.aborted === true)
-      throw new OutboxError("busy", "the count was interrupted, and nothing was done");
+      throw new OutboxError("busy", "interrupted while counting; nothing was changed");
   };
   if (gapOf(change) === 0) {
     const survey = await store.survey();

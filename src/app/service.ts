@@ -36,7 +36,7 @@ export async function serviceOf(context: Context, allowNetworkFs: boolean): Prom
   const database = namedDatabase(context);
   const servers = [database ?? "", ...settings.sources.values()].filter(isAddress);
   if (servers.some((address) => needsShell(address, settings, context)))
-    context.warn("a service does not get the password of this shell; put it into ~/.pgpass");
+    context.warn("a service does not inherit this shell's database password; add it to ~/.pgpass");
   const env = environmentOf(context);
   const variables = databases.flatMap((each) => each.variables);
   for (const [name, uses] of Map.groupBy(variables, (each) => each.name)) {

@@ -6,12 +6,11 @@ import { parseTime } from "../core/time.ts";
 import { namedZone } from "../core/time_zones.ts";
 import { isUtc, localZoneName } from "../platform/zone.ts";
 
-export function notUtf8(what: string, hint = "convert it, or use a file or --batch"): OutboxError {
-  return new OutboxError(
-    "data",
-    `${what} holds bytes that are not UTF-8, or U+FFFD, which stands for them`,
-    hint,
-  );
+export function notUtf8(
+  what: string,
+  hint = "convert it to UTF-8, or use a file or --batch",
+): OutboxError {
+  return new OutboxError("data", `${what} contains invalid UTF-8 or U+FFFD`, hint);
 }
 
 /** What relative and local times depend on. Each reader gets a warning only once. */
@@ -73,8 +72,8 @@ function warnOfUnknownZone(reader: TimeReader): void {
   warnOnce(
     reader,
     "TZ",
-    `TZ "${shortened(name)}" is no time zone known here, so local times are read as UTC; ` +
-      "name one such as Europe/Berlin, or write the time with its offset",
+    `TZ "${shortened(name)}" is an unknown time zone, so local times are read as UTC; ` +
+      "use a name such as Europe/Berlin, or add an offset to the time",
   );
 }
 

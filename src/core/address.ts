@@ -37,11 +37,11 @@ const DEFAULT_PORT = "5432";
 export function parseAddress(text: string): Address {
   const { address } = splitPassword(text);
   const parts = PARTS.exec(address);
-  if (parts === null || /[\p{Cc}#]|%[01]/u.test(address)) throw malformed("cannot be read");
+  if (parts === null || /[\p{Cc}#]|%[01]/u.test(address)) throw malformed("is malformed");
   const [, user = "", hosts = "", database = "", query = ""] = parts;
   const parameters = parametersOf(query);
-  if (database === "") throw malformed("names no database");
-  if (hosts !== "" && parameters.host !== undefined) throw malformed("names its host twice");
+  if (database === "") throw malformed("has no database name");
+  if (hosts !== "" && parameters.host !== undefined) throw malformed("specifies the host twice");
   return {
     hosts: (parameters.host ?? percentDecoded(hosts))
       .split(",")
@@ -83,7 +83,7 @@ function parametersOf(query: string): Parameters {
     if (name === undefined)
       throw malformed("has an unknown parameter", `use only ${PARAMETERS.join(", ")}`);
     if (name in parameters || pair === `${name}=`)
-      throw malformed(`needs exactly one value for ${name}`, "");
+      throw malformed(`requires exactly one value for ${name}`, "");
     parameters[name] = percentDecoded(pair.slice(name.length + 1));
   }
   return parameters;
@@ -95,11 +95,11 @@ function hostOf(text: string, parameters: Parameters): Host {
   const name = socket ?? (ipv6 ?? plain)?.toLowerCase();
   if (name === undefined)
     throw malformed(
-      "names no valid host",
+      "has no valid host",
       `${FORM}, or for a socket postgres:///DATABASE?host=/var/run/postgresql`,
     );
   if (!/^[1-9]\d*$/.test(port) || Number(port) > 65_535)
-    throw malformed("has a port that is no number from 1 to 65535");
+    throw malformed("has an invalid port (must be 1 to 65535)");
   return { name, port: Number(port), sslMode: sslModeOf(name, parameters) };
 }
 
@@ -120,8 +120,8 @@ function sslModeOf(name: string, { sslmode, sslrootcert }: Parameters): SslMode 
 function schemaOf({ schema = "outbox" }: Parameters): string {
   if (/^(?!pg_|public$)[a-z_][a-z\d_]{0,62}$/.test(schema)) return schema;
   throw malformed(
-    "has a schema that cannot be used",
-    "name one for outbox alone, with at most 63 small letters, digits and _",
+    "has an invalid schema name",
+    "use a dedicated schema, named with up to 63 lowercase letters, digits and underscores",
   );
 }
 
@@ -129,11 +129,11 @@ function schemaOf({ schema = "outbox" }: Parameters): string {
 function rootCertificateOf({ sslrootcert = "system" }: Parameters): string | null {
   if (sslrootcert === "system") return null;
   if (sslrootcert.startsWith("/")) return sslrootcert;
-  throw malformed("has a relative path in sslrootcert", "begin it with /");
+  throw malformed("has a relative path in sslrootcert", "use an absolute path");
 }
 
-const FORM = "write postgres://USER@HOST:PORT/DATABASE";
+const FORM = "use postgres://USER@HOST:PORT/DATABASE";
 
 function malformed(what: string, hint = FORM): OutboxError {
-  return new OutboxError("usage", `the PostgreSQL address ${what}`, hint);
+  return new OutboxError("usage", `the connection URL ${what}`, hint);
 }

@@ -48,7 +48,7 @@ export function attemptsFor(retryForMs: number, backoff: Backoff): number {
     if (wait === 0)
       throw new OutboxError(
         "settings",
-        "retry_for needs a backoff that waits",
+        "retry_for requires a non-zero backoff",
         "set backoff.base and backoff.max above 0, or use max_attempts",
       );
     if (wait === backoff.maxMs) {

@@ -48,21 +48,21 @@ export function parseDuration(text: string): number {
   if (/^[0-9]+(\.[0-9]+)?$/.test(trimmed))
     throw new OutboxError(
       "usage",
-      `"${text}" is a number without a unit`,
-      `write ${trimmed}s, ${trimmed}m, ${trimmed}h or ${trimmed}d`,
+      `"${text}" is missing a unit`,
+      `use ${trimmed}s, ${trimmed}m, ${trimmed}h or ${trimmed}d`,
     );
   if (!isDuration(trimmed)) throw notADuration(text);
   let ms = 0;
   for (const [, count, unit = ""] of trimmed.matchAll(/(?<![\d.])([\d.]+)\s*(ms|mil|[a-z])/gi))
     ms += Number(count) * UNIT_MS[unit.length > 1 ? "ms" : (unit.toLowerCase() as Unit)];
   if (trimmed.includes("M") && /^[^HT]*\d\s*M(?![a-zA-Z])/.test(trimmed))
-    throw new OutboxError("usage", `"${text}" could mean minutes or months`, "write m or d");
-  if (ms > MAX_DURATION_MS)
     throw new OutboxError(
       "usage",
-      `"${text}" is longer than a hundred years`,
-      "use a shorter duration",
+      `"${text}" could mean minutes or months`,
+      "use m for minutes or d for days",
     );
+  if (ms > MAX_DURATION_MS)
+    throw new OutboxError("usage", `"${text}" exceeds 100 years`, "use a shorter duration");
   return Math.round(ms);
 }
 
@@ -70,7 +70,7 @@ function notADuration(text: string): OutboxError {
   return new OutboxError(
     "usage",
     `"${text}" is not a duration`,
-    "write numbers with units ms, s, m, h or d, for example 1h30m",
+    "use the units ms, s, m, h or d, as in 1h30m",
   );
 }
 

@@ -85,8 +85,7 @@ export function isLasting({ kind, limitedTo, cause }: OutboxError): boolean {
 
 /** States what must always hold. If it does not hold, the program has a bug. */
 export function invariant(condition: unknown, what: string): asserts condition {
-  if (!condition)
-    throw new OutboxError("bug", `this should not happen: ${what}`, "please report it");
+  if (!condition) throw new OutboxError("bug", `internal error: ${what}`, "please report this bug");
 }
 
 /**
@@ -94,28 +93,28 @@ export function invariant(condition: unknown, what: string): asserts condition {
  * the text of the system quotes the call.
  */
 const WORDS: Readonly<Record<string, string>> = {
-  EACCES: "access was denied",
-  EBADF: "it is not open for that",
-  EBUSY: "it is in use",
-  EDQUOT: "the disk quota is used up",
-  EEXIST: "something of that name exists already",
-  EFBIG: "a file size limit is reached",
-  EIO: "the disk failed to read or write",
-  EISDIR: "it is a directory",
-  ELOOP: "a link leads back to itself",
-  EMFILE: "too many files are open",
-  ENAMETOOLONG: "a name in it is too long",
-  ENFILE: "too many files are open on this machine",
-  ENODEV: "there is no such device",
-  ENOENT: "there is no such file or directory",
-  ENOMEM: "the machine is out of memory",
-  ENOSPC: "no space left on the device",
-  ENOTDIR: "a part of its path is not a directory",
-  ENXIO: "there is no such device, or nobody is at its other end",
-  EOPNOTSUPP: "it cannot be opened as a file",
-  EPERM: "the system does not permit it",
-  EROFS: "the file system is read-only",
-  ETXTBSY: "it is a program that runs",
+  EACCES: "permission denied",
+  EBADF: "bad file descriptor",
+  EBUSY: "resource busy",
+  EDQUOT: "disk quota exceeded",
+  EEXIST: "file already exists",
+  EFBIG: "file too large",
+  EIO: "input/output error",
+  EISDIR: "is a directory",
+  ELOOP: "too many levels of symbolic links",
+  EMFILE: "too many open files",
+  ENAMETOOLONG: "file name too long",
+  ENFILE: "too many open files in system",
+  ENODEV: "no such device",
+  ENOENT: "no such file or directory",
+  ENOMEM: "out of memory",
+  ENOSPC: "no space left on device",
+  ENOTDIR: "not a directory",
+  ENXIO: "no such device or address",
+  EOPNOTSUPP: "operation not supported",
+  EPERM: "operation not permitted",
+  EROFS: "read-only file system",
+  ETXTBSY: "text file busy",
 };
 
 /** Returns the code of a system error, for example `ENOENT`; empty if the error has none. */
@@ -131,7 +130,7 @@ export function refusedCode(error: unknown): string {
  */
 export function refusedWords(error: unknown): string {
   const code = refusedCode(error);
-  return WORDS[code] ?? (code === "" ? "it failed" : `it failed (${code})`);
+  return WORDS[code] ?? (code === "" ? "unknown error" : `system error (${code})`);
 }
 
 /** Whether the owner or the mode of a file caused the error, and not the disk or its mount. */

@@ -9,8 +9,8 @@ export function errorText(error: unknown): string {
     error instanceof OutboxError
       ? error
       : {
-          message: `this should not happen: ${error instanceof Error ? error.message : String(error)}`,
-          hint: "please report it",
+          message: `internal error: ${error instanceof Error ? error.message : String(error)}`,
+          hint: "please report this bug",
         };
   return `${shortened(message)}${hint === "" ? "" : `; ${hidePasswords(hint)}`}`;
 }

@@ -13,14 +13,14 @@ export const MAX_DEPTH = 512;
 export function objectProblem(text: string): string | null {
   if (text.startsWith("\ufeff")) return "starts with a byte order mark, which JSON does not allow";
   if (text.startsWith("{\0") || text.startsWith("\0{"))
-    return "is not JSON in UTF-8: it looks like UTF-16 without a byte order mark";
+    return "must be UTF-8, but looks like UTF-16 without a byte order mark";
   const flaw = scanFlaw(text);
   if (flaw !== null) return flaw;
   let value: unknown;
   try {
     value = JSON.parse(text);
   } catch (error) {
-    return text.trim() === "" ? "is empty" : `is not JSON: ${parserWords(error)}`;
+    return text.trim() === "" ? "is empty" : `is not valid JSON: ${parserWords(error)}`;
   }
   if (value === null || typeof value !== "object" || Array.isArray(value))
     return `is ${nameOf(value)}, not an object`;
@@ -63,8 +63,7 @@ function scanFlaw(text: string): string | null {
     else if (inString) {
       if (char !== "\\") continue;
       const length = escapeLength(text, at);
-      if (length === 0)
-        return "has an escaped lone surrogate (half of a character), which is not valid Unicode";
+      if (length === 0) return "is not valid Unicode (an escaped lone surrogate)";
       at += length - 1;
     } else if (char === "{" || char === "[") {
       depth += 1;

@@ -38,7 +38,7 @@ export function originProblem(field: keyof Origin, text: string): string | null 
   if (field === "user_roles")
     // Half of a role's name could be the name of another role.
     return keptRoles(text) === ""
-      ? `begins with a role of more than ${ROLES_LIMIT} characters`
+      ? `starts with a role longer than ${ROLES_LIMIT} characters`
       : null;
   const length = lengthOf(text);
   return length > ID_LIMIT ? `has ${length} characters; the limit is ${ID_LIMIT}` : null;
@@ -77,10 +77,10 @@ export function inherited(field: keyof Origin, env: Environment): string | undef
   const value = env[name];
   if (value === undefined || value === "") return undefined;
   const problem = value.includes("\ufffd")
-    ? "holds bytes that are not UTF-8, or U+FFFD, which stands for them"
+    ? "contains invalid UTF-8 or U+FFFD"
     : originProblem(field, value);
   if (problem !== null)
-    throw new OutboxError("data", `${name} ${problem}`, "unset it, or give it another value");
+    throw new OutboxError("data", `${name} ${problem}`, "correct or unset the variable");
   return field === "user_roles" ? keptRoles(value) : value;
 }
 

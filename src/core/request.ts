@@ -131,25 +131,28 @@ export function checkRequest(
   const bodyText = bodyJson !== undefined && trimJson(bodyJson) === "null" ? undefined : bodyJson;
   if (typeof request !== "object" || request === null || Array.isArray(request))
     throw bad(
-      `the request is ${Array.isArray(request) ? "a list" : String(request)}, not an object`,
-      'it is one such as { kind: "k", deliver_to: "d" }',
+      `the request is ${Array.isArray(request) ? "an array" : String(request)}, not an object`,
+      'pass an object such as { kind: "k", deliver_to: "d" }',
     );
   const given = Object.entries(request).filter(
     ([, value]) => value !== undefined && value !== null,
   );
   for (const [name] of given)
     if (!FIELDS.includes(name))
-      throw bad(`"${name}" is no field of a request`, `the fields are ${FIELDS.join(", ")}`);
+      throw bad(`unknown field "${name}"`, `valid fields: ${FIELDS.join(", ")}`);
   const notBefore = timeField(request.not_before, "not_before");
   const expiresAt = timeField(request.expires_at, "expires_at");
   if (notBefore !== null && expiresAt !== null && expiresAt <= notBefore)
-    throw bad("expires_at does not lie after not_before", "it would expire before it may be sent");
+    throw bad(
+      "expires_at must be later than not_before",
+      "the message would expire before it is due",
+    );
   if (
     request.ack_required !== undefined &&
     request.ack_required !== null &&
     typeof request.ack_required !== "boolean"
   )
-    throw bad("ack_required is neither true nor false");
+    throw bad("ack_required must be true or false");
   const asked = new Set(given.map(([name]) => name));
   if (bodyText !== undefined) asked.add("body");
   return {
@@ -184,7 +187,7 @@ function dedupOptions(request: EnqueueRequest): DedupOptions {
     throw bad("dedup_window_seconds must be a positive number of seconds");
   if (mode === "keep" && windowS === undefined) return {};
   if (request.dedup_key == null)
-    throw bad(`${mode === "keep" ? "dedup_window_seconds" : "on_duplicate"} needs a dedup_key`);
+    throw bad(`${mode === "keep" ? "dedup_window_seconds" : "on_duplicate"} requires dedup_key`);
   return { replaces: mode === "replace" ? "key" : undefined, dedup_window_seconds: windowS };
 }
 
@@ -200,8 +203,7 @@ function bodyOf(request: EnqueueRequest, bodyText: string | undefined, limit: nu
     );
   const trimmed = trimJson(text);
   const problem = objectProblem(trimmed);
-  if (problem !== null)
-    throw bad(`the body ${problem}`, 'a body is a JSON object such as {"n": 1}');
+  if (problem !== null) throw bad(`the body ${problem}`, 'use a JSON object such as {"n": 1}');
   return compactJson(trimmed);
 }
 
@@ -216,28 +218,28 @@ function serialise(body: object | null | undefined): string {
   // Date into a string.
   const type = Object.prototype.toString.call(body).slice("[object ".length, -1);
   if (type !== "Object")
-    throw bad(`the body is of the type ${type}, which JSON does not keep`, "use a plain object");
+    throw bad(`a body of type ${type} cannot be serialized as JSON`, "use a plain object");
   let text: string | undefined;
   try {
     text = JSON.stringify(body);
   } catch (error) {
     throw bad(
-      `the body cannot be written as JSON: ${error instanceof Error ? error.message : String(error)}`,
+      `the body cannot be serialized as JSON: ${error instanceof Error ? error.message : String(error)}`,
     );
   }
-  if (text === undefined) throw bad("the body has no JSON form");
+  if (text === undefined) throw bad("the body cannot be serialized as JSON");
   return text;
 }
 
 function requiredText(value: unknown, field: TextField): string {
   const text = optionalText(value, field);
-  if (text === null) throw bad(`${field} is missing`);
+  if (text === null) throw bad(`${field} is required`);
   return text;
 }
 
 function optionalText(value: unknown, field: TextField): string | null {
   if (value === undefined || value === null) return null;
-  if (typeof value !== "string") throw bad(`${field} is not a text`);
+  if (typeof value !== "string") throw bad(`${field} must be a string`);
   const problem = (NAMES.includes(field) ? nameProblem : textProblem)(value, TEXT_LIMITS[field]);
   if (problem !== null) throw bad(`${field} ${problem}`);
   return value;
@@ -246,7 +248,7 @@ function optionalText(value: unknown, field: TextField): string | null {
 function originField(request: EnqueueRequest, field: keyof Origin): string | null {
   const value: unknown = request[field];
   if (value === undefined || value === null) return null;
-  if (typeof value !== "string") throw bad(`${field} is not a text`);
+  if (typeof value !== "string") throw bad(`${field} must be a string`);
   const problem = originProblem(field, value);
   if (problem !== null) throw bad(`${field} ${problem}`);
   return field === "user_roles" ? keptRoles(value) : value;
@@ -259,14 +261,14 @@ function attemptsField(value: unknown): number {
     value < 1 ||
     value > MAX_ATTEMPTS_LIMIT
   )
-    throw bad(`max_attempts is not a whole number from 1 to ${MAX_ATTEMPTS_LIMIT}`);
+    throw bad(`max_attempts must be an integer from 1 to ${MAX_ATTEMPTS_LIMIT}`);
   return value;
 }
 
 function timeField(value: unknown, field: string): number | null {
   if (value === undefined || value === null) return null;
   if (typeof value !== "number" || !(value >= 0 && value <= MAX_TIME))
-    throw bad(`${field} is not a time in epoch seconds between 1970 and 9999`);
+    throw bad(`${field} must be a time in epoch seconds between 1970 and 9999`);
   return value;
 }
 

@@ -49,20 +49,20 @@ export function revivalRequests(seats: readonly string[], terms: RevivalTerms): 
   if (typeof resetEpoch !== "number" || !(resetEpoch >= 0 && resetEpoch <= MAX_TIME))
     throw new OutboxError(
       "data",
-      "reset_epoch is not a time in epoch seconds between 1970 and 9999",
-      "use 0 when the reset is not known",
+      "reset_epoch must be a time in epoch seconds between 1970 and 9999",
+      "use 0 if the reset time is unknown",
     );
   if (typeof ttlS !== "number" || !(ttlS > 0 && ttlS <= MAX_TIME))
-    throw new OutboxError("data", "the ttl is not a number of seconds, more than 0");
+    throw new OutboxError("data", "the ttl must be a positive number of seconds");
   const isKnown = resetEpoch !== 0;
   const end = resetEpoch + ttlS;
   return seats.map((seat) => {
-    const problem = typeof seat === "string" ? nameProblem(seat, SEAT_LIMIT) : "is not a text";
+    const problem = typeof seat === "string" ? nameProblem(seat, SEAT_LIMIT) : "must be a string";
     if (problem !== null)
       throw new OutboxError(
         "data",
         `the seat ${problem}`,
-        "a seat is the destination of its heartbeats",
+        "use the name of the agent or session that receives the heartbeat",
       );
     return {
       kind: "revival_ping",

@@ -5,7 +5,7 @@
 /** Returns what makes a text unfit to be stored, or null. */
 export function textProblem(text: string, limitBytes: number): string | null {
   if (text === "") return "is empty";
-  if (text.includes("\0")) return "holds a NUL character";
+  if (text.includes("\0")) return "contains a NUL character";
   if (!text.isWellFormed()) return "is not valid Unicode (a lone surrogate)";
   if (bytesOf(text) > limitBytes) return `has ${bytesOf(text)} bytes; the limit is ${limitBytes}`;
   return null;

@@ -13,7 +13,7 @@ import { abbreviatedZone, colloquialZoneName, fixedZone, namedZone } from "./tim
 export const MAX_TIME = 253_402_300_799;
 
 const DAY_S = 86_400;
-const FORMS = "write epoch seconds, 2026-12-24T18:00:00Z, 2026-12-24, 2026-12-24 18:00 or 18:00";
+const FORMS = "use epoch seconds, 2026-12-24T18:00:00Z, 2026-12-24, 2026-12-24 18:00 or 18:00";
 
 /**
  * When a time ahead is asked for, a clock time that passed less than this many seconds ago still
@@ -59,7 +59,7 @@ export function parseTime(text: string, context: TimeContext): number {
   throw invalid(
     text,
     "is outside the years 1970 to 9999",
-    seconds === undefined ? FORMS : `in seconds it is ${seconds}`,
+    seconds === undefined ? FORMS : `did you mean ${seconds} (epoch seconds)?`,
   );
 }
 
@@ -80,7 +80,7 @@ function readNumber(text: string, { now, past, warn }: TimeContext): number | nu
   if (!/^@?\d{1,19}(\.\d+)?$/.test(text) || isCompactDate(text)) return null;
   if (text.startsWith("@")) return Number(text.slice(1));
   const epochS = Number(text);
-  const hint = `write a time as 18:00 or 2026-12-24T18:00, or epoch seconds as @${text}`;
+  const hint = `use a time such as 18:00 or 2026-12-24T18:00, or @${text} for epoch seconds`;
   // A date with only an hour, or with a mistyped field, is far in the future as epoch seconds.
   const isDistant = epochS > now + 365 * DAY_S;
   const resemblesDate =
@@ -133,17 +133,17 @@ function readRelative(text: string, { now, past }: TimeContext): number | null {
   if (parts === null) return null;
   const seconds = parseDuration(parts.duration) / 1_000;
   if (parts.sign === null && !past)
-    throw invalid(text, "is a duration, not a time", 'put "in" before it, as in "in 2h"');
+    throw invalid(text, "is a duration, not a time", 'use a relative time such as "in 2h"');
   // To `find -mtime`, +7 means more than seven days ago.
   if (past && text.includes("+"))
-    throw invalid(text, "could mean the past or the future", 'write it as "2h ago" or "in 2h"');
+    throw invalid(text, "could mean the past or the future", 'use "2h ago" or "in 2h"');
   return now + (parts.sign ?? -1) * seconds;
 }
 
 function readCalendar(text: string, context: TimeContext): number {
   const fields = timeFields(withoutNotice(text));
   if (fields === null)
-    throw invalid(text, "is not a time", context.past ? `${FORMS}, or how long ago: 2h` : FORMS);
+    throw invalid(text, "is not a time", context.past ? `${FORMS}, or an age such as 2h` : FORMS);
   const { clock, abbreviation = "" } = fields;
   if (Number.isNaN(clock?.seconds)) throw invalid(text, "is not a valid time of day");
   const zone = zoneOf(fields, text, context);
@@ -155,7 +155,7 @@ function readCalendar(text: string, context: TimeContext): number {
   if (meantOffset !== undefined && Math.abs(meantOffset - zone.utcOffsetS(epochS)) === 3_600)
     context.warn?.(
       `"${text}" is read as ${formatTime(epochS, zone)}; ` +
-        `to follow daylight saving time, write ${meant} instead of ${abbreviation}`,
+        `to follow daylight saving time, use ${meant} instead of ${abbreviation}`,
     );
   return epochS + (clock?.fraction ?? 0);
 }
@@ -171,7 +171,7 @@ function zoneOf(fields: TimeFields, text: string, context: TimeContext): Zone {
   throw invalid(
     text,
     `has an unknown or ambiguous time zone, ${name}`,
-    "write an offset such as +05:30, or a name such as America/Chicago",
+    "use an offset such as +05:30, or a name such as America/Chicago",
   );
 }
 
@@ -247,12 +247,12 @@ function instantOf(shown: number, typed: string, zone: Zone): number {
   const [first, other] = (second === undefined ? offsetsAround(shown, zone) : found).map(
     formatOffset,
   );
-  const what = `${second === undefined ? "does not exist" : "exists twice"} in local time: the clock goes from ${first} to ${other}`;
+  const what = `${second === undefined ? "does not exist" : "occurs twice"} in local time: the offset changes from ${first} to ${other}`;
   const written = formatWallClock(shown).replace(" ", "T");
   throw new OutboxError(
     "usage",
     `"${typed}" ${what}`,
-    `write ${written}${first} or ${written}${other}`,
+    `use ${written}${first} or ${written}${other}`,
   );
 }
 

@@ -109,7 +109,7 @@ function takeNumericDate(take: Take, text: string): WrittenDate | undefined {
   throw new OutboxError(
     "usage",
     `"${text}" is ambiguous: the day or the month could come first`,
-    `write ${lastYear}-${first}-${second} or ${lastYear}-${second}-${first}`,
+    `use ${lastYear}-${first}-${second} or ${lastYear}-${second}-${first}`,
   );
 }
 

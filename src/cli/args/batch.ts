@@ -68,8 +68,9 @@ class Splitter {
   }
 
   end(): void {
-    if (this.depth > 0) throw batchError(this.position(), 'the object lacks a closing } or "');
-    if (this.state !== "top") throw batchError(`line ${this.line}`, "the array lacks a closing ]");
+    if (this.depth > 0) throw batchError(this.position(), 'the object is missing a closing } or "');
+    if (this.state !== "top")
+      throw batchError(`line ${this.line}`, "the array is missing a closing ]");
   }
 
   private readBetweenObjects(char: string): void {

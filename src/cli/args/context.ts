@@ -45,8 +45,8 @@ export function checkDatabaseUrl(args: Args, io: Io): void {
   if (from === "--db" && splitPassword(text).password !== null)
     throw new OutboxError(
       "usage",
-      "--db has a password, which ps shows to every user",
-      "put it into ~/.pgpass or PGPASSWORD, or the whole address into the settings or OUTBOX_DB",
+      "--db contains a password, which other users can see with ps",
+      "use ~/.pgpass or PGPASSWORD, or put the connection URL in the settings file or OUTBOX_DB",
     );
   try {
     parseAddress(text);

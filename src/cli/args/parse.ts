@@ -110,7 +110,7 @@ export function findCommand(name: string, commands: readonly Command[]): Command
     throw new OutboxError(
       "usage",
       `unknown command ${quote(name)}`,
-      `write ${meanings.join(" or ")}`,
+      `did you mean ${meanings.join(" or ")}?`,
     );
   const near = nearest(
     name,
@@ -135,8 +135,8 @@ function findSecondWord(
   const names = family.map((each) => each.name).join(", ");
   throw new OutboxError(
     "usage",
-    `${name} is half of a command`,
-    `write ${names}; see outbox ${family[0]?.name ?? ""} --help`,
+    `${name} requires a subcommand`,
+    `use one of ${names}; see outbox ${family[0]?.name ?? ""} --help`,
   );
 }
 
@@ -181,9 +181,9 @@ function readFlag(argv: readonly string[], at: number, scope: FlagScope): number
   const equals = word.indexOf("=");
   const before = given.get(name);
   if (flag.type === "boolean" && equals !== -1)
-    throw new OutboxError("usage", `--${name} takes no value`, `write --${name} alone`);
+    throw new OutboxError("usage", `--${name} does not take a value`, `use just --${name}`);
   if (flag.multiple !== true && before !== undefined)
-    throw new OutboxError("usage", `--${name} is given twice`, "give it once");
+    throw new OutboxError("usage", `--${name} cannot be repeated`, "remove one");
   if (flag.type === "boolean") {
     given.set(name, [word]);
     return 0;
@@ -191,7 +191,7 @@ function readFlag(argv: readonly string[], at: number, scope: FlagScope): number
   const placeholder = `--${name} ${flag.valueHint}`;
   const value = equals === -1 ? nextWord(name, argv[at + 1], placeholder) : word.slice(equals + 1);
   if (value === "" && flag.allowEmpty !== true)
-    throw new OutboxError("usage", `--${name} is empty`, `write ${placeholder}, or leave it out`);
+    throw new OutboxError("usage", `--${name} cannot be empty`, `use ${placeholder}, or omit it`);
   given.set(name, [...(before ?? []), `--${name}=${value}`]);
   return equals === -1 ? 1 : 0;
 }
@@ -199,12 +199,12 @@ function readFlag(argv: readonly string[], at: number, scope: FlagScope): number
 /** Returns the word after a flag as its value. */
 function nextWord(name: string, word: string | undefined, placeholder: string): string {
   if (word === undefined)
-    throw new OutboxError("usage", `--${name} needs a value`, `write ${placeholder}`);
+    throw new OutboxError("usage", `--${name} requires a value`, `use ${placeholder}`);
   if (couldBeFlag(word))
     throw new OutboxError(
       "usage",
-      `--${name} needs a value, and ${quote(word)} looks like a flag`,
-      `if it is the value, write --${name}=${quoted(word)}`,
+      `--${name} requires a value, but ${quote(word)} looks like a flag`,
+      `to pass it as the value, use --${name}=${quoted(word)}`,
     );
   return word;
 }
@@ -212,10 +212,10 @@ function nextWord(name: string, word: string | undefined, placeholder: string): 
 function unknownFlag(word: string, { flags, command }: FlagScope): OutboxError {
   const isLong = word.startsWith("--");
   const shown = isLong ? `--${flagName(word)}` : quote(word);
-  const where = command === "" ? "" : ` of ${command}`;
+  const where = command === "" ? "" : ` for ${command}`;
   const meant = nearest(isLong ? flagName(word) : word.slice(1), Object.keys(flags));
   const help = `see outbox ${command === "" ? "" : `${command} `}--help`;
-  const otherwise = isLong ? help : `a word that begins with - goes after --; ${help}`;
+  const otherwise = isLong ? help : `put arguments that start with - after --; ${help}`;
   return new OutboxError(
     "usage",
     `unknown flag ${shown}${where}`,
@@ -229,8 +229,8 @@ function refuseCommandFlag(name: string, commands: readonly Command[]): void {
   if (commands.some((command) => Object.hasOwn(command.flags, name)))
     throw new OutboxError(
       "usage",
-      `--${name} stands before the command`,
-      "write it after the command's name",
+      `--${name} must come after the command`,
+      `use outbox COMMAND --${name}`,
     );
 }
 
@@ -239,8 +239,8 @@ function versionAlone([surplus]: readonly string[]): Parsed {
   if (surplus === undefined) return { what: "version" };
   throw new OutboxError(
     "usage",
-    `surplus argument ${quote(surplus)} after --version`,
-    "write outbox --version alone",
+    `unexpected argument ${quote(surplus)} after --version`,
+    "run outbox --version",
   );
 }
 
@@ -249,18 +249,18 @@ function checkWords(words: readonly string[], command: Command): void {
   const most = command.words.reduce((sum, word) => sum + word.max, 0);
   const surplus = words[most];
   if (surplus !== undefined)
-    throw new OutboxError("usage", `surplus argument ${quote(surplus)}`, help);
+    throw new OutboxError("usage", `unexpected argument ${quote(surplus)}`, help);
   let at = 0;
   for (const word of command.words) {
     if (word.required !== false && words.length <= at)
-      throw new OutboxError("usage", `${command.name} needs ${word.name}`, help);
+      throw new OutboxError("usage", `${command.name} requires ${word.name}`, help);
     const value = words[at];
     if (word.choices !== undefined && value !== undefined && !word.choices.includes(value)) {
       const meant = nearest(value, word.choices);
       throw new OutboxError(
         "usage",
         `unknown ${word.name} ${quote(value)}`,
-        meant === null ? `one of ${word.choices.join(", ")}` : `did you mean ${meant}?`,
+        meant === null ? `use one of ${word.choices.join(", ")}` : `did you mean ${meant}?`,
       );
     }
     at += Math.min(word.max, words.length - at);
@@ -273,11 +273,15 @@ function checkWords(words: readonly string[], command: Command): void {
 function checkRest(given: readonly string[] | null, { name, usage, rest }: Command): void {
   if (rest === undefined) return;
   if (given === null)
-    throw new OutboxError("usage", `${name} needs -- before ${rest.name}`, `write outbox ${usage}`);
+    throw new OutboxError(
+      "usage",
+      `${name} requires -- before ${rest.name}`,
+      `usage: outbox ${usage}`,
+    );
   if ((given[0] ?? "") === "")
     throw new OutboxError(
       "usage",
-      `${name} needs ${rest.name} after --`,
+      `${name} requires ${rest.name} after --`,
       `see outbox ${name} --help`,
     );
 }
@@ -291,8 +295,8 @@ function checkExclusions(
     if (first !== undefined && second !== undefined)
       throw new OutboxError(
         "usage",
-        `--${first} and --${second} exclude each other`,
-        "give one of them",
+        `--${first} cannot be combined with --${second}`,
+        "remove one",
       );
   }
 }

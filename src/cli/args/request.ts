@@ -49,12 +49,12 @@ export async function requestsOf(args: Args, io: Io, settings: Settings): Promis
   if (batch === undefined)
     for (const flag of ["kind", "to"])
       if (args.text(flag) === undefined)
-        throw new OutboxError("usage", `enqueue needs --${flag}`, "see outbox enqueue --help");
+        throw new OutboxError("usage", `enqueue requires --${flag}`, "see outbox enqueue --help");
   if (batch === "-" && (args.text("body-file") === "-" || args.text("text-file") === "-"))
     throw new OutboxError(
       "usage",
       "stdin can be read only once",
-      "put the body or the batch into a file",
+      "read the body or the batch from a file",
     );
   const defaults: Defaults = {
     fields: fieldsOf(args, io),
@@ -96,8 +96,8 @@ function fieldsOf(args: Args, io: Io): Partial<EnqueueRequest> {
     const startFlag = args.text("delay") === undefined ? "not-before" : "delay";
     throw new OutboxError(
       "usage",
-      `--${expiryFlag} ends it before --${startFlag} lets it begin`,
-      "an expiry lies after the first attempt",
+      "the message would expire before it is due",
+      `--${expiryFlag} must be later than --${startFlag}`,
     );
   }
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
@@ -108,13 +108,13 @@ function dedupFields(args: Args): Partial<EnqueueRequest> {
   const isReplace = args.text("on-duplicate") === "replace";
   const windowS = durationS(args, "dedup-window");
   if (windowS === 0)
-    throw new OutboxError("usage", "--dedup-window must be longer than 0", "for example 1h");
+    throw new OutboxError("usage", "--dedup-window must be greater than 0", "for example 1h");
   const hasKey = args.text("dedup-key") !== undefined || args.text("batch") !== undefined;
   if (!hasKey && (isReplace || windowS !== undefined))
     throw new OutboxError(
       "usage",
-      `${isReplace ? "--on-duplicate replace" : "--dedup-window"} needs --dedup-key`,
-      "the key identifies the messages that count as duplicates",
+      `${isReplace ? "--on-duplicate replace" : "--dedup-window"} requires --dedup-key`,
+      "see outbox enqueue --help",
     );
   return { on_duplicate: isReplace ? "replace" : undefined, dedup_window_seconds: windowS };
 }
@@ -141,7 +141,7 @@ async function bodyOf(args: Args, io: Io, limitBytes: number): Promise<string | 
 const BATCH_LIMIT = {
   bytes: 268_435_456,
   messages: 200_000,
-  hint: "hand it in as several batches",
+  hint: "split it into smaller batches",
 } as const;
 
 async function requestsOfBatch(io: Io, file: string, defaults: Defaults): Promise<Requests> {
@@ -151,7 +151,7 @@ async function requestsOfBatch(io: Io, file: string, defaults: Defaults): Promis
     if (requests.length === BATCH_LIMIT.messages)
       throw new OutboxError(
         "data",
-        `it is more than the ${BATCH_LIMIT.messages} messages that a batch may have`,
+        `a batch is limited to ${BATCH_LIMIT.messages} messages`,
         BATCH_LIMIT.hint,
       );
     requests.push(requestOfLine(text, defaults, io));
@@ -165,13 +165,13 @@ function requestOfLine(text: string, defaults: Defaults, io: Io): CheckedRequest
   if (problem !== null)
     throw new OutboxError(
       "data",
-      `it ${problem}`,
-      'a line is a JSON object such as {"kind": "k", "deliver_to": "d"}',
+      `the message ${problem}`,
+      'expected a JSON object such as {"kind": "k", "deliver_to": "d"}',
     );
   const parts = members(text);
   const names = new Set(parts.map((part) => part.name));
   if (names.size < parts.length)
-    throw new OutboxError("data", "it names a field twice", "name each once");
+    throw new OutboxError("data", "the message has a duplicate field", "set each field only once");
   // The body is stored exactly as it was written.
   const body = parts.find((part) => part.name === "body")?.value;
   const { body: _, ...own } = JSON.parse(text) as EnqueueRequest;
@@ -222,9 +222,9 @@ function attemptsWithin(retryForMs: number, policy: RoutePolicy): number {
     if (!(error instanceof OutboxError)) throw error;
     throw new OutboxError(
       "usage",
-      `--retry-for ${formatDuration(retryForMs)} cannot be met: ` +
+      `cannot use --retry-for ${formatDuration(retryForMs)}: ` +
         error.message.replace("retry_for", "it"),
-      "name a shorter time, or use --max-attempts",
+      "use a shorter duration or --max-attempts",
     );
   }
 }

@@ -52,8 +52,8 @@ export function wholeNumber(
   if (!/^[0-9]{1,9}$/.test(text) || number < least || number > most)
     throw new OutboxError(
       "usage",
-      `--${flag} "${text}" is not a whole number from ${least} to ${most}`,
-      "write digits only",
+      `invalid --${flag} "${text}"`,
+      `must be an integer from ${least} to ${most}`,
     );
   return number;
 }

@@ -25,7 +25,7 @@ import {
 } from "../../app/operations.ts";
 import { lenientSettings } from "../../app/settings.ts";
 import { OutboxError } from "../../core/errors.ts";
-import { jsonLine, shortened } from "../../core/format.ts";
+import { count, jsonLine, shortened } from "../../core/format.ts";
 import { commandFor, refOf } from "../../core/ref.ts";
 import { quoted } from "../../core/text.ts";
 import { countRefused, type OperatorOutcome, type Step } from "../../store/operations.ts";
@@ -49,8 +49,8 @@ export async function changeMessages(args: Args, io: Io, change: MessageChange):
     return withMessageIds(withSource(args, source), io, (ids) => changeByIds(call, change, ids));
   throw new OutboxError(
     "usage",
-    "beside IDs --source is given once",
-    `an ID can have the name of its source: ${source}:12`,
+    "--source cannot be repeated when IDs are given",
+    `prefix each ID with its source, as in ${source}:12`,
   );
 }
 
@@ -168,13 +168,12 @@ async function tellOthers(
     } catch (error) {
       if (!(error instanceof OutboxError)) throw error;
       // A missing database has no messages.
-      if (error.kind !== "no") matches.push(`? in ${source.name}, which does not answer`);
+      if (error.kind !== "no") matches.push(`unknown in ${source.name} (unavailable)`);
     }
   }
   if (matches.length > 0)
     context.warn(
-      "other sources were left alone, and " +
-        `${all === 1 ? "1 message matches" : `${all} messages match`} there: ` +
-        `${matches.join(", ")}; name them with --source`,
+      `${count(all, "matching message")} in other sources left unchanged: ` +
+        `${matches.join(", ")}; select a source with --source`,
     );
 }

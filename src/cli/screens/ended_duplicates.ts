@@ -59,7 +59,7 @@ export function reasonsFor(duplicates: readonly EndedDuplicate[], view: View): r
   return [
     ...reasons.slice(0, MOST_REASONS),
     {
-      why: `The same holds for ${count(more, "more message")}; --json has the status of each`,
+      why: `${count(more, "more duplicate")} not shown; use --json to see each status`,
       remedies: [],
     },
   ];
@@ -74,8 +74,7 @@ function reasonFor(
   const end = endText(ending);
   const ago = `${shortDuration(Math.max(0, now - endedAt) * 1_000)} ago`;
   const why =
-    "Nothing new is stored: " +
-    `message ${refOf(seq, naming)} has this dedup key and ${end} ${ago}`;
+    "Not enqueued: " + `message ${refOf(seq, naming)} has the same dedup key and ${end} ${ago}`;
   if (status === "delivered" || status === "acked")
     return isForPerson ? { why, remedies: [] } : null;
   const askedS = lifetimeS(request, now);
@@ -84,14 +83,14 @@ function reasonFor(
   if (end === "expired" && isRequestExpired) return null;
   const command = commandFor("retry", seq, naming);
   if (ending.expires_at === null || ending.expires_at > now)
-    return { why, remedies: [{ label: "Send it again", command: command }] };
+    return { why, remedies: [{ label: "Retry it", command: command }] };
   // The first message needs a new expiry: that of the request, otherwise a day from now.
   const leftS = askedS === null || isRequestExpired ? 86_400 : Math.ceil(askedS);
   return {
     why,
     remedies: [
       {
-        label: "Send it again",
+        label: "Retry it",
         command: `${command} --expires-in ${formatDuration(leftS * 1_000)}`,
       },
     ],
@@ -101,7 +100,7 @@ function reasonFor(
 function endText({ status, reason_code }: Ending): string {
   switch (status) {
     case "dead_letter":
-      return "died";
+      return "was dead-lettered";
     case "expired":
       return shortReason(reason_code) === "cancelled" ? "was cancelled" : "expired";
     case "acked":

@@ -48,6 +48,8 @@ async function noteOf(
   const cause = fault?.isUnset === true ? fault : hasNeverRun ? noRunner("", view) : null;
   if (cause === null) return null;
   const who =
-    created.length === 1 ? `Message ${refOf(row.seq, view.naming)} waits` : waiting(created.length);
+    created.length === 1
+      ? `Message ${refOf(row.seq, view.naming)} is waiting`
+      : waiting(created.length);
   return { why: `${who}: ${cause.why}`, remedies: cause.remedies };
 }

@@ -38,8 +38,8 @@ export function refuseDuplicate(request: CheckedRequest, answer: Answer, io: Io)
   for (const text of duplicateWarnings(request, answer)) warn(io, text);
   throw new OutboxError(
     "no",
-    `the dedup key is taken by ${answer.id} (${answer.status})`,
-    "leave --on-duplicate fail out to get its id",
+    `the dedup key is already used by ${answer.id} (${answer.status})`,
+    "omit --on-duplicate fail to return the existing ID",
   );
 }
 
@@ -82,8 +82,8 @@ async function printIds(
     const [first] = answers;
     const what =
       answers.length === 1
-        ? `the message is stored as ${first?.id}`
-        : `${count(answers.length, "message")} are stored, the first as ${first?.id}`;
+        ? `the message was enqueued as ${first?.id}`
+        : `${count(answers.length, "message")} were enqueued, the first as ${first?.id}`;
     warn(io, `${error.message}; ${what}`);
     return exitCode("io");
   }

@@ -11,6 +11,6 @@ export function ffi(): Ffi {
 
 /** @throws TypeError for a NUL, which would cut the text short. Callers check for it first. */
 export function cText(text: string): Uint8Array {
-  if (text.includes("\0")) throw new TypeError("a path holds NUL");
+  if (text.includes("\0")) throw new TypeError("path contains a NUL character");
   return new TextEncoder().encode(`${text}\0`);
 }

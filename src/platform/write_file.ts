@@ -35,7 +35,7 @@ export function replaceFile(path: string, text: string | Uint8Array, suffix: str
   explainingRefusal(path, () => {
     const before = statSync(path, { throwIfNoEntry: false });
     if (before !== undefined && !before.isFile())
-      throw new OutboxError("io", `cannot replace ${path}: it is no regular file`, "name a file");
+      throw new OutboxError("io", `cannot replace ${path}: not a regular file`, "specify a file");
     const fresh = `${path}.${suffix}`;
     makeFile(fresh, 0o644, (descriptor) => {
       writeFileSync(descriptor, text);
@@ -91,20 +91,16 @@ export function explainingRefusal(path: string, write: () => void): void {
 function refusal(path: string, error: unknown): OutboxError {
   const code = refusedCode(error);
   if (code === "EEXIST")
-    return new OutboxError(
-      "no",
-      `${path} exists already, and is left as it is`,
-      "edit it, or name another file",
-    );
+    return new OutboxError("no", `${path} already exists`, "edit it, or choose another path");
   if (code === "ENOENT" || code === "ENOTDIR")
     return new OutboxError(
       "io",
       `cannot write ${path}: its directory does not exist`,
-      "make it first",
+      "create it first",
     );
   const what = `cannot write ${path}: ${refusedWords(error)}`;
   if (isDenied(error))
-    return new OutboxError("permission", what, "name a file in a directory of your own", {
+    return new OutboxError("permission", what, "choose a writable directory", {
       cause: error,
     });
   return new OutboxError("io", what, "", { cause: error });

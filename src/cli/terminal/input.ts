@@ -36,7 +36,7 @@ export async function readFreeText(io: Io, file: string, limitBytes: number): Pr
 }
 
 export function warnOfReplacedBytes(io: Io, what: string, encoding = "utf-8"): void {
-  warn(io, `${what}: bytes that are not valid ${encoding.toUpperCase()} were replaced with U+FFFD`);
+  warn(io, `${what}: replaced invalid ${encoding.toUpperCase()} bytes with U+FFFD`);
 }
 
 async function payloadOf(
@@ -46,7 +46,7 @@ async function payloadOf(
   limitBytes: number,
 ): Promise<Uint8Array> {
   const pieces: Uint8Array[] = [];
-  const limit = { bytes: limitBytes, hint: "send less, or raise limits.payload" };
+  const limit = { bytes: limitBytes, hint: "shorten it or raise limits.payload" };
   for await (const piece of read(io, file, limit)) pieces.push(piece);
   return joined(pieces);
 }
@@ -116,7 +116,7 @@ async function* readPieces(
   if (bytes > limit.bytes)
     throw new OutboxError(
       "data",
-      `${shownName(file)} holds more than ${limit.bytes} bytes`,
+      `${shownName(file)} is larger than ${limit.bytes} bytes`,
       limit.hint,
     );
 }
@@ -173,12 +173,12 @@ export function joined(pieces: readonly Uint8Array[]): Uint8Array {
 function unreadable(what: string, error: unknown): OutboxError {
   const code = refusedCode(error);
   if (code === "ENOENT")
-    return new OutboxError("data", `cannot read ${what}: there is no such file`, "check the path");
+    return new OutboxError("data", `cannot read ${what}: no such file`, "check the path");
   const text = `cannot read ${what}: ${refusedWords(error)}`;
   if (["ENOTDIR", "ENAMETOOLONG", "ELOOP"].includes(code))
     return new OutboxError("data", text, "check the path", { cause: error });
-  if (code === "EISDIR") return new OutboxError("data", text, "name a file", { cause: error });
+  if (code === "EISDIR") return new OutboxError("data", text, "specify a file", { cause: error });
   if (isDenied(error))
-    return new OutboxError("permission", text, "check owner and mode", { cause: error });
+    return new OutboxError("permission", text, "check its permissions", { cause: error });
   return new OutboxError("io", text, "", { cause: error });
 }

@@ -52,7 +52,7 @@ export class Stdio implements Io {
     const isRead = await this.untilRead(flush).catch((error: unknown) => {
       throw unwritable(error);
     });
-    if (!isRead) throw new OutboxError("io", "nobody has read stdout before a signal came");
+    if (!isRead) throw new OutboxError("io", "interrupted while stdout was blocked");
   }
 
   err(line: string, gapLine: GapLine = (lines) => `outbox: ${gapText(lines)}`): void {

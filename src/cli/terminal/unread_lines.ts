@@ -9,9 +9,9 @@ import { count } from "../../core/format.ts";
 /** Returns the line that replaces so many dropped lines. */
 export type GapLine = (lines: number) => string;
 
-/** @example gapText(12) === "12 lines left out here: nobody had read those before" */
+/** @example gapText(12) === "12 lines dropped because the output was blocked" */
 export function gapText(lines: number): string {
-  return `${count(lines, "line")} left out here: nobody had read those before`;
+  return `${count(lines, "line")} dropped because the output was blocked`;
 }
 
 /** About 10,000 lines of a runner's log. */

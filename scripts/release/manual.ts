@@ -1,11 +1,7 @@
 /** Writes the page for `man`, from the same data as the help. */
 import { EXIT_CODES } from "../../src/cli/exit.ts";
-import {
-  argumentLines,
-  flagLines,
-  INTRODUCTION,
-  PLACEHOLDERS,
-} from "../../src/cli/screens/help.ts";
+import { argumentLines, flagLines, INTRODUCTION } from "../../src/cli/screens/help.ts";
+import { DURATION_FORMATS, TIME_FORMATS, TIME_RULES } from "../../src/cli/screens/help_topics.ts";
 import { COMMON } from "../../src/cli/args/flags.ts";
 import type { Command } from "../../src/cli/args/command.ts";
 import { loadCommands } from "../../src/cli/commands/index.ts";
@@ -16,15 +12,19 @@ const GROUPS = [...Map.groupBy(await loadCommands(), ({ group }) => group)];
 export function manual(version: string, date: string): string {
   const lines = [
     `.TH OUTBOX 1 "${date}" "outbox ${version}" "User Commands"`,
-    ...section("NAME", ["outbox \\- keeps a message until your command has taken it"]),
+    ...section("NAME", ["outbox \\- durable message queue and transactional outbox"]),
     ...section("SYNOPSIS", [`.B outbox`, `.I COMMAND`, "[flags]"]),
     ...section("DESCRIPTION", INTRODUCTION.map(text)),
     ...GROUPS.flatMap(([group, commands]) => [
       `.SH ${quoted(group.toUpperCase())}`,
       ...commands.flatMap(commandLines),
     ]),
-    ...section("COMMON FLAGS", ["Every command takes these.", ...flagLines(COMMON).flatMap(entry)]),
-    ...section("WORDS", PLACEHOLDERS.flatMap(entry)),
+    ...section("GLOBAL FLAGS", [
+      "These flags apply to every command.",
+      ...flagLines(COMMON).flatMap(entry),
+    ]),
+    ...section("DURATIONS", DURATION_FORMATS.flatMap(entry)),
+    ...section("TIMES", [text(TIME_RULES), ...TIME_FORMATS.flatMap(entry)]),
     ...section(
       "EXIT STATUS",
       EXIT_CODES.flatMap(({ code, sentence }) => entry([String(code), sentence])),
@@ -36,14 +36,14 @@ export function manual(version: string, date: string): string {
 }
 
 const FILES = [
-  ["~/.config/outbox/settings.yaml", "the settings; `outbox init` writes it"],
-  ["~/.local/state/outbox/outbox.db", "the messages, unless the settings name another file"],
+  ["~/.config/outbox/settings.yaml", "Settings file, created by `outbox init`"],
+  ["~/.local/state/outbox/outbox.db", "Default database"],
 ] as const;
 
 const ENVIRONMENT = [
-  ["OUTBOX_CONFIG", "another settings file"],
-  ["OUTBOX_DB", "another database"],
-  ["NO_COLOR", "no colours"],
+  ["OUTBOX_CONFIG", "Path of the settings file"],
+  ["OUTBOX_DB", "SQLite file or PostgreSQL connection URL"],
+  ["NO_COLOR", "Disables coloured output"],
 ] as const;
 
 function commandLines(spec: Command): string[] {

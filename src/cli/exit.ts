@@ -11,14 +11,17 @@ export const OK = 0;
 
 /** The exit code of each kind of error. A new kind does not compile until it has one. */
 const TROUBLE = {
-  no: { code: 1, sentence: "the answer is no: not found, no database, refused, mismatch" },
-  usage: { code: 2, sentence: "usage: a flag, number, duration or time that cannot be read" },
-  data: { code: 65, sentence: "bad data: body, batch line, key, kind, destination or path" },
-  bug: { code: 70, sentence: "a bug in outbox" },
-  io: { code: 74, sentence: "input or output failed: disk full, corrupt, not an outbox file" },
-  busy: { code: 75, sentence: "busy; this code alone is worth an automatic retry" },
-  permission: { code: 77, sentence: "owner, mode or permission" },
-  settings: { code: 78, sentence: "wrong settings, or a database newer than this outbox" },
+  no: { code: 1, sentence: "Not found, operation refused or check failed" },
+  usage: { code: 2, sentence: "Invalid usage: flag, number, duration or time" },
+  data: { code: 65, sentence: "Invalid data: body, batch line, key, kind, destination or path" },
+  bug: { code: 70, sentence: "Internal error (a bug in outbox)" },
+  io: {
+    code: 74,
+    sentence: "I/O error: disk full, or database unavailable, corrupt or unrecognised",
+  },
+  busy: { code: 75, sentence: "Busy or timed out; the only code that scripts should retry" },
+  permission: { code: 77, sentence: "Permission denied, or unsafe file owner or mode" },
+  settings: { code: 78, sentence: "Invalid settings, or the database requires a newer outbox" },
 } as const satisfies Record<Trouble, Meaning>;
 
 /** @example exitCode("busy") === 75 */
@@ -36,8 +39,8 @@ export function interruptedCode({ reason }: AbortSignal): number {
 
 /** Every exit code of outbox, in ascending order. */
 export const EXIT_CODES: readonly Meaning[] = [
-  { code: OK, sentence: "done" },
+  { code: OK, sentence: "Success" },
   ...Object.values(TROUBLE),
-  { code: SIGNALLED.SIGINT, sentence: "interrupted by SIGINT" },
-  { code: SIGNALLED.SIGTERM, sentence: "ended by SIGTERM" },
+  { code: SIGNALLED.SIGINT, sentence: "Interrupted by SIGINT" },
+  { code: SIGNALLED.SIGTERM, sentence: "Terminated by SIGTERM" },
 ];

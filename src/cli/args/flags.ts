@@ -6,46 +6,45 @@ export const COMMON: Readonly<Record<string, Flag>> = {
   config: {
     type: "string",
     valueHint: "FILE",
-    description: "Settings file, instead of $OUTBOX_CONFIG and the usual places",
+    description: "Settings file (overrides $OUTBOX_CONFIG)",
     group: "Common",
   },
   db: {
     type: "string",
     valueHint: "PATH",
-    description:
-      "Database, instead of $OUTBOX_DB and the settings: a file, or postgres://USER@HOST/DB",
+    description: "SQLite file or PostgreSQL connection URL (overrides $OUTBOX_DB and the settings)",
     group: "Common",
   },
   source: {
     type: "string",
     valueHint: "NAME",
-    description: "Database by its name under `sources` in the settings",
+    description: "Use a database from `sources` in the settings",
     group: "Common",
   },
   "allow-shared-dir": {
     type: "boolean",
-    description: "Accept a database in a directory that others may write",
+    description: "Allow a database directory that others can write to",
     group: "Common",
   },
 };
 
 export const JSON_FLAG = {
-  json: { type: "boolean", description: "Print JSON, one object a line" },
+  json: { type: "boolean", description: "Output JSON, one object per line" },
 } as const satisfies Arguments;
 
 export const NETWORK_FS = {
   "allow-network-fs": {
     type: "boolean",
-    description: "Accept a database on a network file system, where locks may fail",
+    description: "Allow a database on a network file system, where locking is unreliable",
   },
 } as const satisfies Arguments;
 
 export const DRY_RUN = {
-  "dry-run": { type: "boolean", description: "Say what would change, change nothing" },
+  "dry-run": { type: "boolean", description: "Show what would change without changing it" },
 } as const satisfies Arguments;
 
 /** Describes an ID in the help of every command that takes one. */
-export const ID_HELP = "417 or shop:417, as ls prints it, or 32 hex digits";
+export const ID_HELP = "Message number (417, shop:417) or 32-digit hex ID";
 
 export const IDS: Positional = { type: "positional", description: ID_HELP, max: Infinity };
 
@@ -64,47 +63,47 @@ export const FILTERS = {
     type: "string",
     multiple: true,
     valueHint: "KIND",
-    description: "This kind",
+    description: "Filter by kind",
     group: "Filters",
   },
   to: {
     type: "string",
     multiple: true,
     valueHint: "DEST",
-    description: "This destination",
+    description: "Filter by destination",
     group: "Filters",
   },
   "dedup-key": {
     type: "string",
     multiple: true,
     valueHint: "KEY",
-    description: "This deduplication key",
+    description: "Filter by dedup key",
     group: "Filters",
   },
   "ordering-key": {
     type: "string",
     multiple: true,
     valueHint: "KEY",
-    description: "This ordering key",
+    description: "Filter by ordering key",
     group: "Filters",
   },
   reason: {
     type: "string",
     multiple: true,
-    valueHint: "WORD",
-    description: "Reason of the last move, for example max_attempts",
+    valueHint: "REASON",
+    description: "Filter by reason code, such as max_attempts",
     group: "Filters",
   },
   since: {
     type: "string",
-    valueHint: "T",
-    description: "Last moved at or after this time, or within this long: 2h",
+    valueHint: "TIME",
+    description: "Updated at or after this time (2h: two hours ago)",
     group: "Filters",
   },
   before: {
     type: "string",
-    valueHint: "T",
-    description: "Last moved before this time, or longer ago than this",
+    valueHint: "TIME",
+    description: "Updated before this time",
     group: "Filters",
   },
 } as const satisfies Arguments;
@@ -119,29 +118,29 @@ export const FILTERS_OR_ALL = {
     type: "string",
     multiple: true,
     valueHint: "NAME",
-    description: "Database by its name under `sources` in the settings; several for a filter",
+    description: "Database from `sources` in the settings",
     group: "Common",
   },
-  all: { type: "boolean", description: "All messages that can be changed so", group: "Filters" },
+  all: { type: "boolean", description: "Select all eligible messages", group: "Filters" },
 } as const satisfies Arguments;
 
 export const ACK_FLAG = {
   type: "boolean",
-  description: "Send again until the receiver acknowledges",
-  group: "Bounds",
+  description: "Redeliver until the consumer runs `outbox ack`",
+  group: "Delivery",
 } as const satisfies Flag;
 
 export const ENQUEUE_OUTPUT = {
-  quiet: { type: "boolean", description: "Print no id: cron would mail it. Warnings are printed" },
+  quiet: { type: "boolean", description: "Print only warnings and errors" },
   ...JSON_FLAG,
 } as const satisfies Arguments;
 
 export const FILTER_HELP = [
-  "A filter changes what is there when it begins, in small steps beside whatever else works. Exit 0 also when nothing matches, 1 when something that matches was refused. Interrupted, it ends between two steps and says how many were changed.",
+  "Filters apply to the messages that exist when the command starts. Changes are made in small batches, so delivery continues and interrupting is safe. Exits 0 if nothing matches, and 1 if a matching message could not be changed.",
 ];
 
 export const FORCE = {
-  force: { type: "boolean", description: "Also change a message that is leased to a runner" },
+  force: { type: "boolean", description: "Include messages that are leased to a runner" },
 } as const satisfies Arguments;
 
 export const LEASE_HELP =
@@ -152,52 +151,52 @@ export const HOLD_SCOPE = {
     type: "string",
     valueHint: "DEST",
     description: "Messages to this destination",
-    group: "What",
+    group: "Scope",
   },
-  kind: { type: "string", valueHint: "KIND", description: "Messages of this kind", group: "What" },
+  kind: { type: "string", valueHint: "KIND", description: "Messages of this kind", group: "Scope" },
   "ordering-key": {
     type: "string",
     valueHint: "KEY",
-    description: "Messages of this ordering key",
-    group: "What",
+    description: "Messages with this ordering key",
+    group: "Scope",
   },
 } as const satisfies Arguments;
 
-const LIMITS = "Limits of --check";
+const LIMITS = "Limits for --check";
 
 export const METRICS_FLAGS = {
   prometheus: {
     type: "boolean",
-    description: "In the text format of Prometheus, for node_exporter's textfile directory",
+    description: "Output metrics in the Prometheus text format",
   },
   check: { type: "boolean", description: "Print only problems or exceeded limits" },
   "max-age": {
     type: "string",
-    valueHint: "D",
-    description: "Nothing has been due for longer",
+    valueHint: "DURATION",
+    description: "Maximum time that a message may be overdue",
     group: LIMITS,
   },
   "max-dead": {
     type: "string",
     valueHint: "N",
-    description: "No more dead letters than these",
+    description: "Maximum number of dead letters",
     group: LIMITS,
   },
   "max-pending": {
     type: "string",
     valueHint: "N",
-    description: "No more unfinished messages than these",
+    description: "Maximum number of unfinished messages",
     group: LIMITS,
   },
 } as const satisfies Arguments;
 
 export const METRICS_HELP = [
-  "--prometheus FILE replaces the file in one step, with the figures of all databases that can be read; outbox_source_up is 0 for the others.",
-  "--check with limits prints one line for each exceeded limit and exits 1. Held messages count as due.",
+  "--prometheus FILE replaces the file atomically, for node_exporter's textfile collector. outbox_source_up is 0 for a source that cannot be read.",
+  "--check with limits prints one line for each exceeded limit and exits 1. Messages on hold count as due.",
 ];
 
 export const METRICS_FILE: Positional = {
   type: "positional",
-  description: "Where --prometheus writes, in place of stdout",
+  description: "Output file for --prometheus (default: stdout)",
   required: false,
 };

@@ -22,29 +22,33 @@ import { warn } from "../terminal/output.ts";
 export default defineCommand<Arguments>({
   meta: {
     name: "ack",
-    group: "Receive",
-    description: "Acknowledge a message with its token",
+    group: "Consumers",
+    description: "Acknowledge a message",
     usage: "ack [ID TOKEN]",
     details: [
-      "Without arguments it reads OUTBOX_ID and OUTBOX_ACK_TOKEN, which a command has in its environment when its message was enqueued with --ack.",
+      "A message enqueued with --ack is redelivered until it is acknowledged. ID and TOKEN default to $OUTBOX_ID and $OUTBOX_ACK_TOKEN, which are set for the delivery command.",
     ],
-    examples: [{ line: "outbox ack", description: "Within a delivered command" }],
+    examples: [{ line: "outbox ack", description: "Acknowledge from inside a delivery command" }],
     exits: [1, 65, 74, 75, 77, 78],
   },
   args: {
     ID: { type: "positional", description: ID_HELP, required: false },
-    TOKEN: { type: "positional", description: "The token that was sent with it", required: false },
+    TOKEN: {
+      type: "positional",
+      description: "The ack token delivered with the message",
+      required: false,
+    },
     ...JSON_FLAG,
   },
   run: handler(run),
 });
 
 const REFUSALS: Readonly<Record<Exclude<AckOutcome, "acked" | "already_acked">, string>> = {
-  not_found: "there is no such message",
-  not_requested: "it did not ask for an acknowledgement",
-  mismatch: "the token is not its token",
-  wrong_status: "it has come to its end without an acknowledgement",
-  lost_race: "it moved at the same moment; ask again",
+  not_found: "message not found",
+  not_requested: "the message was enqueued without --ack",
+  mismatch: "the token does not match",
+  wrong_status: "the message is no longer awaiting acknowledgement",
+  lost_race: "the message was updated concurrently; try again",
 };
 
 async function run(args: Args, io: Io): Promise<number> {
@@ -79,21 +83,21 @@ function idAndToken(args: Args, io: Io): { readonly id: string; readonly token: 
   if (id !== undefined)
     throw new OutboxError(
       "usage",
-      "ack needs TOKEN besides ID",
-      "give both, or none within a delivered command",
+      "ack requires TOKEN after ID",
+      "pass both, or neither in a delivery command",
     );
   const fromEnv = { id: io.env["OUTBOX_ID"] ?? "", token: io.env["OUTBOX_ACK_TOKEN"] ?? "" };
   if (fromEnv.id === "")
     throw new OutboxError(
       "usage",
-      "ack needs ID and TOKEN: OUTBOX_ID is not set",
-      "give both; only a delivered command has them in its environment",
+      "ack requires ID and TOKEN: OUTBOX_ID is not set",
+      "pass both as arguments",
     );
   if (fromEnv.token === "")
     throw new OutboxError(
       "usage",
-      "ack needs ID and TOKEN: OUTBOX_ACK_TOKEN is not set",
-      "give both; only a message that asks for an acknowledgement has a token",
+      "ack requires ID and TOKEN: OUTBOX_ACK_TOKEN is not set",
+      "only messages enqueued with --ack have a token",
     );
   return fromEnv;
 }

@@ -14,25 +14,26 @@ import type { Io } from "../terminal/io.ts";
 export default defineCommand<Arguments>({
   meta: {
     name: "backup",
-    group: "Set up",
-    description: "Copy the database to a file while others work",
+    group: "Setup",
+    description: "Back up a SQLite database while it is in use",
     usage: "backup FILE",
     details: [
-      "The copy is whole or not there at all, and only you can read it. An older backup of that name is replaced, and nothing else is. Says how to put it back. For PostgreSQL it names the pg_dump to use instead.",
+      "Writes a consistent copy that only you can read, and prints the commands to restore it. An existing backup is replaced atomically; any other file is never overwritten.",
+      "For PostgreSQL, prints the pg_dump command to use instead.",
     ],
     excludes: [["quiet", "json"]],
     examples: [
-      { line: "outbox backup ~/outbox.backup", description: "Before a change, or each night" },
+      { line: "outbox backup ~/outbox.backup", description: "Back up the default database" },
       {
         line: "outbox backup --source shop /mnt/disk/shop.backup",
-        description: "Another database of the settings",
+        description: "Back up the source named shop",
       },
     ],
     exits: [1, 65, 74, 75, 77, 78],
   },
   args: {
-    FILE: { type: "positional", description: "Where the copy goes" },
-    quiet: { type: "boolean", description: "Say nothing when all is well, for cron" },
+    FILE: { type: "positional", description: "Path of the backup" },
+    quiet: { type: "boolean", description: "Print nothing on success" },
     ...JSON_FLAG,
   },
   run: handler(run),
@@ -41,13 +42,13 @@ export default defineCommand<Arguments>({
 async function run(args: Args, io: Io): Promise<number> {
   const [word = ""] = args.words;
   if (word === "" || word === "-")
-    throw new OutboxError("usage", "backup needs the name of a file", "write backup FILE");
+    throw new OutboxError("usage", "backup requires a file name", "use outbox backup FILE");
   const { file, bytes, database, restore } = await backUpDatabase(contextOf(args, io), word);
   if (args.on("json")) io.out(jsonLine({ file, bytes, database }));
   else if (!args.on("quiet")) {
     const lines = [
-      `${file} is a whole copy of the database`,
-      "To put it back, stop every runner, then:",
+      `Backed up to ${file}`,
+      "To restore, stop all runners and run:",
       ...restore.map((line) => `    ${line}`),
     ];
     io.out(lines.map((line) => `${escapeControls(line)}\n`).join(""));

@@ -17,8 +17,8 @@ import {
 export default defineCommand<Arguments>({
   meta: {
     name: "cancel",
-    group: "Change",
-    description: "Stop messages that wait to be sent",
+    group: "Operations",
+    description: "Cancel pending messages",
     usage: "cancel ID... | filters | --all [flags]",
     details: [
       "Cancelled messages are stored as expired. To undo, retry them by ID or with --status cancelled.",
@@ -26,8 +26,11 @@ export default defineCommand<Arguments>({
       ...FILTER_HELP,
     ],
     examples: [
-      { line: "outbox cancel 417", description: "Do not send it" },
-      { line: "outbox cancel --kind heartbeat --dry-run", description: "How many heartbeats wait" },
+      { line: "outbox cancel 417", description: "Cancel one message" },
+      {
+        line: "outbox cancel --kind heartbeat --dry-run",
+        description: "Count the heartbeats that would be cancelled",
+      },
     ],
     exits: [1, 65, 74, 75, 77, 78, 130, 143],
   },

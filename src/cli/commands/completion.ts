@@ -13,17 +13,18 @@ import { type Arguments, type Command, handler, type LoadCommands } from "../arg
 export default defineCommand<Arguments>({
   meta: {
     name: "completion",
-    group: "Set up",
-    description: "Print what has your shell complete commands and flags",
+    group: "Setup",
+    description: "Generate a shell completion script",
     usage: "completion bash|zsh|fish",
+    details: [
+      "To enable completion in bash, add this line to ~/.bashrc:",
+      'eval "$(outbox completion bash)"',
+      "For zsh and fish, run the command in a terminal to see how to install the script.",
+    ],
     examples: [
       {
         line: "outbox completion bash",
-        description: 'In ~/.bashrc: eval "$(outbox completion bash)". With zsh in ~/.zshrc',
-      },
-      {
-        line: "outbox completion fish",
-        description: "At a terminal it says where that goes",
+        description: "Print the script for bash",
       },
     ],
     exits: [],
@@ -31,7 +32,7 @@ export default defineCommand<Arguments>({
   args: {
     SHELL: {
       type: "positional",
-      description: "bash, zsh or fish; or sources, the names that these scripts ask for",
+      description: "bash, zsh or fish (sources lists the source names, for use by the scripts)",
       choices: ["bash", "zsh", "fish", "sources"],
     },
   },
@@ -62,6 +63,6 @@ async function run(args: Args, io: Io, loadCommands: LoadCommands): Promise<numb
   }
   io.out(SCRIPTS[asked](await loadCommands()));
   const { stdout, stderr } = io.terminal();
-  if (stdout && stderr) for (const line of ["", `Install it:  ${INSTALL[asked]}`]) io.err(line);
+  if (stdout && stderr) for (const line of ["", `To install:  ${INSTALL[asked]}`]) io.err(line);
   return OK;
 }

@@ -26,22 +26,25 @@ import schema from "../../settings/schema.json";
 export default defineCommand<Arguments>({
   meta: {
     name: "config",
-    group: "Set up",
+    group: "Setup",
     description: "Check, show or edit the settings",
     usage: "config check|show|edit|path|schema",
     details: [
+      "check reports errors with line numbers, missing commands (exit 1) and likely mistakes.",
+      "show prints the effective value of each setting and where it comes from.",
       "edit opens $VISUAL or $EDITOR at the first error, and saves the file only if it is valid.",
-      "check reports errors with line numbers, missing commands (exit 1) and likely mistakes. show prints each setting and its origin. path prints the file in use. schema prints a JSON Schema for editors.",
+      "path prints the location of the settings file.",
+      "schema prints a JSON Schema for editors.",
     ],
     examples: [
-      { line: "outbox config check", description: "Before the next run meets it" },
-      { line: "outbox config edit", description: "Correct what status says is wrong" },
-      { line: "outbox config show --json", description: "One setting a line" },
+      { line: "outbox config check", description: "Validate the settings file" },
+      { line: "outbox config edit", description: "Edit the settings safely" },
+      { line: "outbox config show --json", description: "Print the effective settings as JSON" },
     ],
     exits: [1, 65, 77, 78],
   },
   args: {
-    WHAT: {
+    ACTION: {
       type: "positional",
       description: "check, show, edit, path or schema",
       choices: ["check", "show", "edit", "path", "schema"],

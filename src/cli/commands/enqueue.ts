@@ -15,12 +15,12 @@ import type { Io } from "../terminal/io.ts";
 export default defineCommand<Arguments>({
   meta: {
     name: "enqueue",
-    group: "Send",
-    description: "Store one message, or a batch, for delivery",
+    group: "Delivery",
+    description: "Add a message or a batch to the queue",
     usage: "enqueue --kind KIND --to DEST [flags]",
     details: [
-      "Prints the id once the message is safe on disk. With a deduplication key that is already known, prints the id of the first message and changes nothing, unless --on-duplicate or --dedup-window says otherwise.",
-      "With --now it then runs the command itself. What keeps it from that is told, and what comes of it, where it fails; neither changes the exit code, because runners see to the message as to any other.",
+      "Prints the message ID once the message is committed to disk. With --dedup-key, enqueueing is idempotent: a repeat prints the existing ID and changes nothing.",
+      "--now also makes the first delivery attempt. If that attempt fails or cannot start, the reason is printed and the message is left to the runner; the exit code is not affected.",
     ],
     excludes: [
       ["quiet", "json"],
@@ -33,19 +33,19 @@ export default defineCommand<Arguments>({
     examples: [
       {
         line: "outbox enqueue --kind build --to me --text 'main is red'",
-        description: "Say something",
+        description: "Enqueue a text message",
       },
       {
         line: "outbox enqueue --kind backup --to me --dedup-key backup:2026-12-24",
-        description: "Once a day, however often it is called",
+        description: "Enqueue only once per day, however often the script runs",
       },
       {
         line: "outbox enqueue --kind report --to team --body-file - --retry-for 3d",
-        description: "Body from stdin, tried for three days",
+        description: "Read the body from stdin and keep retrying for three days",
       },
       {
         line: "outbox enqueue --kind step --to me --ordering-key job-7 --now",
-        description: "After the earlier ones of job-7; at once, if there are none",
+        description: "Deliver immediately, unless earlier job-7 messages are waiting",
       },
     ],
     exits: [1, 65, 74, 75, 77, 78, 130, 143],
@@ -54,148 +54,153 @@ export default defineCommand<Arguments>({
     kind: {
       type: "string",
       valueHint: "KIND",
-      description: "What it is about; selects a route",
+      description: "Message type, which selects the route",
       group: "Message",
     },
     to: {
       type: "string",
       valueHint: "DEST",
-      description: "Where it goes; handed to your command as it is",
+      description: "Destination, such as a name or URL",
       group: "Message",
     },
     body: {
       type: "string",
       valueHint: "JSON",
-      description: "Body, a JSON object",
+      description: "Message body, as a JSON object",
       group: "Message",
     },
     "body-file": {
       type: "string",
       valueHint: "FILE",
-      description: "Body from a file, - for stdin",
+      description: "Read the body from a file (- for stdin)",
       group: "Message",
     },
     text: {
       type: "string",
       valueHint: "TEXT",
-      description: 'Body {"text": TEXT}',
+      description: 'Set the body to {"text": TEXT}',
       group: "Message",
       allowEmpty: true,
     },
     "text-file": {
       type: "string",
       valueHint: "FILE",
-      description: "The same from a file, - for stdin",
+      description: "Read the text from a file (- for stdin)",
       group: "Message",
     },
     "emitter-role": {
       type: "string",
       valueHint: "ROLE",
-      description: "Role of the sender, kept in the envelope",
+      description: "Sender's role, stored in the envelope",
       group: "Message",
     },
     "session-id": {
       type: "string",
       valueHint: "ID",
-      description: "Session that it belongs to",
+      description: "ID of the sending session",
       group: "Message",
     },
     "schedule-run-id": {
       type: "string",
       valueHint: "ID",
-      description: "Scheduled run that it belongs to",
+      description: "ID of the scheduled run",
       group: "Message",
     },
     batch: {
       type: "string",
       valueHint: "FILE",
-      description: "Many messages: JSON objects or an array, - for stdin; all or none",
+      description: "Enqueue JSON Lines or a JSON array in a single transaction (- for stdin)",
       group: "Message",
     },
     "dedup-key": {
       type: "string",
       valueHint: "KEY",
       description: "Idempotency key: a repeat returns the existing message's ID",
-      group: "Once",
+      group: "Deduplication",
     },
     "on-duplicate": {
       type: "string",
       valueHint: "keep|fail|replace",
       description:
-        "For a known key: print the existing ID (keep), exit 1 (fail), or supersede the older message (replace)",
-      group: "Once",
+        "Print the existing ID (keep, the default), exit 1 (fail), or supersede the older message (replace)",
+      group: "Deduplication",
     },
     "dedup-window": {
       type: "string",
-      valueHint: "D",
-      description: "Count a message as a duplicate only for this long after it was enqueued",
-      group: "Once",
+      valueHint: "DURATION",
+      description: "Deduplicate only against messages this recent",
+      group: "Deduplication",
     },
     "ordering-key": {
       type: "string",
       valueHint: "KEY",
-      description: "Send messages of one key one after the other, oldest first",
-      group: "Order",
+      description: "Deliver messages that share this key one at a time, in order (FIFO)",
+      group: "Delivery",
     },
     now: {
       type: "boolean",
-      description: "Send it at once, from this process, where nothing is in its way",
-      group: "Order",
+      description: "Deliver immediately, without waiting for a runner",
+      group: "Delivery",
     },
     ack: ACK_FLAG,
     "max-attempts": {
       type: "string",
       valueHint: "N",
-      description: "Send at most this often",
-      group: "Bounds",
+      description: "Maximum number of delivery attempts",
+      group: "Delivery",
     },
     "retry-for": {
       type: "string",
-      valueHint: "D",
-      description: "As many attempts as trying for this long needs",
-      group: "Bounds",
+      valueHint: "DURATION",
+      description: "Keep retrying for about this long",
+      group: "Delivery",
     },
     "expires-in": {
       type: "string",
-      valueHint: "D",
-      description: "Do not send once this long has passed",
-      group: "Time",
+      valueHint: "DURATION",
+      description: "Expire if not delivered within this long",
+      group: "Scheduling",
     },
     "expires-at": {
       type: "string",
-      valueHint: "T",
-      description: "Do not send at or after this time",
-      group: "Time",
+      valueHint: "TIME",
+      description: "Expire if not delivered by this time",
+      group: "Scheduling",
     },
-    delay: { type: "string", valueHint: "D", description: "Send after this long", group: "Time" },
+    delay: {
+      type: "string",
+      valueHint: "DURATION",
+      description: "Delay delivery by this long",
+      group: "Scheduling",
+    },
     "not-before": {
       type: "string",
-      valueHint: "T",
-      description: "Send from this time on",
-      group: "Time",
+      valueHint: "TIME",
+      description: "Delay delivery until this time",
+      group: "Scheduling",
     },
     "tenant-id": {
       type: "string",
       valueHint: "ID",
-      description: "Tenant for whom it is sent, else $OUTBOX_TENANT_ID",
+      description: "Tenant ID (default: $OUTBOX_TENANT_ID)",
       group: "Origin",
     },
     "user-id": {
       type: "string",
       valueHint: "ID",
-      description: "User for whom it is sent, else $OUTBOX_USER_ID",
+      description: "User ID (default: $OUTBOX_USER_ID)",
       group: "Origin",
     },
     "user-roles": {
       type: "string",
       valueHint: "LIST",
-      description: "Roles of that user, by commas, else $OUTBOX_USER_ROLES",
+      description: "Comma-separated roles (default: $OUTBOX_USER_ROLES)",
       group: "Origin",
     },
     "correlation-id": {
       type: "string",
       valueHint: "ID",
-      description: "What it is a part of, else $OUTBOX_CORRELATION_ID",
+      description: "Correlation ID (default: $OUTBOX_CORRELATION_ID)",
       group: "Origin",
     },
     ...ENQUEUE_OUTPUT,
@@ -209,8 +214,8 @@ async function run(args: Args, io: Io): Promise<number> {
   if (!["keep", "fail", "replace"].includes(onDuplicate))
     throw new OutboxError(
       "usage",
-      `--on-duplicate "${onDuplicate}" is unknown`,
-      "write keep, fail or replace",
+      `invalid --on-duplicate "${onDuplicate}"`,
+      "use keep, fail or replace",
     );
   const mustBeNew = onDuplicate === "fail";
   const windowMs = duration(args, "dedup-window");
@@ -219,7 +224,7 @@ async function run(args: Args, io: Io): Promise<number> {
   const { settings } = loaded;
   if ((windowMs ?? 0) > (settings.retention.deliveredMs || Infinity))
     context.warn(
-      "--dedup-window ends early when the message is deleted; raise retention.delivered to match",
+      "--dedup-window is longer than messages are kept; raise retention.delivered to match",
     );
   const { requests, lines } = await requestsOf(args, io, settings);
   const output = { args, io, settings };
@@ -240,11 +245,11 @@ async function run(args: Args, io: Io): Promise<number> {
   const earlier = requests.slice(0, at).findIndex((each) => each.dedup_key === request.dedup_key);
   const owner =
     earlier === -1
-      ? `is taken by ${answer.id} (${answer.status})`
-      : `is that of line ${lines[earlier]}`;
+      ? `is already used by ${answer.id} (${answer.status})`
+      : `is already used on line ${lines[earlier]}`;
   throw new OutboxError(
     "no",
-    `batch line ${lines[at]}: the dedup key "${request.dedup_key}" ${owner}; nothing was stored`,
-    "leave --on-duplicate fail out to get the first id of a known key",
+    `batch line ${lines[at]}: dedup key "${request.dedup_key}" ${owner}; nothing was stored`,
+    "omit --on-duplicate fail to get the existing ID",
   );
 }

@@ -11,14 +11,14 @@ import { type Arguments, handler, type LoadCommands } from "../args/command.ts";
 export default defineCommand<Arguments>({
   meta: {
     name: "help",
-    group: "Set up",
-    description: "Explain a command, the settings, or what a command is given",
-    usage: "help [COMMAND | transport | settings]",
+    group: "Setup",
+    description: "Show help for a command or topic",
+    usage: "help [COMMAND | transport | settings | time]",
     examples: [
-      { line: "outbox help enqueue", description: "The same as outbox enqueue --help" },
+      { line: "outbox help enqueue", description: "Same as outbox enqueue --help" },
       {
         line: "outbox help transport",
-        description: "For your command: placeholders, variables, stdin",
+        description: "Learn how to write a delivery command",
       },
     ],
     exits: [],
@@ -26,7 +26,7 @@ export default defineCommand<Arguments>({
   args: {
     COMMAND: {
       type: "positional",
-      description: "Name of a command, or one of these words",
+      description: "A command or help topic",
       required: false,
       max: 2,
     },

@@ -26,11 +26,12 @@ import { DRY_RUN, HOLD_SCOPE, JSON_FLAG } from "../args/flags.ts";
 export default defineCommand<Arguments>({
   meta: {
     name: "hold",
-    group: "Change",
-    description: "Send nothing of a destination, kind or key; alone: list holds",
+    group: "Operations",
+    description: "Pause delivery for a destination, kind or key, or list holds",
     usage: "hold [--to DEST] [--kind KIND] [--ordering-key KEY] [flags]",
     details: [
-      "What is held waits, however late it came, and spends no attempt; it still expires. All that is given must match. Holding the same again changes note and end. What is being sent is not stopped. A hold covers one source.",
+      "Messages that match all the given flags are put on hold, including those enqueued later. They use no attempts but can still expire. Deliveries in progress are not interrupted.",
+      "A hold applies to one source and lasts until `outbox resume` or the end of --for. Repeating a hold updates its note and end time. Without flags, lists the current holds.",
     ],
     excludes: [
       ["all", "to"],
@@ -40,17 +41,25 @@ export default defineCommand<Arguments>({
     examples: [
       {
         line: "outbox hold --to seat-1 --for 2h --note 'new keyboard'",
-        description: "Nothing to seat-1 for two hours",
+        description: "Pause delivery to seat-1 for two hours",
       },
-      { line: "outbox hold", description: "What is held" },
+      { line: "outbox hold", description: "List the current holds" },
     ],
     exits: [1, 65, 74, 75, 77, 78],
   },
   args: {
     ...HOLD_SCOPE,
-    all: { type: "boolean", description: "All messages", group: "What" },
-    for: { type: "string", valueHint: "D", description: "Resume by itself after this long" },
-    note: { type: "string", valueHint: "TEXT", description: "Why, for those who look at the list" },
+    all: { type: "boolean", description: "All messages", group: "Scope" },
+    for: {
+      type: "string",
+      valueHint: "DURATION",
+      description: "Resume automatically after this long",
+    },
+    note: {
+      type: "string",
+      valueHint: "TEXT",
+      description: "Reason for the hold, shown in the list",
+    },
     ...DRY_RUN,
     ...JSON_FLAG,
   },
@@ -72,7 +81,7 @@ function run(args: Args, io: Io): Promise<number> {
           ? null
           : {
               why: `Source ${name} has ${count(holds.length, "hold")}`,
-              remedies: [{ label: "Look there", command: commandIn("hold", naming) }],
+              remedies: [{ label: "List holds", command: commandIn("hold", naming) }],
             },
       );
       return OK;
@@ -84,10 +93,8 @@ function run(args: Args, io: Io): Promise<number> {
       isCovered(scope, holds)
         ? null
         : {
-            why: `Source ${name} does not hold ${scopeText(scope)}`,
-            remedies: [
-              { label: "Hold there too", command: scopeCommand("hold", scope, naming, more) },
-            ],
+            why: `Source ${name} has no hold on ${scopeText(scope)}`,
+            remedies: [{ label: "Add a hold", command: scopeCommand("hold", scope, naming, more) }],
           },
     );
     return OK;
@@ -105,7 +112,7 @@ const COLUMNS: readonly Column[] = [
 ];
 
 function printHolds(holds: readonly Hold[], now: number, args: Args, io: Io): void {
-  if (holds.length === 0) warn(io, "nothing is held");
+  if (holds.length === 0) warn(io, "no active holds");
   if (args.on("json")) io.out(holds.map((hold) => jsonLine(hold)).join(""));
   else if (holds.length > 0) {
     const rows = holds.map((hold) => [

@@ -18,7 +18,6 @@ import {
 import type { Args } from "../args/args.ts";
 import { type Arguments, handler } from "../args/command.ts";
 import { contextOf } from "../args/context.ts";
-import { ID_HELP } from "../args/flags.ts";
 import { exactText } from "../args/values.ts";
 import { exitCode, OK, SIGNALLED } from "../exit.ts";
 import type { Io } from "../terminal/io.ts";
@@ -27,34 +26,37 @@ import { warn } from "../terminal/output.ts";
 export default defineCommand<Arguments>({
   meta: {
     name: "inbox run",
-    group: "Receive",
-    description: "Run a command once for each message, however often it comes",
+    group: "Consumers",
+    description: "Run a command once per message (idempotent consumer)",
     usage: "inbox run [ID] [--consumer NAME] -- CMD...",
     details: [
-      "Runs CMD unless its success is recorded for this message and consumer: then it does nothing and exits 0. CMD has our streams, terminal and environment. Exit 0 of it is recorded; after anything else the next call runs it again. While another process works at the message, exit 75.",
-      "The exit code is that of CMD: also 128 and the number of a signal that ended it, 127 when there is no such command, 126 when it cannot be executed.",
-      "The record follows the work. Killed between the two, or when the record cannot be written (74), CMD runs again at the next call.",
+      "Runs CMD and records its success. If CMD has already succeeded for this message and consumer, it is skipped and the exit code is 0. A failed CMD runs again on the next call. Exits 75 while another process is handling the message.",
+      "CMD inherits the standard streams and environment, and its exit code is passed through: 128+N if killed by signal N, 127 if not found, 126 if not executable.",
+      "Success is recorded after CMD exits. If outbox is killed in between, or cannot write the record (exit 74), CMD runs again on the next call.",
     ],
-    rest: { name: "CMD", description: "A command and its arguments: everything after --" },
+    rest: { name: "CMD", description: "The command to run, with its arguments" },
     examples: [
       {
         line: "outbox inbox run -- ./charge-card",
-        description: "Within a delivered command: never charge twice",
+        description: "Skip duplicate deliveries inside a delivery command",
       },
       {
         line: "outbox inbox run 417 --consumer audit -- sh -c 'date >> audit.log'",
-        description: "By hand, for a consumer of its own",
+        description: "Handle message 417 as a separate consumer",
       },
     ],
     exits: [1, 65, 74, 75, 77, 78],
   },
   args: {
-    ID: { type: "positional", description: `${ID_HELP}; $OUTBOX_ID unless given`, required: false },
+    ID: {
+      type: "positional",
+      description: "Message number or ID (default: $OUTBOX_ID)",
+      required: false,
+    },
     consumer: {
       type: "string",
       valueHint: "NAME",
-      description:
-        "Whose success counts: each consumer handles each message once; default unless given",
+      description: 'Track success separately under this name (default: "default")',
     },
   },
   run: handler(run),
@@ -64,7 +66,7 @@ async function run(args: Args, io: Io): Promise<number> {
   const message = messageOf(args, io);
   const consumer = consumerOf(args);
   if (args.rest.some((word) => word.includes("\ufffd")))
-    throw notUtf8("the command", "put it into a script");
+    throw notUtf8("the command", "move it into a script");
   const { onSignal, ignoresHangup } = io.interrupts();
   const first: { signal: Signal | null } = { signal: null };
   onSignal((signal) => (first.signal ??= signal));
@@ -92,22 +94,22 @@ function messageOf(args: Args, io: Io): NamedMessage {
   if (name === "" && given === undefined)
     throw new OutboxError(
       "usage",
-      "inbox run needs ID, since OUTBOX_ID is not set",
-      "write the number that ls prints; only a delivered command has its own in the environment",
+      "inbox run requires ID: OUTBOX_ID is not set",
+      "pass a message number from outbox ls",
     );
   const { ref, source } = readRef(name);
   if (ref !== null) return { ref, source, name };
   const what = given === undefined ? `OUTBOX_ID "${name}"` : `"${name}"`;
   throw new OutboxError(
     "usage",
-    `${what} is no ID`,
-    "write the 32 hex digits, or the number that ls prints",
+    `${what} is not a valid message ID`,
+    "use a number from outbox ls or a 32-digit hex ID",
   );
 }
 
 /** @throws OutboxError `data` */
 function consumerOf(args: Args): string {
-  const name = exactText(args, "consumer", "convert it") ?? DEFAULT_CONSUMER;
+  const name = exactText(args, "consumer", "convert it to UTF-8") ?? DEFAULT_CONSUMER;
   const problem = consumerProblem(name);
   if (problem !== null) throw new OutboxError("data", `--consumer ${problem}`);
   return name;
@@ -120,7 +122,7 @@ async function runCommand(terms: ForegroundTerms, io: Io): Promise<number> {
     case "ended":
       return ran.code;
     case "not started":
-      warn(io, `${ran.error}; mend that and call again, for nothing was run`);
+      warn(io, `${ran.error}; nothing was run`);
       return ran.code;
     case "exhausted":
       warn(io, `${ran.error}; try again later`);
@@ -139,19 +141,14 @@ async function record(work: Work, code: number, io: Io): Promise<number> {
     }
     const recorded = await work.complete();
     if (recorded === "completed") return OK;
-    warn(
-      io,
-      "the command succeeded, and that cannot be recorded: " +
-        "its entry is not ours any more; it may run again",
-    );
+    warn(io, "the command succeeded but may run again: its inbox claim was lost");
   } catch (error) {
     // The exit code of a failed command matters more than this error. Its entry may stay, because
     // it has no effect after this process ends.
     if (code !== OK) return code;
     warn(
       io,
-      "the command succeeded, and that cannot be recorded, " +
-        `so it may run again: ${errorText(error)}`,
+      `the command succeeded but may run again: cannot record the result: ${errorText(error)}`,
     );
   }
   return exitCode("io");

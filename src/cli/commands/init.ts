@@ -15,17 +15,21 @@ import type { Io } from "../terminal/io.ts";
 export default defineCommand<Arguments>({
   meta: {
     name: "init",
-    group: "Set up",
-    description: "Create a working settings file",
+    group: "Setup",
+    description: "Create a settings file",
     usage: "init [FILE]",
     details: [
       "The new file works immediately: it appends each message to ~/messages.txt until you set your own command. All other settings are listed as comments. An existing file is never overwritten. Without FILE, the default location is used.",
     ],
-    examples: [{ line: "outbox init", description: "In ~/.config/outbox/settings.yaml" }],
+    examples: [{ line: "outbox init", description: "Create ~/.config/outbox/settings.yaml" }],
     exits: [1, 65, 74, 77],
   },
   args: {
-    FILE: { type: "positional", description: "The file to write", required: false },
+    FILE: {
+      type: "positional",
+      description: "Path of the new file (- for stdout)",
+      required: false,
+    },
     ...JSON_FLAG,
   },
   run: handler(run),
@@ -40,7 +44,7 @@ async function run(args: Args, io: Io): Promise<number> {
   if (word === "")
     throw new OutboxError(
       "usage",
-      "init needs a file name",
+      "init requires a file name",
       "pass a path, or omit it for the default location",
     );
   const file = await createSettings(contextOf(args, io), word);

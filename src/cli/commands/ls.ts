@@ -31,35 +31,42 @@ import type { Io } from "../terminal/io.ts";
 export default defineCommand<Arguments>({
   meta: {
     name: "ls",
-    group: "Look",
+    group: "Monitoring",
     description: "List messages, newest first",
     usage: "ls [filters] [--limit N] [--after ID] [--watch]",
     details: [
-      "Of every database in the settings, unless one is named. One that does not answer is left out and told, exit 74.",
-      "A filter may be given several times: any of its values matches. All filters that are given must match.",
+      "Lists messages from all sources, unless --source or --db selects one. An unavailable source is reported and skipped, with exit code 74.",
+      "Messages must match every filter. Repeat a filter to match any of its values.",
     ],
     excludes: [["after", "watch"]],
     examples: [
       {
         line: "outbox ls --status dead_letter --since 1d",
-        description: "What died since yesterday",
+        description: "List the dead letters of the last 24 hours",
       },
       {
         line: "outbox ls --to me --limit 0 --json | jq .id",
-        description: "Every id for one destination",
+        description: "Print all message IDs for one destination",
       },
     ],
     exits: [1, 65, 74, 75, 77, 78, 130, 143],
   },
   args: {
     ...FILTERS,
-    limit: { type: "string", valueHint: "N", description: "At most this many (50); 0 for all" },
-    after: { type: "string", valueHint: "ID", description: "Go on after this one: the next page" },
-    oldest: { type: "boolean", description: "Oldest first" },
+    limit: {
+      type: "string",
+      valueHint: "N",
+      description: "Maximum number to list, or 0 for all (default: 50)",
+    },
+    after: {
+      type: "string",
+      valueHint: "ID",
+      description: "Start after this message, for pagination",
+    },
+    oldest: { type: "boolean", description: "List the oldest messages first" },
     watch: {
       type: "boolean",
-      description:
-        "Draw the list anew at each change; with --json, print each message that changes",
+      description: "Update the list live; with --json, print each message as it changes",
     },
     ...JSON_FLAG,
   },
@@ -83,8 +90,8 @@ async function run(args: Args, io: Io): Promise<number> {
   if (after !== null && sources.length > 1)
     throw new OutboxError(
       "usage",
-      "--after needs --source where there are several sources",
-      `the settings name ${sources.map(({ name }) => name).join(", ")}`,
+      "--after requires --source when there are several sources",
+      `use one of ${sources.map(({ name }) => name).join(", ")}`,
     );
   const options = { selection, limit, oldestFirst: args.on("oldest"), after: after?.ref ?? null };
   const inspector = createInspector(context, reading);
@@ -135,8 +142,8 @@ function checkWatch(args: Args, io: Io): void {
   if (args.on("json") || (io.terminal().stdout && io.env["TERM"] !== "dumb")) return;
   throw new OutboxError(
     "usage",
-    "--watch draws on a terminal, and stdout is none",
-    "add --json: it prints each change as a line",
+    "--watch requires a terminal",
+    "add --json to print one line per change",
   );
 }
 
@@ -148,8 +155,8 @@ function afterOf(args: Args): (GivenRef & { readonly ref: DispatchRef }) | null 
   if (ref !== null) return { source, ref };
   throw new OutboxError(
     "usage",
-    `--after "${text}" is no ID`,
-    "write the number or the 32 hex digits that ls prints",
+    `--after "${text}" is not a valid message ID`,
+    "use a number from outbox ls or a 32-digit hex ID",
   );
 }
 

@@ -17,29 +17,30 @@ import type { Io } from "../terminal/io.ts";
 export default defineCommand<Arguments>({
   meta: {
     name: "migrate",
-    group: "Set up",
-    description: "Bring a database to the schema of this outbox",
-    usage: "migrate [--install] [--grant ROLE RIGHT]",
+    group: "Setup",
+    description: "Install or upgrade the database schema",
+    usage: "migrate [--install] [--grant ROLE LEVEL]",
     details: [
-      "On PostgreSQL, the owner gives other roles their rights. enqueue hands messages in and reads none. look reads everything and changes nothing. run does everything but migrate.",
+      "Applies pending migrations. --install adds the tables to your application's database, so that it can enqueue in its own transactions (the transactional outbox pattern).",
+      "On PostgreSQL, the owner can grant other roles one of three access levels: enqueue (add messages but not read them), look (read-only) or run (everything except migrate).",
     ],
     examples: [
       {
         line: "outbox migrate --install --db ./state.db",
-        description: "Keep the outbox in your program's database",
+        description: "Set up a transactional outbox in an existing database",
       },
     ],
     exits: [1, 65, 74, 75, 77, 78],
   },
   args: {
-    RIGHT: {
+    LEVEL: {
       type: "positional",
-      description: "With --grant: enqueue, run or look",
+      description: "Access level for --grant: enqueue, run or look",
       required: false,
       choices: ["enqueue", "run", "look"],
     },
-    install: { type: "boolean", description: "Add the tables to a database of your own program" },
-    grant: { type: "string", valueHint: "ROLE", description: "Give RIGHT to a role of PostgreSQL" },
+    install: { type: "boolean", description: "Add the outbox tables to an application's database" },
+    grant: { type: "string", valueHint: "ROLE", description: "Grant access to a PostgreSQL role" },
     ...JSON_FLAG,
   },
   run: handler(run),
@@ -51,8 +52,8 @@ async function run(args: Args, io: Io): Promise<number> {
     install: args.on("install"),
     granted,
   });
-  const right = granted === undefined ? "" : `, and ${granted.role} may ${granted.right}`;
-  const text = escapeControls(`${result.path} has schema ${result.schema}${right}`);
+  const right = granted === undefined ? "" : `; granted ${granted.right} to ${granted.role}`;
+  const text = escapeControls(`${result.path} is at schema ${result.schema}${right}`);
   io.out(args.on("json") ? jsonLine({ ...result, granted }) : `${text}\n`);
   return OK;
 }
@@ -63,7 +64,7 @@ function grantOf(args: Args): Granted | undefined {
   if (role !== undefined && right !== undefined) return { role, right };
   throw new OutboxError(
     "usage",
-    "a grant needs a role and a right",
-    "write: outbox migrate --grant ROLE enqueue|run|look",
+    "--grant requires a role and an access level",
+    "use --grant ROLE enqueue|run|look",
   );
 }

@@ -40,18 +40,19 @@ import { DRY_RUN, FILTERS_OR_ALL, IDS_OR_FILTER, JSON_FLAG } from "../args/flags
 export default defineCommand<Arguments>({
   meta: {
     name: "move",
-    group: "Change",
-    description: "Hand waiting messages to another source",
+    group: "Operations",
+    description: "Move pending messages to another source",
     usage: "move ID... | filters | --all --into SOURCE",
     details: [
-      "Each is sent once, from here or from there, wherever the move is interrupted: it is set aside here, entered there and taken out here. Without an ID or a filter it goes on with what an interrupted move left.",
-      "Content, token, expiry and the order of a key stay; attempts begin anew, and a hold of this source no longer counts. Refused: what is being sent, or was sent and waits for its acknowledgement; what stands behind an earlier message of its key that stays. Let producers enqueue there first: what they enqueue here meanwhile stays here.",
+      "An interrupted move never loses or duplicates a message. To finish one, run move again with only --into.",
+      "Messages keep their content, ack token, expiry and order. Attempt counts are reset, and holds do not carry over. A message cannot be moved while it is being delivered, awaiting acknowledgement, or queued behind a message with the same ordering key that is not being moved.",
+      "Switch producers to the new source first: messages enqueued during the move stay behind.",
     ],
     examples: [
-      { line: "outbox move --all --into shop", description: "All that waits" },
+      { line: "outbox move --all --into shop", description: "Move all pending messages to shop" },
       {
         line: "outbox move 417 --source shop --into default",
-        description: "One message, back again",
+        description: "Move one message back",
       },
     ],
     exits: [1, 65, 74, 75, 77, 78, 130, 143],
@@ -62,7 +63,7 @@ export default defineCommand<Arguments>({
     into: {
       type: "string",
       valueHint: "SOURCE",
-      description: "Its name under `sources` in the settings",
+      description: "Target source, as named in the settings",
     },
     ...DRY_RUN,
     ...JSON_FLAG,
@@ -81,14 +82,10 @@ interface Part {
 async function run(given: Args, io: Io): Promise<number> {
   const name = given.text("into");
   if (name === undefined)
-    throw new OutboxError(
-      "usage",
-      "move needs --into",
-      "write --into SOURCE; see outbox move --help",
-    );
+    throw new OutboxError("usage", "move requires --into SOURCE", "see outbox move --help");
   const [source, another] = given.list("source");
   if (another !== undefined)
-    throw new OutboxError("usage", "move takes one --source", "call it once for each");
+    throw new OutboxError("usage", "move accepts only one --source", "run it once per source");
   const args = withSource(given, source);
   const context = contextOf(args, io);
   const filter = parseFilter(filterInput(args), context);
@@ -96,7 +93,7 @@ async function run(given: Args, io: Io): Promise<number> {
   checkSelection("move", filter, { hasIds, all });
   const wrong = filter.status?.find((each) => each !== "pending" && each !== "delivering");
   if (wrong !== undefined)
-    throw new OutboxError("usage", `--status ${wrong}: ${WHY.wrong_status}`, "leave --status out");
+    throw new OutboxError("usage", `--status ${wrong}: ${WHY.wrong_status}`, "omit --status");
   const { settings } = await lenientSettings(context);
   const target = sourceNamed(context, settings, name);
   const open = (database: Database, work: (store: Store) => Promise<number>): Promise<number> =>
@@ -121,13 +118,13 @@ async function run(given: Args, io: Io): Promise<number> {
 }
 
 const WHY: Readonly<Record<StaysBecause, string>> = {
-  wrong_status: "only messages that wait can be moved",
-  live: "its command is running, or that of another message of its key; wait for it",
-  sent: "it was sent, and waits for its acknowledgement",
-  behind: "an earlier message of its key stays",
-  moving: "it is on its way to another source; outbox hold says where",
-  refused: "a trigger or constraint in that source refuses it",
-  taken: "that source has it already, or another message with its dedup key",
+  wrong_status: "only pending messages can be moved",
+  live: "a delivery is in progress for it or its ordering key; try again later",
+  sent: "already sent and awaiting acknowledgement",
+  behind: "an earlier message with the same ordering key is not being moved",
+  moving: "already being moved to another source; see outbox hold",
+  refused: "rejected by a trigger or constraint in the target",
+  taken: "its ID or dedup key already exists in the target",
 };
 
 interface Selected {
@@ -148,7 +145,7 @@ async function partsOf(ids: readonly MessageId[], io: Io): Promise<Selected> {
       continue;
     }
     missing += 1;
-    warn(io, `cannot move ${text === "" ? '""' : text}: there is no such message`);
+    warn(io, `cannot move ${text === "" ? '""' : text}: message not found`);
   }
   return { parts: [...parts.values()], missing };
 }
@@ -167,8 +164,8 @@ async function moveAll(
   for (const { from, naming, which } of parts) {
     const lost = which === null ? [] : await holdsLostByMove(from, into, which);
     const notes = lost.map((scope) => ({
-      why: `Held ${scopeText(scope)} are no longer held once they are moved`,
-      remedies: [{ label: "Hold them there", command: scopeCommand("hold", scope, target.naming) }],
+      why: `The hold on ${scopeText(scope)} does not carry over to ${name}`,
+      remedies: [{ label: "Add a hold", command: scopeCommand("hold", scope, target.naming) }],
     }));
     printNotes(notes, io);
     let soFar: string | undefined;
@@ -176,14 +173,17 @@ async function moveAll(
     const moving = moveMessages(from, { into, name, which }, { ...options, onProgress });
     const result = await moving.catch((error: unknown) => {
       if (soFar !== undefined && !dryRun)
-        warn(io, `${soFar} moved before this happened; the same command goes on with the rest`);
+        warn(io, `${soFar} moved before the error; run the same command again to continue`);
       throw error;
     });
     changed += result.moved;
     refused += result.refused.size;
     for (const line of refusalLines(result, naming)) warn(io, line);
     for (const other of result.unfinished)
-      warn(io, `messages are on their way to ${other}; go on where that is source ${name}`);
+      warn(
+        io,
+        `a move to ${other} is unfinished; run it again with source ${name} set to that database`,
+      );
     isUnfinished = result.unfinished.length > 0;
     isDone = result.done;
     if (!isDone) break;
@@ -191,7 +191,7 @@ async function moveAll(
   const text = `${count(changed, "message")} ${dryRun ? "would be moved" : "moved"} to ${name}\n`;
   await io.outAsync(args.on("json") ? jsonLine({ changed, refused }) : text);
   if (isDone) return refused > 0 || isUnfinished ? exitCode("no") : OK;
-  warn(io, "interrupted; the same command goes on with the rest");
+  warn(io, "interrupted; run the same command again to continue");
   return interruptedCode(stop);
 }
 

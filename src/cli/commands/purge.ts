@@ -16,19 +16,19 @@ import {
 export default defineCommand<Arguments>({
   meta: {
     name: "purge",
-    group: "Change",
-    description: "Delete messages with their history",
+    group: "Operations",
+    description: "Delete messages and their history",
     usage: "purge ID... | filters | --all [flags]",
     details: [
-      "Deletes by ID whatever the status, by filter what has come to its end unless --status says otherwise, and leaves an audit entry. One whose command is running is refused without --force.",
-      "The copy of the database from before an upgrade holds them too, and goes along. A hold of their destination stays until it is resumed.",
+      "An ID deletes the message whatever its status. Filters select only finished messages, unless --status is given. Deleting a message during delivery requires --force. Each purge is recorded in the audit log.",
+      "The automatic pre-upgrade backup is deleted too, because it may contain the same messages. Holds are not removed.",
       ...FILTER_HELP,
     ],
     examples: [
-      { line: "outbox purge 417 --dry-run", description: "See what would go" },
+      { line: "outbox purge 417 --dry-run", description: "Preview a deletion" },
       {
         line: "outbox purge --status delivered --before 30d",
-        description: "What was delivered a month ago",
+        description: "Delete messages delivered more than 30 days ago",
       },
     ],
     exits: [1, 65, 74, 75, 77, 78, 130, 143],

@@ -21,24 +21,24 @@ import { DRY_RUN, HOLD_SCOPE, JSON_FLAG } from "../args/flags.ts";
 export default defineCommand<Arguments>({
   meta: {
     name: "resume",
-    group: "Change",
-    description: "End a hold, or the pause after a destination's failures",
+    group: "Operations",
+    description: "Remove a hold or reset a circuit breaker",
     usage: "resume [--to DEST] [--kind KIND] [--ordering-key KEY] | --all",
     details: [
-      "Ends the hold that names exactly this; --all ends every hold. Others that cover the same messages stay.",
-      "A destination that keeps failing is left alone for a while (dispatch.circuit): --to DEST alone ends that too.",
+      "Removes the hold whose scope matches the flags exactly. Other holds on the same messages stay in effect.",
+      "--to on its own also resets the destination's circuit breaker, which pauses delivery after repeated failures (see dispatch.circuit in the settings).",
     ],
     excludes: [
       ["all", "to"],
       ["all", "kind"],
       ["all", "ordering-key"],
     ],
-    examples: [{ line: "outbox resume --to seat-1", description: "What was held is due at once" }],
+    examples: [{ line: "outbox resume --to seat-1", description: "Resume delivery to seat-1" }],
     exits: [1, 65, 74, 75, 77, 78],
   },
   args: {
     ...HOLD_SCOPE,
-    all: { type: "boolean", description: "Every hold there is", group: "What" },
+    all: { type: "boolean", description: "Remove all holds", group: "Scope" },
     ...DRY_RUN,
     ...JSON_FLAG,
   },
@@ -64,10 +64,8 @@ function run(args: Args, io: Io): Promise<number> {
       !holds.some((hold) => scope === "all" || hasScope(hold, scope))
         ? null
         : {
-            why: `Source ${name} still holds ${scope === "all" ? "messages" : scopeText(scope)}`,
-            remedies: [
-              { label: "Resume there too", command: scopeCommand("resume", named, naming) },
-            ],
+            why: `Source ${name} still has a hold on ${scope === "all" ? "messages" : scopeText(scope)}`,
+            remedies: [{ label: "Resume", command: scopeCommand("resume", named, naming) }],
           },
     );
     return changed === 0 ? exitCode("no") : OK;

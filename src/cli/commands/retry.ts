@@ -18,24 +18,28 @@ import {
 export default defineCommand<Arguments>({
   meta: {
     name: "retry",
-    group: "Change",
-    description: "Send messages now, or again",
+    group: "Operations",
+    description: "Retry dead-lettered, expired or pending messages",
     usage: "retry ID... | filters | --all [flags]",
     details: [
-      "Messages that wait, died or expired are due now, in their place and with all attempts, or spread with --rate, the oldest first. Without --status, filters and --all select dead-lettered and expired messages. They skip cancelled and replaced messages unless --status or --reason names them. A message whose expiry has passed needs a new one. The last error is cleared for an ID and kept for a filter.",
-      "Where a destination that keeps failing is left alone, the message that an ID names is the one that tries.",
+      "Makes messages due immediately and resets their attempt counts. They keep their place in the queue. A message past its expiry requires --expires-in.",
+      "Without --status, filters and --all select dead-lettered and expired messages. Cancelled and replaced messages are skipped unless --status or --reason selects them.",
+      "Retrying by ID also clears the last error. If the destination's circuit breaker is open, that message is sent as the trial delivery.",
       LEASE_HELP,
       ...FILTER_HELP,
     ],
     examples: [
-      { line: "outbox retry 417", description: "Do not wait for its next attempt" },
+      {
+        line: "outbox retry 417",
+        description: "Retry now instead of waiting for the next attempt",
+      },
       {
         line: "outbox retry 417 418 --expires-in 1d",
-        description: "Two messages, for one more day",
+        description: "Give two expired messages another day",
       },
       {
         line: "outbox retry --to me --reason max_attempts --since 1d --rate 5/s",
-        description: "What an outage killed, five a second",
+        description: "Replay dead letters after an outage, five per second",
       },
     ],
     exits: [1, 65, 74, 75, 77, 78, 130, 143],
@@ -45,14 +49,13 @@ export default defineCommand<Arguments>({
     ...FILTERS_OR_ALL,
     "expires-in": {
       type: "string",
-      valueHint: "D",
-      description:
-        "New expiry, this long from now; one that --rate would make due after it is refused",
+      valueHint: "DURATION",
+      description: "Set a new expiry; messages that --rate would schedule after it are not retried",
     },
     rate: {
       type: "string",
       valueHint: "N/UNIT",
-      description: "Spread their due times: 5/s, 10/m, 100/h",
+      description: "Rate limit, oldest first: 5/s, 10/m, 100/h",
     },
     ...FORCE,
     ...DRY_RUN,

@@ -23,12 +23,13 @@ import type { Io } from "../terminal/io.ts";
 export default defineCommand<Arguments>({
   meta: {
     name: "revive",
-    group: "Send",
-    description: "Store one heartbeat for each seat",
-    usage: "revive SEAT... --reset-epoch T [flags]",
+    group: "Delivery",
+    description: "Schedule a heartbeat for when a seat's rate limit resets",
+    usage: "revive SEAT... --reset-epoch TIME [flags]",
     details: [
-      "One revival_ping a seat, sent when its limit is lifted, once for each such time: calling it again changes nothing. Prints one id a seat, in the order given.",
-      "Its origin is that of the environment: $OUTBOX_TENANT_ID, $OUTBOX_USER_ID, $OUTBOX_USER_ROLES, $OUTBOX_CORRELATION_ID.",
+      "A seat is an agent or session that is waiting for its rate limit to reset. revive enqueues one revival_ping message per seat and prints the IDs in order. It is idempotent: repeating a seat and reset time changes nothing, not even the text.",
+      "If the reset time is unknown, use --reset-epoch 0. The heartbeat is due immediately, and repeats are ignored for as long as it is retained.",
+      "Origin fields are read from $OUTBOX_TENANT_ID, $OUTBOX_USER_ID, $OUTBOX_USER_ROLES and $OUTBOX_CORRELATION_ID.",
     ],
     excludes: [
       ["quiet", "json"],
@@ -38,66 +39,65 @@ export default defineCommand<Arguments>({
     examples: [
       {
         line: "outbox revive seat-1 seat-2 --reset-epoch 18:00",
-        description: "Two seats whose limit is lifted at six",
+        description: "Wake two seats at 18:00",
       },
       {
-        line: "outbox revive seat-1 --reset-epoch 1767225600 --text 'go on'",
-        description: "The time as an agent says it, and a word for it",
+        line: "outbox revive seat-1 --reset-epoch 1767225600 --text 'continue'",
+        description: "Use a Unix timestamp and custom text",
       },
       {
         line: "outbox revive seat-1 --reset-in 5h --replace",
-        description: "Move the seat's ping to five hours from now",
+        description: "Reschedule the heartbeat to five hours from now",
       },
     ],
     exits: [65, 74, 75, 77, 78],
   },
   args: {
-    SEAT: { type: "positional", description: "Destination to keep alive", max: Infinity },
+    SEAT: { type: "positional", description: "Destination to wake", max: Infinity },
     "reset-epoch": {
       type: "string",
-      valueHint: "T",
-      description:
-        "When the limit is lifted; 0 if not known: sent at once, but only once while it is kept",
+      valueHint: "TIME",
+      description: "When the rate limit resets",
     },
     "reset-in": {
       type: "string",
-      valueHint: "D",
+      valueHint: "DURATION",
       description: "Time until the reset, instead of --reset-epoch",
     },
     replace: {
       type: "boolean",
-      description: "Withdraw the seat's other waiting pings: its reset time has moved",
+      description: "Replace the seat's other pending heartbeats",
     },
     text: {
       type: "string",
       valueHint: "TEXT",
-      description: "What the seat is told; one that is stored already keeps its text",
+      description: "Text of the heartbeat",
       allowEmpty: true,
     },
     ttl: {
       type: "string",
-      valueHint: "D",
-      description: "Do not send once this long has passed since then (1h)",
-      group: "Time",
+      valueHint: "DURATION",
+      description: "Expire this long after the reset (default: 1h)",
+      group: "Scheduling",
     },
     delay: {
       type: "string",
-      valueHint: "D",
-      description: "Send after this long, and not at the reset; 0: at once",
-      group: "Time",
+      valueHint: "DURATION",
+      description: "Deliver after this delay instead of at the reset",
+      group: "Scheduling",
     },
     "not-before": {
       type: "string",
-      valueHint: "T",
-      description: "Send from this time on, and not at the reset",
-      group: "Time",
+      valueHint: "TIME",
+      description: "Deliver at this time instead of at the reset",
+      group: "Scheduling",
     },
     ack: ACK_FLAG,
     "max-attempts": {
       type: "string",
       valueHint: "N",
-      description: "Send at most this often",
-      group: "Bounds",
+      description: "Maximum number of delivery attempts",
+      group: "Delivery",
     },
     ...ENQUEUE_OUTPUT,
     ...NETWORK_FS,
@@ -106,7 +106,8 @@ export default defineCommand<Arguments>({
 });
 
 async function run(args: Args, io: Io): Promise<number> {
-  if (args.words.some((seat) => seat.includes("\ufffd"))) throw notUtf8("a seat", "convert it");
+  if (args.words.some((seat) => seat.includes("\ufffd")))
+    throw notUtf8("a seat", "convert it to UTF-8");
   const terms = {
     resetEpoch: resetEpoch(args, io),
     ttlS: ttlS(args),
@@ -152,8 +153,8 @@ function checkExpiry(args: Args, { resetEpoch: reset, ttlS, notBefore }: Revival
   const flag = args.text("reset-in") === undefined ? "reset-epoch" : "reset-in";
   throw new OutboxError(
     "usage",
-    `--${flag} and --ttl end the heartbeats before --${start} lets them begin`,
-    "an expiry lies after the first attempt",
+    `heartbeats would expire (--${flag} plus --ttl) before --${start}`,
+    "increase --ttl",
   );
 }
 
@@ -165,7 +166,7 @@ function resetEpoch(args: Args, io: Io): number {
   if (inS !== undefined) return (inS === 0 ? Math.floor : Math.ceil)(io.clock.now() + inS);
   throw new OutboxError(
     "usage",
-    "revive needs --reset-epoch or --reset-in",
+    "revive requires --reset-epoch or --reset-in",
     "see outbox revive --help",
   );
 }
@@ -176,7 +177,7 @@ function ttlS(args: Args): number {
   if (ttlMs > 0) return ttlMs / 1_000;
   throw new OutboxError(
     "usage",
-    `--ttl ${args.text("ttl")} ends the heartbeats before they begin`,
-    "write more than 0, for example 1h",
+    `--ttl ${args.text("ttl")} must be greater than 0`,
+    "use a duration such as 1h",
   );
 }

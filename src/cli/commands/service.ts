@@ -25,20 +25,20 @@ import { warn } from "../terminal/output.ts";
 export default defineCommand<Arguments>({
   meta: {
     name: "service",
-    group: "Set up",
-    description: "Print what keeps a runner at work: for cron, systemd or launchd",
+    group: "Setup",
+    description: "Generate a crontab entry, systemd unit or launchd plist",
     usage: "service cron|systemd|launchd [--ping URL]",
     details: [
-      "The text is for this user and this program, with the PATH of this shell, and with --config, --db and --source as they are given here. Installs nothing. At a terminal it says how to.",
+      "Prints a definition that starts a runner as the current user, with the current PATH and any --config, --db or --source flag. Nothing is installed; in a terminal, the installation commands are shown too.",
     ],
     examples: [
       {
         line: "outbox service cron --ping https://ping.example/me",
-        description: "A line for your crontab, and an address that is asked while all is well",
+        description: "Generate a crontab entry that pings a health check",
       },
       {
         line: "outbox service systemd --db /srv/shop/shop.db",
-        description: "A unit for one database",
+        description: "Generate a systemd unit for one database",
       },
     ],
     exits: [65],
@@ -52,7 +52,7 @@ export default defineCommand<Arguments>({
     ping: {
       type: "string",
       valueHint: "URL",
-      description: "With cron: ask for this address after each run that could do its work",
+      description: "Request this URL after each successful run (cron only)",
     },
     ...NETWORK_FS,
   },
@@ -76,7 +76,7 @@ function textFor(manager: Manager, service: Service, ping: Ping | null, io: Io):
     case "cron": {
       const { text, left, fits } = crontab(service, ping);
       if (left.length > 0)
-        warn(io, `cron takes no longer line: PATH is without ${left.join(" and ")}`);
+        warn(io, `the line is too long for cron; removed from PATH: ${left.join(", ")}`);
       if (!fits)
         warn(
           io,
@@ -99,11 +99,11 @@ function pingOf(args: Args, io: Io, manager: Manager): Ping | null {
   if (manager !== "cron")
     throw new OutboxError(
       "usage",
-      "--ping follows a run that ends, and this one stays",
-      "have cron do both beside it: outbox service cron --ping URL",
+      "--ping only applies to cron",
+      "use outbox service cron --ping URL",
     );
   if (!/^https?:\/\/[^\s]+$/.test(url))
-    throw new OutboxError("usage", `--ping ${url} is no web address`, "write https://...");
+    throw new OutboxError("usage", `--ping ${url} is not a valid URL`, "use http:// or https://");
   const curl = lookUp("curl", io.env);
   return { curl: curl.kind === "found" ? curl.path : "curl", url };
 }
@@ -123,25 +123,25 @@ function howToInstall(manager: Manager, args: Args, { isRoot }: Service): readon
 type Step = readonly [label: string, command: string];
 
 const STEPS: Readonly<Record<Manager, (command: string, isRoot: boolean) => readonly Step[]>> = {
-  cron: (command) => [["Add it to your table", `(crontab -l; ${command}) | crontab -`]],
+  cron: (command) => [["Add to your crontab", `(crontab -l; ${command}) | crontab -`]],
   systemd: (command, isRoot) =>
     isRoot
       ? [
-          ["Install it", `${command} > /etc/systemd/system/outbox.service`],
-          ["Start it", "systemctl enable --now outbox"],
+          ["Install", `${command} > /etc/systemd/system/outbox.service`],
+          ["Start", "systemctl enable --now outbox"],
         ]
       : [
-          ["Make its place", "mkdir -p ~/.config/systemd/user"],
-          ["Install it", `${command} > ~/.config/systemd/user/outbox.service`],
-          ["Start it", "systemctl --user enable --now outbox"],
-          ["Keep it while you are logged out", "loginctl enable-linger"],
+          ["Prepare", "mkdir -p ~/.config/systemd/user"],
+          ["Install", `${command} > ~/.config/systemd/user/outbox.service`],
+          ["Start", "systemctl --user enable --now outbox"],
+          ["Run after logout", "loginctl enable-linger"],
         ],
   launchd: (command, isRoot) => {
     const file = `${isRoot ? "" : "~"}/Library/Launch${isRoot ? "Daemons" : "Agents"}/outbox.plist`;
     return [
-      ...(isRoot ? [] : [["Make its place", "mkdir -p ~/Library/LaunchAgents"] as const]),
-      ["Install it", `${command} > ${file}`],
-      ["Start it", `launchctl bootstrap ${isRoot ? "system" : "gui/$(id -u)"} ${file}`],
+      ...(isRoot ? [] : [["Prepare", "mkdir -p ~/Library/LaunchAgents"] as const]),
+      ["Install", `${command} > ${file}`],
+      ["Start", `launchctl bootstrap ${isRoot ? "system" : "gui/$(id -u)"} ${file}`],
     ];
   },
 };

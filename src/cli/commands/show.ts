@@ -28,22 +28,22 @@ import { warn } from "../terminal/output.ts";
 export default defineCommand<Arguments>({
   meta: {
     name: "show",
-    group: "Look",
-    description: "Say why a message is where it is, with its attempts",
-    usage: "show ID... [--wait delivered|acked [--timeout D]]",
+    group: "Monitoring",
+    description: "Show a message's status, attempts and history",
+    usage: "show ID... [--wait delivered|acked [--timeout DURATION]]",
     details: [
-      "--wait shows them once all have come so far, exit 0, or one cannot any more, exit 1. After --timeout it is exit 75: ask again, that sends nothing.",
+      "With --wait, exits 0 once every message reaches the given status, 1 if a message can no longer reach it, or 75 on timeout. Waiting never triggers a delivery, so it is safe to repeat.",
     ],
     excludes: [["body", "json"]],
     examples: [
-      { line: "outbox show 417", description: "By the number that ls prints" },
+      { line: "outbox show 417", description: "Show a message by its number in outbox ls" },
       {
         line: "outbox show 417 --body | outbox enqueue --kind K --to OTHER --body-file -",
-        description: "Send the same elsewhere",
+        description: "Forward the body to another destination",
       },
       {
         line: "outbox show 417 --wait delivered --timeout 1m",
-        description: "Go on when it is delivered",
+        description: "Wait up to a minute for delivery",
       },
     ],
     exits: [1, 65, 74, 75, 77, 78],
@@ -53,11 +53,10 @@ export default defineCommand<Arguments>({
     wait: {
       type: "string",
       valueHint: "delivered|acked",
-      description:
-        "First wait until its command took it (delivered), or its consumer said so (acked)",
+      description: "Wait until the messages are delivered or acknowledged",
     },
-    timeout: { type: "string", valueHint: "D", description: "Wait no longer than this" },
-    body: { type: "boolean", description: "Print the body alone, to the letter" },
+    timeout: { type: "string", valueHint: "DURATION", description: "Maximum time to wait" },
+    body: { type: "boolean", description: "Print only the body, exactly as stored" },
     ...JSON_FLAG,
   },
   run: handler(run),
@@ -76,7 +75,7 @@ async function run(args: Args, io: Io): Promise<number> {
     for (const id of ids) {
       const message = await findMessage(id);
       if (message === null) {
-        warn(io, `there is no message ${shortened(id.text)}`);
+        warn(io, `message ${shortened(id.text)} not found`);
         code = exitCode("no");
         continue;
       }
@@ -115,15 +114,15 @@ function waitOptions(args: Args): WaitOptions | null {
   const timeoutMs = duration(args, "timeout") ?? Number.POSITIVE_INFINITY;
   if (text === undefined) {
     if (args.text("timeout") === undefined) return null;
-    throw new OutboxError("usage", "--timeout says how long --wait waits", "add --wait delivered");
+    throw new OutboxError("usage", "--timeout requires --wait", "add --wait delivered");
   }
   const goal = GOALS.find((each) => each === text);
   if (goal !== undefined) return { goal, timeoutMs };
   const meant = nearest(text, GOALS);
   throw new OutboxError(
     "usage",
-    `--wait "${text}" is nothing to wait for`,
-    meant === null ? `write one of ${GOALS.join(", ")}` : `did you mean ${meant}?`,
+    `invalid --wait "${text}"`,
+    meant === null ? `use ${GOALS.join(" or ")}` : `did you mean ${meant}?`,
   );
 }
 
@@ -133,6 +132,6 @@ async function waitFor(ids: readonly MessageId[], options: WaitOptions, io: Io):
   if (result.outcome === "stopped") return interruptedCode(stop);
   if (result.outcome !== "timeout") return result.outcome === "reached" ? OK : exitCode("no");
   const id = shortened(result.waiting.text);
-  warn(io, `message ${id} is not ${options.goal} yet; ask again, that sends nothing`);
+  warn(io, `timed out: message ${id} is not ${options.goal} yet`);
   return exitCode("busy");
 }

@@ -14,11 +14,11 @@ import { printStatus, statusFor } from "./status.ts";
 export default defineCommand<Arguments>({
   meta: {
     name: "stats",
-    group: "Old names",
-    description: "Print what status prints, for scripts that know this name",
+    group: "Aliases",
+    description: "Older name for status, kept for existing scripts",
     usage: "stats [--json | --prometheus [FILE] | --check [limits]]",
     details: [
-      "Alone it prints what status prints, and exits 0 unless a database cannot be read.",
+      "Without flags, prints the same report as status, but exits 0 unless a database cannot be read.",
       ...METRICS_HELP,
       "--check without limits uses --max-age 15m.",
     ],
@@ -26,7 +26,7 @@ export default defineCommand<Arguments>({
     examples: [
       {
         line: "outbox stats --json",
-        description: "Depth, oldest due age, rows by status, dead letters by reason",
+        description: "Print queue depth, age and message counts as JSON",
       },
     ],
     exits: [1, 65, 74, 75, 77, 78],

@@ -31,21 +31,21 @@ import type { Io } from "../terminal/io.ts";
 export default defineCommand<Arguments>({
   meta: {
     name: "status",
-    group: "Look",
-    description: "Say whether it works, and what to do if not",
+    group: "Monitoring",
+    description: "Show queue health, problems and suggested fixes",
     usage: "status [--seen | --json | --prometheus [FILE] | --check [limits]]",
     details: [
-      "Of every database in the settings, unless one is named. Exit 1: somebody has to do something.",
-      "With --json, one object for each database, the exit code is 0 then too, and needs_person says it. A database that cannot be read is left out and told, exit 74.",
+      "Reports on all sources, unless --source or --db selects one. Exits 1 if a problem needs attention.",
+      "--json prints one object per source and reports problems in needs_person instead of the exit code. An unreadable source is reported and skipped, with exit code 74.",
       ...METRICS_HELP,
-      "--check without limits prints one line for each problem that needs attention and exits 1. The metric outbox_needs_attention has the same verdict.",
+      "--check without limits prints one line for each problem that needs attention and exits 1. The metric outbox_needs_attention reports the same result.",
     ],
     excludes: [["seen", "json", "prometheus", "check"]],
     examples: [
-      { line: "outbox status", description: "The first command when something does not arrive" },
+      { line: "outbox status", description: "Find out why a message has not arrived" },
       {
         line: "outbox status --check",
-        description: "For cron: silent as long as all is well",
+        description: "Run a health check that is silent on success",
       },
     ],
     exits: [1, 65, 74, 75, 77, 78],
@@ -54,7 +54,7 @@ export default defineCommand<Arguments>({
     FILE: METRICS_FILE,
     seen: {
       type: "boolean",
-      description: "Mark the current dead letters and expiries as seen",
+      description: "Mark dead letters and expired messages as seen",
     },
     ...JSON_FLAG,
     ...METRICS_FLAGS,

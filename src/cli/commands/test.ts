@@ -20,30 +20,30 @@ import { type Io, StdoutClosed } from "../terminal/io.ts";
 export default defineCommand<Arguments>({
   meta: {
     name: "test",
-    group: "Send",
-    description: "Run your command once with a test message",
+    group: "Delivery",
+    description: "Send a test message to check your settings",
     usage: "test DEST [--kind KIND] [--text TEXT]",
     details: [
-      "Shows what the command was given and what it answered. Exit 0 if it took the message, 1 if not.",
-      "Nothing is stored: an `outbox ack` or `outbox inbox run` within the command does not find the message. The command has the environment of this shell; under cron or systemd it has that of the runner.",
+      "Makes one delivery attempt and shows its input and result. Exits 0 on success and 1 on failure.",
+      "The message is not stored, so `outbox ack` and `outbox inbox run` cannot find it. The test uses your shell's environment, which may differ from the runner's under cron or systemd.",
     ],
     examples: [
-      { line: "outbox test me", description: "Does it work?" },
+      { line: "outbox test me", description: "Test the default route" },
       {
         line: "outbox test seat-1 --kind revival_ping",
-        description: "With the command of that kind",
+        description: "Test the route for one kind",
       },
     ],
     exits: [1, 65, 77, 78, 130, 143],
   },
   args: {
-    DEST: { type: "positional", description: "Where the test message goes" },
+    DEST: { type: "positional", description: "Destination of the test message" },
     kind: {
       type: "string",
       valueHint: "KIND",
-      description: "Its kind, which selects a route (test)",
+      description: "Message type, which selects the route (default: test)",
     },
-    text: { type: "string", valueHint: "TEXT", description: "Its text", allowEmpty: true },
+    text: { type: "string", valueHint: "TEXT", description: "Message text", allowEmpty: true },
     ...JSON_FLAG,
   },
   run: handler(run),
@@ -53,11 +53,11 @@ async function run(args: Args, io: Io): Promise<number> {
   const context = contextOf(args, io);
   const loaded = await strictSettings(context);
   const [destination = ""] = args.words;
-  if (destination.includes("\ufffd")) throw notUtf8("the destination", "convert it");
+  if (destination.includes("\ufffd")) throw notUtf8("the destination", "convert it to UTF-8");
   const test = await testDelivery(context, loaded, {
     destination,
     kind: exactText(args, "kind") ?? "test",
-    text: freeText(args, "text", io) ?? "Test message of outbox",
+    text: freeText(args, "text", io) ?? "Test message from outbox",
     interrupts: () => io.interrupts(),
   });
   if ("why" in test) {

@@ -14,11 +14,14 @@ import { JSON_FLAG } from "../args/flags.ts";
 export default defineCommand<Arguments>({
   meta: {
     name: "version",
-    group: "Set up",
+    group: "Setup",
     description: "Print the version",
     usage: "version [--json]",
     examples: [
-      { line: "outbox version --json", description: "With the schema number and the platform" },
+      {
+        line: "outbox version --json",
+        description: "Include the commit, schema version and platform",
+      },
     ],
     exits: [],
   },

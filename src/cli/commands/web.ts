@@ -24,37 +24,41 @@ import { NETWORK_FS } from "../args/flags.ts";
 export default defineCommand<Arguments>({
   meta: {
     name: "web",
-    group: "Look",
-    description: "Watch and change messages in a browser",
+    group: "Monitoring",
+    description: "Start the web dashboard",
     usage: "web [--port N | --socket PATH] [--origin URL] [--open] [--read-only]",
     details: [
-      "Serves a page on 127.0.0.1 until Ctrl-C, and prints its address. The page can also retry, cancel, hold, resume and purge. It sends nothing: that needs a runner.",
-      "The address holds a secret that is new at each start. A socket has none: whoever may open it may use the page.",
+      "Serves the dashboard on 127.0.0.1 and prints its URL. Use it to browse, retry, cancel, hold, resume and purge messages. Delivery still requires a runner.",
+      "The URL contains an access token that changes at every start. With --socket there is no token, and file permissions control access.",
     ],
     excludes: [["port", "socket"]],
     examples: [
-      { line: "outbox web --open", description: "Look at it now" },
+      { line: "outbox web --open", description: "Open the dashboard in your browser" },
       {
         line: "outbox web --socket web.sock --origin https://example.org/outbox",
-        description: "Behind a proxy, which decides who may come",
+        description: "Serve behind a reverse proxy that handles authentication",
       },
     ],
     exits: [65, 74, 75, 77, 78],
   },
   args: {
-    port: { type: "string", valueHint: "N", description: "Listen on this port (a free one)" },
+    port: {
+      type: "string",
+      valueHint: "N",
+      description: "Port to listen on (default: any free port)",
+    },
     socket: {
       type: "string",
       valueHint: "PATH",
-      description: "Listen on a socket that only you can open",
+      description: "Listen on a Unix socket that only you can access",
     },
     origin: {
       type: "string",
       valueHint: "URL",
-      description: "The address of the page at a reverse proxy",
+      description: "Public URL of the dashboard behind a reverse proxy",
     },
-    open: { type: "boolean", description: "Open the page in a browser" },
-    "read-only": { type: "boolean", description: "Refuse every change" },
+    open: { type: "boolean", description: "Open the dashboard in a browser" },
+    "read-only": { type: "boolean", description: "Disable all changes" },
     ...NETWORK_FS,
   },
   run: handler(run),
@@ -80,10 +84,10 @@ async function run(args: Args, io: Io): Promise<number> {
     const own = "port" in endpoint ? `http://127.0.0.1:${server.port}/` : endpoint.socket;
     const address = `${origin?.href ?? own}${token === null ? "" : `#${token}`}`;
     await io.outAsync(`${escapeControls(address)}\n`);
-    if (origin !== null) warn(io, `the proxy finds the page at ${own}`);
+    if (origin !== null) warn(io, `point the reverse proxy at ${own}`);
     if (io.terminal().stderr) io.err(greeting(token !== null, args.on("read-only")));
     const tell = (why: string): void =>
-      warn(io, `cannot open a browser: ${why}; open the address yourself`);
+      warn(io, `cannot open a browser: ${why}; open the URL manually`);
     if (args.on("open")) cleanUp.defer(openBrowser(address, io.env, tell));
     await stopped;
     // A page that waits for a change must still hear how far it came.
@@ -103,18 +107,18 @@ async function checkSources(context: Context): Promise<void> {
 }
 
 function greeting(hasToken: boolean, isReadOnly: boolean): string {
-  const who = hasToken ? "has this address" : "reaches the socket";
-  return `Whoever ${who} can ${isReadOnly ? "read" : "read and change"} messages. Ctrl-C ends it.`;
+  const who = hasToken ? "this URL" : "socket access";
+  return `Anyone with ${who} can ${isReadOnly ? "read" : "read and change"} messages. Press Ctrl-C to stop.`;
 }
 
 function endpointOf(args: Args, io: Io): Endpoint {
-  const socket = exactText(args, "socket", "name another path");
+  const socket = exactText(args, "socket", "use another path");
   if (socket === undefined) return { port: wholeNumber(args, "port", 0, 65_535) ?? 0 };
   if (args.on("open") && args.text("origin") === undefined)
     throw new OutboxError(
       "usage",
-      "--open: a browser cannot open a socket",
-      "give the address of its proxy with --origin, or leave --socket out",
+      "--open with --socket requires --origin",
+      "pass the reverse proxy's URL",
     );
   return { socket: resolve(io.cwd, socket) };
 }
@@ -127,7 +131,7 @@ function originOf(args: Args): URL | null {
     return url;
   throw new OutboxError(
     "usage",
-    `--origin "${shortened(text)}" is not the address of a page`,
-    "write it like https://example.org/outbox, without user, query or #",
+    `--origin "${shortened(text)}" is not a valid base URL`,
+    "use the form https://example.org/outbox, without credentials, query or fragment",
   );
 }

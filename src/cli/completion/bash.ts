@@ -81,7 +81,7 @@ export function bashCompletion(commands: readonly Command[]): string {
     return words === "" ? [] : [`    *' --${name}') words='${words}' ;;`];
   });
   return [
-    `# Completion of outbox for bash. In ~/.bashrc: eval "$(outbox completion bash)"`,
+    `# bash completion for outbox. Add to ~/.bashrc: eval "$(outbox completion bash)"`,
     "_outbox_command() {",
     "  case $1 in",
     ...cases,

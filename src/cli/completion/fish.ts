@@ -2,11 +2,11 @@
 import type { Command, Flag } from "../args/command.ts";
 import { families, FIRST, MEANINGS, type Offer, offerOf, offerOfWord } from "./offers.ts";
 
-const SCRIPT = `# Completion of outbox for fish:
+const SCRIPT = `# fish completion for outbox. To install:
 #   mkdir -p ~/.config/fish/completions
 #   outbox completion fish > ~/.config/fish/completions/outbox.fish
 
-# Whether the line has this command so far.
+# Test whether the command line uses this subcommand.
 function __outbox_at
     set -l typed (commandline -opc)
     set -l command
@@ -24,7 +24,7 @@ function __outbox_at
     test "$command" = "$argv"
 end
 
-# What completes the command line behind --.
+# Complete the command after --.
 function __outbox_rest
     set -l typed (commandline -opc)
     set -e typed[1..(contains -i -- -- $typed)]

@@ -30,18 +30,18 @@ const BY_PLACEHOLDER: Readonly<Record<string, Offer>> = {
   FILE: "files",
   PATH: "files",
   STATUS: FILTERS.status.description.split(", "),
-  WORD: [...new Set(REASONS.map(shortReason))].toSorted(),
+  REASON: [...new Set(REASONS.map(shortReason))].toSorted(),
 };
 
 /** Describes the values that have a description of their own. fish shows it beside the value. */
 export const MEANINGS: Readonly<Record<string, string>> = {
-  pending: "Waits to be sent",
-  delivering: "Its command runs",
-  delivered: "Its command exited 0",
-  acked: "Its receiver acknowledged it",
-  dead_letter: "Failed for good",
-  expired: "Was not delivered in time",
-  cancelled: "Somebody cancelled it",
+  pending: "Waiting for delivery",
+  delivering: "Delivery in progress",
+  delivered: "Delivered successfully",
+  acked: "Acknowledged by the consumer",
+  dead_letter: "Failed permanently",
+  expired: "Not delivered in time",
+  cancelled: "Cancelled by a user",
   replaced: "Superseded by a newer message",
 };
 
@@ -60,7 +60,7 @@ export function offerOfWord(
   return choices ?? BY_PLACEHOLDER[name] ?? null;
 }
 
-const HELP: Flag = { type: "boolean", description: "Print help" };
+const HELP: Flag = { type: "boolean", description: "Show help" };
 
 /** The flags that may stand before the name of a command. */
 export const FIRST: Readonly<Record<string, Flag>> = {

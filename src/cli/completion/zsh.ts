@@ -13,7 +13,7 @@ export function zshCompletion(commands: readonly Command[]): string {
     ...families(commands).map((family) => familyChoice(family, commands)),
   ];
   return `#compdef outbox
-# Completion of outbox for zsh. In ~/.zshrc: eval "$(outbox completion zsh)"
+# zsh completion for outbox. Add to ~/.zshrc: eval "$(outbox completion zsh)"
 _outbox_sources() {
   compadd -- \${(f)"$(command outbox completion sources 2> /dev/null)"}
 }

@@ -5,44 +5,36 @@
 import { EXIT_CODES } from "../exit.ts";
 import type { Terminal } from "../terminal/io.ts";
 import { INDENT, labelWidth, type Line, Page, wrapped } from "./help_page.ts";
-import { COMMON, ID_HELP } from "../args/flags.ts";
+import { COMMON } from "../args/flags.ts";
 import type { Command } from "../args/command.ts";
 
 /** Says what outbox is. */
 export const INTRODUCTION: readonly string[] = [
-  "outbox hands a message to your command, again and again, until it succeeds.",
-  "What it accepted is on disk before it says yes.",
+  "outbox is a durable message queue and transactional outbox. It commits each message to SQLite or PostgreSQL, then delivers it with automatic retries.",
 ];
 
 /**
  * The steps to a first delivery. These lines are not wrapped, so that a user can copy the commands.
  */
 export const FIRST_STEPS = [
-  "  Say what delivers:  outbox init",
+  "  Create settings:    outbox init",
   "  Enqueue a message:  outbox enqueue --kind test --to me --text hello",
   "  Deliver it:         outbox run",
 ] as const;
-const WHEN_NOTHING_ARRIVES = "When nothing arrives:  outbox status";
+const WHEN_NOTHING_ARRIVES = "Not delivered? Run `outbox status`.";
 
 const TOPICS: readonly Line[] = [
-  ["outbox help COMMAND", "A command, with its flags and examples"],
-  ["outbox help transport", "What your command is given, and what it may answer"],
-  ["outbox help settings", "Every setting, with its default"],
+  ["outbox help COMMAND", "Flags and examples for a command"],
+  ["outbox help transport", "How to write a delivery command"],
+  ["outbox help settings", "All settings and their defaults"],
+  ["outbox help time", "Accepted time and duration formats"],
 ];
 
-/** The words in capitals in usage lines. */
-export const PLACEHOLDERS: readonly Line[] = [
-  ["ID", ID_HELP],
-  ["D", "a duration: 90s, 1h30m, 250ms"],
-  [
-    "T",
-    "a time: epoch seconds, 2026-12-24T18:00:00Z, 2026-12-24, '2026-12-24 18:00', or 18:00, which is the next one; for the past it is the last one, and 2h is that long ago",
-  ],
-  ["FILE", "a path; - is stdin"],
+/** Summarises `outbox help time` for the commands that take such a value. */
+const FORMATS: readonly Line[] = [
+  ["DURATION", "90s, 1h30m, 2d, '5 minutes', PT1H"],
+  ["TIME", "18:00, 6pm, 2026-12-24, 2026-12-24T18:00:00Z, 'in 2h', Unix seconds"],
 ];
-
-/** Wide enough for the names of nearly all commands. */
-const NAME_WIDTH = 9;
 
 /** What `outbox --help` prints. */
 export function overview(
@@ -52,20 +44,20 @@ export function overview(
   const page = new Page(terminal);
   const commonFlags: readonly Line[] = [
     ...flagLines(COMMON),
-    ["-h, --help", "Print help, here or after a command"],
+    ["-h, --help", "Show help"],
     ["--version", "Print the version"],
   ];
   return page.text([
     INTRODUCTION.map((line) => page.paragraph(line)).join("\n"),
-    `${page.title("First steps")}\n${FIRST_STEPS.join("\n")}`,
+    `${page.title("Usage")}\n${INDENT}outbox COMMAND [flags]`,
+    `${page.title("Getting started")}\n${FIRST_STEPS.join("\n")}`,
     WHEN_NOTHING_ARRIVES,
     ...[...Map.groupBy(commands, ({ group }) => group)].map(([group, members]) =>
-      page.section(group, members.map(described), NAME_WIDTH),
+      page.section(group, members.map(described), labelWidth(commands.map(described))),
     ),
-    page.section("Common flags", commonFlags),
-    page.section("Words", PLACEHOLDERS),
+    page.section("Global flags", commonFlags),
     page.section("Exit codes", exitLines(EXIT_CODES.map(({ code }) => code))),
-    page.section("More help", TOPICS),
+    page.section("Learn more", TOPICS),
   ]);
 }
 
@@ -82,6 +74,10 @@ export function commandHelp(spec: Command, terminal: Pick<Terminal, "columns" | 
     ...(spec.details ?? []).map((paragraph) => page.paragraph(paragraph)),
     page.section("Arguments", words, widest),
     ...flagGroups(flags).map(([group, lines]) => page.section(group, lines, widest)),
+    page.section(
+      "Formats (see `outbox help time`)",
+      FORMATS.filter(([name]) => Object.values(flags).some(({ valueHint }) => valueHint === name)),
+    ),
     page.examples(spec.examples.map(({ description, line }) => [description, line])),
     page.section("Exit codes", exitLines([0, 2, ...spec.exits])),
   ]);
@@ -100,7 +96,9 @@ function flagGroups(
     .toSorted(([one], [other]) => rank(one) - rank(other))
     .map(([group, members]) => {
       const lines = flagLines(Object.fromEntries(members));
-      return [group, group === "Common" ? [...lines, ["-h, --help", "Print this help"]] : lines];
+      return group === "Common"
+        ? ["Global flags", [...lines, ["-h, --help", "Show help"]]]
+        : [group, lines];
     });
 }
 

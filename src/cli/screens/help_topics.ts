@@ -1,4 +1,4 @@
-/** `outbox help transport` and `outbox help settings`: the help that belongs to no command. */
+/** The help topics that belong to no command. */
 import { type Setting, SETTINGS } from "../../settings/reference.ts";
 import { type Line, Page } from "./help_page.ts";
 import type { Terminal } from "../terminal/io.ts";
@@ -10,26 +10,30 @@ type Style = Pick<Terminal, "columns" | "color">;
 export const TOPICS: ReadonlyMap<string, (terminal: Style) => string> = new Map([
   ["transport", transport],
   ["settings", settings],
+  ["time", time],
 ]);
 
 /** What the command gets on stdin, by the value of the setting `stdin`. */
 const STDIN: readonly Line[] = [
-  ["stdin: body", "Its body, a JSON object"],
-  ["stdin: text", "The text in its body, else the body"],
-  ["(left out)", "The whole message; nothing if {payload}, {body} or {text} is an argument"],
+  ["stdin: body", "The message body, as JSON"],
+  ["stdin: text", "The body's text field, or the body if it has none"],
+  ["(default)", "The full envelope, or nothing if an argument is {payload}, {body} or {text}"],
 ];
 
 const ANSWERS: readonly Line[] = [
-  ["exit 0", "It took the message"],
-  ["any other exit", "It failed, and is started again later; its stderr is the reason"],
-  ["permanent_exit_codes", "Trying again is pointless: the message is dead"],
-  ["retry-after: 5m", "As the last line on stdout, and a failure: again after that time"],
+  ["exit 0", "The message is delivered"],
+  ["any other exit", "The attempt failed and is retried; stderr is recorded as the error"],
+  ["permanent_exit_codes", "These exit codes dead-letter the message immediately"],
+  [
+    "retry-after: 5m",
+    "On failure, this last line of stdout sets the retry delay, for example after hitting a rate limit",
+  ],
 ];
 
 /** Settings for common commands. */
 export const TRANSPORTS: readonly (readonly [about: string, yaml: string])[] = [
   [
-    "Post the body to a URL; only a 2xx response is a delivery",
+    "POST the body to a URL and require a 2xx response",
     `dispatch:
   notify_template:
     - sh
@@ -42,13 +46,13 @@ export const TRANSPORTS: readonly (readonly [about: string, yaml: string])[] = [
   stdin: body`,
   ],
   [
-    "Mail the text",
+    "Send the text by email",
     `dispatch:
   notify_template: [mail, -s, "{kind}", --, "{deliver_to}"]
   stdin: text`,
   ],
   [
-    "Show the text on the desktop",
+    "Show a desktop notification",
     `dispatch:
   notify_template: [notify-send, --, "{text}"]`,
   ],
@@ -64,18 +68,46 @@ function transport(terminal: Style): string {
   );
   return page.text([
     page.paragraph(
-      "outbox starts your command for each message: " +
-        "dispatch.notify_template in the settings. `outbox test DEST` tries it.",
+      "outbox delivers each message by running the command in dispatch.notify_template. Try yours with `outbox test DEST`. Delivery is at least once, so make the command idempotent or wrap it in `outbox inbox run`.",
     ),
-    page.paragraph(
-      "An argument that is exactly a placeholder is replaced. " +
-        "What comes on stdin is said beside notify_template.",
-    ),
+    page.paragraph("A placeholder must be a whole argument. dispatch.stdin selects the input."),
     page.section("Placeholders", placeholders),
     page.section("Environment", variables),
-    page.section("On stdin", STDIN),
-    page.section("What it answers", ANSWERS),
+    page.section("Standard input", STDIN),
+    page.section("Results", ANSWERS),
     page.examples(TRANSPORTS),
+  ]);
+}
+
+export const DURATION_FORMATS: readonly Line[] = [
+  ["250ms, 90s, 5m, 2h, 7d", "A number and a unit"],
+  ["1h30m, 1.5h", "Combined units or fractions"],
+  ["5 minutes, 2 weeks", "Units in words"],
+  ["PT1H30M", "ISO 8601"],
+];
+
+export const TIME_FORMATS: readonly Line[] = [
+  ["18:00, 6pm", "Time of day"],
+  ["2026-12-24", "Midnight at the start of that date"],
+  ["2026-12-24 18:00", "Date and time"],
+  ["tomorrow 9am, Dec 24 6pm", "Date in words"],
+  ["6pm (Europe/Berlin)", "With a time zone: a name, abbreviation or offset"],
+  ["2026-12-24T18:00:00Z", "ISO 8601 or RFC 3339"],
+  ["1798135200, @1798135200", "Unix time in seconds"],
+  ["now, in 2h, 2h ago", "Relative to the current time"],
+  ["resets 6pm", "The text of a rate limit notice"],
+];
+
+export const TIME_RULES =
+  "Times are local unless they include a zone. A time of day means its next occurrence, unless it passed within the last hour. In --since and --before it means the most recent one, and a bare duration such as 2h means that long ago.";
+
+function time(terminal: Style): string {
+  const page = new Page(terminal);
+  return page.text([
+    page.paragraph("Flags accept these formats. Quote values that contain spaces."),
+    page.section("DURATION", DURATION_FORMATS),
+    page.section("TIME", TIME_FORMATS),
+    page.paragraph(TIME_RULES),
   ]);
 }
 
@@ -87,8 +119,7 @@ function settings(terminal: Style): string {
   );
   return page.text([
     page.paragraph(
-      "One YAML file. `outbox init` writes it, `outbox config path` says where it is, " +
-        "`outbox config check` whether it is right.",
+      "Settings are read from one YAML file. Create it with `outbox init`, locate it with `outbox config path` and validate it with `outbox config check`.",
     ),
     ...[...sections].map(([heading, members]) => page.section(heading, members.map(settingLine))),
   ]);

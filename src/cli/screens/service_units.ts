@@ -41,7 +41,7 @@ export function crontab(
     const fits = Buffer.byteLength(command) <= MAX_CRON_BYTES;
     if (fits || last === -1)
       return {
-        text: `# Deliver what is in the outbox, each minute.\n* * * * * ${command}\n`,
+        text: `# Deliver outbox messages every minute.\n* * * * * ${command}\n`,
         left,
         fits,
       };
@@ -70,8 +70,8 @@ function cronWord(word: string): string {
   if (/[\n\r\0]/.test(word))
     throw new OutboxError(
       "data",
-      `a crontab cannot hold a line break, as in ${escapeControls(word)}`,
-      "reach it by a link with another name",
+      `a crontab entry cannot contain a line break: ${escapeControls(word)}`,
+      "use a symlink with a simpler name",
     );
   const inShell = word.includes("\\")
     ? `'${word.replaceAll(/['\\]/g, (character) => (character === "'" ? "'\\''" : "\\''"))}'`
@@ -86,26 +86,26 @@ export function systemdUnit({ program, flags, env, isRoot, stopS }: Service): st
   );
   return `# ${isRoot ? "/etc/systemd/system" : "~/.config/systemd/user"}/outbox.service
 [Unit]
-Description=Deliver what is in the outbox
+Description=outbox message delivery
 StartLimitIntervalSec=0
 
 [Service]
 ExecStart=${systemdCommand(program, ["run", ...flags])}
 ${isRoot ? "User=root\n" : ""}${variables.join("\n")}
-# Start it again whatever ended it: soon at first, then each minute.
+# Always restart, backing off from 5 seconds to a minute.
 Restart=always
 RestartSec=5
 RestartSteps=5
 RestartMaxDelaySec=60
-# Tell only the runner to stop. It lets its commands finish, for run.shutdown_grace.
+# Signal only the runner, which gives deliveries run.shutdown_grace to finish.
 KillMode=mixed
 TimeoutStopSec=${stopS}
-# A command that takes all memory ends alone, no message gets into a core dump, and no variable
-# makes the program run other code.
+# Survive a command's OOM kill, keep messages out of core dumps, and block
+# code injection through Bun's environment variables.
 OOMPolicy=continue
 LimitCORE=0
 UnsetEnvironment=BUN_OPTIONS BUN_BE_BUN BUN_INSPECT
-# Stricter, where no command of yours needs sudo, sendmail or another setuid program:
+# Uncomment unless your commands need sudo, sendmail or other setuid programs:
 #NoNewPrivileges=yes
 
 [Install]
@@ -175,8 +175,8 @@ function xml(text: string): string {
   if (/[\x00-\x08\x0b\x0c\x0e-\x1f]/.test(text))
     throw new OutboxError(
       "data",
-      `a property list cannot hold ${escapeControls(text)}`,
-      "reach it by a link with another name",
+      `a property list cannot contain control characters: ${escapeControls(text)}`,
+      "use a symlink with a simpler name",
     );
   return text.replaceAll(/[&<>\t\n\r]/g, (character) => `&#${character.charCodeAt(0)};`);
 }

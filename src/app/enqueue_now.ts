@@ -73,10 +73,10 @@ export async function enqueueNow(
 /** Returns why no command can start for this kind. Null if one can. */
 function faultOf(kind: string, plan: Plan, { wrong }: Reading): string | null {
   // The mistake itself has been printed.
-  if (wrong !== null) return "nothing is executed from settings in which something is wrong";
+  if (wrong !== null) return "the settings are invalid";
   const route = routeOf(plan, kind);
   if (route !== null) return route.transport.check();
-  return lacksRoute(plan, kind) ? NO_ROUTE : "other runners send its kind";
+  return lacksRoute(plan, kind) ? NO_ROUTE : "other runners handle this kind";
 }
 
 /** Stores the message, and claims it if there is a plan and nothing prevents that. */
@@ -95,7 +95,7 @@ async function enter(
       circuit: plan.circuit,
     });
   const [answer] = await store.enqueue([request]);
-  invariant(answer !== undefined, "one message has one answer");
+  invariant(answer !== undefined, "enqueue returns one result per message");
   const refusal = answer.outcome === "duplicate" ? "duplicate" : "no route";
   return { answer, claim: null, refusal };
 }

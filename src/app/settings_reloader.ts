@@ -111,7 +111,7 @@ export class SettingsReloader {
     if (now.file !== loaded.file) this.signature = this.currentSignature();
     if (wrong !== null) return this.complain(wrong);
     this.complaint = "";
-    this.deps.log("info", `settings read again${now.file === null ? "" : ` from ${now.file}`}`);
+    this.deps.log("info", `settings reloaded${now.file === null ? "" : ` from ${now.file}`}`);
   }
 
   private async load(): Promise<Reading> {
@@ -120,8 +120,8 @@ export class SettingsReloader {
     const fresh = await this.deps.load();
     const { file, origin } = this.loaded;
     if (fresh.wrong !== null || file === null || RANK[fresh.origin] <= RANK[origin]) return fresh;
-    const hint = "put it back, or start run again to go without it";
-    const wrong = new OutboxError("settings", `the settings file ${file} is gone`, hint);
+    const hint = "restore it, or restart the runner to continue without it";
+    const wrong = new OutboxError("settings", `settings file ${file} no longer exists`, hint);
     return { ...fresh, wrong, tellsSources: false };
   }
 
@@ -131,8 +131,7 @@ export class SettingsReloader {
     const text = isExpected
       ? [error.message, error.hint].filter(Boolean).join("; ")
       : String(error);
-    if (text !== this.complaint)
-      this.deps.log("error", `${text}; the settings from before stay in force`);
+    if (text !== this.complaint) this.deps.log("error", `${text}; keeping the previous settings`);
     this.complaint = text;
   }
 

@@ -67,7 +67,7 @@ export interface Message {
  */
 export function messageOf(dispatch: CommandFields, settings: MessageSettings): Message {
   if (!/^[0-9a-f]{32}$/.test(dispatch.id))
-    throw new OutboxError("data", "its id is not 32 hex digits");
+    throw new OutboxError("data", "the ID must be 32 hex digits");
   return {
     argv: expand(settings.template, (name) => {
       const value = placeholderValue(dispatch, name);

@@ -54,7 +54,7 @@ export function moveAfter(outcome: Outcome, terms: MoveTerms): Move {
     case "failed":
       return afterFailure(outcome, terms);
     case "rejected":
-      return dead("dispatch.dead_letter.rejected", "can never succeed", outcome, terms);
+      return dead("dispatch.dead_letter.rejected", "permanently rejected", outcome, terms);
     case "fault":
       return afterFault(outcome.error, terms);
     case "released":
@@ -74,14 +74,14 @@ function afterSuccess(report: Report, { claim, policy, now, random }: MoveTerms)
     unresolved: 0,
     report,
   } as const;
-  const summary = `attempt ${claim.attempt}: the command took it`;
+  const summary = `attempt ${claim.attempt} succeeded`;
   if (claim.ack_required === 0) return { ...settled, to: "delivered", summary, nextAttemptAt: now };
   // The last send gets its waiting time too, so that the receiver can still acknowledge it.
   const waitMs = backoffMs(claim.attempt, policy.backoff, random);
   return {
     ...settled,
     to: "pending",
-    summary: `${summary}; waits ${shortDuration(waitMs)} for the acknowledgement`,
+    summary: `${summary}; waiting ${shortDuration(waitMs)} for acknowledgement`,
     nextAttemptAt: dueBy(now, waitMs, claim),
   };
 }
@@ -106,13 +106,11 @@ function afterFailure(failure: Failure, terms: MoveTerms): Move {
       ? backoffMs(claim.attempt, policy.backoff, random)
       : Math.min(retryAfterMs, RETRY_AFTER_LIMIT_MS);
   const wait =
-    retryAfterMs === null
-      ? shortDuration(waitMs)
-      : `${formatDuration(waitMs)}, as the command asked`;
+    retryAfterMs === null ? shortDuration(waitMs) : `${formatDuration(waitMs)} (retry-after)`;
   return {
     to: "pending",
     reason: "dispatch.pending.retry_backoff",
-    summary: `${failed}; again in ${wait}`,
+    summary: `${failed}; retrying in ${wait}`,
     attempt: claim.attempt,
     nextAttemptAt: dueBy(now, waitMs, claim),
     lastError: cutError(error),
@@ -156,7 +154,7 @@ function afterFault(error: string, terms: MoveTerms): Move {
     return afterFailure({ error, report: null, retryAfterMs: null }, terms);
   return givenBack(
     "dispatch.pending.config_fault",
-    `configuration: ${error}`,
+    `configuration error: ${error}`,
     error,
     policy.backoff.baseMs,
     terms,
@@ -173,7 +171,7 @@ function afterNoRoute(error: string, terms: MoveTerms): Move {
   const failure = { error, report: null, retryAfterMs: null };
   const isLast = claim.unresolved >= 1 || claim.attempt >= claim.max_attempts;
   const move = isLast
-    ? dead("dispatch.dead_letter.unresolvable", "no route for its kind", failure, terms)
+    ? dead("dispatch.dead_letter.unresolvable", "no route for this kind", failure, terms)
     : afterFailure(failure, terms);
   return { ...move, unresolved: claim.unresolved + 1 };
 }

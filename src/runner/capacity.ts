@@ -117,8 +117,8 @@ export class Capacity {
     if (this.shortage === null || this.deps.running() > 0 || this.slots(1) > 0) return null;
     return new OutboxError(
       "busy",
-      `the machine is out of resources: ${this.shortage.error}`,
-      "try again; lower dispatch.concurrency or raise the limits",
+      `out of system resources: ${this.shortage.error}`,
+      "lower dispatch.concurrency or raise the system limits, then try again",
     );
   }
 

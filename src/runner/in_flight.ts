@@ -73,7 +73,7 @@ export class InFlight {
 
   /** Gives a claimed dispatch back without starting its attempt. */
   release(dispatch: Dispatch, plan: Routing, reason: string): void {
-    const error = `${reason} before the command started`;
+    const error = `${reason} before delivery started`;
     this.finish(dispatch, plan, { kind: "released", error, exhausted: false });
   }
 
@@ -128,7 +128,7 @@ export class InFlight {
     } catch (thrown) {
       // A transport throws only for a malformed message.
       const reason = thrown instanceof Error ? thrown.message : String(thrown);
-      const error = `no message can be made of it: ${reason}`;
+      const error = `invalid message: ${reason}`;
       return { kind: "rejected", report: null, error };
     }
   }

@@ -76,8 +76,8 @@ export class ServerSource extends RunnerSource {
     const isGivenUp =
       this.isLate && running.count === 0 && deps.signals.isOutOfPatience(running.lastFinishedMs);
     if (!isGivenUp) return super.ending();
-    const message = `database ${this.path} does not answer`;
-    const error = new OutboxError("busy", message, "check its server");
+    const message = `database ${this.path} is not responding`;
+    const error = new OutboxError("busy", message, "check the database server");
     if (this.outage.current === null) this.outage.failed(error, REST_MS, this.silentMs);
     // A `run` that has written all outcomes ends in order, as it does if the server is gone.
     return this.drain === null && this.unwritten.length === 0 ? "done" : error;

@@ -26,7 +26,7 @@ export function handlerTransport(
         return { kind: "ok", report: report() };
       } catch (thrown) {
         onError?.(thrown);
-        const error = messageOf(thrown) || "it failed without a word";
+        const error = messageOf(thrown) || "failed with no error message";
         return { kind: "failed", report: report(), error, retryAfterMs: null };
       }
     },

@@ -72,29 +72,27 @@ export class DrainReport {
       event.kind === "settled"
         ? [event.move.reason, event.move.lastError]
         : [dispatch.reason_code, dispatch.last_error];
-    this.io.err(`Message ${refOf(dispatch.seq, naming)} died: ${death(shortReason(reason))}`);
+    this.io.err(
+      `Message ${refOf(dispatch.seq, naming)} was dead-lettered: ${death(shortReason(reason))}`,
+    );
     if (error !== null) this.io.err(saidLine(error, this.io.terminal()));
-    this.io.err(`    Look at it:  ${commandFor("show", dispatch.seq, naming)}`);
+    this.io.err(`    Show details:  ${commandFor("show", dispatch.seq, naming)}`);
   }
 }
 
-/** @example "3 delivered, 1 failed, 1 died. The next is due in 1m1s." */
+/** @example "3 delivered, 1 failed, 1 dead-lettered. Next due in 1m1s." */
 function summary(counters: Counters, remaining: Remaining, now: number): string {
   const { waiting: count, nextDueAt, problems, isComplete } = remaining;
-  const next = nextDueAt === null ? null : `next is due in ${ahead(nextDueAt, { now })}`;
-  const wasAnyDue = counters.attempted > 0 || problems.length > 0 || !isComplete;
-  if (!wasAnyDue) {
-    const ahead = [count === 0 ? null : waiting(count), next === null ? null : `the ${next}`];
-    const text = ahead.filter((part) => part !== null).join(", ");
-    return text === "" ? "Nothing was due." : `Nothing was due. ${text}.`;
-  }
+  const next = nextDueAt === null ? "" : ` Next due in ${ahead(nextDueAt, { now })}.`;
+  if (counters.attempted === 0 && problems.length === 0 && isComplete)
+    return `Nothing was due.${count === 0 ? "" : ` ${waiting(count)}.`}${next}`;
   const counts = [
     [counters.delivered, "delivered"],
     [counters.retried, "failed"],
-    [counters.dead_letter, "died"],
+    [counters.dead_letter, "dead-lettered"],
     [counters.expired, "expired"],
   ] as const;
   const done = counts.filter(([number]) => number > 0).map(([number, what]) => `${number} ${what}`);
   const text = done.length === 0 ? "Nothing delivered" : done.join(", ");
-  return next === null ? `${text}.` : `${text}. The ${next}.`;
+  return `${text}.${next}`;
 }

@@ -74,8 +74,8 @@ function rollbackText(
   source: string | null,
 ): string {
   const where = source === null ? "" : `source ${source}: `;
-  const cut = isCut ? `; so a dry run stops at ${atMost} messages, and more may be due` : "";
-  return `${where}this was a real claim, rolled back, and all runners waited for it${cut}`;
+  const cut = isCut ? `; it stops at ${atMost} messages, so more may be due` : "";
+  return `${where}the dry run blocked other runners until its claim was rolled back${cut}`;
 }
 
 function shownOf(
@@ -135,13 +135,13 @@ function inWords(move: DryMove, command: string | null): string {
   const attempt = `attempt ${move.attempt + 1}/${move.max_attempts}`;
   switch (action) {
     case "send":
-      return `send ${attempt} with ${command ?? "nothing"}`;
+      return `send ${attempt} with ${command ?? "no command"}`;
     case "fail":
-      return `fail ${attempt}: ${error ?? "its command cannot start"}`;
+      return `fail ${attempt}: ${error ?? "the command cannot start"}`;
     case "expire":
       return "expire";
     case "die":
-      return `die: ${shortReason(move.reason_code)}${error === null ? "" : `: ${error}`}`;
+      return `dead-letter: ${shortReason(move.reason_code)}${error === null ? "" : `: ${error}`}`;
     default:
       return action satisfies never;
   }
@@ -159,19 +159,19 @@ function remarks(
   const isOthers = (each: Left): boolean =>
     each.why === "no route" && settings.dispatch.routes.get(each.kind) === null;
   const reasons: readonly (readonly [(each: Left) => boolean, string])[] = [
-    [(each) => each.why === "no route" && !isOthers(each), "by a fault"],
-    [isOthers, "to other runners"],
-    [({ why }) => why === "held", "held"],
-    [({ why }) => why === "circuit open", "by an open circuit"],
-    [({ why }) => why === "destination full", "behind others to the same destination"],
-    [({ why }) => why === "behind its key", "behind another of the same key"],
-    [({ why }) => why === null, "running"],
+    [(each) => each.why === "no route" && !isOthers(each), "with a configuration error"],
+    [isOthers, "for other runners"],
+    [({ why }) => why === "held", "on hold"],
+    [({ why }) => why === "circuit open", "behind an open circuit breaker"],
+    [({ why }) => why === "destination full", "over a destination's limit"],
+    [({ why }) => why === "behind its key", "blocked by an ordering key"],
+    [({ why }) => why === null, "in flight"],
   ];
   const parts = reasons.flatMap(([isIt, words]) => {
     const count = left.filter(isIt).reduce((sum, each) => sum + each.count, 0);
     return count === 0 ? [] : [`${count} ${words}`];
   });
-  const nothing = parts.length === 0 ? "nothing is due" : "nothing would be sent or ended";
-  const kept = parts.length === 0 ? [] : [`left as they are: ${parts.join(", ")}`];
+  const nothing = parts.length === 0 ? "nothing is due" : "nothing would be sent";
+  const kept = parts.length === 0 ? [] : [`would skip: ${parts.join(", ")}`];
   return [...(hasOutput ? [] : [nothing]), ...kept];
 }

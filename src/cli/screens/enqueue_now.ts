@@ -38,7 +38,7 @@ export async function submitNow(
   const code = printAnswers(result, output, (text) => io.outAsync(text));
   const isEndingPrinted = await printEndings(result, output);
   if (send === null) {
-    if (!isEndingPrinted) warn(io, `not sent now${pendingText(result)}`);
+    if (!isEndingPrinted) warn(io, `not sent now: ${pendingText(result)}`);
     return code;
   }
   let isOutcomeKnown = false;
@@ -51,7 +51,7 @@ export async function submitNow(
     warn(
       io,
       `${refOf(answer.seq, source.naming)} was not sent by this process: ` +
-        "its lease was over before its command could start",
+        "the lease expired before delivery started",
     );
   return now.aborted ? interruptedCode(now) : code;
 }
@@ -63,23 +63,22 @@ function isDelivery(event: Event): boolean {
 type Refusal = Exclude<NonNullable<EnqueuedNow["refusal"]>, "duplicate">;
 
 const REFUSALS: Readonly<Record<Refusal, string>> = {
-  "not due": "it is not due yet",
-  expired: "its expiry has passed",
-  "no route": "nothing says how to send its kind",
-  held: "it is held",
-  "behind its key": "an earlier message of its ordering key is under way",
-  "circuit open": "its destination keeps failing, so its circuit is open",
-  "destination full":
-    "as many messages to its destination are being sent as dispatch.per_destination allows",
-  "too soon": "dispatch.pace lets another one go to its destination a little later",
-  taken: "a runner was faster",
+  "not due": "the message is not due yet",
+  expired: "the message has expired",
+  "no route": "no route is configured for this kind",
+  held: "the message is on hold",
+  "behind its key": "an earlier message has the same ordering key",
+  "circuit open": "the circuit breaker is open",
+  "destination full": "concurrency limit reached (dispatch.per_destination)",
+  "too soon": "rate limit reached (dispatch.pace)",
+  taken: "a runner claimed the message first",
 };
 
 /** Returns why a message stays pending, as the end of a sentence. */
 function pendingText({ answer, refusal, fault, source: { naming } }: EnqueuedNow): string {
   if (refusal === "duplicate")
-    return `: the first message of its dedup key stands, and is ${answer.status}`;
-  invariant(refusal !== null, "what is not claimed was refused");
-  const list = refusal === "held" ? ` (${commandIn("hold", naming)} lists what is held)` : "";
-  return `, it stays pending: ${fault ?? REFUSALS[refusal]}${list}`;
+    return `a message with this dedup key already exists (${answer.status})`;
+  invariant(refusal !== null, "an unclaimed message has a refusal reason");
+  const list = refusal === "held" ? ` (see ${commandIn("hold", naming)})` : "";
+  return `${fault ?? REFUSALS[refusal]}${list}; left pending`;
 }

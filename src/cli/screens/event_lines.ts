@@ -9,6 +9,7 @@ import { errorLine } from "../../core/error_line.ts";
 import { shortReason } from "../../core/lifecycle.ts";
 import { commandFor, commandIn, type Naming, refOf } from "../../core/ref.ts";
 import type { Event } from "../../runner/events.ts";
+import { PAUSED_BY_FAULT } from "../../runner/plan.ts";
 import { namingByPath, type Source } from "../../app/databases.ts";
 import { count, shortened } from "../../core/format.ts";
 import { NO_TEMPLATE } from "../../transport/command/command.ts";
@@ -70,30 +71,26 @@ function settledLine(event: EventOf<"settled">, sources: Sources): Line {
   });
   const came = outcomeText(outcome);
   const error = errorLine(move.lastError ?? move.summary);
-  if (result === "acked") return line("info", `acked while its command ran (${came})`);
+  if (result === "acked") return line("info", `was acknowledged during delivery (${came})`);
   if (result === "lost")
-    return line(
-      "info",
-      `attempt ${dispatch.attempt} (${came}) no longer counts: ` +
-        "its lease ended and the row moved on",
-    );
+    return line("info", `attempt ${dispatch.attempt} (${came}) was ignored: the lease was lost`);
   if (move.reason === "dispatch.expired.replaced")
     return line(
       "info",
       `was replaced during attempt ${dispatch.attempt} (${came}) and will not be retried`,
     );
   if (move.to === "dead_letter")
-    return line("error", `died (${shortReason(move.reason)}): ${error}; see ${show}`);
+    return line("error", `was dead-lettered (${shortReason(move.reason)}): ${error}; see ${show}`);
   if (outcome.kind === "unresolvable")
-    return line("warn", `${outcome.error}; tried once more, then it dies`);
+    return line("warn", `failed: ${outcome.error}; retrying once before dead-lettering`);
   if (outcome.kind === "ok") {
-    const what = move.to === "delivered" ? "delivered" : "sent, waits for its acknowledgement";
+    const what = move.to === "delivered" ? "delivered" : "sent, awaiting acknowledgement";
     const time = shortDuration(outcome.report.durationMs);
     return line("info", `${what} (attempt ${dispatch.attempt}, ${time})`);
   }
   if (outcome.kind === "fault" && move.reason !== "dispatch.pending.retry_backoff")
-    return line("debug", `put off: ${outcome.error}`);
-  if (outcome.kind === "released") return line("info", `given back: ${outcome.error}`);
+    return line("debug", `postponed: ${outcome.error}`);
+  if (outcome.kind === "released") return line("info", `released: ${outcome.error}`);
   return line("info", `${move.summary}: ${errorLine(move.lastError ?? "")}`);
 }
 
@@ -103,17 +100,17 @@ function endedLine(event: EventOf<"ended">, sources: Sources): Line {
   if (reason === "dispatch.expired.replaced")
     return { level: "info", text: `${name} was ${why}`, fields };
   return status === "dead_letter"
-    ? { level: "error", text: `${name} died: ${why}; see ${show}`, fields }
+    ? { level: "error", text: `${name} was dead-lettered: ${why}; see ${show}`, fields }
     : { level: "info", text: `${name} expired: ${why}`, fields };
 }
 
 function unwrittenLine(event: EventOf<"outcome refused" | "outcome lost">, sources: Sources): Line {
   const { name, fields } = subjectOf(event, sources);
-  const what = `${name}: what attempt ${event.dispatch.attempt} came to (${outcomeText(event.outcome)})`;
+  const what = `${name}: cannot record attempt ${event.dispatch.attempt} (${outcomeText(event.outcome)})`;
   const text =
     event.kind === "outcome refused"
-      ? `${what} is refused and kept, to be tried again: ${event.error.message}`
-      : `${what} could not be written; it will be sent again`;
+      ? `${what}: ${event.error.message}; retrying the write`
+      : `${what}; the message will be sent again`;
   return { level: "error", text, fields };
 }
 
@@ -124,17 +121,14 @@ function faultLine(event: EventOf<"fault" | "fault over">): Line {
   if (event.kind === "fault over")
     return {
       level: "warn",
-      text: `${subject}${event.isLeft ? "left to other runners now" : "the command can start again"}`,
+      text: `${subject}${event.isLeft ? "now handled by other runners" : "delivery resumed"}`,
       fields,
     };
   // Without a command in the settings, the line says how to get a settings file.
-  const hint =
-    event.error === NO_TEMPLATE ? "; outbox init writes a settings file to start from" : "";
+  const hint = event.error === NO_TEMPLATE ? "; create a settings file with outbox init" : "";
   return {
     level: "error",
-    text:
-      `${subject}${event.error}; nothing of it is sent, ` +
-      `and no attempt is spent, until this is mended${hint}`,
+    text: `${subject}${event.error}; ${PAUSED_BY_FAULT}${hint}`,
     fields,
   };
 }
@@ -142,9 +136,8 @@ function faultLine(event: EventOf<"fault" | "fault over">): Line {
 function exhaustedLine(event: EventOf<"exhausted" | "exhausted over">): Line {
   const text =
     event.kind === "exhausted"
-      ? `the machine is out of resources: ${event.error}; ` +
-        "fewer commands run at once until it has room again, and no attempt is spent"
-      : "the machine has room for all commands again";
+      ? `out of system resources: ${event.error}; reducing concurrency (no attempts are used)`
+      : "system resources recovered; concurrency restored";
   return { level: "warn", text, fields: {} };
 }
 
@@ -153,7 +146,7 @@ function databaseLine(event: EventOf<"outage" | "outage over" | "swept">, source
   const fields = { source };
   const subject = sourcePrefix(source, sources);
   if (event.kind === "outage over")
-    return { level: "warn", text: `source ${source} answers again`, fields };
+    return { level: "warn", text: `source ${source} is available again`, fields };
   if (event.kind === "outage") {
     const { message, hint } = event.error;
     const text = [shortened(message), hint].filter(Boolean).join("; ");
@@ -162,9 +155,7 @@ function databaseLine(event: EventOf<"outage" | "outage over" | "swept">, source
   const { deadLetters } = event;
   return {
     level: "warn",
-    text:
-      `${subject}${deadLetters} dead ${deadLetters === 1 ? "letter" : "letters"} ` +
-      "older than retention.dead_letter deleted",
+    text: `${subject}deleted ${count(deadLetters, "dead letter")} older than retention.dead_letter`,
     fields: { source, count: deadLetters },
   };
 }
@@ -173,21 +164,16 @@ function sourceLine(event: EventOf<"source added" | "source removed">, sources: 
   const { source } = event;
   if (event.kind === "source added") {
     const { path } = event;
-    const text = `messages in ${path} are sent from now on: the settings name it`;
+    const text = `source added: delivering messages from ${path}`;
     return { level: "info", text, fields: { source, path } };
   }
   const { waiting } = event;
-  const text = `${waitingText(event)}, which the settings no longer name`;
+  const left = waiting === null ? "backlog unknown" : `${count(waiting, "message")} waiting`;
+  const text = `source removed: ${source} (${left})`;
   const fields = { source, waiting };
   if (waiting === 0) return { level: "info", text, fields };
   const command = commandIn("run --once", namingOf(source, sources));
-  return { level: "warn", text: `${text}; ${command} sends what is due there`, fields };
-}
-
-function waitingText({ source, waiting }: EventOf<"source removed">): string {
-  if (waiting === null) return `nobody knows what waits in ${source}`;
-  if (waiting === 0) return `nothing waits in ${source}`;
-  return `${count(waiting, "message")} ${waiting === 1 ? "waits" : "wait"} in ${source}`;
+  return { level: "warn", text: `${text}; to deliver its messages, use ${command}`, fields };
 }
 
 function circuitLine(event: EventOf<"circuit open" | "circuit closed">, sources: Sources): Line {
@@ -198,13 +184,13 @@ function circuitLine(event: EventOf<"circuit open" | "circuit closed">, sources:
   if (event.kind === "circuit closed")
     return {
       level: "warn",
-      text: `${subject} takes messages again: its circuit is closed`,
+      text: `${subject} recovered: circuit breaker is closed`,
       fields,
     };
   const error = errorLine(event.error ?? "unknown");
   const text =
-    `${subject} keeps failing: its circuit is open, so delivery pauses for ` +
-    `${shortDuration(event.cooldownMs)} without using up attempts; last error: ${error}`;
+    `${subject} keeps failing: circuit breaker is open for ` +
+    `${shortDuration(event.cooldownMs)} (no attempts are used); last error: ${error}`;
   return { level: "warn", text, fields: { ...fields, error } };
 }
 
@@ -217,7 +203,7 @@ function loggedDestination(deliverTo: string): string {
 }
 
 function outcomeText(outcome: Outcome): string {
-  return outcome.kind === "ok" ? "the command took it" : errorLine(outcome.error);
+  return outcome.kind === "ok" ? "succeeded" : errorLine(outcome.error);
 }
 
 /** The message that a line is about. */

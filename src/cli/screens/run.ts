@@ -19,8 +19,8 @@ import { toned } from "./trouble_text.ts";
 
 /** Returns what is waiting, and how to end the program. */
 export function startLine(backlog: Backlog, now: number): string {
-  const count = backlog.waiting === 0 ? "No message waits" : waiting(backlog.waiting);
-  return `${[count, dueText(backlog, { now })].filter(Boolean).join(", ")}. Ctrl-C ends this.`;
+  const count = backlog.waiting === 0 ? "No messages are waiting" : waiting(backlog.waiting);
+  return `${[count, dueText(backlog, { now })].filter(Boolean).join(", ")}. Press Ctrl-C to stop.`;
 }
 
 /** @param style `cron` logs only warnings and errors, because cron mails every line */
@@ -50,7 +50,7 @@ function screenLine(
 }
 
 /** Most outcomes fit into this width, so that the destinations form a column. */
-const WHAT_WIDTH = 35;
+const WHAT_WIDTH = 39;
 const INDENT = " ".repeat(10);
 
 /** Returns the lines for an event: the local time and the outcome, then the last error. */
@@ -86,12 +86,13 @@ export function eventLines(
 function sentenceOf(event: Event): string | null {
   if (event.kind === "circuit open") {
     const again = shortDuration(event.cooldownMs);
-    return `nothing gets through to ${event.deliverTo}; again in ${again}`;
+    return `circuit breaker is open for ${event.deliverTo}; retrying in ${again}`;
   }
-  if (event.kind === "circuit closed") return `messages get through to ${event.deliverTo} again`;
-  if (event.kind === "fault") return `messages${ofKind(event.route)} wait: ${event.error}`;
+  if (event.kind === "circuit closed") return `circuit breaker is closed for ${event.deliverTo}`;
+  if (event.kind === "fault")
+    return `messages${ofKind(event.route)} cannot be sent: ${event.error}`;
   if (event.kind !== "fault over") return null;
-  const now = event.isLeft ? "are left to other runners now" : "can be sent again";
+  const now = event.isLeft ? "are now handled by other runners" : "can be sent again";
   return `messages${ofKind(event.route)} ${now}`;
 }
 
@@ -110,24 +111,28 @@ function toldOf(event: Event, now: number): Told | null {
   if (event.kind === "ended") {
     const isDead = event.dispatch.status === "dead_letter";
     const why = isDead
-      ? `died: ${death(shortReason(event.dispatch.reason_code))}`
+      ? `dead-lettered: ${death(shortReason(event.dispatch.reason_code))}`
       : "expired: not delivered in time";
     return { what: why, tone: isDead ? "lost" : "blocked", said: null };
   }
   if (event.kind !== "settled" || event.result === "lost") return null;
   const { move, outcome, dispatch } = event;
-  const again = `again in ${ahead(move.nextAttemptAt, { now: event.at ?? now })}`;
+  const again = `retrying in ${ahead(move.nextAttemptAt, { now: event.at ?? now })}`;
   if (move.to === "dead_letter")
-    return { what: `died: ${death(shortReason(move.reason))}`, tone: "lost", said: move.lastError };
+    return {
+      what: `dead-lettered: ${death(shortReason(move.reason))}`,
+      tone: "lost",
+      said: move.lastError,
+    };
   if (outcome.kind === "ok") {
     const took = shortDuration(outcome.report.durationMs);
     const what =
       move.to === "delivered" || event.result === "acked"
         ? `delivered in ${took}`
-        : `sent, not acknowledged; ${again}`;
+        : `sent, awaiting ack; ${again}`;
     return { what, tone: "waits", said: null };
   }
   if (move.reason !== "dispatch.pending.retry_backoff") return null;
-  const what = `failed ${dispatch.attempt} of ${dispatch.max_attempts} times; ${again}`;
+  const what = `attempt ${dispatch.attempt}/${dispatch.max_attempts} failed; ${again}`;
   return { what, tone: "blocked", said: move.lastError };
 }

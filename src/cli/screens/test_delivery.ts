@@ -49,16 +49,16 @@ function headingOf({ job, outcome, stoppedBy }: TestResult): string {
   const report = reportOf(outcome);
   if (report === null) {
     const error = outcome.kind === "ok" ? "" : outcome.error;
-    return escapeControls(`Nothing was run: ${error}`);
+    return escapeControls(`Test delivery did not start: ${error}`);
   }
   const after = `after ${shortDuration(report.durationMs)}`;
-  if (stoppedBy !== null) return `Your command was stopped ${after}`;
+  if (stoppedBy !== null) return `Test delivery was interrupted ${after}`;
   const end = report.signal === null ? `exit ${report.exit}` : `signal ${report.signal}`;
-  if (outcome.kind === "ok") return `Your command took it: ${end} ${after}`;
-  if (outcome.kind === "rejected") return `Your command refused it for good: ${end} ${after}`;
+  if (outcome.kind === "ok") return `Test delivery succeeded: ${end} ${after}`;
+  if (outcome.kind === "rejected") return `Test delivery was permanently rejected: ${end} ${after}`;
   const isLate = report.durationMs >= job.timeoutMs;
   const late = `timed out after ${formatDuration(job.timeoutMs)}`;
-  return `Your command failed: ${isLate ? late : `${end} ${after}`}`;
+  return `Test delivery failed: ${isLate ? late : `${end} ${after}`}`;
 }
 
 /** Returns null if the command never started. */

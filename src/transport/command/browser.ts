@@ -33,7 +33,7 @@ export function openBrowser(
       // Ctrl-C ends the server, and must not end the browser.
       detached: true,
       onExit: (_, code) => {
-        if (code !== null && code !== 0) onFailure(`${name} ended with exit ${code}`);
+        if (code !== null && code !== 0) onFailure(`${name} exited with code ${code}`);
       },
     }).unref();
   } catch (error) {

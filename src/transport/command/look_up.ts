@@ -38,7 +38,7 @@ export type Found =
 export function find(argv0: string, env: Readonly<Record<string, string | undefined>>): Found {
   if (argv0 === "") return missing("the command is an empty string");
   if (argv0.includes("\0"))
-    return missing(`the command ${JSON.stringify(argv0)} has a NUL in its name`);
+    return missing(`the command ${JSON.stringify(argv0)} contains a NUL byte`);
   if (argv0.includes("/")) {
     const trouble = troubleWith(argv0);
     if (trouble === null) return { kind: "found", path: argv0 };
@@ -56,8 +56,8 @@ export function find(argv0: string, env: Readonly<Record<string, string | undefi
     if (trouble === null) return { kind: "found", path: candidate };
     if (trouble !== MISSING) near ??= { path: candidate, trouble };
   }
-  const error = `no command "${argv0}" in PATH (${path}${env["PATH"] ? "" : ", since none is set"})`;
-  if (near === null) return missing(error, `no command ${argv0} in PATH`);
+  const error = `command "${argv0}" not found in PATH (${path}${env["PATH"] ? "" : ", the default"})`;
+  if (near === null) return missing(error, `command ${argv0} not found in PATH`);
   return refused(near.path, near.trouble, `${error}; ${near.path} ${near.trouble}`);
 }
 
@@ -93,7 +93,7 @@ function troubleWith(path: string): string | null {
       case "EACCES":
         return LOCKED;
       default:
-        return `cannot be looked at (${refusedCode(error) || String(error)})`;
+        return `cannot be accessed (${refusedCode(error) || String(error)})`;
     }
   }
 }
@@ -111,12 +111,12 @@ function troubleWithText(bytes: Uint8Array | null): string | null {
   const interpreter = /^#![ \t]*(\/[^ \t\n]*)[ \t\n]/.exec(head)?.[1];
   if (interpreter === undefined || exists(interpreter)) return null;
   // With CR LF line ends, the interpreter's name is "/bin/sh\r", so the message escapes it.
-  return `cannot be started: the interpreter in its first line does not exist (ENOENT): ${escapeControls(interpreter)}`;
+  return `cannot be started: #! interpreter not found (ENOENT): ${escapeControls(interpreter)}`;
 }
 
 /** Describes ENOEXEC, the system's error for such a file. */
 export const NO_SCRIPT =
-  "cannot be started: it is neither a program for this machine nor a script with a #! line (ENOEXEC)";
+  "cannot be started: unsupported binary format or missing #! line (ENOEXEC)";
 
 function beginning(path: string): Uint8Array | null {
   const { closeSync, openSync, readSync } = process.getBuiltinModule("node:fs");

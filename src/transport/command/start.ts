@@ -68,20 +68,20 @@ function unpassable(job: Job): Outcome | null {
       return {
         kind: "rejected",
         report: null,
-        error: `argument ${index} contains a NUL, which no program can be given`,
+        error: `argument ${index} contains a NUL byte`,
       };
     const size = Buffer.byteLength(element);
     if (size > ELEMENT_LIMIT)
       return {
         kind: "rejected",
         report: null,
-        error: `argument ${index} has ${size} bytes and a program takes at most ${ELEMENT_LIMIT} in one; ${USE_STDIN}`,
+        error: `argument ${index} is too long (${size} bytes, limit ${ELEMENT_LIMIT}); ${USE_STDIN}`,
       };
   }
   for (const [name, value] of Object.entries(job.env)) {
     const trouble = troubleWithVariable(name, value);
     if (trouble === null) continue;
-    const error = `the environment variable ${name} ${trouble}`;
+    const error = `environment variable ${name} ${trouble}`;
     return name.startsWith("OUTBOX_")
       ? { kind: "rejected", report: null, error }
       : { kind: "fault", error };
@@ -90,15 +90,14 @@ function unpassable(job: Job): Outcome | null {
 }
 
 function troubleWithVariable(name: string, value: string): string | null {
-  if (value.includes("\0")) return "contains a NUL, which no program can be given";
+  if (value.includes("\0")) return "contains a NUL byte";
   const size = Buffer.byteLength(name) + 1 + Buffer.byteLength(value);
   return size > ELEMENT_LIMIT
-    ? `has ${size} bytes with its name and a program takes at most ${ELEMENT_LIMIT} in one`
+    ? `is too long (${size} bytes with its name, limit ${ELEMENT_LIMIT})`
     : null;
 }
 
-const USE_STDIN =
-  "leave {payload}, {body} and {text} out of the template and the envelope goes to stdin";
+const USE_STDIN = "remove {payload}, {body} and {text} from the template to use stdin";
 
 /**
  * Says what an error at the start means for the dispatch. Exported for a test with a table of
@@ -112,7 +111,7 @@ export function notStarted(error: unknown, path: string): Outcome {
       // `lookUp` has just found the file itself, so its interpreter is missing.
       return {
         kind: "fault",
-        error: `${path} cannot be started: the interpreter in its first line does not exist (${code})`,
+        error: `${path} cannot be started: #! interpreter not found (${code})`,
       };
     case "ENOEXEC":
       return { kind: "fault", error: `${path} ${NO_SCRIPT}` };
@@ -120,10 +119,13 @@ export function notStarted(error: unknown, path: string): Outcome {
     case "EPERM":
       return {
         kind: "fault",
-        error: `${path} cannot be started: permission denied, for it or for the interpreter in its first line (${code})`,
+        error: `${path} cannot be started: permission denied for the file or its #! interpreter (${code})`,
       };
     case "ETXTBSY":
-      return { kind: "fault", error: `${path} cannot be started: it is being written (${code})` };
+      return {
+        kind: "fault",
+        error: `${path} cannot be started: the file is open for writing (${code})`,
+      };
     case "EISDIR":
     case "ELOOP":
     case "ENAMETOOLONG":
@@ -132,7 +134,7 @@ export function notStarted(error: unknown, path: string): Outcome {
       return {
         kind: "rejected",
         report: null,
-        error: `arguments and environment are too long together (${code}); ${USE_STDIN}`,
+        error: `arguments and environment exceed the system limit (${code}); ${USE_STDIN}`,
       };
     case "EMFILE":
     case "ENFILE":
@@ -140,7 +142,7 @@ export function notStarted(error: unknown, path: string): Outcome {
     case "ENOMEM":
       return {
         kind: "released",
-        error: `the machine has no room for another command (${code})`,
+        error: `cannot start another process (${code})`,
         exhausted: true,
       };
     default:

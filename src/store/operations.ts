@@ -254,8 +254,8 @@ function sameToken(stored: string, given: string): boolean {
 export function keptByTrigger(seq: number): OutboxError {
   return new OutboxError(
     "io",
-    `a trigger in the database keeps message ${seq} from being deleted`,
-    "look for a trigger of the program that owns it",
+    `a database trigger prevents deleting message ${seq}`,
+    "check your application's triggers",
     { limitedTo: "this write" },
   );
 }
@@ -295,7 +295,7 @@ export function targeted({ change, selection }: ChangeTerms): Targeted {
   const named = selection.status ?? [];
   invariant(
     named.every((each) => allowed.includes(storedStatus(each))),
-    `${change.verb} is told only of statuses that it can change`,
+    `${change.verb} only selects statuses that it can change`,
   );
   const asked = new Set([...named, ...(selection.reason ?? [])]);
   const exceptReason = change.verb === "retry" ? WITHDRAWN.filter((word) => !asked.has(word)) : [];

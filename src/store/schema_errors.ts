@@ -1,12 +1,12 @@
 /** The errors for a database whose schema is not the one of this program. */
 import { OutboxError } from "../core/errors.ts";
-import { isAddress, quoted } from "../core/text.ts";
+import { quoted } from "../core/text.ts";
 
 export function needsMigration(path: string, feature: string): OutboxError {
   return new OutboxError(
     "settings",
-    `${feature} needs a newer schema than database ${path} has`,
-    `as the owner of the schema, run: outbox migrate --db ${quoted(path)}`,
+    `${feature} requires a newer schema in database ${path}`,
+    `as the schema owner, run: outbox migrate --db ${quoted(path)}`,
     { about: { is: "older" } },
   );
 }
@@ -14,8 +14,8 @@ export function needsMigration(path: string, feature: string): OutboxError {
 export function newerSchema(path: string, version: number, known: number): OutboxError {
   return new OutboxError(
     "settings",
-    `database ${path} has schema ${version}, this outbox knows up to ${known}`,
-    `use the newer outbox; the ${isAddress(path) ? "database" : "file"} was left untouched`,
+    `database ${path} has schema version ${version}, but this outbox supports up to ${known}`,
+    "upgrade outbox; the database was not modified",
     { about: { is: "newer" } },
   );
 }
@@ -24,8 +24,8 @@ export function newerSchema(path: string, version: number, known: number): Outbo
 export function notWhole(path: string, why: string, cause?: unknown): OutboxError {
   return new OutboxError(
     "io",
-    `database ${path} is not a whole outbox database: ${why}`,
-    "restore it from a copy",
+    `database ${path} has an invalid outbox schema: ${why}`,
+    "restore the database from a backup",
     { cause },
   );
 }

@@ -248,8 +248,8 @@ export async function putBack(
     `UPDATE outbox.dispatch_outbox
      SET status = 'pending', reason_code = 'dispatch.pending.operator_retry',
        reason_summary = CASE
-         WHEN status = 'pending' THEN 'all attempts again, by an operator'
-         ELSE 'put back by an operator from ' || status END,
+         WHEN status = 'pending' THEN 'attempts reset by an operator'
+         ELSE 'requeued by an operator from ' || status END,
        attempt = 0, unresolved = 0, expires_at = coalesce(r.expiry, expires_at),
        next_attempt_at = CASE
          WHEN r.due IS NOT NULL THEN r.due

@@ -20,13 +20,13 @@ const AWAY: Meaning = {
   codes: /^(?:08|57P|25P0[34]|53300)/,
   kind: "busy",
   what: "cannot be reached",
-  hint: "check the address and that the server runs, or try again later",
+  hint: "check the connection URL and that the server is running",
 };
 
 const REFUSED: Omit<Meaning, "codes"> = {
   kind: "io",
-  what: "refuses a statement",
-  hint: "look for triggers, constraints or rows that others have added or changed",
+  what: "rejected a statement",
+  hint: "check for custom triggers, constraints or manual edits in the outbox tables",
   limitedTo: "this write",
 };
 
@@ -36,62 +36,62 @@ const MEANINGS: readonly Meaning[] = [
   {
     codes: /^25006/,
     kind: "busy",
-    what: "takes no writes",
-    hint: "name the primary server in the address, or try again later",
+    what: "is read-only",
+    hint: "connect to the primary server, or try again later",
   },
   { codes: /^(?:55P03|40)/, kind: "busy", what: "is locked by another process", hint: "try again" },
-  { codes: /^57014/, kind: "busy", what: "takes too long", hint: "try again" },
+  { codes: /^57014/, kind: "busy", what: "timed out", hint: "try again" },
   {
     codes: /^53/,
     kind: "io",
-    what: "is out of room",
-    hint: "free disk space or memory on its server",
+    what: "is out of resources",
+    hint: "free disk space or memory on the server",
     limitedTo: "this moment",
   },
   {
     codes: /^(?:58|XX)/,
     kind: "io",
-    what: "fails",
-    hint: "look at the log of its server",
+    what: "reported a server error",
+    hint: "check the PostgreSQL server log",
     limitedTo: "this moment",
   },
   {
     codes: /^28|AUTHENTICATION|PASSWORD|SASL/,
     kind: "permission",
-    what: "refuses the login",
-    hint: "check the user, and the password in the settings, PGPASSWORD or ~/.pgpass",
+    what: "rejected the login",
+    hint: "check the user name and password (settings file, PGPASSWORD or ~/.pgpass)",
   },
   {
     codes: /^42501/,
     kind: "permission",
-    what: "does not let this role do that",
-    hint: "ask its owner, who grants rights with: outbox migrate --grant ROLE enqueue|run|look",
+    what: "denied access to this role",
+    hint: "as the schema owner, run: outbox migrate --grant ROLE enqueue|run|look",
   },
   {
     codes: /TLS_NOT_AVAILABLE/,
     kind: "permission",
-    what: "offers no encryption",
-    hint: "turn TLS on there, or add ?sslmode=disable to the address if you trust the network",
+    what: "does not support TLS",
+    hint: "enable TLS on the server, or use ?sslmode=disable on a trusted network",
   },
   {
     codes: /CERT|UNABLE_TO_VERIFY|ERR_BORINGSSL|ERR_OSSL/,
     kind: "permission",
-    what: "has a certificate that cannot be trusted",
-    hint: "check the host name, and name the issuer with ?sslrootcert=FILE",
+    what: "has an untrusted TLS certificate",
+    hint: "check the host name, or set the CA certificate with ?sslrootcert=FILE",
   },
   {
     codes: /^3D000/,
     kind: "io", // as for a missing directory: no enqueue creates it
-    what: "is not on its server",
-    hint: "check the address, or create the database with createdb",
+    what: "does not exist",
+    hint: "check the connection URL, or create the database with createdb",
   },
   {
     codes: /^(?:3F000|42P01|42703|42704|42883)/,
     kind: "io",
-    what: "is not a whole outbox database",
-    hint: "restore it from a copy",
+    what: "has an invalid outbox schema",
+    hint: "restore the database from a backup",
   },
-  { codes: /^(?:22|54)/, kind: "data", what: "cannot take a value", hint: "" },
+  { codes: /^(?:22|54)/, kind: "data", what: "rejected a value", hint: "" },
 ];
 
 /** @param address has no password */

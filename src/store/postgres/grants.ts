@@ -53,7 +53,7 @@ export async function keepingGrants(db: Queries, migration: string): Promise<voi
 export function grant(client: Client, role: string, right: Right): Promise<void> {
   return client.write(async (db) => {
     await lockSchema(db);
-    await requireOwner(db, client.address, "grant rights");
+    await requireOwner(db, client.address, "grant privileges");
     await checkRole(db, client.address, role);
     const [schema, to] = [`SCHEMA "${db.schema}"`, identifier(role)];
     await db.run(`GRANT USAGE ON ${schema} TO ${to}`);
@@ -107,8 +107,8 @@ export async function requireOwner(db: Queries, address: string, action: string)
   if (other !== null)
     throw new OutboxError(
       "permission",
-      `database ${address} lets only the owner of the outbox ${action}`,
-      `name the user ${other.owner} in the address`,
+      `database ${address}: only the schema owner can ${action}`,
+      `connect as user ${other.owner}`,
     );
 }
 
@@ -116,8 +116,8 @@ async function checkRole(db: Queries, address: string, role: string): Promise<vo
   if ((await db.get(`SELECT 1 FROM pg_roles WHERE rolname = $role`, { role })) === null)
     throw new OutboxError(
       "no",
-      `database ${address} knows no role ${quoted(role)}`,
-      `create it on the server with: createuser --pwprompt ${quoted(role)}`,
+      `database ${address}: role ${quoted(role)} does not exist`,
+      `create the role with: createuser --pwprompt ${quoted(role)}`,
     );
 }
 

@@ -50,7 +50,7 @@ export function prepare(
       throw newerSchema(address, found.version, SCHEMA_VERSION);
     else if (found.revision >= steps.length) return found;
     else {
-      await requireOwner(db, address, "migrate it");
+      await requireOwner(db, address, "run migrations");
       await db.run(LOCK_TABLES);
     }
     await keepingGrants(db, migrationSql(found?.revision ?? 0, steps));
@@ -91,8 +91,8 @@ async function stateOf(db: Queries, address: string): Promise<SchemaState | null
   }
   throw new OutboxError(
     "io",
-    `database ${address} has a schema "${db.schema}" that is not an outbox: it holds ${names[0]}`,
-    "name another schema with ?schema=NAME in the address",
+    `database ${address}: schema "${db.schema}" is used by another application (found ${names[0]})`,
+    "choose another schema with ?schema=NAME in the connection URL",
   );
 }
 
@@ -111,12 +111,17 @@ async function namesIn(db: Queries): Promise<readonly string[]> {
 }
 
 async function createSchema(db: Queries, address: string, missing: IfMissing): Promise<void> {
-  const hint = `check the address, or run: outbox migrate --install --db ${quoted(address)}`;
+  const hint = `check the connection URL, or run: outbox migrate --install --db ${quoted(address)}`;
   const why = { about: { is: "not installed" } } as const;
   if (missing !== "install" && (await hasTablesOfOthers(db)))
-    throw new OutboxError("io", `database ${address} has other tables, and no outbox`, hint, why);
+    throw new OutboxError(
+      "io",
+      `database ${address} contains other tables but no outbox schema`,
+      hint,
+      why,
+    );
   if (missing === "refuse")
-    throw new OutboxError("no", `no outbox in database ${address}`, hint, why);
+    throw new OutboxError("no", `outbox is not installed in database ${address}`, hint, why);
   // IF NOT EXISTS needs the right to create schemas. An owner who was given one may lack that.
   const sql = `SELECT 1 FROM pg_namespace WHERE nspname = $schema`;
   if ((await db.get(sql, { schema: db.schema })) !== null) return;
@@ -131,8 +136,12 @@ async function checkMayCreate(db: Queries, address: string): Promise<void> {
     { schema: db.schema },
   );
   if (refused === null) return;
-  const message = `database ${address} does not let this role create a schema`;
-  throw new OutboxError("permission", message, `ask its administrator to run: ${refused.remedy}`);
+  const message = `database ${address}: permission denied to create a schema`;
+  throw new OutboxError(
+    "permission",
+    message,
+    `ask a database administrator to run: ${refused.remedy}`,
+  );
 }
 
 /** Tables of the system, of extensions and of other outboxes do not count. */

@@ -249,7 +249,7 @@ async function refuseLocked(db: Client, outcomes: readonly Settlement[]): Promis
   throw new OutboxError(
     "busy",
     `an open transaction has locked a message in database ${db.address}`,
-    "find it in pg_stat_activity, and end it",
+    "find the transaction in pg_stat_activity and end it",
     { limitedTo: "this write" },
   );
 }

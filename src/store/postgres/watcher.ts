@@ -76,8 +76,8 @@ export class ServerWatcher {
     if (!this.hasEcho) this.connection?.close();
     if (result === "swallowed")
       options.onPollingFallback?.(
-        `database ${this.address} is behind a pooler that passes no notifications on, ` +
-          "so the runner looks four times a second",
+        `database ${this.address} is behind a pooler without LISTEN/NOTIFY support; ` +
+          "polling every 250ms instead",
       );
     else this.checkInMs = this.hasEcho ? ECHO_AGAIN_MS : RECONNECT_MS;
   }

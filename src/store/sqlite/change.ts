@@ -70,8 +70,8 @@ export function putBack(
     `UPDATE main.dispatch_outbox
      SET status = 'pending', reason_code = 'dispatch.pending.operator_retry',
        reason_summary = CASE
-         WHEN status = 'pending' THEN 'all attempts again, by an operator'
-         ELSE 'put back by an operator from ' || status END,
+         WHEN status = 'pending' THEN 'attempts reset by an operator'
+         ELSE 'requeued by an operator from ' || status END,
        attempt = 0, unresolved = 0, expires_at = $expires,
        next_attempt_at = CASE
          WHEN $due IS NOT NULL THEN $due

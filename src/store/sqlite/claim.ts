@@ -120,14 +120,14 @@ export function endNext(db: Handle, terms: ClaimTerms): Dispatch | null {
          ELSE 'dispatch.dead_letter.max_attempts' END,
        reason_summary = CASE
          WHEN replaced_by IS NOT NULL THEN 'replaced by ' || replaced_by
-         WHEN expires_at <= $now THEN 'its time was over' || CASE
+         WHEN expires_at <= $now THEN 'expiry time reached' || CASE
            WHEN status = 'delivering' THEN '; the runner of attempt ' || attempt || ' vanished'
            ELSE '' END
          WHEN status = 'delivering'
            THEN 'the runner of attempt ' || attempt || ' of ' || max_attempts || ' vanished'
          WHEN ack_required = 1
            THEN 'sent, ' || attempt || ' of ' || max_attempts
-             || ' attempts used, no acknowledgement came'
+             || ' attempts used, no acknowledgement received'
          ELSE attempt || ' of ' || max_attempts || ' attempts used' END,
        last_error = CASE
          WHEN status = 'delivering' AND (expires_at IS NULL OR expires_at > $now)

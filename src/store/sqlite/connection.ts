@@ -45,7 +45,7 @@ export function missing(path: string): OutboxError {
   return new OutboxError(
     "no",
     `no database at ${path}`,
-    "name one with --db, or make it with the first `outbox enqueue`",
+    "select a database with --db, or create one with `outbox enqueue`",
   );
 }
 
@@ -65,7 +65,7 @@ async function make(terms: OpenOptions, bytes: number | null): Promise<Handle> {
   throw new OutboxError(
     (await checkSite(terms)) === null ? "io" : "permission",
     `database ${terms.path} cannot be opened`,
-    "check that it is a file, and owner and mode of the file and its directory",
+    "check that the path is a file and that you have permission to open it",
   );
 }
 

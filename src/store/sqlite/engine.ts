@@ -326,7 +326,7 @@ function forMoves(
 function ambiguous(path: string, { name }: TransferRoute): OutboxError {
   return new OutboxError(
     "no",
-    `messages are on their way to ${path}, which was source ${name}, and may be there already`,
-    "give it a name under `sources` again, move them there, and go on from there",
+    `a move to ${path} (formerly source ${name}) is unfinished; the messages may already be there`,
+    "add that database to `sources` again and finish the move first",
   );
 }

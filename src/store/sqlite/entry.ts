@@ -15,7 +15,7 @@ export async function openSqliteEntry(terms: OpenOptions, deps: StoreDeps): Prom
 }
 
 /** `enqueueNew` throws this to roll its transaction back. */
-const KNOWN = new Error("one of the requests is known already");
+const KNOWN = new Error("the batch contains a duplicate");
 
 /** Creates the entry for an open handle of an outbox database that has the current schema. */
 export function createEntry(db: Handle, path: string, { clock, entropy }: StoreDeps): Entry {

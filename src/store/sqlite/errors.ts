@@ -46,27 +46,29 @@ const [ERROR, PERM, READONLY, IOERR, CANTOPEN, CONSTRAINT, AUTH, NOTADB] = [
   1, 3, 8, 10, 14, 19, 23, 26,
 ];
 
+const CHECK_PERMISSIONS = "check the owner and permissions of the file and its directory";
+
 const SITUATIONS: Readonly<Record<number, readonly [Trouble, string, string]>> = {
-  3: ["permission", "access was denied", "check owner and mode"],
-  5: ["busy", "another process holds its write lock", "try again"],
-  6: ["busy", "it is locked", "try again"],
-  7: ["busy", "the machine is out of memory", "try again"],
-  8: ["permission", "it cannot be written", "check owner and mode of the file and its directory"],
-  10: ["io", "an I/O error", "check the disk, then the file with PRAGMA integrity_check"],
-  11: ["io", "it is corrupt", "restore it from a copy"],
-  13: ["io", "the disk is full", "free some space"],
-  14: ["io", "it cannot be opened", "check that the path and its directory exist and can be read"],
-  15: ["io", "its locks are in disorder", "try again"],
-  18: ["data", "a value is too big for the database", "send less"],
-  23: ["permission", "access was denied", "check owner and mode"],
-  26: ["io", "it is not a database", "name another file, or move this one away"],
+  3: ["permission", "permission denied", CHECK_PERMISSIONS],
+  5: ["busy", "another process holds the write lock", "try again"],
+  6: ["busy", "a table is locked", "try again"],
+  7: ["busy", "out of memory", "try again"],
+  8: ["permission", "the file is not writable", CHECK_PERMISSIONS],
+  10: ["io", "I/O error", "check the disk, then run PRAGMA integrity_check"],
+  11: ["io", "the file is corrupt", "restore the database from a backup"],
+  13: ["io", "the disk is full", "free up disk space"],
+  14: ["io", "the file cannot be opened", "check that the path exists and is readable"],
+  15: ["io", "file locking failed", "try again"],
+  18: ["data", "a value is too large", "reduce the size of the message"],
+  23: ["permission", "permission denied", CHECK_PERMISSIONS],
+  26: ["io", "not a SQLite database", "choose another path, or move the existing file"],
 };
 
-const BUG = ["bug", "the database refused a statement", "please report it"] as const;
+const BUG = ["bug", "a statement failed", "please report this bug"] as const;
 const OF_THE_PROGRAM = [
   "io",
-  "a rule of its own refuses this",
-  "look for a trigger or constraint of the program that owns it",
+  "a custom trigger or constraint rejected the write",
+  "check your application's triggers and constraints",
 ] as const;
 
 /**
@@ -96,7 +98,7 @@ function lostPart(message: string): string | null {
     /^(?:table|index|trigger|view|there is already an? \w+ named) (\S+)(?: already exists)?$/.exec(
       message,
     )?.[1];
-  return extra === undefined ? null : `${extra} does not belong to its schema version`;
+  return extra === undefined ? null : `${extra} is unexpected in this schema version`;
 }
 
 /** Whether outbox has a table or column of this name. */
@@ -133,7 +135,7 @@ function causeIn(errno: number, path: string): Cause | null {
   }
   if (![PERM, READONLY, CANTOPEN, AUTH].includes(code)) return null;
   return isReadOnly(dirname(path))
-    ? ["io", ": its file system is read-only", "mount it for writing"]
+    ? ["io", ": the file system is read-only", "remount it read-write"]
     : companionsDenied(path);
 }
 
@@ -142,11 +144,11 @@ function outOfRoom(errno: number, path: string): Cause | null {
   if ((errno & 0xff) === IOERR && limit !== null && largest(path) + NEAR_LIMIT_BYTES > limit)
     return [
       "io",
-      `: a file size limit of ${limit} bytes is reached`,
-      "raise it (ulimit -f), or remove it for outbox",
+      `: the file size limit of ${limit} bytes was reached`,
+      "raise or remove the limit with `ulimit -f`",
     ];
   return errno === IOERR_SHMSIZE || isFull(dirname(path))
-    ? ["io", ": the disk is full", "free some space"]
+    ? ["io", ": the disk is full", "free up disk space"]
     : null;
 }
 
@@ -171,7 +173,7 @@ function companionsDenied(path: string): Cause | null {
     : `sudo chown ${user} ${names}`;
   return [
     "permission",
-    `: ${denied.map((each) => basename(each)).join(" and ")} beside it cannot be written`,
+    `: cannot write to ${denied.map((each) => basename(each)).join(" and ")}`,
     remedy,
   ];
 }

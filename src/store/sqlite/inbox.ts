@@ -84,7 +84,7 @@ export function begin(
      FROM main.dispatch_inbox
      WHERE consumer = $consumer AND dispatch_id = $id`,
   ).get({ consumer, id });
-  invariant(entry !== null, "an entry that is in the way is there");
+  invariant(entry !== null, "a conflicting inbox entry exists");
   if (entry.done_at !== null) return { outcome: "duplicate", done_at: entry.done_at };
   invariant(entry.holder !== null, "an entry that is not done has a holder");
   const standing = other?.holder === entry.holder ? other.standing : "alive";
@@ -97,7 +97,7 @@ export function begin(
      SET begun_at = $now, begun_boot = $boot, begun_s = $machine_s, holder = $holder, token = $token
      WHERE consumer = $consumer AND dispatch_id = $id AND token = $old AND done_at IS NULL`,
   ).run({ consumer, id, now, ...machineParams({ machine }), holder, token, old: entry.token });
-  invariant(taken.changes === 1, "an entry that was read under the write lock is still so");
+  invariant(taken.changes === 1, "an inbox entry cannot change under the write lock");
   return begun;
 }
 

@@ -47,7 +47,7 @@ export async function migrate(
     if (db.filename !== terms.path)
       throw new OutboxError(
         "permission",
-        `database ${terms.path} is read-only, so it cannot be migrated`,
+        `database ${terms.path} is read-only and cannot be migrated`,
         "make the file writable, or migrate a copy",
       );
     install(model, steps);

@@ -202,7 +202,7 @@ function account(db: Handle, { removed, inbox, auditId, now }: Account): number 
     inbox,
     ...(auditId === null ? {} : { id: auditId }),
   });
-  invariant(row !== null, "the audit row of a sweep stands until the sweep ends");
+  invariant(row !== null, "the audit row of a sweep exists until the sweep ends");
   return row.id;
 }
 

@@ -89,7 +89,7 @@ function counts(db: Handle): Counts {
      WHERE one = 1`,
   ).get({});
   if (row !== null) return row;
-  throw notWhole(db.filename, "dispatch_figures holds no row");
+  throw notWhole(db.filename, "dispatch_figures is empty");
 }
 
 /**

@@ -26,7 +26,7 @@ export async function askAgainIfCut<T>(
 /** Rewords the error of an enqueue that may be committed. To try again could send it twice. */
 export function mayBeStored(error: unknown): unknown {
   if (!(error instanceof OutboxError)) return error;
-  const hint = "it may be stored all the same: without a dedup key, look before you try again";
+  const hint = "the message may have been stored; without a dedup key, check before retrying";
   return new OutboxError(error.kind, error.message, hint, error);
 }
 

@@ -98,13 +98,13 @@ export class Connection {
     const version = Math.floor(Number(server["version"]) / 10_000);
     if (encoding !== "UTF8")
       throw this.unsupported(
-        `has the encoding ${encoding}`,
-        "name a database with the encoding UTF8",
+        `has unsupported encoding ${encoding}`,
+        "use a database with UTF8 encoding",
       );
     if (version < OLDEST_SERVER)
       throw this.unsupported(
         `runs on PostgreSQL ${version}`,
-        `use version ${OLDEST_SERVER} or later`,
+        `upgrade to PostgreSQL ${OLDEST_SERVER} or later`,
       );
     this.takesWrites = server["read_only"] === "off";
     return server["is_direct"] === true;

@@ -85,7 +85,7 @@ function trustedCertificates(host: Host, rootCertificate: string | null): string
   try {
     return process.getBuiltinModule("node:fs").readFileSync(rootCertificate, "utf8");
   } catch (error) {
-    const message = `cannot read the certificate ${rootCertificate}: ${refusedWords(error)}`;
-    throw new OutboxError("settings", message, "check sslrootcert in the address");
+    const message = `cannot read certificate ${rootCertificate}: ${refusedWords(error)}`;
+    throw new OutboxError("settings", message, "check sslrootcert in the connection URL");
   }
 }

@@ -28,7 +28,7 @@ export function passwordFor(login: Login, { password, env = {} }: Credentials): 
   } catch {
     return "";
   }
-  const message = `the password file ${path} is open to others`;
+  const message = `password file ${path} is accessible to other users`;
   throw new OutboxError("permission", message, `run: chmod 600 ${quoted(path)}`);
 }
 

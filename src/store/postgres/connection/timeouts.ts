@@ -34,11 +34,11 @@ export async function within<T>(
   isInterrupted?: () => boolean,
 ): Promise<T> {
   const { promise: late, reject } = Promise.withResolvers<never>();
-  const timer = setTimeout(() => reject(new Error(`no answer within ${ms / 1_000}s`)), ms);
+  const timer = setTimeout(() => reject(new Error(`no response within ${ms / 1_000}s`)), ms);
   let leftS = AFTER_SIGNAL_S;
   const countDown = (): void => {
     if (isInterrupted?.() === true) leftS -= 1;
-    if (leftS === 0) reject(new Error("interrupted while it did not answer"));
+    if (leftS === 0) reject(new Error("interrupted while waiting for a response"));
   };
   const seconds = isInterrupted && setInterval(countDown, 1_000);
   try {

@@ -136,7 +136,7 @@ BEGIN
   ELSIF o.expires_at <= at THEN
     status := 'expired';
     reason_code := 'dispatch.expired.deadline';
-    reason_summary := 'its time was over' || CASE
+    reason_summary := 'expiry time reached' || CASE
       WHEN o.status = 'delivering' THEN '; the runner of attempt ' || o.attempt || ' vanished'
       ELSE '' END;
   ELSIF o.status = 'delivering' THEN
@@ -144,7 +144,7 @@ BEGIN
     last_error := 'the runner vanished during attempt ' || o.attempt;
   ELSIF o.ack_required = 1 THEN
     reason_code := 'dispatch.dead_letter.ack_timeout';
-    reason_summary := 'sent, ' || used || ' attempts used, no acknowledgement came';
+    reason_summary := 'sent, ' || used || ' attempts used, no acknowledgement received';
   ELSE
     reason_summary := used || ' attempts used';
   END IF;

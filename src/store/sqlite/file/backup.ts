@@ -65,14 +65,14 @@ export function copyTo(db: Handle, terms: CopyTerms): void {
     throw new OutboxError(
       isDenied(error) ? "permission" : "io",
       `cannot copy the database to ${target}: ${refusedWords(error)}`,
-      HINTS[code] ?? "free the name and some space, or move the file away",
+      HINTS[code] ?? "check for free disk space, and move any existing file at that path",
       { cause: error },
     );
   }
 }
 const HINTS: Readonly<Record<string, string>> = {
-  EACCES: "name a file in a directory of your own",
-  ENOENT: "make its directory first (a disk that is not mounted?)",
+  EACCES: "choose a directory that you can write to",
+  ENOENT: "create the directory, or check that its disk is mounted",
 };
 
 /** SQLite's codes for an I/O error and a full disk. */
@@ -175,8 +175,8 @@ const ERROR = 1;
 function exchanged(target: string): OutboxError {
   return new OutboxError(
     "permission",
-    `somebody exchanged ${target} while it was written`,
-    "keep others out of its directory",
+    `${target} was replaced while the backup was being written`,
+    "use a directory that other users cannot write to",
   );
 }
 
@@ -219,11 +219,11 @@ function* removalSteps(path: string, before: number, removed: string[]): Generat
       yield* overwrite(copy);
       rmSync(copy);
     } catch (error) {
-      const what = `cannot remove ${copy}, a copy from before an upgrade: ${refusedWords(error)}`;
+      const what = `cannot remove pre-upgrade backup ${copy}: ${refusedWords(error)}`;
       throw new OutboxError(
         isDenied(error) ? "permission" : "io",
         what,
-        "remove it by hand: it holds what was deleted",
+        "remove the file manually; it still contains the deleted messages",
         { cause: error },
       );
     }

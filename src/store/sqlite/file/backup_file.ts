@@ -49,20 +49,20 @@ async function placeFor(target: string, terms: OpenOptions): Promise<string> {
   checkPlace(site, { ...terms, path: target, missing: "make", createDirectory: false });
   const [there, source] = [look(real, statSync), statSync(terms.path)];
   if (there?.ino === source.ino && there.dev === source.dev)
-    throw new OutboxError("no", `${target} is the database itself`, "name another file");
+    throw new OutboxError("no", `${target} is the database itself`, "choose another path");
   const [companion] = companions;
   // SQLite would read this file as a part of the copy.
   if (companion !== undefined)
     throw new OutboxError(
       "no",
-      `${companion.path} belongs to a database that is in use, or was`,
-      "name another file for the backup",
+      `${companion.path} belongs to a database that may be in use`,
+      "choose another path for the backup",
     );
   if (there !== null && there.size > 0 && !(await isBackup(real, terms)))
     throw new OutboxError(
       "no",
-      `${target} exists already, and is left as it is: it is no backup, or somebody has worked with it`,
-      "name another file, or move this one away",
+      `refusing to overwrite ${target}: the file is not a backup, or has been modified`,
+      "choose another path, or move the existing file",
     );
   return real;
 }

@@ -30,8 +30,8 @@ export function faultOfFile(
   if (damage !== null) return damaged(path, damage, error);
   if (foreign === null || sqliteCode(error) === null) return null;
   const words = error instanceof Error ? error.message : String(error);
-  const what = `database ${path}: ${foreign}, which others wrote or changed, is in the way (${words})`;
-  return new OutboxError("io", what, "mend it, or take it out", options);
+  const what = `database ${path}: a statement failed because ${foreign} was added or modified outside outbox (${words})`;
+  return new OutboxError("io", what, "fix or drop that object", options);
 }
 
 /** What is wrong with a database, in a few words. Null means that nothing was found. */
@@ -53,7 +53,7 @@ function lookInto(path: string, source: DriverOption): Findings {
     const revision = readSchemaState(db)?.revision;
     const isOurs = revision !== undefined && revision <= SCHEMA_REVISION;
     const changed = isOurs ? changedPart(db, revision) : null;
-    const damage = changed === null ? unsound(db) : `${changed} is not as outbox made it`;
+    const damage = changed === null ? unsound(db) : `${changed} differs from the expected schema`;
     return { damage, foreign: isOurs && damage === null ? foreignPart(db, revision) : null };
   } catch (error) {
     const isUnreadable = error instanceof Error && UNREADABLE.includes(sqliteCode(error) ?? 0);
@@ -78,8 +78,8 @@ export function verifyIntegrity(db: Handle): void {
 }
 
 function damaged(path: string, damage: string, cause?: unknown): OutboxError {
-  const what = `database ${path} is damaged: ${damage}`;
-  return new OutboxError("io", what, "restore it from a copy", { cause });
+  const what = `database ${path} is corrupt: ${damage}`;
+  return new OutboxError("io", what, "restore the database from a backup", { cause });
 }
 
 function firstFinding(db: Handle, check: string): string | null {

@@ -60,7 +60,7 @@ function ofAnotherUser(
   const takeBack = isAtHome ? `sudo chown ${quoted(me)} ${files.join(" ")}` : null;
   return new OutboxError(
     "permission",
-    `database ${path} belongs to ${whose(owner)}`,
+    `database ${path} is owned by ${whose(owner)}`,
     takeBack ?? asOwner(owner),
     { about: { ...ownedBy(owner), takeBack } },
   );
@@ -71,14 +71,13 @@ function ofAnotherUser(
  * a database, and would read the new file as a part of that database, or delete it.
  */
 function checkName(real: string, path: string): void {
-  if (path.endsWith("/"))
-    throw new OutboxError("io", `${path} is the name of a directory`, NAME_A_FILE);
+  if (path.endsWith("/")) throw new OutboxError("io", `${path} is a directory path`, NAME_A_FILE);
   const [, database] = /^(.+)-(?:wal|shm|journal)$/.exec(real) ?? [];
   if (database === undefined) return;
   throw new OutboxError(
     "no",
-    `SQLite would take ${path} for a part of the database ${database}`,
-    "name another file",
+    `${path} is a name that SQLite reserves for database ${database}`,
+    "choose another path",
   );
 }
 
@@ -86,14 +85,14 @@ function badLink(path: string, link: NonNullable<Site["link"]>): OutboxError {
   if (link.is === "dangling")
     return new OutboxError(
       "permission",
-      `database ${path} is a symlink to nowhere`,
-      "remove it, or name the real path",
+      `database ${path} is a broken symlink`,
+      "remove the symlink, or use the real path",
     );
-  const where = link.path === path ? "is" : `lies behind ${link.path},`;
+  const where = link.path === path ? "is" : `is reached through ${link.path},`;
   return new OutboxError(
     "permission",
-    `database ${path} ${where} a symlink in a directory that others may write`,
-    `name the real path, or keep others out of ${link.directory}`,
+    `database ${path} ${where} a symlink that other users can change`,
+    `use the real path, or restrict write access to ${link.directory}`,
   );
 }
 
@@ -106,15 +105,14 @@ function checkCompanions({ companions }: Site, { uid, allowSharedDir }: PlaceTer
     if (facts.kind !== "file")
       throw new OutboxError(
         "permission",
-        `${path} is ${facts.kind === "link" ? "a symlink" : "no regular file"}`,
-        "remove it; SQLite makes this file itself",
+        `${path} is ${facts.kind === "link" ? "a symlink" : "not a regular file"}`,
+        "remove it; SQLite recreates this file",
       );
     if (isStrange(facts, uid) && !allowSharedDir)
       throw new OutboxError(
         "permission",
-        `${path} belongs to ${whose(facts.uid)}, ` +
-          "and SQLite would believe what it says of the messages",
-        "move it away, or take the risk with --allow-shared-dir",
+        `${path} is owned by ${whose(facts.uid)}, ` + "who could use it to modify messages",
+        "move the file, or accept the risk with --allow-shared-dir",
       );
   }
 }
@@ -126,13 +124,13 @@ function openTo(
   uid: number,
   isHome: boolean,
 ): OutboxError {
-  const elsewhere = "name a database in a directory of your own";
-  const risk = "or take the risk with --allow-shared-dir";
+  const elsewhere = "use a directory that you own";
+  const risk = "or accept the risk with --allow-shared-dir";
   if (facts.uid !== uid && facts.uid !== 0)
     return new OutboxError(
       "permission",
-      `database ${path}: ${directory} belongs to ${whose(facts.uid)}, ` +
-        "who could change every message there",
+      `database ${path}: ${directory} is owned by ${whose(facts.uid)}, ` +
+        "who could modify messages",
       isHome ? asOwner(facts.uid) : `${elsewhere}, ${risk}`,
       { about: isHome ? ownedBy(facts.uid) : openAt(directory, null) },
     );
@@ -143,7 +141,7 @@ function openTo(
   const close = `chmod go-w ${quoted(directory)}`;
   return new OutboxError(
     "permission",
-    `database ${path}: others may write to ${directory}, and so change every message there`,
+    `database ${path}: other users can write to ${directory} and could modify messages`,
     `${canClose ? close : elsewhere}, ${risk}`,
     { about: openAt(directory, canClose ? close : null) },
   );
@@ -161,9 +159,9 @@ function writable(path: string, files: readonly FileAt[], uid: number): OutboxEr
   const chmod = `${sudo}chmod go-w ${files.map((each) => quoted(each.path)).join(" ")}`;
   return new OutboxError(
     "permission",
-    `database ${path}: others may write to ${names.join(" and ")}, ` +
-      "and so change every message there",
-    `${chmod}, or take the risk with --allow-shared-dir`,
+    `database ${path}: other users can write to ${names.join(" and ")} ` +
+      "and could modify messages",
+    `${chmod}, or accept the risk with --allow-shared-dir`,
     { about: openAt(files[0]?.path ?? path, chmod) },
   );
 }
@@ -182,7 +180,7 @@ function openAt(path: string, remedy: string | null): About {
 
 function asOwner(uid: number): string {
   const sudo = `sudo -u ${sudoName(uid, users())} outbox`;
-  return `run outbox as its owner (${sudo}), or name another database with --db`;
+  return `run as the owner (${sudo}), or choose another database with --db`;
 }
 
 /**
@@ -219,8 +217,8 @@ export function checkFileSystem(
   if (found !== null)
     throw new OutboxError(
       "io",
-      `database ${path} lies on a network file system (${found}), where its locks do not hold`,
-      "name a local file, or accept the risk with --allow-network-fs",
+      `database ${path} is on a network file system (${found}), where locking is unreliable`,
+      "use a local disk, or accept the risk with --allow-network-fs",
     );
 }
 
@@ -266,4 +264,4 @@ export function irregular(stats: Stats | null): string | null {
 }
 
 /** The remedy for a path that is not a regular file. */
-export const NAME_A_FILE = "name a file";
+export const NAME_A_FILE = "specify the path of a database file";

@@ -35,12 +35,12 @@ export function makeFile(path: string, createDirectory: boolean): void {
     if (code === "ENOENT")
       throw new OutboxError(
         "io",
-        `cannot make database ${path}: there is no directory ${directory}`,
-        "make the directory (a disk that is not mounted?), or name another database with --db",
+        `cannot create database ${path}: directory ${directory} does not exist`,
+        "create or mount the directory, or choose another database with --db",
       );
-    const what = `cannot make database ${path}: ${refusedWords(error)}`;
+    const what = `cannot create database ${path}: ${refusedWords(error)}`;
     if (isDenied(error))
-      throw new OutboxError("permission", what, `check owner and mode of ${directory}`, {
+      throw new OutboxError("permission", what, `check the owner and permissions of ${directory}`, {
         cause: error,
       });
     throw new OutboxError("io", what, HINTS[code] ?? "check the disk and the path", {
@@ -49,8 +49,8 @@ export function makeFile(path: string, createDirectory: boolean): void {
   }
 }
 const HINTS: Readonly<Record<string, string>> = {
-  ENOSPC: "free some space",
-  EROFS: "mount it for writing, or name another database with --db",
+  ENOSPC: "free up disk space",
+  EROFS: "remount it read-write, or choose another database with --db",
 };
 
 /**
@@ -98,8 +98,8 @@ function makeDirectory(directory: string): void {
       if (refusedCode(error) === "EEXIST") continue;
       throw new OutboxError(
         isDenied(error) ? "permission" : "io",
-        `cannot make directory ${at}: ${refusedWords(error)}`,
-        "make it by hand, or name another database with --db",
+        `cannot create directory ${at}: ${refusedWords(error)}`,
+        "create it manually, or choose another database with --db",
         { cause: error },
       );
     }
@@ -129,8 +129,8 @@ export function checkLength(path: string): void {
   if (length > LONGEST_PATH)
     throw new OutboxError(
       "io",
-      `database ${path}: its path has ${length} bytes; SQLite opens up to ${LONGEST_PATH}`,
-      "name one with a shorter path, or a link to its directory",
+      `database ${path}: the path is too long (${length} bytes; SQLite's limit is ${LONGEST_PATH})`,
+      "use a shorter path, or a symlink to the directory",
     );
 }
 

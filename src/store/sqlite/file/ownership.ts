@@ -27,7 +27,7 @@ export function ownership(db: Handle): Ownership {
   if (tables?.all_names === 0) return { whose: "nobody" };
   if (tables?.ours !== 1) return { whose: "foreign" };
   const state = readSchemaState(db);
-  if (state === null) throw notWhole(db.filename, "dispatch_schema holds no version");
+  if (state === null) throw notWhole(db.filename, "dispatch_schema has no version");
   return { whose: "ours", ...state };
 }
 
@@ -50,8 +50,8 @@ export function isOurOwn(db: Handle): boolean {
 export function foreign(path: string): OutboxError {
   return new OutboxError(
     "io",
-    `database ${path} belongs to another program (it has tables, and none of ours)`,
-    "name another file, or add the outbox tables to this one with " +
+    `database ${path} belongs to another application and has no outbox tables`,
+    "choose another path, or add the outbox tables with " +
       `\`outbox migrate --install --db ${quoted(path)}\``,
   );
 }

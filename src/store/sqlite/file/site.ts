@@ -114,7 +114,7 @@ export function cannotLook(path: string, error: unknown): OutboxError {
   return new OutboxError(
     isDenied(error) ? "permission" : "io",
     `database ${path}: ${refusedWords(error)}`,
-    "check the path and its directories",
+    "check the path and its parent directories",
     { cause: error },
   );
 }

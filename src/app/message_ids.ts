@@ -134,8 +134,8 @@ export function currentCopy<T extends StoredMessage>(
   const refs = current.map(({ found, naming }) => refOf(found.row.seq, naming)).join(" and ");
   return new OutboxError(
     "no",
-    `${id} is in ${current.length} sources: ${refs}`,
-    "name one of them",
+    `ID ${id} exists in ${current.length} sources: ${refs}`,
+    "specify one of them",
   );
 }
 

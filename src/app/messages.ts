@@ -130,8 +130,8 @@ async function seqOf(store: Store, ref: DispatchRef): Promise<number> {
   if (found !== null) return found.row.seq;
   throw new OutboxError(
     "no",
-    `there is no message ${ref.id}`,
-    "give the number that ls prints: it works after the row is gone, too",
+    `message ${ref.id} not found`,
+    "use the numeric ID from outbox ls, which works even after a purge",
   );
 }
 

@@ -101,12 +101,12 @@ export function exceededLimits(
   const lines: string[] = [];
   if (ageMs !== undefined && ageS * 1_000 > ageMs)
     lines.push(
-      `the oldest due message has waited for ${shortDuration(ageS * 1_000)}, ` +
-        `more than ${formatDuration(ageMs)}`,
+      `the oldest due message has been waiting for ${shortDuration(ageS * 1_000)} ` +
+        `(limit: ${formatDuration(ageMs)})`,
     );
   if (dead !== undefined && status.dead_letter > dead)
-    lines.push(`${count(status.dead_letter, "dead letter")}, more than ${dead}`);
+    lines.push(`${count(status.dead_letter, "dead letter")} (limit: ${dead})`);
   if (pending !== undefined && depth > pending)
-    lines.push(`${count(depth, "unfinished message")}, more than ${pending}`);
+    lines.push(`${count(depth, "unfinished message")} (limit: ${pending})`);
   return lines;
 }

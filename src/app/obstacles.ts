@@ -53,7 +53,9 @@ export async function obstacleNotes(
   const notes = [...kept.values()].slice(0, MOST_REASONS).map(({ cause, names }) => {
     const [name] = names;
     const who =
-      names.length === 1 ? `Message ${name} still waits` : `${names.length} messages still wait`;
+      names.length === 1
+        ? `Message ${name} is still waiting`
+        : `${names.length} messages are still waiting`;
     return { why: `${who}: ${cause.why}`, remedies: cause.remedies };
   });
   const tries = [...failing].slice(0, MOST_REASONS).map((why) => ({ why, remedies: [] }));

@@ -32,7 +32,7 @@ interface Metric extends Heading {
 const SOURCE_UP: Heading = {
   name: "outbox_source_up",
   type: "gauge",
-  help: "1 for each database that could be read, 0 for each that could not.",
+  help: "Whether the database could be read (1) or not (0).",
 };
 
 const NEEDS_ATTENTION: Heading = {
@@ -45,20 +45,20 @@ const METRICS: readonly Metric[] = [
   {
     name: "outbox_dispatches",
     type: "gauge",
-    help: "Dispatches in the database, by status.",
+    help: "Number of messages in the database, by status.",
     samples: ({ figures }) =>
       Object.entries(figures.status).map(([status, count]) => ["", { status }, count]),
   },
   {
     name: "outbox_oldest_due_seconds",
     type: "gauge",
-    help: "How long the dispatch that is due longest has been due; 0 when none is.",
+    help: "Seconds that the oldest due message has been due, or 0 if none is due.",
     samples: ({ figures }) => [["", {}, figures.oldest_due_age]],
   },
   {
     name: "outbox_dispatch_lag_seconds",
     type: "histogram",
-    help: "How long after it was due each attempt began.",
+    help: "Seconds between a message becoming due and the start of its attempt.",
     samples: ({ figures: { lag } }) => [
       ...lag.buckets.map(({ le, count }) => ["_bucket", { le: String(le) }, count] as const),
       ["_bucket", { le: "+Inf" }, lag.count],
@@ -70,8 +70,8 @@ const METRICS: readonly Metric[] = [
     name: "outbox_attempts_total",
     type: "counter",
     help:
-      "Attempts that have ended, by kind and result; " +
-      "all kinds but a hundred stand under an empty kind.",
+      "Completed delivery attempts, by kind and result. " +
+      "Kinds over the limit of 100 share an empty kind label.",
     samples: ({ figures }) =>
       figures.attempts.map(({ kind, result, count }) => ["", { kind, result }, count]),
   },
@@ -79,8 +79,8 @@ const METRICS: readonly Metric[] = [
     name: "outbox_dead_letters_total",
     type: "counter",
     help:
-      "Dispatches that have died, by kind and reason; " +
-      "all kinds but a hundred stand under an empty kind.",
+      "Dead-lettered messages, by kind and reason. " +
+      "Kinds over the limit of 100 share an empty kind label.",
     samples: ({ figures }) =>
       figures.dead_letters_total.map(({ kind, reason, count }) => ["", { kind, reason }, count]),
   },
@@ -88,21 +88,21 @@ const METRICS: readonly Metric[] = [
     name: "outbox_circuit_open",
     type: "gauge",
     help:
-      "Destinations whose circuit is open, by scheme and host where they are addresses; " +
-      "of many those that have been open longest.",
+      "Open circuit breakers, by destination (scheme and host for URLs). " +
+      "Limited to those open the longest.",
     samples: ({ circuits }) =>
       circuits.map(({ deliver_to: to, destinations }) => ["", { to }, destinations]),
   },
   {
     name: "outbox_circuits_open",
     type: "gauge",
-    help: "Destinations whose circuit is open.",
+    help: "Number of open circuit breakers.",
     samples: ({ figures }) => [["", {}, figures.open_circuits]],
   },
   {
     name: "outbox_holds",
     type: "gauge",
-    help: "Holds of operators that have not ended.",
+    help: "Number of active holds.",
     samples: ({ figures }) => [["", {}, figures.holds]],
   },
 ];

@@ -150,7 +150,7 @@ export async function knownSources({ context, reading }: Inspector): Promise<rea
 }
 
 /** If the settings do not tell the database for certain, `enqueue` refuses too. */
-const NOTHING_STORED = "No message is stored and no runner starts before this is corrected.";
+const NOTHING_STORED = "Until this is fixed, messages cannot be enqueued and runners cannot start.";
 
 export function wrongSettings(
   wrong: OutboxError,
@@ -162,19 +162,18 @@ export function wrongSettings(
   // `config edit` opens a file that is no valid text too.
   const [, line, mistake] = /:(\d+):\d+: (.+)$/.exec(message) ?? [];
   if (mistake !== undefined) return settingsTrouble(`${mistake} (line ${line})`, runner, view);
-  const [, command, owner] = /^((?:sudo |chmod ).*?)(, or run as its owner)?$/.exec(hint) ?? [];
+  const [, command] = /^((?:sudo |chmod ).*?)(?:, or run .*)?$/.exec(hint) ?? [];
   return trouble({
     weight: runner === "none" ? "stops" : "all",
     tone: runner === "at work" ? "blocked" : "lost",
-    why: `The settings cannot be used: ${message}`,
+    why: `Cannot load settings: ${message}`,
     then: [
       command !== undefined || hint === "" ? "" : sentence(hint),
       runner === "unknown" ? NOTHING_STORED : "",
     ]
       .filter((each) => each !== "")
       .join(" "),
-    remedies:
-      command === undefined ? [] : [inShell(owner === undefined ? "Close it" : "Open it", command)],
+    remedies: command === undefined ? [] : [inShell("Fix permissions", command)],
   });
 }
 
@@ -218,8 +217,8 @@ async function factsOf(
 export function unmounted({ kind }: OutboxError, { path, isDefault }: Source): OutboxError | null {
   const directory = dirname(path);
   if (kind !== "no" || isDefault || isAddress(path) || existsSync(directory)) return null;
-  const what = `database ${path}: there is no directory ${directory}`;
-  return new OutboxError("io", what, "mount its disk, or make the directory");
+  const what = `database ${path}: directory ${directory} does not exist`;
+  return new OutboxError("io", what, "mount its disk, or create the directory");
 }
 
 async function contentOf(
@@ -336,8 +335,7 @@ function mountOf(directory: string): string {
 // Sums up the facts of all sources, in the words that `status` and the page share.
 
 export function headlineOf(facts: StatusReport): readonly [first: string, rest: string] {
-  const count = facts.hasSettings ? "Two" : "Three";
-  if (facts.isFresh) return ["No message yet.", `${count} commands deliver a first one.`];
+  if (facts.isFresh) return ["No messages yet.", "To get started:"];
   const read = facts.sources.flatMap(({ content }) => content ?? []);
   return headline(facts.troubles, read.length === 0 ? null : totalsOf(read), facts.view);
 }
@@ -346,7 +344,7 @@ export function headlineOf(facts: StatusReport): readonly [first: string, rest: 
 export function firstSteps({ hasSettings, view }: StatusReport): readonly Remedy[] {
   const { configFlag, naming } = view;
   return [
-    ...(hasSettings ? [] : [inShell("Say what delivers", `outbox init${configFlag}`)]),
+    ...(hasSettings ? [] : [inShell("Create settings", `outbox init${configFlag}`)]),
     inShell("Enqueue a message", `outbox enqueue --kind test --to me --text hello${naming.flags}`),
     inShell("Deliver it", `outbox run${runnerFlags(view)}`),
   ];

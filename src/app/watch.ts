@@ -40,7 +40,7 @@ export async function* wakeups(
       sleeper = new AbortController();
       const replaced = watchers.find(({ watcher }) => watcher.check() !== "same");
       if (replaced === undefined) continue;
-      const hint = "the same command looks at what is there now";
+      const hint = "run the command again";
       throw new OutboxError("io", `database ${replaced.path} was removed or replaced`, hint);
     }
   } finally {

@@ -88,7 +88,7 @@ export function alertsOf(
     const retry = `${commandFor("retry", dead.seq, naming)} --expires-in 1h`;
     const list = commandIn("ls --status expired --since 1d", naming);
     return {
-      first: request(`${who} expired (${dead.kind}). Send it again: ${retry}`, key, null),
+      first: request(`${who} expired (${dead.kind}). Retry: ${retry}`, key, null),
       more: request(
         `More messages expired in the last hour. List them: ${list}`,
         `${key}:more`,
@@ -99,12 +99,12 @@ export function alertsOf(
   const all = commandIn("ls --status dead_letter --since 1d", naming);
   return {
     first: request(
-      `${who} died: ${death(reason)}. Look at it: ${commandFor("show", dead.seq, naming)}`,
+      `${who} was dead-lettered: ${death(reason)}. Details: ${commandFor("show", dead.seq, naming)}`,
       `${ALERT_KIND}:${hour}`,
       null,
     ),
     more: request(
-      `More messages died in the last hour. Look at them: ${all}`,
+      `More messages were dead-lettered in the last hour. List them: ${all}`,
       `${ALERT_KIND}:${hour}:more`,
       hour + HOUR_S,
     ),

@@ -1,7 +1,7 @@
 /**
  * The statuses of a dispatch and the moves between them, as data. The database holds the same
- * moves, and a trigger refuses all others. docs/guarantees.md is printed from here. `move.ts` decides
- * which move follows an outcome.
+ * moves, and a trigger refuses all others. docs/guarantees.md is printed from here. `move.ts`
+ * decides which move follows an outcome.
  */
 
 export const STATUSES = [
@@ -86,8 +86,8 @@ export function shortReason(reason: string): string {
 }
 
 const DEATHS: Readonly<Record<string, string>> = {
-  max_attempts: "every attempt failed",
-  rejected: "refused for good",
+  max_attempts: "all attempts failed",
+  rejected: "permanently rejected",
   ack_timeout: "never acknowledged",
   unresolvable: "no command for this kind",
 };

@@ -29,7 +29,7 @@ export function attemptsOf(history: readonly Transition[], isRunning: boolean): 
       tail: "",
     };
     if (end === undefined)
-      return { ...begun, tookMs: null, result: isRunning ? "runs" : "unknown" };
+      return { ...begun, tookMs: null, result: isRunning ? "running" : "unknown" };
     // The command never started: its runner was stopped, or the command is missing.
     if (["released", "config_fault"].includes(shortReason(end.reason_code))) return [];
     const report = reportOf(end);
@@ -64,5 +64,5 @@ export function reportOf({ metadata }: Transition): Report {
 export function resultOf({ signal, exit }: Report, { reason_summary }: Transition): string {
   if (/^attempt \d+ of \d+ timed out/.test(reason_summary)) return "timed out";
   if (typeof signal === "string") return signal;
-  return typeof exit === "number" ? `exit ${exit}` : "over";
+  return typeof exit === "number" ? `exit ${exit}` : "finished";
 }

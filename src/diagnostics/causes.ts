@@ -33,11 +33,11 @@ export interface Cause {
     | "due"
     | "no runner";
   readonly tone: Tone;
-  /** For a table that has the destination too: `nothing gets through; again in 4m9s`. */
+  /** For a table that has the destination too: `circuit breaker open; retrying in 4m9s`. */
   readonly brief: string;
-  /** For a sentence about one message: `nothing gets through to its destination`. */
+  /** For a sentence about one message: `circuit breaker is open for its destination`. */
   readonly why: string;
-  /** For a sentence about several messages: `nothing gets through to https://erp.example.com`. */
+  /** For a sentence about several messages: `circuit breaker is open for https://erp.example.com`. */
   readonly named: string;
   /** The last error, or the note of a hold. Null if there is none. */
   readonly said: string | null;
@@ -99,21 +99,21 @@ export function noCommand(fault: CommandFault, view: View): Cause {
   const correct = [editSettings(view)];
   switch (fault.is) {
     case "unset": {
-      const why = `no command is set${fault.kind === null ? "" : ` for kind ${fault.kind}`}`;
-      const init = inShell("Say what delivers", `outbox init${view.configFlag}`);
+      const why = `no command is configured${fault.kind === null ? "" : ` for kind ${fault.kind}`}`;
+      const init = inShell("Create settings", `outbox init${view.configFlag}`);
       return cause({ ...told, why, remedies: fault.hasFile ? correct : [init], isUnset: true });
     }
     case "missing": {
       const { reason: why, looked } = fault;
-      const then = looked === null ? "" : `${looked.by} looked in ${looked.path}.`;
+      const then = looked === null ? "" : `${looked.by}'s PATH is ${looked.path}.`;
       return cause({ ...told, why, then, remedies: correct });
     }
     case "locked": {
-      const remedies = [inShell("Allow it", `chmod +x ${quoted(fault.file)}`)];
+      const remedies = [inShell("Make it executable", `chmod +x ${quoted(fault.file)}`)];
       return cause({ ...told, why: fault.reason, remedies });
     }
     case "left to others": {
-      const why = `kind ${fault.kind} is left to other runners`;
+      const why = `kind ${fault.kind} is delegated to other runners`;
       return cause({ ...told, tone: "waits", why, remedies: correct });
     }
     case "unstartable":
@@ -125,7 +125,7 @@ export function noCommand(fault: CommandFault, view: View): Cause {
 
 /** Returns the command that opens the settings at the wrong line. */
 export function editSettings({ configFlag }: Pick<View, "configFlag">): Remedy {
-  return inShell("Correct it", `outbox config edit${configFlag}`);
+  return inShell("Edit settings", `outbox config edit${configFlag}`);
 }
 
 export interface Held {
@@ -146,13 +146,13 @@ export function heldBy(hold: Held, view: View): Cause {
   if (hold.moving_to !== null) return onItsWay(hold, view);
   const scope = [
     ["to", "to", hold.deliver_to],
-    ["of kind", "kind", hold.kind],
-    ["of key", "ordering-key", hold.ordering_key],
+    ["kind", "kind", hold.kind],
+    ["ordering key", "ordering-key", hold.ordering_key],
   ] as const;
   const given = scope.flatMap(([words, flag, value]) =>
     value === null ? [] : [{ words, flag, value }],
   );
-  const brief = `held by ${view.personOf(hold.actor)} for ${lasting(hold.created_at, view)}`;
+  const brief = `on hold since ${whenText(hold.created_at, view)} (by ${view.personOf(hold.actor)})`;
   const names = given.map(({ words, flag, value }) =>
     [words, flag === "to" ? view.shown(value) : value].join(" "),
   );
@@ -163,7 +163,6 @@ export function heldBy(hold: Held, view: View): Cause {
     tone: "waits",
     brief,
     why,
-    named: why,
     said: hold.note,
     then: hold.ends_at === null ? "" : `The hold ends in ${ahead(hold.ends_at, view)}.`,
     remedies: [byFilter("Resume", "resume", given.length === 0 ? { all: "" } : terms, view.naming)],
@@ -176,9 +175,8 @@ function onItsWay({ note, created_at }: Held, view: View): Cause {
   return cause({
     is: "moving",
     tone: "blocked",
-    why: `on its way to source ${note} for ${lasting(created_at, view)}`,
-    named: `on their way to source ${note} for ${lasting(created_at, view)}`,
-    remedies: [inShell("Go on", goOn)],
+    why: `unfinished move to source ${note}, started ${lasting(created_at, view)} ago`,
+    remedies: [inShell("Finish the move", goOn)],
   });
 }
 
@@ -189,23 +187,17 @@ function onItsWay({ note, created_at }: Held, view: View): Cause {
  */
 export function behind(seq: number, first: Cause | null, view: View): Cause {
   const name = `Message ${refOf(seq, view.naming)}`;
-  const why = `message ${refOf(seq, view.naming)} of the same key goes first`;
+  const why = `behind message ${refOf(seq, view.naming)} (same ordering key)`;
   if (first === null) return cause({ is: "key", tone: "blocked", why });
-  const state =
-    first.is === "running"
-      ? "is being sent"
-      : first.is === "failing"
-        ? first.brief
-        : `waits: ${first.brief}`;
   // If nothing else delays the earlier message, cancelling it lets the others go.
   const isItsOwn = ["failing", "later", "unacknowledged"].includes(first.is);
-  const cancel = onMessage("Cancel it", "cancel", seq, view.naming);
+  const cancel = onMessage("Cancel", "cancel", seq, view.naming);
   return cause({
     is: "key",
     tone: "blocked",
     why,
     said: first.said,
-    then: `${name} ${state}.`,
+    then: `${name}: ${first.brief}.`,
     remedies: isItsOwn ? [...first.remedies, cancel] : first.remedies,
   });
 }
@@ -236,12 +228,12 @@ export function cutOff(
   return cause({
     is: "destination",
     tone: "blocked",
-    brief: `nothing gets through; again ${when}`,
-    why: "nothing gets through to its destination",
-    named: `nothing gets through to ${view.shown(deliver_to)}`,
+    brief: `circuit breaker open; retrying ${when}`,
+    why: "circuit breaker is open for its destination",
+    named: `circuit breaker is open for ${view.shown(deliver_to)}`,
     said: last_error,
-    then: `${since}One is sent ${when}; when it arrives, the others follow.`,
-    remedies: [onMessage("Send one now", "retry", next, view.naming)],
+    then: `${since}Retrying one message ${when}; the rest follow on success.`,
+    remedies: [onMessage("Retry one now", "retry", next, view.naming)],
   });
 }
 
@@ -252,13 +244,13 @@ export function noRunner(then: string, view: View & { readonly deliverer?: Deliv
   return cause({
     is: "no runner",
     tone: "blocked",
-    why: "no runner is at work",
+    why: "no runner is active",
     then,
     remedies: usedCron
       ? [runOnce(view), printCronLine(view)]
       : [
-          inShell("Deliver now", `outbox run${flags}`),
-          inShell("Deliver always", `outbox service ${view.service}${flags}`),
+          inShell("Start a runner", `outbox run${flags}`),
+          inShell("Set up a service", `outbox service ${view.service}${flags}`),
         ],
   });
 }

@@ -21,9 +21,9 @@ export function unopenedTrouble(error: OutboxError, view: DatabaseView): Trouble
   const why = whyUnopened(error, view.path);
   const { isStopped, ...how } = reasonOf(error, view);
   if (view.source !== null) {
-    const then = how.then ?? "Its messages are safe, and go out when it answers.";
+    const then = how.then ?? "Delivery of its messages resumes when it is available again.";
     const remedies = how.remedies ?? [askAgain(view)];
-    const what = `Source ${view.source} does not answer: ${why}`;
+    const what = `Source ${view.source} is unavailable: ${why}`;
     return trouble({ ...how, weight: "source", why: what, then, remedies });
   }
   return trouble({
@@ -31,13 +31,13 @@ export function unopenedTrouble(error: OutboxError, view: DatabaseView): Trouble
     ...how,
     weight: isStopped === undefined ? "all" : "stops",
     tone: "lost",
-    why: `Nothing can be ${isStopped ?? "read"}: ${why}`,
+    why: `Cannot ${isStopped ?? "read"} messages: ${why}`,
   });
 }
 
 interface Consequence extends Partial<Pick<Trouble, "then" | "remedies">> {
-  /** What messages can no longer be, if this stops all of them. */
-  readonly isStopped?: "sent" | "stored";
+  /** The operation that fails, if it fails for all messages. */
+  readonly isStopped?: "deliver" | "store";
 }
 
 /** Returns what follows from the error, and the commands that help. */
@@ -47,27 +47,29 @@ function reasonOf(error: OutboxError, view: DatabaseView): Consequence {
   switch (about?.is) {
     case "of another user": {
       if (about.takeBack !== null)
-        return { then: path, remedies: [inShell("Take it back", about.takeBack)] };
+        return { then: path, remedies: [inShell("Restore ownership", about.takeBack)] };
       const ask = `sudo -u ${about.sudo} outbox status --db ${quoted(path)}`;
-      return { then: path, remedies: [inShell(`Ask as ${about.name}`, ask)] };
+      return { then: path, remedies: [inShell(`Run as ${about.name}`, ask)] };
     }
     case "open to others": {
       const { remedy } = about;
       const how =
-        remedy === null ? { then: sentence(hint) } : { remedies: [inShell("Close it", remedy)] };
-      return { isStopped: "stored", ...how };
+        remedy === null
+          ? { then: sentence(hint) }
+          : { remedies: [inShell("Fix permissions", remedy)] };
+      return { isStopped: "store", ...how };
     }
     case "older": {
       const migrate = `outbox migrate --db ${quoted(path)}`;
-      return { remedies: [inShell("Bring it up to date", migrate)] };
+      return { remedies: [inShell("Migrate", migrate)] };
     }
     case "newer": {
-      const remedies = [inShell("See this one", "outbox version")];
-      return { isStopped: "sent", then: "Install a newer outbox.", remedies };
+      const remedies = [inShell("Check the version", "outbox version")];
+      return { isStopped: "deliver", then: "Upgrade outbox to use this database.", remedies };
     }
     case "not installed": {
       const install = `outbox migrate --install --db ${quoted(path)}`;
-      return { then: "", remedies: [inShell("Install one", install)] };
+      return { then: "", remedies: [inShell("Install the schema", install)] };
     }
     case undefined:
       if (error.kind === "no") return { then: "", remedies: [editSettings(view)] };
@@ -81,17 +83,17 @@ function reasonOf(error: OutboxError, view: DatabaseView): Consequence {
 export function whyUnopened(error: OutboxError, path: string): string {
   switch (error.about?.is) {
     case "of another user":
-      return `the database belongs to ${error.about.name}`;
+      return `the database is owned by ${error.about.name}`;
     case "open to others":
-      return `others may write to ${error.about.path}`;
+      return `${error.about.path} is writable by other users`;
     case "older":
     case "newer":
-      return `the database is ${error.about.is} than this outbox`;
+      return `the database schema is ${error.about.is} than this version of outbox`;
     case "not installed":
-      return `there is no outbox at ${path}`;
+      return `the outbox schema is not installed at ${path}`;
     case undefined:
       return error.kind === "no"
-        ? `there is no database at ${path}`
+        ? `no database found at ${path}`
         : withoutPath(error.message, path);
     default:
       return error.about satisfies never;
@@ -108,7 +110,7 @@ function withoutPath(message: string, path: string): string {
 
 function askAgain({ source, path, configFlag }: DatabaseView): Remedy {
   const which = source === null ? `--db ${quoted(path)}` : `--source ${source}${configFlag}`;
-  return inShell("Ask again", `outbox status ${which}`);
+  return inShell("Try again", `outbox status ${which}`);
 }
 
 /** @example sentence("free some space") === "Free some space." */
@@ -121,29 +123,28 @@ export type Disk = { readonly is: "full" | "read-only" | "network"; readonly mou
 
 export function diskTrouble({ is, mount }: Disk, view: View): Trouble {
   const at = quoted(mount);
-  const stored = "Stored ones go out as soon as there is room.";
   switch (is) {
     case "full":
       return trouble({
         weight: "stops",
         tone: "lost",
-        why: `Nothing can be stored: the disk is full at ${mount}`,
-        then: `New messages are refused. ${stored}`,
-        remedies: [inShell("Find what fills it", `du -xh ${at} | sort -h | tail`)],
+        why: `Cannot store messages: the disk is full at ${mount}`,
+        then: "New messages are rejected. Delivery resumes when space is available.",
+        remedies: [inShell("Check disk usage", `du -xh ${at} | sort -h | tail`)],
       });
     case "read-only":
       return trouble({
         weight: "stops",
         tone: "lost",
-        why: `Nothing can be stored: the disk is read-only at ${mount}`,
-        then: "New messages are refused. Stored ones go out as soon as it can be written.",
-        remedies: [inShell("Find out why", "sudo dmesg | tail")],
+        why: `Cannot store messages: the disk is read-only at ${mount}`,
+        then: "New messages are rejected. Delivery resumes when the disk is writable.",
+        remedies: [inShell("Check the kernel log", "sudo dmesg | tail")],
       });
     case "network":
       return trouble({
         weight: "all",
-        why: "Messages may be lost: the database is on a network disk",
-        then: "Locks may fail there.",
+        why: "Messages may be lost: the database is on a network file system",
+        then: "File locking is unreliable there. Move the database to a local disk.",
         remedies: [editSettings(view)],
       });
     default:
@@ -204,28 +205,28 @@ export function serverTroubles(health: ServerHealth, where: Where): readonly Tro
       trouble({
         ...NOTE,
         why: `A crash may lose messages: ${server} has synchronous_commit off`,
-        then: "This concerns programs that enqueue by SQL. Commands turn it on for themselves.",
-        remedies: [inPsql("Turn it on", advice.commitDurably, where)],
+        then: "Only enqueues through SQL are affected; outbox enables it for its own.",
+        remedies: [inPsql("Enable it", advice.commitDurably, where)],
       }),
     health.hasAsynchronousStandby &&
       trouble({
         ...NOTE,
-        why: `A failover may lose messages: ${server} waits for no standby`,
-        then: "It waits if synchronous_standby_names names one, and synchronous_commit is on.",
-        remedies: [inPsql("See the standbys", advice.standbys, where)],
+        why: `A failover may lose messages: ${server} replicates asynchronously`,
+        then: "To prevent this, set synchronous_standby_names and synchronous_commit.",
+        remedies: [inPsql("List standbys", advice.standbys, where)],
       }),
     !health.isolation.startsWith("read ") &&
       trouble({
         ...NOTE,
-        why: `Programs may have to try again: ${server} uses ${health.isolation.toUpperCase()}`,
-        then: "If two enqueue one dedup key by SQL at once, one gets an error and not the first id.",
-        remedies: [inPsql("Change it", advice.readCommitted, where)],
+        why: `SQL enqueues may need a retry: ${server} uses ${health.isolation.toUpperCase()}`,
+        then: "Concurrent enqueues with the same dedup key can cause a serialization error.",
+        remedies: [inPsql("Use READ COMMITTED", advice.readCommitted, where)],
       }),
     health.isPooled &&
       trouble({
         ...NOTE,
-        why: `Messages may start a quarter second late: ${server} is behind a pooler`,
-        then: "Runners are faster with the address of the server itself.",
+        why: `Delivery may start 250ms late: ${server} is behind a connection pooler`,
+        then: "For lower latency, connect runners directly to the server.",
       }),
   ].filter((each) => each !== false);
 }
@@ -235,14 +236,14 @@ function readOnlyTrouble({ isStandby, advice }: ServerHealth, where: Where): Tro
     // Runners with another address may well send from the primary of a standby.
     weight: where.source !== null ? "source" : isStandby ? "all" : "stops",
     tone: "lost",
-    why: `Nothing can be stored: ${serverOf(where)} is ${isStandby ? "a standby" : "read-only"}`,
+    why: `Cannot store messages: ${serverOf(where)} is ${isStandby ? "a standby" : "read-only"}`,
     then: isStandby
-      ? "What it shows may be out of date. Add its primary to the address, or promote it."
-      : "New messages are refused. Stored ones go out as soon as it takes writes.",
+      ? "Its data may be stale. Promote it, or add the primary to the connection URL."
+      : "New messages are rejected. Delivery resumes when the server is writable.",
     remedies: [
       isStandby
-        ? inPsql("Find its primary", advice.primary, where)
-        : inPsql("Find out why", advice.whyReadOnly, where),
+        ? inPsql("Find the primary", advice.primary, where)
+        : inPsql("Find the cause", advice.whyReadOnly, where),
     ],
   });
 }
@@ -253,14 +254,14 @@ function snapshotTrouble(
   where: Where,
 ): Trouble {
   const who = program === "" ? role : `${program} (${role})`;
-  const age = openS === null ? "long" : shortDuration(openS * 1_000);
+  const age = openS === null ? "a long time" : shortDuration(openS * 1_000);
   return trouble({
     ...NOTE,
-    why: `Sending slows down: ${serverOf(where)} keeps an old snapshot for ${who}`,
-    then: `Its transaction has been open for ${age}. Sending is fast again when it ends.`,
+    why: `Delivery is slow: ${serverOf(where)} is keeping an old snapshot for ${who}`,
+    then: `The transaction has been open for ${age}. Throughput recovers when it ends.`,
     remedies: [
-      inPsql("See what it does", advice.activityOf(pid), where),
-      inPsql("Roll it back", advice.terminate(pid), where),
+      inPsql("Inspect the session", advice.activityOf(pid), where),
+      inPsql("Terminate the session", advice.terminate(pid), where),
     ],
   });
 }

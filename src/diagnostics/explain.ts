@@ -25,7 +25,8 @@ import {
   whenText,
 } from "./causes.ts";
 import { CRON_TICK_S, type Deliverer, patienceS } from "./deliverer.ts";
-import { inShell, NEW_EXPIRY, onMessage, type Remedy, runnerFlags, sendAgain } from "./fixes.ts";
+import { inShell, NEW_EXPIRY, onMessage, type Remedy, sendAgain } from "./fixes.ts";
+import { count } from "../core/format.ts";
 import { isTimeout } from "../core/transition.ts";
 
 /**
@@ -104,11 +105,11 @@ export interface Explained {
   readonly tone: Tone;
   /** Its status, or `cancelled` or `replaced` if that is why it ended. */
   readonly status: string;
-  /** For a table: `failed 6 of 8 times; again in 9m23s`. */
+  /** For a table: `attempt 6/8 failed; retrying in 9m23s`. */
   readonly brief: string;
   /** The last error. Null if there is none, or if `then` has it. */
   readonly said: string | null;
-  /** `Message 2871 waits: nothing gets through to its destination`. */
+  /** `Message 2871 is waiting: circuit breaker is open for its destination`. */
   readonly why: string;
   /** What happens next, as lines. */
   readonly then: readonly string[];
@@ -118,7 +119,7 @@ export interface Explained {
 export function explain(row: Explainable, around: Around): Explained {
   if (row.status !== "pending" && row.status !== "delivering") return ended(row, around);
   const found = causeOf(row, around);
-  const how = found.is === "running" ? "is being sent" : "waits";
+  const how = found.is === "running" ? "is being delivered" : "is waiting";
   // The page shows a note nowhere else.
   const then = [hasNote(found) && found.said !== null ? errorLine(found.said) : "", found.then];
   return {
@@ -156,11 +157,11 @@ function outlook(row: Explainable, { is }: Cause, around: Around): string {
   // With `on_config_error: fail`, a message of a kind without a command is tried only once more.
   const isUnresolved = left > 1 && (row.unresolved ?? 0) > 0;
   const dies = isUnresolved
-    ? "It dies then if its kind still has no command."
-    : `It dies after ${left} more ${left === 1 ? "failure" : "failures"}.`;
+    ? "It will be dead-lettered if its kind still has no command."
+    : `It will be dead-lettered after ${count(left, "more failure")}.`;
   const expires = row.expires_at !== null && row.expires_at > around.now && is !== "running";
   return [
-    isFree ? "Waiting costs no attempt." : "",
+    isFree ? "No attempts are used while it waits." : "",
     is === "failing" ? dies : "",
     expires ? `It expires in ${ahead(row.expires_at, around)}.` : "",
   ]
@@ -177,7 +178,7 @@ function withCancel(
   // The command of a vanished runner may still be running, until its lease is over.
   const isClaimed = row.status === "delivering" && row.next_attempt_at > now;
   const cannot = isClaimed || ["ended", "no runner", "key", "moving"].includes(is);
-  return cannot ? remedies : [...remedies, onMessage("Cancel it", "cancel", row.seq, naming)];
+  return cannot ? remedies : [...remedies, onMessage("Cancel", "cancel", row.seq, naming)];
 }
 
 function ended(row: Explainable, around: Around): Explained {
@@ -192,7 +193,7 @@ function ended(row: Explainable, around: Around): Explained {
     remedies: [],
   } as const;
   const again = {
-    then: ["It is not sent again unless you say so."],
+    then: ["It will not be retried automatically."],
     remedies: [sendAgain(row, around)],
   };
   const reason = shortReason(row.reason_code);
@@ -200,19 +201,26 @@ function ended(row: Explainable, around: Around): Explained {
     return {
       ...over,
       why: `${name} was delivered ${ago}`,
-      then: [`Your command took it at attempt ${row.attempt}.`],
+      then: [`Attempt ${row.attempt} succeeded.`],
     };
   if (row.status === "acked")
     return {
       ...over,
       why: `${name} was acknowledged ${ago}`,
-      then: ["Its receiver says that it has arrived."],
+      then: ["The consumer confirmed receipt."],
     };
   if (row.status === "dead_letter") {
     const why = death(reason);
     const brief = `${why}, ${ago}`;
     const said = row.last_error;
-    return { ...over, ...again, tone: "lost", brief, said, why: `${name} died ${ago}: ${why}` };
+    return {
+      ...over,
+      ...again,
+      tone: "lost",
+      brief,
+      said,
+      why: `${name} was dead-lettered ${ago}: ${why}`,
+    };
   }
   if (reason === "replaced") {
     const by = `by a newer message, ${ago}`;
@@ -247,7 +255,12 @@ export function causeOf(row: Explainable, around: Around): Cause {
   const block = blocked(row, around);
   if (block !== null) return block;
   const dueIn = ahead(row.next_attempt_at, around);
-  const sendNow = onMessage("Send it now", "retry", row.seq, naming);
+  const sendNow = onMessage(
+    row.attempt === 0 ? "Deliver now" : "Retry now",
+    "retry",
+    row.seq,
+    naming,
+  );
   const isAhead = row.next_attempt_at > now;
   const reason = shortReason(row.reason_code);
   const ifDue = isAhead ? null : due(row, around);
@@ -259,9 +272,9 @@ export function causeOf(row: Explainable, around: Around): Cause {
     return cause({
       is: "unacknowledged",
       tone: "waits",
-      brief: `sent, not acknowledged; again ${again}`,
-      why: "sent, not acknowledged",
-      then: `It is sent again ${again}, at most ${left} more ${left === 1 ? "time" : "times"}, until it is acknowledged.`,
+      brief: `awaiting ack; resending ${again}`,
+      why: "sent but not acknowledged",
+      then: `Resending ${again} unless it is acknowledged (${count(left, "attempt")} left).`,
       remedies: [...acknowledge(row, around), sendNow],
     });
   }
@@ -272,18 +285,18 @@ export function causeOf(row: Explainable, around: Around): Cause {
     const why = isFault ? errorLine(row.last_error) : `due in ${dueIn}`;
     return cause({ is: "later", tone: isFault ? "blocked" : "waits", why, remedies: [sendNow] });
   }
-  const failed = `failed ${row.attempt} of ${row.max_attempts} times`;
-  const when = isAhead ? `in ${dueIn}` : around.deliverer.is === "cron" ? "at the next run" : "now";
+  const failed = `attempt ${row.attempt}/${row.max_attempts} failed`;
+  const when = isAhead ? `in ${dueIn}` : around.deliverer.is === "cron" ? "on the next run" : "now";
   // `retry` does not start a message that is due already.
   const send = isAhead ? [sendNow] : runUnlessRunning(around);
   return cause({
     is: "failing",
     tone: "blocked",
-    brief: `${failed}; ${expiresFirst(row) ? "expires" : "again"} ${when}`,
+    brief: `${failed}; ${expiresFirst(row) ? "expires" : "retrying"} ${when}`,
     why: failed,
-    named: `${failed}, to ${around.shown(row.deliver_to)}`,
+    named: `${failed} for ${around.shown(row.deliver_to)}`,
     said: row.last_error,
-    then: `${expiresFirst(row) ? "It expires" : "Again"} ${when}.`,
+    then: `${expiresFirst(row) ? "It expires" : "Retrying"} ${when}.`,
     remedies: [...changeCommand(row.last_error, around), ...send],
   });
 }
@@ -295,11 +308,11 @@ function runUnlessRunning(around: Around): readonly Remedy[] {
 /** Offers the settings if the error says that the command in them cannot succeed. */
 function changeCommand(error: string | null, { configFlag }: View): readonly Remedy[] {
   const edit = `outbox config edit${configFlag}`;
-  if (isTimeout(error)) return [inShell("Allow more than dispatch.timeout", edit)];
+  if (isTimeout(error)) return [inShell("Increase dispatch.timeout", edit)];
   // As shells and `env` say it: `sh: 1: /opt/notify: not found`.
   const isMissing =
     /^\S*(?:sh|env): .*: (?:command not found|not found|No such file or directory)$/;
-  return isMissing.test(errorLine(error ?? "")) ? [inShell("Correct the command", edit)] : [];
+  return isMissing.test(errorLine(error ?? "")) ? [inShell("Fix the command", edit)] : [];
 }
 
 /** Whether a message expires before it can be sent again. Its due time is then its expiry. */
@@ -314,7 +327,7 @@ function blocked(row: Explainable, around: Around): Cause | null {
   if (row.held_by !== null) {
     const hold = around.holds.get(row.held_by);
     return hold === undefined
-      ? cause({ is: "held", tone: "waits", why: "held" })
+      ? cause({ is: "held", tone: "waits", why: "on hold" })
       : heldBy(hold, around);
   }
   if (row.waits_for !== null) {
@@ -345,18 +358,17 @@ function due(row: Explainable, around: Around): Cause {
     return cause({
       is: "due",
       tone: "waits",
-      why: "sent one after the other, as dispatch.pace says",
+      why: "rate limited by dispatch.pace",
     });
   const lateS = now - row.next_attempt_at;
   const why = lateS < 1 ? "due now" : `due for ${lasting(row.next_attempt_at, around)}`;
   if (isBusy || lateS <= patienceS(deliverer)) return cause({ is: "due", tone: "waits", why });
-  const run = inShell("Send it now", `outbox run --once${runnerFlags(around)}`);
   return cause({
     is: "due",
     tone: "blocked",
     brief: why,
-    why: `${why}, and the runner has not taken it`,
-    remedies: [run],
+    why: `${why}, but no runner has claimed it`,
+    remedies: [runOnce(around)],
   });
 }
 
@@ -373,8 +385,8 @@ function dueElsewhere(row: Explainable, delegated: Cause, around: Around): Cause
   return cause({
     is: "no command",
     tone: "blocked",
-    why: `no runner is taking kind ${row.kind}`,
-    then: `Due for ${lasting(row.next_attempt_at, around)}. Its route is null or empty, which leaves it to other runners.`,
+    why: `no runner is handling kind ${row.kind}`,
+    then: `Due for ${lasting(row.next_attempt_at, around)}. Its route is null or empty, so another runner must deliver it.`,
     remedies: delegated.remedies,
   });
 }
@@ -394,57 +406,55 @@ function underWay(row: Explainable, around: Around): Cause {
   const lease = isAhead ? `Its ${leaseEnd}, at ${whenText(row.next_attempt_at, around)}. ` : "";
   const when = isAhead ? " then" : "";
   const retryFlags = { ...(isAhead && FORCE), ...(isLate && NEW_EXPIRY) };
-  const retry = onMessage("Send it again", "retry", row.seq, around.naming, retryFlags);
-  const cancel = onMessage("Cancel it", "cancel", row.seq, around.naming, FORCE);
+  const retry = onMessage("Retry", "retry", row.seq, around.naming, retryFlags);
+  const cancel = onMessage("Cancel", "cancel", row.seq, around.naming, FORCE);
   const afterLease = isLate || row.attempt >= row.max_attempts ? [retry] : runUnlessRunning(around);
   const next = isLate
-    ? "It is not sent again, since its time is over."
+    ? "It has expired and will not be retried."
     : row.attempt >= row.max_attempts
-      ? "It is not sent again, since it has no attempt left."
-      : `The next runner sends it again${when}${isNobodyThere ? ", and none is at work" : ""}.`;
+      ? "It has no attempts left and will not be retried."
+      : `A runner will${when} retry it${isNobodyThere ? ", but none is active" : ""}.`;
   const silence = `for ${lasting(row.next_attempt_at, around)}`;
   return cause({
     is: "vanished",
     tone: "blocked",
     // A runner that lives without renewing its lease is stopped, or cannot reach the database.
-    why: hasVanished ? `its runner ${VANISHED}` : `no sign of its runner ${silence}`,
-    named: hasVanished ? `a runner ${VANISHED}` : `no sign of a runner ${silence}`,
-    ...(isAhead && { brief: `runner vanished; ${leaseEnd}` }),
-    then: `It may have arrived. ${lease}${next}`,
+    why: hasVanished ? "runner exited during delivery" : `runner unresponsive ${silence}`,
+    ...(isAhead && { brief: `runner exited; ${leaseEnd}` }),
+    then: `It may have been delivered. ${lease}${next}`,
     remedies: isAhead ? [retry, cancel] : afterLease,
   });
 }
 
 const FORCE = { force: "" };
-const VANISHED = "vanished while the command ran";
 
 /** For a message without an attempt left. */
 function lastSent(row: Explainable, around: Around): Cause {
   const isSent = shortReason(row.reason_code) === "transport_ok";
   if (!isSent || row.next_attempt_at <= around.now)
-    return ending(row, isSent ? "never acknowledged" : "no attempt is left", around);
-  const ends = expiresFirst(row) ? "expires" : "dies";
+    return ending(row, isSent ? "never acknowledged" : "no attempts left", around);
+  const ends = expiresFirst(row) ? "expires" : "times out";
   return unacknowledged(row, `${ends} in ${ahead(row.next_attempt_at, around)}`, around);
 }
 
 /**
  * For a message that was sent and is not sent again.
- * @param end how it ends without an acknowledgement, such as `dies in 5m`
+ * @param end how it ends without an acknowledgement, such as `times out in 5m`
  */
 function unacknowledged(row: Explainable, end: string, around: Around): Cause {
   return cause({
     is: "unacknowledged",
     tone: "blocked",
-    brief: `sent, not acknowledged; ${end}`,
-    why: "sent, not acknowledged",
-    then: `It ${end}, unless it is acknowledged.`,
+    brief: `awaiting ack; ${end}`,
+    why: "sent but not acknowledged",
+    then: `It ${end} unless it is acknowledged.`,
     remedies: acknowledge(row, around),
   });
 }
 
 /** For a message that the next runner ends instead of sending it. */
 function ending(row: Explainable, why: string, around: Around): Cause {
-  const then = "It is not sent again unless you say so.";
+  const then = "It will not be retried automatically.";
   const remedies = [sendAgain(row, around)];
   return cause({ is: "ended", tone: "blocked", why, said: row.last_error, then, remedies });
 }
@@ -452,5 +462,5 @@ function ending(row: Explainable, why: string, around: Around): Cause {
 function acknowledge({ seq, ack_token }: Explainable, { naming }: View): readonly Remedy[] {
   if (ack_token == null) return [];
   const command = `outbox ack ${refOf(seq, naming)} ${ack_token}${naming.flags}`;
-  return [inShell("Acknowledge it", command)];
+  return [inShell("Acknowledge", command)];
 }

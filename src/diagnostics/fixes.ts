@@ -15,7 +15,7 @@ export interface Remedy {
   readonly terms: Readonly<Record<string, string>>;
 }
 
-/** @example onMessage("Send it now", "retry", 417, naming).command === "outbox retry 417" */
+/** @example onMessage("Retry now", "retry", 417, naming).command === "outbox retry 417" */
 export function onMessage(
   label: string,
   verb: "retry" | "cancel",
@@ -84,7 +84,7 @@ export function sendAgain(
   { now, naming }: { readonly now: number; readonly naming: Naming },
 ): Remedy {
   const isExpired = expires_at !== null && expires_at <= now;
-  return onMessage("Send it again", "retry", seq, naming, isExpired ? NEW_EXPIRY : {});
+  return onMessage("Retry", "retry", seq, naming, isExpired ? NEW_EXPIRY : {});
 }
 
 /** A hint beside the output of a command. */

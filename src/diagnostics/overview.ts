@@ -60,9 +60,9 @@ export function headline(
 ): readonly [first: string, rest: string] {
   const count = troubles.filter(needsPerson).length;
   const isStopped = troubles.some(({ weight }) => weight === "stops");
-  const needed = `${count} ${count === 1 ? "trouble needs" : "troubles need"} a person.`;
+  const needed = `${count} ${count === 1 ? "problem needs" : "problems need"} attention.`;
   const first = isStopped
-    ? "Nothing is being sent."
+    ? "Delivery has stopped."
     : count > 0
       ? needed
       : calmHeadline(troubles, view.now);
@@ -96,14 +96,14 @@ function totalsText(
   const isHeld = held > 0 && isWell;
   const fact = isHeld
     ? held === count
-      ? "all of them held"
-      : `${held} of them held`
+      ? "all on hold"
+      : `${held} on hold`
     : dead > 0 && !isStopped && (count > 0 || sending === 0)
-      ? `${dead} ${dead === 1 ? "is" : "are"} dead`
+      ? `${dead} dead-lettered`
       : isWell || nextDueAt !== null || count === 0
         ? dueText({ waiting: count, due, nextDueAt, sending }, { now })
         : "";
-  return `${count === 0 ? "No message waits" : waiting(count)}${fact === "" ? "" : `, ${fact}`}.`;
+  return `${count === 0 ? "No messages are waiting" : waiting(count)}${fact === "" ? "" : `, ${fact}`}.`;
 }
 
 /** @example "the next is due in 5m" */
@@ -111,7 +111,8 @@ export function dueText(
   { waiting: count, due, nextDueAt, sending }: Coming,
   { now }: Pick<View, "now">,
 ): string {
-  if (count === 0 && sending > 0) return `${sending} ${sending === 1 ? "is" : "are"} being sent`;
+  if (count === 0 && sending > 0)
+    return `${sending} ${sending === 1 ? "is" : "are"} being delivered`;
   if (due > 0) return due === count ? "due now" : `${due} ${due === 1 ? "is" : "are"} due`;
   if (nextDueAt === null) return "";
   const next = `due in ${ahead(nextDueAt, { now })}`;
@@ -127,7 +128,7 @@ export function runnersText(hosts: readonly string[]): string {
   const names = all.slice(0, MOST_HOSTS);
   const last = all.length > MOST_HOSTS ? `${all.length - MOST_HOSTS} more` : names.pop();
   const where = names.length === 0 ? last : `${names.join(", ")} and ${last}`;
-  return `${hosts.length} runners are at work on ${where}.`;
+  return `${hosts.length} runners are active on ${where}.`;
 }
 
 export function delivererText(deliverer: Deliverer, view: Pick<View, "now">): string {
@@ -135,19 +136,19 @@ export function delivererText(deliverer: Deliverer, view: Pick<View, "now">): st
     case "running": {
       const { host } = deliverer;
       const where = host === null ? "" : ` on ${host}`;
-      return `A runner has been at work${where} for ${lasting(deliverer.since, view)}.`;
+      return `A runner has been active${where} for ${lasting(deliverer.since, view)}.`;
     }
     case "cron":
       return `outbox run --once last ran ${lasting(deliverer.since, view)} ago.`;
     case "none": {
       const { last } = deliverer;
-      if (last === null) return "No runner has ever been at work.";
+      if (last === null) return "No runner has been started yet.";
       const ago = `${lasting(last.endedAt, view)} ago.`;
-      if (last.how === "silent") return `A runner was last heard of ${ago}`;
+      if (last.how === "silent") return `A runner was last seen ${ago}`;
       if (last.how === "killed")
-        return `The last runner began ${lasting(last.endedAt, view)} ago and was killed.`;
+        return `The last runner started ${lasting(last.endedAt, view)} ago and was killed.`;
       return last.how === "run"
-        ? `The last runner ended ${ago}`
+        ? `The last runner stopped ${ago}`
         : `outbox run --once last ran ${ago}`;
     }
     default:

@@ -40,7 +40,7 @@ export interface Trouble {
   readonly tone: Tone;
   /** `stops`: nothing can be sent. `kept`: messages wait as intended. */
   readonly weight: (typeof WEIGHTS)[number];
-  /** `14 messages wait: nothing gets through to https://pager.example.com`. */
+  /** `14 messages are waiting: circuit breaker is open for https://pager.example.com`. */
   readonly why: string;
   /** The last error, or the note of a hold. Null if there is none. */
   readonly said: string | null;
@@ -87,9 +87,9 @@ export function inOrder(troubles: readonly Trouble[]): readonly Trouble[] {
   );
 }
 
-/** @example waiting(1) === "1 message waits" */
+/** @example waiting(1) === "1 message is waiting" */
 export function waiting(count: number): string {
-  return count === 1 ? "1 message waits" : `${count} messages wait`;
+  return count === 1 ? "1 message is waiting" : `${count} messages are waiting`;
 }
 
 /** Messages that wait for the same reason. */
@@ -173,7 +173,7 @@ function retryInProgress({ count, first }: Group, running: Cause, around: Around
   const isUrgent = first.attempt > MANY_FAILURES;
   if (!isUrgent && (first.attempt === 1 || first.last_error === null)) return null;
   const named = isUrgent
-    ? `retrying after ${MANY_FAILURES} or more attempts, to ${around.shown(first.deliver_to)}`
+    ? `retrying ${around.shown(first.deliver_to)} after ${MANY_FAILURES} or more attempts`
     : "retrying after a failed attempt";
   return trouble({
     ...(isUrgent ? { weight: "messages" } : { weight: "kept", tone: "waits" }),
@@ -187,7 +187,7 @@ function retryInProgress({ count, first }: Group, running: Cause, around: Around
 }
 
 function showMessage({ seq }: Explainable, { naming }: View): Remedy {
-  return inShell("See its attempts", commandFor("show", seq, naming));
+  return inShell("Show attempts", commandFor("show", seq, naming));
 }
 
 /** Returns the cause of the first message in words that are true for the whole group. */
@@ -200,23 +200,23 @@ function causeOfAll(cause: Cause, { count, first }: Group, around: Around): Caus
   const to = around.shown(first.deliver_to);
   const isShared = count > 1 && cause.remedies.some(({ verb }) => verb !== null);
   const then = isShared
-    ? `First is message ${refOf(first.seq, around.naming)}. ${cause.then}`
+    ? `The first is message ${refOf(first.seq, around.naming)}. ${cause.then}`
     : cause.then;
   if (cause.is === "vanished") return { ...cause, then };
-  if (cause.is === "ended") return { ...cause, then, named: `${cause.why}, to ${to}` };
+  if (cause.is === "ended") return { ...cause, then, named: `${cause.why} (to ${to})` };
   if (cause.is === "unacknowledged") {
     const after = first.attempt >= MANY_FAILURES ? ` after ${MANY_FAILURES} or more attempts` : "";
-    const cancel = onMessage("Cancel it", "cancel", first.seq, around.naming);
+    const cancel = onMessage("Cancel", "cancel", first.seq, around.naming);
     const remedies = [showMessage(first, around), cancel];
     return { ...cause, then, named: `not acknowledged by ${to}${after}`, remedies };
   }
   if (cause.is !== "failing" || count === 1) return cause;
   const named =
     first.attempt >= MANY_FAILURES
-      ? `failed ${MANY_FAILURES} times or more, to ${to}`
+      ? `${MANY_FAILURES} or more attempts failed for ${to}`
       : "the last attempt failed";
   if (first.next_attempt_at <= around.now) return { ...cause, named };
-  return { ...cause, named, then: `One is sent again in ${ahead(first.next_attempt_at, around)}.` };
+  return { ...cause, named, then: `The next retry is in ${ahead(first.next_attempt_at, around)}.` };
 }
 
 /** Merges troubles that several databases share, such as a full disk or a missing command. */
@@ -271,11 +271,11 @@ export function diedTrouble(
   return trouble({
     weight: "lost",
     tone: "lost",
-    why: `${count} ${count === 1 ? "message" : "messages"} died ${when}: ${reasonsOf(deaths, view)}`,
+    why: `${count} ${count === 1 ? "dead letter" : "dead letters"} ${when}: ${reasonsOf(deaths, view)}`,
     remedies: [
-      byFilter(count === 1 ? "Send it again" : "Send them again", "retry", retry, view.naming),
-      inShell(count === 1 ? "Look at it" : "Look at them", look),
-      inShell(count === 1 ? "Leave it dead" : "Leave them dead", `outbox status --seen${which}`),
+      byFilter(count === 1 ? "Retry" : "Retry all", "retry", retry, view.naming),
+      inShell("List", look),
+      inShell("Mark as seen", `outbox status --seen${which}`),
     ],
     count,
   });
@@ -288,7 +288,8 @@ function reasonsOf(deaths: readonly Deaths[], { shown }: View): string {
   if (reasons.size === 1 && first !== undefined) {
     const why = death(first.reason);
     if (deaths.length > 1) return why;
-    return `${why}${first.reason === "ack_timeout" ? " by" : ", to"} ${shown(first.deliver_to)}`;
+    const to = shown(first.deliver_to);
+    return first.reason === "ack_timeout" ? `${why} by ${to}` : `${why} (to ${to})`;
   }
   return [...reasons]
     .map(([reason, alike]) => [death(reason), alike.reduce((sum, { count }) => sum + count, 0)])
@@ -307,29 +308,29 @@ export function settingsTrouble(
   runner: "at work" | "none" | "unknown",
   view: View,
 ): Trouble {
-  const why = `The settings are wrong: ${what}`;
+  const why = `Invalid settings: ${what}`;
   const correct = editSettings(view);
   if (runner === "unknown") {
-    const then = "No message is stored and no runner starts before this is corrected.";
+    const then = "Until this is fixed, messages cannot be enqueued and runners cannot start.";
     return trouble({ weight: "all", tone: "lost", why, then, remedies: [correct] });
   }
   if (runner === "at work") {
-    const then = "The runner goes on with the settings from before.";
+    const then = "The runner is still using the previous settings.";
     return trouble({ weight: "all", why, then, remedies: [correct] });
   }
   return trouble({
     weight: "stops",
     tone: "lost",
     why,
-    then: "No runner starts before this is corrected. New messages are still stored.",
-    remedies: [correct, inShell("Then deliver", `outbox run${runnerFlags(view)}`)],
+    then: "Runners cannot start until this is fixed. New messages are still stored.",
+    remedies: [correct, inShell("Start a runner", `outbox run${runnerFlags(view)}`)],
   });
 }
 
 /** For a hold that keeps no message yet. A person may have forgotten it. */
 export function idleHold(hold: Held, view: View): Trouble {
   const { why, said, then, remedies } = heldBy(hold, view);
-  const told = { why: `New messages wait: ${why}`, said, then, remedies };
+  const told = { why: `New messages will wait: ${why}`, said, then, remedies };
   return trouble({ ...told, weight: "kept", tone: "waits" });
 }
 
@@ -350,7 +351,7 @@ export function clockTrouble(setBackS: number, timeCommand: string): Trouble {
   return trouble({
     weight: "all",
     why: `Messages are late: the clock was set back by ${by}`,
-    then: `They go out up to ${by} late.`,
+    then: `Delivery may be delayed by up to ${by}.`,
     remedies: [inShell("Check the clock", timeCommand)],
   });
 }
@@ -383,7 +384,7 @@ export function missedTroubles(groups: readonly Missed[], isOnly: boolean, view:
     weight: "lost",
     tone: "lost",
     why: `${rest} more ${rest === 1 ? "message" : "messages"} expired`,
-    remedies: [inShell("List them", `outbox ls${filter}${source}`), seen],
+    remedies: [inShell("List", `outbox ls${filter}${source}`), seen],
   });
   return [...listed, others];
 }
@@ -396,17 +397,17 @@ function groupTrouble(group: Missed, view: View): Trouble {
   const filter = { status: "expired", reason: "deadline", kind, to, since, ...NEW_EXPIRY };
   // One ping is enough to wake a seat.
   const offersAll = count > 1 && kind !== "revival_ping";
-  const label = count === 1 ? "Send it again" : "Send the newest again";
+  const label = count === 1 ? "Retry" : "Retry the newest";
   return trouble({
     weight: "lost",
     tone: "lost",
     why:
       count === 1
         ? `Message ${refOf(seq, view.naming)} ${what} ${ago}`
-        : `${count} messages ${what}, the last ${ago}`,
+        : `${count} messages ${what}, most recently ${ago}`,
     said: group.last_error,
     remedies: [
-      ...(offersAll ? [byFilter("Send them again", "retry", filter, view.naming)] : []),
+      ...(offersAll ? [byFilter("Retry all", "retry", filter, view.naming)] : []),
       onMessage(label, "retry", seq, view.naming, NEW_EXPIRY),
     ],
     count,

@@ -16,7 +16,7 @@ const USUAL_WIDTH = 80;
 
 const ID: Column = { title: "ID", right: true };
 const STATUS: Column = { title: "STATUS" };
-const WHY: Column = { title: "WHY" };
+const WHY: Column = { title: "DETAILS" };
 const DESTINATION: Column = { title: "DESTINATION" };
 const NARROW: readonly Column[] = [ID, STATUS, WHY, { ...DESTINATION, elastic: true }];
 const ALL: readonly Column[] = [
@@ -80,7 +80,7 @@ function cellsOf(
     said === null || errorWidth === 0 ? brief : `${brief}: ${cut(errorLine(said), errorWidth)}`,
     row.deliver_to,
     row.kind,
-    `${row.attempt} of ${row.max_attempts}`,
+    `${row.attempt}/${row.max_attempts}`,
     lasting(createdAt, { now }),
   ];
 }

@@ -18,17 +18,15 @@ export function printRest(
 ): void {
   if (only !== null) printBelow(only.why, only.remedies, io);
   const parts = [
-    counts.pending > 0 ? `${counts.pending} more ${counts.pending === 1 ? "waits" : "wait"}` : "",
-    counts.dead_letter > 0
-      ? `${counts.dead_letter} more ${counts.dead_letter === 1 ? "is" : "are"} dead`
-      : "",
+    counts.pending > 0 ? `${counts.pending} pending` : "",
+    counts.dead_letter > 0 ? `${counts.dead_letter} dead-lettered` : "",
   ].filter((part) => part !== "");
   if (parts.length === 0) return;
   const status = (["pending", "dead_letter"] as const).filter((each) => counts[each] > 0);
   const see = status.map((each) => flagsOf({ status: each })).join("");
-  const remedies = [inShell("See them", `outbox ls${see} --limit 0${scopeFlags(opened)}`)];
-  if (only === null) remedies.push(inShell("What to do", `outbox status${scopeFlags(opened)}`));
-  printBelow(`${parts.join(" and ")}.`, remedies, io);
+  const remedies = [inShell("List them", `outbox ls${see} --limit 0${scopeFlags(opened)}`)];
+  if (only === null) remedies.push(inShell("Diagnose", `outbox status${scopeFlags(opened)}`));
+  printBelow(`Not shown: ${parts.join(", ")}.`, remedies, io);
 }
 
 /** Returns the flags with which another command uses the same databases. */
@@ -50,7 +48,7 @@ export async function printNoMatch(
 ): Promise<void> {
   const { to = [], kind = [], ...others } = selection;
   const isByName = Object.keys(others).length === 0 && to.length + kind.length === 1;
-  if (!isByName) return printNotes([{ why: "No message matches.", remedies: [] }], io);
+  if (!isByName) return printNotes([{ why: "No messages match.", remedies: [] }], io);
   const [flag, typed] = kind[0] === undefined ? ["to", to[0] ?? ""] : ["kind", kind[0]];
   const known: string[] = [];
   for (const { store } of opened)
@@ -60,7 +58,7 @@ export async function printNoMatch(
     meant === null
       ? []
       : [inShell("Did you mean", `outbox ls${flagsOf({ [flag]: meant })}${scopeFlags(opened)}`)];
-  printNotes([{ why: `No message matches${flagsOf({ [flag]: typed })}.`, remedies }], io);
+  printNotes([{ why: `No messages match${flagsOf({ [flag]: typed })}.`, remedies }], io);
 }
 
 /** Prints that the page after a message is empty. */
@@ -70,5 +68,5 @@ export function printNoMore(io: Io): void {
 
 export function printNoMessage(opened: readonly OpenSource[], io: Io): void {
   const enqueue = `outbox enqueue --kind test --to me --text hello${scopeFlags(opened)}`;
-  printNotes([{ why: "No message yet.", remedies: [inShell("Enqueue one", enqueue)] }], io);
+  printNotes([{ why: "No messages yet.", remedies: [inShell("Enqueue one", enqueue)] }], io);
 }

@@ -42,21 +42,24 @@ export function messageScreen({ row, history }: Found, view: PageView): string {
   const shown = attempts.slice(-Math.max(1, room));
   if (shown.length > 0) blocks.push(attemptLines(shown, view));
   if (end.length > 0)
-    blocks.push(["The end of its last output:", ...end.map((line) => saidLine(line, terminal))]);
+    blocks.push([
+      "Output of the last attempt ends with:",
+      ...end.map((line) => saidLine(line, terminal)),
+    ]);
   const hidden = attempts.length - shown.length;
   const lines = attempts.reduce((sum, each) => sum + linesOf(each).length, 0);
   // The table has one line of output for each attempt.
   const left =
     lines - Math.max(end.length, shown.filter((each) => linesOf(each).length > 0).length);
   blocks.push([
-    `Left out: ${[
+    `Not shown: ${[
       ...(hidden > 0 ? [count(hidden, "attempt")] : []),
       ...(left > 0 && end.length > 0 ? [`${count(left, "line")} of output`] : []),
       "envelope",
       "history",
     ].join(", ")}.`,
     ...remedyLines([
-      { label: "See all", command: `${commandFor("show", row.seq, view.naming)} | less` },
+      { label: "Show all", command: `${commandFor("show", row.seq, view.naming)} | less` },
     ]),
   ]);
   return `${blocks.map((each) => each.join("\n")).join("\n\n")}\n`;
@@ -67,11 +70,11 @@ function fieldLines(row: Found["row"], view: PageView): string[] {
   const fields: readonly (readonly [name: string, value: string | null])[] = [
     ["destination", row.deliver_to],
     ["kind", row.kind],
-    ["content", body === null ? null : compactJson(body)],
-    ["key", row.ordering_key],
+    ["body", body === null ? null : compactJson(body)],
+    ["ordering key", row.ordering_key],
     ["enqueued", `${whenText(row.created_at, view)}, ${lasting(row.created_at, view)} ago`],
     ["expires", expiryText(row, view)],
-    ["attempts", `${row.attempt} of ${row.max_attempts}`],
+    ["attempts", `${row.attempt}/${row.max_attempts}`],
     ["id", row.id],
   ];
   return fields.flatMap(([name, value]) => {

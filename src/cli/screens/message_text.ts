@@ -65,7 +65,7 @@ function attemptLines(transition: Transition, view: PageView): readonly string[]
   const time = formatTime(transition.created_at, view.zone);
   if (typeof report.duration_ms !== "number") {
     const attempt = vanishedAttempt(transition, report);
-    return attempt === null ? [] : [`attempt ${attempt}: its runner vanished, ${time}`];
+    return attempt === null ? [] : [`attempt ${attempt}: runner lost, ${time}`];
   }
   const { attempt, signal, duration_ms, head, tail } = report;
   const result = resultOf(report, transition);

@@ -47,7 +47,7 @@ export async function printMetrics(args: Args, io: Io, status?: StatusReport): P
     throw limits === null ? onlyFailure.error : unreadableError(onlyFailure.error);
   if (onlyFailure === undefined)
     for (const { source, error } of unread)
-      warn(io, `source ${source} is left out: ${errorText(error)}`);
+      warn(io, `skipped source ${source}: ${errorText(error)}`);
   const exceeded = all.flatMap(({ source, figures }) =>
     exceededLimits(figures, limits ?? {}).map(
       (line) => `${escapeControls(`${source}: ${line}`)}\n`,
@@ -68,11 +68,7 @@ function fileOf(args: Args, io: Io): string | null {
   const [file] = args.words;
   if (file === undefined) return null;
   if (!args.on("prometheus"))
-    throw new OutboxError(
-      "usage",
-      "FILE is where --prometheus writes",
-      "add --prometheus, or leave FILE out",
-    );
+    throw new OutboxError("usage", "FILE requires --prometheus", "add --prometheus, or omit FILE");
   return file === "-" ? null : pathFrom(io, file);
 }
 
@@ -92,7 +88,7 @@ function limitsOf(args: Args): Limits | null {
   const given = LIMIT_FLAGS.find((flag) => args.text(flag) !== undefined);
   if (!args.on("check")) {
     if (given === undefined) return null;
-    throw new OutboxError("usage", `--${given} is a limit of --check`, "add --check");
+    throw new OutboxError("usage", `--${given} requires --check`, "add --check");
   }
   if (given === undefined) return DEFAULT_LIMITS;
   return {

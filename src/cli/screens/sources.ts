@@ -49,7 +49,7 @@ export async function withSources(
 function printUnopened(source: Source, error: OutboxError, command: string, io: Io): void {
   const { stdout, stderr } = io.terminal();
   if (stdout && stderr) io.err(""); // a list stands above it
-  const why = `Source ${source.name} does not answer: ${whyUnopened(error, source.path)}`;
+  const why = `Source ${source.name} is unavailable: ${whyUnopened(error, source.path)}`;
   const ask = `outbox ${command} --source ${quoted(source.name)}`;
-  printNotes([{ why, remedies: [inShell("Ask again", ask)] }], io);
+  printNotes([{ why, remedies: [inShell("Try again", ask)] }], io);
 }

@@ -30,9 +30,9 @@ interface Parts {
 
 /** The parts in the order in which they are left out when there is no room, with their names. */
 const CUTS: readonly (readonly [part: "said" | "rest" | "figures" | "dead", name: string])[] = [
-  ["said", "what was said"],
+  ["said", "errors"],
   ["rest", ""],
-  ["figures", "figures"],
+  ["figures", "metrics"],
   ["dead", "dead letters"],
 ];
 /** The order in which the last lines name the parts. */
@@ -106,7 +106,7 @@ function figureLines(sources: readonly SourceStatus[], terminal: Terminal): read
   const rows = [
     ["delivered", ...spans.map(({ delivered }) => figure(delivered))],
     ["failed attempts", ...spans.map(({ failed }) => figure(failed))],
-    ["died", ...spans.map(({ died }) => figure(died))],
+    ["dead-lettered", ...spans.map(({ died }) => figure(died))],
   ];
   if (spans.some(({ expired }) => expired > 0))
     rows.push(["expired", ...spans.map(({ expired }) => figure(expired))]);
@@ -119,7 +119,7 @@ function figuresBySource(sources: readonly SourceStatus[], terminal: Terminal): 
     const counts = [day?.delivered, day?.failed, day?.died, content?.totals.waiting];
     return [source.name, ...counts.map(figure)];
   });
-  const titles = ["LAST DAY", "DELIVERED", "FAILED ATTEMPTS", "DIED", "WAITING NOW"];
+  const titles = ["LAST DAY", "DELIVERED", "FAILED ATTEMPTS", "DEAD-LETTERED", "WAITING NOW"];
   return tableLines(titles, rows, terminal);
 }
 
@@ -139,8 +139,8 @@ function deadLines(read: readonly Content[], terminal: Terminal): readonly strin
   const rows = deadByReason(read).map(({ count, why, newest }) => [String(count), why, newest]);
   if (rows.length === 0) return [];
   const columns: readonly Column[] = [
-    { title: "DEAD", right: true },
-    { title: "WHY", elastic: true },
+    { title: "DEAD LETTERS", right: true },
+    { title: "REASON", elastic: true },
     { title: "NEWEST", right: true },
   ];
   return table(columns, rows, terminal).trimEnd().split("\n");
@@ -165,8 +165,8 @@ function leftOut(
   ].filter((each) => each !== "");
   if (left.length === 0) return [];
   return [
-    `Left out: ${left.join(", ")}.`,
-    ...remedyLines([{ label: "See all", command: `${command} | less` }]),
+    `Not shown: ${left.join(", ")}.`,
+    ...remedyLines([{ label: "Show all", command: `${command} | less` }]),
   ];
 }
 
@@ -174,7 +174,7 @@ function leftOut(
 function moreTexts(more: readonly Trouble[]): readonly string[] {
   const count = more.filter(needsPerson).length;
   return [
-    count === 0 ? "" : `${count} more ${count === 1 ? "trouble" : "troubles"}`,
-    count === more.length ? "" : "what is held",
+    count === 0 ? "" : `${count} more ${count === 1 ? "problem" : "problems"}`,
+    count === more.length ? "" : "notices",
   ];
 }

@@ -20,7 +20,7 @@ export async function watchTable(
 ): Promise<void> {
   const { stop } = io.interrupts();
   const empty =
-    Object.keys(options.selection).length > 0 ? "No message matches.\n" : "No message yet.\n";
+    Object.keys(options.selection).length > 0 ? "No messages match.\n" : "No messages yet.\n";
   let before = "";
   let width = 0;
   let drawnAtMs = Number.NEGATIVE_INFINITY;

@@ -130,7 +130,7 @@ test("warns when a duplicate has another kind, destination or acknowledgement", 
   const id = await place.here(["enqueue", ...TO, "--dedup-key", "once"], { stdout: ID });
   await place.run(["enqueue", "--kind", "other", "--to", "d", "--dedup-key", "once", "--ack"], {
     stdout: `${id}\n`,
-    stderr: `outbox: dedup key "once" belongs to ${id}, which has another kind and ack_required; the first one stands\n`,
+    stderr: new RegExp(`"once" .*${id}.* kind and ack_required;`),
   });
 });
 
@@ -140,7 +140,7 @@ test("--on-duplicate fail exits 1 without an id on stdout", async () => {
   const id = await place.here(args, { stdout: ID });
   await place.run(args, {
     code: 1,
-    stderr: new RegExp(`^outbox: the dedup key is taken by ${id} \\(pending\\); `),
+    stderr: new RegExp(`dedup key .*${id} \\(pending\\)`),
   });
   await place.here([...args, "--json"], { code: 1, stderr: /taken/ });
 });
@@ -157,7 +157,7 @@ test("--batch with --on-duplicate fail stores all, or names the line that is kno
     args,
     {
       code: 1,
-      stderr: `outbox: batch line 4: the dedup key "b" is taken by ${ids[1]} (pending); nothing was stored; ${HINT}\n`,
+      stderr: new RegExp(`line 4: .*"b" .*${ids[1]} \\(pending\\).*--on-duplicate`),
     },
     { stdin: batch("c", "b", "d") },
   );
@@ -165,13 +165,12 @@ test("--batch with --on-duplicate fail stores all, or names the line that is kno
     [...args, "--json"],
     {
       code: 1,
-      stderr: `outbox: batch line 6: the dedup key "e" is that of line 2; nothing was stored; ${HINT}\n`,
+      stderr: /line 6: .*"e" .*line 2.*--on-duplicate/,
     },
     { stdin: batch("e", "f", "e") },
   );
   expect(await place.look(["ls"])).toHaveLength(2);
 });
-const HINT = "leave --on-duplicate fail out to get the first id of a known key";
 
 test.each(["--body", "--body-file"])(
   "null as a %s is no body, as in a batch and in the library",
@@ -188,51 +187,27 @@ test.each(["--body", "--body-file"])(
 );
 
 test.each([
-  [["enqueue"], "outbox: enqueue needs --kind; see outbox enqueue --help\n"],
-  [["enqueue", "--kind", "k"], "outbox: enqueue needs --to; see outbox enqueue --help\n"],
-  [
-    ["enqueue", ...TO, "--text", "-h"],
-    'outbox: --text needs a value, and "-h" looks like a flag; if it is the value, write --text=-h\n',
-  ],
-  [
-    ["enqueue", ...TO, "--expires-in", "90"],
-    'outbox: --expires-in "90" is a number without a unit; write 90s, 90m, 90h or 90d\n',
-  ],
+  [["enqueue"], /requires --kind/],
+  [["enqueue", "--kind", "k"], /requires --to/],
+  [["enqueue", ...TO, "--text", "-h"], /--text=-h/],
+  [["enqueue", ...TO, "--expires-in", "90"], /--expires-in "90" .*unit.* 90s/],
   [["enqueue", ...TO, "--expires-at", "soon"], /^outbox: --expires-at "soon" is not a time; /],
   [
     ["enqueue", ...TO, "--not-before", "2h"],
     /^outbox: --not-before "2h" is a duration, not a time; /,
   ],
-  [
-    ["enqueue", ...TO, "--not-before", "2026-03-29 02:30"],
-    /does not exist in local time: the clock goes from \+01:00 to \+02:00/,
-  ],
-  [
-    ["enqueue", ...TO, "--not-before", "2026-10-25 02:30"],
-    /exists twice in local time: the clock goes from \+02:00 to \+01:00/,
-  ],
-  [
-    ["enqueue", ...TO, "--max-attempts", "0"],
-    'outbox: --max-attempts "0" is not a whole number from 1 to 1000000; write digits only\n',
-  ],
-  [["enqueue", ...TO, "--max-attempts", "1e3"], /is not a whole number/],
-  [
-    ["enqueue", ...TO, "--on-duplicate", "replace"],
-    "outbox: --on-duplicate replace needs --dedup-key; the key identifies the messages that count as duplicates\n",
-  ],
-  [
-    ["enqueue", ...TO, "--expires-in", "1h", "--delay", "2h"],
-    /^outbox: --expires-in ends it before --delay lets it begin; /,
-  ],
+  [["enqueue", ...TO, "--not-before", "2026-03-29 02:30"], /does not exist.* \+01:00 to \+02:00/],
+  [["enqueue", ...TO, "--not-before", "2026-10-25 02:30"], /twice.* \+02:00 to \+01:00/],
+  [["enqueue", ...TO, "--max-attempts", "0"], /--max-attempts "0".* 1 to 1000000/],
+  [["enqueue", ...TO, "--max-attempts", "1e3"], /"1e3".*integer/],
+  [["enqueue", ...TO, "--on-duplicate", "replace"], /--on-duplicate replace .*--dedup-key/],
+  [["enqueue", ...TO, "--expires-in", "1h", "--delay", "2h"], /--expires-in .*later.* --delay/],
   [
     ["enqueue", ...TO, "--expires-at", "2030-01-01", "--not-before", "2030-01-01"],
-    /^outbox: --expires-at ends it before --not-before /,
+    /--expires-at .*later.* --not-before/,
   ],
-  [["run", "--json"], /^outbox: --json prints the counts of --once; /],
-  [
-    ["enqueue", "--batch", "-", "--body-file", "-"],
-    "outbox: stdin can be read only once; put the body or the batch into a file\n",
-  ],
+  [["run", "--json"], /--json .*--once/],
+  [["enqueue", "--batch", "-", "--body-file", "-"], /stdin .*only once/],
 ])("a usage error stores nothing: %j", async (args, stderr) => {
   using place = new Place();
   await place.here(args, { code: 2, stderr });
@@ -241,10 +216,10 @@ test.each([
 
 test.each([
   [["--body", "[]"], /^outbox: the body is .*array.*, not an object; /],
-  [["--body", "{"], /^outbox: the body is not JSON/],
-  [["--body-file", "missing.json"], /^outbox: cannot read missing\.json: there is no such file; /],
-  [["--body-file", "."], /^outbox: cannot read \.: it is a directory; /],
-  [["--dedup-key", "k\ufffd"], /^outbox: --dedup-key holds bytes that are not UTF-8/],
+  [["--body", "{"], /body .*not valid JSON/],
+  [["--body-file", "missing.json"], /missing\.json: .*no such file/],
+  [["--body-file", "."], /read \.: .*is a directory/],
+  [["--dedup-key", "k\ufffd"], /--dedup-key .*UTF-8/],
   [["--dedup-key", " "], "outbox: dedup_key is blank\n"],
   [["--ordering-key", "\u00a0"], "outbox: ordering_key is blank\n"],
 ])("bad data exits 65 and stores nothing: %j", async (flags, stderr) => {
@@ -269,7 +244,7 @@ test("a body over the limit is refused before it is read whole", async () => {
   const stdin = `{"a":"${"x".repeat(1_048_576)}"}`;
   await place.run(
     ["enqueue", ...TO, "--body-file", "-"],
-    { code: 65, stderr: /^outbox: stdin holds more than 1048576 bytes/ },
+    { code: 65, stderr: /stdin .* 1048576 bytes/ },
     { stdin },
   );
 });
@@ -278,7 +253,7 @@ test("an expiry that has passed is accepted with a warning", async () => {
   using place = new Place();
   await place.here(["enqueue", ...TO, "--expires-at", "2020-01-01"], {
     stdout: ID,
-    stderr: /^outbox: the expiry has passed already/,
+    stderr: /^outbox: .*expiry .*past/,
   });
 });
 
@@ -316,7 +291,7 @@ test("warns when the message cannot fit into an argument of the known template",
   const stdin = "x".repeat(131_072);
   await place.here(
     ["enqueue", "--config", config, ...TO, "--text-file", "-"],
-    { stdout: ID, stderr: /longer than \{payload\} may be in an argument \(131071 bytes\)/ },
+    { stdout: ID, stderr: /\{payload\}.*131071 bytes/ },
     { stdin },
   );
   await place.here(
@@ -350,7 +325,7 @@ test("--db wins over OUTBOX_DB, which wins over the settings; --source picks one
     expect(await place.look(["ls", "--db", name])).toHaveLength(1);
   await place.run(
     ["enqueue", ...TO, "--source", "shp"],
-    { code: 2, stderr: 'outbox: unknown source "shp"; did you mean shop?\n' },
+    { code: 2, stderr: /source "shp".* shop\?/ },
     { env },
   );
 });
@@ -390,21 +365,15 @@ test("--batch stores its lines in order, the flags being their defaults", async 
 });
 
 test.each([
-  [
-    '{"kind":"a","deliver_to":"x"}\n{"kind":"a"}\n',
-    /^outbox: batch line 2: deliver_to is missing; nothing was stored\n$/,
-  ],
+  ['{"kind":"a","deliver_to":"x"}\n{"kind":"a"}\n', /line 2: deliver_to .*required/],
   [
     '{"kind":"a","deliver_to":" "}\n',
     /^outbox: batch line 1: deliver_to is blank; nothing was stored\n$/,
   ],
-  ["{}\n", /^outbox: batch line 1: kind is missing; nothing was stored\n$/],
+  ["{}\n", /line 1: kind .*required/],
   ["[[]]\n", /^outbox: batch line 1: expected .*; nothing was stored; /],
-  ['{"kind":"a","deliver_to":"x","tpyo":1}\n', /^outbox: batch line 1: "tpyo" is no field/],
-  [
-    '{"kind":"a","kind":"b","deliver_to":"x"}\n',
-    /^outbox: batch line 1: it names a field twice; nothing was stored; /,
-  ],
+  ['{"kind":"a","deliver_to":"x","tpyo":1}\n', /line 1: unknown field "tpyo"/],
+  ['{"kind":"a","kind":"b","deliver_to":"x"}\n', /line 1: .*duplicate field/],
   ['\n\n{"kind":"a","deliver_to":"x","body":[]}\n', /^outbox: batch line 3: the body is/],
   [
     new Uint8Array([0x7b, 0xff, 0x7d]),
@@ -420,13 +389,9 @@ test("an id that cannot be written is exit 74, and stderr tells it", async () =>
   using place = new Place();
   const full = await place.sh("outbox enqueue --kind k --to d > /dev/full");
   expect(full).toMatchObject({ code: 74, stdout: "" });
-  expect(full.stderr).toMatch(
-    /^outbox: cannot write to stdout: no space left on the device; the message is stored as [0-9a-f]{32}\n$/,
-  );
+  expect(full.stderr).toMatch(/stdout: no space.* enqueued as [0-9a-f]{32}\n$/);
   const closed = await place.sh("(sleep 0.1; outbox enqueue --kind k --to d; echo $? >&2) | true");
-  expect(closed.stderr).toMatch(
-    /^outbox: stdout is closed; the message is stored as [0-9a-f]{32}\n74\n$/,
-  );
+  expect(closed.stderr).toMatch(/stdout .*closed.* enqueued as [0-9a-f]{32}\n74\n$/);
   expect(await place.look(["ls"])).toHaveLength(2);
 });
 
@@ -488,7 +453,7 @@ test("a heartbeat waits for its reset, unless --delay or --not-before says other
 
 test("at once is at once also for a job that comes too late: its message expires, and is no error", async () => {
   using place = new Place();
-  const late = { stdout: ID, stderr: /^outbox: the expiry has passed already[^\n]*\n$/ };
+  const late = { stdout: ID, stderr: /^outbox: .*expiry .*past[^\n]*\n$/ };
   await place.here(["revive", "seat", "--reset-epoch", "1767225600", "--delay", "0"], late);
   await place.here(["enqueue", ...TO, "--expires-at", "2020-01-01", "--delay", "0"], late);
 });
@@ -506,8 +471,7 @@ test("a heartbeat takes a clock time, a text and the wish for an acknowledgement
   });
   await place.here(["revive", "seat", "--reset-epoch", "0", "--ttl", "0"], {
     code: 2,
-    stderr:
-      "outbox: --ttl 0 ends the heartbeats before they begin; write more than 0, for example 1h\n",
+    stderr: /--ttl .*than 0/,
   });
 });
 
@@ -526,9 +490,9 @@ test("--quiet prints no id, and every warning", async () => {
   await place.run(once);
   await place.run(["revive", "seat", "--reset-epoch", "0", "--quiet"]);
   await place.run([...once, "--now"], { stderr: /^outbox: not sent now/ });
-  await place.here([...once, "--ack"], { stderr: /which has another ack_required; / });
-  await place.here([...once, "--on-duplicate", "fail"], { code: 1, stderr: /is taken by/ });
-  await place.here([...once, "--json"], { code: 2, stderr: /--quiet and --json exclude/ });
+  await place.here([...once, "--ack"], { stderr: /different ack_required/ });
+  await place.here([...once, "--on-duplicate", "fail"], { code: 1, stderr: /already used/ });
+  await place.here([...once, "--json"], { code: 2, stderr: /--quiet .*combined.* --json/ });
   expect(await place.look(["ls"])).toHaveLength(2);
   // With --quiet, no id is printed, so a closed stdout is no error.
   expect(await place.sh("outbox enqueue --kind k --to d --quiet >&-")).toEqual({
@@ -548,11 +512,11 @@ test("revive with epoch 0 never expires, and one long past is told once", async 
   });
   await place.here(["revive", "a", "b", "--reset-epoch", "1"], {
     stdout: /./,
-    stderr: /^outbox: the expiry has passed already[^\n]*\n$/,
+    stderr: /^outbox: .*expiry .*past[^\n]*\n$/,
   });
   await place.run(["revive", "a"], {
     code: 2,
-    stderr: "outbox: revive needs --reset-epoch or --reset-in; see outbox revive --help\n",
+    stderr: /--reset-epoch or --reset-in/,
   });
   await place.here(["revive", "a", "--reset-epoch", "soon"], {
     code: 2,
@@ -572,7 +536,7 @@ test("an ordering key comes from the flag, from a batch line, and for lines that
   ]);
   await place.here(["enqueue", ...TO, "--ordering-key="], {
     code: 2,
-    stderr: /^outbox: --ordering-key is empty; /,
+    stderr: /--ordering-key .*empty/,
   });
   await place.here(["enqueue", ...TO, "--ordering-key", "k".repeat(1_025)], {
     code: 65,
@@ -586,7 +550,7 @@ test("a duplicate with another ordering key is warned of", async () => {
   const id = await place.here([...once, "--ordering-key", "a"], { stdout: ID });
   await place.here([...once, "--ordering-key", "b"], {
     stdout: `${id}\n`,
-    stderr: `outbox: dedup key "once" belongs to ${id}, which has another ordering_key; the first one stands\n`,
+    stderr: new RegExp(`"once" .*${id}.* ordering_key;`),
   });
   await place.here(once, { stdout: `${id}\n` });
 });

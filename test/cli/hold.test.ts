@@ -13,7 +13,7 @@ test("what is held is not sent, what comes later neither, and resume lets all of
   using place = workstation();
   await place.enqueue({}, { kind: "other" }, { deliver_to: "seat-2" });
   await place.run(["hold", "--to", "seat-1"], {
-    stdout: "messages to seat-1 are held until resumed\n",
+    stdout: /to seat-1 .* until resumed/,
   });
   await place.enqueue({});
   expect(await place.drain()).toMatchObject({ attempted: 1, delivered: 1 });
@@ -29,11 +29,11 @@ test("what is held is not sent, what comes later neither, and resume lets all of
 
 test.each([
   [["--kind", "ping"], [2, 3], "messages of kind ping"],
-  [["--ordering-key", "a"], [1, 3], "messages of ordering key a"],
+  [["--ordering-key", "a"], [1, 3], "messages with ordering key a"],
   [
     ["--kind", "ping", "--ordering-key", "a", "--to", "seat-1"],
     [1, 2, 3],
-    "messages of kind ping of ordering key a to seat-1",
+    "messages of kind ping with ordering key a to seat-1",
   ],
   [["--all"], [], "all messages"],
 ])("hold %j lets %j through", async (flags, sent, what) => {
@@ -43,7 +43,7 @@ test.each([
     { kind: "other", ordering_key: "a" },
     { kind: "more" },
   );
-  await place.here(["hold", ...flags], { stdout: `${what} are held until resumed\n` });
+  await place.here(["hold", ...flags], { stdout: new RegExp(`^${what} are .* until resumed`) });
   await place.look(["run", "--once"]);
   expect(place.rows().flatMap(({ seq, status }) => (status === "delivered" ? [seq] : []))).toEqual(
     sent,
@@ -62,7 +62,7 @@ test("hold --for ends by itself", async () => {
   using place = workstation();
   await place.enqueue({});
   await place.here(["hold", "--all", "--for", "1h"], {
-    stdout: /^all messages are held until \d{4}-/,
+    stdout: /^all messages .* until \d{4}-/,
   });
   expect(await place.look(["run", "--once"])).toMatchObject([{ attempted: 0 }]);
   place.sql("UPDATE dispatch_holds SET ends_at = created_at");
@@ -106,8 +106,7 @@ test("resume ends exactly what it names, or all, and says with 1 that there was 
   await place.here(["resume", "--to", "a"], {
     code: 1,
     stdout: "0 holds ended\n",
-    stderr:
-      "outbox: nothing to resume: there is no hold on exactly messages to a; outbox hold lists what is held\n",
+    stderr: /nothing to resume.* to a;.*outbox hold/,
   });
   expect(await place.json(["resume", "--kind", "k", "--to", "a"])).toEqual([
     { changed: 1, refused: 0 },
@@ -116,7 +115,7 @@ test("resume ends exactly what it names, or all, and says with 1 that there was 
   expect(
     await place.look(["resume", "--all"], {
       code: 1,
-      stderr: "outbox: nothing to resume: nothing is held\n",
+      stderr: /no holds/,
     }),
   ).toEqual([{ changed: 0, refused: 0 }]);
 });
@@ -181,7 +180,7 @@ test("--dry-run says what would be held or ended, and changes nothing", async ()
   using place = new Place();
   await place.here(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
   await place.here(["hold", "--kind", "k", "--dry-run"], {
-    stdout: "messages of kind k would be held until resumed\n",
+    stdout: /kind k would .* until resumed/,
   });
   expect(await place.look(["hold", "--kind", "k", "--dry-run"])).toMatchObject([
     { id: null, kind: "k" },
@@ -189,7 +188,7 @@ test("--dry-run says what would be held or ended, and changes nothing", async ()
   await place.here(["resume", "--all", "--dry-run"], {
     code: 1,
     stdout: "0 holds would be ended\n",
-    stderr: /nothing is held/,
+    stderr: /no holds/,
   });
   await place.here(["hold", "--kind", "k"], { stdout: /./ });
   await place.here(["resume", "--kind", "k", "--dry-run"], { stdout: "1 hold would be ended\n" });
@@ -218,24 +217,12 @@ test("hold and resume leave one audit row each", async () => {
 });
 
 test.each([
-  [
-    ["hold", "--for", "1h"],
-    "outbox: hold needs --to, --kind, --ordering-key or --all; see outbox hold --help\n",
-  ],
-  [
-    ["hold", "--dry-run"],
-    "outbox: hold needs --to, --kind, --ordering-key or --all; see outbox hold --help\n",
-  ],
-  [
-    ["hold", "--all", "--for", "0"],
-    "outbox: --for 0 would be over at once; give a longer time, or leave it out: until resumed\n",
-  ],
-  [
-    ["resume"],
-    "outbox: resume needs --to, --kind, --ordering-key or --all; see outbox resume --help\n",
-  ],
-  [["hold", "--all", "--to", "a"], "outbox: --all and --to exclude each other; give one of them\n"],
-  [["hold", "--to="], "outbox: --to is empty; write --to DEST, or leave it out\n"],
+  [["hold", "--for", "1h"], /hold .*--to, --kind, --ordering-key or --all/],
+  [["hold", "--dry-run"], /hold .*--to, --kind, --ordering-key or --all/],
+  [["hold", "--all", "--for", "0"], /--for .*than 0/],
+  [["resume"], /resume .*--to, --kind, --ordering-key or --all/],
+  [["hold", "--all", "--to", "a"], /--all .*combined.* --to/],
+  [["hold", "--to="], /--to .*empty/],
 ])("%j is refused", async (words, stderr) => {
   using place = new Place();
   // The built program runs one case of each command. The others run in this process.

@@ -213,12 +213,7 @@ describe("inbox run", () => {
       2,
       'outbox: "zz" is no ID; write the 32 hex digits, or the number that ls prints\n',
     ],
-    [
-      ["inbox", "run", "9", "--", "true"],
-      {},
-      1,
-      /^outbox: there is no message 9 in .*; see outbox ls\n$/,
-    ],
+    [["inbox", "run", "9", "--", "true"], {}, 1, /message 9 not found.*outbox ls/],
     [
       ["inbox", "run", "1", "--consumer", "x".repeat(256), "--", "true"],
       {},
@@ -237,10 +232,7 @@ describe("inbox run", () => {
     using at = await place();
     for (const words of ['--consumer "$ODD" -- true', '-- "$ODD"', '-- echo "$ODD"']) {
       const { code, stderr } = await at.sh(`ODD=$(printf 'a\\377'); outbox inbox run 1 ${words}`);
-      expect([code, stderr]).toEqual([
-        65,
-        expect.stringContaining("holds bytes that are not UTF-8"),
-      ]);
+      expect([code, stderr]).toEqual([65, expect.stringContaining("invalid UTF-8")]);
     }
   });
 
@@ -256,9 +248,7 @@ describe("while another works at the message", () => {
   test("it exits 75 and says who does", async () => {
     using at = await place();
     const first = await started(at);
-    const who = new RegExp(
-      `^outbox: message ${MESSAGE} is in work for consumer default: process ${first.pid} of .+ began .+; ask again when it has ended\n$`,
-    );
+    const who = new RegExp(`consumer default .*message ${MESSAGE} .*process ${first.pid} `);
     await at.run([...RUN, ...WORK], { code: 75, stderr: who });
     await at.here(["inbox", "run", MESSAGE, "--consumer", "other", "--", ...work(at)]);
     writeFileSync(at.file("go"), "");

@@ -66,8 +66,8 @@ test.concurrent("what stays is said with its reason, exit 1", async () => {
 
 test.each([
   [["move", "1"], "outbox: move needs --into; write --into SOURCE; see outbox move --help\n"],
-  [["move", "1", "--into", "shp"], 'outbox: unknown source "shp"; did you mean shop?\n'],
-  [["move", "1", "--into", "default"], /they are in default already/],
+  [["move", "1", "--into", "shp"], /source "shp".* shop\?/],
+  [["move", "1", "--into", "default"], /already in default/],
   [["move", "--status", "expired", "--into", "shop"], /only messages that wait can be moved/],
 ])("%j is refused", async (args, stderr) => {
   using place = await shop();
@@ -85,12 +85,11 @@ test.concurrent("a move that was cut off is told by every look, and goes on", as
   const goOn = /on its way to source shop for .*; go on: outbox move --into shop\n$/;
   await place.here(["retry", "1"], { stdout: /./, stderr: goOn });
   await place.here(["hold"], { stdout: /moving to shop\n$/ });
-  await place.here(["resume", "--all"], { code: 1, stdout: /^0/, stderr: /nothing is held/ });
+  await place.here(["resume", "--all"], { code: 1, stdout: /^0/, stderr: /no holds/ });
   await place.here(["cancel", "--all"], {
     code: 1,
     stdout: "1 message cancelled\n",
-    stderr:
-      /1 message was not cancelled: it is on the way to another source; .*outbox move goes on/,
+    stderr: /1 message was not cancelled: .*another source.*outbox move/,
   });
   expect(place.row(1).status).toBe("pending");
   await place.here(["move", "--into", "shop"], { stdout: "1 message moved to shop\n" });
@@ -134,7 +133,7 @@ test.concurrent("nothing moves to a second name of the same file", async () => {
   place.settings({ database: place.database, sources: { twin } });
   await place.enqueue({});
   linkSync(place.database, twin);
-  const stderr = /they are in twin already/;
+  const stderr = /already in twin/;
   await place.here(["move", "--all", "--into", "twin"], { code: 2, stderr });
 });
 

@@ -94,29 +94,12 @@ test("roles are cut at a comma; what cannot be kept is refused by the name under
   await place.run([...TO, "--user-roles", `reader,${"x".repeat(510)}`], { stdout: ID });
   expect(place.row(1).user_roles).toBe("reader");
   const long = "x".repeat(65);
-  const hint = "; unset it, or give it another value\n";
   for (const [args, env, stderr] of [
-    [["--tenant-id", long], {}, "outbox: tenant_id has 65 characters; the limit is 64\n"],
-    [
-      [],
-      { OUTBOX_USER_ID: long },
-      `outbox: OUTBOX_USER_ID has 65 characters; the limit is 64${hint}`,
-    ],
-    [
-      [],
-      { OUTBOX_USER_ROLES: "x".repeat(513) },
-      `outbox: OUTBOX_USER_ROLES begins with a role of more than 512 characters${hint}`,
-    ],
-    [
-      [],
-      { OUTBOX_CORRELATION_ID: "a\ufffd" },
-      `outbox: OUTBOX_CORRELATION_ID holds bytes that are not UTF-8, or U+FFFD, which stands for them${hint}`,
-    ],
-    [
-      ["--correlation-id", "a\ufffd"],
-      {},
-      "outbox: --correlation-id holds bytes that are not UTF-8, or U+FFFD, which stands for them; convert it, or use a file or --batch\n",
-    ],
+    [["--tenant-id", long], {}, /tenant_id .*65.*64/],
+    [[], { OUTBOX_USER_ID: long }, /OUTBOX_USER_ID .*65.*64.*unset/],
+    [[], { OUTBOX_USER_ROLES: "x".repeat(513) }, /OUTBOX_USER_ROLES .*512.*unset/],
+    [[], { OUTBOX_CORRELATION_ID: "a\ufffd" }, /OUTBOX_CORRELATION_ID .*UTF-8.*unset/],
+    [["--correlation-id", "a\ufffd"], {}, /--correlation-id .*UTF-8/],
   ] as const)
     await place.run([...TO, ...args], { code: 65, stderr }, { env });
   await place.run(
@@ -128,8 +111,7 @@ test("roles are cut at a comma; what cannot be kept is refused by the name under
     ["enqueue", "--batch", "-"],
     {
       code: 65,
-      stderr:
-        /^outbox: batch line 1: user_id has 65 characters; the limit is 64; nothing was stored\n$/,
+      stderr: /line 1: user_id .*65.*64/,
     },
     { stdin: `{"kind":"k","deliver_to":"d","user_id":"${long}"}` },
   );

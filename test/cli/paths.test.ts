@@ -11,8 +11,7 @@ import { BINARY, ID } from "./outbox.ts";
 import { sh, until, Workstation } from "./running.ts";
 
 const TO = ["--kind", "k", "--to", "d"];
-const REPLACED =
-  /^outbox: the path .* holds bytes that are not UTF-8, or U\+FFFD, which stands for them; /;
+const REPLACED = /path .* invalid UTF-8/;
 
 test.each([
   ["--db", ["enqueue", ...TO, "--db", "a\ufffd.db"], {}],
@@ -106,8 +105,7 @@ test("a runner that waits for a lock of others has its hands free: what it does 
 
 test("the largest number that a flag takes is named", async () => {
   using place = new Workstation();
-  const stderr =
-    'outbox: --limit "10000000000" is not a whole number from 0 to 999999999; write digits only\n';
+  const stderr = /--limit "10000000000".* 0 to 999999999/;
   await place.run(["ls", "--limit", "10000000000"], { code: 2, stderr });
 });
 

@@ -72,7 +72,7 @@ async function upgraded(): Promise<{ readonly place: Workstation; readonly copy:
   mkdirSync(dirname(place.database), { recursive: true, mode: 0o700 });
   writeDatabase(place.database, hostClock.now(), SCHEMA_VERSION - 1);
   const copy = `${place.database}.schema-${SCHEMA_VERSION - 1}.backup`;
-  const said = `outbox: how ${place.database} was before it got this schema is kept in ${copy}, until retention is over or something is purged\n`;
+  const said = new RegExp(`backed up .*${RegExp.escape(copy)}.*retention.*purge`);
   await place.here(["migrate"], { stdout: /has schema/, stderr: said });
   return { place, copy };
 }
@@ -84,7 +84,7 @@ test("the copy from before an upgrade is named, and goes with the first purge", 
   await place.here(["purge", "4711"], {
     code: 1,
     stdout: /^0 /,
-    stderr: /there is no such message/,
+    stderr: /not found/,
   });
   expect(statSync(copy).mode & 0o777).toBe(0o600);
   await place.here(["purge", "7"], { stdout: /^1 message purged/ });

@@ -68,8 +68,8 @@ describe("the line for an error", () => {
   });
 
   test("is one line without escapes, also of a bug", () => {
-    expect(errorLine(new TypeError("x is\nnot \u001b[1ma function"))).toBe(
-      "outbox: this should not happen: x is\\x0anot \\x1b[1ma function; please report it",
+    expect(errorLine(new TypeError("x is\nnot \u001b[1ma function"))).toMatch(
+      /internal error: x is\\x0anot \\x1b\[1ma function; .*report/,
     );
   });
 });

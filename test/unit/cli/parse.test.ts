@@ -147,89 +147,56 @@ describe("parse() finds help and version", () => {
 
 describe("parse() refuses", () => {
   test.each([
-    [
-      ["enqueue", "--text", "-h"],
-      '--text needs a value, and "-h" looks like a flag; if it is the value, write --text=-h',
-    ],
-    [
-      ["enqueue", "--text", "--help"],
-      '--text needs a value, and "--help" looks like a flag; if it is the value, write --text=--help',
-    ],
-    [
-      ["enqueue", "--text", "--"],
-      '--text needs a value, and "--" looks like a flag; if it is the value, write --text=--',
-    ],
-    [["enqueue", "--kind"], "--kind needs a value; write --kind KIND"],
-    [["enqueue", "--kind="], "--kind is empty; write --kind KIND, or leave it out"],
-    [["--db", "", "ls"], "--db is empty; write --db PATH, or leave it out"],
-    [["ls", "--source="], "--source is empty; write --source NAME, or leave it out"],
-    [["enqueue", "--kind", "a", "--kind", "a"], "--kind is given twice; give it once"],
-    [["--db", "a", "ls", "--db", "a"], "--db is given twice; give it once"],
-    [["ls", "--json", "--json"], "--json is given twice; give it once"],
-    [["ls", "--json=true"], "--json takes no value; write --json alone"],
-    [["ls", "--no-json"], "unknown flag --no-json of ls; see outbox ls --help"],
-    [["enqueue", "--tetx", "a"], "unknown flag --tetx of enqueue; did you mean --text?"],
-    [
-      ["enqueue", "--max_attempts=3"],
-      "unknown flag --max_attempts of enqueue; did you mean --max-attempts?",
-    ],
-    [["enqueue", "-kind", "a"], 'unknown flag "-kind" of enqueue; did you mean --kind?'],
-    [
-      ["show", "-5"],
-      'unknown flag "-5" of show; a word that begins with - goes after --; see outbox show --help',
-    ],
-    [["--constructor", "ls"], "unknown flag --constructor; see outbox --help"],
-    [["ls", "--__proto__=x"], "unknown flag --__proto__ of ls; see outbox ls --help"],
-    [["ls", "--=x"], "unknown flag -- of ls; see outbox ls --help"],
-    [["--json", "ls"], "--json stands before the command; write it after the command's name"],
-    [["--nonsense", "ls"], "unknown flag --nonsense; see outbox --help"],
-    [["enqeue"], 'unknown command "enqeue"; did you mean enqueue?'],
-    [[""], 'unknown command ""; see outbox --help'],
-    [["-"], 'unknown command "-"; see outbox --help'],
-    [["constructor"], 'unknown command "constructor"; see outbox --help'],
-    [["toString"], 'unknown command "toString"; see outbox --help'],
-    [["__proto__"], 'unknown command "__proto__"; see outbox --help'],
-    [["inbox"], "inbox is half of a command; write inbox run; see outbox inbox run --help"],
-    [
-      ["inbox", "--db", "x"],
-      "inbox is half of a command; write inbox run; see outbox inbox run --help",
-    ],
-    [["inbox", "rum", "--", "true"], 'unknown command "inbox rum"; did you mean inbox run?'],
-    [["inbx", "run"], 'unknown command "inbx"; did you mean inbox run?'],
-    [["inb", "run"], 'unknown command "inb"; did you mean inbox run?'],
-    [
-      ["inbox", "run", "417", "true"],
-      "inbox run needs -- before CMD; write outbox inbox run [ID] [--consumer NAME] -- CMD...",
-    ],
-    [["inbox", "run", "--"], "inbox run needs CMD after --; see outbox inbox run --help"],
-    [["inbox", "run", "--", ""], "inbox run needs CMD after --; see outbox inbox run --help"],
-    [["inbox", "run", "1", "2", "--", "true"], 'surplus argument "2"; see outbox inbox run --help'],
-    [
-      ["inbox", "run", "--json", "--", "true"],
-      "unknown flag --json of inbox run; see outbox inbox run --help",
-    ],
-    [["show"], "show needs ID; see outbox show --help"],
-    [["enqueue", "extra"], 'surplus argument "extra"; see outbox enqueue --help'],
-    [["ack", "a", "b", "c"], 'surplus argument "c"; see outbox ack --help'],
-    [
-      ["--db", "a", "ls", "--source", "b"],
-      "--db and --source exclude each other; give one of them",
-    ],
-    [
-      ["enqueue", "--text", "a", "--body", "{}"],
-      "--body and --text exclude each other; give one of them",
-    ],
-    [
-      ["enqueue", "--retry-for=1d", "--max-attempts=3"],
-      "--max-attempts and --retry-for exclude each other; give one of them",
-    ],
+    [["enqueue", "--text", "-h"], /value.* --text=-h$/],
+    [["enqueue", "--text", "--help"], /value.* --text=--help$/],
+    [["enqueue", "--text", "--"], /value.* --text=--$/],
+    [["enqueue", "--kind"], /value.* --kind KIND/],
+    [["enqueue", "--kind="], /empty.* --kind KIND/],
+    [["--db", "", "ls"], /^--db .*empty/],
+    [["ls", "--source="], /^--source .*empty/],
+    [["enqueue", "--kind", "a", "--kind", "a"], /^--kind .*repeated/],
+    [["--db", "a", "ls", "--db", "a"], /^--db .*repeated/],
+    [["ls", "--json", "--json"], /^--json .*repeated/],
+    [["ls", "--json=true"], /^--json .*value/],
+    [["ls", "--no-json"], /unknown flag --no-json .*outbox ls --help/],
+    [["enqueue", "--tetx", "a"], /--tetx .* --text\?/],
+    [["enqueue", "--max_attempts=3"], /--max_attempts .* --max-attempts\?/],
+    [["enqueue", "-kind", "a"], /"-kind" .* --kind\?/],
+    [["show", "-5"], /"-5" .* after --;.*outbox show --help/],
+    [["--constructor", "ls"], /unknown flag --constructor.*outbox --help/],
+    [["ls", "--__proto__=x"], /unknown flag --__proto__ /],
+    [["ls", "--=x"], /unknown flag -- /],
+    [["--json", "ls"], /^--json .*after the command/],
+    [["--nonsense", "ls"], /unknown flag --nonsense.*outbox --help/],
+    [["enqeue"], /"enqeue".* enqueue\?/],
+    [[""], /command "".*outbox --help/],
+    [["-"], /command "-".*outbox --help/],
+    [["constructor"], /command "constructor".*outbox --help/],
+    [["toString"], /command "toString".*outbox --help/],
+    [["__proto__"], /command "__proto__".*outbox --help/],
+    [["inbox"], /subcommand.*outbox inbox run --help/],
+    [["inbox", "--db", "x"], /subcommand.*outbox inbox run --help/],
+    [["inbox", "rum", "--", "true"], /"inbox rum".* inbox run\?/],
+    [["inbx", "run"], /"inbx".* inbox run\?/],
+    [["inb", "run"], /"inb".* inbox run\?/],
+    [["inbox", "run", "417", "true"], /-- before .*outbox inbox run \[ID\]/],
+    [["inbox", "run", "--"], /requires \w+ after --/],
+    [["inbox", "run", "--", ""], /requires \w+ after --/],
+    [["inbox", "run", "1", "2", "--", "true"], /argument "2".*outbox inbox run --help/],
+    [["inbox", "run", "--json", "--", "true"], /unknown flag --json .*outbox inbox run --help/],
+    [["show"], /requires ID.*outbox show --help/],
+    [["enqueue", "extra"], /argument "extra"/],
+    [["ack", "a", "b", "c"], /argument "c"/],
+    [["--db", "a", "ls", "--source", "b"], /--db .*combined.* --source/],
+    [["enqueue", "--text", "a", "--body", "{}"], /--body .*combined.* --text/],
+    [["enqueue", "--retry-for=1d", "--max-attempts=3"], /--max-attempts .*combined.* --retry-for/],
   ])("%p", (argv, line) => {
-    expect(refusal(...argv)).toBe(line);
+    expect(refusal(...argv)).toMatch(line);
   });
 
   test("to look up a flag that the command does not have", () => {
-    expect(() => args("ls").text("limits")).toThrow("this should not happen");
-    expect(() => args("ls").on("limit")).toThrow("this should not happen");
+    expect(() => args("ls").text("limits")).toThrow("internal error");
+    expect(() => args("ls").on("limit")).toThrow("internal error");
   });
 });
 

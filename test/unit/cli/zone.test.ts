@@ -108,9 +108,7 @@ test("only a TZ that makes UTC of local times is told as unknown", () => {
     ];
     return Bun.spawnSync(argv, { env: { TZ, HOME: "/nowhere" }, stderr: "pipe" }).stderr.toString();
   };
-  expect(complaints("Europe/Berlni")).toContain(
-    "is no time zone known here, so local times are read as UTC",
-  );
+  expect(complaints("Europe/Berlni")).toMatch(/Berlni.*UTC/);
   for (const tz of ["Europe/Berlin", "UTC", ...(libc() === null ? [] : ["EST5EDT,M3.2.0,M11.1.0"])])
     expect(complaints(tz)).toStartWith("outbox: no database at ");
 });

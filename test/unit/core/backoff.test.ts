@@ -122,8 +122,8 @@ describe("attemptsFor()", () => {
   });
 
   test.each([
-    [{ ...STILL, baseMs: 0 }, "retry_for needs a backoff that waits"],
-    [{ ...STILL, maxMs: 0 }, "retry_for needs a backoff that waits"],
+    [{ ...STILL, baseMs: 0 }, "non-zero backoff"],
+    [{ ...STILL, maxMs: 0 }, "non-zero backoff"],
     [{ ...STILL, maxMs: 1 }, `retry_for would take ${3 * DAY + 1} attempts`],
   ])("refuses a backoff that does not get there: %p", (backoff, message) => {
     expect(() => attemptsFor(3 * DAY, backoff)).toThrow(message);

@@ -137,7 +137,7 @@ export function enqueue(
   options?: ClaimOptions,
 ): Answer | ClaimedAnswer {
   const checked = requestOf(request);
-  if (options !== undefined) checkOptions("the options of enqueue", options, CLAIM_OPTIONS);
+  if (options !== undefined) checkOptions("enqueue() options", options, CLAIM_OPTIONS);
   if (options?.claim === true) return enterClaimed(db, checked, options);
   return onOurs(db, () => enter(db, checked, hostClock.now(), hostEntropy));
 }
@@ -181,8 +181,8 @@ export interface RevivalOptions {
  * @example revive(db, ["seat-1", "seat-2"], { reset_epoch: 1767225600 }).map((answer) => answer.id)
  */
 export function revive(db: Database, seats: readonly string[], options: RevivalOptions): Answer[] {
-  if (!Array.isArray(seats)) throw bad(`the seats are ${nameOf(seats)}, not a list`);
-  checkOptions("the options of revive", options, REVIVAL_OPTIONS);
+  if (!Array.isArray(seats)) throw bad(`seats must be an array, not ${nameOf(seats)}`);
+  checkOptions("revive() options", options, REVIVAL_OPTIONS);
   const {
     reset_epoch: resetEpoch,
     ttl_seconds: ttlS = DEFAULT_REVIVAL_TTL_S,

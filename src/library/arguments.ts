@@ -17,29 +17,29 @@ export type Id = string | number;
 /** Says what is wrong with a value; null if it is valid. */
 export type Check = (value: unknown) => string | null;
 
-export const boolean: Check = (value) =>
-  typeof value === "boolean" ? null : "is neither true nor false";
+export const boolean: Check = (value) => (typeof value === "boolean" ? null : "must be a boolean");
 export const wholeNumber: Check = (value) =>
-  Number.isSafeInteger(value) && Number(value) >= 0 ? null : "is not a whole number, 0 or more";
+  Number.isSafeInteger(value) && Number(value) >= 0 ? null : "must be a non-negative integer";
 export const number: Check = (value) =>
-  typeof value === "number" && !Number.isNaN(value) ? null : "is not a number";
+  typeof value === "number" && !Number.isNaN(value) ? null : "must be a number";
 export const time: Check = (value) =>
   typeof value === "number" && value >= 0 && value <= MAX_TIME
     ? null
-    : "is not a time in epoch seconds between 1970 and 9999";
+    : "must be a Unix time in seconds (years 1970 to 9999)";
 export const text: Check = (value) =>
-  typeof value === "string" ? textProblem(value, 255) : "is not a text";
+  typeof value === "string" ? textProblem(value, 255) : "must be a string";
 /** A text to send: any string is valid. */
-export const content: Check = (value) => (typeof value === "string" ? null : "is not a text");
+export const content: Check = (value) => (typeof value === "string" ? null : "must be a string");
 export const texts: Check = (value) =>
   (Array.isArray(value) ? value : [value]).every((each) => typeof each === "string")
     ? null
-    : "is neither a text nor a list of texts";
-export const signal: Check = (value) => (value instanceof AbortSignal ? null : "is no AbortSignal");
+    : "must be a string or an array of strings";
+export const signal: Check = (value) =>
+  value instanceof AbortSignal ? null : "must be an AbortSignal";
 
 /**
  * Checks an object of options. A value of undefined counts as not given.
- * @param what a name for messages: "the options of retry"
+ * @param what a name for messages: "retry() options"
  * @throws OutboxError `data`, with the name of the wrong option
  */
 export function checkOptions(
@@ -48,12 +48,15 @@ export function checkOptions(
   checks: Readonly<Record<string, Check>>,
 ): void {
   if (typeof given !== "object" || given === null || Array.isArray(given))
-    throw bad(`${what} are ${nameOf(given)}, not an object`);
+    throw bad(`${what} must be an object, not ${nameOf(given)}`);
   for (const [name, value] of Object.entries(given)) {
     if (value === undefined) continue;
     const check = Object.hasOwn(checks, name) ? checks[name] : undefined;
     if (check === undefined)
-      throw bad(`"${name}" is none of ${what}`, `they are ${Object.keys(checks).join(", ")}`);
+      throw bad(
+        `unknown key "${name}" in ${what}`,
+        `valid keys: ${Object.keys(checks).join(", ")}`,
+      );
     const problem = check(value);
     if (problem !== null) throw bad(`${name} ${problem}`);
   }
@@ -65,7 +68,7 @@ export function checkOptions(
  */
 export function refOf(id: unknown): DispatchRef | null {
   if (typeof id !== "string" && typeof id !== "number")
-    throw bad(`the id is ${nameOf(id)}, neither a text nor a number`);
+    throw bad(`id must be a string or a number, not ${nameOf(id)}`);
   return parseRef(String(id));
 }
 
@@ -73,14 +76,14 @@ export function refOf(id: unknown): DispatchRef | null {
 export function checkToken(token: unknown): void {
   if (typeof token !== "string")
     throw bad(
-      `the token is ${nameOf(token)}, not a text`,
-      "it is the ack_token of the answer, and in the envelope",
+      `token must be a string, not ${nameOf(token)}`,
+      "pass the ack_token from the envelope or from enqueue()",
     );
 }
 
 export function nameOf(value: unknown): string {
   if (value === null || value === undefined) return String(value);
-  if (Array.isArray(value)) return "a list";
+  if (Array.isArray(value)) return "an array";
   return typeof value === "object" ? "an object" : `a ${typeof value}`;
 }
 

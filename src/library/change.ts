@@ -46,7 +46,7 @@ export function retry(
   which: Id | ChangeFilter,
   options: RetryOptions = {},
 ): OperatorOutcome | Changed {
-  checkOptions("the options of retry", options, {
+  checkOptions("retry() options", options, {
     ...OPERATOR_OPTIONS,
     not_before: time,
     expires_at: time,
@@ -73,7 +73,7 @@ export function cancel(
   which: Id | ChangeFilter,
   options: OperatorOptions = {},
 ): OperatorOutcome | Changed {
-  checkOptions("the options of cancel", options, OPERATOR_OPTIONS);
+  checkOptions("cancel() options", options, OPERATOR_OPTIONS);
   if (isFilter(which))
     return changeBy(db, which, { verb: "cancel", force: options.force === true }, options);
   return operate(db, "cancel", which, options);
@@ -104,7 +104,7 @@ export function purge(
   which: Id | ChangeFilter,
   options: PurgeOptions = {},
 ): OperatorOutcome | Changed {
-  checkOptions("the options of purge", options, OPERATOR_OPTIONS);
+  checkOptions("purge() options", options, OPERATOR_OPTIONS);
   const force = options.force === true;
   const result = isFilter(which)
     ? changeBy(db, which, { verb: "purge", force }, options)

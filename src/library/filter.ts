@@ -62,7 +62,7 @@ export const FILTERS = {
 export function selectionOf(filter: Filter): Selection {
   for (const [name, value] of Object.entries(filter))
     if (Array.isArray(value) && value.length === 0)
-      throw bad(`${name} is an empty list`, "name something, or leave it out");
+      throw bad(`${name} must not be empty`, "pass at least one value, or omit it");
   const {
     status,
     kind,
@@ -78,13 +78,13 @@ export function selectionOf(filter: Filter): Selection {
     if (!STATUSES.includes(storedStatus(given)))
       throw new OutboxError(
         "data",
-        `"${given}" is no status`,
-        `the statuses are ${STATUSES.join(", ")}`,
+        `invalid status "${given}"`,
+        `valid statuses: ${STATUSES.join(", ")}`,
       );
   const words = [...new Set(REASONS.map(shortReason))];
   for (const given of several(reason))
     if (!words.includes(given))
-      throw bad(`"${given}" is no reason`, `the reasons are ${words.join(", ")}`);
+      throw bad(`invalid reason "${given}"`, `valid reasons: ${words.join(", ")}`);
   return {
     status: statuses,
     kind: several(kind),
@@ -118,16 +118,16 @@ export function changeBy(
     (value) => value !== undefined && !(Array.isArray(value) && value.length === 0),
   );
   if (all === true && given.length > 0)
-    throw bad("all and a filter exclude each other", "give one of them");
+    throw bad("all cannot be combined with other filters", "pass one or the other");
   if (all !== true && given.length === 0)
-    throw bad("the filter names nothing", "write { all: true } for everything");
+    throw bad("the filter is empty", "pass { all: true } to select every message");
   const selection = selectionOf(rest);
   const { allowed } = CHANGEABLE[change.verb];
   const wrong = selection.status?.find((status) => !allowed.includes(storedStatus(status)));
   if (wrong !== undefined)
     throw bad(
-      `${change.verb} cannot change what is ${wrong}`,
-      `it changes what is ${allowed.join(" or ")}`,
+      `cannot ${change.verb} messages with status ${wrong}`,
+      `status must be ${allowed.join(" or ")}`,
     );
   const { actor = "library", dry_run: dryRun = false } = options;
   return onOurs(db, () => {

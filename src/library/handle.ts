@@ -67,7 +67,7 @@ function needsMigration(db: Handle): boolean {
     throw new OutboxError(
       "no",
       `database ${db.filename} has no outbox tables`,
-      "add them once with install(db) or `outbox migrate --install`",
+      "create them with install(db) or `outbox migrate --install`",
     );
   return true;
 }

@@ -58,21 +58,23 @@ export type { Begun, InboxClaim } from "../store/inbox.ts";
  */
 export function begin(db: Database, consumer: string, id: string | number): Begun {
   const problem =
-    typeof consumer === "string" ? consumerProblem(consumer) : `is ${nameOf(consumer)}, not a text`;
-  if (problem !== null) throw bad(`the consumer ${problem}`);
+    typeof consumer === "string"
+      ? consumerProblem(consumer)
+      : `must be a string, not ${nameOf(consumer)}`;
+  if (problem !== null) throw bad(`consumer ${problem}`);
   const ref = refOf(id);
   if (ref === null)
     throw bad(
-      `the id "${id}" is none`,
-      "it is 32 hex digits, or the number of a dispatch in this database",
+      `invalid message ID "${id}"`,
+      "pass a 32-digit hex ID, or a message number from this database",
     );
   return onOurs(db, () => {
     const found = idOf(db, ref);
     if (found === null)
       throw new OutboxError(
         "no",
-        `there is no dispatch ${id} in ${db.filename}`,
-        "name one of another database by its 32 hex digits",
+        `message ${id} not found in ${db.filename}`,
+        "for a message from another database, pass its 32-digit hex ID",
       );
     const own = { ...momentOf(hostClock), holder: ownHolder(), token: hostEntropy.token() };
     const first = beginWork(db, { consumer, id: found }, { ...own, other: null });
@@ -111,9 +113,5 @@ function checkClaim(claim: InboxClaim): void {
     typeof claim === "object" &&
     claim !== null &&
     [claim.consumer, claim.dispatch_id, claim.token].every((part) => typeof part === "string");
-  if (!isOne)
-    throw bad(
-      "the claim is none",
-      "it is the `claim` of what inbox.begin answers when it has begun",
-    );
+  if (!isOne) throw bad("invalid claim", "pass the claim returned by inbox.begin()");
 }

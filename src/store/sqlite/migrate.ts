@@ -56,7 +56,7 @@ export function install(db: Handle, steps?: readonly string[]): void {
   if (encoding !== "UTF-8")
     throw new OutboxError(
       "no",
-      `the database keeps its text in ${encoding}, and the outbox tables need UTF-8`,
+      `the database encoding is ${encoding}, but outbox requires UTF-8`,
       "use another database file",
     );
   for (const text of texts) db.run(text);
@@ -72,7 +72,7 @@ export function isInstalled(db: Handle): boolean {
 }
 
 function takenText(names: readonly string[]): string {
-  return `the database has ${names.join(" and ")} already, and not from outbox`;
+  return `name conflict: the database already contains ${names.join(" and ")}`;
 }
 
 /**
@@ -88,9 +88,8 @@ export function bringForward(db: Handle, steps: readonly string[] = MIGRATIONS):
   // If all of them exist, they are ours, and the number of the schema is wrong.
   const isNumberWrong = taken.length > 0 && taken.length === added.length;
   if (isNumberWrong || taken.includes("dispatch_schema"))
-    throw notWhole(db.filename, "dispatch_schema does not belong to its schema version");
-  if (taken.length > 0)
-    throw new OutboxError("io", takenText(taken), "give it another name, then try again");
+    throw notWhole(db.filename, "dispatch_schema does not match the installed schema");
+  if (taken.length > 0) throw new OutboxError("io", takenText(taken), "rename it, then try again");
   for (const [index, step] of steps.entries()) {
     if (index < owner.revision) continue;
     db.run(step);

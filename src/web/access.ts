@@ -40,7 +40,7 @@ export const SAFE_HEADERS: Readonly<Record<string, string>> = {
   "cache-control": "no-store",
 };
 
-const PROXY_HINT = "behind a proxy, give its address to outbox web --origin";
+const PROXY_HINT = "behind a proxy, pass the public URL to outbox web --origin";
 
 /** Any port is right, because `ssh -L` changes it. */
 const LOOPBACK = /^(?:127\.0\.0\.1|localhost|\[::1\])(?::\d{1,5})?$/;
@@ -55,7 +55,7 @@ export function checkSite({ headers, method }: Request, { origin }: Access): voi
   const isLoopback = LOOPBACK.test(host);
   // Some proxies pass the name on without its port.
   if (!isLoopback && host !== origin?.host && host !== origin?.hostname)
-    throw new Refusal(421, "the page is not served under this name", PROXY_HINT);
+    throw new Refusal(421, "host not allowed", PROXY_HINT);
   const from = headers.get("origin");
   const fits =
     from === null
@@ -74,15 +74,11 @@ export function checkCaller({ headers }: Request, { token }: Access): void {
   if (["cross-site", "same-site"].includes(headers.get("sec-fetch-site") ?? ""))
     throw notFromPage();
   if (token !== null && !isSame(headers.get("authorization") ?? "", `Bearer ${token}`))
-    throw new Refusal(
-      401,
-      "the token is missing or wrong",
-      "open the address that outbox web has printed",
-    );
+    throw new Refusal(401, "missing or invalid token", "open the URL printed by outbox web");
 }
 
 function notFromPage(): Refusal {
-  return new Refusal(403, "this request does not come from the page", PROXY_HINT);
+  return new Refusal(403, "origin not allowed", PROXY_HINT);
 }
 
 /** Compares in a time that does not tell how much of the secret was right. */

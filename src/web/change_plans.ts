@@ -83,7 +83,7 @@ export class ChangePlans {
         if (!(error instanceof OutboxError)) throw error;
         errors.push(error);
         // A missing database has no messages.
-        if (error.kind !== "no") notes.push(sentence(source, `left out: ${errorText(error)}`));
+        if (error.kind !== "no") notes.push(sentence(source, `skipped: ${errorText(error)}`));
       }
     }
     if (effects.length === 0) throw errors[0];
@@ -104,10 +104,10 @@ export class ChangePlans {
    */
   change(name: string): Promise<ChangeReport> {
     if (this.readOnly)
-      throw new Refusal(403, "this page is read-only", "run the command in a terminal");
+      throw new Refusal(403, "the dashboard is read-only", "run the command in a terminal");
     const parts = this.plans.get(name);
     if (parts === undefined)
-      throw new Refusal(409, "this change was made already, or is too old", "ask for it again");
+      throw new Refusal(409, "this confirmation has expired or was already used", "try again");
     this.plans.delete(name);
     const report = this.runAll(parts).finally(() => this.running.delete(report));
     this.running.add(report);
@@ -169,7 +169,7 @@ async function applyPart(
     for (const each of outcomes)
       if (each.outcome !== "changed")
         say(
-          `cannot ${operation.verb} ${"row" in each ? each.row.seq : "it"}: ${refusalOf(each, operation)}`,
+          `cannot ${operation.verb} ${"row" in each ? each.row.seq : "the message"}: ${refusalOf(each, operation)}`,
         );
     const totals = totalsOf(outcomes, operation, context.clock.now());
     say(changedText(totals, operation, context));
@@ -191,7 +191,7 @@ async function applyPart(
     say(heldText(operation.scope, await applyIfCurrent(part, operation, context), context));
   else {
     await applyIfCurrent(part, operation, context);
-    say("expired messages and dead letters are marked as seen");
+    say("marked dead letters and expired messages as seen");
   }
   return true;
 }
@@ -230,7 +230,7 @@ async function checkCurrent(
         isCurrent(store, context),
       )));
   if (!isSame)
-    throw new OutboxError("no", "nothing was done: what you saw has changed since", "look again");
+    throw new OutboxError("no", "no changes made: the preview is out of date", "try again");
 }
 
 function sentence({ name, isOneOfSeveral = false }: Source, text: string): string {

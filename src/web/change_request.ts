@@ -21,7 +21,7 @@ import { flagsOf } from "../diagnostics/fixes.ts";
 const cannotBe = ({ input }: v.BaseIssue<unknown>): string => `cannot be "${String(input)}"`;
 const TEXT = v.pipe(v.string(), v.nonEmpty(cannotBe), v.excludes("\0", cannotBe));
 const LIST = v.optional(v.array(TEXT));
-const TWICE = "is given twice; give it once";
+const TWICE = "can only be given once";
 const ONE = v.optional(
   v.pipe(
     v.strictTuple([TEXT], TWICE),
@@ -73,8 +73,9 @@ function validate(query: URLSearchParams): v.InferOutput<typeof REQUEST> {
   const [{ type, path, message }] = result.issues;
   const name = String(path?.[0].key);
   const verbs = REQUEST.options.map(({ entries }) => entries.verb.literal).join(", ");
-  if (name === "verb") throw new OutboxError("usage", `"${verb}" is no verb`, `one of ${verbs}`);
-  if (type === "strict_object") throw new OutboxError("usage", `${verb} takes no "${name}"`);
+  if (name === "verb")
+    throw new OutboxError("usage", `unknown verb "${verb}"`, `use one of ${verbs}`);
+  if (type === "strict_object") throw new OutboxError("usage", `${verb} does not accept "${name}"`);
   throw new OutboxError("usage", `${message === TWICE ? "--" : ""}${name} ${message}`);
 }
 
@@ -88,11 +89,11 @@ export function readChangeRequest(
   const ids = query.getAll("id");
   const [id] = ids.map(readRef);
   if (ids.length > 1 || id?.ref === null || ids[0]?.startsWith("-"))
-    throw new OutboxError("usage", `"${ids.join(" ")}" is not the ID of a message`);
+    throw new OutboxError("usage", `invalid message ID "${ids.join(" ")}"`);
   const sources = named(id?.source == null ? query.getAll("source") : [id.source], all);
   // A number without a source means the first one. A long id may be in any, or in two.
   if (id !== undefined && "id" in id.ref && sources.length > 1)
-    throw new OutboxError("usage", `${ids[0]} names no source`, "give the number of the message");
+    throw new OutboxError("usage", `ID ${ids[0]} requires a source`, "use SOURCE:NUMBER");
   const operation = operationOf(input, id?.ref, context);
   return { operation, sources: id ? sources.slice(0, 1) : sources };
 }
@@ -119,7 +120,7 @@ function operationOf(
 /** A page that was started for one source reaches no other. */
 function named(names: readonly string[], all: readonly Source[]): readonly Source[] {
   const unknown = names.find((name) => !all.some((source) => source.name === name));
-  if (unknown !== undefined) throw new OutboxError("usage", `this page has no source "${unknown}"`);
+  if (unknown !== undefined) throw new OutboxError("usage", `unknown source "${unknown}"`);
   return names.length === 0 ? all : all.filter(({ name }) => names.includes(name));
 }
 

@@ -34,7 +34,11 @@ export class Events {
   /** @throws Refusal if too many pages listen */
   listen(): Response {
     if (this.listeners.size >= MAX_LISTENERS)
-      throw new Refusal(429, `${MAX_LISTENERS} pages are open already`, "close some of them");
+      throw new Refusal(
+        429,
+        `too many open dashboards (limit ${MAX_LISTENERS})`,
+        "close some tabs",
+      );
     let listener: Listener;
     const stream = new ReadableStream<string>(
       {

@@ -34,16 +34,17 @@ export async function listen(endpoint: Endpoint, uid: number, fetch: Fetch): Pro
   }
 }
 
-const IN_USE = "another program listens there";
+const IN_USE = "address already in use";
 
 /** Removes a socket that a killed server of this user has left, and nothing else. */
 async function freeSocket(socket: string, uid: number): Promise<void> {
   if (Buffer.byteLength(socket) > MAX_SOCKET_BYTES)
-    throw cannotListen({ socket }, "usage", `a path has at most ${MAX_SOCKET_BYTES} bytes`);
+    throw cannotListen({ socket }, "usage", `path is longer than ${MAX_SOCKET_BYTES} bytes`);
   const found = lstatSync(socket, { throwIfNoEntry: false });
   if (found === undefined) return;
-  if (!found.isSocket()) throw cannotListen({ socket }, "io", "it exists and is no socket");
-  if (found.uid !== uid) throw cannotListen({ socket }, "permission", "it belongs to another user");
+  if (!found.isSocket()) throw cannotListen({ socket }, "io", "file exists and is not a socket");
+  if (found.uid !== uid)
+    throw cannotListen({ socket }, "permission", "socket is owned by another user");
   if (!(await isAbandoned(socket))) throw cannotListen({ socket }, "busy", IN_USE);
   rmSync(socket, { force: true });
 }
@@ -61,7 +62,7 @@ async function isAbandoned(unix: string): Promise<boolean> {
 function cannotListen(endpoint: Endpoint, kind: OutboxError["kind"], why: string): OutboxError {
   const [where, hint] =
     "port" in endpoint
-      ? [`port ${endpoint.port}`, "name another --port, or leave it out for a free one"]
-      : [endpoint.socket, "name another --socket"];
+      ? [`port ${endpoint.port}`, "choose another --port, or omit it to use a free port"]
+      : [endpoint.socket, "choose another --socket"];
   return new OutboxError(kind, `cannot listen on ${where}: ${why}`, hint);
 }

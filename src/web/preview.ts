@@ -12,19 +12,25 @@ const MOST_DESTINATIONS = 5;
 /** `done` ends "2 messages would be ...". `what` fits any number of them. */
 const WORDS: Readonly<Record<Verb, { readonly done: string; readonly what: string }>> = {
   retry: {
-    done: "sent again",
-    what: "Attempts begin anew. Whoever has received a message already gets it a second time.",
+    done: "retried",
+    what: "A destination that already received a message will get a duplicate.",
   },
-  cancel: { done: "cancelled", what: "A cancelled message is not sent, unless it is retried." },
-  purge: { done: "deleted for good", what: "Content and history go too. An audit entry stays." },
+  cancel: {
+    done: "cancelled",
+    what: "Cancelled messages are not delivered unless you retry them.",
+  },
+  purge: {
+    done: "permanently deleted",
+    what: "This cannot be undone. Payloads and history are deleted; an audit log entry is kept.",
+  },
   hold: {
-    done: "held",
-    what: "What comes later is held too. A held message spends no attempt, but it still expires.",
+    done: "put on hold",
+    what: "The hold also applies to new messages. Held messages use no attempts but can still expire.",
   },
-  resume: { done: "free to go on", what: "What waits for another reason keeps waiting." },
+  resume: { done: "resumed", what: "Messages blocked for another reason will keep waiting." },
   seen: {
     done: "marked as seen",
-    what: "Dead letters and expired messages stop needing attention. They can still be sent again.",
+    what: "Dead letters and expired messages will no longer need attention. You can still retry them.",
   },
 };
 
@@ -45,7 +51,7 @@ export function summaryOf(
   const which = total === 0 ? "Future messages" : count(total, "message");
   const changes = effects.some((effect) => effect.changes);
   return {
-    title: changes ? `${which} would be ${done}` : "Nothing would change",
+    title: changes ? `${which} will be ${done}` : "Nothing to change",
     what,
     count: total,
     destinations,
@@ -75,8 +81,8 @@ export function notesOf(effect: Effect, id: string | null, now: number): readonl
   }
   if ("filter" in operation && refused !== undefined) {
     const read = counts.values().reduce((sum, each) => sum + each, 0);
-    const sample = `the total is exact; the destinations are from a sample of ${count(read, "message")}`;
+    const sample = `the total is exact; destination counts are based on a sample of ${count(read, "message")}`;
     return [...(unread === 0 ? [] : [sample]), ...refusalLines(refused, operation, true)];
   }
-  return resumed === undefined ? [] : [`${resumedParts(resumed).join(" and ")} would be ended`];
+  return resumed === undefined ? [] : [`${resumedParts(resumed).join(" and ")} will end`];
 }

@@ -33,7 +33,7 @@ async function find(
 ): Promise<Response> {
   checkSite(request, access);
   const url = URL.parse(request.url, "http://localhost");
-  if (url === null) throw new Refusal(400, "this is no address");
+  if (url === null) throw new Refusal(400, "invalid URL");
   const { pathname, search, searchParams } = url;
   const base = access.origin?.pathname ?? "/";
   // The links of the page are relative, so its address must end with a slash.
@@ -46,7 +46,7 @@ async function find(
     return new Response(file, { headers: { "content-type": file.type } });
   if (path.startsWith("api/")) checkCaller(request, access);
   const route = routes.get(`${request.method} ${path}`);
-  if (route === undefined) throw new Refusal(404, "there is nothing at this address");
+  if (route === undefined) throw new Refusal(404, "not found");
   // Events and large changes are silent for longer than Bun's ten seconds.
   server.timeout(request, 0);
   const result = await route(searchParams, request);

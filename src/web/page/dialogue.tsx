@@ -48,11 +48,11 @@ export function Dialogue({ step, onClose }: { step: Step; onClose: (done: Done |
     if (failure)
       setStage({
         is: "failed",
-        title: "The change was not confirmed",
+        title: "Could not confirm the change",
         says: [capitalized(failure.text)],
       });
     else if (value.isDone) close({ says: value.says, command: preview.command });
-    else setStage({ is: "failed", title: "Not everything was changed", says: value.says });
+    else setStage({ is: "failed", title: "Some changes were not applied", says: value.says });
   };
 
   return (
@@ -82,17 +82,17 @@ async function previewOf({ verb, terms }: Step): Promise<Stage> {
   const path = `api/preview?${queryOf([["verb", verb], ...terms])}`;
   const { value, failure } = await connection.ask<Preview>(path);
   if (failure)
-    return { is: "failed", title: "Nothing was changed", says: [capitalized(failure.text)] };
+    return { is: "failed", title: "Could not load the preview", says: [capitalized(failure.text)] };
   return { is: "asking", preview: value };
 }
 
 function Counting({ onLeave }: { onLeave: () => void }) {
   return (
     <>
-      <p id="question">Counting the messages…</p>
+      <p id="question">Counting messages…</p>
       <div class="buttons">
         <button type="button" onClick={onLeave}>
-          Leave it
+          Close
         </button>
       </div>
     </>
@@ -147,7 +147,7 @@ function Question({ verb, preview, isWorking, onConfirm, onLeave }: QuestionProp
       {preview.command !== "" && <Command text={preview.command} />}
       {mustType && (
         <label>
-          To go on, type the number of messages
+          Type the number of messages to confirm
           <input
             name="count"
             inputMode="numeric"
@@ -165,11 +165,11 @@ function Question({ verb, preview, isWorking, onConfirm, onLeave }: QuestionProp
           aria-describedby="question consequence"
           onClick={onLeave}
         >
-          Leave it
+          Close
         </button>
         {hasPlan && (
           <button type="submit" class={preview.isFinal ? "final" : "primary"} disabled={!isReady}>
-            {isWorking ? "Working…" : confirmation(verb, preview.count)}
+            {isWorking ? "Applying…" : confirmation(verb, preview.count)}
           </button>
         )}
       </div>
@@ -198,11 +198,11 @@ function Recipients({ destinations, moreDestinations }: Preview) {
 
 /** A hold also covers messages that come later, so its button names no number. */
 function confirmation(verb: Verb, count: number): string {
-  const them = count === 1 ? "it" : figure(count);
+  const messages = counted(count, "message");
   const labels = {
-    retry: `Send ${them}`,
-    cancel: `Cancel ${them}`,
-    purge: `Delete ${them}`,
+    retry: `Retry ${messages}`,
+    cancel: `Cancel ${messages}`,
+    purge: `Delete ${messages}`,
     hold: "Hold",
     resume: "Resume",
     seen: "Mark as seen",

@@ -8,10 +8,10 @@ export function Header({ view, isReadOnly }: { view: Place["view"]; isReadOnly: 
     <header class="top">
       {/* This is no link, because whatever stands behind the # counts as a token. */}
       <button type="button" class="skip" onClick={focusContent}>
-        Skip to the content
+        Skip to content
       </button>
       <b>outbox</b>
-      <nav class="tabs" aria-label="Views">
+      <nav class="tabs" aria-label="Main">
         <Link to="./" isCurrent={view === "overview"}>
           Overview
         </Link>
@@ -19,7 +19,7 @@ export function Header({ view, isReadOnly }: { view: Place["view"]; isReadOnly: 
           Messages
         </Link>
       </nav>
-      {isReadOnly && <span class="note wide">read-only</span>}
+      {isReadOnly && <span class="note wide">Read-only</span>}
       <Search />
     </header>
   );
@@ -39,8 +39,8 @@ function Search() {
       <input
         type="search"
         name="id"
-        aria-label="Find a message by its number or id"
-        placeholder="Number or id"
+        aria-label="Find a message by ID"
+        placeholder="Message ID"
         autocomplete="off"
         spellcheck={false}
         value={typed}

@@ -5,7 +5,7 @@ import { Lines } from "./parts/text.tsx";
 import { useTitle } from "./parts/view.tsx";
 
 export function NeedsToken() {
-  useTitle("Token needed");
+  useTitle("Token required");
   return (
     <>
       <header class="top">
@@ -13,12 +13,12 @@ export function NeedsToken() {
       </header>
       <main aria-busy={false}>
         <header class="lead">
-          <h1>This page needs its token</h1>
+          <h1>Access token required</h1>
           <p>
-            Open the address that <code>outbox web</code> has printed, with all that follows the #.
+            Open the full URL printed by <code>outbox web</code>, including the part after #.
           </p>
           <p class="soft">
-            The token is new at every start. Once another tab has it, this one goes on by itself.
+            The token changes on every restart. This tab reconnects once you open the new URL.
           </p>
         </header>
       </main>
@@ -30,8 +30,8 @@ export function StoppedBanner() {
   return (
     <div class="banner" role="alert">
       <p>
-        <b>The server of this page has stopped.</b> What you see is as it was then. Runners deliver
-        without it.
+        <b>Disconnected from the dashboard server.</b> This data may be out of date. Delivery is not
+        affected.
       </p>
       <Command text="outbox web" />
     </div>

@@ -17,12 +17,12 @@ export function stepsFor(filter: Filter): readonly Step[] {
   const purge = step("Delete", "purge");
   switch (onlyValue(filter, "status")) {
     case "pending":
-      return [step("Send now", "retry"), ...holdOf(filter), step("Cancel", "cancel")];
+      return [step("Retry now", "retry"), ...holdOf(filter), step("Cancel", "cancel")];
     case "dead_letter":
     case "cancelled":
-      return [step("Send again", "retry"), purge];
+      return [step("Retry", "retry"), purge];
     case "expired":
-      return [step("Send again for a day", "retry", [...filter, ["expires-in", "1d"]]), purge];
+      return [step("Retry with 1-day expiry", "retry", [...filter, ["expires-in", "1d"]]), purge];
     case "replaced":
     case "delivered":
     case "acked":

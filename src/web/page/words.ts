@@ -4,7 +4,7 @@ import type { Count, Row } from "../shapes.ts";
 
 /** Puts a thin space between the thousands. */
 export function figure(count: number): string {
-  return count.toLocaleString("en").replaceAll(",", "\u202f");
+  return count.toLocaleString("en");
 }
 
 export function counted(count: number, noun: string): string {

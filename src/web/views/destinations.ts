@@ -66,12 +66,12 @@ async function statesIn(store: Store, { now, groups }: Content): Promise<(to: st
   const unacknowledged = await unacknowledgedIn(store, groups);
   return (to) => {
     if (holds.some(({ deliver_to }) => (deliver_to ?? to) === to))
-      return { tone: "waits", state: "held" };
+      return { tone: "waits", state: "on hold" };
     const circuit = circuits.find(({ deliver_to }) => deliver_to === to);
     const failure = circuit ?? failing.find(({ deliver_to }) => deliver_to === to);
     if (failure === undefined)
-      return { tone: "waits", state: unacknowledged.has(to) ? "not acknowledged" : "" };
-    const how = circuit === undefined ? "failing" : "stopped";
+      return { tone: "waits", state: unacknowledged.has(to) ? "awaiting ack" : "" };
+    const how = circuit === undefined ? "failing" : "circuit open";
     return { tone: "blocked", state: `${how} ${age(now - failure.failing_since)}` };
   };
 }

@@ -46,7 +46,7 @@ export async function messageView(reader: Reader, query: URLSearchParams): Promi
   if (place instanceof OutboxError) throw place;
   if (place !== undefined) return { ...reader.frame(sources), ...place.message };
   const away = unopened.find(({ error }) => error.kind !== "no");
-  throw away?.error ?? new OutboxError("no", `there is no message ${shortened(text)}`, "");
+  throw away?.error ?? new OutboxError("no", `message ${shortened(text)} not found`, "");
 }
 
 function mayHave({ name, naming, isOneOfSeveral }: Source, { source, ref }: GivenRef): boolean {
@@ -120,15 +120,15 @@ function remediesOf(
 ): readonly Remedy[] {
   const { naming } = source;
   // The command that acknowledges has the token in it, so only a terminal shows it.
-  const show = inShell("See how to acknowledge it", commandFor("show", seq, naming));
+  const show = inShell("Show the ack command", commandFor("show", seq, naming));
   const purge = {
-    label: "Delete it",
+    label: "Delete",
     command: commandFor("purge", seq, naming),
     verb: "purge",
     terms: { id: refOf(seq, naming) },
   } as const;
   // Behind another message, the remedies act on that one. A page has no shell to cancel this one.
-  const cancel = onMessage("Cancel this one", "cancel", seq, naming);
+  const cancel = onMessage("Cancel this message", "cancel", seq, naming);
   const lacksCancel =
     status === "pending" && remedies.every(({ command }) => command !== cancel.command);
   return [
@@ -151,7 +151,7 @@ function linkedFields({ row, hold }: Found, source: Source, view: View): readonl
   const first = row.waits_for === null ? null : refOf(row.waits_for, source.naming);
   return [
     ...fields,
-    ...(first === null ? [] : [{ label: "waits for", value: first, look: { id: first } }]),
-    { label: "id", value: escapeControls(row.id), look: null },
+    ...(first === null ? [] : [{ label: "blocked by", value: first, look: { id: first } }]),
+    { label: "ID", value: escapeControls(row.id), look: null },
   ];
 }

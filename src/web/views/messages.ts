@@ -43,7 +43,7 @@ interface Part {
 
 /** An empty form field is no filter. PostgreSQL rejects NUL, and no command line can contain it. */
 const list = v.pipe(
-  v.array(v.pipe(v.string(), v.excludes("\0", "a filter holds a NUL character"))),
+  v.array(v.pipe(v.string(), v.excludes("\0", "filters cannot contain NUL characters"))),
   v.filterItems((text) => text !== ""),
 );
 const time = v.pipe(list, single);
@@ -58,7 +58,7 @@ const QUERY = v.object({
 
 /** @throws OutboxError `usage` for a filter that `ls` refuses too */
 export async function messagesView(reader: Reader, query: URLSearchParams): Promise<Messages> {
-  const input = parseQuery(QUERY, query, "leave it out");
+  const input = parseQuery(QUERY, query);
   const filter = parseFilter(input, reader.context);
   const [after, upto] = [new Cursor(input.after ?? null), new Cursor(input.upto ?? null)];
   const inspector = createInspector(reader.context);
@@ -96,7 +96,7 @@ function chosen(sources: readonly Source[], names: readonly string[]): readonly 
   const known = sources.map(({ name }) => name);
   const unknown = names.find((name) => !known.includes(name));
   if (unknown === undefined) return sources.filter(({ name }) => names.includes(name));
-  const hint = `this page shows ${known.join(", ")}`;
+  const hint = `available sources: ${known.join(", ")}`;
   throw new OutboxError("usage", `unknown source "${shortened(unknown)}"`, hint);
 }
 

@@ -30,13 +30,13 @@ interface Detailed extends Timed {
 
 const RANGE = v.picklist(
   ["hour", "day", "week"],
-  ({ input }) => `"${shortened(String(input))}" is no range`,
+  ({ input }) => `invalid range "${shortened(String(input))}"`,
 );
 const QUERY = v.object({ range: v.pipe(single, v.optional(RANGE)) });
 
 export async function overviewView(reader: Reader, query: URLSearchParams): Promise<Overview> {
   const { context } = reader;
-  const { range = "day" } = parseQuery(QUERY, query, "one of hour, day, week");
+  const { range = "day" } = parseQuery(QUERY, query, "use hour, day or week");
   const inspector = createInspector(context);
   const details = new Map<Content | null, Detailed>();
   const facts = await getStatus(context, {

@@ -46,11 +46,7 @@ export class Cursor {
     for (const id of text?.match(/[^,]+/g) ?? []) {
       const { source, ref } = readRef(id);
       if (ref === null || !("seq" in ref))
-        throw new OutboxError(
-          "usage",
-          `"${shortened(id)}" is no place in the list`,
-          "begin at its top",
-        );
+        throw new OutboxError("usage", `invalid cursor "${shortened(id)}"`, "go to the first page");
       this.seqs.set(source, ref.seq);
     }
   }

@@ -15,7 +15,7 @@ export function Attempts({ message }: { message: Message }) {
   return (
     <Section title="Attempts" aside={`${attempt} of ${maxAttempts}`}>
       {attempts.length === 0 ? (
-        <p class="soft">None was recorded.</p>
+        <p class="soft">No attempts recorded.</p>
       ) : (
         <>
           {hasTimeLine && <TimeLine message={message} />}
@@ -91,9 +91,9 @@ function Item({ attempt, isLatest, now }: { attempt: Attempt; isLatest: boolean;
           </span>
         </summary>
         <pre ref={output} tabIndex={0} role="group" aria-label={`Output of attempt ${number}`}>
-          {head + tail === "" && <span class="soft">No output was recorded.</span>}
+          {head + tail === "" && <span class="soft">No output recorded.</span>}
           <Stored text={head} />
-          {tail !== "" && <span class="soft">{"\n\n… what lay between was not kept …\n\n"}</span>}
+          {tail !== "" && <span class="soft">{"\n\n… output truncated …\n\n"}</span>}
           <Stored text={tail} />
         </pre>
       </details>

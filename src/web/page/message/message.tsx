@@ -60,12 +60,12 @@ function Reason({ message }: Props) {
 
 function Content({ message }: Props) {
   return (
-    <Section title="Content">
+    <Section title="Payload">
       <pre tabIndex={0} role="group" aria-label="Body">
         <Stored text={message.body} />
       </pre>
       <details class="envelope">
-        <summary>Envelope, as the command gets it</summary>
+        <summary>Full envelope</summary>
         <pre tabIndex={0} role="group" aria-label="Envelope">
           <Stored text={message.envelope} />
         </pre>
@@ -78,7 +78,7 @@ const TIMES = ["created", "last move", "due", "lease ends", "expires"];
 
 function Particulars({ message }: Props) {
   return (
-    <Section title="Particulars">
+    <Section title="Details">
       <dl class="particulars">
         {message.fields.map(({ label, value, look }) => (
           <div key={label}>
@@ -98,8 +98,8 @@ function Particulars({ message }: Props) {
 
 function History({ message: { history, now } }: Props) {
   return (
-    <Section title="History" aside={counted(history.length, "move")}>
-      <Log heads={["Became", "Why"]} entries={history} now={now} />
+    <Section title="History" aside={counted(history.length, "event")}>
+      <Log heads={["Status", "Reason"]} entries={history} now={now} />
     </Section>
   );
 }
@@ -112,7 +112,7 @@ function Audit({ message: { audit, now } }: Props) {
     who,
   }));
   return (
-    <Section title="Audit">
+    <Section title="Audit log">
       <Log heads={["Action", "Details"]} entries={entries} now={now} />
     </Section>
   );
@@ -129,7 +129,7 @@ function Log({ heads, entries, now }: LogProps) {
     <table class="log">
       <thead>
         <tr>
-          {["Time", ...heads, "By"].map((head) => (
+          {["Time", ...heads, "Actor"].map((head) => (
             <th key={head}>{head}</th>
           ))}
         </tr>

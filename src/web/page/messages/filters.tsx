@@ -10,9 +10,9 @@ import { cappedFigure, momentOf, statusWord } from "../words.ts";
 const STATUSES = ["pending", "delivering", "delivered", "acked", "dead_letter", "expired"];
 
 const SPANS: readonly Choice[] = [
-  { label: "last hour", value: "1h" },
-  { label: "last day", value: "1d" },
-  { label: "last week", value: "7d" },
+  { label: "Last hour", value: "1h" },
+  { label: "Last day", value: "1d" },
+  { label: "Last week", value: "7d" },
 ];
 
 /** A browser makes an open list as wide as its longest entry. */
@@ -43,7 +43,7 @@ interface Control {
 }
 
 export function Filters({ filter, list }: { filter: Filter; list: Messages }) {
-  // A control that says "any" must not stand beside a chip that says otherwise.
+  // A control that says "Any" must not stand beside a chip that says otherwise.
   const controls = controlsOf(filter, list).filter((control) => canShow(control, filter));
   const isShown = (name: string) =>
     name === "status"
@@ -80,7 +80,7 @@ function controlsOf(
   const controls: Control[] = [
     { name: "kind", label: "Kind", choices: kinds },
     { name: "to", label: "Destination", choices: destinations },
-    { name: "since", label: "Last moved", choices: SPANS },
+    { name: "since", label: "Updated", choices: SPANS },
   ];
   if (sources.length > 1) {
     const choices = sources.map((value) => ({ label: value, value }));
@@ -110,7 +110,7 @@ interface FieldProps extends Control {
 function ChoiceField({ name, choices, value, onChange }: FieldProps) {
   return (
     <select name={name} value={value} onChange={(event) => onChange(event.currentTarget.value)}>
-      <option value="">any</option>
+      <option value="">Any</option>
       {choices?.map((choice) => (
         <option key={choice.value} value={choice.value}>
           {choice.label.slice(0, MAX_LABEL_LENGTH)}
@@ -127,7 +127,7 @@ function TextField({ name, value, onChange }: FieldProps) {
   return (
     <input
       name={name}
-      placeholder="any"
+      placeholder="Any"
       spellcheck={false}
       value={typed}
       onInput={(event) => setTyped(event.currentTarget.value)}
@@ -139,7 +139,7 @@ function TextField({ name, value, onChange }: FieldProps) {
 function Chip({ text, onRemove }: { text: string; onRemove: () => void }) {
   return (
     <button type="button" class="chip" onClick={onRemove}>
-      <span class="spoken">Remove the filter </span>
+      <span class="spoken">Remove filter </span>
       <Clipped text={text} />
       <span aria-hidden="true">×</span>
     </button>

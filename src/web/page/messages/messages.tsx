@@ -33,7 +33,7 @@ export function MessagesView({ filter, after }: { filter: Filter; after: string 
           {list.total.count === 0 && !list.total.isMore && list.troubles.length === 0 && (
             <NoMatch isFiltered={filter.length > 0} />
           )}
-          <nav class="pages" aria-label="Pages">
+          <nav class="pages" aria-label="Pagination">
             {after !== null && <Link to={listAddress(filter)}>Newest</Link>}
             {list.next !== null && (
               <Link key={after} to={listAddress(withValue(filter, "after", list.next))}>
@@ -71,10 +71,10 @@ function Summary({
 }
 
 function NoMatch({ isFiltered }: { isFiltered: boolean }) {
-  if (!isFiltered) return <p class="no-match">There are no messages.</p>;
+  if (!isFiltered) return <p class="no-match">No messages.</p>;
   return (
     <p class="no-match">
-      No message matches. <Link to={listAddress([])}>Show all</Link>
+      No messages match these filters. <Link to={listAddress([])}>Clear filters</Link>
     </p>
   );
 }

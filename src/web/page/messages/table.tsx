@@ -22,13 +22,13 @@ export function Table({ rows: latest, now }: Messages) {
     >
       <thead>
         <tr>
-          <th class="ref figure">No.</th>
+          <th class="ref figure">ID</th>
           <th class="status">Status</th>
           <th class="kind">Kind</th>
           <th class="to">Destination</th>
           <th class="attempt figure">Attempt</th>
-          <th class="brief">What is next, or why it ended</th>
-          <th class="age figure">Moved</th>
+          <th class="brief">Details</th>
+          <th class="age figure">Updated</th>
         </tr>
       </thead>
       <tbody {...handlers} onKeyDown={moveFocus}>
@@ -63,7 +63,7 @@ function MessageRow({ row, isGone, now }: Placed<Row> & { now: number }) {
         <span class="soft">/{row.maxAttempts}</span>
       </td>
       <td class="brief" title={`${row.brief}\n${row.said ?? ""}`.trim()}>
-        <Stored text={isGone ? "has left this list" : withoutAge(row)} />
+        <Stored text={isGone ? "no longer in this list" : withoutAge(row)} />
         {!isGone && row.said !== null && (
           <span class="output soft">
             {" "}

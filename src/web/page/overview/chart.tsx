@@ -10,7 +10,7 @@ const LABELS: Readonly<Record<Series, string>> = {
   waiting: "Waiting",
   delivered: "Delivered",
   failed: "Failed attempts",
-  died: "Died",
+  died: "Dead-lettered",
   expired: "Expired",
 };
 
@@ -27,7 +27,7 @@ export function Chart({ figures }: { figures: Figures }) {
   const [chosen, setChosen] = useState<number | null>(null);
   const shown = (series: Series) =>
     chosen === null ? figures.totals[series] : countAt(figures, series, chosen);
-  const hint = "Point at a time for its figures, click for its messages.";
+  const hint = "Hover to see counts. Click to view messages.";
   return (
     <div class="chart">
       <ul class="totals">
@@ -42,7 +42,7 @@ export function Chart({ figures }: { figures: Figures }) {
       <Plot figures={figures} chosen={chosen} onChoose={setChosen} />
       <p class="caption note">
         <span>{chosen === null ? hint : periodOf(figures, chosen)}</span>
-        {figures.buckets.includes(null) && <span class="legend">nothing recorded</span>}
+        {figures.buckets.includes(null) && <span class="legend">No data</span>}
       </p>
     </div>
   );
@@ -84,7 +84,7 @@ function Plot({ figures, chosen, onChoose }: PlotProps) {
       class="plot"
       role="slider"
       tabIndex={0}
-      aria-label="Time in the chart"
+      aria-label="Activity timeline"
       aria-valuemin={0}
       aria-valuemax={last}
       aria-valuenow={chosen ?? last}
@@ -176,6 +176,6 @@ function spoken(figures: Figures, index: number): string {
   const waiting = countAt(figures, "waiting", index);
   const counts = bucket
     ? seriesOf(figures).map((each) => `${LABELS[each].toLowerCase()} ${bucket[each] ?? "unknown"}`)
-    : [waiting === null ? "nothing recorded" : `waiting ${waiting}, nothing else recorded`];
+    : [waiting === null ? "no data" : `waiting ${waiting}, no other data`];
   return `${periodOf(figures, index)}: ${counts.join(", ")}`;
 }

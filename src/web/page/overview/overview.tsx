@@ -48,7 +48,7 @@ function Content(overview: Overview) {
 
 function FiguresByTime({ figures }: { figures: Figures }) {
   const ranges = (
-    <nav class="ranges" aria-label="Range of the chart">
+    <nav class="ranges" aria-label="Time range">
       {RANGES.map((range) => (
         <Link key={range} to={`?range=${range}`} isCurrent={range === figures.range} keepsScroll>
           {range}

@@ -12,11 +12,11 @@ export function Destinations({ of, hasMore }: { of: readonly Destination[]; hasM
   if (of.length === 0)
     return (
       <Section title="Destinations">
-        <p class="soft">None in this time.</p>
+        <p class="soft">No activity in this period.</p>
       </Section>
     );
   return (
-    <Section title="Destinations" aside={`${hasMore ? "the first " : ""}${of.length}`}>
+    <Section title="Destinations" aside={`${hasMore ? "top " : ""}${of.length}`}>
       <table class="destinations">
         <thead>
           <tr>
@@ -25,7 +25,7 @@ export function Destinations({ of, hasMore }: { of: readonly Destination[]; hasM
             <th class="figure running">Running</th>
             <th class="figure">Delivered</th>
             <th class="figure">Failed</th>
-            <th class="figure wide">Delay</th>
+            <th class="figure wide">Latency</th>
             <th class="state">State</th>
           </tr>
         </thead>
@@ -35,7 +35,9 @@ export function Destinations({ of, hasMore }: { of: readonly Destination[]; hasM
           ))}
         </tbody>
       </table>
-      <p class="note">Delivered, failed and delay are those of a destination's latest messages.</p>
+      <p class="note">
+        Delivered, failed and latency are based on each destination's recent messages.
+      </p>
     </Section>
   );
 }
@@ -66,7 +68,7 @@ export function DeadLetters({ of }: { of: readonly Dead[] }) {
   if (of.length === 0)
     return (
       <Section title="Dead letters">
-        <p class="soft">None.</p>
+        <p class="soft">No dead letters.</p>
       </Section>
     );
   return (
@@ -77,7 +79,7 @@ export function DeadLetters({ of }: { of: readonly Dead[] }) {
             <b class="figure">{figure(count)}</b>
             <div>
               <Linked text={why} look={look} />
-              <span class="soft">, last {newest}</span>
+              <span class="soft">, latest {newest}</span>
               {example !== null && (
                 <p class="soft">
                   <Clipped text={example} />

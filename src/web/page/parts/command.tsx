@@ -6,17 +6,17 @@ const FEEDBACK_MS = 1_500;
 
 export function Command({ text, isCopyable = true }: { text: string; isCopyable?: boolean }) {
   const code = useRef<HTMLElement>(null);
-  const [label, setLabel] = useState("copy");
+  const [label, setLabel] = useState("Copy");
   const copy = async () => {
     try {
       await navigator.clipboard.writeText(text);
-      setLabel("copied");
+      setLabel("Copied");
     } catch {
       // Behind a proxy without TLS, the browser gives the page no clipboard.
       if (code.current !== null) getSelection()?.selectAllChildren(code.current);
-      setLabel("selected");
+      setLabel("Selected");
     }
-    setTimeout(() => setLabel("copy"), FEEDBACK_MS);
+    setTimeout(() => setLabel("Copy"), FEEDBACK_MS);
   };
   return (
     <span class="command">
@@ -33,7 +33,7 @@ export function Command({ text, isCopyable = true }: { text: string; isCopyable?
           {label}
         </button>
       ) : (
-        <span class="note">has hidden characters</span>
+        <span class="note">contains invisible characters</span>
       )}
     </span>
   );

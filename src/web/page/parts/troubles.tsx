@@ -8,7 +8,7 @@ import { Linked, Source, Stored } from "./text.tsx";
 export function Troubles({ of }: { of: readonly Trouble[] }) {
   if (of.length === 0) return null;
   return (
-    <ul class="troubles" aria-label="Troubles">
+    <ul class="troubles" aria-label="Problems">
       {of.map((trouble) => (
         <Item key={identityOf(trouble)} trouble={trouble} />
       ))}

@@ -29,7 +29,7 @@ export function View<T>({ title, live, children }: ViewProps<T>) {
     <main tabIndex={-1} aria-label={title} aria-busy={isLoading}>
       {value !== null && failure !== null && isOpen && (
         <p class="outdated blocked" role="alert">
-          This may be out of date: <Stored text={failure.text} />
+          Could not refresh: <Stored text={failure.text} />
         </p>
       )}
       {value === null ? <NoContent failure={failure} /> : children(value)}
@@ -38,15 +38,15 @@ export function View<T>({ title, live, children }: ViewProps<T>) {
 }
 
 function NoContent({ failure }: { failure: Failure | null }) {
-  if (failure === null) return <p class="loading soft">Reading…</p>;
+  if (failure === null) return <p class="loading soft">Loading…</p>;
   const reason = <Stored text={capitalized(failure.text)} />;
   const isMissing = failure.status === 404;
   return (
     <header class="lead">
-      <h1>{isMissing ? reason : "This cannot be shown"}</h1>
+      <h1>{isMissing ? reason : "Could not load this page"}</h1>
       <p>
         {isMissing
-          ? "A message that was deleted, or whose retention has ended, is not found."
+          ? "The message may have been purged, or deleted after its retention period."
           : reason}
       </p>
       <p>

@@ -36,7 +36,7 @@ class Connection extends EventTarget {
         failure: { status: response.status, text: body.error ?? response.statusText },
       };
     } catch {
-      return { value: null, failure: { status: null, text: "the server does not answer" } };
+      return { value: null, failure: { status: null, text: "the server is not responding" } };
     }
   }
 

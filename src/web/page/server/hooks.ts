@@ -31,7 +31,10 @@ export interface Live<T> extends Loaded<T> {
   readonly restart: () => void;
 }
 
-const NOT_ASKED: Answer<never> = { value: null, failure: { status: null, text: "nobody looks" } };
+const NOT_ASKED: Answer<never> = {
+  value: null,
+  failure: { status: null, text: "updates are paused" },
+};
 
 /**
  * Asks for a view, and again after every change.

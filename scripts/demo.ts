@@ -12,7 +12,7 @@ const dir = mkdtempSync(join(tmpdir(), "outbox-demo-"));
 
 const SETTINGS = `database: ./outbox.db
 dispatch:
-  notify_template: [./deliver, "{deliver_to}"]   # the message comes on stdin
+  notify_template: [./deliver, "{deliver_to}"]   # reads the message from stdin
   routes:
     pager_alert: { notify_template: [./fail, "{deliver_to}"] }
 `;
@@ -35,10 +35,7 @@ function demo(): number {
   write("settings.yaml", SETTINGS, 0o600);
   write("deliver", DELIVER, 0o700);
   write("fail", FAIL, 0o700);
-  say(
-    "Settings: one command takes every message; " +
-      "messages of the kind pager_alert get one that fails.\n",
-  );
+  say("These settings deliver to a file, except for pager_alert, which always fails:\n");
   say(indent(SETTINGS));
 
   const heartbeat = [
@@ -53,7 +50,7 @@ function demo(): number {
     "heartbeat:seat-1:09h",
   ];
   const first = show(heartbeat);
-  say("The same key again: nothing new is stored, and the answer is the first id.\n");
+  say("Enqueueing is idempotent: the same dedup key returns the existing ID.\n");
   const again = show(heartbeat);
   const alert = show([
     "enqueue",
@@ -72,26 +69,20 @@ function demo(): number {
   const delivered = existsSync(join(dir, "delivered.txt"))
     ? readFileSync(join(dir, "delivered.txt"), "utf8")
     : "";
-  say(`What the command received:\n\n${indent(delivered)}`);
-  say(
-    "The second message failed and waits for its next attempt; " +
-      "`outbox run --once` from cron, or `outbox run`, takes it up.\n",
-  );
+  say(`The delivery command received:\n\n${indent(delivered)}`);
+  say("The alert failed. A later `outbox run` retries it after a backoff delay.\n");
 
   const rows = new Map(ask(["ls", "--json"]).map((row) => [row["id"], row]));
   return report([
-    [
-      "the duplicate is answered with the first id",
-      /^[0-9a-f]{32}$/.test(first) && again === first,
-    ],
-    ["two dispatches are stored", rows.size === 2],
+    ["the duplicate returns the existing ID", /^[0-9a-f]{32}$/.test(first) && again === first],
+    ["two messages are stored", rows.size === 2],
     ["the heartbeat is delivered", rows.get(first)?.["status"] === "delivered"],
     [
       "its command received it once",
       delivered.split("still here").length === 2 && delivered.startsWith("seat-1 <- {"),
     ],
     [
-      "the alert waits for its second attempt",
+      "the alert is waiting for its second attempt",
       rows.get(alert)?.["status"] === "pending" && rows.get(alert)?.["attempt"] === 1,
     ],
   ]);
@@ -102,7 +93,7 @@ function show(args: readonly string[]): string {
   say(`$ outbox ${args.map(quoted).join(" ")}`);
   const { stdout, stderr, exitCode } = run(args);
   say(indent(stdout + stderr));
-  if (exitCode !== 0) throw new Error(`demo: outbox ${args[0]} ended with exit code ${exitCode}`);
+  if (exitCode !== 0) throw new Error(`demo: outbox ${args[0]} exited with code ${exitCode}`);
   return stdout.trim();
 }
 
@@ -135,7 +126,7 @@ function run(args: readonly string[]): { stdout: string; stderr: string; exitCod
 
 function report(expected: readonly (readonly [sentence: string, holds: boolean])[]): number {
   const wrong = expected.filter(([, holds]) => !holds);
-  for (const [sentence] of wrong) console.error(`demo: this does not hold: ${sentence}`);
+  for (const [sentence] of wrong) console.error(`demo: check failed: ${sentence}`);
   return wrong.length === 0 ? 0 : 1;
 }
 

@@ -45,8 +45,8 @@ Depends: libc6 (>= 2.17)
 Section: utils
 Priority: optional
 Description: ${DESCRIPTION}
- A script or a program enqueues a message. outbox writes it to a SQLite file,
- and starts your command for it until that succeeds.
+ outbox commits each message to SQLite or PostgreSQL, then delivers it with
+ automatic retries. It is a single executable and needs no server.
 `;
 }
 

@@ -10,11 +10,11 @@ releases=''
 
 usage() {
   cat <<'TEXT'
-sh install.sh [--from FOLDER|ADDRESS] [--to DIRECTORY]
-    Installs outbox, or updates it. DIRECTORY is ~/.local/bin unless given.
+sh install.sh [--from DIRECTORY|URL] [--to DIRECTORY]
+    Install or update outbox. --to defaults to ~/.local/bin.
 
 sh install.sh --uninstall [--everything] [--to DIRECTORY]
-    Removes the program. With --everything also the messages and the settings.
+    Uninstall outbox. --everything also deletes messages and settings.
 TEXT
 }
 
@@ -23,7 +23,7 @@ main() {
   while [ $# -gt 0 ]; do
     case $1 in
       --from | --to)
-        [ -n "${2:-}" ] || misused "$1 needs a value"
+        [ -n "${2:-}" ] || misused "$1 requires a value"
         if [ "$1" = --from ]; then from=$2; else to=$2; fi
         shift
         ;;
@@ -34,8 +34,8 @@ main() {
     esac
     shift
   done
-  [ "$everything" = no ] || [ $action = uninstall ] || misused "--everything goes with --uninstall"
-  [ -z "${SUDO_USER:-}" ] || fail "outbox is installed for one user" "run this without sudo"
+  [ "$everything" = no ] || [ $action = uninstall ] || misused "--everything requires --uninstall"
+  [ -z "${SUDO_USER:-}" ] || fail "outbox is installed per user" "run this without sudo"
   to=$(absolute "$to")
   manual=${XDG_DATA_HOME:-$HOME/.local/share}/man/man1/outbox.1
   licenses=${XDG_DATA_HOME:-$HOME/.local/share}/doc/outbox
@@ -45,19 +45,19 @@ main() {
 }
 
 install() {
-  [ -n "$from" ] || fail "nobody has written down where releases lie" \
-    "name a folder or an address: sh install.sh --from FOLDER"
+  [ -n "$from" ] || fail "no release location is configured" \
+    "pass --from DIRECTORY or --from URL"
   case $from in
     https://* | http://localhost* | http://127.0.0.1*) ;;
-    http://*) fail "others could change what comes from $from" "use https" ;;
+    http://*) fail "refusing insecure download from $from" "use https" ;;
     *) from=$(absolute "$from") ;;
   esac
   file=outbox-$(machine).gz
-  mkdir -p "$to" || fail "$to cannot be made" "name another directory with --to"
+  mkdir -p "$to" || fail "cannot create $to" "choose another directory with --to"
   # Beside the program that it replaces, so that the last step is one rename.
   remove_leftovers
-  work=$(mktemp -d "$to/.outbox-$$-XXXXXX") || fail "nothing can be written to $to" \
-    "name another directory with --to"
+  work=$(mktemp -d "$to/.outbox-$$-XXXXXX") || fail "cannot write to $to" \
+    "choose another directory with --to"
   trap 'rm -rf "$work"' EXIT
   trap 'exit 129' HUP
   trap 'exit 130' INT
@@ -69,31 +69,31 @@ install() {
     verify "$name"
   done
   gzip -dc "$work/$file" >"$work/outbox" ||
-    fail "$file could not be unpacked into $to" "see that there is room for 120 MB"
+    fail "cannot unpack $file into $to" "check that 120 MB of disk space is free"
   chmod 755 "$work/outbox"
-  said=$("$work/outbox" version 2>&1) || fail "$file does not run here: $said" "$(advice)"
+  said=$("$work/outbox" version 2>&1) || fail "$file does not run on this system: $said" "$(advice)"
 
   before='' older='' runners=''
   if [ -x "$to/outbox" ]; then
-    before=$("$to/outbox" version 2>/dev/null) || before='another outbox'
+    before=$("$to/outbox" version 2>/dev/null) || before='an unknown version'
     older=$(schema "$to/outbox")
     # Asked for now: afterwards nothing has the old program's name.
     runners=$(running)
   fi
   newer=$(schema "$work/outbox")
-  [ ! -d "$to/outbox" ] || fail "$to/outbox is a directory" "name another place with --to"
+  [ ! -d "$to/outbox" ] || fail "$to/outbox is a directory" "choose another directory with --to"
   mv -f "$work/outbox" "$to/outbox"
   keep outbox.1 "$manual"
   keep LICENSE "$licenses/LICENSE"
   keep THIRD-PARTY-LICENSES.txt "$licenses/THIRD-PARTY-LICENSES.txt"
 
   if [ -z "$before" ]; then
-    tell "$said is installed: $to/outbox"
+    tell "Installed $said to $to/outbox"
   else
-    tell "$said is installed in place of $before: $to/outbox"
+    tell "Installed $said to $to/outbox (replacing $before)"
   fi
   if [ -n "$older" ] && [ -n "$newer" ] && [ "$newer" -lt "$older" ]; then
-    tell "It is older than your databases may be, and refuses those. docs/upgrading.md says how to go back."
+    tell "This is a downgrade: it cannot open newer databases. See docs/upgrading.md."
   fi
   started_anew
   found=$(command -v outbox) || found=''
@@ -101,7 +101,7 @@ install() {
     tell "$to is not in your PATH. Add this line to ~/.profile, and log in again:"
     tell "  PATH=$(quoted "$to"):\$PATH"
   elif ! [ "$found" -ef "$to/outbox" ]; then
-    tell "Your shell finds another one first: $found"
+    tell "Another outbox comes first in your PATH: $found"
   fi
   [ -e "$settings/settings.yaml" ] || tell "Next: outbox init"
 }
@@ -109,37 +109,37 @@ install() {
 uninstall() {
   runners=$(running)
   if [ $everything = yes ] && [ -n "$runners" ]; then
-    fail "outbox still runs, and would go on writing to what is removed" "end it first: kill" $runners
+    fail "cannot delete the data while a runner is active" "stop it first: kill" $runners
   fi
-  [ -e "$to/outbox" ] || [ $everything = yes ] || fail "there is no outbox in $to" \
-    "name its directory with --to"
+  [ -e "$to/outbox" ] || [ $everything = yes ] || fail "outbox is not installed in $to" \
+    "pass its directory with --to"
   remove_leftovers
   rm -f "$to/outbox" "$manual" "$licenses/LICENSE" "$licenses/THIRD-PARTY-LICENSES.txt"
   rmdir "$licenses" 2>/dev/null || true
-  tell "outbox is removed from $to."
+  tell "Removed outbox from $to."
   if [ -n "$runners" ]; then
-    tell "It still runs, and delivers until it is ended: kill" $runners
+    tell "A runner is still active. To stop it: kill" $runners
   fi
   unit=${XDG_CONFIG_HOME:-$HOME/.config}/systemd/user/outbox.service
-  [ ! -e "$unit" ] || tell "Its service is still there: systemctl --user disable --now outbox.service"
+  [ ! -e "$unit" ] || tell "To disable the service: systemctl --user disable --now outbox.service"
   [ "$(id -u)" != 0 ] || [ ! -e /etc/systemd/system/outbox.service ] ||
-    tell "Its service is still there: systemctl disable --now outbox.service"
+    tell "To disable the service: systemctl disable --now outbox.service"
   if crontab -l 2>/dev/null | grep -v '^#' | grep -qF "$to/outbox"; then
-    tell "Your crontab still starts it. Remove its line: crontab -e"
+    tell "Your crontab still runs outbox. To remove the entry: crontab -e"
   fi
   if [ $everything = yes ]; then
     for each in "$state" "$settings"; do
-      [ ! -L "$each" ] || tell "$each is a link. This stays: $(readlink "$each")"
+      [ ! -L "$each" ] || tell "$each is a symlink. Kept its target: $(readlink "$each")"
     done
     rm -rf "$state" "$settings"
-    tell "$state with the messages and $settings with the settings are removed."
+    tell "Removed $state (messages) and $settings (settings)."
     return
   fi
   [ -e "$state" ] || [ -e "$settings" ] || return 0
   for each in "$state" "$settings"; do
-    [ ! -e "$each" ] || tell "This stays: $each"
+    [ ! -e "$each" ] || tell "Kept $each"
   done
-  tell "To remove that too: sh install.sh --uninstall --everything"
+  tell "To delete all data: sh install.sh --uninstall --everything"
 }
 
 # Removes what installations left that were killed. The name has the number of their process.
@@ -168,24 +168,24 @@ machine() {
       # outbox uses the SQLite of macOS, and 14.1 has one that is too old.
       case $(sw_vers -productVersion) in
         [0-9].* | 1[0-3].* | 14.[01] | 14.[01].*)
-          fail "outbox needs macOS 14.2 or newer" "update macOS"
+          fail "outbox requires macOS 14.2 or newer" "update macOS"
           ;;
       esac
       ;;
-    *) fail "there is no outbox for $(uname -s)" "build it: the README says how" ;;
+    *) fail "unsupported operating system: $(uname -s)" "see the README to build from source" ;;
   esac
   case $processor in
     x86_64 | amd64) processor=x64 ;;
     aarch64 | arm64) processor=arm64 ;;
-    *) fail "there is no outbox for a processor called $processor" "use a 64-bit machine" ;;
+    *) fail "unsupported architecture: $processor" "outbox requires x64 or arm64" ;;
   esac
   tell "$system-$processor$libc"
 }
 
 advice() {
   case $file in
-    *-musl.gz) tell "install what it needs: apk add libstdc++" ;;
-    *) tell "check that the system is a 64-bit one" ;;
+    *-musl.gz) tell "install its dependencies: apk add libstdc++" ;;
+    *) tell "check that the system is 64-bit" ;;
   esac
 }
 
@@ -198,11 +198,11 @@ bring() {
       elif has wget; then
         wget -q -O "$work/$1" "$from/$1"
       else
-        fail "there is neither curl nor wget" "install one, or download the files and use --from FOLDER"
-      fi || fail "$from/$1 cannot be had" "check the network and the address; nothing is changed"
+        fail "curl or wget is required" "install one, or download the files and use --from DIRECTORY"
+      fi || fail "cannot download $from/$1" "check the network and the URL; nothing was changed"
       ;;
     *)
-      cp "$from/$1" "$work/$1" || fail "$1 could not be copied from $from" "nothing is changed"
+      cp "$from/$1" "$work/$1" || fail "cannot copy $1 from $from" "nothing was changed"
       ;;
   esac
 }
@@ -215,16 +215,16 @@ verify() {
   elif has shasum; then
     found=$(shasum -a 256 <"$work/$1")
   else
-    found=$(openssl dgst -sha256 -r <"$work/$1") || fail "nothing here makes SHA-256 sums" \
+    found=$(openssl dgst -sha256 -r <"$work/$1") || fail "no SHA-256 tool found" \
       "install sha256sum"
   fi
-  [ -n "$wanted" ] && [ "${found%% *}" = "$wanted" ] || fail "$1 has another checksum than $from says" \
-    "download it again; nothing is changed"
+  [ -n "$wanted" ] && [ "${found%% *}" = "$wanted" ] || fail "checksum mismatch for $1 from $from" \
+    "download it again; nothing was changed"
 }
 
 keep() {
   mkdir -p "$(dirname "$2")" && [ ! -d "$2" ] && mv -f "$work/$1" "$2" ||
-    tell "$2 could not be written" >&2
+    tell "Cannot write $2" >&2
 }
 
 # The processes of `outbox run` that were started from this place, also before an earlier update.
@@ -253,17 +253,17 @@ running() {
 started_anew() {
   [ -n "$runners" ] || return 0
   if [ "$newer" != "$older" ]; then
-    tell "The old program still runs. It ends by itself once the new one has used its database."
-    tell "If it is a service, that starts the new program. To start it anew at once:"
+    tell "The old version is still running. It exits once its database is migrated."
+    tell "A service then restarts automatically. To restart now:"
   else
-    tell "The old program still runs, and goes on. To start it anew:"
+    tell "The old version is still running. To restart it:"
   fi
   for process in $runners; do
     group=$(cat "/proc/$process/cgroup" 2>/dev/null) || group=''
     case $group in
       */user@*/*.service) tell "  systemctl --user restart ${group##*/}" ;;
       */system.slice/*.service) tell "  sudo systemctl restart ${group##*/}" ;;
-      *) tell "  kill $process    # then start it as before, if no service does" ;;
+      *) tell "  kill $process    # then start the runner again, unless a service does" ;;
     esac
   done
 }

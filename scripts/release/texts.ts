@@ -13,12 +13,12 @@ export interface Release {
   readonly sums: ReadonlyMap<string, string>;
 }
 
-export const DESCRIPTION = "Keeps a message until your command has taken it";
+export const DESCRIPTION = "Durable message queue and transactional outbox";
 
 /** Returns `install.sh` with the address of the releases. */
 export function installer(text: string, place: Place | null): string {
   const blank = "\nreleases=''\n";
-  if (!text.includes(blank)) throw new Error("install.sh has no place for the address of releases");
+  if (!text.includes(blank)) throw new Error("install.sh has no releases='' line to fill in");
   return text.replace(blank, `\nreleases='${place?.newest ?? ""}'\n`);
 }
 
@@ -36,7 +36,7 @@ export function formula(release: Release): string {
     return `  on_${name} do\n${choices.join("\n")}\n  end`;
   };
   return (
-    (place === null ? `# Write the address of the releases in place of ${BLANK}.\n` : "") +
+    (place === null ? `# Replace ${BLANK} with the release URL.\n` : "") +
     `class Outbox < Formula
   desc "${DESCRIPTION}"
   homepage "${place?.page ?? BLANK}"
@@ -75,7 +75,7 @@ export function containerFile(release: Release): string {
     (target) =>
       `      ${target.debian}) file=${fileOf(target)} sum=${sumOf(release, fileOf(target))} ;; \\`,
   );
-  return `# In the directory of the release: docker build --file Containerfile --tag outbox .
+  return `# In the release directory: docker build --file Containerfile --tag outbox .
 # Then: docker run --volume outbox:/home/outbox outbox
 # Settings are in /home/outbox/.config/outbox, messages in /home/outbox/.local/state/outbox.
 FROM debian:12-slim AS unpacked
@@ -83,7 +83,7 @@ ARG TARGETARCH=amd64
 COPY ${images.map(fileOf).join(" ")} /
 RUN case "$TARGETARCH" in \\
 ${choices.join("\n")}
-      *) echo "there is no outbox for $TARGETARCH" >&2; exit 1 ;; \\
+      *) echo "unsupported architecture: $TARGETARCH" >&2; exit 1 ;; \\
     esac \\
  && echo "$sum  /$file" | sha256sum -c - \\
  && gzip -dc "/$file" > /outbox \\

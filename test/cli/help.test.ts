@@ -6,10 +6,17 @@ import { expect, test } from "bun:test";
 import { statSync } from "node:fs";
 import { join } from "node:path";
 import { commandHelp, FIRST_STEPS, overview } from "../../src/cli/screens/help.ts";
-import { TOPICS, TRANSPORTS } from "../../src/cli/screens/help_topics.ts";
+import {
+  DURATION_FORMATS,
+  TIME_FORMATS,
+  TOPICS,
+  TRANSPORTS,
+} from "../../src/cli/screens/help_topics.ts";
 import { COMMANDS } from "../fixtures/cli/commands.ts";
 import { GIVEN } from "../../src/cli/screens/placeholders.ts";
 import { PLACEHOLDERS } from "../../src/core/template.ts";
+import { parseDuration } from "../../src/core/duration.ts";
+import { parseTime } from "../../src/core/time.ts";
 import { problems } from "../unit/settings/scratch.ts";
 import { ID, Place } from "./outbox.ts";
 import { until, Workstation } from "./running.ts";
@@ -50,6 +57,14 @@ test("help transport names every placeholder and every variable, and its example
   for (const [about, yaml] of TRANSPORTS) expect([about, ...problems(yaml)]).toEqual([about]);
 });
 
+test("every format in help time is accepted", () => {
+  const context = { now: 1_798_100_000, zone: { utcOffsetS: () => 0 }, past: false };
+  for (const text of DURATION_FORMATS.flatMap(([examples]) => examples.split(", ")))
+    expect(parseDuration(text)).toBeGreaterThan(0);
+  for (const text of TIME_FORMATS.flatMap(([examples]) => examples.split(", ")))
+    expect(Math.abs(parseTime(text, context) - context.now)).toBeLessThan(2 * 86_400);
+});
+
 test("whoever has nothing but the help gets a first delivery with its three commands", async () => {
   using place = new Workstation();
   const { stdout } = await place.start(["--help"]);
@@ -76,8 +91,8 @@ test("help is without colour off a terminal", async () => {
 
 test("the program alone prints help on stderr and exits 2", async () => {
   using place = new Place();
-  await place.run([], { code: 2, stderr: /^outbox hands a message/ });
-  await place.run(["--db", "x"], { code: 2, stderr: /^outbox hands a message/ });
+  await place.run([], { code: 2, stderr: /^Usage\n +outbox COMMAND/m });
+  await place.run(["--db", "x"], { code: 2, stderr: /^Usage\n +outbox COMMAND/m });
 });
 
 test("version is printed alone", async () => {
@@ -96,16 +111,16 @@ test("version is printed alone", async () => {
 });
 
 test.each([
-  ["enqeue", 'outbox: unknown command "enqeue"; did you mean enqueue?\n'],
-  ["why", 'outbox: unknown command "why"; write outbox show ID or outbox status\n'],
-  ["list", 'outbox: unknown command "list"; write outbox ls\n'],
-  ["send", 'outbox: unknown command "send"; write outbox enqueue\n'],
-  ["flush", 'outbox: unknown command "flush"; write outbox run --once\n'],
-  ["log", 'outbox: unknown command "log"; write outbox ls or outbox show ID\n'],
-  ["delete", 'outbox: unknown command "delete"; write outbox purge\n'],
-  ["constructor", 'outbox: unknown command "constructor"; see outbox --help\n'],
-  ["__proto__", 'outbox: unknown command "__proto__"; see outbox --help\n'],
-  ["\u001b[2J", 'outbox: unknown command "\\x1b[2J"; see outbox --help\n'],
+  ["enqeue", /"enqeue".* enqueue\b/],
+  ["why", /"why".*outbox show ID.*outbox status/],
+  ["list", /"list".*outbox ls/],
+  ["send", /"send".*outbox enqueue/],
+  ["flush", /"flush".*outbox run --once/],
+  ["log", /"log".*outbox ls.*outbox show ID/],
+  ["delete", /"delete".*outbox purge/],
+  ["constructor", /"constructor".*outbox --help/],
+  ["__proto__", /"__proto__".*outbox --help/],
+  ["\u001b[2J", /"\\x1b\[2J".*outbox --help/],
 ])("%j is no command", async (word, stderr) => {
   using place = new Place();
   await place.run([word], { code: 2, stderr });

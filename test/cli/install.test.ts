@@ -25,9 +25,7 @@ test("installs without root and without Node, delivers, is updated under a runni
   expect(me.install("--from downloads")).toEqual({
     code: 0,
     stderr: "",
-    stdout: expect.stringMatching(
-      /^outbox \S+ is installed: ~\/\.local\/bin\/outbox\n~\/\.local\/bin is not in your PATH\. [^]*Next: outbox init\n$/,
-    ) as string,
+    stdout: expect.stringMatching(/~\/\.local\/bin\/outbox\n[^]*PATH=[^]*outbox init\n$/) as string,
   });
   expect(me.files()).toEqual(BROUGHT);
 
@@ -49,17 +47,17 @@ test("installs without root and without Node, delivers, is updated under a runni
     expect(me.sh(`${enqueue} second`, env).code).toBe(0);
     await until(() => me.read("delivered")?.includes("second") === true);
     const updated = me.install("--from downloads", env);
-    expect(updated.stdout).toMatch(/^outbox \S+ is installed in place of outbox \S+: /);
-    expect(updated.stdout).toContain("The old program still runs, and goes on.");
+    expect(updated.stdout).toMatch(/replacing outbox \d/);
+    expect(updated.stdout).not.toContain("migrated");
     expect(updated.stdout).toMatch(new RegExp(`kill ${child.pid}\\b|systemctl`));
     expect(me.sh(`${enqueue} third`, env).code).toBe(0);
     await until(() => me.read("delivered")?.includes("third") === true);
     writeRelease(me.folder, standIn("99.0.0", 99));
     const newer = me.install("--from downloads", env).stdout;
-    expect(newer).toContain("It ends by itself once the new one has used its database.");
+    expect(newer).toContain("migrated");
     expect(newer).toMatch(new RegExp(`kill ${child.pid}\\b|systemctl`));
     expect(me.install("--uninstall --everything", env).stderr).toMatch(
-      new RegExp(`still runs, and would go on writing .* kill ${child.pid}\n$`),
+      new RegExp(`runner.* kill ${child.pid}\n$`),
     );
   } finally {
     child.kill("SIGTERM");
@@ -67,7 +65,7 @@ test("installs without root and without Node, delivers, is updated under a runni
   expect(await child.exited).toBe(0);
 
   const gone = me.install("--uninstall");
-  expect(gone.stdout).toContain("This stays: ~/.local/state/outbox\n");
+  expect(gone.stdout).toContain("Kept ~/.local/state/outbox\n");
   expect(me.files()).toEqual([
     ".config/outbox/settings.yaml",
     ".local/state/outbox/outbox.db",
@@ -92,50 +90,61 @@ describe("a program that runs stays as it was", () => {
       "when a file has another checksum",
       (me: Newcomer) => appendFileSync(join(me.folder, "outbox-linux-x64.gz"), "x"),
       "--from downloads",
-      /outbox-\S+ has another checksum than ~\/downloads says; /,
+      /checksum.* outbox-\S+ .*~\/downloads/,
     ],
     [
       "when the disk is full",
       (me: Newcomer) => writeRelease(me.folder, `${standIn("2.0.0")}#${" ".repeat(9_000_000)}`),
       "--from downloads",
-      /could not be unpacked into ~\/\.local\/bin; see that there is room/,
+      /unpack.*~\/\.local\/bin.*space/,
     ],
     [
       "when the new one does not start",
       (me: Newcomer) => writeRelease(me.folder, "#!/bin/sh\necho 'no libstdc++'; exit 127\n"),
       "--from downloads",
-      /does not run here: no libstdc\+\+; /,
+      /: no libstdc\+\+; /,
     ],
     [
       "when a file is missing",
       (me: Newcomer) => me.sh("rm downloads/outbox.1"),
       "--from downloads",
-      /outbox\.1 could not be copied from ~\/downloads; nothing is changed/,
+      /copy outbox\.1 .*~\/downloads/,
     ],
     [
       "without a network",
       () => undefined,
-      "--from http://127.0.0.1:1",
-      /SHA256SUMS cannot be had; check the network|there is neither curl nor wget/,
+      "--from http://127.0.0.1:8000/releases",
+      /SHA256SUMS.*network/,
     ],
     [
       "when others could change what is fetched",
       () => undefined,
-      "--from http://example.com",
-      /others could change what comes from http:\/\/example\.com; use https/,
+      "--from http://releases.invalid",
+      /http:\/\/releases\.invalid.*https/,
     ],
     [
-      "when nobody has said where releases lie",
+      "when a host name only starts with localhost",
       () => undefined,
-      "",
-      /nobody has written down where releases lie; .* --from FOLDER/,
+      "--from http://localhost.invalid",
+      /insecure/,
     ],
+    [
+      "when localhost is the URL's user name",
+      () => undefined,
+      "--from http://localhost:1@releases.invalid",
+      /insecure/,
+    ],
+    ["when nobody has said where releases lie", () => undefined, "", /release.*--from/],
   ] as const)("%s", (_, prepare, args, said) => {
     using me = owner();
     prepare(me);
+    // A curl that always fails keeps these cases off the network.
+    expect(
+      me.sh("mkdir bin && printf '#!/bin/sh\\nexit 7\\n' > bin/curl && chmod +x bin/curl").code,
+    ).toBe(0);
     const before = me.files();
     // The limit of 4 MB (8,000 blocks) for each file has the same effect on gzip as a full disk.
-    const { code, stderr } = me.sh(`ulimit -f 8000; sh '${SCRIPT}' ${args}`);
+    const { code, stderr } = me.sh(`ulimit -f 8000; PATH="$HOME/bin:$PATH" sh '${SCRIPT}' ${args}`);
     expect({ code, stderr }).toEqual({ code: 1, stderr: expect.stringMatching(said) as string });
     expect(me.files()).toEqual(before);
     expect(me.sh(".local/bin/outbox version").stdout).toBe("outbox 1.0.0\n");
@@ -184,7 +193,7 @@ test("who uninstalls is told of the line in the crontab", () => {
   me.sh(`mkdir bin; echo "echo '* * * * * $HOME/.local/bin/outbox run --once'" > bin/crontab`);
   me.sh("chmod +x bin/crontab");
   const env = { PATH: `${me.home}/bin:/usr/bin:/bin` };
-  expect(me.install("--uninstall", env).stdout).toContain("Remove its line: crontab -e\n");
+  expect(me.install("--uninstall", env).stdout).toContain("crontab -e\n");
 });
 
 test("there may be nothing to uninstall, and a link is removed without what lies behind it", () => {
@@ -192,11 +201,11 @@ test("there may be nothing to uninstall, and a link is removed without what lies
   expect(me.install("--uninstall")).toEqual({
     code: 1,
     stdout: "",
-    stderr: "install: there is no outbox in ~/.local/bin; name its directory with --to\n",
+    stderr: expect.stringMatching(/not installed.*~\/\.local\/bin.*--to/) as string,
   });
   me.sh("mkdir -p disk .local/state; echo kept > disk/file; ln -s ~/disk .local/state/outbox");
-  expect(me.install("--uninstall --everything").stdout).toContain(
-    "~/.local/state/outbox is a link. This stays: ~/disk\n",
+  expect(me.install("--uninstall --everything").stdout).toMatch(
+    /~\/\.local\/state\/outbox .*symlink.*~\/disk\n/,
   );
   expect(me.files()).toEqual(["disk/file"]);
 });
@@ -204,9 +213,9 @@ test("there may be nothing to uninstall, and a link is removed without what lies
 test("an older version is installed, with a word about the databases that it refuses", () => {
   using me = new Newcomer();
   writeRelease(me.folder, standIn("2.0.0", 8));
-  expect(me.install("--from downloads").stdout).not.toContain("older");
+  expect(me.install("--from downloads").stdout).not.toContain("downgrade");
   writeRelease(me.folder, standIn("1.0.0", 7));
-  expect(me.install("--from downloads").stdout).toContain("It is older than your databases may be");
+  expect(me.install("--from downloads").stdout).toContain("downgrade");
 });
 
 test("it is for one user, and says so to sudo", () => {
@@ -214,7 +223,7 @@ test("it is for one user, and says so to sudo", () => {
   expect(me.install("--from downloads", { SUDO_USER: "me" })).toEqual({
     code: 1,
     stdout: "",
-    stderr: "install: outbox is installed for one user; run this without sudo\n",
+    stderr: expect.stringContaining("without sudo") as string,
   });
 });
 

@@ -116,7 +116,7 @@ describe.each(["dash", "bash", "busybox"])("with nothing but %s and a few tools"
     expect(user.sh(`${enqueue} second`).code).toBe(0);
     await until(() => user.delivered().includes("second"));
     const updated = user.sh(`sh ${RELEASE}/install.sh --from ${RELEASE}`).text;
-    expect(updated).toContain("in place of outbox");
+    expect(updated).toContain("replacing outbox");
     expect(updated).toContain(`kill ${runner.pid} `);
     expect(user.sh(`${enqueue} third`).code).toBe(0);
     await until(() => user.delivered().includes("third"));

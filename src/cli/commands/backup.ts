@@ -18,7 +18,7 @@ export default defineCommand<Arguments>({
     description: "Back up a SQLite database while it is in use",
     usage: "backup FILE",
     details: [
-      "Writes a consistent copy that only you can read, and prints the commands to restore it. An existing backup is replaced atomically; any other file is never overwritten.",
+      "Writes a consistent copy that only you can read, and prints the commands to restore it. An existing backup is replaced atomically; other files are never overwritten.",
       "For PostgreSQL, prints the pg_dump command to use instead.",
     ],
     excludes: [["quiet", "json"]],

@@ -17,9 +17,7 @@ export default defineCommand<Arguments>({
     description: "Generate a shell completion script",
     usage: "completion bash|zsh|fish",
     details: [
-      "To enable completion in bash, add this line to ~/.bashrc:",
-      'eval "$(outbox completion bash)"',
-      "For zsh and fish, run the command in a terminal to see how to install the script.",
+      'For bash, add `eval "$(outbox completion bash)"` to ~/.bashrc. For zsh, add the equivalent to ~/.zshrc. For fish, save the script as ~/.config/fish/completions/outbox.fish.',
     ],
     examples: [
       {

@@ -58,20 +58,24 @@ export default defineCommand<Arguments>({
       type: "string",
       valueHint: "TIME",
       description: "When the rate limit resets",
+      group: "Heartbeat",
     },
     "reset-in": {
       type: "string",
       valueHint: "DURATION",
       description: "Time until the reset, instead of --reset-epoch",
+      group: "Heartbeat",
     },
     replace: {
       type: "boolean",
       description: "Replace the seat's other pending heartbeats",
+      group: "Heartbeat",
     },
     text: {
       type: "string",
       valueHint: "TEXT",
       description: "Text of the heartbeat",
+      group: "Heartbeat",
       allowEmpty: true,
     },
     ttl: {

@@ -48,8 +48,11 @@ install() {
   [ -n "$from" ] || fail "no release location is configured" \
     "pass --from DIRECTORY or --from URL"
   case $from in
-    https://* | http://localhost* | http://127.0.0.1*) ;;
-    http://*) fail "refusing insecure download from $from" "use https" ;;
+    https://*) ;;
+    http://*)
+      tell "$from" | grep -Eq '^http://(localhost|127\.0\.0\.1)(:[0-9]+)?(/|$)' ||
+        fail "refusing insecure download from $from" "use https"
+      ;;
     *) from=$(absolute "$from") ;;
   esac
   file=outbox-$(machine).gz

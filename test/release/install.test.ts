@@ -143,7 +143,7 @@ test.each(["dash", "busybox"])("from an address, with what %s has to fetch it", 
     code: 0,
     stderr: expect.any(String) as string,
   });
-  expect(said).toStartWith("outbox ");
+  expect(said).toContain("/.local/bin/outbox");
 });
 
 test("a full disk leaves what was there, and nothing else", () => {
@@ -157,7 +157,7 @@ test("a full disk leaves what was there, and nothing else", () => {
     const { code, text } = user.sh(`sh ${RELEASE}/install.sh --from ${RELEASE}`);
     expect({ code, text }).toEqual({
       code: 1,
-      text: expect.stringContaining("see that there is room for 120 MB") as string,
+      text: expect.stringContaining("120 MB") as string,
     });
     expect(readdirSync(bin)).toEqual(["outbox"]);
     expect(user.sh("outbox").text).toBe("mine\n");

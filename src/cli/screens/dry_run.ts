@@ -104,11 +104,11 @@ function printJson(shown: readonly Shown[], io: Io): void {
 const PAGE = 500;
 const KEY: Column = { title: "KEY", elastic: true };
 const COLUMNS: readonly Column[] = [
-  { title: "SEQ", right: true },
+  { title: "ID", right: true },
   { title: "KIND", elastic: true },
-  { title: "TO", elastic: true },
+  { title: "DESTINATION", elastic: true },
   KEY,
-  { title: "WOULD", elastic: true },
+  { title: "ACTION", elastic: true },
 ];
 
 /**

@@ -50,7 +50,7 @@ export async function submitNow(
   if (!isOutcomeKnown)
     warn(
       io,
-      `${refOf(answer.seq, source.naming)} was not sent by this process: ` +
+      `message ${refOf(answer.seq, source.naming)} was not sent by this process: ` +
         "the lease expired before delivery started",
     );
   return now.aborted ? interruptedCode(now) : code;

@@ -208,7 +208,7 @@ function outcomeText(outcome: Outcome): string {
 
 /** The message that a line is about. */
 interface Subject {
-  /** @example "shop:12 order to erp" */
+  /** @example "message shop:12 (order to erp)" */
   readonly name: string;
   /** The command that shows the message. */
   readonly show: string;
@@ -224,7 +224,7 @@ function subjectOf(
   const naming = namingOf(source, sources);
   const ref = refOf(seq, naming);
   return {
-    name: `${ref} ${kind} to ${destination}`,
+    name: `message ${ref} (${kind} to ${destination})`,
     show: commandFor("show", seq, naming),
     fields: {
       source,

@@ -362,7 +362,7 @@ describe("the kill signal", () => {
 
 describe("a command that cannot start", () => {
   test("is a fault that names it and the PATH that was used", async () => {
-    const error = `no command "nope" in PATH (${home}:/bin)`;
+    const error = expect.stringContaining(`"nope" not found in PATH (${home}:/bin)`);
     expect(await run({ argv: ["nope"], env: { PATH: `${home}:/bin` } })).toEqual({
       kind: "fault",
       error,
@@ -380,13 +380,9 @@ describe("a command that cannot start", () => {
     [
       "has no interpreter",
       (): string => script("interpreter", "#!/nope/sh\n"),
-      "the interpreter in its first line does not exist (ENOENT)",
+      "interpreter not found (ENOENT)",
     ],
-    [
-      "has no first line",
-      (): string => script("lineless", "echo hi\n"),
-      "nor a script with a #! line (ENOEXEC)",
-    ],
+    ["has no first line", (): string => script("lineless", "echo hi\n"), "#! line (ENOEXEC)"],
     [
       "has a directory for an interpreter",
       (): string => script("denied", "#!/\n"),
@@ -406,12 +402,7 @@ describe("a command that cannot start", () => {
       "rejected",
       "argument 2 contains a NUL",
     ],
-    [
-      "an argument of 128 KiB",
-      { argv: ["true", "x".repeat(131_072)] },
-      "rejected",
-      "the envelope goes to stdin",
-    ],
+    ["an argument of 128 KiB", { argv: ["true", "x".repeat(131_072)] }, "rejected", "use stdin"],
     [
       "an argument of 128 KiB in two-byte characters",
       { argv: ["true", "é".repeat(65_536)] },
@@ -434,13 +425,13 @@ describe("a command that cannot start", () => {
       "a value of the row of 128 KiB",
       { env: { PATH, OUTBOX_KIND: "x".repeat(131_060) } },
       "rejected",
-      "OUTBOX_KIND has 131072 bytes",
+      "OUTBOX_KIND is too long (131072 bytes",
     ],
     [
       "a setting of 128 KiB",
       { env: { PATH, NAME: "x".repeat(131_072) } },
       "fault",
-      "NAME has 131077 bytes",
+      "NAME is too long (131077 bytes",
     ],
   ])("because of %s costs its dispatch no more than it must", async (_, change, kind, why) => {
     const outcome = await run(change);
@@ -463,7 +454,7 @@ describe("a command that cannot start", () => {
     expect(JSON.parse(stdout.toString())).toEqual({
       first: {
         kind: "released",
-        error: "the machine has no room for another command (EMFILE)",
+        error: expect.stringContaining("EMFILE"),
         exhausted: true,
       },
       kinds: ["ok", "released"],

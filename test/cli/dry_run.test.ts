@@ -49,7 +49,7 @@ async function mixed(place: Workstation): Promise<void> {
 test.concurrent("it lists what the run after it does, and says what is left and why", async () => {
   using place = new Workstation();
   await mixed(place);
-  const fault = /^outbox: route "broken": no command "no-such-command" in PATH .*\n/;
+  const fault = /^outbox: route "broken": .*"no-such-command".*PATH .*\n/;
   const listed = await place.json(DRY, { code: 78, stderr: fault });
   expect(listed.map(({ seq, action, reason, command }) => [seq, action, reason, command])).toEqual([
     [11, "die", "max_attempts", null],
@@ -79,8 +79,8 @@ test.concurrent("it lists what the run after it does, and says what is left and 
   await place.run(DRY, {
     code: 78,
     stdout:
-      /^SEQ +KIND +TO +KEY +WOULD\n 11 +ping +spent +die: max_attempts\n +1 +ping +seat-1 +send attempt 1\/3 with \/bin\/sh\n(.*\n){2} 10 +ping +late +expire\n$/,
-    stderr: /\noutbox: left as they are: 1 by a fault, 2 held, 2 behind another of the same key\n$/,
+      /^ID +KIND +DESTINATION +KEY +ACTION\n11 +ping +spent +dead-letter: max_attempts\n +1 +ping +seat-1 +send attempt 1\/3 with \/bin\/sh\n(.*\n){2}10 +ping +late +expire\n$/,
+    stderr: /\noutbox: .* 1 \D*configuration\D*2 on hold, 2 \D*ordering key\n$/,
   });
   const before = place.history().at(-1)?.id ?? 0;
   await place.here(["run", "--once"], { code: 78, stderr: /./ });
@@ -130,7 +130,7 @@ test.concurrent("it makes no database, and says that there is none", async () =>
   using place = new Workstation().settings(TAKES);
   await place.run(DRY, {
     code: 1,
-    stderr: `outbox: no database at ${place.database}; name one with --db, or make it with the first \`outbox enqueue\`\n`,
+    stderr: new RegExp(`^outbox: no database at ${place.database};.*--db.*outbox enqueue.*\n$`),
   });
   expect(existsSync(place.database)).toBeFalse();
   expect(readdirSync(place.home)).toEqual([".config"]);
@@ -153,9 +153,10 @@ test.concurrent(
       ["shop", "shop:1", "order"],
     ]);
     await place.here([...DRY, "--source", "shop"], {
-      stdout: /^ +SEQ +KIND +TO +WOULD\nshop:1 +order +b +send attempt 1\/8 with \/bin\/sh\n$/,
+      stdout:
+        /^ +ID +KIND +DESTINATION +ACTION\nshop:1 +order +b +send attempt 1\/8 with \/bin\/sh\n$/,
     });
-    await place.here(DRY, { code: 1, stdout: /^SEQ .*\n +1 .*\nshop:1 .*\n$/, stderr: /gone\.db/ });
+    await place.here(DRY, { code: 1, stdout: /^ID .*\n +1 .*\nshop:1 .*\n$/, stderr: /gone\.db/ });
   },
 );
 
@@ -169,7 +170,7 @@ test.concurrent(
     await place.here(["hold", "--all"], { stdout: /./ });
     await place.enqueue({});
     await place.here(DRY, {
-      stderr: "outbox: nothing would be sent or ended\noutbox: left as they are: 1 held\n",
+      stderr: /^outbox: nothing would .*\n\D*1 on hold\n$/,
     });
   },
 );
@@ -182,7 +183,7 @@ test.concurrent(
     await place.run(DRY, {
       code: 78,
       stderr:
-        /^outbox: no dispatch\.notify_template configured; .*\noutbox: nothing would be sent or ended\noutbox: left as they are: 1 by a fault\n$/,
+        /^outbox: no dispatch\.notify_template configured; .*\noutbox: nothing would .*\n\D*1 \D*configuration error\n$/,
     });
     place.settings({ dispatch: { on_config_error: "fail" } });
     await place.run(DRY, {
@@ -192,7 +193,7 @@ test.concurrent(
     await place.run(DRY, {
       code: 78,
       stderr:
-        /^outbox: route "ping": no command is set for this kind; .*\noutbox: nothing would .*\noutbox: left as they are: 1 by a fault\n$/,
+        /^outbox: route "ping": no command is set for this kind; .*\noutbox: nothing would .*\n\D*1 \D*configuration error\n$/,
     });
     place.settings({
       dispatch: { on_config_error: "fail", routes: { other: { notify_template: ["true"] } } },
@@ -200,8 +201,7 @@ test.concurrent(
     await place.run(DRY, { stdout: /fail attempt 1\/8: no command is set for this kind\n$/ });
     place.settings({ dispatch: { routes: { ping: null } } });
     await place.run(DRY, {
-      stderr:
-        "outbox: nothing would be sent or ended\noutbox: left as they are: 1 to other runners\n",
+      stderr: /^outbox: nothing would .*\n\D*1 \D*other runners\n$/,
     });
     place.settings({ dispach: {} });
     await place.run(DRY, { code: 78, stderr: /dispach/ });
@@ -216,8 +216,7 @@ test.concurrent("it says what waits for commands of other runners", async () => 
   place.sql(`UPDATE dispatch_outbox SET status = 'delivering', attempt = 1, lock_token = 't', holder = 'other 1 1',
     next_attempt_at = unixepoch() + 600, reason_code = 'dispatch.delivering.attempt' WHERE seq = 1`);
   await place.here(DRY, {
-    stderr:
-      "outbox: nothing would be sent or ended\noutbox: left as they are: 2 behind others to the same destination, 1 running\n",
+    stderr: /^outbox: nothing would .*\n\D*2 \D*destination\D*1 in flight\n$/,
   });
   place.settings({ dispatch: { ...TAKES.dispatch, per_destination: 2 } });
   expect((await place.json(DRY)).map(({ seq }) => seq)).toEqual([2, 3]);

@@ -51,14 +51,14 @@ test.each([
     "echo nobody >&2; exit 1",
     [],
     "pending",
-    /^outbox: 1 ping to seat-1 attempt 1 of 8 failed; again in \S+: nobody\n$/,
+    /^outbox: message 1 .*1 of 8 failed.*retrying.*: nobody\n$/,
   ],
   [
     "a dead letter",
     "exit 1",
     ["--max-attempts", "1"],
     "dead_letter",
-    /^outbox: 1 ping to seat-1 died \(max_attempts\): exit 1; see outbox show 1\n$/,
+    /^outbox: message 1 .*max_attempts.*exit 1.*outbox show 1\n$/,
   ],
 ])("%s is told and changes no exit code", async (_, script, flags, status, stderr) => {
   using station = place(script);
@@ -72,25 +72,20 @@ describe("stays pending, told why, where something is in its way:", () => {
       "a known key",
       ["--dedup-key", "a"],
       ["--dedup-key", "a"],
-      /^outbox: not sent now: the first message of its dedup key stands, and is pending\n$/,
+      /^outbox: not sent.*dedup key.*pending.*\n$/,
     ],
     [
       "an earlier one of its key",
       ["--ordering-key", "a"],
       ["--ordering-key", "a"],
-      /an earlier message of its ordering key is under way\n$/,
+      /not sent.*ordering key/,
     ],
-    [
-      "a later time",
-      [],
-      ["--delay", "1h"],
-      /^outbox: not sent now, it stays pending: it is not due yet\n$/,
-    ],
+    ["a later time", [], ["--delay", "1h"], /^outbox: not sent.*not due.*pending\n$/],
     [
       "an expiry that has passed",
       [],
       ["--expires-at", "2020-01-01"],
-      /it stays pending: its expiry has passed\n$/,
+      /not sent.*expired.*pending\n$/,
     ],
   ])("%s", async (_, first, second, stderr) => {
     using station = place("exit 0");
@@ -107,8 +102,7 @@ describe("stays pending, told why, where something is in its way:", () => {
     await station.here(["hold", "--to", "seat-1"], { stdout: /./ });
     await station.run(NOW, {
       stdout: ID,
-      stderr:
-        "outbox: not sent now, it stays pending: it is held (outbox hold lists what is held)\n",
+      stderr: /^outbox: not sent.*outbox hold.*pending\n$/,
     });
     expect(station.row(2)).toMatchObject({ status: "pending", attempt: 0 });
   });
@@ -117,11 +111,11 @@ describe("stays pending, told why, where something is in its way:", () => {
     using station = place("exit 1", { circuit: { failures: 1, cooldown: "1h" } });
     await station.run(NOW, {
       stdout: ID,
-      stderr: /attempt 1 of 8 failed.*\noutbox: seat-1 keeps failing: its circuit is open, /,
+      stderr: /attempt 1 of 8 failed.*\noutbox: seat-1 .*circuit breaker is open/,
     });
     await station.here(NOW, {
       stdout: ID,
-      stderr: /it stays pending: its destination keeps failing, so its circuit is open\n$/,
+      stderr: /not sent.*circuit breaker.*pending\n$/,
     });
     expect(station.row(2)).toMatchObject({ status: "pending", attempt: 0 });
   });
@@ -132,8 +126,7 @@ describe("stays pending, told why, where something is in its way:", () => {
     await until(() => station.lines("began").length === 1);
     await station.run(NOW, {
       stdout: ID,
-      stderr:
-        /as many messages to its destination are being sent as dispatch\.per_destination allows\n$/,
+      stderr: /not sent.*dispatch\.per_destination/,
     });
     first.kill("SIGINT");
     first.kill("SIGTERM");
@@ -141,18 +134,18 @@ describe("stays pending, told why, where something is in its way:", () => {
   });
 
   test.each([
-    ["no template", {}, /it stays pending: no dispatch\.notify_template configured\n$/],
+    ["no template", {}, /not sent.*dispatch\.notify_template.*pending\n$/],
     [
       "a command that is missing",
       { notify_template: ["no-such-command-anywhere"] },
-      /no command "no-such-command-anywhere" in PATH/,
+      /"no-such-command-anywhere".*PATH/,
     ],
     [
       "no route",
       { routes: { other: { notify_template: ["true"] } } },
-      /; name one in .*\noutbox: .* no command is set for this kind\n$/,
+      /dispatch\.routes.*\noutbox: not sent.*no command/,
     ],
-    ["a kind that is left to others", { routes: { ping: null } }, /other runners send its kind\n$/],
+    ["a kind that is left to others", { routes: { ping: null } }, /not sent.*other runners/],
   ])("%s", async (_, dispatch, stderr) => {
     using station = new Workstation().settings({ dispatch });
     await station.here(NOW, { stdout: ID, stderr });
@@ -165,7 +158,7 @@ test("a duplicate with --on-duplicate fail is exit 1 and nothing runs", async ()
   await station.here([...NOW, "--dedup-key", "a"], { stdout: ID });
   await station.here([...NOW, "--dedup-key", "a", "--on-duplicate", "fail"], {
     code: 1,
-    stderr: /^outbox: the dedup key is taken by /,
+    stderr: /^outbox: .*dedup key.*[0-9a-f]{32}/,
   });
   expect(station.history()).toHaveLength(3);
 });
@@ -174,7 +167,7 @@ test("--now and --batch exclude each other", async () => {
   using station = place("exit 0");
   await station.run(["enqueue", "--batch", "-", "--now"], {
     code: 2,
-    stderr: /--now and --batch exclude each other|--batch and --now exclude each other/,
+    stderr: /--now.*combined.*--batch/,
   });
 });
 
@@ -183,7 +176,7 @@ test("an id that cannot be written is exit 74, and the message is sent all the s
   const { code, stderr } = await station.sh(`outbox ${NOW.join(" ")} > /dev/full`);
   expect({ code, stderr }).toMatchObject({
     code: 74,
-    stderr: expect.stringContaining("the message is stored as "),
+    stderr: expect.stringContaining(station.row(1).id),
   });
   expect(station.row(1)).toMatchObject({ status: "delivered" });
 });

@@ -89,7 +89,7 @@ describe("SIGHUP", () => {
       });
       await until(() => existsSync(place.database));
       child.kill("SIGHUP");
-      await until(() => said.includes("settings read again"));
+      await until(() => said.includes("reloaded"));
       child.kill("SIGTERM");
       expect(await child.exited).toBe(0);
     },

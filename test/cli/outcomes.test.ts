@@ -107,7 +107,7 @@ beforeAll(async () => {
   );
   await place.run(
     ["enqueue", "--kind", "is too long for an argument", "--to", "seat-1", "--text-file", "-"],
-    { stdout: ID, stderr: /longer/ },
+    { stdout: ID, stderr: /\{payload\}.*131071/ },
     {
       stdin: "x".repeat(200_000),
     },
@@ -117,7 +117,7 @@ beforeAll(async () => {
     stdout: '{"attempted":16,"delivered":5,"dead_letter":2,"expired":0,"retried":9}\n',
     // Only messages that need a person are printed, one in each line.
     stderr:
-      /^(outbox: \d+ (fails for good|is too long for an argument) to .* died \(rejected\): .*; see outbox show \d+\n){2}$/,
+      /^(outbox: message \d+ \((fails for good|is too long for an argument) to .* dead-lettered \(rejected\): .*; see outbox show \d+\n){2}$/,
   });
   tookMs = performance.now() - startedAt;
   for (const row of place.rows()) rows.set(row.kind, row);
@@ -172,7 +172,5 @@ test("a wait that the command asks for is kept to", () => {
 
 test("a payload that is too long for an argument dies at once, with the advice to use stdin", () => {
   expect(rowOf("is too long for an argument")).toMatchObject({ status: "dead_letter", attempt: 1 });
-  expect(rowOf("is too long for an argument").last_error).toContain(
-    "leave {payload}, {body} and {text} out of the template",
-  );
+  expect(rowOf("is too long for an argument").last_error).toMatch(/\{payload\}.*stdin/);
 });

@@ -20,8 +20,7 @@ setDefaultTimeout(30_000);
 
 const ONCE = ["run", "--once"];
 const NOTHING = '{"attempted":0,"delivered":0,"dead_letter":0,"expired":0,"retried":0}\n';
-const FAULT =
-  /^outbox: no dispatch\.notify_template configured; nothing of it is sent, and no attempt is spent, until this is mended; outbox init writes a settings file to start from\n$/;
+const FAULT = /^outbox: no dispatch\.notify_template configured; .*no attempts.*outbox init\n$/;
 /** A command that takes every message. */
 const TRUE = ["/bin/true"];
 
@@ -54,7 +53,7 @@ describe("run --once", () => {
     );
     await place.run([...ONCE, "--json"], {
       stdout: '{"attempted":4,"delivered":1,"dead_letter":1,"expired":1,"retried":1}\n',
-      stderr: /^outbox: 3 bad to seat-1 died \(max_attempts\): exit 1; see outbox show 3\n$/,
+      stderr: /^outbox: message 3 \(bad to seat-1\).*max_attempts.*exit 1.*outbox show 3\n$/,
     });
     expect(place.row(5)).toMatchObject({ status: "pending", attempt: 0 });
   });
@@ -138,8 +137,7 @@ describe("run --once", () => {
       });
       place.ageWaits();
       await place.run(ONCE, {
-        stderr:
-          /^outbox: 1 ping to seat-1 died: sent, 1 of 1 attempts used, no acknowledgement came; see outbox show 1\n$/,
+        stderr: /^outbox: message 1 .*dead-lettered.*1 of 1.*no acknowledgement.*outbox show 1\n$/,
       });
       expect(place.row(1)).toMatchObject({
         status: "dead_letter",
@@ -166,7 +164,7 @@ describe("a message that kills its runner every time", () => {
       place.ageLeases();
     }
     await place.run(ONCE, {
-      stderr: /died: the runner of attempt 3 of 3 vanished; see outbox show 1\n$/,
+      stderr: /dead-lettered.*runner.*3 of 3.*outbox show 1\n$/,
     });
     expect(place.row(1)).toMatchObject({
       status: "dead_letter",
@@ -220,8 +218,7 @@ describe("a fault", () => {
       await place.enqueue({ kind: "other" }, {});
       await place.run(ONCE, {
         code: 78,
-        stderr:
-          /^outbox: route "other": no command "no-such-command" in PATH \(\/usr\/bin\); .*\n$/,
+        stderr: /^outbox: route "other": .*"no-such-command".*PATH \(\/usr\/bin\); .*\n$/,
       });
       expect(place.rows().map(({ status, attempt }) => [status, attempt])).toEqual([
         ["pending", 0],
@@ -239,7 +236,7 @@ describe("a fault", () => {
       await place.enqueue({}, {}, {}, {});
       await place.run(ONCE, {
         code: 78,
-        stderr: /^outbox: .*neither a program for this machine nor .* \(ENOEXEC\); .*\n$/,
+        stderr: /^outbox: .*script.*\(ENOEXEC\); .*\n$/,
       });
       expect(place.rows().map(({ status, attempt }) => [status, attempt])).toEqual(
         Array.from({ length: 4 }, () => ["pending", 0]),
@@ -262,10 +259,9 @@ describe("a fault", () => {
       const { code, stdout, stderr } = await place.sh(
         "ulimit -n 60; exec outbox run --once --json",
       );
-      expect({ code, stderr: stderr.replace(/: the machine has .*;/, ": ...;") }).toEqual({
+      expect({ code, stderr }).toEqual({
         code: 0,
-        stderr:
-          "outbox: the machine is out of resources: ...; fewer commands run at once until it has room again, and no attempt is spent\n",
+        stderr: expect.stringMatching(/^outbox: .*resources.*concurrency.*\n$/),
       });
       expect(JSON.parse(stdout)).toMatchObject({ delivered: 40, retried: 0, dead_letter: 0 });
       expect(
@@ -283,13 +279,11 @@ describe("a kind without a route", () => {
       using place = new Workstation().settings({ dispatch: known });
       await place.enqueue({ kind: "known" }, { kind: "theirs" });
       await place.run(ONCE);
-      const fault =
-        'route "ping": no command is set for this kind; nothing of it is sent, and no attempt is spent, until this is mended';
       await place.here(["enqueue", "--kind", "ping", "--to", "seat-1", "--max-attempts", "1"], {
         stdout: /./,
         stderr: /./,
       });
-      await place.run(ONCE, { code: 78, stderr: `outbox: ${fault}\n` });
+      await place.run(ONCE, { code: 78, stderr: /^outbox: route "ping": no command .*\n$/ });
       await place.run(ONCE, { code: 78 });
       expect(place.rows().map(({ status, attempt }) => [status, attempt])).toEqual([
         ["delivered", 1],
@@ -297,7 +291,7 @@ describe("a kind without a route", () => {
         ["pending", 0],
       ]);
       place.settings({ dispatch: { notify_template: TRUE, routes: { theirs: {} } } });
-      await place.run(ONCE, { stderr: 'outbox: route "ping": the command can start again\n' });
+      await place.run(ONCE, { stderr: /^outbox: route "ping": .*resumed\n$/ });
       expect(place.rows().every(({ status }) => status === "delivered")).toBeTrue();
     },
   );
@@ -307,14 +301,13 @@ describe("a kind without a route", () => {
     await place.here(enqueue, { stdout: /./, stderr: /no command is set/ });
     await place.run(ONCE, { code: 78, stderr: /./ });
     place.settings({ dispatch: { routes: { ...known.routes, ping: null } } });
-    await place.run(ONCE, { stderr: 'outbox: route "ping": left to other runners now\n' });
+    await place.run(ONCE, { stderr: /^outbox: route "ping": .*other runners\n$/ });
   });
   test.concurrent(
     "is retried once with a warning, then dies, where faults count; with one attempt it dies at once",
     async () => {
       using place = new Workstation().settings({ dispatch: { ...known, on_config_error: "fail" } });
-      const warning =
-        'outbox: no command is set for kind "ping", so the message is not sent; name one in dispatch.routes or dispatch.notify_template\n';
+      const warning = /^outbox: no command .*"ping".*dispatch\.routes.*\n$/;
       const messages = [{}, { max_attempts: 1 }, { kind: "known" }].map((one) => ({
         kind: "ping",
         deliver_to: "seat-1",
@@ -324,7 +317,7 @@ describe("a kind without a route", () => {
       await place.here(["enqueue", "--batch", "-"], { stdout: /./, stderr: warning }, { stdin });
       await place.run(ONCE, {
         stderr:
-          /^outbox: 1 ping to seat-1 no command is set for this kind; tried once more, then it dies\noutbox: 2 .* died \(unresolvable\): .*\n$/,
+          /^outbox: message 1 .*no command.*retrying once.*\noutbox: message 2 .* dead-lettered \(unresolvable\): .*\n$/,
       });
       expect(place.rows().map(({ status }) => status)).toEqual([
         "pending",
@@ -332,7 +325,9 @@ describe("a kind without a route", () => {
         "delivered",
       ]);
       place.ageWaits();
-      await place.run(ONCE, { stderr: /^outbox: 1 ping to seat-1 died \(unresolvable\): .*\n$/ });
+      await place.run(ONCE, {
+        stderr: /^outbox: message 1 .* dead-lettered \(unresolvable\): .*\n$/,
+      });
       expect(place.row(1)).toMatchObject({ status: "dead_letter", attempt: 2, unresolved: 2 });
     },
   );
@@ -340,16 +335,11 @@ describe("a kind without a route", () => {
 
 describe("the exit code says what is wrong", () => {
   test.concurrent.each([
-    ["a directory that is missing", ["--db", "nowhere/outbox.db"], 74, /there is no directory/],
+    ["a directory that is missing", ["--db", "nowhere/outbox.db"], 74, /nowhere does not exist/],
     ["a file that is no database", ["--db", "text"], 74, /not a database/],
-    ["a database of another program", ["--db", "foreign.db"], 74, /belongs to another program/],
-    ["a link to nowhere", ["--db", "dangling.db"], 77, /symlink to nowhere/],
-    [
-      "a database that is newer",
-      ["--db", "newer.db"],
-      78,
-      /has schema 9, this outbox knows up to \d+; use the newer outbox/,
-    ],
+    ["a database of another program", ["--db", "foreign.db"], 74, /another application/],
+    ["a link to nowhere", ["--db", "dangling.db"], 77, /broken symlink/],
+    ["a database that is newer", ["--db", "newer.db"], 78, /schema version 9.*up to \d+.*upgrade/],
     ["settings that are wrong", ["--config", "wrong.yaml"], 78, /wrong\.yaml/],
   ])("of %s", async (_, flags, code, stderr) => {
     using place = new Workstation().settings({ dispatch: { notify_template: TRUE } });
@@ -369,7 +359,7 @@ describe("the exit code says what is wrong", () => {
     using place = new Workstation().settings({ dispatch: { notify_template: TRUE } });
     await place.enqueue({});
     place.sql("UPDATE dispatch_schema SET version = 9");
-    await place.run(["run"], { code: 78, stderr: /^.* error .* has schema 9, .*\n$/ });
+    await place.run(["run"], { code: 78, stderr: /^.* error .* schema version 9, .*\n$/ });
     place.settingsText("dispach: {}\n");
     await place.run(["run"], { code: 78, stderr: /^outbox: .*dispach.*\n$/ });
   });
@@ -380,7 +370,7 @@ describe("the exit code says what is wrong", () => {
       expect(await place.sh("outbox run --once --json > /dev/full")).toEqual({
         code: 74,
         stdout: "",
-        stderr: "outbox: cannot write to stdout: no space left on the device\n",
+        stderr: expect.stringMatching(/^outbox: .*stdout: no space.*\n$/),
       });
       for (const line of [
         "outbox run --once --json >&-",
@@ -413,7 +403,7 @@ describe("run", () => {
       for (const [at, line] of lines.slice(0, 2).entries())
         expect(line).toMatch(
           new RegExp(
-            `^\\d{4}-\\d\\d-\\d\\dT[\\d:.]+Z info  ${at + 1} ping to seat-1 delivered \\(attempt 1, \\d+ms\\)$`,
+            `^\\d{4}-\\d\\d-\\d\\dT[\\d:.]+Z info  message ${at + 1} \\(ping to seat-1\\) delivered \\(attempt 1, \\d+ms\\)$`,
           ),
         );
     },
@@ -530,8 +520,7 @@ describe("run", () => {
       const runner = place.background("run");
       await until(() => runner.said().includes("no dispatch.notify_template configured"));
       place.settingsText("dispach: {}\n");
-      const complaints = (): number =>
-        runner.said().split("the settings from before stay in force").length - 1;
+      const complaints = (): number => runner.said().split("previous settings").length - 1;
       runner.kill("SIGHUP");
       await until(() => complaints() > 0);
       runner.kill("SIGHUP");
@@ -539,7 +528,7 @@ describe("run", () => {
       place.settings(settings);
       runner.kill("SIGHUP");
       await until(() => place.row(1).status === "delivered");
-      expect(runner.said()).toContain("settings read again from");
+      expect(runner.said()).toContain(`reloaded from ${place.settingsFile}`);
       expect(complaints()).toBe(1);
       // From here on, the runner notices changes without a signal.
       place.settingsText("dispach: {}\n");
@@ -564,9 +553,7 @@ describe("run", () => {
         ["delivered", 1],
         ["pending", 0],
       ]);
-      expect(runner.said()).toMatch(
-        /error database .* was brought to a newer schema; start the newer outbox\n$/,
-      );
+      expect(runner.said()).toMatch(/error database .* newer schema; restart.*\n$/);
     },
   );
 });

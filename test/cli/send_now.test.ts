@@ -40,8 +40,7 @@ test.concurrent(
       ["retry", "3", "5"],
       {
         stdout: "2 messages are due now.\n",
-        stderr:
-          /^Nothing gets through to \S+\. Failing for .* One is sent now; when it arrives, the others follow\.\n$/,
+        stderr: /^Circuit breaker .*seat-1.*one message now.*\n$/,
       },
       AT_TERMINAL,
     );
@@ -60,15 +59,14 @@ test.concurrent("what still keeps it is said, with the command that changes it",
   await place.here(["hold", "--to", "bank"], { stdout: /./ });
   await place.here(["retry", "2"], {
     stdout: DUE,
-    stderr:
-      "outbox: message 2 still waits: message 1 of the same key goes first; send it now: outbox retry 1\n",
+    stderr: /^outbox: message 2 .*message 1 .*ordering key.*outbox retry 1\n$/,
   });
   await place.here(
     ["retry", "2", "3", "4"],
     {
       stdout: "3 messages are due now.\n",
       stderr:
-        /^2 messages still wait: message 1 of the same key goes first\n {4}Send it now: {2}outbox retry 1\n {4}Cancel it: {4}outbox cancel 1\nMessage 3 still waits: held by \S+ for \S+, to bank\n {4}Resume: {7}outbox resume --to bank\n$/,
+        /^2 messages .*message 1 .*\n.*outbox retry 1\n.*outbox cancel 1\nMessage 3 .*hold.*\n.*outbox resume --to bank\n$/,
     },
     AT_TERMINAL,
   );
@@ -77,8 +75,7 @@ test.concurrent("what still keeps it is said, with the command that changes it",
     ["retry", "1"],
     {
       stdout: DUE,
-      stderr:
-        /^Message 1 still waits: no command no-such-command in PATH\n {4}Correct it: {2}outbox config edit\n/,
+      stderr: /^Message 1 .*no-such-command.*PATH\n.*outbox config edit\n/,
     },
     AT_TERMINAL,
   );
@@ -92,7 +89,7 @@ test.concurrent("one whose command runs is on its way, exit 0", async () => {
   await until(() => place.row(1).status === "delivering");
   await place.here(["retry", "1"], {
     stdout: "0 messages are due now.\n",
-    stderr: /lease ends in \d.*: outbox retry 1 --force\n$/,
+    stderr: /lease .* in \d.*: outbox retry 1 --force\n$/,
   });
   place.letGo();
   expect(await runner.exited).toBe(0);

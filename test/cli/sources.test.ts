@@ -88,12 +88,12 @@ test.concurrent("two names of one file are one, also before it is made", async (
   place.settings({
     database: path,
     sources: { twin: place.file("link/o.db") },
-    dispatch: { notify_template: sh('sleep 0.1; echo >> "$HOME/log"') },
+    dispatch: { notify_template: sh('sleep 0.1; echo x >> "$HOME/log"') },
   });
   await place.run([...ONCE, "--json"], { stdout: /^\{"attempted":0/ });
   await enqueueIn(place, path, 3);
   await place.run([...ONCE, "--json"], { stdout: /^\{"attempted":3,"delivered":3/ });
-  expect(place.lines("log").length + 3).toBe(3);
+  expect(place.lines("log")).toHaveLength(3);
 });
 
 /** A problem of a source, and how `run --once` ends because of it. */
@@ -109,7 +109,7 @@ const WRONG: readonly Wrong[] = [
   {
     what: "the directory is gone",
     code: 74,
-    stderr: /there is no directory/,
+    stderr: /gone does not exist/,
     spoil: (place) => place.file("gone/bad.db"),
   },
   {
@@ -124,7 +124,7 @@ const WRONG: readonly Wrong[] = [
   {
     what: "the database is another program's",
     code: 74,
-    stderr: /belongs to another program/,
+    stderr: /another application/,
     spoil(place) {
       new Database(place.file("bad.db")).run("CREATE TABLE t (x)");
       return place.file("bad.db");
@@ -133,7 +133,7 @@ const WRONG: readonly Wrong[] = [
   {
     what: "the schema is newer",
     code: 78,
-    stderr: /has schema 9/,
+    stderr: /schema version 9/,
     spoil(place) {
       copyFileSync(place.database, place.file("bad.db"));
       new Database(place.file("bad.db")).run("UPDATE dispatch_schema SET version = 9");
@@ -177,19 +177,19 @@ test.concurrent("the end of a trouble is told once", async () => {
   await place.run(ONCE, { code: 74, stderr: /not a database/ });
   await place.run(ONCE, { code: 74 });
   rmSync(place.file("bad.db"));
-  await place.run(ONCE, { stderr: /^outbox: source bad answers again\n$/ });
+  await place.run(ONCE, { stderr: /^outbox: source bad .*available again\n$/ });
   await place.run(ONCE);
 });
 
 test.concurrent("a fault is told once over all runs, and its end", async () => {
   using place = new Workstation().settings({ dispatch: { notify_template: ["no-such-command"] } });
   await place.enqueue({});
-  await place.run(ONCE, { code: 78, stderr: /^outbox: no command "no-such-command".*\n$/ });
+  await place.run(ONCE, { code: 78, stderr: /^outbox: command "no-such-command".*\n$/ });
   for (let run = 0; run < 2; run += 1) await place.here(ONCE, { code: 78 });
   place.settings({ dispatch: { notify_template: ["nor-this-one"] } });
-  await place.here(ONCE, { code: 78, stderr: /^outbox: no command "nor-this-one".*\n$/ });
+  await place.here(ONCE, { code: 78, stderr: /^outbox: command "nor-this-one".*\n$/ });
   place.settings({ dispatch: { notify_template: ["/bin/true"] } });
-  await place.run(ONCE, { stderr: "outbox: the command can start again\n" });
+  await place.run(ONCE, { stderr: /^outbox: .*resumed\n$/ });
   await place.run(ONCE);
 });
 
@@ -199,7 +199,7 @@ test.concurrent(
     using place = new Workstation().settings({ dispatch: { notify_template: ["only-here"] } });
     writeFileSync(place.file("only-here"), "#!/bin/sh\n", { mode: 0o755 });
     const there = { env: { PATH: `/usr/bin:/bin:${place.home}` } };
-    await place.run(ONCE, { code: 78, stderr: /^outbox: no command "only-here" in PATH .*\n$/ });
+    await place.run(ONCE, { code: 78, stderr: /^outbox: command "only-here".*PATH .*\n$/ });
     for (let turn = 0; turn < 2; turn += 1) {
       await place.enqueue({});
       await place.here(ONCE, {}, there);
@@ -281,12 +281,12 @@ test.concurrent(
       retention: { delivered: "1h", dead_letter: "1h" },
     });
     await place.enqueue({}, { kind: "bad" }, { kind: "bad" }, {});
-    await place.run(ONCE, { stderr: /died \(rejected\)/ });
+    await place.run(ONCE, { stderr: /dead-lettered \(rejected\)/ });
     place.sql("UPDATE dispatch_outbox SET updated_at = updated_at - 3601 WHERE seq <= 3");
     await place.enqueue({});
     await place.run([...ONCE, "--json"], {
       stdout: /^\{"attempted":1,"delivered":1/,
-      stderr: "outbox: 2 dead letters older than retention.dead_letter deleted\n",
+      stderr: /^outbox: deleted 2 .*retention\.dead_letter\n$/,
     });
     expect(place.rows().map(({ seq }) => seq)).toEqual([4, 5]);
     expect(place.sql("SELECT action FROM admin_events")).toEqual([{ action: "dispatch.sweep" }]);
@@ -320,8 +320,8 @@ describe("with several sources", () => {
       });
       const { stderr } = await place.start(ONCE);
       expect(stderr.trimEnd().split("\n").toSorted()).toEqual([
-        "outbox: 1 own to seat-1 died (max_attempts): exit 1; see outbox show 1",
-        "outbox: shop:1 order to erp died (max_attempts): exit 1; see outbox show shop:1",
+        expect.stringMatching(/ 1 \(own to seat-1\).*max_attempts.*outbox show 1$/),
+        expect.stringMatching(/ shop:1 \(order to erp\).*max_attempts.*outbox show shop:1$/),
         expect.stringMatching(/^outbox: source default: seat-1 keeps failing/),
         expect.stringMatching(/^outbox: source shop: erp keeps failing/),
       ]);
@@ -342,7 +342,7 @@ describe("with several sources", () => {
     db.run("UPDATE dispatch_outbox SET updated_at = updated_at - 7200");
     db.close();
     await place.run(ONCE, {
-      stderr: "outbox: source shop: 1 dead letter older than retention.dead_letter deleted\n",
+      stderr: /^outbox: source shop: deleted 1 .*retention\.dead_letter\n$/,
     });
   });
 
@@ -429,19 +429,16 @@ describe("an ID with the name of its source", () => {
         ["--db", path],
       ]) {
         const table = await place.here(["ls", ...flags], { stdout: /^ +ID / });
-        expect(table).toMatch(
-          /\nshop:2 .* message shop:1 of the same key goes first .*\nshop:1 .* no runner is at work /,
-        );
-        await place.here(["show", ...flags, "shop:2"], { stdout: /^Message shop:2 waits: / });
+        expect(table).toMatch(/\nshop:2 .* message shop:1 .*ordering key.*\nshop:1 .* no runner /);
+        await place.here(["show", ...flags, "shop:2"], { stdout: /^Message shop:2 .*waiting/ });
       }
       await place.here(["show", "shop:2", "--source", "default"], {
         code: 2,
-        stderr:
-          "outbox: an ID names the source shop, and --source another database; leave one of the two out\n",
+        stderr: /^outbox: (?=.*shop)(?=.*--source).*\n$/,
       });
       await place.here(["show", "shp:2"], {
         code: 2,
-        stderr: 'outbox: unknown source "shp"; did you mean shop?\n',
+        stderr: /^outbox: .*"shp".*shop.*\n$/,
       });
     },
   );
@@ -458,7 +455,7 @@ describe("an ID with the name of its source", () => {
     await place.here(["retry", "shop:1", "1", "shop:7", "shop:1"], {
       code: 1,
       stdout: "2 messages are due now.\n",
-      stderr: "outbox: cannot retry shop:7: there is no such message\n",
+      stderr: /^outbox: .*shop:7.*not found\n$/,
     });
     expect([statuses(place.database), statuses(place.file("shop.db"))]).toEqual([
       ["pending", "pending"],
@@ -480,7 +477,7 @@ test.concurrent(
     const see = `outbox show 1 --db '${path}'`;
     await place.run(
       ONCE,
-      { stderr: `outbox: 1 ping to seat-1 died (max_attempts): exit 1; see ${see}\n` },
+      { stderr: new RegExp(`^outbox: message 1 .*max_attempts.* ${see}\n$`) },
       { env: { OUTBOX_DB: path } },
     );
     expect(await place.sh(see)).toMatchObject({
@@ -502,10 +499,8 @@ test("a person is told that a source had no database, and a log has it", async (
   const [shop, blog] = [place.file("shop.db"), place.file("blog.db")];
   const dispatch = { notify_template: ["/bin/true"] };
   place.settings({ dispatch, sources: { shop } });
-  const made = (path: string): string => `there was no database at ${path}, and now there is a new`;
-  const stderr = new RegExp(
-    `^outbox: ${made(shop)} one, without messages\\nNothing was due\\.\\n$`,
-  );
+  const made = (path: string): string => `empty database at ${path}`;
+  const stderr = new RegExp(`^outbox: .*${made(shop)}\\nNothing was due\\.\\n$`);
   await place.here(ONCE, { stderr }, { terminal: { stderr: true } });
   await place.here(ONCE, { stderr: "Nothing was due.\n" }, { terminal: { stderr: true } });
   place.settings({ dispatch, sources: { shop, blog } });

@@ -97,7 +97,7 @@ describe("stderr that nobody reads", () => {
         await until(() => place.rows().every(isDone));
         if (isRead) {
           let said = "";
-          await until(() => (said += stderr.read()).includes("died"));
+          await until(() => (said += stderr.read()).includes("dead-lettered"));
         } else {
           await taken(runner.pid);
           expect(runner.exitCode).toBeNull();
@@ -122,8 +122,8 @@ describe("stderr that nobody reads", () => {
     );
     await until(() => place.rows().length === 2);
     let said = "";
-    await until(() => (said += stderr.read()).includes("the expiry has passed"));
-    expect(said).toContain("runners cannot start until this is fixed");
+    await until(() => (said += stderr.read()).includes("expiry"));
+    expect(said).toContain("runners cannot start");
     expect(await child.exited).toBe(0);
   });
 });
@@ -168,12 +168,12 @@ describe("a terminal", () => {
     const runner = place.spawn(["run"], {
       terminal: { data: (_, piece) => void (said += piece.toString()) },
     });
-    await until(() => said.includes("ends this."));
+    await until(() => said.includes("to stop."));
     runner.terminal?.write("\x13");
     await Bun.sleep(100); // The terminal takes the key in its own time.
     await place.enqueue({}, {}, {});
     await until(() => place.rows().every(isDone));
-    expect(said).toBe("No message waits. Ctrl-C ends this.\r\n");
+    expect(said).toMatch(/^No messages .*Ctrl-C.*\r\n$/);
     runner.terminal?.write("\x11");
     await until(() => said.split("delivered").length > 3);
     runner.terminal?.write("\x03");

@@ -126,9 +126,9 @@ test("a file that was replaced, a directory that went and came back, an emptied 
   await until(() => place.lines("log").includes("elsewhere"));
   await arrives("after the file was replaced");
   renameSync(directory, place.file("away"));
-  await until(() => runner.said().includes("there is no directory"));
+  await until(() => runner.said().includes("does not exist"));
   mkdirSync(directory, { mode: 0o700 });
-  await until(() => runner.said().includes("answers again"));
+  await until(() => runner.said().includes("available again"));
   await arrives("after the directory came back");
   expect(runner.said().match(/ error /g)).toHaveLength(1);
   await ended(runner);

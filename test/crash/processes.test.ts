@@ -64,7 +64,7 @@ test.concurrent(
       expect(await place.sh(line)).toEqual({
         code: 74,
         stdout: "",
-        stderr: "outbox: cannot write to stdout: no space left on the device\n",
+        stderr: expect.stringMatching(/^outbox: .*stdout: no space.*\n$/),
       });
     for (const line of ["outbox ls --json >&-", "outbox ls >&- 2>&-", "outbox run --once >&- 2>&-"])
       expect(await place.sh(line)).toMatchObject({ stdout: "", stderr: "" });

@@ -49,7 +49,7 @@ function headingOf({ job, outcome, stoppedBy }: TestResult): string {
   const report = reportOf(outcome);
   if (report === null) {
     const error = outcome.kind === "ok" ? "" : outcome.error;
-    return escapeControls(`Test delivery did not start: ${error}`);
+    return escapeControls(`Nothing was run: ${error}`);
   }
   const after = `after ${shortDuration(report.durationMs)}`;
   if (stoppedBy !== null) return `Test delivery was interrupted ${after}`;

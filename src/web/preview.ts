@@ -13,7 +13,7 @@ const MOST_DESTINATIONS = 5;
 const WORDS: Readonly<Record<Verb, { readonly done: string; readonly what: string }>> = {
   retry: {
     done: "retried",
-    what: "A destination that already received a message will get a duplicate.",
+    what: "Attempt counts are reset. A destination that already received a message will get a duplicate.",
   },
   cancel: {
     done: "cancelled",

@@ -104,7 +104,7 @@ export interface Destination {
   /** The usual time from enqueueing to delivery: `297ms`. */
   readonly delay: string | null;
   readonly tone: Tone;
-  /** `failing 2h`, `held`. May be empty. */
+  /** `failing 2h`, `on hold`. May be empty. */
   readonly state: string;
 }
 

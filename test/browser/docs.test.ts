@@ -34,7 +34,7 @@ test("--open leads a browser to the page", async () => {
   await using _ = await serveLine(home, `env BROWSER="$HOME/browser" ${EXAMPLES.open}`);
   await until(() => home.lines("opened").length > 0);
   await using tab = await Tab.open(browser, `file://${home.lines("opened")[0]}`);
-  await tab.shows("3 messages died");
+  await tab.shows("3 dead letters");
 });
 
 test("the page works over ssh, on another port", async () => {

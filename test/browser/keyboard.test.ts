@@ -9,12 +9,12 @@ test("the keys lead from the overview through the list to a retry", async () => 
   await using shown = await scene(browser);
   const { tab, home } = shown;
   const { keyboard } = tab.page;
-  await tab.tabTo(/^3 messages/);
+  await tab.tabTo(/^3 dead letters/);
   await keyboard.press("Enter");
   await tab.shows("bob", "table.messages");
   await tab.tabTo(/^3$/);
   for (const key of ["ArrowDown", "j", "ArrowUp", "Enter"] as const) await keyboard.press(key);
-  await tab.shows("Send it again");
+  await tab.shows("Message 2", "h1");
   await tab.tabTo(RETRY);
   await keyboard.press("Enter");
   await tab.shows("1 message", "dialog h2");

@@ -17,7 +17,7 @@ test("the page of a fresh install shows the first message by itself", async () =
   await using tab = await Tab.open(browser, served.address());
   await tab.shows("outbox init");
   await home.enqueue({});
-  await tab.shows("1 message waits");
+  await tab.shows("1 message is waiting");
 });
 
 test("new messages wait behind a button, so that no row moves", async () => {
@@ -43,11 +43,11 @@ test("a hidden tab asks nothing, and catches up when it shows again", async () =
   tab.requests.length = 0;
   for (const count of [4, 5]) {
     await addDead(home, "ann");
-    await front.shows(`${count} messages died`);
+    await front.shows(`${count} dead letters`);
   }
   expect(tab.requests).toEqual([]);
   await tab.page.bringToFront();
-  await tab.shows("5 messages died");
+  await tab.shows("5 dead letters");
 });
 
 test("without its server the page keeps its text, and it goes on with the next one", async () => {
@@ -55,15 +55,15 @@ test("without its server the page keeps its text, and it goes on with the next o
   const { tab, home, served } = shown;
   expect(await tab.text("button:enabled")).toContain("…");
   await served.stop();
-  await tab.shows("has stopped", "[role=alert]");
-  expect(await tab.text()).toContain("3 messages died");
+  await tab.shows("Disconnected", "[role=alert]");
+  expect(await tab.text()).toContain("3 dead letters");
   expect(await tab.text("button:enabled")).not.toContain("…");
   expect(await barriers(tab)).toEqual([]);
   await using next = await serve(home, "--port", new URL(served.address()).port);
-  await tab.shows("needs its token");
+  await tab.shows("token required");
   await using _ = await Tab.open(browser, next.address());
   await tab.page.bringToFront();
-  await tab.shows("3 messages died");
+  await tab.shows("3 dead letters");
 });
 
 test("a source on PostgreSQL is shown, changed and missed beside a file", async () => {
@@ -77,7 +77,7 @@ test("a source on PostgreSQL is shown, changed and missed beside a file", async 
     outbox run --once`);
   await tab.click(/^1 newer/);
   await tab.click(/^team:1$/);
-  await tab.shows("Send it again");
+  await tab.shows("Attempts");
   expect(await flaws(tab)).toEqual([]);
   await tab.go(served.address(`${DEAD}&to=ann`));
   await tab.ask(RETRY);
@@ -87,6 +87,6 @@ test("a source on PostgreSQL is shown, changed and missed beside a file", async 
   expect(await home.json(["ls", "--source=team"])).toMatchObject([{ status: "pending" }]);
   await tab.click(/^Overview/, "header");
   relay[Symbol.dispose]();
-  await tab.shows("Source team does not answer", ".troubles > li");
-  await tab.shows("1 message died");
+  await tab.shows("Source team is unavailable", ".troubles > li");
+  await tab.shows("1 dead letter");
 });

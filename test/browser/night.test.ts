@@ -8,7 +8,7 @@ import { BINARY } from "../cli/outbox.ts";
 import { sh, until, WAITS, Workstation } from "../cli/running.ts";
 import { ALICE } from "../fixtures/system/users.ts";
 import { browserOfFile, REFUSING } from "./scene.ts";
-import { serveBy } from "./served.ts";
+import { serve, serveBy } from "./served.ts";
 import { Tab } from "./tab.ts";
 
 const browser = await browserOfFile();
@@ -32,6 +32,14 @@ async function run(home: Workstation, ...requests: readonly Record<string, unkno
   return runner;
 }
 
+async function killDuringDelivery(home: Workstation): Promise<void> {
+  const runner = await run(home.waits(), {});
+  await until(() => existsSync(home.file("log")));
+  runner.kill("SIGKILL");
+  await runner.exited;
+  home.letGo();
+}
+
 /** The disk exists only for this shell and what it starts. */
 const ON_FULL_DISK = `mkdir disk && mount -t tmpfs -o size=2m,mode=700 tmpfs disk || exit
   "$0" enqueue --db disk/outbox.db --kind ping --to ann >&2
@@ -44,7 +52,7 @@ const CAUSES: readonly Cause[] = [
     dispatch: { notify_template: ["/usr/bin/notify-phone"] },
     bringAbout: (home) => run(home, {}),
     clicks: [],
-    reason: /1 message waits.*\/usr\/bin\/notify-phone/,
+    reason: /1 message.*\/usr\/bin\/notify-phone/,
     remedy: /outbox config edit/,
   },
   {
@@ -60,14 +68,14 @@ const CAUSES: readonly Cause[] = [
     bringAbout: (home) => run(home, {}),
     clicks: [],
     reason: /timed out/,
-    remedy: /Send message 1 now/,
+    remedy: /Retry message 1/,
   },
   {
     name: "a key behind a failing message",
     dispatch: REFUSING,
     bringAbout: (home) => run(home, { ordering_key: "a" }, { ordering_key: "a" }),
     clicks: [],
-    reason: /message 1 of the same key goes first.*no such mailbox/i,
+    reason: /behind message 1.*no such mailbox/i,
     remedy: /Cancel message 1/,
   },
   {
@@ -78,7 +86,7 @@ const CAUSES: readonly Cause[] = [
       await run(home, {});
     },
     clicks: [],
-    reason: /held by.*bank holiday/i,
+    reason: /on hold.*bank holiday/i,
     remedy: /Resume/,
   },
   {
@@ -90,28 +98,22 @@ const CAUSES: readonly Cause[] = [
     },
     clicks: [/Expired/, /^1$/],
     reason: /expired.*not delivered in time/,
-    remedy: /Send it again/,
+    remedy: /Retry/,
   },
   {
     name: "an acknowledgement that never comes",
     dispatch: { backoff: { base: "100ms", max: "100ms" } },
     bringAbout: (home) => run(home, { ack_required: true, max_attempts: 2 }),
     clicks: [],
-    reason: /died.*never acknowledged/i,
-    remedy: /Send (it|them) again/,
+    reason: /dead letter.*never acknowledged/i,
+    remedy: /Retry/,
   },
   {
     name: "a killed runner",
     dispatch: { notify_template: WAITS },
-    bringAbout: async (home) => {
-      const runner = await run(home.waits(), {});
-      await until(() => existsSync(home.file("log")));
-      runner.kill("SIGKILL");
-      await runner.exited;
-      home.letGo();
-    },
+    bringAbout: killDuringDelivery,
     clicks: [],
-    reason: /was killed.*vanished while the command ran/,
+    reason: /was killed.*exited during delivery/,
     remedy: /outbox run/,
   },
   {
@@ -129,7 +131,7 @@ const CAUSES: readonly Cause[] = [
       home.settingsText("dispatch:\n  notify_template: [cat]\n  time_out: 5s\n");
     },
     clicks: [],
-    reason: /line 3 has time_out, not timeout/i,
+    reason: /line 3.*time_out.*timeout/i,
     remedy: /outbox config edit/,
   },
   {
@@ -139,7 +141,7 @@ const CAUSES: readonly Cause[] = [
       chownSync(home.database, ALICE, ALICE);
     },
     clicks: [],
-    reason: /the database belongs to/i,
+    reason: /database is owned by/i,
     remedy: /sudo -u|chown/,
   },
 ];
@@ -154,4 +156,32 @@ test.each([...CAUSES])("the page explains $name", async (cause) => {
   await tab.shows(cause.reason);
   await tab.shows(cause.remedy);
   expect(tab.complaints).toEqual([]);
+});
+
+test.each(["", "?id=1"])("an expired ping is retried with a new expiry from %p", async (query) => {
+  using home = new Workstation().settings({ dispatch: REFUSING });
+  await home.enqueue({ kind: "revival_ping" });
+  home.sql("UPDATE dispatch_outbox SET expires_at = created_at");
+  await home.start(["run", "--once"]);
+  expect(home.row(1).status).toBe("expired");
+  await using served = await serve(home);
+  await using tab = await Tab.open(browser, served.address(query));
+  await tab.ask(/^Retry/);
+  await tab.confirm();
+  expect(home.row(1).status).toBe("pending");
+  expect(home.row(1).expires_at).toBeGreaterThan(Date.now() / 1_000);
+});
+
+test.each([
+  ["Retry", "", "pending"],
+  ["Cancel", "?id=1", "expired"],
+] as const)("%s from %p overrides the lease of a killed runner", async (label, query, status) => {
+  using home = new Workstation().settings({ dispatch: { notify_template: WAITS, timeout: "5m" } });
+  await killDuringDelivery(home);
+  await using served = await serve(home);
+  await using tab = await Tab.open(browser, served.address(query));
+  await tab.ask(new RegExp(`^${label}`));
+  expect(await tab.text("dialog code")).toContain("--force");
+  await tab.confirm();
+  expect(home.row(1).status).toBe(status);
 });

@@ -91,7 +91,7 @@ test.each(["", `#${"0".repeat(32)}`])("with the token %p a stranger sees no data
   await using shown = await scene(browser, "?id=1");
   const profile = await browser.createBrowserContext();
   await using tab = await Tab.open(profile, shown.tab.page.url() + hash);
-  await tab.shows("This page needs its token", "h1");
+  await tab.shows("token required", "h1");
   expect(await tab.page.content()).not.toContain("mailbox");
   expect(await barriers(tab)).toEqual([]);
   // Only the part after the # differs, so the browser does not load the page again.
@@ -148,8 +148,8 @@ test.each(["-x'; touch owned; '$(touch owned)", "a\u202e\u001b[2Jb"])(
       .defaultBrowserContext()
       .overridePermissions(tab.page.url(), ["clipboard-read", "clipboard-sanitized-write"]);
     await tab.ask(RETRY);
-    await tab.click(/^copy/, "dialog");
-    await tab.shows("copied", "dialog");
+    await tab.click(/^Copy/, "dialog");
+    await tab.shows("Copied", "dialog");
     const copied = await tab.page.evaluate(() => navigator.clipboard.readText());
     expect(copied).not.toMatch(HIDDEN);
     await Bun.write(home.file("pasted"), copied);

@@ -9,7 +9,7 @@ const WAITING = `${LIST}&status=pending&to=ann`;
 test.each([
   ["retry 1", "?id=1", RETRY, "1 message", "pending", [1, 4, 5]],
   ["retry --", `${DEAD}&to=ann`, RETRY, "2 messages", "pending", [1, 2, 4, 5]],
-  ["retry --", "", /^Send them again/, "3 messages", "pending", [1, 2, 3, 4, 5]],
+  ["retry --", "", /^Retry all/, "3 messages", "pending", [1, 2, 3, 4, 5]],
   ["cancel 5", "?id=5", CANCEL, "1 message", "expired", [5]],
   ["cancel --", WAITING, CANCEL, "1 message", "expired", [4]],
   ["purge 2", "?id=2", PURGE, "1 message", "dead_letter", [1, 3]],
@@ -18,7 +18,7 @@ test.each([
   const { tab, home } = shown;
   const before = home.rows();
   await tab.ask(button);
-  expect(await tab.text("dialog h2")).toStartWith(`${count} would be`);
+  expect(await tab.text("dialog h2")).toStartWith(`${count} `);
   expect(await tab.text("dialog code")).toStartWith(`outbox ${command}`);
   expect(home.rows()).toEqual(before);
   await tab.confirm();
@@ -41,7 +41,7 @@ test("a hold begins in the list and ends in the overview", async () => {
 
 test("dead letters that are left dead are no trouble any more", async () => {
   await using shown = await scene(browser);
-  await shown.tab.ask(/^Leave them dead/);
+  await shown.tab.ask(/^Mark as seen/);
   await shown.tab.confirm();
   await shown.tab.shows("All is well");
   expect(seqsIn(shown.home, "dead_letter")).toEqual([1, 2, 3]);

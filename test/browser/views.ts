@@ -17,7 +17,7 @@ export interface View {
   readonly button?: RegExp;
 }
 
-export const RETRY = /^Send.*…$/;
+export const RETRY = /^Retry.*…$/;
 export const CANCEL = /^Cancel.*…$/;
 export const PURGE = /^Delete.*…$/;
 
@@ -26,14 +26,14 @@ export const DEAD = `${LIST}&status=dead_letter`;
 
 export const VIEWS: Readonly<Record<State, readonly View[]>> = {
   busy: [
-    { name: "overview", text: "nothing gets through" },
+    { name: "overview", text: "circuit breaker" },
     { name: "hour", text: "Last hour", query: "?range=hour" },
     { name: "week", text: "Last week", query: "?range=week" },
     { name: "list", text: "Older", query: LIST },
     { name: "pending", text: "38 messages", query: `${LIST}&status=pending` },
-    { name: "no-match", text: "No message matches", query: `${LIST}&to=nobody` },
+    { name: "no-match", text: "No messages match", query: `${LIST}&to=nobody` },
     { name: "dead", text: "Broken pipe", kind: "archive" },
-    { name: "behind", text: "same key", kind: "order" },
+    { name: "behind", text: "ordering key", kind: "order" },
     { name: "delivered", text: "ops@example.com", kind: "backup" },
     { name: "unacknowledged", text: "your turn", kind: "shift" },
     { name: "hostile", text: "<marquee>", kind: HOSTILE.kind },
@@ -42,11 +42,11 @@ export const VIEWS: Readonly<Record<State, readonly View[]>> = {
     { name: "purge", text: "24 messages", query: DEAD, button: PURGE },
   ],
   sources: [
-    { name: "sources", text: "36 are dead" },
+    { name: "sources", text: "36 dead-lettered" },
     { name: "sources-list", text: "shop:", query: DEAD },
   ],
   calm: [{ name: "calm", text: "All is well" }],
-  "no-runner": [{ name: "no-runner", text: "Nothing is being sent" }],
+  "no-runner": [{ name: "no-runner", text: "Delivery has stopped" }],
   fresh: [{ name: "fresh", text: "outbox init" }],
 };
 

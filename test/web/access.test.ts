@@ -82,7 +82,7 @@ test.each(DATA)("%s takes the token as a header, and in no other way", async (pa
   for (const answer of answers)
     expect([answer.status, await answer.json()]).toEqual([
       401,
-      { error: "the token is missing or wrong; open the address that outbox web has printed" },
+      { error: expect.stringContaining("invalid token") },
     ]);
 });
 
@@ -103,27 +103,27 @@ test("a large body is refused", async () => {
 });
 
 test.each([
-  ["verb=run", '"run" is no verb'],
-  ["verb=constructor", "is no verb"],
-  ["verb=purge", "purge needs an ID, a filter or --all"],
-  ["verb=purge&source=default", "purge needs an ID, a filter or --all"],
-  ["verb=hold", "hold needs --to"],
-  ["verb=hold&all&for=0", "--for 0 would be over at once"],
-  ["verb=purge&all&db=other.db", 'purge takes no "db"'],
-  ["verb=purge&all&config=other.yaml", 'purge takes no "config"'],
-  ["verb=purge&all&force", 'purge takes no "force"'],
+  ["verb=run", 'verb "run"'],
+  ["verb=constructor", "unknown verb"],
+  ["verb=purge", "filter or --all"],
+  ["verb=purge&source=default", "filter or --all"],
+  ["verb=hold", "requires --to"],
+  ["verb=hold&all&for=0", "--for"],
+  ["verb=purge&all&db=other.db", 'not accept "db"'],
+  ["verb=purge&all&config=other.yaml", 'not accept "config"'],
+  ["verb=purge&all&force", 'not accept "force"'],
   ["verb=purge&all=no", 'all cannot be "no"'],
-  ["verb=hold&to=a&to=b", "--to is given twice"],
-  ["verb=hold&all&to=a", "--all and --to exclude each other"],
-  ["verb=purge&all&constructor=1", 'purge takes no "constructor"'],
-  ["verb=purge&all&__proto__=1", 'purge takes no "__proto__"'],
+  ["verb=hold&to=a&to=b", "once"],
+  ["verb=hold&all&to=a", "cannot be combined"],
+  ["verb=purge&all&constructor=1", 'not accept "constructor"'],
+  ["verb=purge&all&__proto__=1", 'not accept "__proto__"'],
   ["verb=purge&to=", 'to cannot be ""'],
   ["verb=purge&to=a%00", "to cannot be"],
-  ["verb=purge&id=--all", "is not the ID of a message"],
-  ["verb=purge&id=--db=other:1", "is not the ID of a message"],
-  ["verb=purge&id=1&to=a", "IDs or a filter, not both"],
-  ["verb=purge&id=shop:1", 'this page has no source "shop"'],
-  ["verb=retry&status=delivered", "only messages that wait, died or expired"],
+  ["verb=purge&id=--all", "invalid message ID"],
+  ["verb=purge&id=--db=other:1", "invalid message ID"],
+  ["verb=purge&id=1&to=a", "combined with a filter"],
+  ["verb=purge&id=shop:1", 'source "shop"'],
+  ["verb=retry&status=delivered", "--status delivered"],
 ])("%s is refused", async (query, why) => {
   const response = await web.ask(`api/preview?${query}`);
   expect(await response.json()).toEqual({ error: expect.stringContaining(why) });

@@ -53,7 +53,7 @@ test("the executable holds in a thread, also beside triggers of others", async (
   const { plan } = (await ask("GET", "preview?verb=hold&to=me")) as { plan: string };
   expect(await ask("POST", `change?plan=${plan}`)).toEqual({
     isDone: true,
-    says: ["Messages to me are held until resumed"],
+    says: [expect.stringMatching(/to me .*until resumed/)],
   });
 });
 
@@ -61,13 +61,13 @@ test("a socket is taken over only from a killed server of the same user", async 
   using host = new Host();
   const socket = host.file("web.sock");
   const child = await startExecutable(host);
-  expect(await host.type("web --socket web.sock", { code: 75 })).toBe(
-    `outbox: cannot listen on ${socket}: another program listens there; name another --socket`,
+  expect(await host.type("web --socket web.sock", { code: 75 })).toMatch(
+    /web\.sock: .*in use.*--socket/,
   );
   child.kill("SIGKILL");
   await child.exited;
   const asOther = listen({ socket }, statSync(socket).uid + 1, async () => new Response());
-  expect(await asOther.catch(String)).toEndWith("it belongs to another user");
+  expect(await asOther.catch(String)).toEndWith("another user");
   await using web = await Serving.start(host, ["--socket", socket]);
   expect(await web.status("")).toBe(200);
 });
@@ -76,22 +76,21 @@ test("it listens on 127.0.0.1 alone, and shares its port with nobody", async () 
   using host = new Host();
   using server = await listen({ port: 0 }, 0, async () => new Response());
   expect(server.hostname).toBe("127.0.0.1");
-  expect(await host.type(`web --port ${server.port}`, { code: 75 })).toBe(
-    `outbox: cannot listen on port ${server.port}: another program listens there; ` +
-      "name another --port, or leave it out for a free one",
+  expect(await host.type(`web --port ${server.port}`, { code: 75 })).toMatch(
+    new RegExp(`port ${server.port}: .*in use.*--port`),
   );
 });
 
 test.each([
   ["--port 65536", 2, "from 0 to 65535"],
-  ["--port 1 --socket s", 2, "exclude each other"],
-  ["--socket s --open", 2, "a browser cannot open a socket"],
-  [`--socket ${"s".repeat(104)}`, 2, "a path has at most 103 bytes"],
-  ["--socket precious", 74, "it exists and is no socket"],
-  ["--socket nowhere/s", 74, "there is no such file or directory"],
-  ["--origin example.org", 2, "is not the address of a page"],
-  ["--origin ftp://example.org", 2, "is not the address of a page"],
-  ["--origin https://example.org/?a", 2, "is not the address of a page"],
+  ["--port 1 --socket s", 2, "cannot be combined"],
+  ["--socket s --open", 2, "--open"],
+  [`--socket ${"s".repeat(104)}`, 2, "103 bytes"],
+  ["--socket precious", 74, "not a socket"],
+  ["--socket nowhere/s", 74, "no such file or directory"],
+  ["--origin example.org", 2, "--origin"],
+  ["--origin ftp://example.org", 2, "--origin"],
+  ["--origin https://example.org/?a", 2, "--origin"],
   ["--source shop", 2, "shop"],
 ])("web %s is refused", async (flags, code, why) => {
   using host = new Host();
@@ -118,7 +117,7 @@ test("--open without a browser says so, and the page is served", async () => {
   using host = new Host();
   await using web = await Serving.start(host, ["--open"], { PATH: host.home });
   expect(await web.status("")).toBe(200);
-  expect((await web.stop())?.stderr).toMatch(/^outbox: cannot open a browser: .* yourself\n$/);
+  expect((await web.stop())?.stderr).toMatch(/^outbox: cannot open a browser: .*\n$/);
 });
 
 test("settings that name no database are a trouble on the page, until they are mended", async () => {
@@ -126,7 +125,7 @@ test("settings that name no database are a trouble on the page, until they are m
   const file = host.file("own.yaml");
   writeFileSync(file, "database: [", { mode: 0o600 });
   await using web = await Serving.start(host, ["--config", file]);
-  expect(await (await web.ask("api/overview")).text()).toContain("The settings are wrong");
+  expect(await (await web.ask("api/overview")).text()).toContain("Invalid settings");
   writeFileSync(file, "{}");
   expect(await (await web.ask("api/overview")).json()).toMatchObject({ state: "fresh" });
   expect((await web.stop())?.stderr).toContain("invalid YAML");

@@ -59,12 +59,12 @@ describe("stepping in", () => {
     expect(steps.map(({ verb, terms }) => `${verb} ${queryOf(terms)}`)).toEqual(offered);
   });
 
-  test("a button names its message unless that is the one on the screen", () => {
-    const remedy = { label: "Cancel it", terms: { id: "shop:7" } };
-    expect([labelOn("shop:7", remedy), labelOn("shop:9", remedy)]).toEqual([
-      "Cancel it",
-      "Cancel message shop:7",
-    ]);
+  test.each([
+    ["Cancel", "Cancel message shop:7"],
+    ["Retry one now", "Retry message shop:7 now"],
+  ])("%s names its message unless that is the one on the screen", (label, named) => {
+    const remedy = { label, terms: { id: "shop:7" } };
+    expect([labelOn("shop:7", remedy), labelOn("shop:9", remedy)]).toEqual([label, named]);
   });
 
   test("only the number itself confirms", () => {
@@ -170,7 +170,7 @@ test("all news during a request lead to one more request, after it", async () =>
 
 test.each([
   [1, false, "1", "1 message"],
-  [10_000, true, "10\u202f000+", "At least 10\u202f000 messages"],
+  [10_000, true, "10,000+", "At least 10,000 messages"],
   [0, true, "", "None found so far"],
 ])("a count of %d (unfinished: %p) claims no more than is known", (count, isMore, tab, total) => {
   expect([cappedFigure({ count, isMore }), totalOf({ count, isMore })]).toEqual([tab, total]);

@@ -31,19 +31,16 @@ test.each([...statesOf("status"), "ls-mix", "show-killed"])("the overview of %s"
   const figures = all.flatMap((each) => each.figures ?? []);
   const row = (key: "delivered" | "failed" | "died") =>
     figures.map(({ totals }) => totals[key] || "-");
-  const status = (await printed(place, "status")).replace(
-    /^ +Look at (it|them):.*|^expired .*/gm,
-    "",
-  );
+  const status = (await printed(place, "status")).replace(/^ +List:.*|^expired .*/gm, "");
   expect(
     words(
       [day.headline, day.line, lines(day.firstSteps)],
       day.troubles.map(({ why, said, then, remedies }) => [why, said, then, lines(remedies)]),
       day.figures && [
         ["LAST HOUR LAST DAY LAST WEEK delivered", row("delivered")],
-        ["failed attempts", row("failed"), "died", row("died")],
+        ["failed attempts", row("failed"), "dead-lettered", row("died")],
       ],
-      day.dead.length === 0 ? "" : "DEAD WHY NEWEST",
+      day.dead.length === 0 ? "" : "DEAD LETTERS REASON NEWEST",
       day.dead.map(({ count, why, newest }) => [count, why, newest]),
     ),
   ).toBe(words(status));
@@ -54,7 +51,7 @@ test.each([...statesOf("status"), "ls-mix", "show-killed"])("the overview of %s"
   for (const { look, count } of day.dead)
     expect((await page.messages(look)).total).toEqual({ count, isMore: false });
 
-  const waiting = Number(/(\d+) messages? wait/.exec(day.line)?.[1] ?? 0);
+  const waiting = Number(/(\d+) messages? \w+ waiting/.exec(day.line)?.[1] ?? 0);
   expect(day.figures?.totals.waiting ?? 0).toBe(waiting);
   expect(total(day.destinations.map((each) => each.waiting))).toBe(waiting);
   // The message of a killed runner waits, but keeps its status.
@@ -68,7 +65,7 @@ test.each(["status-no-command", "status-circuit", "status-held", "status-dead"])
     using place = await build(STATES[name], NOW);
     const page = new Looking(place, STOPPED);
     const [trouble] = (await page.overview()).troubles;
-    expect(trouble?.why).toStartWith(`${(await page.rows(trouble?.look ?? {})).length} messages `);
+    expect(trouble?.why).toStartWith(`${(await page.rows(trouble?.look ?? {})).length} `);
   },
 );
 
@@ -84,9 +81,7 @@ test.each(statesOf("ls"))("the list of %s", async (name) => {
         said === null ? brief : `${brief}: ${said}`,
         to,
         kind,
-        attempt,
-        "of",
-        maxAttempts,
+        `${attempt}/${maxAttempts}`,
       ),
     ),
   ).toEqual(listed.map((line) => words(line.replace(/\S+$/, ""))));
@@ -101,13 +96,14 @@ test.each([...statesOf("show"), "ls-mix"])("the messages of %s", async (name) =>
     const message = await page.message(row.ref);
     expect(message).toMatchObject(row);
     const text = await printed(place, "show", row.ref);
-    const [explanation] = text.replace(/^ +Acknowledge it:.*\n/m, "").split("\n\n");
+    const [explanation] = text.replace(/^ +Acknowledge:.*\n/m, "").split("\n\n");
     const cancels = message.remedies.filter(
       ({ verb, terms }) => verb === "cancel" && terms["id"] === row.ref,
     );
     if (row.status === "pending") expect(cancels).toHaveLength(1);
     const shared = message.remedies.filter(
-      ({ label, command }) => label !== "Cancel this one" && !/^outbox (purge|show)/.test(command),
+      ({ label, command }) =>
+        label !== "Cancel this message" && !/^outbox (purge|show)/.test(command),
     );
     expect(words(message.why, message.then, lines(shared))).toBe(words(explanation));
     for (const { number, result, tookMs } of message.attempts)
@@ -153,10 +149,10 @@ test("a destination tells what is in its way", async () => {
   );
   const { destinations } = await new Looking(place, STOPPED).overview();
   expect(Object.fromEntries(destinations.map(({ to, state }) => [to, state]))).toMatchObject({
-    "bank.example.com": "held",
-    "https://pager.example.com/v2/enqueue": "stopped 34m",
+    "bank.example.com": "on hold",
+    "https://pager.example.com/v2/enqueue": "circuit open 34m",
     "https://erp.example.com/orders": "failing 9m",
-    "seat-1": "not acknowledged",
+    "seat-1": "awaiting ack",
     "seat-4": "",
   });
 });

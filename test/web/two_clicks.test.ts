@@ -31,13 +31,13 @@ const TIMED_OUT: State = {
 
 const CAUSES: readonly (readonly [string, State | undefined, RegExp])[] = [
   ["a wrong command", STATES["status-no-command"], /notify-phone.* outbox config edit/],
-  ["no runner", STATES["status-no-runner"], /no runner is at work.* outbox run/],
+  ["no runner", STATES["status-no-runner"], /no runner.* outbox run/],
   ["a timeout", TIMED_OUT, /timed out after 10s.* outbox config edit/],
-  ["a failing first of a key", STATES["status-key"], /same key.*77-B.* outbox cancel 2867/],
-  ["a hold", STATES["status-held"], /held by.*bank holiday.* outbox resume --to bank/],
+  ["a failing first of a key", STATES["status-key"], /ordering key.*77-B.* outbox cancel 2867/],
+  ["a hold", STATES["status-held"], /on hold.*bank holiday.* outbox resume --to bank/],
   ["no acknowledgement yet", STATES["show-unacknowledged"], /not acknowledged.* outbox retry 2873/],
   ["no acknowledgement ever", STATES["status-dead"], /never acknowledged.* outbox retry/],
-  ["a killed runner", STATES["show-killed"], /runner vanished.* outbox run/],
+  ["a killed runner", STATES["show-killed"], /runner exited.* outbox run/],
   ["a typo in the settings", STATES["status-typo"], /time_out.* outbox config edit/],
 ];
 
@@ -64,6 +64,6 @@ test("a full disk", async () => {
 test("somebody else's database", async () => {
   using place = await build({ scene: () => undefined, settings: null }, NOW);
   const page = new Looking(place, { uid: 54_321 }, ["--db", place.database]);
-  expect(await found(page)).toMatch(/the database belongs to.* sudo -u/);
-  expect((await page.messages()).troubles[0]?.why).toContain("the database belongs to");
+  expect(await found(page)).toMatch(/owned by.* sudo -u/);
+  expect((await page.messages()).troubles[0]?.why).toContain("owned by");
 });

@@ -72,7 +72,9 @@ describe.each(["SQLite", "PostgreSQL"])("with a second source in %s", (engine) =
       })),
     );
     expect(figures?.totals).toEqual({ waiting: 0, delivered: 1, failed: 3, died: 3, expired: 0 });
-    expect(dead).toMatchObject([{ count: 3, why: "refused for good", example: "bad: exit 9" }]);
+    expect(dead).toMatchObject([
+      { count: 3, why: expect.stringContaining("rejected"), example: "bad: exit 9" },
+    ]);
     await host.type("retry shop:1");
     expect(await page.message(id)).toMatchObject({
       ref: "shop:1",
@@ -82,7 +84,7 @@ describe.each(["SQLite", "PostgreSQL"])("with a second source in %s", (engine) =
     expect((await page.message("2")).to).toBe("bad");
     const confined = new Looking(host, {}, ["--source", "default"]);
     for (const text of ["shop:1", id])
-      expect(await refusal(confined.message(text))).toContain("there is no message");
+      expect(await refusal(confined.message(text))).toContain("not found");
     expect(await refusal(confined.messages("source=shop"))).toContain("unknown source");
   });
 
@@ -146,13 +148,13 @@ test("the views follow the settings, from no database to a file that cannot be r
   expect(await page.messages()).toMatchObject({ rows: [{ ref: "shop:1" }], troubles: [] });
   host.settingsText("database: [");
   for (const { troubles } of [await page.overview(), await page.messages()])
-    expect(troubles[0]?.why).toStartWith("The settings are wrong");
+    expect(troubles[0]?.why).toStartWith("Invalid settings");
 });
 
 test.each([
-  ["status=lost", "is no status"],
+  ["status=lost", '"lost"'],
   ["since=soon", "soon"],
-  ["after=x", "is no place"],
+  ["after=x", "cursor"],
   ["to=%00", "NUL"],
 ])("the list refuses %s", async (query, why) => {
   using host = new Host();
@@ -169,7 +171,7 @@ test("a silent server is a trouble, is waited for only once, and comes back", as
   const page = new Looking(host, { clock: { ...hostClock, monotonicMs: () => (ms += 1_000) } });
   void relay.at("dispatch_schema", "cut request");
   const overview = await page.overview();
-  const away = overview.troubles.filter(({ why }) => why.startsWith("Source shop does not answer"));
+  const away = overview.troubles.filter(({ why }) => why.startsWith("Source shop is unavailable"));
   expect(away).toHaveLength(1);
   expect(JSON.stringify(overview)).not.toContain("sesame");
   // The server is back, so a view that waited for it would have its message.

@@ -51,7 +51,7 @@ export function labelOn(
   const target = terms["id"];
   return target === undefined || target === ref
     ? label
-    : label.replace(/\bit\b/, `message ${target}`);
+    : label.replace(/^(\w+)(?: one| the newest)?/, `$1 message ${target}`);
 }
 
 /** Whoever deletes several messages types their number, and so has read it. */

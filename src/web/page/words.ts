@@ -2,7 +2,7 @@
 import { shortDuration } from "../../core/duration.ts";
 import type { Count, Row } from "../shapes.ts";
 
-/** Puts a thin space between the thousands. */
+/** Formats a count with thousands separators. */
 export function figure(count: number): string {
   return count.toLocaleString("en");
 }

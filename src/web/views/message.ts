@@ -55,7 +55,7 @@ function mayHave({ name, naming, isOneOfSeveral }: Source, { source, ref }: Give
 }
 
 /** Every other result of an attempt is a failure. */
-const TONES: Readonly<Record<string, Tone>> = { "exit 0": "over", runs: "waits" };
+const TONES: Readonly<Record<string, Tone>> = { "exit 0": "over", running: "waits" };
 
 async function messageOf(
   found: Found,

@@ -74,7 +74,7 @@ function Content({ message }: Props) {
   );
 }
 
-const TIMES = ["created", "last move", "due", "lease ends", "expires"];
+const TIMES = ["created", "updated", "due", "lease ends", "expires"];
 
 function Particulars({ message }: Props) {
   return (

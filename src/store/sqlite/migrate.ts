@@ -33,8 +33,20 @@ export const MIGRATIONS: readonly string[] = [
   delivery,
 ];
 
+/** Extracts the last definition of each view and trigger from the baseline's migrations. */
+function baselineViewsAndTriggers(): Iterable<string> {
+  const definitions = MIGRATIONS.slice(0, BASELINE_REVISION)
+    .join("\n")
+    .matchAll(/^CREATE (?:VIEW (\S+).*?|TRIGGER (\S+).*?^END);$/gms);
+  return new Map([...definitions].map(([sql, view, trigger]) => [view ?? trigger, sql])).values();
+}
+
 /** What a new database gets: the frozen baseline, and the migrations that came after it. */
-export const SCHEMA: string = [schema, ...MIGRATIONS.slice(BASELINE_REVISION)].join("\n");
+export const SCHEMA: string = [
+  schema,
+  ...baselineViewsAndTriggers(),
+  ...MIGRATIONS.slice(BASELINE_REVISION),
+].join("\n");
 
 /**
  * Adds what a database lacks of the outbox schema, in the caller's transaction: all of it, or the

@@ -9,11 +9,17 @@ import { refuseImpostor } from "./ownership.ts";
 import { type Handle, onProgress, openAside, statement } from "../sqlite.ts";
 import { SCHEMA_REVISION, schemaOf, TABLES } from "../version.ts";
 
+/**
+ * The sum of a database that release 05bde28 created, after migration. That release formatted its
+ * triggers differently. A new migration changes the sum; test/store/releases.test.ts reports it.
+ */
+const RELEASED_SUM = "7998381888254098370";
+
 let sums: readonly string[] | undefined;
 
 /**
- * Returns the sums of a new database and of one that went through every migration. A database with
- * another sum may be sound too, but gets a slower check.
+ * Returns the sums of new and of migrated databases. A database with another sum
+ * may be sound too, but gets a slower check.
  */
 export function schemaSums(source: DriverOption = {}): readonly string[] {
   sums ??= [undefined, MIGRATIONS].map((steps) => {
@@ -21,7 +27,7 @@ export function schemaSums(source: DriverOption = {}): readonly string[] {
     install(model, steps);
     return String(schemaOf(model)?.sum);
   });
-  return sums;
+  return [...sums, RELEASED_SUM];
 }
 
 /**

@@ -167,7 +167,7 @@ function checkedPath(context: Context, { from, text }: GivenDatabase): string {
   if (what === null) return pathOf(context, text);
   throw new OutboxError(
     "usage",
-    `${from} ${text}: ${what}`,
+    `${from} ${text} is invalid: ${what}`,
     `for a file with that name, use ./${hidePasswords(text)}`,
   );
 }

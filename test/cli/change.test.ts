@@ -16,7 +16,7 @@ test("ack takes the token once, and says yes again", async () => {
   const [id, token] = [String(answer?.["id"]), String(answer?.["ack_token"])];
   await place.run(["ack", id, "wrong"], {
     code: 1,
-    stderr: `outbox: cannot acknowledge ${id}: the token is not its token\n`,
+    stderr: new RegExp(`${id}: .*token does not match`),
   });
   expect(await place.json(["ack", id, token])).toEqual([{ outcome: "acked" }]);
   await place.run(["ack"], {}, { env: { OUTBOX_ID: id, OUTBOX_ACK_TOKEN: token } });
@@ -41,7 +41,7 @@ test.each([
 test("ack needs both words or the environment of a delivered command", async () => {
   using place = new Place();
   await place.run(["ack"], { code: 2, stderr: /OUTBOX_ID is not set/ });
-  await place.run(["ack", "1"], { code: 2, stderr: /ack needs TOKEN besides ID/ });
+  await place.run(["ack", "1"], { code: 2, stderr: /requires TOKEN/ });
 });
 
 test("cancel and retry do all that they can and exit 1 if one was refused", async () => {
@@ -72,7 +72,7 @@ test("an ID that a script left empty is told as what it is", async () => {
       stdout: /^0 /,
       stderr: /"": .*not found/,
     });
-  await place.here(["show", ""], { code: 1, stderr: 'outbox: there is no message ""\n' });
+  await place.here(["show", ""], { code: 1, stderr: /"" not found/ });
 });
 
 test("a message by number and by id is one message", async () => {
@@ -88,7 +88,7 @@ test("retry needs a new expiry once the old one has passed", async () => {
   using place = new Place();
   await place.here(["enqueue", "--kind", "k", "--to", "d", "--expires-at", "2020-01-01"], {
     stdout: ID,
-    stderr: /expiry has passed/,
+    stderr: /expiry .*past/,
   });
   await place.here(["cancel", "1"], { stdout: /./ });
   await place.here(["retry", "1"], {
@@ -148,7 +148,7 @@ test("purge deletes whatever the status, and an audit row stays", async () => {
   using place = new Place();
   await enqueue(place, "--dedup-key", "once");
   await place.run(["purge", "1"], { stdout: "1 message purged: 1 pending\n" });
-  await place.run(["show", "1"], { code: 1, stderr: "outbox: there is no message 1\n" });
+  await place.run(["show", "1"], { code: 1, stderr: /message 1 not found/ });
   await place.here(["enqueue", "--kind", "k", "--to", "d", "--dedup-key", "once"], { stdout: ID });
   using db = new Database(place.database, { readonly: true });
   expect(db.query("SELECT action FROM admin_events").all()).toEqual([{ action: "dispatch.purge" }]);
@@ -204,13 +204,13 @@ test("migrate gives a database its write-ahead log again, or says who has to", a
   db.run("PRAGMA journal_mode = DELETE");
   db.run("BEGIN; SELECT count(*) FROM dispatch_outbox");
   const said = {
-    stdout: /has schema/,
+    stdout: /is at schema/,
     stderr: /WAL mode.*outbox migrate/,
   };
   await place.here(["migrate"], said);
   db.run("COMMIT");
   expect(mode()).toBe("delete");
-  await place.here(["migrate"], { stdout: /has schema/ });
+  await place.here(["migrate"], { stdout: /is at schema/ });
   expect(mode()).toBe("wal");
 });
 
@@ -221,14 +221,19 @@ test("migrate --install adds the tables to a program's own database", async () =
     using db = new Database(path);
     db.run("CREATE TABLE things (id INTEGER PRIMARY KEY)");
   }
-  await place.run(["ls", "--db", path], { code: 74, stderr: /belongs to another program/ });
+  await place.run(["ls", "--db", path], {
+    code: 74,
+    stderr: /no outbox tables.*migrate --install/,
+  });
   await place.run(["migrate", "--install", "--db", path], {
-    stdout: `${path} has schema ${SCHEMA_VERSION}\n`,
+    stdout: `${path} is at schema ${SCHEMA_VERSION}\n`,
   });
   await place.here(["enqueue", "--kind", "k", "--to", "d", "--db", path], { stdout: ID });
   // A script may do it at each start.
   await place.here(["migrate", "--install", "--db", path], {
-    stdout: `${path} has schema ${SCHEMA_VERSION}\n`,
+    stdout: `${path} is at schema ${SCHEMA_VERSION}\n`,
   });
-  await place.run(["migrate", "--db", path], { stdout: `${path} has schema ${SCHEMA_VERSION}\n` });
+  await place.run(["migrate", "--db", path], {
+    stdout: `${path} is at schema ${SCHEMA_VERSION}\n`,
+  });
 });

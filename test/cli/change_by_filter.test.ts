@@ -195,7 +195,7 @@ describe("a signal", () => {
       cancel.kill(signal);
       expect(await cancel.exited).toBe(code);
       db.run("ROLLBACK");
-      expect(cancel.said()).toBe(expect.stringMatching(/interrupted.*same command/));
+      expect(cancel.said()).toMatch(/interrupted.*same command/);
       expect(place.row(1).status).toBe("pending");
     },
   );

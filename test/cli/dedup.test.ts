@@ -40,7 +40,7 @@ test("a window warns if it outlasts retention, and combines with fail", async ()
   await place.here([...KEYED, "--dedup-window", "300d"], { stderr: /retention\.delivered/ });
   await place.here([...KEYED, "--dedup-window", "1h", "--on-duplicate", "fail"], {
     code: 1,
-    stderr: /taken/,
+    stderr: /already used/,
   });
   expect(statuses(place)).toBe("pending");
 });

@@ -142,7 +142,7 @@ test("--on-duplicate fail exits 1 without an id on stdout", async () => {
     code: 1,
     stderr: new RegExp(`dedup key .*${id} \\(pending\\)`),
   });
-  await place.here([...args, "--json"], { code: 1, stderr: /taken/ });
+  await place.here([...args, "--json"], { code: 1, stderr: /already used/ });
 });
 
 test("--batch with --on-duplicate fail stores all, or names the line that is known and stores nothing", async () => {
@@ -334,7 +334,7 @@ test("a missing directory elsewhere is not made", async () => {
   using place = new Place();
   await place.here(["enqueue", ...TO, "--db", "unmounted/a.db"], {
     code: 74,
-    stderr: /there is no directory/,
+    stderr: /unmounted does not exist/,
   });
   mkdirSync(join(place.home, "unmounted"));
   await place.here(["enqueue", ...TO, "--db", "unmounted/a.db"], { stdout: ID });

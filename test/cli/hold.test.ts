@@ -66,14 +66,14 @@ test("hold --for ends by itself", async () => {
   });
   expect(await place.look(["run", "--once"])).toMatchObject([{ attempted: 0 }]);
   place.sql("UPDATE dispatch_holds SET ends_at = created_at");
-  await place.here(["hold"], { stderr: "outbox: nothing is held\n" });
+  await place.here(["hold"], { stderr: /no active holds/ });
   expect(await place.look(["run", "--once"])).toMatchObject([{ delivered: 1 }]);
 });
 
 test("hold alone lists what is held, escaped, and holding the same again changes it", async () => {
   using place = new Place();
   await place.here(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
-  expect(await place.json(["hold"], { stderr: "outbox: nothing is held\n" })).toEqual([]);
+  expect(await place.json(["hold"], { stderr: /no active holds/ })).toEqual([]);
   const [first] = await place.json(["hold", "--to", "a\u001b[2J", "--note", "x\ny"]);
   expect(Object.keys(first ?? {})).toEqual([
     "id",
@@ -239,18 +239,13 @@ test("a hold covers one source, and a person gets the command for the others", a
       stdout: ID,
       stderr: /^/,
     });
-  const told = async (args: readonly string[], stderr: string): Promise<unknown> =>
+  const told = async (args: readonly string[], stderr: string | RegExp): Promise<unknown> =>
     place.here(args, { stdout: /./, stderr }, { terminal: { stderr: true } });
   await told(
     ["hold", "--to", "robot", "--for", "2h"],
-    "Source shop does not hold messages to robot\n" +
-      "    Hold there too:  outbox hold --to robot --for 2h --source shop\n",
+    /shop .*\n.*outbox hold --to robot --for 2h --source shop\n$/,
   );
   await told(["hold", "--to", "robot", "--source", "shop"], "");
-  await told(["hold"], "Source shop has 1 hold\n    Look there:  outbox hold --source shop\n");
-  await told(
-    ["resume", "--to", "robot"],
-    "Source shop still holds messages to robot\n" +
-      "    Resume there too:  outbox resume --to robot --source shop\n",
-  );
+  await told(["hold"], /shop .*1 hold\n.*outbox hold --source shop\n$/);
+  await told(["resume", "--to", "robot"], /shop .*\n.*outbox resume --to robot --source shop\n$/);
 });

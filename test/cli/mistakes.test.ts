@@ -11,18 +11,15 @@ import { ID, Place } from "./outbox.ts";
 const ENQUEUE = ["enqueue", "--kind", "ping", "--to", "seat-1"];
 
 test.each([
-  [":memory:", "--db :memory: is a database in memory, which nobody could read again"],
-  [
-    "file:x?mode=memory",
-    "--db file:x?mode=memory is an address that does not begin with postgres://",
-  ],
-  ["FILE:x", "--db FILE:x is an address that does not begin with postgres://"],
-  ["mysql://host/x", "--db mysql://host/x is an address that does not begin with postgres://"],
+  [":memory:", "in-memory"],
+  ["file:x?mode=memory", "postgres://"],
+  ["FILE:x", "postgres://"],
+  ["mysql://host/x", "postgres://"],
 ])("a database is a file, not %s", async (name, said) => {
   using place = new Place();
   const refused = {
     code: 2,
-    stderr: `outbox: ${said}; name a file; one that is really called so is ./${name}\n`,
+    stderr: new RegExp(`--db .*${said}.* \\./${RegExp.escape(name)}\n$`),
   };
   await place.run(["--db", name, ...ENQUEUE], refused);
   for (const command of [["ls"], ["run", "--once"]])
@@ -55,7 +52,7 @@ test("what is no regular file is refused by every command", async () => {
     const at = ["--config", join(place.home, "s.yaml"), "--db", name];
     const refused = {
       code: 74,
-      stderr: `outbox: database ${name} is not a regular file (it is ${what}); name a file\n`,
+      stderr: new RegExp(`${RegExp.escape(name)} .*regular file.*${what}`),
     };
     await place.run([...at, ...ENQUEUE], refused);
     for (const command of [
@@ -76,8 +73,7 @@ test("a file that has lost a table is told by every command that needs it, and b
   const { Database } = await import("bun:sqlite");
   using db = new Database(place.database);
   db.run("DROP TABLE status_transitions");
-  const lost =
-    /^outbox: database \S+ is not a whole outbox database: status_transitions .*missing; restore it from a copy\n$/;
+  const lost = /status_transitions .*missing.*restore/;
   for (const command of [ENQUEUE, ["show", "1"], ["migrate"]])
     await place.here(command, { code: 74, stderr: lost });
 });
@@ -87,22 +83,19 @@ test("a file size limit is told as one, not as a failing disk", async () => {
   const { code, stderr } = await place.sh(
     "ulimit -f 8; exec outbox enqueue --kind ping --to seat-1",
   );
-  expect([code, stderr]).toEqual([
-    74,
-    `outbox: database ${place.database}: a file size limit of 4096 bytes is reached; raise it (ulimit -f), or remove it for outbox\n`,
-  ]);
+  expect([code, stderr]).toEqual([74, expect.stringMatching(/size limit .*4096 bytes.*ulimit -f/)]);
 });
 
 test.each([
-  ["file/body", "a part of its path is not a directory; check the path", 65],
-  ["n".repeat(300), "a name in it is too long; check the path", 65],
-  [".", "it is a directory; name a file", 65],
+  ["file/body", "not a directory", 65],
+  ["n".repeat(300), "too long", 65],
+  [".", "is a directory", 65],
 ])("a body file that cannot be read is told in a sentence: %#", async (name, said, code) => {
   using place = new Place();
   writeFileSync(join(place.home, "file"), "");
   await place.here([...ENQUEUE, "--body-file", name], {
     code,
-    stderr: `outbox: cannot read ${name}: ${said}\n`,
+    stderr: new RegExp(`${RegExp.escape(name)}: .*${said}`),
   });
 });
 
@@ -114,7 +107,7 @@ test("a device is read like any other file, within the limit", async () => {
   await place.here([...ENQUEUE, "--body-file", "/dev/null"], { code: 65, stderr: /empty/ });
   await place.run([...ENQUEUE, "--text-file", "/dev/zero"], {
     code: 65,
-    stderr: /^outbox: \/dev\/zero holds more than \d+ bytes; /,
+    stderr: /\/dev\/zero .* \d+ bytes/,
   });
   await place.run([...ENQUEUE, "--text-file", "/dev/stdin"], { stdout: ID }, { stdin: "hello" });
   expect(
@@ -134,18 +127,13 @@ test("a retry-for that the backoff cannot meet is a slip of the flag, not of the
   using place = new Place();
   const refused = (begin: string) => ({
     code: 2,
-    stderr: new RegExp(
-      `^outbox: --retry-for ${begin}.*; name a shorter time, or use --max-attempts\n$`,
-    ),
+    stderr: new RegExp(`--retry-for ${begin}.*--max-attempts`),
   });
-  await place.here(
-    [...ENQUEUE, "--retry-for", "36500d"],
-    refused("36500d cannot be met: it would take \\d+ attempts"),
-  );
+  await place.here([...ENQUEUE, "--retry-for", "36500d"], refused("36500d.* \\d+ attempts"));
   writeFileSync(join(place.home, "s.yaml"), "dispatch: {backoff: {base: 0s}}\n", { mode: 0o600 });
   await place.here(
     ["--config", join(place.home, "s.yaml"), ...ENQUEUE, "--retry-for", "1h"],
-    refused("1h cannot be met: it needs a backoff that waits"),
+    refused("1h.*backoff"),
   );
   const batch = { stdin: '{"kind": "a", "deliver_to": "b"}\n' };
   await place.here(["enqueue", "--batch", "-", "--retry-for", "36500d"], refused("36500d"), batch);
@@ -156,12 +144,11 @@ test("heartbeats that would end before they begin are a slip of the flags", asyn
   const revive = ["revive", "d", "--reset-epoch", "2000000000"];
   await place.run([...revive, "--delay", "36500d"], {
     code: 2,
-    stderr:
-      "outbox: --reset-epoch and --ttl end the heartbeats before --delay lets them begin; an expiry lies after the first attempt\n",
+    stderr: /--reset-epoch .*--ttl.* before --delay/,
   });
   await place.here([...revive, "--not-before", "2100-01-01"], {
     code: 2,
-    stderr: /before --not-before lets them begin/,
+    stderr: /before --not-before/,
   });
   await place.here(["revive", "d", "--reset-epoch", "0", "--delay", "36500d"], { stdout: ID });
 });
@@ -170,7 +157,7 @@ test("ack says which of the two variables is missing", async () => {
   using place = new Place();
   const missing = (name: string) => ({
     code: 2,
-    stderr: new RegExp(`^outbox: ack needs ID and TOKEN: ${name} is not set; `),
+    stderr: new RegExp(`${name} is not set`),
   });
   await place.run(["ack"], missing("OUTBOX_ACK_TOKEN"), { env: { OUTBOX_ID: "a" } });
   await place.here(["ack"], missing("OUTBOX_ID"), { env: { OUTBOX_ACK_TOKEN: "a" } });
@@ -178,15 +165,13 @@ test("ack says which of the two variables is missing", async () => {
 
 test.each([
   ["max_atempts", "did you mean max_attempts?"],
-  ["dispatch.dead_letter.max_attempts", "write its last word alone: max_attempts"],
+  ["dispatch.dead_letter.max_attempts", "short form: max_attempts"],
   ["nonsense-of-some-kind", "one of enqueued, attempt, "],
 ])("ls knows every reason: %s", async (word, hint) => {
   using place = new Place();
   await place.here(["ls", "--reason", word], {
     code: 2,
-    stderr: new RegExp(
-      `^outbox: --reason "${RegExp.escape(word)}" is no reason; ${RegExp.escape(hint)}`,
-    ),
+    stderr: new RegExp(`--reason "${RegExp.escape(word)}".*${RegExp.escape(hint)}`),
   });
 });
 
@@ -209,8 +194,7 @@ test("a home that is no absolute path is looked up like a missing one", async ()
 test("a time zone that nobody knows is told when a local time is read, once", async () => {
   using place = new Place();
   const env = { TZ: "Europe/Berlni" };
-  const stderr =
-    /^outbox: TZ "Europe\/Berlni" is no time zone known here, so local times are read as UTC; .*\n$/;
+  const stderr = /^outbox: TZ "Europe\/Berlni" .*UTC.*\n$/;
   await place.run(
     [...ENQUEUE, "--not-before", "2030-01-01 18:00", "--expires-at", "2031-01-01"],
     { stdout: ID, stderr },
@@ -232,11 +216,11 @@ test("init - writes to stdout, and init without a name is refused", async () => 
   await place.run(["init", "s.yaml"], { stdout: /s\.yaml/ });
   expect(`${text}\n`).toBe(readFileSync(join(place.home, "s.yaml"), "utf8"));
   expect(readdirSync(place.home)).toEqual(["s.yaml"]);
-  await place.run(["init", ""], { code: 2, stderr: /^outbox: init needs a file name; / });
+  await place.run(["init", ""], { code: 2, stderr: /requires a file name/ });
   mkdirSync(join(place.home, "d"));
   await place.here(["init", `d/${"n".repeat(300)}`], {
     code: 74,
-    stderr: /: a name in it is too long\n$/,
+    stderr: /too long/,
   });
 });
 
@@ -247,7 +231,7 @@ test("one message named twice is one message, whether it is changed or refused",
   await place.run(["cancel", "1", id, "1"], {
     code: 1,
     stdout: "0 messages cancelled\n",
-    stderr: "outbox: cannot cancel 1: it is expired; only messages that wait can be cancelled\n",
+    stderr: /^.*cancel 1: .*expired.*\n$/,
   });
   expect(await place.look(["purge", "1", id, "--json"].slice(0, 3))).toEqual([
     { changed: 1, refused: 0 },

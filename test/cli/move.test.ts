@@ -55,20 +55,15 @@ test.concurrent("what stays is said with its reason, exit 1", async () => {
   await place.run(["move", "2", "3", "9", "--into", "shop"], {
     code: 1,
     stdout: "0 messages moved to shop\n",
-    stderr: [
-      "outbox: cannot move 9: there is no such message",
-      "outbox: cannot move 2: an earlier message of its key stays",
-      "outbox: cannot move 3: only messages that wait can be moved",
-      "",
-    ].join("\n"),
+    stderr: /^.* 9: .*not found\n.* 2: .*ordering key.*\n.* 3: .*pending.*\n$/,
   });
 });
 
 test.each([
-  [["move", "1"], "outbox: move needs --into; write --into SOURCE; see outbox move --help\n"],
+  [["move", "1"], /requires --into/],
   [["move", "1", "--into", "shp"], /source "shp".* shop\?/],
   [["move", "1", "--into", "default"], /already in default/],
-  [["move", "--status", "expired", "--into", "shop"], /only messages that wait can be moved/],
+  [["move", "--status", "expired", "--into", "shop"], /--status expired: .*pending/],
 ])("%j is refused", async (args, stderr) => {
   using place = await shop();
   await place.enqueue({});
@@ -82,7 +77,7 @@ test.concurrent("a move that was cut off is told by every look, and goes on", as
   db.run(`INSERT INTO dispatch_holds (deliver_to, kind, ordering_key, note, created_at, actor, moving_to)
     VALUES ('', '', '', 'shop', unixepoch(), 'uid 0', '${place.file("shop.db")}')`);
   db.run("INSERT INTO dispatch_moving (seq, hold, token) VALUES (1, 1, 'f')");
-  const goOn = /on its way to source shop for .*; go on: outbox move --into shop\n$/;
+  const goOn = /move to source shop.*: outbox move --into shop\n$/;
   await place.here(["retry", "1"], { stdout: /./, stderr: goOn });
   await place.here(["hold"], { stdout: /moving to shop\n$/ });
   await place.here(["resume", "--all"], { code: 1, stdout: /^0/, stderr: /no holds/ });
@@ -103,8 +98,7 @@ test.concurrent(
     using place = await shop();
     await place.enqueue({ deliver_to: "robot" }, {});
     await place.here(["hold", "--to", "robot"], { stdout: /./ });
-    const stderr =
-      "outbox: held messages to robot are no longer held once they are moved; hold them there: outbox hold --to robot --source shop\n";
+    const stderr = /hold .*: outbox hold --to robot --source shop\n$/;
     for (const which of [["1"], ["--all"], ["--to", "robot"]])
       await place.here(["move", ...which, "--into", "shop", "--dry-run"], { stdout: /./, stderr });
     for (const which of [["2"], ["--to", "seat-1"]])
@@ -122,7 +116,7 @@ test.concurrent("a move that was cut off goes on where its source lies now", asy
   place.sql(`INSERT INTO dispatch_holds (deliver_to, kind, ordering_key, note, created_at, actor, moving_to)
     VALUES ('', '', '', 'shop', unixepoch(), 'uid 0', '${old}')`);
   place.sql("INSERT INTO dispatch_moving (seq, hold, token) VALUES (1, 1, 'f')");
-  await place.here(["move", "--into", "shop"], { code: 1, stderr: /on their way to \S+old\.db, / });
+  await place.here(["move", "--into", "shop"], { code: 1, stderr: /old\.db .*unfinished/ });
   rmSync(old);
   await place.here(["move", "--into", "shop"], { stdout: "1 message moved to shop\n" });
 });

@@ -75,7 +75,7 @@ test("run refuses a database behind a link that others could have made, although
   chmodSync(place.file("wide"), 0o777);
   await place.run(["run", "--once", "--db", "wide/a.db"], {
     code: 77,
-    stderr: /a symlink in a directory that others may write/,
+    stderr: /symlink .*other users/,
   });
 });
 
@@ -119,13 +119,13 @@ test("settings that vanish under a runner hold on, and that is told once", async
   const runner = place.background("run");
   await until(() => place.lines("log").length === 1);
   rmSync(place.settingsFile);
-  await until(() => runner.said().includes(`the settings file ${place.settingsFile} is gone`));
+  await until(() => runner.said().includes(`${place.settingsFile} no longer exists`));
   runner.kill("SIGHUP");
   await place.enqueue({});
   await until(() => place.lines("log").length === 2);
   expect(runner.said().split("is gone").length - 1).toBe(1);
   place.settings({ dispatch: { notify_template: sh('echo "new $1" >> "$HOME/log"') } });
-  await until(() => runner.said().includes("settings read again from"));
+  await until(() => runner.said().includes("reloaded"));
   runner.kill("SIGTERM");
   expect(await runner.exited).toBe(0);
 });

@@ -73,7 +73,7 @@ async function upgraded(): Promise<{ readonly place: Workstation; readonly copy:
   writeDatabase(place.database, hostClock.now(), SCHEMA_VERSION - 1);
   const copy = `${place.database}.schema-${SCHEMA_VERSION - 1}.backup`;
   const said = new RegExp(`backed up .*${RegExp.escape(copy)}.*retention.*purge`);
-  await place.here(["migrate"], { stdout: /has schema/, stderr: said });
+  await place.here(["migrate"], { stdout: /schema \d/, stderr: said });
   return { place, copy };
 }
 

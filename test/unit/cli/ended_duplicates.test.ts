@@ -61,7 +61,7 @@ test.each<[string, Partial<Ending>, number | null, string, string]>([
   (_, ending, expiresAt, end, command) => {
     expect(reasonsFor([duplicate(ending, expiresAt)], view)).toEqual([
       {
-        why: expect.stringMatching(`message 7 .*${end} 16h ago`),
+        why: expect.stringMatching(new RegExp(`message 7 .*${end} 16h ago`)),
         remedies: [{ label: expect.any(String), command }],
       },
     ]);

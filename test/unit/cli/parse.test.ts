@@ -136,7 +136,7 @@ describe("parse() finds help and version", () => {
 
   test("--version stands alone", () => {
     expect(read("--version").what).toBe("version");
-    expect(refusal("--version", "enqueue")).toStartWith('surplus argument "enqueue"');
+    expect(refusal("--version", "enqueue")).toStartWith('unexpected argument "enqueue"');
   });
 
   test("no command is nothing, also with common flags", () => {

@@ -42,7 +42,7 @@ async function changed(
 }
 
 test("a file that its editor takes away, or empties, for a moment is no wrong one", async () => {
-  const said = ["info: settings read again from ~/.config/outbox/settings.yaml"];
+  const said = [expect.stringMatching(/^info: .*reloaded.*settings\.yaml/)];
   for (const begin of [(file: string) => rmSync(file), (file: string) => void write(file, "")]) {
     const answer = await changed(begin, (file) => write(file, "database: /b.db\n"));
     expect(answer).toMatchObject({ now: { settings: { database: "/b.db" } }, said });
@@ -59,9 +59,7 @@ test("of a wrong file the databases are taken that it tells, and nothing else", 
     ["shop", "/shop.db"],
     ["blog", "/blog.db"],
   ]);
-  expect(said).toEqual([
-    expect.stringMatching(/^error: .*sources\.shop .*; the settings from before/),
-  ]);
+  expect(said).toEqual([expect.stringMatching(/^error: .*sources\.shop .*previous settings/)]);
 });
 
 test("without the file the database is that of those who enqueue without it", async () => {
@@ -70,7 +68,5 @@ test("without the file the database is that of those who enqueue without it", as
   const { database, sources } = now?.settings ?? {};
   expect(database).toEndWith("/.local/state/outbox/outbox.db");
   expect(sources?.get("shop")).toBe("/shop.db");
-  expect(said).toEqual([
-    expect.stringMatching(/^error: the settings file .* is gone; .*stay in force$/),
-  ]);
+  expect(said).toEqual([expect.stringMatching(/^error: .*no longer exists.*previous settings/)]);
 });

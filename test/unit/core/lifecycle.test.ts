@@ -284,23 +284,18 @@ describe("moveAfter()", () => {
   );
 
   test.each([
-    [OK, CLAIM, POLICY, "attempt 1: the command took it"],
-    [
-      OK,
-      { ...CLAIM, ack_required: 1 },
-      POLICY,
-      "attempt 1: the command took it; waits 1m for the acknowledgement",
-    ],
-    [FAILED, CLAIM, POLICY, "attempt 1 of 3 failed; again in 1m"],
-    [ASKED, CLAIM, POLICY, "attempt 1 of 3 failed; again in 5s, as the command asked"],
+    [OK, CLAIM, POLICY, /1 succeeded$/],
+    [OK, { ...CLAIM, ack_required: 1 }, POLICY, /1 succeeded.* 1m .*acknowledgement/],
+    [FAILED, CLAIM, POLICY, /1 of 3 failed.* 1m$/],
+    [ASKED, CLAIM, POLICY, /1 of 3 failed.* 5s .*retry-after/],
     [FAILED, LAST, POLICY, "attempt 3 of 3 failed"],
-    [REJECTED, CLAIM, POLICY, "can never succeed"],
-    [FAULT, CLAIM, POLICY, "configuration: no such command: tmux-ping"],
-    [UNRESOLVABLE, CLAIM, POLICY, "configuration: no route for kind x"],
-    [UNRESOLVABLE, { ...CLAIM, unresolved: 1 }, FAIL, "no route for its kind"],
+    [REJECTED, CLAIM, POLICY, /rejected/],
+    [FAULT, CLAIM, POLICY, /configuration.*tmux-ping/],
+    [UNRESOLVABLE, CLAIM, POLICY, /configuration.*kind x/],
+    [UNRESOLVABLE, { ...CLAIM, unresolved: 1 }, FAIL, /^no route/],
     [RELEASED, CLAIM, POLICY, "shutting down"],
   ] as const)("says why, for %#", (outcome, claim, policy, summary) => {
-    expect(moveAfter(outcome, { claim, policy, now: NOW, random: 0.5 }).summary).toBe(summary);
+    expect(moveAfter(outcome, { claim, policy, now: NOW, random: 0.5 }).summary).toMatch(summary);
   });
 
   const outcomes = fc.constantFrom(

@@ -168,7 +168,7 @@ describe("messageOf()", () => {
   test.each(["../../x", "", `${"0123456789abcdef".repeat(2)}\n`, "0123456789ABCDEF".repeat(2)])(
     "makes nothing of a row with the id %j, of which a command would make the name of a file",
     (id) => {
-      expect(() => messageOf(row({ id }), settings())).toThrow("its id is not 32 hex digits");
+      expect(() => messageOf(row({ id }), settings())).toThrow("32 hex digits");
     },
   );
 

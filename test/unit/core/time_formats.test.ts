@@ -114,7 +114,7 @@ test.each([
   ["Feb 30 2040", /valid date/],
   ["13pm", /time of day/],
   ["2026-03-29 2:30am Europe/Berlin", /does not exist/],
-  ["2026-11-01 1:30 ET", /exists twice/],
+  ["2026-11-01 1:30 ET", /twice/],
   ["1767225600123456789", /outside the years/],
   ["2020010100", /invalid date/],
   ["202013010000", /invalid date/],

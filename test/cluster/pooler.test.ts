@@ -44,7 +44,7 @@ const POOLER = `postgres://postgres:secret@127.0.0.1:${port}`;
 test("a login through the pooler says what is wrong", async () => {
   await until(async () => (await logIn(`${POOLER}/app`)) === "ok");
   expect(await logIn(`${POOLER.replace("secret", "wrong")}/app`)).toMatch(/^permission/);
-  expect(await logIn(`${POOLER}/nothing`)).toMatch(/is not on its server/);
+  expect(await logIn(`${POOLER}/nothing`)).toMatch(/nothing does not exist/);
 });
 
 test("our settings hold for each statement, and for no other user of the session", async () => {
@@ -67,7 +67,7 @@ test("a runner says once that it hears nothing, and delivers each message once",
   await until(() => notes().length > 0);
   await Promise.all(Array.from({ length: 10 }, () => place.enqueue({}, { ordering_key: "a" })));
   await until(() => place.lines("sent").length >= 20);
-  await place.here(["status"], { stdout: /the server is behind a pooler/ });
+  await place.here(["status"], { stdout: /connection\s+pooler/ });
   runner.kill();
   expect([await runner.exited, place.lines("sent").length, notes().length]).toEqual([0, 20, 1]);
 });

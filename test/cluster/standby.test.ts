@@ -43,7 +43,7 @@ test("writers and the watcher pass a standby over, until it is promoted", async 
   const place = stack.use(new Place());
   const server = stack.use(await startServer());
   const primary = `${server.url}/postgres`;
-  await place.here(["migrate", "--install", "--db", primary], { stdout: /has schema/ });
+  await place.here(["migrate", "--install", "--db", primary], { stdout: /schema \d/ });
   const standby = await standbyOf(primary, stack);
   const both = primary.replace("@", `@${new URL(standby).host},`);
   const [writer, follower] = [stack.use(clientAt(both)), stack.use(clientAt(standby))];
@@ -51,11 +51,11 @@ test("writers and the watcher pass a standby over, until it is promoted", async 
   stack.defer(() => watcher.close());
 
   await until(async () => (await serverHealth(writer)).hasAsynchronousStandby);
-  await place.here(["status", "--db", both], { stdout: /the server waits for no standby/ });
+  await place.here(["status", "--db", both], { stdout: /replicates asynchronously/ });
   await place.here(["status", "--db", standby], { code: 1, stdout: /the server is a standby/ });
   const { advice } = await serverHealth(follower);
   expect([await writer.run(advice.standbys), await follower.run(advice.primary)]).toEqual([1, 1]);
-  await place.here([...ENQUEUE, standby], { code: 75, stderr: /takes no writes/ });
+  await place.here([...ENQUEUE, standby], { code: 75, stderr: /is read-only/ });
   await place.here([...ENQUEUE, both], { stdout: ID });
   await until(async () => (await follower.run(`TABLE outbox.dispatch_outbox`)) === 1);
   expect(await place.look(["ls", "--db", standby])).toHaveLength(1);

@@ -73,11 +73,11 @@ test("a storm loses nothing, and breaks neither a limit nor an order", async () 
   await deliver(server, members);
 
   await server.set("default_transaction_read_only", "on");
-  await report(members, "takes no writes");
+  await report(members, "is read-only");
   await server.set("default_transaction_read_only", "off");
   await deliver(server, members);
 
-  await Promise.all([report(members, "is out of room"), server.fillDisk()]);
+  await Promise.all([report(members, "out of resources"), server.fillDisk()]);
   await server.freeDisk();
   await deliver(server, members);
 

@@ -53,10 +53,10 @@ test.each([
 });
 
 test.each([
-  ["localhost", "sslmode=verify-full", /^permission.*cannot be trusted/],
-  ["localhost", "sslmode=verify-ca&sslrootcert=DIR/other.pem", /^permission.*cannot be trusted/],
-  ["127.0.0.1", "sslrootcert=DIR/own.pem", /^permission.*cannot be trusted/],
-  ["localhost", "sslrootcert=DIR/hba", /^permission.*cannot be trusted/],
+  ["localhost", "sslmode=verify-full", /^permission.*untrusted/],
+  ["localhost", "sslmode=verify-ca&sslrootcert=DIR/other.pem", /^permission.*untrusted/],
+  ["127.0.0.1", "sslrootcert=DIR/own.pem", /^permission.*untrusted/],
+  ["localhost", "sslrootcert=DIR/hba", /^permission.*untrusted/],
   ["localhost", "sslrootcert=DIR/none.pem", /^settings.*no such file/],
   ["%2Fnowhere", "", /^busy.*cannot be reached/],
 ])("%s?%s is refused", async (host, query, why) => {
@@ -65,6 +65,6 @@ test.each([
 
 test("another machine without TLS is refused, unless the address allows that", async () => {
   const plain = await serverUrl();
-  expect(await logIn(addressOf(REMOTE, "", plain))).toMatch(/^permission.*offers no encryption/);
+  expect(await logIn(addressOf(REMOTE, "", plain))).toMatch(/^permission.*does not support TLS/);
   expect(await logIn(addressOf(REMOTE, "sslmode=prefer", plain))).toBe("ok");
 });

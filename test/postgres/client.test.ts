@@ -27,13 +27,13 @@ test("the password comes from the address, else PGPASSWORD, else a private file"
   expect(await logIn(address, { password: "se@cret", env: { PGPASSWORD: "no" } })).toBe("ok");
   for (const env of [{ PGPASSWORD: "se@cret" }, { PGPASSFILE: file }, { HOME: home.path }])
     expect(await logIn(address, { env })).toBe("ok");
-  const refused = `permission: database ${address} refuses the login`;
+  const refused = `permission: database ${address} rejected the login`;
   expect(await logIn(address)).toStartWith(refused);
   expect(await logIn(address, { env: { PGPASSWORD: "no", HOME: home.path } })).toStartWith(refused);
   await using wrong = clientAt(`${address}?password=${role.toUpperCase()}`);
   expect(Bun.inspect(await failureOf(wrong.now()))).not.toContain(role.toUpperCase());
   chmodSync(file, 0o644);
-  expect(await logIn(address, { env: { HOME: home.path } })).toEndWith("is open to others");
+  expect(await logIn(address, { env: { HOME: home.path } })).toMatch(/^permission.*pgpass.*other users/);
 });
 
 test("the address holds against the environment, and a silent host keeps no process", async () => {
@@ -62,9 +62,9 @@ test("the address holds against the environment, and a silent host keeps no proc
 test("a login says what is wrong", async () => {
   using silent = await Relay.to(ADDRESS);
   silent.freeze();
-  expect(await logIn(silent.address, { limits: { connectMs: 50 } })).toMatch(/^busy.*no answer/);
+  expect(await logIn(silent.address, { limits: { connectMs: 50 } })).toMatch(/^busy.*no response/);
   expect(await logIn("postgres://u@127.0.0.1:1/d")).toMatch(/^busy.*cannot be reached/);
-  expect(await logIn(`${SERVER_URL}/nothing`)).toMatch(/^io.*is not on its server/);
+  expect(await logIn(`${SERVER_URL}/nothing`)).toMatch(/^io.*nothing does not exist/);
   const name = uniqueName();
   await admin.run(`CREATE DATABASE ${name} TEMPLATE template0 ENCODING LATIN1 LOCALE 'C'`);
   expect(await logIn(`${SERVER_URL}/${name}`)).toMatch(/^settings.*encoding LATIN1/);
@@ -76,7 +76,7 @@ test("a call without an answer ends, and a later one connects again", async () =
   const answers = () => client.value<boolean>(`SELECT true`).catch(() => false);
   await until(answers);
   relay.freeze();
-  expect((await failureOf(client.run(`SELECT 1`))).message).toContain("no answer within 0.3s");
+  expect((await failureOf(client.run(`SELECT 1`))).message).toContain("within 0.3s");
   relay.thaw();
   await until(answers);
 });
@@ -120,7 +120,7 @@ test("the server ends a wait for a lock, and a slow statement", async () => {
   await using locked = clientAt(schema.address, { limits: { lockMs: 20 } });
   expect((await failureOf(locked.run(INSERT))).message).toContain("is locked");
   await using slow = clientAt(schema.address, { limits: { statementMs: 20 } });
-  expect((await failureOf(slow.run(INSERT))).message).toContain("takes too long");
+  expect((await failureOf(slow.run(INSERT))).message).toContain("timed out");
 });
 
 test("a statement that loses a deadlock runs again", async () => {
@@ -154,7 +154,7 @@ test("a read-only server can be read, and is written again as soon as it allows 
   await admin.run(`ALTER ROLE ${role} SET default_transaction_read_only = on`);
   await using client = clientAt(asUser(role, schema.address));
   expect(await client.all(`TABLE outbox.t`)).toEqual([]);
-  expect((await failureOf(client.run(INSERT))).message).toContain("takes no writes");
+  expect((await failureOf(client.run(INSERT))).message).toContain("is read-only");
   await admin.run(`ALTER ROLE ${role} RESET ALL`);
   expect(await client.run(INSERT)).toBe(1);
 });

@@ -54,7 +54,7 @@ test("if the server cannot be asked again, the error says that it may be stored"
   void relay.at("seat-1", "cut answer").then(() => relay[Symbol.dispose]());
   expect(await store.enqueue([request()]).catch((error: unknown) => error)).toMatchObject({
     kind: "busy",
-    hint: expect.stringContaining("may be stored"),
+    hint: expect.stringContaining("may have been stored"),
   });
 });
 
@@ -65,7 +65,7 @@ test("enqueue --now that loses its answer says that the message may be stored", 
   void relay.at("only once", "cut answer");
   await place.here([...ENQUEUE, "--text", "only once", "--now", "--db", relay.address], {
     code: 75,
-    stderr: /may be stored/,
+    stderr: /may have been stored/,
   });
   await until(async () => (await world.sql("SELECT seq FROM dispatch_outbox")).length === 1);
 });

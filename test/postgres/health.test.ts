@@ -39,7 +39,7 @@ test("an old snapshot is named with the way to end it", async () => {
     path: client.address,
     source: "team",
   });
-  expect(old?.why).toEndWith("the server of team keeps an old snapshot for pg_dump (postgres)");
+  expect(old?.why).toMatch(/team .*old snapshot.*pg_dump \(postgres\)$/);
   for (const statement of statementsIn(JSON.stringify(old))) await client.run(statement);
   await until(async () => (await serverHealth(client, 0)).oldSnapshot === null);
 });

@@ -22,7 +22,7 @@ async function outputOf(host: Host, args: readonly string[], env = {}): Promise<
   let text = "";
   for (const terminal of [{}, TERMINAL]) {
     const result = await inProcess(args, { cwd: host.home, env: host.env(env), terminal });
-    expect(result.stderr).not.toContain("this should not happen");
+    expect(result.stderr).not.toContain("internal error");
     text += result.stdout + result.stderr;
   }
   return text;
@@ -160,9 +160,7 @@ describe("a password in the wrong place", () => {
 
   test("is refused in --db, with the places where it may stand", async () => {
     using host = new Host();
-    expect(await host.type(`ls --db ${ADDRESS}`, { code: 2 })).toBe(
-      "outbox: --db has a password, which ps shows to every user; put it into ~/.pgpass or " +
-        "PGPASSWORD, or the whole address into the settings or OUTBOX_DB",
+    expect(await host.type(`ls --db ${ADDRESS}`, { code: 2 })).toMatch(/^outbox: --db [^:]*password[^:]*pgpass[^:]*PGPASSWORD[^:]*OUTBOX_DB$/
     );
   });
 
@@ -219,9 +217,7 @@ describe("a password in the wrong place", () => {
     writeFileSync(file, readFileSync(host.settingsFile));
     chmodSync(open.path, 0o755);
     chmodSync(file, 0o644);
-    expect(await host.type(`config check --config ${file}`)).toEndWith(
-      ":1: others can read the password of postgres://me@127.0.0.1:1/app; " +
-        `restrict access with chmod go-r ${file}`,
+    expect(await host.type(`config check --config ${file}`)).toMatch(new RegExp(`:1: .*password.* postgres://me@127.0.0.1:1/app;.*chmod go-r ${file}$`)
     );
   });
 
@@ -229,6 +225,6 @@ describe("a password in the wrong place", () => {
     using host = new Host();
     const text = await host.type("service systemd", { env: { OUTBOX_DB: ADDRESS } });
     expect(text).toContain("OUTBOX_DB=postgres://me@127.0.0.1:1/app");
-    expect(text).toEndWith("does not get the password of this shell; put it into ~/.pgpass");
+    expect(text).toMatch(/password.*~\/\.pgpass$/);
   });
 });

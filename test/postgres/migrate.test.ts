@@ -14,15 +14,15 @@ test("only an empty database gets an outbox without being asked, and only once",
   using place = new Place();
   const db = ["--db", database.address];
   for (const command of [["show", "1"], ["migrate"]])
-    await place.here([...command, ...db], { code: 1, stderr: /no outbox in database/ });
+    await place.here([...command, ...db], { code: 1, stderr: /not installed/ });
   await Promise.all([1, 2, 3, 4].map(() => place.here([...ENQUEUE, ...db], { stdout: ID })));
   expect(await place.look(["ls", ...db])).toHaveLength(4);
 
   await database.db.run(`CREATE TABLE orders ()`);
   const second = ["--db", `${database.address}?schema=order`];
   await place.here([...ENQUEUE, ...second], { code: 74, stderr: /other tables.*--install/s });
-  await place.here(["status", ...second], { code: 1, stdout: /Install one:\s+outbox migrate/ });
-  await place.here(["migrate", "--install", ...second], { stdout: `${second[1]} has schema 1\n` });
+  await place.here(["status", ...second], { code: 1, stdout: /outbox migrate --install/ });
+  await place.here(["migrate", "--install", ...second], { stdout: new RegExp(`^${RegExp.escape(String(second[1]))} .*schema 1\n$`) });
   await place.here([...ENQUEUE, ...second], { stdout: ID });
   expect(await place.look(["ls", ...second])).toHaveLength(1);
 });
@@ -35,7 +35,7 @@ test("a role that may create no schema learns what to ask for", async () => {
   const remedy = `CREATE SCHEMA outbox AUTHORIZATION ${role}`;
   await place.here(install, { code: 77, stderr: new RegExp(`${remedy}\n$`) });
   await database.db.run(remedy);
-  await place.here(install, { stdout: /has schema 1/ });
+  await place.here(install, { stdout: /schema 1/ });
 });
 
 test.each(["dispatch_outbox", "dispatch_schema"])("a foreign table %s is refused", async (name) => {
@@ -44,7 +44,7 @@ test.each(["dispatch_outbox", "dispatch_schema"])("a foreign table %s is refused
   for (const command of [ENQUEUE, ["migrate", "--install"]])
     await place.here([...command, "--db", schema.address], {
       code: 74,
-      stderr: /is not an outbox/,
+      stderr: /another application/,
     });
 });
 
@@ -64,7 +64,7 @@ test("steps run once, all or none, keep the rights, and never lead back", async 
     await place.here([...command, "--db", schema.address], { stdout: /./ });
   await one.run(`UPDATE outbox.dispatch_schema SET version = 2`);
   for (const command of [ENQUEUE, ["ls"], ["migrate"]])
-    await place.here([...command, "--db", schema.address], { code: 78, stderr: /has schema 2/ });
+    await place.here([...command, "--db", schema.address], { code: 78, stderr: /schema version 2/ });
 });
 
 test("migrate notices a missing part", async () => {

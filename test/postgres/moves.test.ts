@@ -134,7 +134,7 @@ between("triggers of others lose nothing and double nothing", async (here) => {
   await here.enterAll([{ kind: "ignored" }, {}]);
   const { moved, refused } = await finish(move(here, there));
   expect([moved, ...refused.values()]).toEqual([1, "refused", "behind", "refused"]);
-  expect(await finish(move(there, here)).catch(String)).toMatch(/keeps message \d+ from/);
+  expect(await finish(move(there, here)).catch(String)).toMatch(/trigger.*message \d+/);
   expect([await claimed(here), await claimed(there)]).toEqual([[1, 3, 5], []]);
 });
 
@@ -147,7 +147,7 @@ between("the same path on another machine gets nothing, and move says why", asyn
   await place.here(["move", "--into", "there", "--db", here.path], {
     code: 1,
     stdout: /^0 messages moved to there\n$/,
-    stderr: /on their way to \S+ on elsewhere; go on where that is source there\n$/,
+    stderr: /move to \S+ on elsewhere is unfinished.*source there/,
   });
 });
 

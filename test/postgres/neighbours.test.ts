@@ -70,7 +70,7 @@ test("a runner leaves room for the restore of a schema that was dropped under it
   const runner = host.background("run");
   await until(() => runner.said().includes("delivered"));
   await server.db.run(`ALTER SCHEMA outbox RENAME TO dumped`);
-  await until(() => /no outbox in|answers again/.test(runner.said()));
+  await until(() => /not installed|available again/.test(runner.said()));
   await server.db.run(`ALTER SCHEMA dumped RENAME TO outbox`);
   await host.enqueue({});
   await until(() => host.lines("sent").length === 2);

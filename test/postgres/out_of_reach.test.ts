@@ -5,7 +5,7 @@ import { Relay } from "../fixtures/postgres/relay.ts";
 import { DISPATCH, Host } from "./team.ts";
 
 test.concurrent.each([
-  ["enqueue --kind a --to seat-7 --now", "seat-7", 75, "interrupted while it did not answer"],
+  ["enqueue --kind a --to seat-7 --now", "seat-7", 75, "interrupted while waiting"],
   ["run", "walked_to", 0, "error database postgres://"],
 ])("Ctrl-C ends the wait for a silent server: %s", async (line, request, code, text) => {
   await using server = await freshSchema();
@@ -24,6 +24,6 @@ test.each(["dbname=app", "user=me dbname=app", "host=/run/postgresql dbname=app"
   async (OUTBOX_DB) => {
     using host = new Host();
     const text = await host.type("enqueue --kind a --to me", { code: 2, env: { OUTBOX_DB } });
-    expect(text).toContain("does not begin with postgres://");
+    expect(text).toContain("must start with postgres://");
   },
 );

@@ -126,7 +126,7 @@ test("a runner of another host is at work until it has been silent for 90 second
     is: "none",
     last: { how: "silent", endedAt: T0 + 30 },
   });
-  expect(delivererText(await deliverer(), world)).toMatch(/^A runner was last heard of 1.* ago/);
+  expect(delivererText(await deliverer(), world)).toMatch(/last seen 1.* ago/);
   await world.claim();
   expect(await deliverer()).toMatchObject({ is: "running", since: T0 });
 });

@@ -55,7 +55,7 @@ test.each([
       env,
       stdin: BATCH,
     });
-    const isDenied = /permission\s+denied|only the owner/.test(stdout + stderr);
+    const isDenied = /permission\s+denied|only the schema owner/.test(stdout + stderr);
     const said = `${right}: ${stdout}${stderr}`;
     expect(isDenied, said).toBe(!allowed.includes(right));
     // The exit code of `status` is its verdict.
@@ -91,7 +91,7 @@ test("a grant takes any name of a role, and refuses what is none", async () => {
   expect(answer).toMatchObject([{ schema: 1, granted: { role, right: "look" } }]);
   await place.look(["stats", ...as(role)]);
   const grant = ["migrate", "--grant", "public"];
-  await place.here([...grant, "run", ...as(owner)], { code: 1, stderr: /knows no role public/ });
-  await place.here([...grant, ...as(owner)], { code: 2, stderr: /needs a role and a right/ });
-  await place.here([...grant, "run"], { code: 2, stderr: /is for PostgreSQL/ });
+  await place.here([...grant, "run", ...as(owner)], { code: 1, stderr: /role public does not exist/ });
+  await place.here([...grant, ...as(owner)], { code: 2, stderr: /--grant requires a role/ });
+  await place.here([...grant, "run"], { code: 2, stderr: /requires PostgreSQL/ });
 });

@@ -58,9 +58,9 @@ test.each([3_600, -3_600])(
     await shows("ls --oldest", "1 +pending .*in 10m .* 10m");
     await shows("show 1", "in 10m");
     await shows("status --source default", "(ran|message) 10m ago[^]*NEWEST\n.* 10m ago", 1);
-    await shows("enqueue --kind a --to bad --dedup-key k", "died 10m ago");
-    await shows("inbox run 1 --consumer c -- true", "began 10m ago", 75);
-    await shows("run --once", "next is due in 10m");
+    await shows("enqueue --kind a --to bad --dedup-key k", "dead-lettered 10m ago");
+    await shows("inbox run 1 --consumer c -- true", "started 10m ago", 75);
+    await shows("run --once", "due in 10m");
     expect(await host.listed("seq", "--since 15m --before 5m")).toEqual([1, 2, 3, 4]);
     expect(await host.listed("seq", `--since ${start} --before ${start + 1}`)).toEqual([
       1, 2, 3, 4,
@@ -69,7 +69,7 @@ test.each([3_600, -3_600])(
     await shows("purge --status dead_letter --since 15m --before 5m", "^1 message");
     await host.type("resume --all");
     await host.type("run --once");
-    await shows("status --source default", "next is due in 10m");
+    await shows("status --source default", "due in 10m");
 
     await host.type("cancel 1 2");
     await shows("retry --status cancelled --rate 6/h", String.raw`\(in 10m\)`);

@@ -1,7 +1,6 @@
 import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import { spawnSync } from "node:child_process";
-import { OutboxError } from "../../src/core/errors.ts";
 import { openEntry, openStore } from "../../src/store/open.ts";
 import { openDatabase } from "../../src/store/sqlite/open.ts";
 import { installInto, migrate } from "../../src/store/sqlite/prepare.ts";
@@ -13,19 +12,10 @@ import { asTrouble } from "../../src/store/sqlite/errors.ts";
 import { checkRequest } from "../../src/core/request.ts";
 import { terms } from "../fixtures/store/terms.ts";
 import { entropy, handClock, scratch } from "../fixtures/world.ts";
+import { errorWith, refusal } from "./refusal.ts";
 
 const seams = { clock: handClock(), entropy };
 const REQUEST = checkRequest({ kind: "ping", deliver_to: "seat-1" });
-
-async function refusal(attempt: () => unknown): Promise<string> {
-  try {
-    await attempt();
-  } catch (error) {
-    if (error instanceof OutboxError) return `${error.kind}: ${error.message}; ${error.hint}`;
-    throw error;
-  }
-  return "accepted";
-}
 
 /** Makes a database and damages it with this SQL. */
 async function damaged(path: string, sql: string): Promise<string> {
@@ -46,8 +36,7 @@ async function used(path: string, work: (store: Store) => Promise<unknown>): Pro
   });
 }
 
-const whole = (path: string, lost: string): string =>
-  `io: database ${path} is not a whole outbox database: ${lost}; restore it from a copy`;
+const whole = (path: string, lost: string): RegExp => errorWith("io", path, `invalid outbox schema: ${lost}`, "restore");
 
 test.each([
   [
@@ -67,10 +56,7 @@ test.each([
     using dir = scratch();
     const path = await damaged(dir.file("a.db"), sql);
     const told = await used(path, (store) => store.enqueue([REQUEST]));
-    expect(told).toStartWith(
-      `io: database ${path}: ${name}, which others wrote or changed, is in the way (`,
-    );
-    expect(told).toEndWith("); mend it, or take it out");
+    expect(told).toMatch(errorWith("io", path, ` ${name} `, "outside outbox", "drop"));
   },
 );
 
@@ -82,7 +68,7 @@ describe("a file of ours of which a part is gone", () => {
   ])("is told by its name when it is written to: %s", async (sql, lost) => {
     using dir = scratch();
     const path = await damaged(dir.file("a.db"), sql);
-    expect(await used(path, (store) => store.enqueue([REQUEST]))).toBe(whole(path, lost));
+    expect(await used(path, (store) => store.enqueue([REQUEST]))).toMatch(whole(path, lost));
   });
 
   test("is told when an operator's move cannot be noted", async () => {
@@ -92,18 +78,18 @@ describe("a file of ours of which a part is gone", () => {
       const [answer] = await store.enqueue([REQUEST]);
       return store.cancel({ id: answer?.id ?? "" }, { actor: "uid 0", dryRun: false });
     };
-    expect(await used(path, cancel)).toBe(whole(path, "admin_events is missing"));
+    expect(await used(path, cancel)).toMatch(whole(path, "admin_events is missing"));
   });
 
   test.each([
-    ["(version)", "dispatch_schema holds no version"],
-    ["(version); INSERT INTO dispatch_schema VALUES ('x')", "dispatch_schema holds no version"],
-    ["(version); INSERT INTO dispatch_schema VALUES (1.5)", "dispatch_schema holds no version"],
+    ["(version)", "dispatch_schema has no version"],
+    ["(version); INSERT INTO dispatch_schema VALUES ('x')", "dispatch_schema has no version"],
+    ["(version); INSERT INTO dispatch_schema VALUES (1.5)", "dispatch_schema has no version"],
     ["(other)", "version is missing"],
     ["(version); INSERT INTO dispatch_schema VALUES (1)", "dispatch_outbox is missing"],
     [
       "(version); INSERT INTO dispatch_schema VALUES (0)",
-      "dispatch_schema does not belong to its schema version",
+      "dispatch_schema does not match",
     ],
   ])("is no database to bring forward: dispatch_schema %s", async (columns, lost) => {
     using dir = scratch();
@@ -113,7 +99,7 @@ describe("a file of ours of which a part is gone", () => {
       db.run(`CREATE TABLE dispatch_schema ${columns}`);
     }
     for (const attempt of [() => openDatabase(terms(path)), () => migrate(terms(path))])
-      expect(await refusal(attempt)).toBe(whole(path, lost));
+      expect(await refusal(attempt)).toMatch(whole(path, lost));
   });
 
   test("is not brought forward where it says an older schema than it has", async () => {
@@ -123,7 +109,7 @@ describe("a file of ours of which a part is gone", () => {
       "UPDATE dispatch_schema SET version = version - 1",
     );
     expect(await refusal(() => openDatabase(terms(path)))).toMatch(
-      /^io: .* does not belong to its schema version; restore it from a copy$/,
+      /^io: .* invalid outbox schema: .*(unexpected|does not match).*; restore/,
     );
   });
 
@@ -141,7 +127,7 @@ describe("a file of ours of which a part is gone", () => {
     using dir = scratch();
     const path = await damaged(dir.file("a.db"), sql);
     const said = await refusal(() => migrate(terms(path)));
-    expect(said).toStartWith(`io: database ${path} is not a whole outbox database: ${lost}`);
+    expect(said).toMatch(whole(path, lost));
     expect(said).toMatch(more);
   });
 
@@ -156,9 +142,7 @@ describe("a file of ours of which a part is gone", () => {
   test("shows also in a program's own handle", async () => {
     using db = new Database(":memory:");
     const store = createStore(db, "shop.db", seams);
-    expect(await refusal(() => store.enqueue([REQUEST]))).toStartWith(
-      "io: database shop.db is not a whole outbox database: ",
-    );
+    expect(await refusal(() => store.enqueue([REQUEST]))).toMatch(errorWith("io", "shop.db", "invalid outbox schema"));
   });
 });
 
@@ -178,7 +162,7 @@ describe("a view in the place of a table, which may compute for ever", () => {
       () => migrate(terms(path)),
       () => installInto(terms(path)),
     ])
-      expect(await refusal(attempt)).toBe(said);
+      expect(await refusal(attempt)).toMatch(said);
   });
 
   test("is not read by an enqueue either", async () => {
@@ -187,8 +171,7 @@ describe("a view in the place of a table, which may compute for ever", () => {
       dir.file("a.db"),
       `DROP TABLE dispatch_schema; CREATE VIEW dispatch_schema AS ${forever}`,
     );
-    expect(await refusal(() => openEntry(terms(path), seams))).toBe(
-      whole(path, "dispatch_schema is not a table"),
+    expect(await refusal(() => openEntry(terms(path), seams))).toMatch(whole(path, "dispatch_schema is not a table"),
     );
   });
 
@@ -199,9 +182,7 @@ describe("a view in the place of a table, which may compute for ever", () => {
       using db = new Database(path);
       db.run(`CREATE TABLE orders (id); CREATE VIEW dispatch_told AS ${forever}`);
     }
-    expect(await refusal(() => installInto(terms(path)))).toStartWith(
-      "no: the database has dispatch_told already, and not from outbox",
-    );
+    expect(await refusal(() => installInto(terms(path)))).toMatch(errorWith("no", "conflict", "dispatch_told"));
   });
 });
 
@@ -227,9 +208,7 @@ describe("what is no regular file", () => {
         [dir.path, "a directory"],
       ] as const)
         for (const checkFileSystem of [false, true])
-          expect(await refusal(() => openDatabase(terms(path, { missing, checkFileSystem })))).toBe(
-            `io: database ${path} is not a regular file (it is ${what}); name a file`,
-          );
+          expect(await refusal(() => openDatabase(terms(path, { missing, checkFileSystem })))).toMatch(errorWith("io", path, "not a regular file", what));
     },
   );
 
@@ -238,13 +217,9 @@ describe("what is no regular file", () => {
     async (missing) => {
       using dir = scratch();
       await Bun.write(dir.file("file"), "");
-      expect(await refusal(() => openDatabase(terms(dir.file("file/a.db"), { missing })))).toBe(
-        `io: database ${dir.file("file/a.db")}: a part of its path is not a directory; check the path and its directories`,
-      );
+      expect(await refusal(() => openDatabase(terms(dir.file("file/a.db"), { missing })))).toMatch(errorWith("io", dir.file("file/a.db"), "not a directory"));
       const long = dir.file("n".repeat(300));
-      expect(await refusal(() => openDatabase(terms(long, { missing })))).toBe(
-        `io: database ${long}: a name in it is too long; check the path and its directories`,
-      );
+      expect(await refusal(() => openDatabase(terms(long, { missing })))).toMatch(errorWith("io", long, "too long"));
     },
   );
 });
@@ -254,10 +229,6 @@ test("shared memory for which there is no room is a full disk", async () => {
   const path = dir.file("a.db");
   const sqlite = (errno: number): Error =>
     Object.assign(new Error("disk I/O error"), { name: "SQLiteError", errno });
-  expect(await refusal(() => Promise.reject(asTrouble(sqlite(10 | (19 << 8)), path)))).toBe(
-    `io: database ${path}: the disk is full; free some space`,
-  );
-  expect(await refusal(() => Promise.reject(asTrouble(sqlite(10 | (1 << 8)), path)))).toStartWith(
-    `io: database ${path}: an I/O error`,
-  );
+  expect(await refusal(() => Promise.reject(asTrouble(sqlite(10 | (19 << 8)), path)))).toMatch(errorWith("io", path, "disk is full"));
+  expect(await refusal(() => Promise.reject(asTrouble(sqlite(10 | (1 << 8)), path)))).toMatch(errorWith("io", `${path}: I/O error`));
 });

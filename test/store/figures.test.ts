@@ -375,7 +375,7 @@ describe("a wrong counter is found:", () => {
   test("without their row figures say that the database is not whole", () => {
     const db = memory();
     db.run("DELETE FROM dispatch_figures");
-    expect(() => figures(db, T0)).toThrow("dispatch_figures holds no row");
+    expect(() => figures(db, T0)).toThrow("dispatch_figures is empty");
   });
 });
 

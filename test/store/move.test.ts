@@ -260,7 +260,7 @@ describe("a move", () => {
     here.db.run(`CREATE TRIGGER theirs BEFORE DELETE ON dispatch_outbox
       WHEN OLD.deliver_to = 'kept' BEGIN SELECT RAISE(IGNORE); END`);
     enter(here.db, { deliver_to: "kept" });
-    expect(await finish(world.move(here, there)).catch(String)).toMatch(/keeps message 1 from/);
+    expect(await finish(world.move(here, there)).catch(String)).toMatch(/trigger.*message 1\b/);
     await world.start(here);
     expect(world.running).toEqual([]);
     here.db.run("DROP TRIGGER theirs");

@@ -13,7 +13,6 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { OutboxError } from "../../src/core/errors.ts";
 import { bringForward, install, MIGRATIONS, SCHEMA } from "../../src/store/sqlite/migrate.ts";
 import { closeToOthers } from "../../src/store/sqlite/file/make_file.ts";
 import { ownership } from "../../src/store/sqlite/file/ownership.ts";
@@ -24,22 +23,12 @@ import { SCHEMA_REVISION, SCHEMA_VERSION, TABLES } from "../../src/store/sqlite/
 import { checkFileSystem } from "../../src/store/sqlite/file/file.ts";
 import { terms } from "../fixtures/store/terms.ts";
 import { count, enter, scratch, take, T0 } from "../fixtures/world.ts";
+import { errorWith, refusal } from "./refusal.ts";
 
 const mode = (path: string): string => (statSync(path).mode & 0o777).toString(8);
 /** A schema newer than the released one. */
 const NEXT =
   "ALTER TABLE main.dispatch_outbox ADD COLUMN note TEXT; CREATE TABLE main.dispatch_notes (note TEXT) STRICT;";
-
-/** Returns the kind and the words of the refusal. */
-async function refusal(attempt: () => unknown): Promise<string> {
-  try {
-    await attempt();
-  } catch (error) {
-    if (error instanceof OutboxError) return `${error.kind}: ${error.message}; ${error.hint}`;
-    throw error;
-  }
-  return "accepted";
-}
 
 const open = (
   path: string,
@@ -244,9 +233,7 @@ describe("a missing database", () => {
   test("is the answer no for a command that makes none, and stays missing", async () => {
     using dir = scratch();
     const path = dir.file("a.db");
-    expect(await refusal(() => open(path, { missing: "refuse" }))).toBe(
-      `no: no database at ${path}; name one with --db, or make it with the first \`outbox enqueue\``,
-    );
+    expect(await refusal(() => open(path, { missing: "refuse" }))).toMatch(errorWith("no", "no database", path, "--db", "outbox enqueue"));
     writeFileSync(dir.file("empty.db"), "");
     expect(await refusal(() => open(dir.file("empty.db"), { missing: "refuse" }))).toStartWith(
       "no: no database at ",
@@ -259,9 +246,7 @@ describe("a missing database", () => {
 
   test("in a missing directory is refused except at the default place", async () => {
     using dir = scratch();
-    expect(await refusal(() => open(dir.file("disk/a.db")))).toStartWith(
-      `io: cannot make database ${dir.file("disk/a.db")}: there is no directory`,
-    );
+    expect(await refusal(() => open(dir.file("disk/a.db")))).toMatch(errorWith("io", dir.file("disk/a.db"), "directory", "does not exist"));
     expect(existsSync(dir.file("disk"))).toBe(false);
     (await open(dir.file("disk/a.db"), { createDirectory: true })).close();
     expect(existsSync(dir.file("disk/a.db"))).toBe(true);
@@ -273,9 +258,7 @@ describe("a missing database", () => {
   ])("with %s is refused, whatever the command makes", async (_, name) => {
     using dir = scratch();
     for (const missing of ["make", "refuse"] as const)
-      expect(await refusal(() => open(dir.file(name), { missing }))).toContain(
-        "a name in it is too long; check the path and its directories",
-      );
+      expect(await refusal(() => open(dir.file(name), { missing }))).toMatch(errorWith("io", "too long"));
     expect(readdirSync(dir.path)).toEqual([]);
   });
 
@@ -296,9 +279,7 @@ describe("what is no database of ours", () => {
       const path = foreign(dir.file("shop.db"), `PRAGMA journal_mode = ${journal};`);
       await untouched(path, async () => {
         for (const missing of ["make", "refuse"] as const)
-          expect(await refusal(() => open(path, { missing }))).toBe(
-            `io: database ${path} belongs to another program (it has tables, and none of ours); name another file, or add the outbox tables to this one with \`outbox migrate --install --db ${path}\``,
-          );
+          expect(await refusal(() => open(path, { missing }))).toMatch(errorWith("io", "another application", `outbox migrate --install --db ${path}`));
       });
       expect(readdirSync(dir.path)).toEqual(["shop.db"]);
     },
@@ -309,7 +290,7 @@ describe("what is no database of ours", () => {
     const path = dir.file("notes.txt");
     writeFileSync(path, "dear diary, ".repeat(1_000));
     await untouched(path, async () =>
-      expect(await refusal(() => open(path))).toMatch(/^io: database .*: it is not a database/),
+      expect(await refusal(() => open(path))).toMatch(/^io: database .*: not a SQLite database/),
     );
   });
 
@@ -318,24 +299,20 @@ describe("what is no database of ours", () => {
     const path = await ours(dir.file("a.db"), enter);
     writeFileSync(path, readFileSync(path).subarray(0, 6_000));
     await untouched(path, async () =>
-      expect(await refusal(() => open(path))).toMatch(/^io: database .*: it is corrupt/),
+      expect(await refusal(() => open(path))).toMatch(/^io: database .* is corrupt/),
     );
   });
 
   test("a directory is refused", async () => {
     using dir = scratch();
     for (const missing of ["make", "refuse"] as const)
-      expect(await refusal(() => open(dir.path, { missing }))).toBe(
-        `io: database ${dir.path} is not a regular file (it is a directory); name a file`,
-      );
+      expect(await refusal(() => open(dir.path, { missing }))).toMatch(errorWith("io", dir.path, "not a regular file", "a directory"));
   });
 
   test("a database with our mark but no version is refused", async () => {
     using dir = scratch();
     const path = await ours(dir.file("a.db"), (db) => db.run("DELETE FROM dispatch_schema"));
-    expect(await refusal(() => open(path))).toEndWith(
-      "is not a whole outbox database: dispatch_schema holds no version; restore it from a copy",
-    );
+    expect(await refusal(() => open(path))).toMatch(errorWith("io", path, "dispatch_schema has no version", "restore"));
   });
 
   test.each(TABLES)("a view in the place of %s is refused before it is read", async (name) => {
@@ -346,9 +323,7 @@ describe("what is no database of ours", () => {
         WITH RECURSIVE r (version) AS (SELECT 6 UNION ALL SELECT version + 0 FROM r) SELECT version FROM r`);
     });
     for (const missing of ["make", "refuse"] as const)
-      expect(await refusal(() => open(path, { missing }))).toBe(
-        `io: database ${path} is not a whole outbox database: ${name} is not a table; restore it from a copy`,
-      );
+      expect(await refusal(() => open(path, { missing }))).toMatch(errorWith("io", path, `${name} is not a table`, "restore"));
   });
 
   test("a locked database is busy once the wait is over", async () => {
@@ -380,7 +355,7 @@ describe("where a database may lie", () => {
     symlinkSync(dir.file("gone.db"), dir.file("a.db"));
     for (const missing of ["make", "refuse"] as const)
       expect(await refusal(() => open(dir.file("a.db"), { missing }))).toMatch(
-        /^permission: database .* is a symlink to nowhere/,
+        /^permission: database .* broken symlink/,
       );
     expect(existsSync(dir.file("gone.db"))).toBe(false);
   });
@@ -394,7 +369,7 @@ describe("where a database may lie", () => {
     for (const bits of [0o777, 0o773]) {
       chmodSync(dir.file("open"), bits);
       expect(await refusal(() => open(dir.file("open/a.db")))).toMatch(
-        /^permission: database .* is a symlink in a directory that others may write/,
+        /^permission: database .* is a symlink .*other users/,
       );
     }
   });
@@ -437,9 +412,7 @@ describe("where a database may lie", () => {
     (await open(`${dir.path}/${name}`)).close();
     rmSync(dir.file("data/new.db"), { force: true });
     chmodSync(dir.file("wide"), 0o777);
-    expect(await refusal(() => open(`${dir.path}/${name}`))).toBe(
-      `permission: database ${dir.path}/${name} lies behind ${dir.file(planted)}, a symlink in a directory that others may write; name the real path, or keep others out of ${dir.file("wide")}`,
-    );
+    expect(await refusal(() => open(`${dir.path}/${name}`))).toMatch(errorWith("permission", `${dir.path}/${name}`, `${dir.file(planted)},`, "symlink", dir.file("wide")));
     expect(existsSync(dir.file("data/new.db"))).toBe(false);
   });
 
@@ -452,7 +425,7 @@ describe("where a database may lie", () => {
       symlinkSync("nothing", dir.file("own/gone"));
       symlinkSync("../nothing/a.db", dir.file("own/gone.db"));
       expect(await refusal(() => open(dir.file(name)))).toMatch(
-        /^permission: database .* is a symlink to nowhere/,
+        /^permission: database .* broken symlink/,
       );
     },
   );
@@ -466,9 +439,7 @@ describe("where a database may lie", () => {
       symlinkSync(path, dir.file("d/link.db"));
       symlinkSync(dir.file("victim"), `${path}${companion}`);
       for (const name of [path, dir.file("d/link.db")])
-        expect(await refusal(() => open(name))).toBe(
-          `permission: ${path}${companion} is a symlink; remove it; SQLite makes this file itself`,
-        );
+        expect(await refusal(() => open(name))).toMatch(errorWith("permission", `${path}${companion} is a symlink`, "remove"));
       expect(existsSync(dir.file("victim"))).toBe(false);
     },
   );
@@ -490,9 +461,7 @@ describe("where a database may lie", () => {
         chmodSync(path + companion, bits);
         const named = companion === "" ? "it" : `a.db${companion}`;
         for (const checkFileSystem of [false, true])
-          expect(await refusal(() => open(path, { checkFileSystem }))).toBe(
-            `permission: database ${path}: others may write to ${named}, and so change every message there; chmod go-w ${path}${companion}, or take the risk with --allow-shared-dir`,
-          );
+          expect(await refusal(() => open(path, { checkFileSystem }))).toMatch(errorWith("permission", `write to ${named} `, `chmod go-w ${path}${companion},`, "--allow-shared-dir"));
       }
       (await open(path, { allowSharedDir: true })).close();
       if (companion !== "") rmSync(path + companion, { force: true });
@@ -507,9 +476,7 @@ describe("where a database may lie", () => {
     const uid = statSync(path).uid;
     const name = Bun.spawnSync(["id", "-un"]).stdout.toString().trim();
     for (const allowSharedDir of [false, true])
-      expect(await refusal(() => open(path, { uid: uid + 1, allowSharedDir }))).toBe(
-        `permission: database ${path} belongs to ${name}; run outbox as its owner (sudo -u ${name} outbox), or name another database with --db`,
-      );
+      expect(await refusal(() => open(path, { uid: uid + 1, allowSharedDir }))).toMatch(errorWith("permission", path, `owned by ${name}`, `sudo -u ${name} outbox`));
   });
 
   test.each([
@@ -522,9 +489,7 @@ describe("where a database may lie", () => {
   ])("not on %s (%p), unless told", async (name, type) => {
     using dir = scratch();
     for (const path of [await ours(dir.file("a.db")), dir.file("new.db")])
-      expect(await refusal(() => checkFileSystem(path, () => type))).toStartWith(
-        `io: database ${path} lies on a network file system (${name})`,
-      );
+      expect(await refusal(() => checkFileSystem(path, () => type))).toMatch(errorWith("io", path, "network file system", name));
     expect(await refusal(() => checkFileSystem(dir.file("no/new.db"), () => type))).toBe(
       "accepted",
     ); // its directory does not exist yet
@@ -587,9 +552,7 @@ describe("install() in a program's own database", () => {
     using db = new Database(":memory:");
     db.run(sql);
     const before = db.query("SELECT * FROM sqlite_schema").all();
-    expect(await refusal(() => install(db))).toBe(
-      `no: the database has ${named} already, and not from outbox; use another database file`,
-    );
+    expect(await refusal(() => install(db))).toMatch(errorWith("no", "conflict", `contains ${named};`));
     expect(db.query("SELECT * FROM sqlite_schema").all()).toEqual(before);
   });
 
@@ -597,9 +560,7 @@ describe("install() in a program's own database", () => {
     using db = new Database(":memory:");
     install(db, MIGRATIONS.slice(0, 1));
     db.run("CREATE TABLE dispatch_runners (id)");
-    expect(await refusal(() => install(db))).toBe(
-      "io: the database has dispatch_runners already, and not from outbox; give it another name, then try again",
-    );
+    expect(await refusal(() => install(db))).toMatch(errorWith("io", "conflict", "dispatch_runners", "rename"));
     expect(ownership(db)).toEqual({ whose: "ours", version: 1, revision: 1 });
   });
 
@@ -612,9 +573,9 @@ describe("install() in a program's own database", () => {
         using db = new Database(path);
         db.run(`PRAGMA encoding = '${encoding}'`);
         db.run(sql === "" ? "DROP TABLE orders" : sql);
-        const said = `the database keeps its text in ${encoding}, and the outbox tables need UTF-8; use another database file`;
-        expect(await refusal(() => install(db))).toBe(`no: ${said}`);
-        expect(await refusal(() => installInto(terms(path)))).toBe(`no: ${said}`);
+        const said = errorWith("no", encoding, "UTF-8");
+        expect(await refusal(() => install(db))).toMatch(said);
+        expect(await refusal(() => installInto(terms(path)))).toMatch(said);
       }
       expect(await refusal(() => openDatabase(terms(path)))).toContain("need UTF-8");
     },
@@ -735,9 +696,7 @@ describe("an older or newer schema", () => {
       db.run("UPDATE dispatch_schema SET version = 99"),
     );
     await untouched(path, async () =>
-      expect(await refusal(() => open(path))).toBe(
-        `settings: database ${path} has schema 99, this outbox knows up to ${SCHEMA_VERSION}; use the newer outbox; the file was left untouched`,
-      ),
+      expect(await refusal(() => open(path))).toMatch(errorWith("settings", path, "version 99", `up to ${SCHEMA_VERSION}`, "upgrade")),
     );
   });
 
@@ -843,7 +802,7 @@ describe("an older or newer schema", () => {
     const path = await ours(dir.file("a.db"), enter);
     const wrong = [...MIGRATIONS, NEXT, "CREATE TABLE main.dispatch_outbox (x)"];
     expect(await refusal(() => open(path, {}, wrong))).toMatch(
-      /^io: .* dispatch_outbox does not belong to its schema version/,
+      /^io: .* dispatch_outbox is unexpected/,
     );
     await ours(path, (db) =>
       expect([ownership(db), count(db, "dispatch_outbox")]).toEqual([

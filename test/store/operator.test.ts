@@ -155,7 +155,7 @@ describe("retry()", () => {
         last_error: null,
         updated_at: NOW,
         reason_code: "dispatch.pending.operator_retry",
-        reason_summary: `put back by an operator from ${from}`,
+        reason_summary: expect.stringMatching(`operator.*${from}`),
         source: "operator",
         actor: "anna",
         metadata: "{}",

@@ -426,5 +426,5 @@ test("a trigger of others that keeps a message does not keep the sweep busy for 
   const db = memory();
   ended(db, "delivered", T0 - 8 * DAY);
   db.run("CREATE TRIGGER theirs BEFORE DELETE ON dispatch_outbox BEGIN SELECT RAISE(IGNORE); END");
-  expect(() => whole(db)).toThrow(/a trigger in the database keeps message 1/);
+  expect(() => whole(db)).toThrow(/trigger.*message 1\b/);
 });

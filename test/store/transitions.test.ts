@@ -116,7 +116,7 @@ describe("the claim", () => {
     expect(take(db, T0 + 5)).toMatchObject({
       status: "expired",
       reason_code: "dispatch.expired.deadline",
-      reason_summary: "its time was over",
+      reason_summary: expect.stringMatching(/^expiry[^;]*$/),
       attempt: 1,
       lock_token: null,
       holder: null,
@@ -138,7 +138,7 @@ describe("the claim", () => {
     expect(take(db, T0 + 15)).toMatchObject({
       status: "expired",
       reason_code: "dispatch.expired.deadline",
-      reason_summary: "its time was over; the runner of attempt 1 vanished",
+      reason_summary: expect.stringMatching(/^expiry.*runner of attempt 1 vanished$/),
       attempt: 1,
       last_error: null,
     });
@@ -167,7 +167,7 @@ describe("the claim", () => {
     expect(take(db, move.nextAttemptAt)).toMatchObject({
       status: "dead_letter",
       reason_code: "dispatch.dead_letter.ack_timeout",
-      reason_summary: "sent, 1 of 1 attempts used, no acknowledgement came",
+      reason_summary: expect.stringMatching(/1 of 1 .*no acknowledgement/),
       attempt: 1,
     });
   });

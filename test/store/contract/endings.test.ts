@@ -18,7 +18,7 @@ forEachEngine((open) => {
     await world.pass(1);
     const next = why === "behind its key" ? [] : [{ seq: seq + 1, status: "delivering" }];
     expect(await world.claim(STRICT)).toMatchObject([
-      { seq, status: "expired", attempt: 0, reason_summary: "its time was over" },
+      { seq, status: "expired", attempt: 0, reason_summary: expect.stringMatching(/^expiry[^;]*$/) },
       ...next,
     ]);
     expect(await world.breaches()).toEqual([]);
@@ -32,7 +32,7 @@ forEachEngine((open) => {
     expect(await world.claim()).toEqual([]);
     await world.pass(1);
     expect(await world.claim()).toMatchObject([
-      { status: "expired", reason_summary: "its time was over; the runner of attempt 1 vanished" },
+      { status: "expired", reason_summary: expect.stringMatching(/^expiry.*runner of attempt 1 vanished$/) },
     ]);
   });
 

@@ -173,7 +173,7 @@ function moves(from: () => Promise<World>, into: () => Promise<World>): void {
     await here.enter();
     await advance(move(here, there), "entered");
     const why = await finish(move(here, third)).then(({ refused }) => refused.get(1), String);
-    expect(why).toMatch(here.engine === "sqlite" ? /may be there already/ : /^moving$/);
+    expect(why).toMatch(here.engine === "sqlite" ? /move .* is unfinished/ : /^moving$/);
     expect(await third.count("dispatch_outbox")).toBe(0);
   });
 

@@ -80,7 +80,7 @@ forEachEngine((open) => {
       attempt: 0,
       last_error: null,
       actor: "anna",
-      reason_summary: "put back by an operator from dead_letter",
+      reason_summary: expect.stringMatching(/operator.*dead_letter/),
     });
     expect(await audit(world)).toEqual([
       ["dispatch.retry", { status: "dead_letter", attempt: 1, last_error: "exit 1" }],

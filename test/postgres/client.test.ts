@@ -33,7 +33,9 @@ test("the password comes from the address, else PGPASSWORD, else a private file"
   await using wrong = clientAt(`${address}?password=${role.toUpperCase()}`);
   expect(Bun.inspect(await failureOf(wrong.now()))).not.toContain(role.toUpperCase());
   chmodSync(file, 0o644);
-  expect(await logIn(address, { env: { HOME: home.path } })).toMatch(/^permission.*pgpass.*other users/);
+  expect(await logIn(address, { env: { HOME: home.path } })).toMatch(
+    /^permission.*pgpass.*other users/,
+  );
 });
 
 test("the address holds against the environment, and a silent host keeps no process", async () => {

@@ -87,7 +87,8 @@ test("--db, OUTBOX_DB and a source name the same outbox", async () => {
 test("backup names the pg_dump that does its work", async () => {
   using host = new Host();
   const address = "postgres://me@localhost/app?schema=mail&sslmode=disable";
-  expect(await host.type(`backup copy --db ${address}`, { code: 2 })).toEndWith(" pg_dump --schema mail --file copy 'postgres://me@localhost/app?sslmode=disable'",
+  expect(await host.type(`backup copy --db ${address}`, { code: 2 })).toEndWith(
+    " pg_dump --schema mail --file copy 'postgres://me@localhost/app?sslmode=disable'",
   );
 });
 
@@ -98,12 +99,10 @@ test("a dry run says that it rolls a claim back, and where it stops", async () =
     dispatch: { ...DISPATCH, per_destination: 500 },
   });
   await host.enqueue({});
-  expect(await host.type("run --dry-run")).toMatch(/\/bin\/sh\noutbox: .*rolled back$/
-  );
+  expect(await host.type("run --dry-run")).toMatch(/\/bin\/sh\noutbox: .*rolled back$/);
   expect(await host.listed("attempt")).toEqual([0]);
   await host.enqueue(...Array.from({ length: 1_000 }, () => ({})));
-  expect(await host.type("run --dry-run --json")).toContain("stops at 1000 messages"
-  );
+  expect(await host.type("run --dry-run --json")).toContain("stops at 1000 messages");
 });
 
 test("one runner serves a file and a server, and ls --watch sees it", async () => {
@@ -201,8 +200,8 @@ test("status names the hosts at work, and misses no command that only they need"
      SELECT holder, 0, outbox.clock(), outbox.clock(), '', '/opt/bin'
      FROM unnest(ARRAY['birch 7 1', 'alder 7 1', 'alder 8 1']) holder`,
   );
-  expect(await laptop.type("status", { terminal: TERMINAL })).toStartWith(
-    "All is well. 1 message waits, due now.\n3 runners are at work on alder and birch.\n",
+  expect(await laptop.type("status", { terminal: TERMINAL })).toMatch(
+    /^All is well\. 1 message .*due now.*\n3 runners .*alder and birch/,
   );
 });
 

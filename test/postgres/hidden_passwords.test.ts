@@ -160,7 +160,8 @@ describe("a password in the wrong place", () => {
 
   test("is refused in --db, with the places where it may stand", async () => {
     using host = new Host();
-    expect(await host.type(`ls --db ${ADDRESS}`, { code: 2 })).toMatch(/^outbox: --db [^:]*password[^:]*pgpass[^:]*PGPASSWORD[^:]*OUTBOX_DB$/
+    expect(await host.type(`ls --db ${ADDRESS}`, { code: 2 })).toMatch(
+      /^outbox: --db [^:]*password[^:]*pgpass[^:]*PGPASSWORD[^:]*OUTBOX_DB$/,
     );
   });
 
@@ -217,7 +218,8 @@ describe("a password in the wrong place", () => {
     writeFileSync(file, readFileSync(host.settingsFile));
     chmodSync(open.path, 0o755);
     chmodSync(file, 0o644);
-    expect(await host.type(`config check --config ${file}`)).toMatch(new RegExp(`:1: .*password.* postgres://me@127.0.0.1:1/app;.*chmod go-r ${file}$`)
+    expect(await host.type(`config check --config ${file}`)).toMatch(
+      new RegExp(`:1: .*password.* postgres://me@127.0.0.1:1/app;.*chmod go-r ${file}$`),
     );
   });
 

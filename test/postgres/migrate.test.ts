@@ -22,7 +22,9 @@ test("only an empty database gets an outbox without being asked, and only once",
   const second = ["--db", `${database.address}?schema=order`];
   await place.here([...ENQUEUE, ...second], { code: 74, stderr: /other tables.*--install/s });
   await place.here(["status", ...second], { code: 1, stdout: /outbox migrate --install/ });
-  await place.here(["migrate", "--install", ...second], { stdout: new RegExp(`^${RegExp.escape(String(second[1]))} .*schema 1\n$`) });
+  await place.here(["migrate", "--install", ...second], {
+    stdout: new RegExp(`^${RegExp.escape(String(second[1]))} .*schema 1\n$`),
+  });
   await place.here([...ENQUEUE, ...second], { stdout: ID });
   expect(await place.look(["ls", ...second])).toHaveLength(1);
 });
@@ -64,7 +66,10 @@ test("steps run once, all or none, keep the rights, and never lead back", async 
     await place.here([...command, "--db", schema.address], { stdout: /./ });
   await one.run(`UPDATE outbox.dispatch_schema SET version = 2`);
   for (const command of [ENQUEUE, ["ls"], ["migrate"]])
-    await place.here([...command, "--db", schema.address], { code: 78, stderr: /schema version 2/ });
+    await place.here([...command, "--db", schema.address], {
+      code: 78,
+      stderr: /schema version 2/,
+    });
 });
 
 test("migrate notices a missing part", async () => {

@@ -21,10 +21,10 @@ test("a runner with one slot goes on beside a locked row, and writes its outcome
   await using person = new Session(server.address);
   await person.run(`BEGIN; ${LOCK_FIRST}`);
   host.letGo();
-  await until(() => runner.said().includes("2 ping to seat-1 delivered"));
+  await until(() => runner.said().includes("2 (ping to seat-1) delivered"));
   expect(runner.said()).toContain("an open transaction has locked a message");
   await person.run("ROLLBACK");
-  await until(() => runner.said().includes("1 waits to seat-1 delivered"));
+  await until(() => runner.said().includes("1 (waits to seat-1) delivered"));
   expect(host.lines("sent")).toHaveLength(2);
 });
 

@@ -18,7 +18,7 @@ await admin.run(`ALTER SCHEMA ${schema.name} OWNER TO ${owner}`);
 const roles = { enqueue: await freshRole(), look: await freshRole(), run: await freshRole() };
 for (const [right, role] of Object.entries(roles))
   await place.here(["migrate", "--install", "--grant", role, right, ...as(owner)], {
-    stdout: new RegExp(`has schema 1, and ${role} may ${right}\n$`),
+    stdout: new RegExp(`granted ${right} to ${role}\n$`),
   });
 const stranger = await freshRole();
 await place.enqueue({}); // makes the file into which `move` moves
@@ -91,7 +91,10 @@ test("a grant takes any name of a role, and refuses what is none", async () => {
   expect(answer).toMatchObject([{ schema: 1, granted: { role, right: "look" } }]);
   await place.look(["stats", ...as(role)]);
   const grant = ["migrate", "--grant", "public"];
-  await place.here([...grant, "run", ...as(owner)], { code: 1, stderr: /role public does not exist/ });
+  await place.here([...grant, "run", ...as(owner)], {
+    code: 1,
+    stderr: /role public does not exist/,
+  });
   await place.here([...grant, ...as(owner)], { code: 2, stderr: /--grant requires a role/ });
   await place.here([...grant, "run"], { code: 2, stderr: /requires PostgreSQL/ });
 });

@@ -36,7 +36,8 @@ async function used(path: string, work: (store: Store) => Promise<unknown>): Pro
   });
 }
 
-const whole = (path: string, lost: string): RegExp => errorWith("io", path, `invalid outbox schema: ${lost}`, "restore");
+const whole = (path: string, lost: string): RegExp =>
+  errorWith("io", path, `invalid outbox schema: ${lost}`, "restore");
 
 test.each([
   [
@@ -87,10 +88,7 @@ describe("a file of ours of which a part is gone", () => {
     ["(version); INSERT INTO dispatch_schema VALUES (1.5)", "dispatch_schema has no version"],
     ["(other)", "version is missing"],
     ["(version); INSERT INTO dispatch_schema VALUES (1)", "dispatch_outbox is missing"],
-    [
-      "(version); INSERT INTO dispatch_schema VALUES (0)",
-      "dispatch_schema does not match",
-    ],
+    ["(version); INSERT INTO dispatch_schema VALUES (0)", "dispatch_schema does not match"],
   ])("is no database to bring forward: dispatch_schema %s", async (columns, lost) => {
     using dir = scratch();
     const path = dir.file("a.db");
@@ -142,7 +140,9 @@ describe("a file of ours of which a part is gone", () => {
   test("shows also in a program's own handle", async () => {
     using db = new Database(":memory:");
     const store = createStore(db, "shop.db", seams);
-    expect(await refusal(() => store.enqueue([REQUEST]))).toMatch(errorWith("io", "shop.db", "invalid outbox schema"));
+    expect(await refusal(() => store.enqueue([REQUEST]))).toMatch(
+      errorWith("io", "shop.db", "invalid outbox schema"),
+    );
   });
 });
 
@@ -171,7 +171,8 @@ describe("a view in the place of a table, which may compute for ever", () => {
       dir.file("a.db"),
       `DROP TABLE dispatch_schema; CREATE VIEW dispatch_schema AS ${forever}`,
     );
-    expect(await refusal(() => openEntry(terms(path), seams))).toMatch(whole(path, "dispatch_schema is not a table"),
+    expect(await refusal(() => openEntry(terms(path), seams))).toMatch(
+      whole(path, "dispatch_schema is not a table"),
     );
   });
 
@@ -182,7 +183,9 @@ describe("a view in the place of a table, which may compute for ever", () => {
       using db = new Database(path);
       db.run(`CREATE TABLE orders (id); CREATE VIEW dispatch_told AS ${forever}`);
     }
-    expect(await refusal(() => installInto(terms(path)))).toMatch(errorWith("no", "conflict", "dispatch_told"));
+    expect(await refusal(() => installInto(terms(path)))).toMatch(
+      errorWith("no", "conflict", "dispatch_told"),
+    );
   });
 });
 
@@ -208,7 +211,9 @@ describe("what is no regular file", () => {
         [dir.path, "a directory"],
       ] as const)
         for (const checkFileSystem of [false, true])
-          expect(await refusal(() => openDatabase(terms(path, { missing, checkFileSystem })))).toMatch(errorWith("io", path, "not a regular file", what));
+          expect(
+            await refusal(() => openDatabase(terms(path, { missing, checkFileSystem }))),
+          ).toMatch(errorWith("io", path, "not a regular file", what));
     },
   );
 
@@ -217,9 +222,13 @@ describe("what is no regular file", () => {
     async (missing) => {
       using dir = scratch();
       await Bun.write(dir.file("file"), "");
-      expect(await refusal(() => openDatabase(terms(dir.file("file/a.db"), { missing })))).toMatch(errorWith("io", dir.file("file/a.db"), "not a directory"));
+      expect(await refusal(() => openDatabase(terms(dir.file("file/a.db"), { missing })))).toMatch(
+        errorWith("io", dir.file("file/a.db"), "not a directory"),
+      );
       const long = dir.file("n".repeat(300));
-      expect(await refusal(() => openDatabase(terms(long, { missing })))).toMatch(errorWith("io", long, "too long"));
+      expect(await refusal(() => openDatabase(terms(long, { missing })))).toMatch(
+        errorWith("io", long, "too long"),
+      );
     },
   );
 });
@@ -229,6 +238,10 @@ test("shared memory for which there is no room is a full disk", async () => {
   const path = dir.file("a.db");
   const sqlite = (errno: number): Error =>
     Object.assign(new Error("disk I/O error"), { name: "SQLiteError", errno });
-  expect(await refusal(() => Promise.reject(asTrouble(sqlite(10 | (19 << 8)), path)))).toMatch(errorWith("io", path, "disk is full"));
-  expect(await refusal(() => Promise.reject(asTrouble(sqlite(10 | (1 << 8)), path)))).toMatch(errorWith("io", `${path}: I/O error`));
+  expect(await refusal(() => Promise.reject(asTrouble(sqlite(10 | (19 << 8)), path)))).toMatch(
+    errorWith("io", path, "disk is full"),
+  );
+  expect(await refusal(() => Promise.reject(asTrouble(sqlite(10 | (1 << 8)), path)))).toMatch(
+    errorWith("io", `${path}: I/O error`),
+  );
 });

@@ -233,7 +233,9 @@ describe("a missing database", () => {
   test("is the answer no for a command that makes none, and stays missing", async () => {
     using dir = scratch();
     const path = dir.file("a.db");
-    expect(await refusal(() => open(path, { missing: "refuse" }))).toMatch(errorWith("no", "no database", path, "--db", "outbox enqueue"));
+    expect(await refusal(() => open(path, { missing: "refuse" }))).toMatch(
+      errorWith("no", "no database", path, "--db", "outbox enqueue"),
+    );
     writeFileSync(dir.file("empty.db"), "");
     expect(await refusal(() => open(dir.file("empty.db"), { missing: "refuse" }))).toStartWith(
       "no: no database at ",
@@ -246,7 +248,9 @@ describe("a missing database", () => {
 
   test("in a missing directory is refused except at the default place", async () => {
     using dir = scratch();
-    expect(await refusal(() => open(dir.file("disk/a.db")))).toMatch(errorWith("io", dir.file("disk/a.db"), "directory", "does not exist"));
+    expect(await refusal(() => open(dir.file("disk/a.db")))).toMatch(
+      errorWith("io", dir.file("disk/a.db"), "directory", "does not exist"),
+    );
     expect(existsSync(dir.file("disk"))).toBe(false);
     (await open(dir.file("disk/a.db"), { createDirectory: true })).close();
     expect(existsSync(dir.file("disk/a.db"))).toBe(true);
@@ -258,7 +262,9 @@ describe("a missing database", () => {
   ])("with %s is refused, whatever the command makes", async (_, name) => {
     using dir = scratch();
     for (const missing of ["make", "refuse"] as const)
-      expect(await refusal(() => open(dir.file(name), { missing }))).toMatch(errorWith("io", "too long"));
+      expect(await refusal(() => open(dir.file(name), { missing }))).toMatch(
+        errorWith("io", "too long"),
+      );
     expect(readdirSync(dir.path)).toEqual([]);
   });
 
@@ -279,7 +285,9 @@ describe("what is no database of ours", () => {
       const path = foreign(dir.file("shop.db"), `PRAGMA journal_mode = ${journal};`);
       await untouched(path, async () => {
         for (const missing of ["make", "refuse"] as const)
-          expect(await refusal(() => open(path, { missing }))).toMatch(errorWith("io", "another application", `outbox migrate --install --db ${path}`));
+          expect(await refusal(() => open(path, { missing }))).toMatch(
+            errorWith("io", "another application", `outbox migrate --install --db ${path}`),
+          );
       });
       expect(readdirSync(dir.path)).toEqual(["shop.db"]);
     },
@@ -306,13 +314,17 @@ describe("what is no database of ours", () => {
   test("a directory is refused", async () => {
     using dir = scratch();
     for (const missing of ["make", "refuse"] as const)
-      expect(await refusal(() => open(dir.path, { missing }))).toMatch(errorWith("io", dir.path, "not a regular file", "a directory"));
+      expect(await refusal(() => open(dir.path, { missing }))).toMatch(
+        errorWith("io", dir.path, "not a regular file", "a directory"),
+      );
   });
 
   test("a database with our mark but no version is refused", async () => {
     using dir = scratch();
     const path = await ours(dir.file("a.db"), (db) => db.run("DELETE FROM dispatch_schema"));
-    expect(await refusal(() => open(path))).toMatch(errorWith("io", path, "dispatch_schema has no version", "restore"));
+    expect(await refusal(() => open(path))).toMatch(
+      errorWith("io", path, "dispatch_schema has no version", "restore"),
+    );
   });
 
   test.each(TABLES)("a view in the place of %s is refused before it is read", async (name) => {
@@ -323,7 +335,9 @@ describe("what is no database of ours", () => {
         WITH RECURSIVE r (version) AS (SELECT 6 UNION ALL SELECT version + 0 FROM r) SELECT version FROM r`);
     });
     for (const missing of ["make", "refuse"] as const)
-      expect(await refusal(() => open(path, { missing }))).toMatch(errorWith("io", path, `${name} is not a table`, "restore"));
+      expect(await refusal(() => open(path, { missing }))).toMatch(
+        errorWith("io", path, `${name} is not a table`, "restore"),
+      );
   });
 
   test("a locked database is busy once the wait is over", async () => {
@@ -387,7 +401,7 @@ describe("where a database may lie", () => {
     const uid = process.getuid?.() ?? 0;
     if (uid === 0) lchownSync(link, 4_711, 4_711);
     expect(await refusal(() => open(link, { uid: uid === 0 ? 0 : uid + 1 }))).toContain(
-      "that others may write",
+      "other users can change",
     );
   });
 
@@ -412,7 +426,15 @@ describe("where a database may lie", () => {
     (await open(`${dir.path}/${name}`)).close();
     rmSync(dir.file("data/new.db"), { force: true });
     chmodSync(dir.file("wide"), 0o777);
-    expect(await refusal(() => open(`${dir.path}/${name}`))).toMatch(errorWith("permission", `${dir.path}/${name}`, `${dir.file(planted)},`, "symlink", dir.file("wide")));
+    expect(await refusal(() => open(`${dir.path}/${name}`))).toMatch(
+      errorWith(
+        "permission",
+        `${dir.path}/${name}`,
+        `${dir.file(planted)},`,
+        "symlink",
+        dir.file("wide"),
+      ),
+    );
     expect(existsSync(dir.file("data/new.db"))).toBe(false);
   });
 
@@ -439,7 +461,9 @@ describe("where a database may lie", () => {
       symlinkSync(path, dir.file("d/link.db"));
       symlinkSync(dir.file("victim"), `${path}${companion}`);
       for (const name of [path, dir.file("d/link.db")])
-        expect(await refusal(() => open(name))).toMatch(errorWith("permission", `${path}${companion} is a symlink`, "remove"));
+        expect(await refusal(() => open(name))).toMatch(
+          errorWith("permission", `${path}${companion} is a symlink`, "remove"),
+        );
       expect(existsSync(dir.file("victim"))).toBe(false);
     },
   );
@@ -461,7 +485,14 @@ describe("where a database may lie", () => {
         chmodSync(path + companion, bits);
         const named = companion === "" ? "it" : `a.db${companion}`;
         for (const checkFileSystem of [false, true])
-          expect(await refusal(() => open(path, { checkFileSystem }))).toMatch(errorWith("permission", `write to ${named} `, `chmod go-w ${path}${companion},`, "--allow-shared-dir"));
+          expect(await refusal(() => open(path, { checkFileSystem }))).toMatch(
+            errorWith(
+              "permission",
+              `write to ${named} `,
+              `chmod go-w ${path}${companion},`,
+              "--allow-shared-dir",
+            ),
+          );
       }
       (await open(path, { allowSharedDir: true })).close();
       if (companion !== "") rmSync(path + companion, { force: true });
@@ -476,7 +507,9 @@ describe("where a database may lie", () => {
     const uid = statSync(path).uid;
     const name = Bun.spawnSync(["id", "-un"]).stdout.toString().trim();
     for (const allowSharedDir of [false, true])
-      expect(await refusal(() => open(path, { uid: uid + 1, allowSharedDir }))).toMatch(errorWith("permission", path, `owned by ${name}`, `sudo -u ${name} outbox`));
+      expect(await refusal(() => open(path, { uid: uid + 1, allowSharedDir }))).toMatch(
+        errorWith("permission", path, `owned by ${name}`, `sudo -u ${name} outbox`),
+      );
   });
 
   test.each([
@@ -489,7 +522,9 @@ describe("where a database may lie", () => {
   ])("not on %s (%p), unless told", async (name, type) => {
     using dir = scratch();
     for (const path of [await ours(dir.file("a.db")), dir.file("new.db")])
-      expect(await refusal(() => checkFileSystem(path, () => type))).toMatch(errorWith("io", path, "network file system", name));
+      expect(await refusal(() => checkFileSystem(path, () => type))).toMatch(
+        errorWith("io", path, "network file system", name),
+      );
     expect(await refusal(() => checkFileSystem(dir.file("no/new.db"), () => type))).toBe(
       "accepted",
     ); // its directory does not exist yet
@@ -552,7 +587,9 @@ describe("install() in a program's own database", () => {
     using db = new Database(":memory:");
     db.run(sql);
     const before = db.query("SELECT * FROM sqlite_schema").all();
-    expect(await refusal(() => install(db))).toMatch(errorWith("no", "conflict", `contains ${named};`));
+    expect(await refusal(() => install(db))).toMatch(
+      errorWith("no", "conflict", `contains ${named};`),
+    );
     expect(db.query("SELECT * FROM sqlite_schema").all()).toEqual(before);
   });
 
@@ -560,7 +597,9 @@ describe("install() in a program's own database", () => {
     using db = new Database(":memory:");
     install(db, MIGRATIONS.slice(0, 1));
     db.run("CREATE TABLE dispatch_runners (id)");
-    expect(await refusal(() => install(db))).toMatch(errorWith("io", "conflict", "dispatch_runners", "rename"));
+    expect(await refusal(() => install(db))).toMatch(
+      errorWith("io", "conflict", "dispatch_runners", "rename"),
+    );
     expect(ownership(db)).toEqual({ whose: "ours", version: 1, revision: 1 });
   });
 
@@ -577,7 +616,7 @@ describe("install() in a program's own database", () => {
         expect(await refusal(() => install(db))).toMatch(said);
         expect(await refusal(() => installInto(terms(path)))).toMatch(said);
       }
-      expect(await refusal(() => openDatabase(terms(path)))).toContain("need UTF-8");
+      expect(await refusal(() => openDatabase(terms(path)))).toContain("requires UTF-8");
     },
   );
 
@@ -696,7 +735,9 @@ describe("an older or newer schema", () => {
       db.run("UPDATE dispatch_schema SET version = 99"),
     );
     await untouched(path, async () =>
-      expect(await refusal(() => open(path))).toMatch(errorWith("settings", path, "version 99", `up to ${SCHEMA_VERSION}`, "upgrade")),
+      expect(await refusal(() => open(path))).toMatch(
+        errorWith("settings", path, "version 99", `up to ${SCHEMA_VERSION}`, "upgrade"),
+      ),
     );
   });
 

@@ -155,7 +155,7 @@ describe("retry()", () => {
         last_error: null,
         updated_at: NOW,
         reason_code: "dispatch.pending.operator_retry",
-        reason_summary: expect.stringMatching(`operator.*${from}`),
+        reason_summary: expect.stringMatching(new RegExp(`operator.*${from}`)),
         source: "operator",
         actor: "anna",
         metadata: "{}",

@@ -3,7 +3,7 @@
  * row of the dispatch.
  *
  * A dispatch waits while an earlier one of its key is unfinished. The view `dispatch_turn` in
- * `schema.sql` has this rule, and also says whether a hold stops the dispatch. The column `ready`
+ * migration 0007 has this rule, and also says whether a hold stops the dispatch. The column `ready`
  * caches the answer, so that a claim skips waiting rows by index. The claim then asks the view
  * again. So a wrong cache delays a dispatch, but cannot break the order.
  */

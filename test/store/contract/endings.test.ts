@@ -18,7 +18,12 @@ forEachEngine((open) => {
     await world.pass(1);
     const next = why === "behind its key" ? [] : [{ seq: seq + 1, status: "delivering" }];
     expect(await world.claim(STRICT)).toMatchObject([
-      { seq, status: "expired", attempt: 0, reason_summary: expect.stringMatching(/^expiry[^;]*$/) },
+      {
+        seq,
+        status: "expired",
+        attempt: 0,
+        reason_summary: expect.stringMatching(/^expiry[^;]*$/),
+      },
       ...next,
     ]);
     expect(await world.breaches()).toEqual([]);
@@ -32,7 +37,10 @@ forEachEngine((open) => {
     expect(await world.claim()).toEqual([]);
     await world.pass(1);
     expect(await world.claim()).toMatchObject([
-      { status: "expired", reason_summary: expect.stringMatching(/^expiry.*runner of attempt 1 vanished$/) },
+      {
+        status: "expired",
+        reason_summary: expect.stringMatching(/^expiry.*runner of attempt 1 vanished$/),
+      },
     ]);
   });
 
@@ -92,7 +100,7 @@ forEachEngine((open) => {
     const taken = await world.claim({}, { ...ALERTING, settle, dueBy: T0 + 15 });
     const alert = only(taken.filter(({ status }) => status === "delivering"));
     expect(alert).toMatchObject({ kind: "dead_letter", deliver_to: "anna", max_attempts: 3 });
-    expect(alert.payload).toMatch(/Message #?1 to seat-1 died/);
+    expect(alert.payload).toMatch(/Message 1 .*seat-1.*dead-lettered/);
     const waiting = "SELECT next_attempt_at FROM dispatch_outbox WHERE status = 'pending'";
     expect(await world.sql(waiting)).toEqual([{ next_attempt_at: T0 + 3_600 }]);
   });

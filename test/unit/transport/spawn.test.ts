@@ -367,7 +367,7 @@ describe("a command that cannot start", () => {
       kind: "fault",
       error,
     });
-    expect(check("nope", { PATH: `${home}:/bin` })).toBe(error);
+    expect(check("nope", { PATH: `${home}:/bin` })).toEqual(error);
     expect(check("sh", { PATH })).toBeNull();
   });
   test.each([

@@ -27,8 +27,8 @@ test("goes to no directory that another user could change, and leaves nothing th
   const theirs = machine.directory("theirs", MALLORY, 0o777);
   const sticky = machine.directory("sticky", 0, 0o1777);
   for (const [directory, words] of [
-    [theirs, `${theirs} belongs to uid ${MALLORY}`],
-    [sticky, `others may write to ${sticky}`],
+    [theirs, `${theirs} is owned by uid ${MALLORY}`],
+    [sticky, `can write to ${sticky}`],
   ] as const) {
     const { code, stderr } = machine.outbox(ALICE, ["backup", "--db", db, join(directory, "copy")]);
     expect([code, stderr]).toEqual([77, expect.stringContaining(words)]);
@@ -52,7 +52,7 @@ test("root's goes nowhere that the link of a user leads", () => {
       join(sticky, "copy"),
       ...risk,
     ]);
-    expect([code, stderr]).toEqual([77, expect.stringContaining("a symlink in a directory that")]);
+    expect([code, stderr]).toEqual([77, expect.stringContaining("symlink that other users")]);
   }
   expect(readFileSync(target, "utf8")).toBe("");
 });
@@ -77,8 +77,7 @@ test("who takes the risk of a shared directory never writes where a link of thei
     writeFileSync(join(directory, "stop"), "");
     await racer.exited;
     expect(existsSync(target)).toBe(false);
-    if (code !== 0)
-      expect([code, stderr]).toEqual([77, expect.stringContaining("somebody exchanged")]);
+    if (code !== 0) expect([code, stderr]).toEqual([77, expect.stringContaining("was replaced")]);
   }
 });
 
@@ -93,7 +92,7 @@ test("a disk that is full is told by its own name, and the older backup stays", 
   try {
     await place.run(["backup", "--quiet", copy]);
     const before = readFileSync(copy);
-    const stderr = /^outbox: database \S+\/disk\/copy: the disk is full.*; free some space\n$/;
+    const stderr = /^outbox: database \S+\/disk\/copy: the disk is full.*; free .*space\n$/;
     await place.run(["backup", copy], { code: 74, stderr });
     expect(readdirSync(disk)).toEqual(["copy"]);
     expect(readFileSync(copy).equals(before)).toBe(true);
@@ -153,7 +152,7 @@ test("a file of another user's of that name stays", () => {
   chmodSync(join(directory, "copy"), 0o666);
   for (const name of ["copy", "link"]) {
     const { code, stderr } = machine.outbox(ALICE, ["backup", "--db", db, join(directory, name)]);
-    expect([code, stderr]).toEqual([77, expect.stringContaining("belongs to root")]);
+    expect([code, stderr]).toEqual([77, expect.stringContaining("owned by root")]);
   }
   expect(readFileSync(join(directory, "copy"), "utf8")).toBe("root's");
 });

@@ -16,8 +16,8 @@ test("fish describes each status by what it means", async () => {
     `fish --no-config -c 'outbox completion fish | source; complete -C "outbox ls --status d"'`,
   );
   expect(stdout.split("\n")).toContainValues([
-    "dead_letter\tFailed for good",
-    "delivered\tIts command exited 0",
-    "delivering\tIts command runs",
+    "dead_letter\tFailed permanently",
+    "delivered\tDelivered successfully",
+    "delivering\tDelivery in progress",
   ]);
 });

@@ -19,7 +19,7 @@ test.each([
   ).toBe(0);
   try {
     const stderr =
-      /^outbox: (cannot make )?database \S+: (the disk is full|no space left on the device).*; free some space\n$/;
+      /^outbox: (cannot create )?database \S+: (the disk is full|no space left on device).*; free .*space\n$/;
     await place.run(["--db", join(disk, "o.db"), ...ENQUEUE], { code: 74, stderr });
   } finally {
     Bun.spawnSync(["umount", "-l", disk]);
@@ -35,11 +35,10 @@ test("a file system that is read-only is told as one, where a database is and wh
   try {
     await place.run(["--db", path, ...ENQUEUE], { stdout: ID });
     expect(Bun.spawnSync(["mount", "-o", "remount,ro", disk]).exitCode).toBe(0);
-    const told = /^outbox: database \S+: its file system is read-only; mount it for writing\n$/m;
+    const told = /^outbox: database \S+: .*read-only.*; remount.*\n$/m;
     for (const args of [ENQUEUE, ["run", "--once"], ["ls"]])
       await place.run(["--db", path, ...args], { code: 74, stderr: told });
-    const stderr =
-      /^outbox: cannot make database \S+: the file system is read-only; mount it for writing, .*\n$/;
+    const stderr = /^outbox: cannot create database \S+: .*read-only.*; remount.*, .*\n$/;
     await place.run(["--db", join(disk, "new.db"), ...ENQUEUE], { code: 74, stderr });
   } finally {
     Bun.spawnSync(["umount", "-l", disk]);

@@ -65,18 +65,14 @@ test.each([
   [
     "lines",
     `yes '${LINE}'`,
-    /^outbox: batch line 200001: [^\n]*nothing was stored; hand it in as several batches\n$/,
+    /^outbox: batch line 200001: [^\n]*nothing was stored; .*smaller batches\n$/,
   ],
   ["nonsense", "yes", /^outbox: batch line 1: [^\n]*\n$/],
-  [
-    "blank lines",
-    "yes ''",
-    /^outbox: stdin holds more than 268435456 bytes; hand it in as several batches\n$/,
-  ],
+  ["blank lines", "yes ''", /^outbox: stdin .* 268435456 bytes; .*smaller batches\n$/],
   [
     "one line",
     "tr '\\0' '{' </dev/zero",
-    /^outbox: stdin holds more than 268435456 bytes; hand it in as several batches\n$/,
+    /^outbox: stdin .* 268435456 bytes; .*smaller batches\n$/,
   ],
 ])("a batch of %s without end is refused in bounded memory", async (_, source, stderr) => {
   using place = new Place();

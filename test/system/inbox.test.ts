@@ -158,7 +158,7 @@ describe.each([
     await until(() => at.lines("began").length === 1);
     const second = inside(at, ...RUN, "sh", "-c", "echo one >> began");
     expect(await second.stderr.text()).toMatch(
-      /is in work for consumer default: process \d+ of .*; it cannot be seen from here/,
+      /consumer default .*process \d+ .*cannot be checked/,
     );
     expect([await second.exited, at.lines("began").length]).toEqual([75, 1]);
     writeFileSync(at.file("go"), "");

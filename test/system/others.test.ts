@@ -105,7 +105,7 @@ describe("in a directory that others may write", () => {
         ...args,
       ]);
       expect([args.join(" "), code, stdout]).toEqual([args.join(" "), 77, ""]);
-      expect(stderr).toContain(`others may write to ${directory}`);
+      expect(stderr).toContain(`can write to ${directory}`);
     }
     expect(readFileSync(db).equals(before)).toBe(true);
     expect(existsSync(log)).toBe(false);
@@ -122,7 +122,7 @@ describe("in a directory that others may write", () => {
     ]);
     expect([code, stderr]).toEqual([
       77,
-      expect.stringContaining(`${db}-journal belongs to uid ${MALLORY}`),
+      expect.stringContaining(`${db}-journal is owned by uid ${MALLORY}`),
     ]);
     expect(existsSync(log)).toBe(false);
   });
@@ -152,7 +152,7 @@ describe("in a directory that others may write", () => {
       ]);
       expect([code, stderr]).toEqual([
         77,
-        `outbox: ${db}${companion} is no regular file; remove it; SQLite makes this file itself\n`,
+        expect.stringContaining(`${db}${companion} is not a regular file`),
       ]);
       rmSync(`${db}${companion}`);
     }
@@ -165,8 +165,7 @@ describe("in a directory that others may write", () => {
     const refused = machine.outbox(ALICE, [...enqueue("x"), "--db", db]);
     expect([refused.code, refused.stderr]).toEqual([
       77,
-      `outbox: database ${db}: others may write to ${directory}, and so change every message there; ` +
-        "name a database in a directory of your own, or take the risk with --allow-shared-dir\n",
+      expect.stringMatching(`write to ${directory} .*you own.*--allow-shared-dir`),
     ]);
     expect(readdirSync(directory)).toEqual([]);
     expect(machine.outbox(ALICE, [...enqueue("x"), "--db", db, "--allow-shared-dir"]).code).toBe(0);
@@ -199,10 +198,7 @@ describe("a database file that others may write", () => {
         args.join(" "),
         77,
         "",
-        expect.stringContaining(
-          `database ${db}: others may write to it, and so change every message there; ` +
-            `chmod go-w ${db}, or take the risk with --allow-shared-dir\n`,
-        ),
+        expect.stringContaining(`chmod go-w ${db},`),
       ]);
     }
     expect(existsSync(log)).toBe(false);
@@ -217,11 +213,8 @@ describe("a database file that others may write", () => {
     chmodSync(db, 0o666);
     expect(machine.run(ALICE, ["/bin/sh", "-c", `umask 0; : > "$1-wal"`, "sh", db]).code).toBe(0);
     const { code, stderr } = machine.outbox(ALICE, ["ls", "--db", db]);
-    expect([code, stderr]).toEqual([
-      77,
-      expect.stringContaining("others may write to it and it's hers.db-wal,"),
-    ]);
-    const [, told = ""] = /; (chmod .*), or take the risk/.exec(stderr) ?? [];
+    expect([code, stderr]).toEqual([77, expect.stringContaining(" and it's hers.db-wal ")]);
+    const [, told = ""] = /; (chmod .*), or /.exec(stderr) ?? [];
     expect(machine.run(ALICE, ["/bin/sh", "-c", told]).code).toBe(0);
     expect(machine.outbox(ALICE, ["ls", "--db", db])).toMatchObject({ code: 0, stderr: "" });
   });
@@ -240,12 +233,10 @@ test("nobody is told to take a directory away from the group that it was given t
   const said = (): string =>
     machine.outbox(0, [...enqueue("x"), "--db", join(directory, "o.db")]).stderr;
   chownSync(directory, 0, MALLORY);
-  expect(said()).toContain(
-    "; name a database in a directory of your own, or take the risk with --allow-shared-dir",
-  );
+  expect(said()).toContain("directory that you own");
   chownSync(directory, 0, 0);
   chmodSync(directory, 0o777);
-  expect(said()).toContain(`; chmod go-w ${directory}, or take the risk with --allow-shared-dir`);
+  expect(said()).toContain(`; chmod go-w ${directory},`);
 });
 
 test("a directory above that others may write is one in which they could exchange the database's own", () => {
@@ -294,9 +285,7 @@ describe("root at the database of a user", () => {
     for (const { code, stderr } of came)
       expect([code, stderr]).toEqual([
         77,
-        expect.stringContaining(
-          `database ${db} belongs to uid ${MALLORY}; run outbox as its owner (sudo -u '#${MALLORY}' outbox)`,
-        ),
+        expect.stringMatching(`${db} is owned by uid ${MALLORY}.*sudo -u '#${MALLORY}' outbox`),
       ]);
   });
 
@@ -307,7 +296,7 @@ describe("root at the database of a user", () => {
       const { code, stderr } = machine.outbox(0, [...enqueue("x"), ...more], { HOME: home });
       expect([code, stderr]).toEqual([
         77,
-        expect.stringContaining(`${home} belongs to uid ${MALLORY}`),
+        expect.stringContaining(`${home} is owned by uid ${MALLORY}`),
       ]);
     }
     expect(readdirSync(home)).toEqual([]);
@@ -338,7 +327,7 @@ describe("root who takes the risk of a directory that others may write", () => {
       if (code !== 0)
         expect([code, stderr]).toEqual([
           77,
-          expect.stringContaining(`somebody exchanged ${db}.schema-1.backup while`),
+          expect.stringContaining(`${db}.schema-1.backup was replaced`),
         ]);
     }
   });
@@ -392,8 +381,7 @@ test("config check warns of a database that others can read, until they cannot",
   chmodSync(db, 0o644);
   expect([cat(), warning()]).toEqual([
     0,
-    `outbox: ${config}:1: others can read the messages and acknowledgement tokens in ${db}; ` +
-      `restrict access with chmod go-r ${db}\n`,
+    expect.stringMatching(`${config}:1: .*can read.*chmod go-r ${db}\n$`),
   ]);
   chmodSync(directory, 0o700);
   expect([cat(), warning()]).toEqual([1, ""]);

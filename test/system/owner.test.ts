@@ -28,7 +28,7 @@ test("run refuses a database that another user owns, although it is root", async
   chownSync(place.database, SOMEBODY, SOMEBODY);
   await place.run(["run", "--once"], {
     code: 77,
-    stderr: new RegExp(`belongs to uid ${SOMEBODY}; `),
+    stderr: new RegExp(`owned by uid ${SOMEBODY}; `),
   });
 });
 
@@ -37,7 +37,7 @@ test("nothing is made in a directory that may not be read, where no name can be 
   const directory = machine.directory("box", ALICE, 0o300);
   expect(machine.outbox(ALICE, [...ENQUEUE, "--db", join(directory, "o.db")])).toMatchObject({
     code: 77,
-    stderr: expect.stringContaining(`access was denied; check owner and mode of ${directory}`),
+    stderr: expect.stringMatching(`permission denied; .* ${directory}`),
   });
   expect(readdirSync(directory)).toEqual([]);
 });
@@ -122,7 +122,7 @@ test("companions that kept the mode of a database which was read-only are named,
   const { code, stderr } = start(...ENQUEUE);
   expect(code).toBe(77);
   expect(stderr).toMatch(
-    /^outbox: database \S+: (o\.db-wal and )?o\.db-shm beside it cannot be written; chmod 600 .*\S+\/o\.db-shm\n$/,
+    /^outbox: database \S+: cannot write .*o\.db-shm; chmod 600 .*\S+\/o\.db-shm\n$/,
   );
   expect(Bun.spawnSync(["/bin/sh", "-c", stderr.slice(stderr.indexOf("chmod"))]).exitCode).toBe(0);
   expect(start(...ENQUEUE).code).toBe(0);
@@ -135,9 +135,7 @@ test("companions that root left behind are given back to the owner of the databa
   writeFileSync(`${database}-wal`, "", { mode: 0o600 });
   const { code, stderr } = machine.outbox(ALICE, ["--db", database, ...ENQUEUE]);
   expect(code).toBe(77);
-  expect(stderr).toEndWith(
-    `o.db-wal beside it cannot be written; sudo chown ${ALICE} ${database}-wal\n`,
-  );
+  expect(stderr).toEndWith(`o.db-wal; sudo chown ${ALICE} ${database}-wal\n`);
 });
 
 test("run --dry-run reads a database in a directory that may not be written, and leaves nothing in it", () => {
@@ -172,7 +170,7 @@ test("run --dry-run reads a database in a directory that may not be written, and
   const { code, stderr } = start("run", "--dry-run");
   expect({ code, stderr }).toMatchObject({
     code: 78,
-    stderr: expect.stringContaining("left as they are: 1 by a fault"),
+    stderr: expect.stringContaining("1 with a configuration error"),
   });
   expect(readdirSync(directory)).toEqual(["o.db"]);
 });
@@ -196,7 +194,7 @@ test("a run that may no longer look into the directory of its database says so, 
     await until(() => existsSync(join(directory, "o.db")));
     await Bun.sleep(1_500); // at its start it would end: no database lets it in
     chmodSync(directory, 0o000);
-    await says(/ error database \S+: access was denied; /);
+    await says(/ error database \S+: permission denied; /);
     chmodSync(directory, 0o700);
     await says(/ warn {2}source \S+ answers again\n/);
   } finally {

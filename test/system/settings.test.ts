@@ -142,7 +142,7 @@ test("root makes neither settings nor a database in the home of a user, whom tha
     const enqueue = ["enqueue", "--kind", "k", "--to", "d", "--allow-shared-dir"];
     expect(machine.outbox(0, enqueue, { HOME: home })).toMatchObject({
       code: 77,
-      stderr: expect.stringContaining(`${home} belongs to`),
+      stderr: expect.stringContaining(`${home} is owned by`),
     });
     expect(readdirSync(home, { recursive: true })).toEqual(before);
     expect(machine.outbox(ALICE, ["init"], { HOME: home }).code).toBe(0);

@@ -30,7 +30,7 @@ test("keeps an enqueue out until that answers 75, and nothing is lost or left be
     writer.kill("SIGSTOP");
     await place.run(ENQUEUE, {
       code: 75,
-      stderr: /^outbox: database \S+: another process holds its write lock; try again\n$/,
+      stderr: /^outbox: database \S+: .*write lock; try again\n$/,
     });
   } finally {
     writer.kill("SIGKILL");

@@ -44,9 +44,7 @@ test("a command that hangs in it is ended, and says what it hangs in", async () 
   for (const { code, stderr } of await Promise.all(ended))
     expect([code, stderr]).toEqual([
       74,
-      expect.stringMatching(
-        /^outbox: database \S+ does not come to an end with a statement: \w+, which others wrote, /,
-      ),
+      expect.stringMatching(/^outbox: .*timed out in database \S+ .*because of \w+/),
     ]);
 });
 

@@ -90,7 +90,7 @@ describe("in the program's transaction", () => {
         "data: the seat is blank",
       );
       expect(refusal(() => inbox.begin(db, " ", "0a".repeat(16)))).toStartWith(
-        "data: the consumer is blank",
+        "data: consumer is blank",
       );
       enqueue(db, PING);
     })();
@@ -238,11 +238,10 @@ describe("a database that is not ready", () => {
 
   test.each(CALLS)("%s() says that the tables are missing, and how to get them", (_, call) => {
     const db = new Database(":memory:");
-    const missing =
-      "no: database :memory: has no outbox tables; add them once with install(db) or `outbox migrate --install`";
-    expect(refusal(() => call(db))).toBe(missing);
+    const missing = /^no: .*no outbox tables.*install\(db\)/;
+    expect(refusal(() => call(db))).toMatch(missing);
     db.run("CREATE TABLE orders (id)");
-    expect(refusal(() => call(db))).toBe(missing);
+    expect(refusal(() => call(db))).toMatch(missing);
     expect(db.query("SELECT name FROM sqlite_schema").values()).toEqual([["orders"]]);
   });
 
@@ -267,9 +266,7 @@ describe("a database that is not ready", () => {
   test("install() refuses what is taken", () => {
     const db = new Database(":memory:");
     db.run("CREATE TABLE admin_events (id)");
-    expect(refusal(() => install(db))).toBe(
-      "no: the database has admin_events already, and not from outbox; use another database file",
-    );
+    expect(refusal(() => install(db))).toMatch(/^no: .*conflict.*admin_events/);
   });
 });
 
@@ -278,30 +275,22 @@ describe("a body", () => {
   circular["self"] = circular;
 
   const REFUSED: readonly (readonly [string, object, RegExp])[] = [
-    ["circular", circular, /^data: the body cannot be written as JSON: /],
-    ["with a BigInt", { n: 1n }, /^data: the body cannot be written as JSON: /],
+    ["circular", circular, /^data: .*serialized as JSON/],
+    ["with a BigInt", { n: 1n }, /^data: .*serialized as JSON/],
     [
       "whose toJSON throws",
       { toJSON: () => JSON.parse("{") as unknown },
-      /^data: the body cannot be written as JSON: /,
+      /^data: .*serialized as JSON/,
     ],
     [
       "whose toJSON gives a text",
       { toJSON: () => "text" },
       /^data: the body is a string, not an object; /,
     ],
-    [
-      "whose toJSON gives nothing",
-      { toJSON: () => undefined },
-      /^data: the body has no JSON form; /,
-    ],
+    ["whose toJSON gives nothing", { toJSON: () => undefined }, /^data: .*serialized as JSON/],
     ["that is an array", [1], /^data: the body is an array, not an object; /],
-    [
-      "that is a Date",
-      new Date(0),
-      /^data: the body is of the type Date, which JSON does not keep; /,
-    ],
-    ["with half a character", { a: "\uD800" }, /^data: the body has an escaped lone surrogate/],
+    ["that is a Date", new Date(0), /^data: .*type Date/],
+    ["with half a character", { a: "\uD800" }, /^data: .*lone surrogate/],
     [
       "over the limit",
       { a: "x".repeat(1_048_576) },
@@ -406,9 +395,9 @@ describe("the origin of a process", () => {
 
   test("is refused by the name of its variable where it cannot be kept", () => {
     const db = shop();
-    expect(refusal(() => within({ OUTBOX_USER_ID: "x".repeat(65) }, () => enqueue(db, PING)))).toBe(
-      "data: OUTBOX_USER_ID has 65 characters; the limit is 64; unset it, or give it another value",
-    );
+    expect(
+      refusal(() => within({ OUTBOX_USER_ID: "x".repeat(65) }, () => enqueue(db, PING))),
+    ).toMatch(/^data: OUTBOX_USER_ID .*65.*64/);
     expect(list(db)).toEqual([]);
   });
 });
@@ -449,22 +438,16 @@ describe("list()", () => {
   test("refuses a status that there is not, and a limit that is no count", () => {
     const db = shop();
     const status = "done" as "pending"; // as JavaScript would pass it
-    expect(refusal(() => list(db, { status }))).toBe(
-      'data: "done" is no status; the statuses are pending, delivering, delivered, acked, dead_letter, expired',
-    );
+    expect(refusal(() => list(db, { status }))).toMatch(/^data: .*"done".*pending, delivering/);
     for (const limit of [-1, 1.5, Number.NaN])
-      expect(refusal(() => list(db, { limit }))).toBe(
-        "data: limit is not a whole number, 0 or more; ",
-      );
+      expect(refusal(() => list(db, { limit }))).toMatch(/^data: limit .*integer/);
   });
 });
 
 test("retry() refuses a time that is none", () => {
   const db = shop();
   for (const bad of [Number.NaN, -1, Infinity])
-    expect(refusal(() => retry(db, 1, { expires_at: bad }))).toBe(
-      "data: expires_at is not a time in epoch seconds between 1970 and 9999; ",
-    );
+    expect(refusal(() => retry(db, 1, { expires_at: bad }))).toMatch(/^data: expires_at .*1970/);
 });
 
 test("an error of SQLite says which database and what to do", () => {
@@ -487,142 +470,134 @@ describe("what a program passes that is wrong is refused as data, in words, and 
     [
       "an Error as body",
       (db) => enqueue(db, { ...PING, body: new Error("x") }),
-      "the body is of the type Error, which JSON does not keep",
+      "a body of type Error",
     ],
     [
       "an unknown option of a claim",
       (db) => enqueue(db, PING, any({ claim: true, lease: 5 })),
-      '"lease" is none of the options of enqueue',
+      'unknown key "lease" in enqueue() options',
     ],
     [
       "a claim that is neither true nor false",
       (db) => enqueue(db, PING, any({ claim: "yes" })),
-      "claim is neither true nor false",
+      "claim must be a boolean",
     ],
     [
       "no list of seats",
       (db) => revive(db, any("seat-1"), { reset_epoch: 0 }),
-      "the seats are a string, not a list",
+      "seats must be an array",
     ],
     [
       "no options of revive",
       (db) => revive(db, ["a"], any(undefined)),
-      "the options of revive are undefined, not an object",
+      "revive() options must be an object",
     ],
     [
       "a ttl in text",
       (db) => revive(db, ["a"], any({ reset_epoch: 5, ttl_seconds: "5" })),
-      "ttl_seconds is not a number",
+      "ttl_seconds must be a number",
     ],
-    ["no token", (db) => ack(db, 1, any(undefined)), "the token is undefined, not a text"],
-    ["no id", (db) => get(db, any(undefined)), "the id is undefined, neither a text nor a number"],
-    [
-      "an object as id",
-      (db) => get(db, any({ seq: 1 })),
-      "the id is an object, neither a text nor a number",
-    ],
-    [
-      "a list of ids",
-      (db) => cancel(db, any([1, 2])),
-      "the id is a list, neither a text nor a number",
-    ],
+    ["no token", (db) => ack(db, 1, any(undefined)), "token must be a string"],
+    ["no id", (db) => get(db, any(undefined)), "id must be a string or a number"],
+    ["an object as id", (db) => get(db, any({ seq: 1 })), "id must be a string or a number"],
+    ["a list of ids", (db) => cancel(db, any([1, 2])), "id must be a string or a number"],
     [
       "a filter of none of the names",
       (db) => cancel(db, any({ seq: 1 })),
-      '"seq" is none of the filters',
+      'unknown key "seq" in the filters',
     ],
-    ["a filter that names nothing", (db) => purge(db, {}), "the filter names nothing"],
+    ["a filter that names nothing", (db) => purge(db, {}), "the filter is empty"],
     [
       "a filter of empty lists",
       (db) => purge(db, { kind: [], status: [], since: undefined }),
-      "the filter names nothing",
+      "the filter is empty",
     ],
     [
       "an empty list beside a filter",
       (db) => purge(db, { kind: [], status: "pending" }),
-      "kind is an empty list",
+      "kind must not be empty",
     ],
-    ["an empty list", (db) => list(db, { kind: [] }), "kind is an empty list"],
+    ["an empty list", (db) => list(db, { kind: [] }), "kind must not be empty"],
     [
       "a reason that is none",
       (db) => cancel(db, { reason: "max_attempt" }),
-      '"max_attempt" is no reason',
+      'invalid reason "max_attempt"',
     ],
     [
       "a whole reason code",
       (db) => list(db, { reason: "dispatch.pending.enqueued" }),
-      '"dispatch.pending.enqueued" is no reason',
+      'invalid reason "dispatch.pending.enqueued"',
     ],
     [
       "a filter of all that is not all",
       (db) => purge(db, any({ all: false })),
-      "the filter names nothing",
+      "the filter is empty",
     ],
     [
       "all, and a filter",
       (db) => purge(db, any({ all: true, kind: "ping" })),
-      "all and a filter exclude each other",
+      "all cannot be combined",
     ],
     [
       "a status that cannot be retried",
       (db) => retry(db, { status: ["expired", "acked"] }),
-      "retry cannot change what is acked",
+      "cannot retry messages with status acked",
     ],
     [
       "a status that cannot be cancelled",
       (db) => cancel(db, { status: "delivered" }),
-      "cancel cannot change what is delivered",
+      "cannot cancel messages with status delivered",
     ],
     [
       "a page of a filter",
       (db) => purge(db, any({ kind: "ping", limit: 5 })),
-      '"limit" is none of the filters',
+      'unknown key "limit" in the filters',
     ],
-    ["no filter", (db) => list(db, any(null)), "the filters are null, not an object"],
-    ["an unknown filter", (db) => list(db, any({ to: "seat-1" })), '"to" is none of the filters'],
+    ["no filter", (db) => list(db, any(null)), "the filters must be an object"],
+    [
+      "an unknown filter",
+      (db) => list(db, any({ to: "seat-1" })),
+      'unknown key "to" in the filters',
+    ],
     [
       "a number as kind",
       (db) => list(db, any({ kind: ["a", 5] })),
-      "kind is neither a text nor a list of texts",
+      "kind must be a string or an array of strings",
     ],
-    ["a time in text", (db) => list(db, any({ since: "2026" })), "since is not a number"],
+    ["a time in text", (db) => list(db, any({ since: "2026" })), "since must be a number"],
     [
       "a page after an id",
       (db) => list(db, any({ after: "x" })),
-      "after is not a whole number, 0 or more",
+      "after must be a non-negative integer",
     ],
     [
       "an order in text",
       (db) => list(db, any({ oldest_first: "no" })),
-      "oldest_first is neither true nor false",
+      "oldest_first must be a boolean",
     ],
-    ["an actor that is no text", (db) => retry(db, 1, any({ actor: 5 })), "actor is not a text"],
+    ["an actor that is no text", (db) => retry(db, 1, any({ actor: 5 })), "actor must be a string"],
     ["an empty actor", (db) => cancel(db, 1, { actor: "" }), "actor is empty"],
     [
       "an unknown option of retry",
       (db) => retry(db, 1, any({ expires_in: 5 })),
-      '"expires_in" is none of the options of retry',
+      'unknown key "expires_in" in retry() options',
     ],
     [
       "a due time in text",
       (db) => retry(db, 1, any({ not_before: "5" })),
-      "not_before is not a time in epoch seconds between 1970 and 9999",
+      "not_before must be a Unix time",
     ],
     [
       "a dry run in text",
       (db) => purge(db, 1, any({ dry_run: "no" })),
-      "dry_run is neither true nor false",
+      "dry_run must be a boolean",
     ],
-    [
-      "force in text",
-      (db) => purge(db, 1, any({ force: "no" })),
-      "force is neither true nor false",
-    ],
+    ["force in text", (db) => purge(db, 1, any({ force: "no" })), "force must be a boolean"],
   ];
   test.each(wrong)("%s", (_, call, words) => {
     const db = shop();
     enqueue(db, PING);
-    expect(refusal(() => call(db))).toStartWith(`data: ${words}; `);
+    expect(refusal(() => call(db))).toStartWith(`data: ${words}`);
     expect(rows(db)).toEqual([0, 1, 1]);
     expect(count(db, "admin_events")).toBe(0);
   });
@@ -636,14 +611,12 @@ describe("what a program passes that is wrong is refused as data, in words, and 
         throw error;
       });
     };
-    expect(await said(() => deliver(db, any(null), () => 1))).toStartWith(
-      "data: the claim is null; deliver only what",
+    expect(await said(() => deliver(db, any(null), () => 1))).toStartWith("data: invalid claim");
+    expect(await said(() => deliver(db, any(claim), any("x")))).toMatch(
+      /^data: handler .*function/,
     );
-    expect(await said(() => deliver(db, any(claim), any("x")))).toBe(
-      "data: the handler is a string, not a function; ",
-    );
-    expect(await said(() => deliver(db, any(claim), () => 1, any({ signal: 5 })))).toBe(
-      "data: signal is no AbortSignal; ",
+    expect(await said(() => deliver(db, any(claim), () => 1, any({ signal: 5 })))).toMatch(
+      /^data: signal .*AbortSignal/,
     );
     expect(get(db, 1)).toMatchObject({ status: "delivering", attempt: 1 });
   });

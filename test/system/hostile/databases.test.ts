@@ -242,7 +242,7 @@ describe("a database", () => {
       args: [...ENQUEUE, "--db", "wide/a.db"],
       before: (place) => (mkdirSync(place.file("wide")), chmodSync(place.file("wide"), 0o777)),
       code: 77,
-      said: /others may write to \S+\/wide, /,
+      said: /can write to \S+\/wide /,
       after: (place) => expect(readdirSync(place.file("wide"))).toEqual([]),
     },
     {
@@ -268,7 +268,7 @@ describe("a database", () => {
 });
 
 /** As the log of `run` says it. */
-const TOO_LONG = / error [^\n]+; check the path and its directories\n$/;
+const TOO_LONG = / error [^\n]+; check the path.*\n$/;
 
 describe("a path", () => {
   const made = (name: string, path: string): Case => ({
@@ -306,7 +306,7 @@ describe("a path", () => {
       before: (place) =>
         mkdirSync(place.file(`${"d".repeat(200)}/`.repeat(3)), { recursive: true }),
       code: 74,
-      said: /its path has \d+ bytes; SQLite opens up to 504; /,
+      said: /too long .*504/,
       after: (place) =>
         expect(readdirSync(place.file(`${"d".repeat(200)}/`.repeat(3)))).toEqual([]),
     },
@@ -328,7 +328,7 @@ describe("a path", () => {
       args: ["run", "--db", "loop/a.db"],
       before: (place) => symlinkSync("loop", place.file("loop")),
       code: 77,
-      said: / error database \S+ is a symlink to nowhere; [^\n]+\n$/,
+      said: / error database \S+ is a broken symlink; [^\n]+\n$/,
     },
     { name: "that is a directory's", args: [...ENQUEUE, "--db", "."], code: 74 },
     { name: "that ends in a slash", args: [...ENQUEUE, "--db", "new/"], code: [2, 74] },

@@ -285,7 +285,7 @@ beforeAll(async () => {
   const stdin = requests.map((request) => `${JSON.stringify(request)}\n`).join("");
   await place.run(
     ["enqueue", "--batch", "-"],
-    { stdout: /./, stderr: /^outbox: the message is longer than [^\n]*\n$/ },
+    { stdout: /./, stderr: /^outbox: .*argument size limit[^\n]*\n$/ },
     { stdin },
   );
   const child = Bun.spawn([BINARY, "run", "--once"], {

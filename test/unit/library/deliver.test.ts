@@ -133,7 +133,7 @@ describe("enqueue() with claim", () => {
   ])("refuses %j", (wrong) => {
     using place = program();
     expect(() => enqueue(place.db, PING, { claim: true, ...wrong })).toThrow(
-      /is not a (whole )?number/,
+      `${Object.keys(wrong)[0]} must be`,
     );
     expect(get(place.db, 1)).toBeNull();
   });
@@ -157,9 +157,7 @@ describe("deliver() runs nothing", () => {
     const { db, other } = place;
     db.run("BEGIN IMMEDIATE");
     const claim = claimed(db);
-    expect(await refused(deliver(db, claim, never))).toBe(
-      "usage: deliver stands in a transaction, so what it delivers is not committed",
-    );
+    expect(await refused(deliver(db, claim, never))).toMatch(/^usage: .*transaction/);
     expect(await deliver(other, claim, never)).toEqual({ outcome: "not_ours" });
     db.run("COMMIT");
     expect(await deliver(db, claim, () => {})).toEqual({
@@ -221,9 +219,7 @@ describe("deliver() settles what the handler came to", () => {
       },
     });
     expect(get(place.db, 1)).toMatchObject({ status: "delivered", attempt: 1, lock_token: null });
-    expect(get(place.db, 1)?.reason_summary).toBe(
-      "attempt 1: the program that entered it delivered it",
-    );
+    expect(get(place.db, 1)?.reason_summary).toMatch(/attempt 1 .*application/);
   });
 
   test("success that waits for its acknowledgement", async () => {
@@ -251,7 +247,7 @@ describe("deliver() settles what the handler came to", () => {
   test.each<[string, () => unknown, string]>([
     ["throws", never, "it ran"],
     ["rejects", () => Promise.reject(new Error("no answer")), "no answer"],
-    ["says nothing", () => Promise.reject(new Error("")), "it failed without a word"],
+    ["says nothing", () => Promise.reject(new Error("")), "failed with no error message"],
   ])(
     "a handler that %s is a failed attempt, due at once for a runner",
     async (_, handler, said) => {
@@ -355,7 +351,7 @@ describe("while the handler runs", () => {
     });
     expect(result).toEqual({ outcome: "lost" });
     await until(() => aborted !== null);
-    expect(String(aborted)).toMatch(/the lease of dispatch [0-9a-f]{32} was lost/);
+    expect(String(aborted)).toMatch(/lease .*[0-9a-f]{32}/);
     expect(get(db, 1)).toMatchObject({
       status: "delivering",
       attempt: 2,

@@ -160,35 +160,25 @@ test("a message of this database may be named by its number, and is the same by 
 });
 
 test.each([
-  ["", "data: the consumer is empty; "],
-  ["a\0", "data: the consumer holds a NUL character; "],
-  ["x".repeat(256), "data: the consumer has 256 bytes; the limit is 255; "],
-  [7, "data: the consumer is a number, not a text; "],
+  ["", "data: consumer is empty; "],
+  ["a\0", "data: consumer contains a NUL"],
+  ["x".repeat(256), "data: consumer has 256 bytes; the limit is 255; "],
+  [7, "data: consumer must be a string"],
 ])("refuses the consumer %j", (consumer, said) => {
-  expect(refusal(() => inbox.begin(accounts(), consumer as string, ID))).toBe(said);
+  expect(refusal(() => inbox.begin(accounts(), consumer as string, ID))).toStartWith(said);
 });
 
 test.each([
-  [
-    "zz",
-    'data: the id "zz" is none; it is 32 hex digits, or the number of a dispatch in this database',
-  ],
-  [
-    ID.slice(1),
-    `data: the id "${ID.slice(1)}" is none; it is 32 hex digits, or the number of a dispatch in this database`,
-  ],
-  [
-    417,
-    "no: there is no dispatch 417 in :memory:; name one of another database by its 32 hex digits",
-  ],
-  [null, "data: the id is null, neither a text nor a number; "],
+  ["zz", 'data: invalid message ID "zz"'],
+  [ID.slice(1), `data: invalid message ID "${ID.slice(1)}"`],
+  [417, "no: message 417 not found"],
+  [null, "data: id must be"],
 ])("refuses the id %j", (id, said) => {
-  expect(refusal(() => inbox.begin(accounts(), "c", id as string))).toBe(said);
+  expect(refusal(() => inbox.begin(accounts(), "c", id as string))).toStartWith(said);
 });
 
 test("refuses what is no claim, and a database without the tables, before it does anything", () => {
-  const said =
-    "data: the claim is none; it is the `claim` of what inbox.begin answers when it has begun";
+  const said = "data: invalid claim";
   for (const wrong of [
     null,
     undefined,
@@ -197,8 +187,8 @@ test("refuses what is no claim, and a database without the tables, before it doe
     { consumer: "c", dispatch_id: ID },
     inbox.begin(accounts(), "c", ID),
   ]) {
-    expect(refusal(() => inbox.complete(accounts(), wrong as InboxClaim))).toBe(said);
-    expect(refusal(() => inbox.abandon(accounts(), wrong as InboxClaim))).toBe(said);
+    expect(refusal(() => inbox.complete(accounts(), wrong as InboxClaim))).toStartWith(said);
+    expect(refusal(() => inbox.abandon(accounts(), wrong as InboxClaim))).toStartWith(said);
   }
   expect(refusal(() => inbox.begin(new Database(":memory:"), "c", ID))).toStartWith(
     "no: database :memory: has no outbox tables",

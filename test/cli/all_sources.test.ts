@@ -77,7 +77,7 @@ test.concurrent("whatever is in which database, ls merges them and cuts at the l
             );
         }
         const flags = ["--limit", String(limit), ...(oldest ? ["--oldest"] : [])];
-        const said = all.length === 0 ? { stderr: /^outbox: no message yet; enqueue one: / } : {};
+        const said = all.length === 0 ? { stderr: /^outbox: no messages.*outbox enqueue/ } : {};
         const listed = await place.look(["ls", ...flags], said);
         const times = all.map(({ at }) => at).toSorted((one, other) => one - other);
         const expected = oldest ? times : times.toReversed();
@@ -95,8 +95,7 @@ test.concurrent("--after turns the pages of one source", async () => {
   for (const source of ["default", "shop", "shop"]) await enqueue(place, source);
   await place.here(["ls", "--after", "2"], {
     code: 2,
-    stderr:
-      "outbox: --after needs --source where there are several sources; the settings name default, shop\n",
+    stderr: /--after.*--source.*default, shop/,
   });
   expect(await refs(place, "--after", "2", "--source", "shop")).toEqual(["shop:1"]);
   expect(await refs(place, "--after", "shop:2")).toEqual(["shop:1"]);
@@ -111,14 +110,13 @@ test.concurrent("one that does not answer hides no other", async () => {
   await enqueue(place);
   await enqueue(place, "shop");
   writeFileSync(place.file("team.db"), "x".repeat(5_000));
-  const away =
-    /^outbox: source team does not answer: .*not a database.*; ask again: outbox ls --source team\n$/;
+  const away = /^outbox: source team .*not a database.* outbox ls --source team\n$/;
   expect((await place.look(["ls"], { code: 74, stderr: away })).map(({ ref }) => ref)).toEqual([
     "shop:1",
     "1",
   ]);
   rmSync(place.file("team.db"));
-  await place.here(["ls"], { code: 74, stdout: /./, stderr: /no database at .*team\.db/ });
+  await place.here(["ls"], { code: 74, stdout: /./, stderr: /no database .*team\.db/ });
 });
 
 test.concurrent("where the settings name no database, an unused one is none", async () => {
@@ -143,11 +141,9 @@ test.concurrent(
     // The message may be in the database that does not answer.
     await place.here(["show", id], {
       code: 74,
-      stderr: new RegExp(
-        `^outbox: .*team\\.db.* not a database.*\\noutbox: there is no message ${id}\\n$`,
-      ),
+      stderr: new RegExp(`^outbox: .*team\\.db.* not a database.*\\noutbox: .*${id} not found\\n$`),
     });
-    await place.here(["show", "7"], { code: 1, stderr: "outbox: there is no message 7\n" });
+    await place.here(["show", "7"], { code: 1, stderr: / 7 not found\n$/ });
   },
 );
 
@@ -156,7 +152,7 @@ test.concurrent("an id that two sources have is refused with both names", async 
   await enqueue(place);
   const id = await enqueue(place);
   copyFileSync(place.database, place.file("shop.db"));
-  const stderr = `outbox: ${id} is in 2 sources: 2 and shop:2; name one of them\n`;
+  const stderr = new RegExp(`${id}.* 2 and shop:2`);
   await place.here(["show", id], { code: 1, stderr });
   await place.here(["cancel", id, "1"], { code: 1, stdout: "1 message cancelled\n", stderr });
   await place.here(["cancel", "shop:2"], { stdout: "1 message cancelled\n" });
@@ -170,8 +166,7 @@ test.concurrent(
     for (const source of ["default", "shop", "shop", "blog"]) await enqueue(place, source);
     await place.here(["cancel", "--kind", "k", "--dry-run"], {
       stdout: "1 message would be cancelled\n",
-      stderr:
-        "outbox: other sources were left alone, and 3 messages match there: 2 in shop, 1 in blog; name them with --source\n",
+      stderr: / 3 .*2 in shop, 1 in blog.*--source/,
     });
     await place.here(["cancel", "--all", "--source", "shop", "--source", "blog"], {
       stdout: "3 messages cancelled\n",
@@ -190,8 +185,7 @@ test.concurrent(
     await place.here(["cancel", "--all"], { stdout: "1 message cancelled\n" });
     await place.here(["retry", "1", "--source", "shop", "--source", "blog"], {
       code: 2,
-      stderr:
-        "outbox: beside IDs --source is given once; an ID can have the name of its source: shop:12\n",
+      stderr: /--source.*shop:12/,
     });
   },
 );

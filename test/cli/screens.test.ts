@@ -4,18 +4,14 @@
  * and the widths of columns.
  */
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { hostClock } from "../../src/platform/host.ts";
+import { expectScreen, fixture } from "../fixtures/screens.ts";
 import { inProcess } from "./in_process.ts";
 import { BINARY } from "./outbox.ts";
 import { until } from "./running.ts";
 import { build, NOW, STATES } from "./states.ts";
 
 setDefaultTimeout(60_000);
-
-const SCREENS = join(import.meta.dir, "../fixtures/screens");
-const fixture = (name: string): string => readFileSync(join(SCREENS, name), "utf8");
 
 interface Screen {
   readonly name: string;
@@ -40,8 +36,7 @@ const INDEX: readonly Screen[] = fixture("INDEX.tsv")
     };
   });
 
-const SHOWN = INDEX.filter(({ name }) => Object.hasOwn(STATES, name));
-const ENDING = SHOWN.filter(({ exit }) => exit !== null);
+const ENDING = INDEX.filter(({ exit }) => exit !== null);
 
 /** Replaces the id of a new message, which is random. */
 const withoutIds = (text: string): string => text.replace(/^[0-9a-f]{32}$/m, "ID");
@@ -63,24 +58,14 @@ async function printed(
 
 test.each(ENDING)("the screen $name", async (screen) => {
   const [text, code] = await printed(screen);
-  expect(withoutIds(text)).toBe(withoutIds(fixture(`${screen.name}.txt`)));
+  expectScreen(`${screen.name}.txt`, withoutIds(text));
   expect(code).toBe(screen.exit);
 });
-
-const TAGS: Readonly<Record<string, string>> = {
-  "1": "{bold}",
-  "2": "{dim}",
-  "31": "{red}",
-  "33": "{yellow}",
-  "22": "{/}",
-  "39": "{/}",
-};
 
 test.each(["ls-mix", "show-dead"])("the colours of %s", async (name) => {
   const screen = INDEX.find((each) => each.name === name);
   const [text] = screen === undefined ? [""] : await printed(screen, true);
-  const tagged = text.replace(/\u001b\[(\d+)m/g, (_, code: string) => TAGS[code] ?? "?");
-  expect(tagged).toBe(fixture(`${name}.colour.txt`));
+  expectScreen(`${name}.colour.txt`, text);
 });
 
 /** Replaces what differs between calls: times, and the end of lines that were cut. */
@@ -100,7 +85,7 @@ function zoneOfExamples(now: number): string {
   return `ABC${west < 0 ? "-" : ""}${parts.join(":")}`;
 }
 
-test.each(SHOWN)("the built program prints $name in a terminal", async (screen) => {
+test.each(INDEX)("the built program prints $name in a terminal", async (screen) => {
   const { name, columns, exit, args } = screen;
   const now = hostClock.now();
   using place = await build(STATES[name], now);
@@ -122,6 +107,8 @@ test.each(SHOWN)("the built program prints $name in a terminal", async (screen) 
   }
   const code = await child.exited;
   await until(() => lines(shown) >= lines(wanted));
-  expect(plain(shown)).toBe(wanted);
+  // A running program has no fixed clock, so its fixture has placeholders for times.
+  if (exit === null) expectScreen(`${name}.txt`, plain(shown));
+  else expect(plain(shown)).toBe(wanted);
   expect(code).toBe(exit ?? 0);
 });

@@ -197,7 +197,7 @@ forEachEngine((open) => {
     await world.pass(100);
     const screen = await desk.everywhere(0);
     expect(screen).toContain(REFUSED.error);
-    expect(screen).not.toMatch(/All is well|systemd|sent a message/);
+    expect(screen).not.toMatch(/All is well|systemd|No runner/);
     await world.pass(100);
     const stopped = await desk.status(1);
     expect(stopped).toContain(REFUSED.error);

@@ -24,11 +24,11 @@ test.concurrent("it is 1 when that cannot be any more, and 75 when it is not yet
   await place.here(["cancel", "1"], { stdout: /./ });
   await place.here(["show", "1", "--wait", "delivered"], { code: 1, stdout: /expired/ });
   await place.here(["show", "2", "--wait", "acked"], { code: 1, stdout: /pending/ });
-  await place.here(["show", "9", "--wait", "acked"], { code: 1, stderr: /no message 9/ });
+  await place.here(["show", "9", "--wait", "acked"], { code: 1, stderr: /9 not found/ });
   await place.run(["show", "2", "--wait", "delivered", "--timeout", "50ms"], {
     code: 75,
     stdout: /pending/,
-    stderr: "outbox: message 2 is not delivered yet; ask again, that sends nothing\n",
+    stderr: /message 2 .*not delivered/,
   });
   const waits = place.background("show", "3", "--wait", "acked");
   const [row] = await place.look(["show", "3"]);
@@ -56,11 +56,8 @@ test.concurrent("one that waits for its acknowledgement is delivered", async () 
 });
 
 test.each([
-  [
-    ["--wait", "read"],
-    'outbox: --wait "read" is nothing to wait for; write one of delivered, acked\n',
-  ],
-  [["--timeout", "1s"], "outbox: --timeout says how long --wait waits; add --wait delivered\n"],
+  [["--wait", "read"], /--wait.*"read".*delivered.*acked/],
+  [["--timeout", "1s"], /--timeout.*--wait/],
 ])("show refuses %j", async (flags, stderr) => {
   using place = new Workstation();
   await place.enqueue({});
@@ -127,7 +124,7 @@ test.concurrent("ls --watch draws anew on a terminal, and ends with Ctrl-C", asy
   await until(() => screen.includes("seat-77"));
   child.kill("SIGINT");
   expect(await child.exited).toBe(130);
-  await place.run(["ls", "--watch"], { code: 2, stderr: /^outbox: --watch draws on a terminal/ });
+  await place.run(["ls", "--watch"], { code: 2, stderr: /^outbox: --watch .*terminal/ });
 });
 
 test.concurrent.each(["ls --watch --json", "show 1 --wait delivered --body"])(

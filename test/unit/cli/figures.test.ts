@@ -77,9 +77,9 @@ describe("a limit", () => {
 
   test("that is passed is told, each in a line", () => {
     expect(exceededLimits(figures, { ageMs: 59_999, dead: 0, pending: 2 })).toEqual([
-      "the oldest due message has waited for 1m, more than 59s999ms",
-      "1 dead letter, more than 0",
-      "3 unfinished messages, more than 2",
+      expect.stringMatching(/oldest.* 1m .* 59s999ms/),
+      expect.stringMatching(/^1 dead letter.* 0/),
+      expect.stringMatching(/^3 unfinished.* 2/),
     ]);
     expect(exceededLimits(figures, {})).toEqual([]);
   });

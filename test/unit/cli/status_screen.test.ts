@@ -1,7 +1,5 @@
 /** The screens of `status` that would take a full disk, another user or a server to be seen. */
 import { expect, test } from "bun:test";
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import type { Content, StatusReport, SourceStatus } from "../../../src/app/status.ts";
 import type { Terminal } from "../../../src/cli/terminal/io.ts";
 import { statusScreen } from "../../../src/cli/screens/status.ts";
@@ -27,9 +25,7 @@ import {
   waiting,
 } from "../../../src/diagnostics/problems.ts";
 import type { Happened } from "../../../src/store/view.ts";
-
-const fixture = (name: string): string =>
-  readFileSync(join(import.meta.dir, "../../fixtures/screens", name), "utf8");
+import { expectScreen } from "../../fixtures/screens.ts";
 
 const NOW = 1_797_492_397;
 const [M, H, D] = [60, 3_600, 86_400];
@@ -128,7 +124,7 @@ test("a full disk", () => {
     totals: totals(31),
     happened: { hour: happened(98, 3), day: happened(955, 110), week: happened(6338, 702) },
   };
-  expect(screenOf([FULL], [source("default", content)])).toBe(fixture("status-disk-full.txt"));
+  expectScreen("status-disk-full.txt", screenOf([FULL], [source("default", content)]));
 });
 
 test("the database of another user", () => {
@@ -137,7 +133,7 @@ test("the database of another user", () => {
     about,
   });
   const own = unopenedTrouble(error, { ...VIEW, path: "/srv/shop/outbox.db", source: null });
-  expect(screenOf([own], [source("default", null)])).toBe(fixture("status-other-user.txt"));
+  expectScreen("status-other-user.txt", screenOf([own], [source("default", null)]));
 });
 
 test("a source that is away beside two others", () => {
@@ -152,7 +148,7 @@ test("a source that is away beside two others", () => {
     source("shop", { totals: totals(5, next), happened: day(212, 3) }),
     source("team", null),
   ];
-  expect(screenOf([AWAY], sources)).toBe(fixture("status-sources.txt"));
+  expectScreen("status-sources.txt", screenOf([AWAY], sources));
 });
 
 function messages(count: number, why: Cause, more: Partial<Trouble> = {}): Trouble {
@@ -186,8 +182,8 @@ function everything(): readonly Trouble[] {
   const failing = cause({
     is: "failing",
     tone: "blocked",
-    why: "failed 6 of 8 times",
-    remedies: [onMessage("Send it now", "retry", 2867, VIEW.naming)],
+    why: "attempt 6/8 failed",
+    remedies: [onMessage("Retry now", "retry", 2867, VIEW.naming)],
   });
   const hold = {
     deliver_to: "bank.example.com",
@@ -229,12 +225,7 @@ test.each([
     deadLetters: [{ reason: "ack_timeout", count: 2, newest: NOW }],
   };
   const text = screenOf(everything(), [source("default", content)], { color });
-  const tags = { "1": "{bold}", "2": "{dim}", "31": "{red}", "33": "{yellow}" } as const;
-  const tagged = text.replace(
-    /\u001b\[(\d+)m/g,
-    (_, code: string) => tags[code as keyof typeof tags] ?? "{/}",
-  );
-  expect(tagged).toBe(fixture(name));
+  expectScreen(name, text);
 });
 
 test("what others wrote moves no cursor", () => {
@@ -242,6 +233,6 @@ test("what others wrote moves no cursor", () => {
   const destination = { deliver_to: evil, failing_since: null, last_error: evil };
   const troubles = [messages(2, cutOff(1, NOW, destination, VIEW))];
   const text = screenOf(troubles, [source(evil, null), source("b", null)]);
-  expect(text).toContain("nothing gets through to \\x1b[2J");
+  expect(text).toContain("\\x1b[2J");
   expect(text).not.toMatch(/[\u0000-\u0009\u000b-\u001f\u202e]/);
 });

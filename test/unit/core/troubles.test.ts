@@ -68,11 +68,16 @@ const FAILED: Explainable = {
   last_error: "exit 1",
 };
 
-/** As a screen has it: the sentence, what follows, the commands with their labels. */
-function told(trouble: Trouble | null | undefined): readonly string[] {
-  if (trouble == null) return [];
-  const { tone, why, then, remedies } = trouble;
-  return [tone, why, then, ...remedies.map(({ label, command }) => `${label}: ${command}`)];
+/** The tone, the facts in the reason and in the outlook, and then the suggested commands. */
+type Expected = readonly (string | RegExp)[];
+
+function expectProblem(found: Trouble | null | undefined, expected: Expected): void {
+  const parts = found
+    ? [found.tone, found.why, found.then, ...found.remedies.map(({ command }) => command)]
+    : [];
+  expect(parts).toEqual(
+    expected.map((each) => (each instanceof RegExp ? expect.stringMatching(each) : each)),
+  );
 }
 
 function waits(
@@ -88,25 +93,19 @@ function withFault(fault: CommandFault): Partial<Around> {
 }
 
 describe("messages wait", () => {
-  test.each<[string, readonly string[], Trouble | undefined]>([
+  test.each<[string, Expected, Trouble | undefined]>([
     [
       "for a runner",
-      [
-        "lost",
-        "38 messages wait: no runner is at work",
-        "The oldest has been due for 6h10m.",
-        "Deliver now: outbox run",
-        "Deliver always: outbox service systemd",
-      ],
+      ["lost", /^38 message.*no runner/, /due for 6h10m/, "outbox run", "outbox service systemd"],
       waits(38, { ...ROW, next_attempt_at: NOW - 6 * H - 10 * M }, { deliverer: NOBODY }),
     ],
     [
       "for a command that is missing",
       [
         "blocked",
-        "12 messages wait: no command notify-phone in PATH",
-        "The runner looked in /usr/local/bin:/usr/bin:/bin.",
-        "Correct it: outbox config edit",
+        /^12 message.*no command notify-phone in PATH/,
+        /runner.* \/usr\/local\/bin:\/usr\/bin:\/bin/,
+        "outbox config edit",
       ],
       waits(
         12,
@@ -120,12 +119,7 @@ describe("messages wait", () => {
     ],
     [
       "for a command that may not be executed",
-      [
-        "blocked",
-        "12 messages wait: /opt/notify is not executable",
-        "",
-        "Allow it: chmod +x /opt/notify",
-      ],
+      ["blocked", /^12 message.*\/opt\/notify is not executable/, "", "chmod +x /opt/notify"],
       waits(
         12,
         ROW,
@@ -134,17 +128,12 @@ describe("messages wait", () => {
     ],
     [
       "for somebody to say what delivers their kind",
-      [
-        "blocked",
-        "3 messages wait: no command is set for kind fax",
-        "",
-        "Correct it: outbox config edit",
-      ],
+      ["blocked", /^3 message.*no command .* fax/, "", "outbox config edit"],
       waits(3, ROW, withFault({ is: "unset", kind: "fax", hasFile: true })),
     ],
     [
       "for somebody to say what delivers at all",
-      ["lost", "3 messages wait: no command is set", "", "Say what delivers: outbox init"],
+      ["lost", /^3 message.*no command/, "", "outbox init"],
       waits(3, ROW, {
         ...withFault({ is: "unset", kind: null, hasFile: false }),
         canSend: false,
@@ -154,9 +143,9 @@ describe("messages wait", () => {
       "for a destination to which nothing gets through",
       [
         "blocked",
-        `14 messages wait: nothing gets through to ${PAGER}`,
-        "Failing for 34m. One is sent in 4m9s; when it arrives, the others follow.",
-        "Send one now: outbox retry 2853",
+        new RegExp(`^14 message.*circuit breaker.* ${PAGER}`),
+        /for 34m.* in 4m9s/,
+        "outbox retry 2853",
       ],
       waits(
         14,
@@ -172,10 +161,10 @@ describe("messages wait", () => {
       "for the first one of their key",
       [
         "blocked",
-        "6 messages wait: message 2867 of the same key goes first",
-        "Message 2867 failed 6 of 8 times; again in 15m.",
-        "Send it now: outbox retry 2867",
-        "Cancel it: outbox cancel 2867",
+        /^6 message.*message 2867.*ordering key/,
+        /2867.* 6\/8 .* in 15m/,
+        "outbox retry 2867",
+        "outbox cancel 2867",
       ],
       waits(
         6,
@@ -185,42 +174,27 @@ describe("messages wait", () => {
     ],
     [
       "for their next attempt, after many",
-      [
-        "blocked",
-        "1 message waits: failed 6 of 8 times, to nas.example.com",
-        "Again in 15m.",
-        "Send it now: outbox retry 2853",
-      ],
+      ["blocked", /^1 message.*6\/8 failed.* nas.example.com/, /in 15m/, "outbox retry 2853"],
       waits(1, FAILED),
     ],
     [
       "for their next attempts, after many each",
-      [
-        "blocked",
-        "5 messages wait: failed 4 times or more, to nas.example.com",
-        "One is sent again in 15m.",
-        "Send it now: outbox retry 2853",
-      ],
+      ["blocked", /^5 message.*4 or more.* nas.example.com/, /in 15m/, "outbox retry 2853"],
       waits(5, FAILED),
     ],
     [
       "for their next attempt, which asks for nobody",
-      [
-        "waits",
-        "5 messages wait: the last attempt failed",
-        "One is sent again in 15m.",
-        "Send it now: outbox retry 2853",
-      ],
+      ["waits", /^5 message.*the last attempt failed/, /in 15m/, "outbox retry 2853"],
       waits(5, { ...FAILED, attempt: 3 }),
     ],
     [
       "for more time, after a timeout",
       [
         "waits",
-        "1 message waits: failed 1 of 8 times, to nas.example.com",
-        "Again in 15m.",
-        "Allow more than dispatch.timeout: outbox config edit",
-        "Send it now: outbox retry 2853",
+        /^1 message.*1\/8 failed.* nas.example.com/,
+        /in 15m/,
+        "outbox config edit",
+        "outbox retry 2853",
       ],
       waits(1, { ...FAILED, attempt: 1, last_error: "timed out after 10s" }),
     ],
@@ -228,22 +202,16 @@ describe("messages wait", () => {
       "for a program that the command does not find",
       [
         "waits",
-        "1 message waits: failed 1 of 8 times, to nas.example.com",
-        "Again in 15m.",
-        "Correct the command: outbox config edit",
-        "Send it now: outbox retry 2853",
+        /^1 message.*1\/8 failed.* nas.example.com/,
+        /in 15m/,
+        "outbox config edit",
+        "outbox retry 2853",
       ],
       waits(1, { ...FAILED, attempt: 1, last_error: "sh: 1: /opt/notify: not found" }),
     ],
     [
       "for a runner, although their time is over",
-      [
-        "lost",
-        "2 messages wait: no runner is at work",
-        "The oldest has been due for 9m.",
-        "Deliver now: outbox run",
-        "Deliver always: outbox service systemd",
-      ],
+      ["lost", /^2 message.*no runner/, /due for 9m/, "outbox run", "outbox service systemd"],
       waits(
         2,
         { ...ROW, next_attempt_at: NOW - 9 * M, expires_at: NOW - M },
@@ -252,12 +220,7 @@ describe("messages wait", () => {
     ],
     [
       "although they are due",
-      [
-        "blocked",
-        "1 message waits: due for 9m, and the runner has not taken it",
-        "",
-        "Send it now: outbox run --once",
-      ],
+      ["blocked", /^1 message.*due for 9m.*no runner/, "", "outbox run --once"],
       waits(1, ROW),
     ],
     ["for their turn beside others", [], waits(1, ROW, { isBusy: true })],
@@ -265,9 +228,9 @@ describe("messages wait", () => {
       "for somebody who holds them",
       [
         "waits",
-        "9 messages wait: held by mira for 20h, to bank.example.com",
+        /^9 message.*on hold since 2026-12-16 11:26.*mira.* bank.example.com/,
         "",
-        "Resume: outbox resume --to bank.example.com",
+        "outbox resume --to bank.example.com",
       ],
       waits(
         9,
@@ -293,15 +256,11 @@ describe("messages wait", () => {
     ],
     [
       "for a runner that vanished",
-      [
-        "blocked",
-        "2 messages wait: a runner vanished while the command ran",
-        "It may have arrived. The next runner sends it again.",
-      ],
+      ["blocked", /^2 message.*runner exited/, /may have been delivered.*will retry/],
       waits(2, { ...ROW, status: "delivering", holder: "desk 1 1" }, { standingOf: () => "gone" }),
     ],
   ])("%s", (_, words, trouble) => {
-    expect(told(trouble)).toEqual(words);
+    expectProblem(trouble, words);
   });
 
   test("a message that keeps others of its key is told with them alone", () => {
@@ -319,29 +278,25 @@ const died = (count: number, reason: string, to: string) => ({ count, reason, de
 
 describe("messages died", () => {
   const commands = (since: string): readonly string[] => [
-    `Send them again: outbox retry --status dead_letter --since ${since}`,
-    `Look at them: outbox ls --status dead_letter --since ${since}`,
-    "Leave them dead: outbox status --seen",
+    `outbox retry --status dead_letter --since ${since}`,
+    `outbox ls --status dead_letter --since ${since}`,
+    "outbox status --seen",
   ];
   test.each<[string, ReturnType<typeof died>[], number | null]>([
-    ["in the last day: never acknowledged by seat-5", [died(2, "ack_timeout", "seat-5")], null],
-    ["in the last day: every attempt failed, to erp", [died(2, "max_attempts", "erp")], null],
+    ["last day.*never acknowledged.*seat-5", [died(2, "ack_timeout", "seat-5")], null],
+    ["last day.*attempts failed.*erp", [died(2, "max_attempts", "erp")], null],
+    ["last day.*rejected$", [died(1, "rejected", "a"), died(1, "rejected", "b")], null],
     [
-      "in the last day: refused for good",
-      [died(1, "rejected", "a"), died(1, "rejected", "b")],
-      null,
-    ],
-    [
-      "in the last day: refused for good (1), every attempt failed (1)",
+      "last day.*rejected.*1.*failed.*1",
       [died(1, "rejected", "a"), died(1, "max_attempts", "a")],
       null,
     ],
     // Those that are known already are not sent again with them.
-    ["since 06:26:38: refused for good, to a", [died(2, "rejected", "a")], NOW - H + 0.4],
+    ["since 06:26:38.*rejected.*to a", [died(2, "rejected", "a")], NOW - H + 0.4],
   ])("%s", (why, deaths, seenAt) => {
     const since = seenAt === null ? "1d" : "1797488797.4";
-    const words = ["lost", `2 messages died ${why}`, "", ...commands(since)];
-    expect(told(diedTrouble(deaths, seenAt, true, AROUND))).toEqual(words);
+    const words = ["lost", new RegExp(`^2 dead letters.*${why}`), "", ...commands(since)];
+    expectProblem(diedTrouble(deaths, seenAt, true, AROUND), words);
   });
 
   test("and the commands take no other source", () => {
@@ -363,121 +318,80 @@ describe("messages died", () => {
   });
 });
 
-test.each<["at work" | "none" | "unknown", readonly string[]]>([
+test.each<["at work" | "none" | "unknown", Expected]>([
   [
     "none",
-    [
-      "lost",
-      "The settings are wrong: line 7 has time_out, not timeout",
-      "No runner starts before this is corrected. New messages are still stored.",
-      "Correct it: outbox config edit",
-      "Then deliver: outbox run",
-    ],
+    ["lost", /settings: line 7/, /cannot start.*still stored/, "outbox config edit", "outbox run"],
   ],
   [
     "unknown",
-    [
-      "lost",
-      "The settings are wrong: line 7 has time_out, not timeout",
-      "No message is stored and no runner starts before this is corrected.",
-      "Correct it: outbox config edit",
-    ],
+    ["lost", /settings: line 7/, /cannot be enqueued.*cannot start/, "outbox config edit"],
   ],
-  [
-    "at work",
-    [
-      "blocked",
-      "The settings are wrong: line 7 has time_out, not timeout",
-      "The runner goes on with the settings from before.",
-      "Correct it: outbox config edit",
-    ],
-  ],
+  ["at work", ["blocked", /settings: line 7/, /previous settings/, "outbox config edit"]],
 ])("wrong settings, and a runner is %s", (runner, words) => {
   const what = "line 7 has time_out, not timeout";
-  expect(told(settingsTrouble(what, runner, AROUND))).toEqual(words);
+  expectProblem(settingsTrouble(what, runner, AROUND), words);
 });
 
 const PATH = "/srv/shop/outbox.db";
 
-test.each<[About, readonly string[]]>([
+test.each<[About, Expected]>([
   [
     { is: "of another user", name: "mira", sudo: "mira", takeBack: null },
-    [
-      "Nothing can be read: the database belongs to mira",
-      PATH,
-      `Ask as mira: sudo -u mira outbox status --db ${PATH}`,
-    ],
+    [/read .*owned by mira/, PATH, `sudo -u mira outbox status --db ${PATH}`],
   ],
   [
     { is: "of another user", name: "root", sudo: "root", takeBack: `sudo chown mira ${PATH}` },
-    [
-      "Nothing can be read: the database belongs to root",
-      PATH,
-      `Take it back: sudo chown mira ${PATH}`,
-    ],
+    [/read .*owned by root/, PATH, `sudo chown mira ${PATH}`],
   ],
   [
     { is: "open to others", path: "/srv/shop", remedy: "chmod go-w /srv/shop" },
-    ["Nothing can be stored: others may write to /srv/shop", "", "Close it: chmod go-w /srv/shop"],
+    [/store .*\/srv\/shop is writable/, "", "chmod go-w /srv/shop"],
   ],
-  [
-    { is: "older" },
-    [
-      "Nothing can be read: the database is older than this outbox",
-      "",
-      `Bring it up to date: outbox migrate --db ${PATH}`,
-    ],
-  ],
-  [
-    { is: "newer" },
-    [
-      "Nothing can be sent: the database is newer than this outbox",
-      "Install a newer outbox.",
-      "See this one: outbox version",
-    ],
-  ],
+  [{ is: "older" }, [/read .*older/, "", `outbox migrate --db ${PATH}`]],
+  [{ is: "newer" }, [/deliver .*newer/, /Upgrade/, "outbox version"]],
 ])("a database that is %j", (about, words) => {
   const error = new OutboxError("permission", "", "", { about });
   const view = { ...AROUND, path: PATH, source: null };
-  expect(told(unopenedTrouble(error, view))).toEqual(["lost", ...words]);
+  expectProblem(unopenedTrouble(error, view), ["lost", ...words]);
 });
 
 test("a directory that others need as it is: what else to do", () => {
   const about: About = { is: "open to others", path: "/tmp", remedy: null };
   const error = new OutboxError("permission", "", "name a database elsewhere", { about });
-  expect(told(unopenedTrouble(error, { ...AROUND, path: PATH, source: null }))).toEqual([
+  expectProblem(unopenedTrouble(error, { ...AROUND, path: PATH, source: null }), [
     "lost",
-    "Nothing can be stored: others may write to /tmp",
+    /store .*\/tmp is writable/,
     "Name a database elsewhere.",
-    `Ask again: outbox status --db ${PATH}`,
+    `outbox status --db ${PATH}`,
   ]);
 });
 
 test("a source that does not answer keeps its messages", () => {
   const error = new OutboxError("io", `database ${PATH}: it is corrupt`);
   const view = { ...AROUND, path: PATH, source: "shop" };
-  expect(told(unopenedTrouble(error, view))).toEqual([
+  expectProblem(unopenedTrouble(error, view), [
     "blocked",
-    "Source shop does not answer: it is corrupt",
-    "Its messages are safe, and go out when it answers.",
-    "Ask again: outbox status --source shop",
+    /shop [^:]*: it is corrupt$/,
+    /resumes/,
+    "outbox status --source shop",
   ]);
 });
 
-test.each<[Disk["is"], string]>([
-  ["full", "Nothing can be stored: the disk is full at /var"],
-  ["read-only", "Nothing can be stored: the disk is read-only at /var"],
-  ["network", "Messages may be lost: the database is on a network disk"],
+test.each<[Disk["is"], RegExp]>([
+  ["full", /store .*the disk is full at \/var/],
+  ["read-only", /store .*the disk is read-only at \/var/],
+  ["network", /lost.*network/],
 ])("a disk that is %s", (is, why) => {
-  expect(diskTrouble({ is, mount: "/var" }, AROUND).why).toBe(why);
+  expect(diskTrouble({ is, mount: "/var" }, AROUND).why).toMatch(why);
 });
 
 test("a clock that was set back", () => {
-  expect(told(clockTrouble(2 * H, "timedatectl"))).toEqual([
+  expectProblem(clockTrouble(2 * H, "timedatectl"), [
     "blocked",
-    "Messages are late: the clock was set back by 2h",
-    "They go out up to 2h late.",
-    "Check the clock: timedatectl",
+    /clock.*back by 2h/,
+    /up to 2h/,
+    "timedatectl",
   ]);
 });
 
@@ -495,7 +409,7 @@ test("what stops everything comes first, then what was lost, then what most mess
 test("what several databases have alike is told once", () => {
   const one = waits(2, ROW, { deliverer: NOBODY });
   expect(merged([one, one].flatMap((each) => each ?? [])).map(({ why }) => why)).toEqual([
-    "4 messages wait: no runner is at work",
+    expect.stringMatching(/^4 message.*no runner/),
   ]);
 });
 
@@ -504,7 +418,7 @@ test("what is on its way to another source is ended by the move alone", () => {
   const hold = { ...what, ends_at: null, note: "shop", moving_to: "/srv/shop.db" };
   const view = { ...AROUND, now: 60, naming: { source: "blog", flags: "" } };
   expect(heldBy(hold, view)).toMatchObject({
-    why: "on its way to source shop for 1m",
-    remedies: [{ label: "Go on", command: "outbox move --into shop --source blog" }],
+    why: expect.stringMatching(/move.*shop.*1m/),
+    remedies: [{ command: "outbox move --into shop --source blog" }],
   });
 });

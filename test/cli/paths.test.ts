@@ -123,7 +123,7 @@ test("settings that vanish under a runner hold on, and that is told once", async
   runner.kill("SIGHUP");
   await place.enqueue({});
   await until(() => place.lines("log").length === 2);
-  expect(runner.said().split("is gone").length - 1).toBe(1);
+  expect(runner.said().split("no longer exists").length - 1).toBe(1);
   place.settings({ dispatch: { notify_template: sh('echo "new $1" >> "$HOME/log"') } });
   await until(() => runner.said().includes("reloaded"));
   runner.kill("SIGTERM");

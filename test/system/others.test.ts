@@ -165,7 +165,7 @@ describe("in a directory that others may write", () => {
     const refused = machine.outbox(ALICE, [...enqueue("x"), "--db", db]);
     expect([refused.code, refused.stderr]).toEqual([
       77,
-      expect.stringMatching(`write to ${directory} .*you own.*--allow-shared-dir`),
+      expect.stringMatching(new RegExp(`write to ${directory} .*you own.*--allow-shared-dir`)),
     ]);
     expect(readdirSync(directory)).toEqual([]);
     expect(machine.outbox(ALICE, [...enqueue("x"), "--db", db, "--allow-shared-dir"]).code).toBe(0);
@@ -285,7 +285,9 @@ describe("root at the database of a user", () => {
     for (const { code, stderr } of came)
       expect([code, stderr]).toEqual([
         77,
-        expect.stringMatching(`${db} is owned by uid ${MALLORY}.*sudo -u '#${MALLORY}' outbox`),
+        expect.stringMatching(
+          new RegExp(`${db} is owned by uid ${MALLORY}.*sudo -u '#${MALLORY}' outbox`),
+        ),
       ]);
   });
 
@@ -381,7 +383,7 @@ test("config check warns of a database that others can read, until they cannot",
   chmodSync(db, 0o644);
   expect([cat(), warning()]).toEqual([
     0,
-    expect.stringMatching(`${config}:1: .*can read.*chmod go-r ${db}\n$`),
+    expect.stringMatching(new RegExp(`${config}:1: .*can read.*chmod go-r ${db}\n$`)),
   ]);
   chmodSync(directory, 0o700);
   expect([cat(), warning()]).toEqual([1, ""]);

@@ -37,7 +37,7 @@ test("nothing is made in a directory that may not be read, where no name can be 
   const directory = machine.directory("box", ALICE, 0o300);
   expect(machine.outbox(ALICE, [...ENQUEUE, "--db", join(directory, "o.db")])).toMatchObject({
     code: 77,
-    stderr: expect.stringMatching(`permission denied; .* ${directory}`),
+    stderr: expect.stringMatching(new RegExp(`permission denied; .* ${directory}`)),
   });
   expect(readdirSync(directory)).toEqual([]);
 });
@@ -196,7 +196,7 @@ test("a run that may no longer look into the directory of its database says so, 
     chmodSync(directory, 0o000);
     await says(/ error database \S+: permission denied; /);
     chmodSync(directory, 0o700);
-    await says(/ warn {2}source \S+ answers again\n/);
+    await says(/ warn {2}source \S+ .*available again\n/);
   } finally {
     runner.kill("SIGTERM");
   }

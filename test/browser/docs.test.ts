@@ -72,7 +72,7 @@ test.each(["", "/tools/outbox"])("nginx serves the socket at %p for a password",
   const tls = { rejectUnauthorized: false };
   expect((await fetch(`https://127.0.0.1:${port}${path}/api/overview`, { tls })).status).toBe(401);
   await using tab = new Tab(await browser.newPage());
-  await tab.page.authenticate({ username: "mira", password: "secret" });
+  await tab.page.authenticate({ username: "ops", password: "secret" });
   await tab.go(served.address("?id=1"));
   await stepsInAndFollows(tab, home);
   await served.stop();
@@ -118,7 +118,7 @@ function serveLine(home: Workstation, line: string): Promise<Served> {
 }
 
 async function nginx(home: Workstation, server: string, port: string): Promise<AsyncDisposable> {
-  await home.sh(`echo "mira:$(openssl passwd -apr1 secret)" > outbox.passwords
+  await home.sh(`echo "ops:$(openssl passwd -apr1 secret)" > outbox.passwords
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=outbox.example \
       -keyout outbox.key -out outbox.crt`);
   const modules = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"];

@@ -110,11 +110,11 @@ const CAUSES: readonly Cause[] = [
   },
   {
     name: "a killed runner",
-    dispatch: { notify_template: WAITS },
+    dispatch: { notify_template: WAITS, timeout: "5m" },
     bringAbout: killDuringDelivery,
     clicks: [],
     reason: /was killed.*exited during delivery/,
-    remedy: /outbox run/,
+    remedy: /Retry message 1/,
   },
   {
     name: "a full disk",

@@ -73,8 +73,7 @@ function reasonFor(
   const { seq, status, updated_at: endedAt } = ending;
   const end = endText(ending);
   const ago = `${shortDuration(Math.max(0, now - endedAt) * 1_000)} ago`;
-  const why =
-    "Not enqueued: " + `message ${refOf(seq, naming)} has the same dedup key and ${end} ${ago}`;
+  const why = `Not enqueued: message ${refOf(seq, naming)} has the same dedup key and ${end} ${ago}`;
   if (status === "delivered" || status === "acked")
     return isForPerson ? { why, remedies: [] } : null;
   const askedS = lifetimeS(request, now);

@@ -57,6 +57,7 @@ const THREADS: readonly string[] = ["src/platform/watchdog.ts", "src/app/thread.
 export function compileOutbox(outfile: string, origin: Origin, runtime?: Runtime): void {
   compile("src/main.ts", outfile, [
     ...THREADS,
+    "src/platform/precompiled.ts",
     // Bundled code resolves the URL of a thread against the root of the bundle.
     "--entry-naming=[name].[ext]",
     `--define=OUTBOX_VERSION=${JSON.stringify(origin.version)}`,

@@ -65,7 +65,11 @@ function reopened(descriptor: Standard): number {
  * which takes longer than a whole enqueue.
  */
 export function isTerminal(descriptor: Standard): boolean {
-  if (!process.getBuiltinModule("node:fs").fstatSync(descriptor).isCharacterDevice()) return false;
+  const { fstatSync, statSync } = process.getBuiltinModule("node:fs");
+  const stats = fstatSync(descriptor);
+  if (!stats.isCharacterDevice()) return false;
+  // Scripts often discard the output, and need not load the C library for that.
+  if (stats.rdev === statSync("/dev/null", { throwIfNoEntry: false })?.rdev) return false;
   return (
     libc()?.isTerminal(descriptor) ?? (descriptor === 1 ? process.stdout : process.stderr).isTTY
   );

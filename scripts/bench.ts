@@ -6,6 +6,7 @@
  *
  *   npm run bench                       all goals; growth in its short form
  *   npm run bench -- --only 1,2,4       only these goals
+ *   npm run bench -- --only 11          enqueue and run --once against a release
  *   npm run bench -- --growth           growth to 5 million rows: takes minutes more, and 15 GB
  *   npm run bench -- --only 6 --growth --sizes 1000,100000
  *   npm run bench -- postgres           the goals of PostgreSQL, on servers that it starts itself
@@ -35,6 +36,7 @@ import {
 } from "./bench/postgres/flat.ts";
 import { drainRates, enqueueRates } from "./bench/postgres/rates.ts";
 import { idleToStart, takeover } from "./bench/postgres/runners.ts";
+import { againstRelease } from "./bench/release.ts";
 import { isMet, type Line, table } from "./bench/report.ts";
 import { starts } from "./bench/start.ts";
 import { unrouted } from "./bench/unrouted.ts";
@@ -76,6 +78,7 @@ const ON_SQLITE: readonly Measurement[] = [
   { goals: [9], measure: (place) => commits(place, Math.ceil(ROUNDS / 3)) },
   { goals: [1, 10], measure: (place) => crowd(place, Math.ceil(ROUNDS / 6)) },
   { goals: [10], measure: (place) => losses(place, ROUNDS) },
+  { goals: [11], measure: (place) => againstRelease(place, ROUNDS) },
 ];
 
 const ON_POSTGRES: readonly Measurement[] = [
@@ -99,7 +102,7 @@ const MEASUREMENTS = isPostgres ? ON_POSTGRES : isWeb ? OF_THE_PAGE : ON_SQLITE;
 let curves: Growth | null = null;
 const asked = values.only?.split(",").map(Number) ?? MEASUREMENTS.flatMap(({ goals }) => goals);
 const lines: Line[] = [];
-using place = benchPlace();
+using place = await benchPlace();
 for (const { goals, measure } of MEASUREMENTS) {
   if (!goals.some((goal) => asked.includes(goal))) continue;
   tell(`goal ${goals.join(", ")} ...`);

@@ -23,7 +23,7 @@ try {
   mkdirSync(directory, { recursive: true });
   aside = mkdtempSync(join(directory, ".build-"));
   const built = join(aside, "outbox");
-  compileOutbox(built, { version, commit: exactCommit() });
+  await compileOutbox(built, { version, commit: exactCommit() });
   proveItRuns(built);
   renameSync(built, target);
   if (to !== undefined) reportInstall(target, directory);

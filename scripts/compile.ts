@@ -12,23 +12,35 @@ const root = join(import.meta.dir, "..");
  */
 const RELUCTANT = 100;
 
-/**
- * Flags that suit every program. Bytecode halves the start. It needs `esm`: in the other format, a
- * failed build leaves a broken file and exits 0.
- */
-const PLAIN: readonly string[] = ["--compile", "--minify", "--bytecode", "--format=esm"];
-
-const FLAGS: readonly string[] = [
-  ...PLAIN,
+const EXECUTABLE: Bun.CompileBuildOptions = {
   // A command that enqueues lives for some milliseconds. The threads of the JIT would finish too
   // late to help it.
-  `--compile-jit-policy=${RELUCTANT}`,
-  // Without this, everything behind an import() would load at the start.
-  "--splitting",
+  jitPolicy: RELUCTANT,
   // The binary must not read code or variables from the directory in which it starts.
-  "--no-compile-autoload-dotenv",
-  "--no-compile-autoload-bunfig",
-];
+  autoloadDotenv: false,
+  autoloadBunfig: false,
+};
+
+/**
+ * An entry point that never runs. Bun embeds bytecode only for built-in modules that the bundle
+ * imports. One that only `process.getBuiltinModule` loads would be parsed at every start (1 ms).
+ */
+const BUILT_INS = `
+  export { dlopen } from "bun:ffi";
+  export { Database } from "bun:sqlite";
+  export { hostname } from "node:os";`;
+
+/** Keeps `node:util` out of the start-up path. */
+export const CITTY_WITHOUT_UTIL: Bun.BunPlugin = {
+  name: "citty without node:util",
+  setup(bundler) {
+    const replacement = JSON.stringify(join(root, "src/cli/args/split.ts"));
+    bundler.onLoad({ filter: /\/citty\/dist\/index\.mjs$/ }, async ({ path }) => ({
+      contents: (await Bun.file(path).text()).replace('"node:util"', () => replacement),
+      loader: "js",
+    }));
+  },
+};
 
 /** The origin that an executable reports (`outbox version --json`). */
 export interface Origin {
@@ -50,46 +62,52 @@ const THREADS: readonly string[] = ["src/platform/watchdog.ts", "src/app/thread.
 
 /**
  * Makes the executable. It contains its own name, so equal sources give equal files only under one
- * name.
+ * name, and when built from the root of the checkout.
  * @param runtime the machine to compile for; this one by default
  * @throws Error with the message of the bundler
  */
-export function compileOutbox(outfile: string, origin: Origin, runtime?: Runtime): void {
-  compile("src/main.ts", outfile, [
-    ...THREADS,
-    "src/platform/precompiled.ts",
+export function compileOutbox(outfile: string, origin: Origin, runtime?: Runtime): Promise<void> {
+  const entries = ["src/main.ts", ...THREADS, "src/built_ins.js"];
+  return build({
+    entrypoints: entries.map((path) => join(root, path)),
+    files: { [join(root, "src/built_ins.js")]: BUILT_INS },
+    // Without this, everything behind an import() would load at the start.
+    splitting: true,
     // Bundled code resolves the URL of a thread against the root of the bundle.
-    "--entry-naming=[name].[ext]",
-    `--define=OUTBOX_VERSION=${JSON.stringify(origin.version)}`,
-    `--define=OUTBOX_COMMIT=${JSON.stringify(origin.commit)}`,
-    `--define=OUTBOX_SCHEMA_SUMS=${JSON.stringify(schemaSums().join())}`,
-    ...(runtime === undefined
-      ? []
-      : [`--target=${runtime.target}`, `--compile-executable-path=${runtime.executable}`]),
-  ]);
-}
-
-/**
- * Compiles with the flags of outbox.
- * @throws Error with the message of the bundler
- */
-export function compile(source: string, outfile: string, more: readonly string[] = []): void {
-  build([source, `--outfile=${outfile}`, ...FLAGS, ...more]);
-}
-
-/** Compiles with the flags that suit every program. */
-export function compilePlain(source: string, outfile: string): void {
-  build([source, `--outfile=${outfile}`, ...PLAIN]);
-}
-
-function build(args: readonly string[]): void {
-  const command = [process.execPath, "build", ...args];
-  const run = Bun.spawnSync(command, {
-    cwd: root,
-    stdin: "ignore",
-    stdout: "pipe",
-    stderr: "pipe",
+    naming: { entry: "[name].[ext]", chunk: "[name]-[hash].[ext]" },
+    plugins: [CITTY_WITHOUT_UTIL],
+    define: {
+      "process.env.NODE_ENV": '"production"',
+      OUTBOX_VERSION: JSON.stringify(origin.version),
+      OUTBOX_COMMIT: JSON.stringify(origin.commit),
+      OUTBOX_SCHEMA_SUMS: JSON.stringify(schemaSums().join()),
+    },
+    compile: {
+      ...EXECUTABLE,
+      outfile,
+      ...(runtime && {
+        target: runtime.target as Bun.Build.CompileTarget,
+        executablePath: runtime.executable,
+      }),
+    },
   });
-  if (run.exitCode !== 0)
-    throw new Error(`\`bun build\` failed\n${run.stdout.toString()}${run.stderr.toString()}`);
+}
+
+/** Compiles a small program with the options of outbox. */
+export function compile(source: string, outfile: string): Promise<void> {
+  return build({ entrypoints: [source], compile: { ...EXECUTABLE, outfile } });
+}
+
+/** Bytecode halves the start. It needs `esm`: in the other format, a failure goes unreported. */
+async function build(config: Bun.BuildConfig): Promise<void> {
+  const { success, logs } = await Bun.build({
+    ...config,
+    target: "bun",
+    minify: true,
+    bytecode: true,
+    format: "esm",
+    throw: false,
+  });
+  if (!success)
+    throw new Error(`bundling failed\n${logs.map((log) => Bun.inspect(log)).join("\n")}`);
 }

@@ -90,7 +90,7 @@ async function write(out: string, work: string): Promise<void> {
   writeFileSync(join(out, "LICENSE"), beside.license);
 
   for (const target of TARGETS) {
-    const program = programFor(target, work);
+    const program = await programFor(target, work);
     const name = fileOf(target);
     const packed = gzip(program);
     writeFileSync(join(out, name), packed);
@@ -131,12 +131,12 @@ async function write(out: string, work: string): Promise<void> {
  * Returns the executable. Starts it if it is for this machine, and checks its signature if it is
  * for macOS.
  */
-function programFor(target: Target, work: string): Uint8Array<ArrayBuffer> {
+async function programFor(target: Target, work: string): Promise<Uint8Array<ArrayBuffer>> {
   const origin: Origin = { version, commit };
   const directory = mkdtempSync(join(work, `${target.name}-`));
   const file = join(directory, "outbox");
   const executable = fetchRuntime(target.runtime, directory);
-  compileOutbox(file, origin, { target: target.bun, executable });
+  await compileOutbox(file, origin, { target: target.bun, executable });
   const made = readFileSync(file);
   if (target.system === "linux") {
     if (isThisMachine(target)) proveItRuns(file);

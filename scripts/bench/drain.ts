@@ -11,7 +11,8 @@ const AT_ONCE = 8;
 /** Reads its message and prints something, as most commands do. */
 const COMMAND = ["/bin/cat"];
 
-export async function drain(place: Place, count: number): Promise<readonly Line[]> {
+/** Writes a batch of messages and the settings that deliver them. Returns both paths. */
+export function backlog(place: Place): { batch: string; settings: string } {
   const settings = place.file("drain.yaml");
   const text = `dispatch: { notify_template: ${JSON.stringify(COMMAND)}, concurrency: ${AT_ONCE}, per_destination: ${AT_ONCE} }\n`;
   writeFileSync(settings, text, { mode: 0o600 });
@@ -24,6 +25,11 @@ export async function drain(place: Place, count: number): Promise<readonly Line[
       (_, n) => `{"kind":"k","deliver_to":"d${n % 50}","body":${body}}\n`,
     ).join(""),
   );
+  return { batch, settings };
+}
+
+export async function drain(place: Place, count: number): Promise<readonly Line[]> {
+  const { batch, settings } = backlog(place);
   const message = new TextEncoder().encode("x".repeat(1_024));
   const times = { outbox: [] as number[], bare: [] as number[] };
   for (let round = 0; round < count; round += 1) {

@@ -6,7 +6,7 @@ import { Database } from "bun:sqlite";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { compile, compilePlain } from "../compile.ts";
+import { compile } from "../compile.ts";
 import type { Side } from "./rounds.ts";
 
 export interface Place {
@@ -16,13 +16,8 @@ export interface Place {
   outbox(...args: readonly string[]): Side;
   /** An `enqueue` of a small message. */
   enqueue(db: string): Side;
-  /** The yardstick: an empty program, compiled with the usual flags. */
+  /** The yardstick: an empty program, compiled with the flags of outbox. */
   readonly empty: Side;
-  /**
-   * The same program, compiled with the flags of outbox. Shows how much of the start is due to
-   * them.
-   */
-  readonly emptyAsOurs: Side;
   /**
    * Opens a database, runs an SQL script and closes it: the least that any program with Bun and
    * SQLite does. Compiled with the flags of outbox.
@@ -36,7 +31,7 @@ export interface Place {
   [Symbol.dispose](): void;
 }
 
-const binary = join(import.meta.dir, "..", "..", "dist", "outbox");
+export const BINARY: string = join(import.meta.dir, "..", "..", "dist", "outbox");
 
 /** Ten lines of settings, as people write them. */
 const SETTINGS = `dispatch:
@@ -59,7 +54,7 @@ db.close();
 console.log("done");
 `;
 
-export function benchPlace(): Place {
+export async function benchPlace(): Promise<Place> {
   const root = mkdtempSync(join(tmpdir(), "outbox-bench-"));
   const file = (name: string): string => join(root, name);
   const env = {
@@ -70,18 +65,17 @@ export function benchPlace(): Place {
   writeFileSync(env.OUTBOX_CONFIG, SETTINGS, { mode: 0o600 });
   mkdirSync(file("empty"));
   writeFileSync(file("empty/empty.ts"), `console.log("done");\n`);
-  compilePlain(file("empty/empty.ts"), file("empty/empty"));
-  compile(file("empty/empty.ts"), file("empty/as-ours"));
+  await compile(file("empty/empty.ts"), file("empty/empty"));
   writeFileSync(file("empty/bare.ts"), BARE);
-  compile(file("empty/bare.ts"), file("empty/bare"));
+  await compile(file("empty/bare.ts"), file("empty/bare"));
   const side = (name: string, argv: readonly string[]): Side => ({ name, argv, env });
   return {
     env,
     file,
-    outbox: (...args) => side(`outbox ${args[0]}`, [binary, ...args]),
+    outbox: (...args) => side(`outbox ${args[0]}`, [BINARY, ...args]),
     enqueue: (db) =>
       side("outbox enqueue", [
-        binary,
+        BINARY,
         "enqueue",
         "--db",
         db,
@@ -93,7 +87,6 @@ export function benchPlace(): Place {
         '{"n":1}',
       ]),
     empty: side("the empty program", [file("empty/empty")]),
-    emptyAsOurs: side("the empty program, built as outbox", [file("empty/as-ours")]),
     bare: (name, db, script) => side(name, [file("empty/bare"), db, script]),
     run: ({ argv, env: own, name }) => {
       const done = Bun.spawnSync([...argv], {

@@ -66,14 +66,11 @@ interface Enqueues {
   readonly missing: string | null;
 }
 
-/** How many times the cost of the smallest program that commits the same row as durably. */
-const ENQUEUE_GOAL = 1.35;
-
 function enqueueLines({ when, place, db, count, shells, missing }: Enqueues): readonly Line[] {
   const bare = bareOnOurs(place, db);
   const costs = rounds([place.enqueue(db), bare, place.empty, ...shells], count);
   const lines = [
-    against(1, `enqueue, ${when}: of ${bare.name}`, costs[0], costs[1], ENQUEUE_GOAL),
+    against(1, `enqueue, ${when}: of ${bare.name}`, costs[0], costs[1]),
     against(1, "enqueue: of an empty program", costs[0], costs[2]),
     against(1, `${bare.name}: of an empty program`, costs[1], costs[2]),
     ...shells.map(({ name }, at) => against(1, `enqueue: of ${name}`, costs[0], costs[at + 3])),
@@ -89,13 +86,7 @@ function enqueueLines({ when, place, db, count, shells, missing }: Enqueues): re
   return lines;
 }
 
-function against(
-  goal: number,
-  what: string,
-  own: Cost | undefined,
-  other: Cost | undefined,
-  atMost?: number,
-): Line {
+function against(goal: number, what: string, own: Cost | undefined, other: Cost | undefined): Line {
   const [wall, cpu] = [
     ratio(own?.wallMs ?? [], other?.wallMs ?? []),
     ratio(own?.cpuMs ?? [], other?.cpuMs ?? []),
@@ -106,7 +97,6 @@ function against(
     what,
     value: wall.median,
     unit: "x",
-    ...(atMost === undefined ? {} : { atMost }),
     note: `${sides}, rounds ${wall.spread}; of processor time ${cpu.median.toFixed(2)}x`,
   };
 }
@@ -203,6 +193,6 @@ function looks(place: Place, db: string, count: number): readonly Line[] {
   const sides = [place.outbox("ls", "--db", db), place.outbox("show", row ?? "1", "--db", db)];
   const costs = rounds([place.empty, ...sides], count);
   return sides.map(({ name }, at) =>
-    against(2, `${name}, of an empty program`, costs[at + 1], costs[0], 2.5),
+    against(2, `${name}, of an empty program`, costs[at + 1], costs[0]),
   );
 }

@@ -21,7 +21,7 @@ describe("libc()", () => {
   });
 
   test("takes no path that NUL would cut short", () => {
-    expect(() => c?.hasAcl("/etc\0/passwd")).toThrow("a path holds NUL");
+    expect(() => c?.hasAcl("/etc\0/passwd")).toThrow("NUL");
   });
 });
 

@@ -33,7 +33,7 @@ describe("the log", () => {
         () => NOW,
         (_, gapLine) => gaps.push(gapLine(2)),
       )({ level: "error", text: "said", fields: {} });
-    const text = "2 lines left out here: nobody had read those before";
+    const text = "2 lines dropped because the output was blocked";
     expect(gaps.slice(0, 2)).toEqual([`outbox: ${text}`, `2026-01-01T00:00:00.250Z warn  ${text}`]);
     expect(JSON.parse(gaps[2] ?? "")).toEqual({
       time: "2026-01-01T00:00:00.250Z",

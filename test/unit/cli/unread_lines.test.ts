@@ -38,10 +38,7 @@ test("what nobody reads is bounded, and a line in its place says how many are le
   seen.room = Number.POSITIVE_INFINITY;
   lines.add("the next", gapText);
   const written = seen.text.trimEnd().split("\n");
-  expect(written.slice(-2)).toEqual([
-    `${201 - (written.length - 2)} lines left out here: nobody had read those before`,
-    "the next",
-  ]);
+  expect(written.slice(-2)).toEqual([gapText(201 - (written.length - 2)), "the next"]);
   expect(seen.text.length).toBeLessThan(1_100_000);
 });
 

@@ -1,0 +1,52 @@
+/** Compares this build's CPU time with that of a release, in paired runs (goal 11). */
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { buildRelease } from "../../test/compatibility/releases.ts";
+import { backlog } from "./drain.ts";
+import { BINARY, type Place } from "./place.ts";
+import type { Line } from "./report.ts";
+import { median, ratio, rounds, type Side } from "./rounds.ts";
+
+const BASELINE = "05bde28";
+const ENQUEUE = ["enqueue", "--kind", "k", "--to", "t", "--text", "hello"];
+
+export async function againstRelease(place: Place, count: number): Promise<readonly Line[]> {
+  // Both run from fresh copies: how a file entered the page cache changes its start by up to 15%.
+  const binaries = [BINARY, join(await buildRelease(BASELINE), "dist/outbox")].map((path, at) => {
+    const copy = place.file(`outbox-${at}`);
+    writeFileSync(copy, readFileSync(path), { mode: 0o700, flush: true });
+    return copy;
+  });
+  // Each has its own database, because their schemas differ.
+  const both = (db: string, args: readonly string[], env = place.env): Side[] =>
+    binaries.map((name) => ({ name, argv: [name, ...args, "--db", `${name}-${db}.db`], env }));
+
+  const compare = (
+    what: string,
+    atMost: number,
+    pairs: number,
+    next: (round: number) => Side[],
+  ): Line => {
+    const costs = Array.from({ length: pairs }, (_, round) => rounds(next(round), 1));
+    const [ours = [], theirs = []] = [0, 1].map((at) =>
+      costs.flatMap((pair) => pair[at]?.cpuMs ?? []),
+    );
+    const { median: value, spread } = ratio(ours, theirs);
+    const note = `${median(ours).toFixed(1)} against ${median(theirs).toFixed(1)} ms, rounds ${spread}`;
+    return { goal: 11, what: `CPU against ${BASELINE}: ${what}`, value, unit: "x", atMost, note };
+  };
+
+  const { OUTBOX_CONFIG: _, ...noSettings } = place.env;
+  const { batch, settings } = backlog(place);
+  rounds(both("enqueue", ENQUEUE), 1); // creates the databases
+  return [
+    compare("enqueue with settings", 1.25, count * 5, () => both("enqueue", ENQUEUE)),
+    compare("enqueue without settings", 1.25, count * 5, () =>
+      both("enqueue", ENQUEUE, noSettings),
+    ),
+    compare("run --once", 1, Math.ceil(count / 3), (round) => {
+      rounds(both(`drain-${round}`, ["enqueue", "--batch", batch]), 1);
+      return both(`drain-${round}`, ["run", "--once", "--config", settings]);
+    }),
+  ];
+}

@@ -53,7 +53,7 @@ test("only the owner migrates, and messages and grants survive", async () => {
   const messages = `SELECT to_json(w)::text FROM outbox.dispatch_whole w ORDER BY seq`;
   const before = await schema.db.all(messages);
   expect((await failureOf(requireRevision(client, "dedup", "x"))).hint).toContain("outbox migrate");
-  await place.here(["migrate", "--db", runner], { code: 77, stderr: /only the owner/ });
+  await place.here(["migrate", "--db", runner], { code: 77, stderr: /schema owner/ });
 
   await succeed(runAt(place, schema.address), "migrate");
   await requireRevision(client, "dedup", "x");

@@ -66,7 +66,7 @@ describe("flags", () => {
       args: ["ls", ...Array.from({ length: 5_000 }, () => ["--kind", "nothing"]).flat()],
       code: 0,
       stdout: /^$/,
-      said: /^outbox: no message matches\n$/,
+      said: /^outbox: no messages match\n$/,
     },
     {
       name: "5,000 times one switch",
@@ -107,7 +107,7 @@ describe("flags", () => {
       name: "bytes that are no UTF-8 as a settings file",
       sh: "outbox --config \"$(printf 's\\377')\" ls",
       code: 78,
-      said: /bytes that are not UTF-8/,
+      said: /--config .*UTF-8/,
     },
     {
       name: "bytes that are no UTF-8 as an id",
@@ -214,7 +214,7 @@ describe("fields", () => {
       code: 0,
       sh: `outbox ${ENQUEUE.join(" ")} --dedup-key once && outbox ${ENQUEUE.join(" ")} --dedup-key 'once '`,
       stdout: /^([0-9a-f]{32}\n){2}$/,
-      said: /belongs to 0{30}10/,
+      said: /used by 0{30}10/,
       stores: 1,
     },
   ]);

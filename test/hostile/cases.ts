@@ -25,8 +25,7 @@ const MOST_MS = 10_000;
 const MOST_SAID = 4_096;
 
 /** What only a program that fell over says. */
-export const TRACE =
-  /\n\s+at |\bError:|\$bunfs|\.[jt]s:\d|panic|Bun v|SQLITE_|this should not happen/;
+export const TRACE = /\n\s+at |\bError:|\$bunfs|\.[jt]s:\d|panic|Bun v|SQLITE_|internal error/;
 
 export interface Case {
   readonly name: string;

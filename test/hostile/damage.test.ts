@@ -44,7 +44,7 @@ const damaged = (
   args,
   before,
   code: 74,
-  said: /^outbox: database \S+ is damaged: [^\n]+; restore it from a copy\n$/,
+  said: /^outbox: database \S+ is corrupt: [^\n]+; restore .*backup\n$/,
 });
 
 describe("a damaged database is told as one", () => {

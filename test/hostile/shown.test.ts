@@ -113,7 +113,7 @@ describe("a message whose every text is hostile", () => {
     look("show --json", ["show", SEQ, "--json"], {
       after: json((row) => expect(row).toMatchObject({ kind: EVIL, last_error: EVIL })),
     }),
-    look("status", ["status"], { code: 1, said: /^$/, stdout: /^Nothing is / }),
+    look("status", ["status"], { code: 1, said: /^$/, stdout: /^Delivery has stopped/ }),
     look("stats --json", ["stats", "--json"]),
     look("hold", ["hold"], { stdout: /\\x1b\[2J/ }),
     look("hold --json", ["hold", "--json"]),

@@ -38,21 +38,21 @@ test("names are decoded, and the schema has a default", () => {
 });
 
 test.each([
-  ["u:secret@h", "names no database"],
-  ["u:secret/d", "has a port"],
-  ["u:secret@h:65536/d", "has a port"],
-  ["u:secret@/d", "names no valid host"],
-  ["u:secret@[::1/d", "names no valid host"],
-  ["h/d?host=i", "names its host twice"],
-  ["h/d%00secret", "cannot be read"],
+  ["u:secret@h", "no database"],
+  ["u:secret/d", "invalid port"],
+  ["u:secret@h:65536/d", "invalid port"],
+  ["u:secret@/d", "no valid host"],
+  ["u:secret@[::1/d", "no valid host"],
+  ["h/d?host=i", "host twice"],
+  ["h/d%00secret", "malformed"],
   ["h/d?pasword=secret", "unknown parameter"],
   ["h/d?password=a&secret=b", "unknown parameter"],
   ["h/d?sslmode=require&sslmode=disable", "exactly one value"],
   ["h/d?password=secret&sslmode=on", "unknown sslmode"],
   ["h/d?sslmode=require&sslrootcert=/a", "ignores"],
   ["h/d?sslrootcert=a", "relative path"],
-  ['h/d?schema=a"b', "has a schema"],
-  ["h/d?schema=public", "has a schema"],
+  ['h/d?schema=a"b', "invalid schema"],
+  ["h/d?schema=public", "invalid schema"],
 ])("postgres://%s is refused without its password: %s", (rest, why) => {
   expect(() => parseAddress(`postgres://${rest}`)).toThrow(new RegExp(`^(?!.*secret).*${why}`));
 });

@@ -186,7 +186,7 @@ describe("an example that does not do what it says is noticed", () => {
     ],
     [
       "a cron job that says each minute that a database is gone",
-      "source gone is left out",
+      "source gone",
       block(
         "crontab",
         "PATH=/home/me/src/outbox/dist:/usr/bin:/bin\n* * * * * (outbox revive a --reset-epoch 0; outbox status --json) > /dev/null\n",

@@ -50,7 +50,7 @@ install() {
   case $from in
     https://*) ;;
     http://*)
-      tell "$from" | grep -Eq '^http://(localhost|127\.0\.0\.1)(:[0-9]+)?(/|$)' ||
+      [ -n "$(tell "$from/" | sed -En '/^http:\/\/(localhost|127\.0\.0\.1)(:[0-9]+)?\//p')" ] ||
         fail "refusing insecure download from $from" "use https"
       ;;
     *) from=$(absolute "$from") ;;

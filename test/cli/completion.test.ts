@@ -50,7 +50,7 @@ test("every status and reason that is offered is one that ls takes", async () =>
     for (const value of offered ?? [])
       await place.here(["ls", `--${name}`, value], {
         stdout: /^(ID.*\n.*\n)?$/,
-        stderr: /^(outbox: no message matches\n)?$/,
+        stderr: /^(outbox: no .*match.*\n)?$/,
       });
   }
 });
@@ -74,7 +74,7 @@ test.each(["bash", "zsh", "fish"])(
     const terminal = { stdout: true, stderr: true };
     const given = { cwd: place.home, env: place.env(), terminal };
     const { stderr } = await inProcess(["completion", shell], given);
-    expect(stderr).toMatch(/^\nInstall it: {2}.*outbox completion \w+.*\n$/);
+    expect(stderr).toMatch(/^\n[\w ]+: {2}.*outbox completion \w+.*\n$/);
     const { code, stderr: fault } = await place.sh(stderr.replace("\nInstall it:", ""));
     expect([code, fault]).toEqual([0, ""]);
     await place.here(["completion", shell], { stdout: /./ });

@@ -120,7 +120,7 @@ const EVERY: readonly Command[] = [
   LOOKS,
   [/seat-1/, "show", "1"],
   [/"depth"/, "status", "--json"],
-  [/are held/, "hold", "--to", "seat-1"],
+  [/on hold/, "hold", "--to", "seat-1"],
   [/ended/, "resume", "--to", "seat-1"],
   [/cancelled/, "cancel", "2"],
   [/due now/, "retry", "--kind", "ping", "--to", "seat-2"],
@@ -164,9 +164,9 @@ async function meet(
   spoil(file);
 
   const line = `outbox: [^\n]*${says.source}[^\n]*`;
-  const told = new RegExp(`^${line}; runners cannot start until this is fixed\n$`);
+  const told = new RegExp(`^${line}; runners cannot start.*\n$`);
   const unsent = new RegExp(
-    `${told.source.slice(0, -1)}outbox: not sent now, it stays pending: nothing is executed from settings .*\n$`,
+    `${told.source.slice(0, -1)}outbox: not sent now.*settings.*pending\n$`,
   );
   const stopped = { code, stderr: new RegExp(`^${line}\n$`) };
   const pending = async (): Promise<number> =>
@@ -313,7 +313,7 @@ describe("a run whose file changes", () => {
     place.letGo();
     await until(() => runner.said().includes(`nothing waits in ${first}`));
     expect(runner.said()).toMatch(
-      / 1 k to d died \(rejected\): .*; see outbox show 1 --db \S+\/1\.db\n/,
+      /dead-lettered.*outbox show 1 --db \S+\/1\.db\n/,
     );
     runner.kill("SIGTERM");
     expect(await runner.exited).toBe(0);

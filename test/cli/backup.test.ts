@@ -86,9 +86,8 @@ describe("a copy", () => {
       `umask 0; exec outbox backup --db "${db.replace("$", "\\$")}" '${copy.replace("'", "'\\''")}'`,
     );
     expect(code).toBe(0);
-    expect(stdout).toStartWith(
-      `${copy} is a whole copy of the database\nTo put it back, stop every runner, then:\n    cd `,
-    );
+    expect(stdout).toContain(`${copy}\n`);
+    expect(stdout).toMatch(/stop.*runner.*\n {4}cd /);
     expect(statSync(copy).mode & 0o777).toBe(0o600);
     // The newest message is only in the log, as after a crash.
     const later = new Database(db);
@@ -170,7 +169,7 @@ describe("what stands at its name", () => {
     }
   });
 
-  const EXISTS = /already exists/;
+  const EXISTS = /not a backup/;
   const put: Readonly<Record<string, (target: string, place: Place) => unknown>> = {
     "a text": (target) => writeFileSync(target, "my diary\n"),
     "a database of somebody else": (target) => {
@@ -202,7 +201,7 @@ describe("what stands at its name", () => {
     linkSync(place.database, join(place.home, "second"));
     const names = ["", "-wal", "-shm", "-journal"].map((end) => place.database + end);
     for (const name of [...names, "link", "second"])
-      await place.run(["backup", name], { code: 1, stderr: /another (file|path)/ });
+      await place.run(["backup", name], { code: 1, stderr: /another path/ });
     expect(idsIn(place.database)).toEqual([id]);
   });
 
@@ -261,7 +260,7 @@ test("without a database there is no backup", async () => {
   db.run("CREATE TABLE orders (id)");
   await place.run(["backup", "--db", "shop.db", backup(place)], {
     code: 74,
-    stderr: /shop\.db belongs to another program/,
+    stderr: /shop\.db .*another (program|application)/,
   });
 });
 

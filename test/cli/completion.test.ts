@@ -75,7 +75,7 @@ test.each(["bash", "zsh", "fish"])(
     const given = { cwd: place.home, env: place.env(), terminal };
     const { stderr } = await inProcess(["completion", shell], given);
     expect(stderr).toMatch(/^\n[\w ]+: {2}.*outbox completion \w+.*\n$/);
-    const { code, stderr: fault } = await place.sh(stderr.replace("\nInstall it:", ""));
+    const { code, stderr: fault } = await place.sh(stderr.replace(/^[^:]*:/, ""));
     expect([code, fault]).toEqual([0, ""]);
     await place.here(["completion", shell], { stdout: /./ });
   },

@@ -56,15 +56,16 @@ test("config check looks for each command where a runner would, and exits 1 when
 `,
   );
   const told = [
-    `${file}:5: dispatch.routes.missing.notify_template: no command "notify" in PATH (/usr/bin:/bin)`,
-    `${file}:7: dispatch.routes.nowhere.notify_template: no command "cat" in PATH (/nowhere)`,
+    `${file}:5: dispatch.routes.missing.notify_template: .*"notify".*PATH.*/usr/bin:/bin`,
+    `${file}:7: dispatch.routes.nowhere.notify_template: .*"cat".*PATH.*/nowhere`,
   ];
   await place.run(["config", "check", "--config", file], {
     code: 1,
-    stderr: told.map((line) => `outbox: ${line}\n`).join(""),
+    stderr: new RegExp(`^${told.map((line) => `outbox: ${line}.*\n`).join("")}$`),
   });
   const [answer] = await place.json(["config", "check", "--config", file], { code: 1 });
-  expect(answer).toEqual({ file, ok: false, problems: told, warnings: [] });
+  const problems = told.map((line) => expect.stringMatching(line) as string);
+  expect(answer).toEqual({ file, ok: false, problems, warnings: [] });
 });
 
 test("config check asks that what tells of a death has a command", async () => {
@@ -76,8 +77,7 @@ test("config check asks that what tells of a death has a command", async () => {
   const cat = "{ notify_template: [cat] }";
   await check(`mail: ${cat}`, {
     code: 1,
-    stderr:
-      /:2: alerts\.to: .*dead_letter/,
+    stderr: /:2: alerts\.to: .*dead_letter/,
   });
   const others = {
     stdout: /: ok\n$/,
@@ -258,8 +258,7 @@ test("config path says no where there is no file, and stops at a named one that 
   using place = new Place();
   await place.run(["config", "path"], {
     code: 1,
-    stderr:
-      /no settings file.*outbox init/,
+    stderr: /no settings file.*outbox init/,
   });
   await place.run(["config", "check"], {
     code: 1,

@@ -44,8 +44,7 @@ test("keeps the file as it is while the draft is wrong, unless somebody insists"
   using place = new Workstation().settingsText(RIGHT);
   const refused = {
     code: 78,
-    stderr:
-      /:4:3: dispatch\.time_out .*timeout.*\n.*not saved.*outbox config edit\n$/,
+    stderr: /:4:3: dispatch\.time_out .*timeout.*\n.*not saved.*outbox config edit\n$/,
   };
   await edit(place, 'sed -i s/timeout/time_out/ "$f"', refused);
   expect(readFileSync(place.settingsFile, "utf8")).toBe(RIGHT);

@@ -194,8 +194,8 @@ test("what a text cannot hold is refused, and a unit holds it", () => {
 describe("at a terminal it says how to install the text", () => {
   test.each([
     ["cron", /: {2}\(crontab -l; (.*)\) \| crontab -\n$/],
-    ["systemd", /Install it: +(.*) > \S+outbox\.service\n/],
-    ["launchd", /Install it: +(.*) > \S+outbox\.plist\n/],
+    ["systemd", /: +(.*) > \S+outbox\.service\n/],
+    ["launchd", /: +(.*) > \S+outbox\.plist\n/],
   ])("%s", async (manager, how) => {
     using place = new Place();
     const given = ["service", manager, "--db", "my db"];

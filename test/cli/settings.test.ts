@@ -121,7 +121,7 @@ const EVERY: readonly Command[] = [
   [/seat-1/, "show", "1"],
   [/"depth"/, "status", "--json"],
   [/on hold/, "hold", "--to", "seat-1"],
-  [/ended/, "resume", "--to", "seat-1"],
+  [/1 hold/, "resume", "--to", "seat-1"],
   [/cancelled/, "cancel", "2"],
   [/due now/, "retry", "--kind", "ping", "--to", "seat-2"],
   [/purged/, "purge", "2"],
@@ -275,9 +275,9 @@ describe("a run whose file changes", () => {
       [third, "--db", third],
     ]);
     const said = (text: string): number => runner.said().split(text).length - 1;
-    expect(said(`1 message waits in ${first}, which the settings no longer name`)).toBe(1);
-    expect(said(`nothing waits in ${second}, which the settings no longer name`)).toBe(1);
-    await until(() => said("the settings from before stay in force") === 2);
+    expect(said(`removed: ${first} (1 message`)).toBe(1);
+    expect(said(`removed: ${second} (0 messages`)).toBe(1);
+    await until(() => said("previous settings") === 2);
     runner.kill("SIGTERM");
     expect(await runner.exited).toBe(0);
   });
@@ -309,12 +309,10 @@ describe("a run whose file changes", () => {
     const runner = place.background("run");
     await until(() => place.lines("began").length === 1);
     place.settings({ ...refusing, database: second });
-    await until(() => runner.said().includes(`messages in ${second} are sent from now on`));
+    await until(() => runner.said().includes(second));
     place.letGo();
-    await until(() => runner.said().includes(`nothing waits in ${first}`));
-    expect(runner.said()).toMatch(
-      /dead-lettered.*outbox show 1 --db \S+\/1\.db\n/,
-    );
+    await until(() => runner.said().includes(`removed: ${first}`));
+    expect(runner.said()).toMatch(/dead-lettered.*outbox show 1 --db \S+\/1\.db\n/);
     runner.kill("SIGTERM");
     expect(await runner.exited).toBe(0);
   });

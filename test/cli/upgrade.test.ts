@@ -293,9 +293,7 @@ describe("a runner whose database turns newer", () => {
       await until(() => place.row(1).status === "delivered");
       place.sql("UPDATE dispatch_schema SET version = version + 1");
       expect(await runner.exited).toBe(75);
-      expect(runner.said()).toMatch(
-        /error database \S+ .*newer schema.*restart.*\n$/,
-      );
+      expect(runner.said()).toMatch(/error database \S+ .*newer schema.*restart.*\n$/);
     },
   );
 

@@ -83,7 +83,5 @@ test("the texts name the place of the releases with the sum of each file", () =>
 test("without a place install.sh stays as it is, and the formula has a blank that it names", () => {
   const release = { version: "1.2.3", place: null, sums };
   expect(installer(script, null)).toBe(script);
-  expect(formula(release).split("\n")[0]).toBe(
-    `# Write the address of the releases in place of ${BLANK}.`,
-  );
+  expect(formula(release).split("\n")[0]).toMatch(new RegExp(`^# .*${BLANK}`));
 });

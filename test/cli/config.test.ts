@@ -64,7 +64,7 @@ test("config check looks for each command where a runner would, and exits 1 when
     stderr: new RegExp(`^${told.map((line) => `outbox: ${line}.*\n`).join("")}$`),
   });
   const [answer] = await place.json(["config", "check", "--config", file], { code: 1 });
-  const problems = told.map((line) => expect.stringMatching(line) as string);
+  const problems = told.map((line) => expect.stringMatching(new RegExp(line)) as string);
   expect(answer).toEqual({ file, ok: false, problems, warnings: [] });
 });
 
@@ -117,7 +117,7 @@ test("init writes the file that is named, and never over an existing one or thro
   await place.run(["init", "--config", file], again);
   await place.run(["init"], again, { env: { OUTBOX_CONFIG: file } });
   symlinkSync(join(place.home, "elsewhere"), join(place.home, "link.yaml"));
-  await place.run(["init", "link.yaml"], { code: 1, stderr: /exists already/ });
+  await place.run(["init", "link.yaml"], { code: 1, stderr: /link\.yaml .*exists/ });
   await place.run(["init", "no/such/place.yaml"], {
     code: 74,
     stderr: /directory does not exist/,

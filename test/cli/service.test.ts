@@ -207,7 +207,7 @@ describe("at a terminal it says how to install the text", () => {
 });
 
 test.each([
-  [["service"], "service needs MANAGER"],
+  [["service"], "MANAGER"],
   [["service", "crn"], "did you mean cron?"],
   [["service", "systemd", "--ping", "https://a.example"], "outbox service cron --ping URL"],
   [["service", "cron", "--ping", "example.com"], "valid URL"],

@@ -9,6 +9,7 @@ export interface Claim {
   readonly attempt: number;
   readonly max_attempts: number;
   readonly ack_required: number;
+  readonly created_at?: number;
   readonly expires_at: number | null;
   readonly unresolved: number;
 }
@@ -29,6 +30,8 @@ export interface Move {
   readonly lastError: string | null;
   readonly unresolved: number;
   readonly report: Report | null;
+  /** Set if the receiver is rate limiting: nothing is sent to the destination for this long. */
+  readonly pauseS?: number;
 }
 
 /** The values that decide a move, besides the outcome. */
@@ -52,7 +55,7 @@ export function moveAfter(outcome: Outcome, terms: MoveTerms): Move {
     case "ok":
       return afterSuccess(outcome.report, terms);
     case "failed":
-      return afterFailure(outcome, terms);
+      return (outcome.throttled === true ? afterThrottle : afterFailure)(outcome, terms);
     case "rejected":
       return dead("dispatch.dead_letter.rejected", "permanently rejected", outcome, terms);
     case "fault":
@@ -117,6 +120,33 @@ function afterFailure(failure: Failure, terms: MoveTerms): Move {
     unresolved: report === null ? claim.unresolved : 0,
     report,
   };
+}
+
+/** The receiver is rate limiting. Without a usable Retry-After, the backoff sets the pause. */
+function afterThrottle(failure: Failure, terms: MoveTerms): Move {
+  const { claim, policy, random } = terms;
+  const askedMs = Math.min(failure.retryAfterMs ?? 0, RETRY_AFTER_LIMIT_MS);
+  const retryAfterMs = askedMs > 0 ? askedMs : null;
+  const pauseS = (retryAfterMs ?? backoffMs(claim.attempt, policy.backoff, random)) / 1_000;
+  if (retryAfterMs === null || usesAttempt(askedMs, terms))
+    return { ...afterFailure({ ...failure, retryAfterMs }, terms), pauseS };
+  const summary = `attempt ${claim.attempt} was rate limited and is not counted; retrying in ${shortDuration(askedMs)}`;
+  const move = givenBack("dispatch.pending.retry_backoff", summary, failure.error, askedMs, terms);
+  return { ...move, unresolved: 0, report: failure.report, pauseS };
+}
+
+/**
+ * Short waits use one attempt per backoff period, and never sooner than ordinary failures would.
+ * So they do not shorten `retry_for`, yet a receiver that never relents still ends the message.
+ */
+function usesAttempt(waitMs: number, { claim, policy, now }: MoveTerms): boolean {
+  const backoff = { ...policy.backoff, jitter: 0 };
+  const periodMs = backoffMs(claim.attempt, backoff, 0);
+  if (waitMs >= periodMs) return true;
+  let lateMs = (now - (claim.created_at ?? now)) * 1_000;
+  for (let attempt = 1; attempt < claim.attempt; attempt++)
+    lateMs -= backoffMs(attempt, backoff, 0);
+  return lateMs >= 0 && (lateMs % periodMs) + waitMs >= periodMs;
 }
 
 /** The move to report for a message that was replaced during its attempt, and is not sent again. */

@@ -40,6 +40,21 @@ export interface Entering {
   readonly gone: readonly string[];
 }
 
+/**
+ * A route's own limits. Each one replaces the general limit for that kind: it counts only that
+ * kind's attempts per destination, and the general limit does not count them.
+ */
+export interface RouteLimits {
+  readonly perDestination?: number | undefined;
+  readonly paceS?: number | undefined;
+}
+
+/** The messages of one kind for one destination. */
+export interface Lane {
+  readonly kind: string;
+  readonly deliverTo: string;
+}
+
 /** Which dispatches may be claimed, and how many. */
 export interface ClaimLimits {
   readonly atMost: number;
@@ -47,6 +62,10 @@ export interface ClaimLimits {
   readonly perDestination: number;
   /** The shortest time between two starts for one destination, over all runners; 0 by default. */
   readonly paceS?: number;
+  /** By kind. */
+  readonly routeLimits?: ReadonlyMap<string, RouteLimits>;
+  /** Lanes that are not claimed. Their dispatches can still expire. */
+  readonly skip?: readonly Lane[];
   /**
    * The lease in seconds for each kind. Null means that the kind is not claimed; its dispatches can
    * still expire or run out of attempts.
@@ -75,8 +94,8 @@ export interface SettledAndClaimed {
   /** Dispatches that were claimed (`delivering`) or ended (`expired`, `dead_letter`). */
   readonly taken: readonly Dispatch[];
   /**
-   * How long a run that drains has to wait for the next dispatch that only the pace holds back;
-   * null if there is none.
+   * How long a run that drains has to wait for the next dispatch that only a pace or a short pause
+   * holds back; null if there is none.
    */
   readonly nextInPaceMs: number | null;
   /**
@@ -149,6 +168,7 @@ export type Refusal =
   | "circuit open"
   | "destination full"
   | "too soon"
+  | "rate limited"
   | "taken";
 
 /** How to claim a dispatch in the transaction that enqueues it. */
@@ -160,6 +180,8 @@ export interface EnqueueClaimedTerms {
   readonly perDestination: number;
   /** The shortest time between two starts for one destination, over all runners; 0 by default. */
   readonly paceS?: number;
+  /** By kind. */
+  readonly routeLimits?: ReadonlyMap<string, RouteLimits>;
   readonly circuit: CircuitTerms;
 }
 
@@ -194,9 +216,19 @@ export function claimGapS(paceS: number): number {
   return paceS + Math.min(paceS * MARGIN.share, MARGIN.atMostS);
 }
 
+/** A drain waits for a rate-limited destination whose pause ends within this many seconds. */
+export const SHORT_PAUSE_S = 10;
+
+/** Whether the message stays due after this outcome, so that the same drain claims it again. */
+export function staysDue(outcome: Outcome): boolean {
+  if (outcome.kind !== "failed") return outcome.kind === "released";
+  const waitS = (outcome.retryAfterMs ?? 0) / 1_000;
+  return outcome.throttled === true && waitS > 0 && waitS <= SHORT_PAUSE_S;
+}
+
 /** The JSON that the history keeps of an attempt. */
 export function attemptMetadata(attempt: number, report: Report | null): string {
   if (report === null) return JSON.stringify({ attempt });
-  const { exit, signal, durationMs, head, tail } = report;
-  return JSON.stringify({ attempt, exit, signal, duration_ms: durationMs, head, tail });
+  const { exit, signal, status, durationMs, head, tail } = report;
+  return JSON.stringify({ attempt, exit, signal, status, duration_ms: durationMs, head, tail });
 }

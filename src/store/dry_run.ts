@@ -4,7 +4,7 @@ import type { CircuitTerms, ClaimLimits, Settlement } from "./delivery.ts";
 
 export interface DryRunTerms extends Pick<
   ClaimLimits,
-  "kinds" | "fallbackLeaseS" | "perDestination"
+  "kinds" | "fallbackLeaseS" | "perDestination" | "routeLimits"
 > {
   readonly circuit: CircuitTerms;
   /** Whether some kinds cannot be sent, and so need to be treated apart. */
@@ -54,7 +54,10 @@ export type Left = { readonly count: number } & (
   | { readonly why: "held"; readonly hold: number }
   /** `first` is the `seq` of the dispatch that must be sent first. */
   | { readonly why: "behind its key"; readonly first: number }
-  | { readonly why: "circuit open" | "destination full"; readonly deliver_to: string }
+  | {
+      readonly why: "circuit open" | "rate limited" | "destination full";
+      readonly deliver_to: string;
+    }
   /** Their commands are running. */
   | { readonly why: null }
 );

@@ -131,7 +131,7 @@ function afterThrottle(failure: Failure, terms: MoveTerms): Move {
   if (retryAfterMs === null || usesAttempt(askedMs, terms))
     return { ...afterFailure({ ...failure, retryAfterMs }, terms), pauseS };
   const summary = `attempt ${claim.attempt} was rate limited and is not counted; retrying in ${shortDuration(askedMs)}`;
-  const move = givenBack("dispatch.pending.retry_backoff", summary, failure.error, askedMs, terms);
+  const move = givenBack("dispatch.pending.released", summary, failure.error, askedMs, terms);
   return { ...move, unresolved: 0, report: failure.report, pauseS };
 }
 

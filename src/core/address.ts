@@ -20,7 +20,7 @@ export interface Host {
   readonly sslMode: SslMode;
 }
 
-const SSL_MODES = ["disable", "prefer", "require", "verify-ca", "verify-full"] as const;
+export const SSL_MODES = ["disable", "prefer", "require", "verify-ca", "verify-full"] as const;
 type SslMode = (typeof SSL_MODES)[number];
 
 const PARAMETERS = ["schema", "sslmode", "sslrootcert", "host", "port", "user"] as const;

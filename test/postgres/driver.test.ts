@@ -9,7 +9,12 @@ import {
 } from "../../src/store/postgres/driver.ts";
 import { failureOf } from "../fixtures/postgres/connecting.ts";
 
-const GREETING = { is_direct: true, read_only: "off", encoding: "UTF8", version: "150000" };
+const GREETING = {
+  default_name: "outbox login",
+  read_only: "off",
+  encoding: "UTF8",
+  version: "150000",
+};
 
 /** Creates a client whose fake driver passes the statements with parameters to `query`. */
 async function clientOver(query: Query) {

@@ -3,19 +3,22 @@
  * of a transaction outside of it, or on a server that has become a standby.
  */
 import { OutboxError } from "../../../core/errors.ts";
-import { asTrouble, endsConnection, sqlState } from "../errors.ts";
+import { asTrouble, endsConnection } from "../errors.ts";
 import { type Limits, within } from "./timeouts.ts";
 import type { PostgresDriver, QueryResult, Session, SessionConfig } from "../driver.ts";
 
 export type LoginConfig = Omit<SessionConfig, "parameters" | "prepare" | "onClose">;
 
-/** A setting in the login. It reaches the server only if no pooler stands between. */
-const DIRECT = "outbox.direct";
+/**
+ * The application name during a login. It becomes the session's default only on a direct
+ * connection, because a pooler applies it with SET. PgBouncer would refuse a custom parameter.
+ */
+const PROBE_NAME = "outbox login";
 const OLDEST_SERVER = 15;
 
 /** It runs before the search path is ours. So it qualifies its functions, and has no operator. */
 const GREETING = `
-  SELECT pg_catalog.current_setting('${DIRECT}', true) IS NOT NULL AS is_direct,
+  SELECT pg_catalog.set_config('application_name', NULL, true) AS default_name,
     pg_catalog.current_setting('transaction_read_only') AS read_only,
     pg_catalog.current_setting('server_encoding') AS encoding,
     pg_catalog.current_setting('server_version_num') AS version`;
@@ -65,10 +68,7 @@ export class Connection {
   }
 
   private async logIn(login: LoginConfig): Promise<void> {
-    const isDirect = await this.greet(login, "direct").catch((error: unknown) => {
-      if (sqlState(error) === "08P01") return false; // PgBouncer refuses settings in a login
-      throw error;
-    });
+    const isDirect = await this.greet(login, "direct");
     this.isPooled = !isDirect;
     // A prepared statement belongs to a session, as a setting does.
     await (isDirect ? this.send(this.settings()) : this.greet(login, "pooled"));
@@ -80,11 +80,7 @@ export class Connection {
     if (this.isClosed) throw this.lost();
     const session = this.driver.connect({
       ...login,
-      // An empty `options` overrides PGOPTIONS.
-      parameters: {
-        application_name: "outbox",
-        ...(assumed === "direct" && { options: "", [DIRECT]: "on" }),
-      },
+      parameters: { application_name: assumed === "direct" ? PROBE_NAME : "outbox" },
       prepare: assumed === "direct",
       onClose: () => {
         if (this.isOpen && this.session === session) this.close();
@@ -107,13 +103,14 @@ export class Connection {
         `upgrade to PostgreSQL ${OLDEST_SERVER} or later`,
       );
     this.takesWrites = server["read_only"] === "off";
-    return server["is_direct"] === true;
+    return server["default_name"] === PROBE_NAME;
   }
 
   /** Returns a statement that overrides defaults: behind a pooler for one transaction only. */
   private settings(): string {
     const { lockMs, statementMs, idleMs } = this.limits;
     const settings = {
+      application_name: `'outbox'`,
       lock_timeout: `'${lockMs}'`,
       statement_timeout: `'${statementMs}'`,
       idle_in_transaction_session_timeout: `'${idleMs}'`,

@@ -1,14 +1,20 @@
 /** The PostgreSQL driver for Bun's built-in client. */
 import type { SQL } from "bun";
-import { isSocket } from "../../../core/address.ts";
-import { type PostgresDriver, type Query, ServerError, type SessionConfig } from "../driver.ts";
+import { isSocket, SSL_MODES } from "../../../core/address.ts";
+import {
+  type PostgresDriver,
+  type Query,
+  ServerError,
+  type Session,
+  type SessionConfig,
+} from "../driver.ts";
+
+type Options = SQL.PostgresOrMySQLOptions;
 
 export const bunDriver: PostgresDriver = {
-  connect(config) {
-    // Bun takes a missing option from PGHOST, DATABASE_URL and the like, so each one is set.
-    const pool = new Bun.SQL({
-      adapter: "postgres",
-      url: `postgres://localhost?sslmode=${config.host.sslMode}`,
+  // Bun takes a missing option from PGHOST, DATABASE_URL and the like, so each one is set.
+  connect: (config) =>
+    openSession(config, config.host.sslMode, {
       hostname: config.host.name,
       port: config.host.port,
       username: config.user,
@@ -16,22 +22,60 @@ export const bunDriver: PostgresDriver = {
       database: config.database,
       tls: tlsFor(config),
       channelBinding: "disable",
-      connection: config.parameters,
-      prepare: config.prepare,
-      max: 1,
-      bigint: true,
-      onclose: config.onClose,
-    });
-    const ready = pool.reserve().then(queryOver, rethrow);
-    return {
-      ready,
-      query: async (sql, values) => (await ready)(sql, values),
-      // Bun listens on a second connection, which closes with the pool.
-      listen: (channel, onNotify) => pool.listen(channel, onNotify).catch(rethrow),
-      close: () => void pool.close({ timeout: 0 }).catch(() => {}),
-    };
-  },
+    }),
 };
+
+/** `sql.options`, after Bun has merged the URL and the environment into them. */
+interface ResolvedOptions extends Options {
+  /** An index into `SSL_MODES`. */
+  readonly sslMode: number;
+  /** Names and values of startup parameters, each followed by a NUL. */
+  readonly query?: string;
+}
+
+export function isBunPostgres(handle: unknown): handle is { readonly options: ResolvedOptions } {
+  if (typeof handle !== "function" || !("options" in handle)) return false;
+  return Reflect.get(Object(handle.options), "adapter") === "postgres";
+}
+
+/** Returns a driver that logs in like an existing client, without its hooks and row transforms. */
+export function bunDriverLike(options: ResolvedOptions): PostgresDriver {
+  const { hostname, port, path, username, database, tls, channelBinding, query = "" } = options;
+  const password = options.password === "" ? () => "" : options.password;
+  const words = query.split("\0").slice(0, -1);
+  const connection = Object.fromEntries(
+    words.flatMap((name, at) => (at % 2 === 0 ? [[name, words[at + 1] ?? ""]] : [])),
+  );
+  const login = { hostname, port, path, username, password, database, tls, channelBinding };
+  const sslMode = SSL_MODES[options.sslMode] ?? "verify-full";
+  return { connect: (config) => openSession(config, sslMode, { ...login, connection }) };
+}
+
+function openSession(config: SessionConfig, sslMode: string, login: Options): Session {
+  const pool = new Bun.SQL({
+    ...login,
+    adapter: "postgres",
+    url: `postgres://localhost?sslmode=${sslMode}`,
+    // An empty `options` overrides PGOPTIONS, but an older PgBouncer refuses even that.
+    connection: {
+      ...("PGOPTIONS" in process.env && { options: "" }),
+      ...login.connection,
+      ...config.parameters,
+    },
+    prepare: config.prepare,
+    max: 1,
+    bigint: true,
+    onclose: config.onClose,
+  });
+  const ready = pool.reserve().then(queryOver, rethrow);
+  return {
+    ready,
+    query: async (sql, values) => (await ready)(sql, values),
+    // Bun listens on a second connection, which closes with the pool.
+    listen: (channel, onNotify) => pool.listen(channel, onNotify).catch(rethrow),
+    close: () => void pool.close({ timeout: 0 }).catch(() => {}),
+  };
+}
 
 type Row = Record<string, unknown>;
 

@@ -21,6 +21,8 @@ export type AllNew =
    */
   | { readonly outcome: "known"; readonly at: number; readonly answer: Answer };
 
+export type KeyHolder = Pick<Dispatch, "dedup_key" | "deliver_to">;
+
 /** A database that is open to enqueue into. */
 export interface Entry {
   /** Enqueues all requests or none. Returns one answer for each, in order. */
@@ -32,6 +34,8 @@ export interface Entry {
    * or claimed are missing.
    */
   endings(answers: readonly Answer[]): Promise<ReadonlyMap<string, Ending>>;
+  /** Returns the messages that hold these dedup keys. */
+  keyHolders(keys: readonly string[]): Promise<readonly KeyHolder[]>;
   /** The current time of the database, epoch seconds. */
   now(): Promise<number>;
   close(): Promise<void>;

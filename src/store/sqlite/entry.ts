@@ -1,8 +1,8 @@
 /** Enqueues into SQLite. Each method is one transaction. */
-import type { Entry, StoreDeps } from "../entry.ts";
+import type { Entry, KeyHolder, StoreDeps } from "../entry.ts";
 import type { Answer } from "../../core/dispatch.ts";
 import { endings, enqueue } from "./enqueue.ts";
-import type { Handle } from "./sqlite.ts";
+import { type Handle, statement } from "./sqlite.ts";
 import { writerOf } from "./connection.ts";
 import { openDatabase, type OpenOptions } from "./open.ts";
 
@@ -57,6 +57,15 @@ export function createEntry(db: Handle, path: string, { clock, entropy }: StoreD
         return new Map();
       }
     },
+    keyHolders: (keys) =>
+      transact(() => {
+        const holder = statement<KeyHolder>(
+          db,
+          `SELECT dedup_key, deliver_to FROM main.dispatch_outbox
+           WHERE dedup_key = $key AND dedup_released = 0`,
+        );
+        return keys.flatMap((key) => holder.get({ key }) ?? []);
+      }),
     now: async () => clock.now(),
     close: async () => db.close(),
   };

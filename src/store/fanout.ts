@@ -1,0 +1,12 @@
+/** The dedup keys of a message that is sent to several destinations. */
+
+/** Separates the user's key from the destination. */
+export const SCOPE = "#to=";
+/** The first text that sorts after every scope. */
+const SCOPE_END = "#to>";
+
+/** Returns the SQL condition that `column` is `key`, alone or scoped. It reads one index range. */
+export function matchesDedupKey(column: string, key: string): string {
+  return `(${column} >= ${key} AND ${column} < ${key} || '${SCOPE_END}'
+    AND (${column} > ${key} AND ${column} <= ${key} || '${SCOPE}') IS FALSE)`;
+}

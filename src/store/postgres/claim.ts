@@ -1,7 +1,7 @@
 /** What every call that claims sends to the server, and how it gets the dispatches. */
 import type { Entropy } from "../../core/clock.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
-import { claimGapS, type SettleAndClaimTerms } from "../delivery.ts";
+import { claimGapS, type ClaimLimits, type SettleAndClaimTerms } from "../delivery.ts";
 import type { Queries } from "./queries.ts";
 
 /** Draws the beginning of the lock tokens of one call. */
@@ -28,8 +28,28 @@ export function claimTerms(
       leases: Object.fromEntries(claim.kinds),
       fallback_s: claim.fallbackLeaseS,
       in_hand: claim.inHand,
+      for_handlers: claim.forHandlers === true,
+      ...laneTerms(claim),
     }),
   };
+}
+
+function laneTerms({ routeLimits, skip = [] }: ClaimLimits): object {
+  const routes = [...(routeLimits ?? [])];
+  const skipped = [...Map.groupBy(skip, ({ kind }) => kind)];
+  return {
+    route_limits: byKind(routes, ({ perDestination }) => perDestination),
+    route_paces: byKind(routes, ({ paceS }) => (paceS === undefined ? paceS : claimGapS(paceS))),
+    skip: byKind(skipped, (lanes) => lanes.map(({ deliverTo }) => deliverTo)),
+  };
+}
+
+/** Returns null if no kind has a value, which saves the server its checks per lane. */
+function byKind<T>(kinds: readonly [string, T][], valueOf: (each: T) => unknown): object | null {
+  const entries = kinds
+    .map(([kind, each]) => [kind, valueOf(each)] as const)
+    .filter(([, value]) => value !== undefined);
+  return entries.length === 0 ? null : Object.fromEntries(entries);
 }
 
 /** What a call has claimed or ended. */

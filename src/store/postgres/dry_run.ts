@@ -41,12 +41,21 @@ async function play(
   let settle: readonly Settlement[] = [];
   for (;;) {
     const atMost = AT_MOST + 1 - moved.length;
-    const claim = atMost > 0 ? { ...terms, paceS: 0, atMost, inHand: moved } : null;
+    const claim = atMost > 0 ? { ...withoutPaces(terms), atMost, inHand: moved } : null;
     const { taken } = await claimant.settleAndClaim({ ...pass, settle, claim });
     if (claim === null || (taken.length === 0 && !claimant.hasMore)) return moved;
     moved.push(...taken.map(({ seq }) => seq));
     settle = taken.filter(({ status }) => status === "delivering").map(terms.settlementOf);
   }
+}
+
+/** A drain waits for paces, so they do not change what it sends. */
+function withoutPaces(terms: DryRunTerms): DryRunTerms & { readonly paceS: 0 } {
+  const routes = [...(terms.routeLimits ?? [])];
+  const routeLimits = new Map(
+    routes.map(([kind, { perDestination }]) => [kind, { perDestination }]),
+  );
+  return { ...terms, paceS: 0, routeLimits };
 }
 
 function resultsOf(
@@ -84,7 +93,7 @@ function moves(db: Queries, results: readonly Result[]): Promise<DryMove[]> {
 
 /** Counts what stays, by cause. It asks once for each group that must share its cause. */
 async function left(db: Queries, terms: DryRunTerms, dueBy: number): Promise<readonly Left[]> {
-  const claim = { ...terms, paceS: 0, atMost: 1, inHand: [] };
+  const claim = { ...withoutPaces(terms), atMost: 1, inHand: [] };
   const asked = claimTerms({ holder: HOLDER, circuit: terms.circuit, dueBy, claim }, "");
   return db.all(
     `WITH open AS (
@@ -107,7 +116,8 @@ async function left(db: Queries, terms: DryRunTerms, dueBy: number): Promise<rea
      )
      SELECT why, sum(count)::bigint AS count,
        CASE WHEN why = 'no route' THEN kind END AS kind,
-       CASE WHEN why IN ('circuit open', 'destination full') THEN deliver_to END AS deliver_to,
+       CASE WHEN why IN ('circuit open', 'rate limited', 'destination full')
+         THEN deliver_to END AS deliver_to,
        CASE WHEN why = 'held' THEN
          coalesce(moving_hold, outbox.hold_on(deliver_to, kind, ordering_key, now)) END AS hold,
        CASE WHEN why = 'behind its key' THEN coalesce(

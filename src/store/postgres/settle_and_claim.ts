@@ -1,5 +1,5 @@
 /**
- * The pass of a runner. `schema/settle_and_claim.sql` does the work, so that hosts with different
+ * The pass of a runner. `outbox.settle_and_claim` does the work, so that hosts with different
  * programs claim by one rule. Waits travel as durations, because only the server's clock counts.
  */
 import { alertsOf, type AlertTerms, type Dead, needsAlert } from "../../core/alert.ts";
@@ -13,6 +13,8 @@ import {
   type Settled,
   type SettledAndClaimed,
   type Settlement,
+  SHORT_PAUSE_S,
+  staysDue,
 } from "../delivery.ts";
 import { claimTerms, dispatchesOf, newSeed, type Taken } from "./claim.ts";
 import { withFinalMoves } from "./dedup.ts";
@@ -35,6 +37,7 @@ interface Call {
   readonly enter: Entering | null;
   readonly unanswered: readonly string[];
   readonly walked_to: string;
+  readonly short_pause_s: number;
 }
 
 /** Its result. An empty list may be null. */
@@ -54,7 +57,11 @@ interface Reply extends Taken {
 }
 
 /** A settlement with its move. The time in the move counts from 0, so it is the wait. */
-type Decided = Settlement & { readonly move: Move };
+type Decided = Settlement & {
+  readonly move: Move;
+  /** Whether the message stays due for this drain, and only its destination waits. */
+  readonly waitsInPause: boolean;
+};
 
 /** How many calls one pass makes at most, so that the runner gets to renew its leases. */
 const CALLS = 16;
@@ -92,10 +99,15 @@ export class Claimant {
   }
 
   private async pass(terms: SettleAndClaimTerms, seed: string): Promise<SettledAndClaimed> {
-    const decided = terms.settle.map((each) => decide(each, this.entropy.random()));
+    const feature = featureNeedingMigration(terms);
+    const isSupported = feature === null || (await hasRevision(this.db, "delivery"));
+    const decided = terms.settle.map((each) => ({
+      ...each,
+      move: moveOf(each, this.entropy.random(), isSupported),
+      waitsInPause:
+        isSupported && terms.dueBy !== null && isThrottled(each) && staysDue(each.outcome),
+    }));
     const { alerts } = terms;
-    const isSupported =
-      !alerts?.on?.includes("expired") || (await hasRevision(this.db, "delivery"));
     const dead = decided
       .flatMap(deathOf)
       .filter((each) => alerts != null && needsAlert(each, alerts));
@@ -122,7 +134,7 @@ export class Claimant {
       taken: await dispatchesOf(this.db, last, { seed, holder: terms.holder }),
       nextInPaceMs: nextInS === null ? null : nextInS * 1_000,
       outdated: last.is_outdated,
-      ...(!isSupported && { unsupported: "alerts.on: expired" }),
+      ...(!isSupported && { unsupported: feature }),
     };
   }
 
@@ -143,6 +155,7 @@ export class Claimant {
       enter: terms.enter ?? null,
       unanswered: [...this.unanswered],
       walked_to: this.walkedTo,
+      short_pause_s: SHORT_PAUSE_S,
     };
     const reply = await this.db.value<Reply>(`SELECT outbox.settle_and_claim($call::jsonb)`, {
       call: jsonOf(call),
@@ -175,16 +188,34 @@ export class Claimant {
   }
 }
 
-function decide(settlement: Settlement, random: number): Decided {
-  const { outcome, policy } = settlement;
-  const claim = { ...settlement.claim, expires_at: null };
-  return { ...settlement, move: moveAfter(outcome, { claim, policy, now: 0, random }) };
+/** Names a feature of this pass that schema revision 1 ignores; null if there is none. */
+function featureNeedingMigration({ alerts, claim, settle }: SettleAndClaimTerms): string | null {
+  if (alerts?.on?.includes("expired")) return "alerts.on: expired";
+  if (claim?.routeLimits?.size) return "pace or per_destination in a route";
+  return settle.some(isThrottled) ? "pausing a rate-limited destination" : null;
+}
+
+function isThrottled({ outcome }: Pick<Settlement, "outcome">): boolean {
+  return outcome.kind === "failed" && outcome.throttled === true;
+}
+
+/** Without pauses, a rate-limited attempt counts like any failure, and only its message waits. */
+function moveOf({ claim, outcome, policy }: Settlement, random: number, canPause: boolean): Move {
+  const terms = { claim: { ...claim, expires_at: null }, policy, now: 0, random };
+  if (outcome.kind !== "failed" || outcome.throttled !== true) return moveAfter(outcome, terms);
+  terms.claim.created_at -= claim.updated_at + outcome.report.durationMs / 1_000;
+  const retryAfterMs = (outcome.retryAfterMs ?? 0) > 0 ? outcome.retryAfterMs : null;
+  return moveAfter({ ...outcome, retryAfterMs, throttled: canPause }, terms);
 }
 
 /** Returns the due time that `outbox.settle` has written at this time. */
-function dueAtOf({ claim, outcome, move }: Decided, now: number, dueBy: number | null): number {
+function dueAtOf(
+  { claim, outcome, move, waitsInPause }: Decided,
+  now: number,
+  dueBy: number | null,
+): number {
   if (move.to !== "pending") return now;
-  const latest = outcome.kind === "released" ? dueBy : null;
+  const latest = outcome.kind === "released" || waitsInPause ? dueBy : null;
   return Math.min(now + move.nextAttemptAt, claim.expires_at ?? Infinity, latest ?? Infinity);
 }
 
@@ -193,9 +224,10 @@ function deathOf({ claim, move }: Decided): readonly Dead[] {
   return [{ ...claim, reason_code: move.reason, last_error: move.lastError }];
 }
 
-/** Returns an `outbox.settlement`. */
-function toSettle({ claim, outcome, move }: Decided): object {
-  const countsForCircuit = outcome.kind === "ok" || outcome.kind === "failed";
+/** Returns an `outbox.settlement`, with the fields that `outbox.note_pauses` reads. */
+function toSettle({ claim, outcome, move, waitsInPause }: Decided): object {
+  const countsForCircuit =
+    outcome.kind === "ok" || (outcome.kind === "failed" && !isThrottled({ outcome }));
   return {
     seq: claim.seq,
     lock_token: claim.lock_token ?? "",
@@ -205,7 +237,9 @@ function toSettle({ claim, outcome, move }: Decided): object {
     reason_summary: move.summary,
     attempt: move.attempt,
     unresolved: move.unresolved,
-    wait_s: move.nextAttemptAt,
+    wait_s: waitsInPause ? null : move.nextAttemptAt,
+    pause_s: move.pauseS,
+    began_at: move.report === null ? null : claim.updated_at,
     last_error: move.lastError,
     metadata: attemptMetadata(claim.attempt, move.report),
     is_success: countsForCircuit ? outcome.kind === "ok" : null,

@@ -59,7 +59,7 @@ export function moveAfter(outcome: Outcome, terms: MoveTerms): Move {
     case "rejected":
       return dead("dispatch.dead_letter.rejected", "permanently rejected", outcome, terms);
     case "fault":
-      return afterFault(outcome.error, terms);
+      return afterFault(outcome.error, terms, outcome.destinationOnly);
     case "released":
       return givenBack("dispatch.pending.released", outcome.error, null, 0, terms);
     case "unresolvable":
@@ -177,8 +177,8 @@ function dead(
   };
 }
 
-/** The command could not start. */
-function afterFault(error: string, terms: MoveTerms): Move {
+/** The attempt could not start. The runner skips a faulty destination, so its message stays due. */
+function afterFault(error: string, terms: MoveTerms, destinationOnly = false): Move {
   const { policy } = terms;
   if (policy.onConfigError === "fail")
     return afterFailure({ error, report: null, retryAfterMs: null }, terms);
@@ -186,7 +186,7 @@ function afterFault(error: string, terms: MoveTerms): Move {
     "dispatch.pending.config_fault",
     `configuration error: ${error}`,
     error,
-    policy.backoff.baseMs,
+    destinationOnly ? 0 : policy.backoff.baseMs,
     terms,
   );
 }

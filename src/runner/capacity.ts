@@ -8,6 +8,7 @@ import { OutboxError } from "../core/errors.ts";
 import type { Outcome } from "../core/dispatch.ts";
 import type { Clock } from "../core/clock.ts";
 import type { Notices } from "./notices.ts";
+import type { Route } from "./plan.ts";
 
 const FIRST_WAIT_MS = 1_000;
 /** How long a runner that drains waits for room while the machine refuses every attempt. */
@@ -30,6 +31,8 @@ export interface Start {
   readonly pass: number;
   /** How many attempts ran after the start, this one included. */
   readonly running: number;
+  /** Whether its transport has a `maxInFlight`. */
+  readonly isPooled: boolean;
 }
 
 interface Shortage {
@@ -56,6 +59,8 @@ export class Capacity {
   private shortage: Shortage | null = null;
   private hasRun = false;
   private pass = 0;
+  /** Running attempts whose transports have a `maxInFlight`. */
+  private pooled = 0;
 
   constructor(deps: CapacityDeps) {
     this.deps = deps;
@@ -76,13 +81,21 @@ export class Capacity {
     return this.deps.running() >= concurrency;
   }
 
+  /** How many more attempts the transport of this route can take. */
+  roomIn(route: Route | null): number {
+    return Math.max(0, (route?.transport.maxInFlight ?? Infinity) - this.pooled);
+  }
+
   /** Notes the start of an attempt. Call it when `running` includes the attempt. */
-  started(): Start {
-    return { pass: this.pass, running: this.deps.running() };
+  started(route: Route | null): Start {
+    const isPooled = route?.transport.maxInFlight !== undefined;
+    if (isPooled) this.pooled += 1;
+    return { pass: this.pass, running: this.deps.running(), isPooled };
   }
 
   /** Notes the outcome of an attempt. Call it when `running` no longer includes the attempt. */
   ended(start: Start, outcome: Outcome): void {
+    if (start.isPooled) this.pooled -= 1;
     if (outcome.kind === "released" && outcome.exhausted) return this.refuse(start, outcome.error);
     if (!("report" in outcome) || outcome.report === null) return;
     this.hasRun = true;

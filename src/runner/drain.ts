@@ -1,13 +1,22 @@
 /** Which messages a run that drains sends: those that were due at its start, each once. */
 import type { Clock } from "../core/clock.ts";
 import type { Store } from "../store/store.ts";
+import { type Lane, type Settlement, staysDue } from "../store/delivery.ts";
+import { laneKey } from "./plan.ts";
+
+/** A lane that is rate limited for this long without a success is left to the next run. */
+const THROTTLED_PATIENCE_MS = 30_000;
 
 export class Drain {
   /** When the run began, on the clock of the database; null until the database has answered. */
   dueBy: number | null = null;
   /** `seq` of messages that this run has sent and that are due again. The next run sends them. */
   readonly settled = new Set<number>();
+  /** Lanes that this run no longer waits for. */
+  readonly abandoned: Lane[] = [];
 
+  /** By `laneKey`, on the monotonic clock. */
+  private readonly throttledSinceMs = new Map<string, number>();
   private readonly clock: Clock;
   /** When the run began, on the monotonic clock. */
   private readonly sinceMs: number;
@@ -25,6 +34,19 @@ export class Drain {
   async dueByOf(store: Store): Promise<number> {
     const goneS = (this.clock.monotonicMs() - this.sinceMs) / 1_000;
     return (this.dueBy ??= (await store.now()) - goneS);
+  }
+
+  /** Learns from an outcome whether a rate-limited lane is making progress. */
+  learn({ claim, outcome }: Settlement): void {
+    const isThrottled = outcome.kind === "failed" && staysDue(outcome);
+    if (!isThrottled && this.throttledSinceMs.size === 0) return;
+    const lane = { kind: claim.kind, deliverTo: claim.deliver_to };
+    const key = laneKey(lane);
+    const nowMs = this.clock.monotonicMs();
+    const sinceMs = this.throttledSinceMs.get(key) ?? nowMs;
+    if (!isThrottled) this.throttledSinceMs.delete(key);
+    else if (nowMs - sinceMs >= THROTTLED_PATIENCE_MS) this.abandoned.push(lane);
+    else this.throttledSinceMs.set(key, sinceMs);
   }
 
   /** Notes in how many milliseconds the pace allows the next start; null if it delays nothing. */

@@ -67,7 +67,7 @@ export class InFlight {
       renewAtMs: nowMs + renewAfterMs(renewal),
       renewUntilMs: nowMs + longestRunMs(route),
     });
-    const start = this.deps.capacity?.started();
+    const start = this.deps.capacity?.started(route);
     void this.send(dispatch, plan).then((outcome) => this.finish(dispatch, plan, outcome, start));
   }
 
@@ -123,6 +123,8 @@ export class InFlight {
       const { transport, timeoutMs } = route;
       const fault = transport.check();
       if (fault !== null) return { kind: "fault", error: fault };
+      const error = transport.checkDestination?.(dispatch.deliver_to) ?? null;
+      if (error !== null) return { kind: "fault", error, destinationOnly: true };
       const options = { database, timeoutMs, abort: signals.kill, force: signals.now };
       return await transport.send(dispatch, options);
     } catch (thrown) {

@@ -66,6 +66,8 @@ export interface ClaimLimits {
   readonly routeLimits?: ReadonlyMap<string, RouteLimits>;
   /** Lanes that are not claimed. Their dispatches can still expire. */
   readonly skip?: readonly Lane[];
+  /** Set by library workers. Only they may claim the kinds that belong to handlers. */
+  readonly forHandlers?: boolean;
   /**
    * The lease in seconds for each kind. Null means that the kind is not claimed; its dispatches can
    * still expire or run out of attempts.

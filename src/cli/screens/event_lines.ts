@@ -115,8 +115,9 @@ function unwrittenLine(event: EventOf<"outcome refused" | "outcome lost">, sourc
 }
 
 function faultLine(event: EventOf<"fault" | "fault over">): Line {
-  const { route } = event;
-  const subject = route === null ? "" : `route "${route}": `;
+  const { route, deliverTo } = event;
+  const to = deliverTo === undefined ? "" : `destination ${shownDestination(deliverTo)}: `;
+  const subject = `${route === null ? "" : `route "${route}": `}${to}`;
   const fields = { route };
   if (event.kind === "fault over")
     return {

@@ -1,5 +1,6 @@
 /** The output of `run` on a terminal: first what waits, then a line for each outcome. */
 import { ahead, inLocalTime, type Tone } from "../../diagnostics/causes.ts";
+import { shownDestination } from "../../core/destination.ts";
 import { shortDuration } from "../../core/duration.ts";
 import { death, shortReason } from "../../core/lifecycle.ts";
 import { dueText } from "../../diagnostics/overview.ts";
@@ -89,15 +90,15 @@ function sentenceOf(event: Event): string | null {
     return `circuit breaker is open for ${event.deliverTo}; retrying in ${again}`;
   }
   if (event.kind === "circuit closed") return `circuit breaker is closed for ${event.deliverTo}`;
-  if (event.kind === "fault")
-    return `messages${ofKind(event.route)} cannot be sent: ${event.error}`;
+  if (event.kind === "fault") return `messages${affected(event)} cannot be sent: ${event.error}`;
   if (event.kind !== "fault over") return null;
   const now = event.isLeft ? "are now handled by other runners" : "can be sent again";
-  return `messages${ofKind(event.route)} ${now}`;
+  return `messages${affected(event)} ${now}`;
 }
 
-function ofKind(route: string | null): string {
-  return route === null ? "" : ` of kind ${route}`;
+function affected({ route, deliverTo }: { route: string | null; deliverTo?: string }): string {
+  const to = deliverTo === undefined ? "" : ` to ${shownDestination(deliverTo)}`;
+  return `${route === null ? "" : ` of kind ${route}`}${to}`;
 }
 
 interface Told {
@@ -131,6 +132,10 @@ function toldOf(event: Event, now: number): Told | null {
         ? `delivered in ${took}`
         : `sent, awaiting ack; ${again}`;
     return { what, tone: "waits", said: null };
+  }
+  if (move.pauseS !== undefined) {
+    const what = `rate limited; retrying in ${shortDuration(move.pauseS * 1_000)}`;
+    return { what, tone: "waits", said: move.lastError };
   }
   if (move.reason !== "dispatch.pending.retry_backoff") return null;
   const what = `attempt ${dispatch.attempt}/${dispatch.max_attempts} failed; ${again}`;

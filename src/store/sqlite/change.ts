@@ -2,6 +2,7 @@
  * Retries, cancels and purges messages, by ID or by filter. Each change writes one audit row in the
  * same transaction.
  */
+import { matchesDedupKey } from "../fanout.ts";
 import { cancelEntry, manyEntry, purgeEntry, retryEntry } from "../audit.ts";
 import {
   against,
@@ -208,9 +209,10 @@ export function forgetDestinations(db: Handle, destinations: readonly string[]):
          WHERE status IN ('pending', 'delivering'))`,
   ).all({ destinations: JSON.stringify(destinations) });
   for (const { deliver_to } of idle) {
-    statement(db, `DELETE FROM main.dispatch_destinations WHERE deliver_to = $deliver_to`).run({
-      deliver_to,
-    });
+    for (const table of ["dispatch_destinations", "dispatch_lanes"])
+      statement(db, `DELETE FROM main.${table} WHERE deliver_to = $deliver_to`).run({
+        deliver_to,
+      });
     statement(
       db,
       `DELETE FROM main.dispatch_told
@@ -276,10 +278,10 @@ function lookUps({ status, dedupKey, orderingKey, since, before }: Targeted): re
   if (dedupKey !== undefined && dedupKey.length > 0)
     return [
       {
-        sql: `SELECT o.seq
+        sql: `SELECT DISTINCT o.seq
           FROM (SELECT DISTINCT value FROM json_each($keys)) k
           CROSS JOIN main.dispatch_outbox o INDEXED BY dispatch_dedup
-          WHERE o.dedup_key = k.value AND o.dedup_key IS NOT NULL`,
+          WHERE ${matchesDedupKey("o.dedup_key", "k.value")} AND o.dedup_key IS NOT NULL`,
         params: { keys: JSON.stringify(dedupKey) },
       },
     ];

@@ -123,13 +123,14 @@ function circuitOf(db: Handle, deliverTo: string): number | null {
   );
 }
 
-/** Closes a circuit for an operator. Returns whether it was open. */
+/** Closes a circuit and ends a rate limit pause, for an operator. Returns whether there was one. */
 export function closeCircuit(db: Handle, deliverTo: string): boolean {
   const { changes } = statement(
     db,
     `UPDATE main.dispatch_destinations
-     SET failures = 0, failed_at = NULL, open_until = NULL
-     WHERE deliver_to = $to AND open_until IS NOT NULL`,
+     SET failures = 0, failed_at = NULL, open_until = NULL,
+       throttled_at = NULL, throttled_until = NULL
+     WHERE deliver_to = $to AND coalesce(open_until, throttled_until) IS NOT NULL`,
   ).run({ to: deliverTo });
   return changes === 1;
 }

@@ -2,18 +2,19 @@
  * Claims dispatches: decides which one may be sent now, and which destination gets the next free
  * slot. The statement checks every condition for each row, so they hold within a batch too. Rows
  * that cannot be claimed cost nothing: they are not `ready`, or their destination is not due. Rows
- * without a route are the exception; `claim_by_kind.ts` takes over if there are many.
+ * without a route are the exception; `claim_by_kind.ts` takes over if there are many, and for kinds
+ * with their own limits.
  */
-import type { Refusal } from "../delivery.ts";
+import { type ClaimLimits, type Refusal, type RouteLimits, SHORT_PAUSE_S } from "../delivery.ts";
 import type { MachineTime } from "../../core/clock.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import { READY_BY_KIND } from "./kinds.ts";
 import { ALONE, ITS_TURN } from "./ordering.ts";
-import { IN_PACE, nextStart, paceParams } from "./pace.ts";
+import { IN_PACE, nextLaneStart, nextStart, paceParams } from "./pace.ts";
 import { COLUMNS, type Handle, type Params, statement } from "./sqlite.ts";
 
 /** What a claim may take. Times are epoch seconds. */
-export interface ClaimTerms {
+export interface ClaimTerms extends Pick<ClaimLimits, "routeLimits" | "skip"> {
   readonly now: number;
   /** Claims only rows that were due at this time; `now` or earlier. */
   readonly dueBy: number;
@@ -66,17 +67,51 @@ const ROUTED = `CASE
 const NOT_IN_HAND = `($in_hand IS NULL OR o.seq NOT IN (SELECT value FROM json_each($in_hand)))`;
 /** Its circuit is closed, or the cooldown is over. */
 const LET_THROUGH = `(d.open_until IS NULL OR $circuits = 0 OR d.open_until <= $due_by)`;
+/** Its receiver has not asked for a pause, or the pause is over. */
+export const UNPAUSED = `(d.throttled_until IS NULL OR d.throttled_until <= $now)`;
+/** It is not limited to a probe. */
+const HEALTHY = `(d.throttled_until IS NULL AND (d.open_until IS NULL OR $circuits = 0))`;
 /** The number of live claims for destination `d`. */
 const LIVE = `(SELECT count(*) FROM main.dispatch_outbox f INDEXED BY dispatch_flight
   WHERE f.status = 'delivering' AND f.deliver_to = d.deliver_to AND f.next_attempt_at > $now)`;
 /**
- * The destination has room for another claim. After a cooldown it has room for only one, the probe,
- * over all runners.
+ * The destination has room for another claim. After a cooldown or a pause it has room for only one,
+ * the probe, over all runners.
  */
-export const ROOM = `${LIVE}
-  < CASE WHEN d.open_until IS NULL OR $circuits = 0 THEN $per_destination ELSE 1 END`;
+const ROOM = `${LIVE}
+  < CASE WHEN ${HEALTHY} THEN $per_destination ELSE 1 END`;
 
-type GateTerms = Pick<ClaimTerms, "perDestination" | "paceS" | "circuits" | "machine">;
+// The same conditions for a kind that may have its own limits. `kind` is SQL.
+
+const own = (limits: string, kind: string): string =>
+  `(SELECT j.value FROM json_each(${limits}) j WHERE j.key = ${kind})`;
+
+const roomFor = (kind: string): string => `CASE
+  WHEN $own_room IS NULL OR NOT ${HEALTHY} THEN ${ROOM}
+  WHEN ${LIVE} < coalesce(${own("$own_room", kind)}, $per_destination) THEN 1
+  ELSE (SELECT count(*) FROM main.dispatch_outbox f INDEXED BY dispatch_flight
+    WHERE f.status = 'delivering' AND f.deliver_to = d.deliver_to AND f.next_attempt_at > $now
+      AND (f.kind = ${kind} OR NOT EXISTS (
+        SELECT 1 FROM json_each($own_room) j WHERE j.key = f.kind OR j.key = ${kind})))
+    < coalesce(${own("$own_room", kind)}, $per_destination) END`;
+
+/** When the pace allows the next start; 0 if there is no pace. */
+const nextStartOf = (kind: string): string => `coalesce(CASE
+  WHEN $own_pace IS NULL OR ${own("$own_pace", kind)} IS NULL THEN ${nextStart("$now")}
+  ELSE (SELECT ${nextLaneStart("$now")} FROM main.dispatch_lanes l
+    WHERE l.kind = ${kind} AND l.deliver_to = d.deliver_to) END, 0)`;
+
+export const inPace = (kind: string): string => `(${nextStartOf(kind)} <= $now + 0.001)`;
+
+/** Destination `d` has room for kind `k.value`, and the runner does not skip that lane. */
+export const LANE_OPEN = `($skip IS NULL OR (k.value, d.deliver_to) NOT IN (
+    SELECT j.value ->> 'kind', j.value ->> 'deliverTo' FROM json_each($skip) j))
+  AND ${roomFor("k.value")}`;
+
+type GateTerms = Pick<
+  ClaimTerms,
+  "perDestination" | "paceS" | "circuits" | "machine" | "routeLimits" | "skip"
+>;
 
 function params(terms: Omit<ClaimTerms, keyof GateTerms>): Params {
   return {
@@ -94,8 +129,18 @@ function gates(terms: GateTerms): Params {
   return {
     per_destination: terms.perDestination,
     circuits: terms.circuits ? 1 : 0,
+    own_room: ownLimits(terms, "perDestination"),
+    own_pace: ownLimits(terms, "paceS"),
+    skip: terms.skip?.length ? JSON.stringify(terms.skip) : null,
     ...paceParams(terms),
   };
+}
+
+/** One limit by kind, as JSON; null if no route sets it. */
+function ownLimits({ routeLimits }: GateTerms, name: keyof RouteLimits): string | null {
+  const set = [...(routeLimits ?? [])].filter(([, limits]) => limits[name] !== undefined);
+  if (set.length === 0) return null;
+  return JSON.stringify(Object.fromEntries(set.map(([kind, limits]) => [kind, limits[name]])));
 }
 
 export function claimParams(terms: ClaimTerms): Params {
@@ -215,7 +260,8 @@ const next = (isDue: string): string => `${CLAIM}
     SELECT o.seq FROM level
     CROSS JOIN main.dispatch_destinations d INDEXED BY dispatch_wake
     CROSS JOIN main.dispatch_outbox o
-    WHERE d.flight = level.n AND ${isDue} AND ${ROOM} AND o.seq = ${FIRST} AND ${LASTS}
+    WHERE d.flight = level.n AND ${isDue} AND ${UNPAUSED} AND ${ROOM}
+      AND o.seq = ${FIRST} AND ${LASTS}
     LIMIT 1)
   RETURNING ${COLUMNS}`;
 const NEXT = next(`d.next_at <= $due_by`);
@@ -223,9 +269,9 @@ const NEXT = next(`d.next_at <= $due_by`);
 const NEXT_IN_PACE = next(`d.next_at <= $now AND d.wake_at <= $due_by AND ${IN_PACE}`);
 
 /**
- * Returns the milliseconds until the next row may start that only the pace keeps back; null if
- * there is none. A pace that has just ended gives 0, so that no row falls between this query and
- * the claim before it.
+ * Returns the milliseconds until the next row may start that only a pace or a short pause keeps
+ * back; null if there is none. A pace that has just ended gives 0, so that no row falls between this
+ * query and the claim before it.
  * @param kinds the result of `kindsToSearch`
  */
 export function nextInPaceMs(
@@ -233,16 +279,32 @@ export function nextInPaceMs(
   terms: ClaimTerms,
   kinds: readonly string[] | null,
 ): number | null {
-  const found = statement<{ at: number }>(
-    db,
-    `SELECT ${nextStart("$now")} AS at
-     FROM main.dispatch_destinations d INDEXED BY dispatch_paced
-     ${kinds === null ? "" : "CROSS JOIN json_each($routed) k"}
-     CROSS JOIN main.dispatch_outbox o
-     WHERE d.paced_until IS NOT NULL AND d.wake_at <= $due_by
-       AND ${ROOM} AND o.seq = ${kinds === null ? FIRST : FIRST_OF_KIND} AND ${LASTS}
-     ORDER BY d.paced_until LIMIT 1`,
-  ).get({ ...claimParams(terms), routed: JSON.stringify(kinds) });
+  const [start, isOpen, first] =
+    kinds === null
+      ? [`coalesce(${nextStart("$now")}, 0)`, ROOM, FIRST]
+      : [nextStartOf("k.value"), LANE_OPEN, FIRST_OF_KIND];
+  const earliest = (from: string, where: string, order: string): string => `SELECT at FROM (
+    SELECT max(${start}, coalesce(d.throttled_until, 0)) AS at FROM ${from}
+    ${kinds === null ? "" : "CROSS JOIN json_each($routed) k"}
+    CROSS JOIN main.dispatch_outbox o
+    WHERE ${where} AND d.wake_at <= $due_by
+      AND coalesce(d.throttled_until, 0) <= $now + ${SHORT_PAUSE_S}
+      AND ${isOpen} AND o.seq = ${first} AND ${LASTS}
+    ORDER BY ${order} LIMIT 1)`;
+  const d = "main.dispatch_destinations d";
+  const waits = [
+    earliest(
+      `${d} INDEXED BY dispatch_paced`,
+      "d.paced_until IS NOT NULL AND d.throttled_until IS NULL",
+      kinds === null ? "d.paced_until" : "at",
+    ),
+    earliest(`${d} INDEXED BY dispatch_throttled`, "d.throttled_until IS NOT NULL", "at"),
+    earliest(`main.dispatch_lanes lane CROSS JOIN ${d}`, "d.deliver_to = lane.deliver_to", "at"),
+  ];
+  const found = statement<{ at: number }>(db, `${waits.join(" UNION ALL ")} ORDER BY at`).get({
+    ...claimParams(terms),
+    routed: JSON.stringify(kinds),
+  });
   return found === null ? null : Math.max(0, found.at - terms.now) * 1_000;
 }
 
@@ -260,7 +322,8 @@ export function claimThis(
        SELECT o.seq FROM main.dispatch_outbox o
        CROSS JOIN main.dispatch_destinations d ON d.deliver_to = o.deliver_to
        WHERE o.seq = $seq AND o.${OURS} AND ${DUE} AND ${LASTS} AND ${ROUTED} AND ${ITS_TURN}
-         AND ${ALONE} AND ${NOT_IN_HAND} AND ${LET_THROUGH} AND ${ROOM} AND ${IN_PACE})
+         AND ${ALONE} AND ${NOT_IN_HAND} AND ${LET_THROUGH} AND ${UNPAUSED}
+         AND ${roomFor("o.kind")} AND ${inPace("o.kind")})
      RETURNING ${COLUMNS}`,
   ).get({ ...claimParams(terms), seq, token });
 }
@@ -271,10 +334,12 @@ export const OBSTACLE: string = `CASE
   WHEN (SELECT t.held_by FROM main.dispatch_turn t WHERE t.seq = o.seq) IS NOT NULL THEN 'held'
   WHEN NOT (${ITS_TURN} AND ${ALONE}) THEN 'behind its key'
   WHEN NOT (${LET_THROUGH}) THEN 'circuit open'
-  WHEN NOT (${ROOM}) THEN CASE
-    WHEN d.open_until IS NULL OR $circuits = 0 THEN 'destination full'
+  WHEN NOT ${UNPAUSED} THEN 'rate limited'
+  WHEN NOT (${roomFor("o.kind")}) THEN CASE
+    WHEN ${HEALTHY} THEN 'destination full'
+    WHEN d.throttled_until IS NOT NULL THEN 'rate limited'
     ELSE 'circuit open' END
-  WHEN NOT ${IN_PACE} THEN 'too soon' END`;
+  WHEN NOT ${inPace("o.kind")} THEN 'too soon' END`;
 
 export function obstacleParams(terms: ClaimTerms): Params {
   const { now = null, due_by = null, kinds = null, fallback = null } = params(terms);

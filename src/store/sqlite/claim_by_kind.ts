@@ -1,20 +1,35 @@
 /**
- * Claims beside a large backlog that has no route, without reading that backlog. As on PostgreSQL,
- * a pass compares a few more destinations than it needs, and the next pass continues after them.
+ * Claims beside a backlog that has no route or is at its own limit, without reading that backlog.
+ * As on PostgreSQL, a pass compares a few more destinations than it needs, and the next pass
+ * continues after them.
  */
 import type { Dispatch } from "../../core/dispatch.ts";
-import { CLAIM, claimParams, type ClaimTerms, DUE, FIRST_OF_KIND, LASTS, ROOM } from "./claim.ts";
+import {
+  CLAIM,
+  claimParams,
+  type ClaimTerms,
+  DUE,
+  FIRST_OF_KIND,
+  inPace,
+  LANE_OPEN,
+  LASTS,
+  UNPAUSED,
+} from "./claim.ts";
 import { READY_BY_KIND } from "./kinds.ts";
-import { IN_PACE } from "./pace.ts";
 import { COLUMNS, type Handle, statement } from "./sqlite.ts";
 
 /** For each connection and kind, the destination after which the next search starts. */
 const cursors = new WeakMap<Handle, ReadonlyMap<string, string>>();
 
+interface Candidate extends Pick<Dispatch, "deliver_to" | "next_attempt_at" | "seq"> {
+  /** The destination's live claims. */
+  flight: number;
+}
+
 const SPARE_DESTINATIONS = 8;
 
 /** Row `o` is the next one of kind `k` for destination `d`, and may start now. */
-const CLAIMABLE = `d.wake_at <= $due_by AND ${IN_PACE} AND ${ROOM}
+const CLAIMABLE = `d.wake_at <= $due_by AND ${UNPAUSED} AND ${inPace("k.value")} AND ${LANE_OPEN}
   AND o.seq = ${FIRST_OF_KIND} AND ${LASTS}`;
 
 /** The unary plus keeps SQLite from a skip-scan over all destinations. */
@@ -27,7 +42,7 @@ const CANDIDATES = `WITH RECURSIVE walk (deliver_to) AS (
     SELECT ${destinationAfter("$after")}
     UNION ALL
     SELECT ${destinationAfter("walk.deliver_to")} FROM walk WHERE deliver_to IS NOT NULL)
-  SELECT d.deliver_to
+  SELECT d.deliver_to, d.flight, o.next_attempt_at, o.seq
   FROM walk CROSS JOIN (SELECT $kind AS value) k
   CROSS JOIN main.dispatch_destinations d CROSS JOIN main.dispatch_outbox o
   WHERE d.deliver_to = walk.deliver_to AND ${CLAIMABLE}
@@ -35,11 +50,10 @@ const CANDIDATES = `WITH RECURSIVE walk (deliver_to) AS (
 
 const CLAIM_BEST = `${CLAIM}
   WHERE seq = (
-    SELECT o.seq FROM json_each($destinations) candidate
-    CROSS JOIN main.dispatch_destinations d
+    SELECT o.seq FROM main.dispatch_destinations d
     CROSS JOIN json_each($routed) k CROSS JOIN main.dispatch_outbox o
-    WHERE d.deliver_to = candidate.value AND ${CLAIMABLE}
-    ORDER BY d.flight, o.next_attempt_at, o.seq LIMIT 1)
+    WHERE d.deliver_to = $to AND ${CLAIMABLE}
+    ORDER BY o.next_attempt_at, o.seq LIMIT 1)
   RETURNING ${COLUMNS}`;
 
 /** Returns a replacement for `claimNext` that serves `wanted` claims in this transaction. */
@@ -48,33 +62,39 @@ export function claimerByKind(
   wanted: number,
 ): (db: Handle, terms: ClaimTerms, token: string) => Dispatch | null {
   const routed = JSON.stringify(kinds);
-  let destinations: string | undefined;
+  let open: Candidate[] | undefined;
   return (db, terms, token) => {
-    destinations ??= JSON.stringify(candidates(db, terms, kinds, wanted + SPARE_DESTINATIONS));
-    const params = { ...claimParams(terms), destinations, routed, token };
-    return statement<Dispatch>(db, CLAIM_BEST).get(params);
+    open ??= candidates(db, terms, kinds, wanted + SPARE_DESTINATIONS);
+    while (open.length > 0) {
+      const best = open.reduce((a, b) => (b.flight < a.flight ? b : a));
+      const params = { ...claimParams(terms), to: best.deliver_to, routed, token };
+      const row = statement<Dispatch>(db, CLAIM_BEST).get(params);
+      best.flight += 1;
+      if (row !== null) return row;
+      open.splice(open.indexOf(best), 1);
+    }
+    return null;
   };
 }
 
-/** Returns the next destinations that have a claimable row of these kinds. */
+/** Returns the next destinations that have a claimable row of these kinds, longest due first. */
 function candidates(
   db: Handle,
   terms: ClaimTerms,
   kinds: readonly string[],
   enough: number,
-): readonly string[] {
-  const search = (kind: string, after: string): string[] =>
-    statement<{ deliver_to: string }>(db, CANDIDATES)
-      .all({ ...claimParams(terms), kind, after, enough })
-      .map(({ deliver_to }) => deliver_to);
+): Candidate[] {
+  const search = (kind: string, after: string): Candidate[] =>
+    statement<Candidate>(db, CANDIDATES).all({ ...claimParams(terms), kind, after, enough });
   const next = new Map<string, string>();
   const all = kinds.flatMap((kind) => {
     const after = cursors.get(db)?.get(kind) ?? "";
     const found = search(kind, after);
     if (found.length < enough) return after === "" ? found : found.concat(search(kind, ""));
-    next.set(kind, found.at(-1) ?? "");
+    next.set(kind, found.at(-1)?.deliver_to ?? "");
     return found;
   });
   cursors.set(db, next);
-  return [...new Set(all)];
+  all.sort((a, b) => a.next_attempt_at - b.next_attempt_at || a.seq - b.seq);
+  return [...new Map(all.map((each) => [each.deliver_to, each])).values()];
 }

@@ -4,28 +4,36 @@
  */
 import type { EnqueuedClaimed } from "../delivery.ts";
 import type { CheckedRequest } from "../../core/request.ts";
+import type { Answer } from "../../core/dispatch.ts";
 import type { Entropy } from "../../core/clock.ts";
 import { type ClaimTerms, claimThis, refusalOf } from "./claim.ts";
 import { enqueue } from "./enqueue.ts";
 import { endHolds } from "./holds.ts";
 import { alignLeases } from "./lease_clock.ts";
 import { applyPace, noteStart } from "./pace.ts";
+import { byRef } from "./read.ts";
 import type { Handle } from "./sqlite.ts";
 
 /**
  * Enqueues one dispatch and claims it if possible, in the caller's transaction. The claim has the
  * same conditions as every other. So it takes no turn, slot or probe from another dispatch.
+ * @param request or the result of an earlier enqueue, which is then only claimed
  */
 export function enqueueClaimed(
   db: Handle,
-  request: CheckedRequest,
+  request: CheckedRequest | Answer,
   terms: Omit<ClaimTerms, "dueBy" | "inHand">,
   entropy: Entropy,
 ): EnqueuedClaimed {
-  const answer = enqueue(db, request, terms.now, entropy);
+  const answer = "seq" in request ? request : enqueue(db, request, terms.now, entropy);
   if (answer.outcome === "duplicate") return { answer, claim: null, refusal: "duplicate" };
+  if ("seq" in request) {
+    const row = byRef(db, { seq: answer.seq });
+    if (row?.status !== "pending" || row.attempt > 0)
+      return { answer, claim: null, refusal: "taken" };
+  }
   endHolds(db, terms.now);
-  if (terms.paceS > 0) applyPace(db, terms);
+  applyPace(db, terms);
   alignLeases(db, terms, terms.fallbackLeaseS ?? 0);
   // The due time is the creation time, rounded to milliseconds. It may lie a little after `now`.
   const now = Math.max(terms.now, Math.round(terms.now * 1_000) / 1_000);
@@ -33,7 +41,7 @@ export function enqueueClaimed(
   const claim = claimThis(db, answer.seq, all, entropy.token());
   if (claim === null) return { answer, claim, refusal: refusalOf(db, answer.seq, all) };
   // A program that uses the library knows no pace. Runners that have one must still see this start.
-  noteStart(db, claim.deliver_to, all);
+  noteStart(db, claim, all);
   const { status, attempt, next_attempt_at } = claim;
   return { answer: { ...answer, status, attempt, next_attempt_at }, claim, refusal: null };
 }

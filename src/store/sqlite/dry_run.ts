@@ -5,7 +5,7 @@
  */
 import type { DryMove, DryRun, DryRunTerms, Left } from "../dry_run.ts";
 import { settleAndClaim, type SettleAndClaimDeps } from "./settle_and_claim.ts";
-import type { Settlement } from "../delivery.ts";
+import { type Settlement, SHORT_PAUSE_S } from "../delivery.ts";
 import { BESIDE } from "./ordering.ts";
 import { DUE, OBSTACLE, obstacleParams, OURS } from "./claim.ts";
 import { install } from "./migrate.ts";
@@ -30,7 +30,8 @@ export async function dryRun(
   const machine = clock.machine();
   const now = dueBy + MOMENT_S;
   const still = { ...clock, now: () => now, monotonicMs: () => 0, machine: () => machine };
-  const bytes = await read(() => whatIsOpen(db, terms.kindsDiffer, dueBy, now));
+  const kindsDiffer = terms.kindsDiffer || (terms.routeLimits?.size ?? 0) > 0;
+  const bytes = await read(() => whatIsOpen(db, kindsDiffer, dueBy, now));
   if (bytes === null) return { moves: [], left: [] };
   const copy = driverOf(db).deserialize(bytes);
   try {
@@ -56,15 +57,16 @@ const WHOLE = [
   ["dispatch_moving", `seq, hold, token`],
   [
     "dispatch_destinations",
-    `deliver_to, due_at, flight, failures, failed_at, open_until, opened_at`,
+    `deliver_to, due_at, flight, failures, failed_at, open_until, opened_at, throttled_until`,
   ],
 ] as const;
 
 /**
- * Destinations with an open circuit, a hold or a claim. Dispatches for them are alike only if the
- * destination is the same.
+ * Destinations with an open circuit, a pause, a hold or a claim. Dispatches for them are alike only
+ * if the destination is the same.
  */
-const APART = `SELECT deliver_to FROM main.dispatch_destinations WHERE open_until IS NOT NULL
+const APART = `SELECT deliver_to FROM main.dispatch_destinations
+  WHERE coalesce(open_until, throttled_until) IS NOT NULL
   UNION ALL SELECT deliver_to FROM main.dispatch_holds WHERE deliver_to IS NOT NULL
   UNION ALL SELECT deliver_to FROM main.dispatch_outbox WHERE status = 'delivering'`;
 /**
@@ -140,7 +142,15 @@ function fill(copy: Handle): void {
 
 function play(copy: Handle, terms: DryRunTerms, dueBy: number, deps: SettleAndClaimDeps): void {
   const { circuit, settlementOf, kinds, fallbackLeaseS, perDestination } = terms;
-  const claim = { kinds, fallbackLeaseS, perDestination, atMost: 1_000, inHand: [] };
+  // A drain waits for paces and short pauses.
+  const routeLimits = new Map(
+    [...(terms.routeLimits ?? [])].map(([kind, limits]) => [kind, { ...limits, paceS: 0 }]),
+  );
+  statement(
+    copy,
+    `UPDATE main.dispatch_destinations SET throttled_until = NULL WHERE throttled_until <= $soon`,
+  ).run({ soon: dueBy + SHORT_PAUSE_S });
+  const claim = { routeLimits, kinds, fallbackLeaseS, perDestination, atMost: 1_000, inHand: [] };
   let settle: readonly Settlement[] = [];
   for (;;) {
     const pass = { holder: HOLDER, circuit, dueBy, settle, renew: [], claim };
@@ -175,7 +185,7 @@ function moves(copy: Handle): readonly DryMove[] {
  * Whether row `f` waits behind row `o`, which was played for it and stays. Both have the same key.
  */
 const FOLLOWS = `(f.ordering_key IS NOT NULL AND f.seq <> o.seq
-  AND o.why IN ('moved', 'circuit open', 'destination full'))`;
+  AND o.why IN ('moved', 'circuit open', 'rate limited', 'destination full'))`;
 
 function left(copy: Handle, terms: DryRunTerms, dueBy: number, now: number): readonly Left[] {
   const circuits = terms.circuit.failures > 0;
@@ -199,8 +209,8 @@ function left(copy: Handle, terms: DryRunTerms, dueBy: number, now: number): rea
        WHERE o.${OURS} AND (o.status = 'delivering' OR o.actor = '${HOLDER}' OR ${DUE}))
      SELECT iif(${FOLLOWS}, 'behind its key', o.why) AS why, count(*) AS count,
        iif(o.why = 'no route', o.kind, NULL) AS kind,
-       iif(o.why IN ('circuit open', 'destination full') AND NOT ${FOLLOWS}, o.deliver_to, NULL)
-         AS deliver_to,
+       iif(o.why IN ('circuit open', 'rate limited', 'destination full') AND NOT ${FOLLOWS},
+         o.deliver_to, NULL) AS deliver_to,
        CASE o.why
          WHEN 'held' THEN (SELECT t.held_by FROM main.dispatch_turn t WHERE t.seq = o.seq)
          END AS hold,

@@ -43,22 +43,33 @@ const BACKLOG_SIZES = [64, 512, 4_096];
 /**
  * Returns the waiting kinds that have a route if claims should search by kind, otherwise null. The
  * usual search has to step over unrouted dispatches, and a search by kind over those due later.
+ * Only the search by kind knows the limits of routes, and skipped lanes.
  */
 export function kindsToSearch(
   db: Handle,
-  { kinds, fallbackLeaseS }: Pick<ClaimLimits, "kinds" | "fallbackLeaseS">,
+  {
+    kinds,
+    fallbackLeaseS,
+    routeLimits,
+    skip = [],
+  }: Pick<ClaimLimits, "kinds" | "fallbackLeaseS" | "routeLimits" | "skip">,
   now: number,
 ): readonly string[] | null {
-  if (![fallbackLeaseS, ...kinds.values()].includes(null)) return null;
+  const limited = new Set([...(routeLimits?.keys() ?? []), ...skip.map(({ kind }) => kind)]);
+  const isLimited = [...limited].some((kind) =>
+    exceeds(db, `${READY_BY_KIND} AND o.kind = $kind`, { kind, size: 0 }),
+  );
+  if (!isLimited && ![fallbackLeaseS, ...kinds.values()].includes(null)) return null;
   const waiting = statement<{ kind: string }>(
     db,
-    `${KINDS} SELECT kind FROM kinds WHERE kind IS NOT NULL LIMIT ${MAX_KINDS + 1}`,
+    `${KINDS} SELECT kind FROM kinds WHERE kind IS NOT NULL LIMIT ${isLimited ? -1 : MAX_KINDS + 1}`,
   )
     .all({})
     .map(({ kind }) => kind);
   const routed = waiting.filter(
     (kind) => (kinds.has(kind) ? kinds.get(kind) : fallbackLeaseS) !== null,
   );
+  if (isLimited) return routed;
   if (waiting.length > MAX_KINDS || routed.length === waiting.length) return null;
   const unrouted = JSON.stringify(waiting.filter((kind) => !routed.includes(kind)));
   for (const size of BACKLOG_SIZES) {

@@ -3,11 +3,12 @@
  * only one message a second. Each claim records its start, and the next claim checks it. Without a
  * pace in the settings, nothing is written.
  */
-import { claimGapS } from "../delivery.ts";
+import { claimGapS, type ClaimLimits } from "../delivery.ts";
+import type { Dispatch } from "../../core/dispatch.ts";
 import { machineParams, type Moment } from "./lease_clock.ts";
 import { type Handle, type Params, statement } from "./sqlite.ts";
 
-export interface PaceTerms extends Moment {
+export interface PaceTerms extends Moment, Pick<ClaimLimits, "routeLimits"> {
   /** The least time between two starts, in seconds. 0: there is no pace. */
   readonly paceS: number;
 }
@@ -37,14 +38,37 @@ export function paceParams({ paceS, machine }: Pick<PaceTerms, "paceS" | "machin
   return { pace: claimGapS(paceS), ...machineParams({ machine }) };
 }
 
-/** Records that a command starts now for this destination. */
-export function noteStart(db: Handle, deliverTo: string, terms: PaceTerms): void {
+/** Like `nextStart`, for row `l` of `dispatch_lanes`. */
+export function nextLaneStart(now: string): string {
+  return `iif(l.paced_boot = $boot, ${now} + l.paced_s - $machine_s, l.paced_until)`;
+}
+
+/** SQL for when the next pause or route pace ends after `$now`, as seen at `$present`. */
+export const LIMIT_ENDS = `
+  SELECT min(throttled_until) FROM main.dispatch_destinations INDEXED BY dispatch_throttled
+  WHERE throttled_until > $now
+  UNION ALL
+  SELECT min(${nextLaneStart("$present")}) FROM main.dispatch_lanes l
+  WHERE ${nextLaneStart("$present")} > $now`;
+
+/** Records that the attempt of this dispatch starts now. */
+export function noteStart(db: Handle, { kind, deliver_to: to }: Dispatch, terms: PaceTerms): void {
+  const paceS = terms.routeLimits?.get(kind)?.paceS;
+  if (paceS === 0) return;
+  if (paceS !== undefined) {
+    statement(
+      db,
+      `REPLACE INTO main.dispatch_lanes (kind, deliver_to, paced_until, paced_boot, paced_s)
+       VALUES ($kind, $to, $now + $pace, $boot, $machine_s + $pace)`,
+    ).run({ kind, to, now: terms.now, ...paceParams({ ...terms, paceS }) });
+    return;
+  }
   statement(
     db,
     `UPDATE main.dispatch_destinations
      SET paced_until = $now + $pace, paced_boot = $boot, paced_s = $machine_s
      WHERE deliver_to = $to AND ($pace > 0 OR paced_until IS NOT NULL)`,
-  ).run({ to: deliverTo, now: terms.now, ...paceParams(terms) });
+  ).run({ to, now: terms.now, ...paceParams(terms) });
 }
 
 /**
@@ -52,6 +76,21 @@ export function noteStart(db: Handle, deliverTo: string, terms: PaceTerms): void
  * from a longer pace, or from a wall clock that was ahead. It writes only rows that change.
  */
 export function applyPace(db: Handle, terms: PaceTerms): void {
+  for (const [kind, { paceS }] of terms.routeLimits ?? []) {
+    if (paceS === undefined) continue;
+    const params = { kind, now: terms.now, ...paceParams({ ...terms, paceS }) };
+    statement(
+      db,
+      `UPDATE main.dispatch_lanes AS l
+       SET paced_until = $now + $pace, paced_boot = $boot, paced_s = $machine_s + $pace
+       WHERE kind = $kind AND ${nextLaneStart("$now")} > $now + $pace + 0.1`,
+    ).run(params);
+    statement(
+      db,
+      `DELETE FROM main.dispatch_lanes AS l WHERE kind = $kind AND ${nextLaneStart("$now")} <= $now`,
+    ).run(params);
+  }
+  if (terms.paceS === 0) return;
   statement(
     db,
     `UPDATE main.dispatch_destinations INDEXED BY dispatch_paced

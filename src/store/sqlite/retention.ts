@@ -221,11 +221,15 @@ function forget(db: Handle, now: number): void {
          AND (d.failures = 0 OR d.failed_at <= $before)
          AND (d.open_until IS NULL OR d.open_until <= $before)
          AND (d.paced_until IS NULL OR d.paced_until <= $before)
+         AND (d.throttled_until IS NULL OR d.throttled_until <= $before)
          AND NOT EXISTS (
            SELECT 1 FROM main.dispatch_outbox o INDEXED BY dispatch_flight
            WHERE o.status = 'delivering' AND o.deliver_to = d.deliver_to)
        LIMIT $at_once + 0)`,
   ).run({ before: now - FORGET_AFTER_S.destination, at_once: AT_ONCE.rows });
+  statement(db, `DELETE FROM main.dispatch_lanes WHERE paced_until <= $before`).run({
+    before: now - FORGET_AFTER_S.destination,
+  });
   statement(db, `DELETE FROM main.dispatch_told WHERE told_at <= $before`).run({
     before: now - FORGET_AFTER_S.topic,
   });

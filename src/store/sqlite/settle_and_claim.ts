@@ -6,14 +6,16 @@ import type { Dead } from "../../core/alert.ts";
 import type { Clock, Entropy } from "../../core/clock.ts";
 import type { Dispatch, Outcome } from "../../core/dispatch.ts";
 import { moveAfter } from "../../core/transition.ts";
-import type {
-  CircuitChange,
-  ClaimLimits,
-  Settled,
-  SettledAndClaimed,
-  SettleAndClaimTerms,
-  Settlement,
+import {
+  type CircuitChange,
+  type ClaimLimits,
+  type Settled,
+  type SettledAndClaimed,
+  type SettleAndClaimTerms,
+  type Settlement,
+  staysDue,
 } from "../delivery.ts";
+import { alignThrottles, hasThrottled, throttle, unthrottle } from "./throttle.ts";
 import { diedOf, enterAlerts } from "./alerts.ts";
 import { applyCircuitTerms, noteFailure, noteSuccess } from "./circuits.ts";
 import {
@@ -80,15 +82,16 @@ function settleOne(
 ): SettledAndClaimed["settled"][number] {
   const now = clock.now();
   const next = moveAfter(outcome, { claim, policy, now, random: entropy.random() });
-  // A command that never started leaves its dispatch due, so that a draining runner claims it
-  // again.
-  const nextAttemptAt =
-    outcome.kind === "released"
-      ? Math.min(next.nextAttemptAt, terms.dueBy ?? now)
-      : next.nextAttemptAt;
+  const nextAttemptAt = (terms.dueBy === null ? outcome.kind === "released" : staysDue(outcome))
+    ? Math.min(next.nextAttemptAt, terms.dueBy ?? now)
+    : next.nextAttemptAt;
   const move = { ...next, nextAttemptAt };
   const held = { seq: claim.seq, attempt: claim.attempt, lockToken: claim.lock_token ?? "" };
   const result = settle(db, held, move, now, terms.holder);
+  if (result !== "lost" && move.report !== null) {
+    if (move.pauseS === undefined) unthrottle(db, claim);
+    else throttle(db, claim.deliver_to, move.pauseS, now);
+  }
   const circuit = noteOutcome(db, claim.deliver_to, outcome, result, { ...terms.circuit, now });
   return { result, move: finalMove(db, claim.seq, move), circuit };
 }
@@ -105,7 +108,7 @@ function noteOutcome(
   { now, ...terms }: SettleAndClaimTerms["circuit"] & { readonly now: number },
 ): CircuitChange {
   if (outcome.kind === "ok" && result !== "lost") return noteSuccess(db, deliverTo);
-  if (outcome.kind === "failed" && result === "applied")
+  if (outcome.kind === "failed" && outcome.throttled !== true && result === "applied")
     return noteFailure(db, deliverTo, terms, now);
   return null;
 }
@@ -138,8 +141,12 @@ function take(
   const time = steadyTime(clock);
   const { now: began } = time();
   endHolds(db, began);
-  applyCircuitTerms(db, circuit, began);
-  if (paceS > 0) applyPace(db, { ...time(), paceS });
+  // A worker without circuits leaves those of other runners alone.
+  if (limits.forHandlers !== true || circuit.failures > 0) applyCircuitTerms(db, circuit, began);
+  const isPaced = [{ paceS }, ...(limits.routeLimits?.values() ?? [])].some((each) => each.paceS);
+  applyPace(db, { ...limits, ...time(), paceS });
+  const isThrottled = hasThrottled(db);
+  if (isThrottled) alignThrottles(db, began);
   alignLeases(db, time(), longestLeaseS(limits));
   const fixed = { ...limits, paceS, holder, circuits: circuit.failures > 0 };
   const fresh = (): ClaimTerms => {
@@ -171,11 +178,12 @@ function take(
     const now = ended.length + claimed.length === 0 ? first : fresh();
     const row = claim(db, now, entropy.token());
     if (row === null) break;
-    if (paceS > 0) noteStart(db, row.deliver_to, fresh());
+    if (isPaced) noteStart(db, row, fresh());
     claimed.push(row);
   }
   const taken = [...ended, ...claimed];
-  const asksForPace = paceS > 0 && dueBy !== null && wanted > 0 && taken.length === 0;
+  const asksForPace =
+    (isPaced || isThrottled) && dueBy !== null && wanted > 0 && taken.length === 0;
   return { taken, nextInPaceMs: asksForPace ? nextInPaceMs(db, first, kinds) : null };
 }
 

@@ -9,7 +9,8 @@ ALTER TABLE main.dispatch_destinations ADD COLUMN throttled_until REAL;
 CREATE INDEX main.dispatch_throttled ON dispatch_destinations (throttled_until)
   WHERE throttled_until IS NOT NULL;
 
--- The latest start for kinds whose route has its own pace. Columns as in dispatch_destinations.
+-- The earliest next start for kinds whose route has its own pace: `paced_until` on the wall clock,
+-- and `paced_s` on the monotonic clock of the boot `paced_boot`.
 CREATE TABLE main.dispatch_lanes (
   kind TEXT NOT NULL,
   deliver_to TEXT NOT NULL,
@@ -18,4 +19,9 @@ CREATE TABLE main.dispatch_lanes (
   paced_s REAL,
   PRIMARY KEY (kind, deliver_to)
 ) STRICT, WITHOUT ROWID;
-CREATE INDEX main.dispatch_lanes_paced ON dispatch_lanes (kind, paced_until);
+
+-- These let `status` find failing and blocked dispatches without reading a large backlog.
+CREATE INDEX main.dispatch_tried ON dispatch_outbox (reason_code, attempt, deliver_to)
+  WHERE status = 'pending' AND reason_code <> 'dispatch.pending.enqueued';
+CREATE INDEX main.dispatch_parked ON dispatch_outbox (kind, deliver_to, next_attempt_at)
+  WHERE status = 'pending' AND ready = 0;

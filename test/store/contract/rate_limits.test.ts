@@ -1,0 +1,176 @@
+/** Pauses after a 429, a route's own limits, and lanes that a runner skips. */
+import { describe, expect, test } from "bun:test";
+import type { Outcome } from "../../../src/core/dispatch.ts";
+import type { RouteLimits } from "../../../src/store/delivery.ts";
+import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { times } from "../../fixtures/store/guards.ts";
+import {
+  CIRCUIT,
+  CLAIM,
+  type Claim,
+  claiming,
+  FAILED,
+  HOLDER,
+  only,
+  request,
+  settlement,
+  type World,
+} from "../../fixtures/store/world.ts";
+
+const throttled = (retryAfterMs: number | null): Outcome => ({
+  ...FAILED,
+  throttled: true,
+  retryAfterMs,
+});
+const chat = (limits: RouteLimits) => ({ routeLimits: new Map([["chat", limits]]) });
+
+const fill = (world: World, kind: string, deliver_to = "seat-1") =>
+  world.enterAll(times(5, () => ({ kind, deliver_to })));
+
+/** Claims until nothing is left to claim, and counts the claims of each lane. */
+async function lanes(world: World, claim: Partial<Claim> = {}): Promise<Record<string, number>> {
+  const counts: Record<string, number> = {};
+  for (let rows = await world.claim(claim); rows.length > 0; rows = await world.claim(claim))
+    for (const { kind, deliver_to } of rows)
+      counts[`${kind} ${deliver_to}`] = (counts[`${kind} ${deliver_to}`] ?? 0) + 1;
+  return counts;
+}
+
+async function refusal(world: World, limits: Pick<Claim, "routeLimits"> = {}) {
+  const terms = { holder: HOLDER, leaseS: 15, perDestination: 4, circuit: CIRCUIT, ...limits };
+  return (await world.store.enqueueClaimed(request({ kind: "chat" }), terms)).refusal;
+}
+
+async function drainWaitMs(world: World, claim: Partial<Claim> = {}) {
+  return (await world.store.settleAndClaim({ ...claiming(claim), dueBy: world.now })).nextInPaceMs;
+}
+
+async function pause(world: World, retryAfterMs: number | null): Promise<void> {
+  await fill(world, "chat");
+  await world.settle(only(await world.claim({ atMost: 1 })), throttled(retryAfterMs));
+}
+
+forEachEngine((open) => {
+  describe("a rate-limited destination", () => {
+    test("waits alone, gets one attempt, and then all", async () => {
+      await using world = await open();
+      await pause(world, 3_000);
+      await fill(world, "chat", "other");
+      expect(await refusal(world)).toBe("rate limited");
+      expect(await lanes(world)).toEqual({ "chat other": 5 });
+      expect(await drainWaitMs(world)).toBeCloseTo(3_000, -1);
+      expect(await world.store.nextInMs()).toBeCloseTo(3_000, -1);
+      await world.pass(3);
+      const probe = only(await world.claim());
+      expect(await lanes(world, chat({ perDestination: 9 }))).toEqual({});
+      await world.settle(probe);
+      expect(await lanes(world)).toEqual({ "chat seat-1": 5 });
+    });
+
+    test("keeps its circuit closed and its attempts, and its pause despite an earlier success", async () => {
+      await using world = await open();
+      await fill(world, "chat");
+      const circuit = { failures: 1, cooldownS: 60 };
+      for (const [at, claim] of (await world.claim({ atMost: 3 })).entries())
+        await world.settle(claim, [throttled(5_000), throttled(1_000)][at], { circuit });
+      expect(await world.store.circuits()).toEqual([]);
+      expect(await world.row(1)).toMatchObject({ status: "pending", attempt: 0 });
+      await world.pass(4);
+      expect(await world.claim({}, { circuit: { failures: 0, cooldownS: 0 } })).toEqual([]);
+    });
+
+    test.each([null, 0])(
+      "waits for the backoff after Retry-After %p; a drain does not",
+      async (ms) => {
+        await using world = await open();
+        await pause(world, ms);
+        await world.pass(20);
+        expect(await lanes(world)).toEqual({});
+        expect(await drainWaitMs(world)).toBeNull();
+        const terms = { ...CLAIM, circuit: CIRCUIT, kindsDiffer: false };
+        expect(
+          await world.store.dryRun({ ...terms, settlementOf: (row) => settlement(row) }),
+        ).toMatchObject({
+          moves: [],
+          left: [{ why: "rate limited", deliver_to: "seat-1", count: 4 }],
+        });
+        await world.pass(60);
+        expect(await lanes(world)).toEqual({ "chat seat-1": 1 });
+      },
+    );
+
+    test("can be resumed by an operator", async () => {
+      await using world = await open();
+      await pause(world, 3_600_000);
+      await world.store.resume(
+        { deliverTo: "seat-1", kind: null, orderingKey: null },
+        { actor: "ops" },
+      );
+      expect(await lanes(world)).toEqual({ "chat seat-1": 4 });
+    });
+  });
+
+  describe("a route's own", () => {
+    test.each([1, 4])(
+      "per_destination of %d is counted apart from the general one",
+      async (own) => {
+        await using world = await open();
+        await fill(world, "chat");
+        await fill(world, "mail");
+        await fill(world, "chat", "other");
+        const limits = chat({ perDestination: own });
+        expect(await lanes(world, { perDestination: 2, ...limits })).toEqual({
+          "chat seat-1": own,
+          "chat other": own,
+          "mail seat-1": 2,
+        });
+        expect(await refusal(world, limits)).toBe("destination full");
+      },
+    );
+
+    test("pace delays no other kind or destination", async () => {
+      await using world = await open();
+      const limits = chat({ paceS: 2 });
+      expect([await refusal(world, limits), await refusal(world, limits)]).toEqual([
+        null,
+        "too soon",
+      ]);
+      await fill(world, "mail");
+      await fill(world, "chat", "other");
+      expect(await lanes(world, limits)).toEqual({ "mail seat-1": 5, "chat other": 1 });
+      expect(await drainWaitMs(world, limits)).toBeWithin(2_000, 2_100);
+      expect(await world.store.nextInMs()).toBeWithin(2_000, 2_100);
+      await world.pass(2.1);
+      expect(await lanes(world, limits)).toEqual({ "chat seat-1": 1, "chat other": 1 });
+    });
+
+    test("pace of 0 lifts the general one", async () => {
+      await using world = await open();
+      await fill(world, "mail");
+      await fill(world, "chat");
+      expect(await lanes(world, { paceS: 9, ...chat({ paceS: 0 }) })).toEqual({
+        "mail seat-1": 1,
+        "chat seat-1": 5,
+      });
+    });
+
+    test("pace follows settings that shorten it", async () => {
+      await using world = await open();
+      await fill(world, "chat");
+      await lanes(world, chat({ paceS: 3_600 }));
+      await lanes(world, chat({ paceS: 1 }));
+      await world.pass(1.1);
+      expect(await lanes(world, chat({ paceS: 1 }))).toEqual({ "chat seat-1": 1 });
+    });
+  });
+
+  test("a skipped lane stops no other kind or destination", async () => {
+    await using world = await open();
+    await fill(world, "chat");
+    await fill(world, "mail");
+    await fill(world, "chat", "other");
+    const skip = [{ kind: "chat", deliverTo: "seat-1" }];
+    expect(await lanes(world, { skip })).toEqual({ "mail seat-1": 5, "chat other": 5 });
+    expect(await drainWaitMs(world, { skip })).toBeNull();
+  });
+});

@@ -142,8 +142,8 @@ async function buildAndTest(): Promise<Result[]> {
   const files = [...new Bun.Glob("test/**/*.test.ts").scanSync({ cwd: root })]
     .toSorted()
     .filter((file) => !SEPARATE_SUITES.test(file));
-  // These measure the peak memory of child processes, which Linux starts at the parent's size.
-  const hostile = files.filter((file) => file.startsWith("test/hostile/"));
+  // These measure memory, so they need a small process: a child's peak starts at its parent's size.
+  const hostile = files.filter((file) => /^test\/(?:hostile\/|unit\/transport\/spawn)/.test(file));
   const others = files.filter((file) => !hostile.includes(file));
   await server;
   const steps = [testStep("tests", others, PARALLEL), testStep("hostile input", hostile)];

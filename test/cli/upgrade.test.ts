@@ -40,7 +40,7 @@ const OPENS: Readonly<Record<string, readonly (readonly string[])[] | null>> = {
     ["stats", "--check"],
   ],
   ack: [["ack", "9", "a".repeat(32)]],
-  "inbox run": [["inbox", "run", "7", "--", "touch", "ran"]],
+  "inbox run": [["inbox", "run", "7", "--", "true"]],
   retry: [
     ["retry", "11"],
     ["retry", "--all"],

@@ -111,7 +111,7 @@ function checkCompanions({ companions }: Site, { uid, allowSharedDir }: PlaceTer
     if (isStrange(facts, uid) && !allowSharedDir)
       throw new OutboxError(
         "permission",
-        `${path} is owned by ${whose(facts.uid)}, ` + "who could use it to modify messages",
+        `${path} is owned by ${whose(facts.uid)}, who could use it to modify messages`,
         "move the file, or accept the risk with --allow-shared-dir",
       );
   }

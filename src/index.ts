@@ -2,7 +2,7 @@
  * The outbox inside a program. Its tables are in the program's own SQLite file, so a message
  * commits together with the change that it announces.
  *
- * Every function takes the program's `bun:sqlite` handle, and all but `deliver` are synchronous.
+ * Every function takes the program's SQLite connection, and all but `deliver` are synchronous.
  * Inside `db.transaction(...)`, a call is part of that transaction. Outside, each call is a
  * transaction of its own. No call migrates the database.
  *
@@ -20,7 +20,7 @@
  * }).immediate();
  * @module
  */
-import type { Database } from "./store/sqlite/drivers/bun.ts";
+import type { Database } from "./library/database.ts";
 import type { Answer, Dispatch } from "./core/dispatch.ts";
 import type { Status } from "./core/lifecycle.ts";
 import type { EnqueueRequest } from "./core/request.ts";
@@ -53,10 +53,9 @@ import {
   time,
   wholeNumber,
 } from "./library/arguments.ts";
-import { isComplete, onOurs, reading, whole } from "./library/handle.ts";
+import { installOn, onOurs, reading } from "./library/handle.ts";
 import { enqueue as enter } from "./store/sqlite/enqueue.ts";
 import { countPending as depth } from "./store/sqlite/stats.ts";
-import { install as addTables } from "./store/sqlite/migrate.ts";
 import type { AckOutcome, OperatorOutcome } from "./store/operations.ts";
 import { byRef, list as page } from "./store/sqlite/read.ts";
 import { type Listed } from "./store/view.ts";
@@ -88,6 +87,7 @@ export type {
   Claim,
   ClaimedAnswer,
   ClaimOptions,
+  Database,
   Dispatch,
   EnqueueRequest,
   Filter,
@@ -99,13 +99,14 @@ export type {
 
 /**
  * Adds the outbox tables to a database that does not have them, and brings older ones up to date.
- * Changes nothing else in the file. A program may call it at every start.
- * @throws OutboxError `no` if another table has the name of one of ours
+ * Restores views, triggers and indexes that a schema tool dropped. If every table was dropped, it
+ * recreates them and emits the process warning OUTBOX_TABLES_LOST. Call it at every start.
+ * @throws OutboxError `no` if another table has the name of one of ours, `io` if only some of our
+ *   tables are left
  * @example install(new Database("shop.db"))
  */
 export function install(db: Database): void {
-  // At most starts there is nothing to do, and no write lock to wait for.
-  if (!isComplete(db)) whole(db, () => addTables(db));
+  installOn(db);
 }
 
 /**
@@ -139,7 +140,7 @@ export function enqueue(
   const checked = requestOf(request);
   if (options !== undefined) checkOptions("enqueue() options", options, CLAIM_OPTIONS);
   if (options?.claim === true) return enterClaimed(db, checked, options);
-  return onOurs(db, () => enter(db, checked, hostClock.now(), hostEntropy));
+  return onOurs(db, (db) => enter(db, checked, hostClock.now(), hostEntropy));
 }
 
 const CLAIM_OPTIONS = { claim: boolean, lease_seconds: number, per_destination: number };
@@ -194,7 +195,7 @@ export function revive(db: Database, seats: readonly string[], options: RevivalO
   const terms = { resetEpoch, ttlS, text, ackRequired, maxAttempts, notBefore };
   const checked = revivalRequests(seats, terms).map((request) => requestOf(request));
   const replaces = options.replace === true ? "seat" : undefined;
-  return onOurs(db, () =>
+  return onOurs(db, (db) =>
     checked.map((request) => enter(db, { ...request, replaces }, hostClock.now(), hostEntropy)),
   );
 }
@@ -209,7 +210,7 @@ export function revive(db: Database, seats: readonly string[], options: RevivalO
 export function ack(db: Database, id: Id, token: string): AckOutcome {
   const ref = refOf(id);
   checkToken(token);
-  return onOurs(db, () => (ref === null ? "not_found" : acknowledge(db, hostClock, ref, token)));
+  return onOurs(db, (db) => (ref === null ? "not_found" : acknowledge(db, hostClock, ref, token)));
 }
 
 /**
@@ -220,7 +221,7 @@ export function ack(db: Database, id: Id, token: string): AckOutcome {
  */
 export function get(db: Database, id: Id): Dispatch | null {
   const ref = refOf(id);
-  return reading(db, () => (ref === null ? null : byRef(db, ref)));
+  return reading(db, (db) => (ref === null ? null : byRef(db, ref)));
 }
 
 /** Which dispatches `list` returns, and how many. */
@@ -248,7 +249,7 @@ export function list(db: Database, filter: ListFilter = {}): Listed[] {
   });
   const { limit = 50, oldest_first: oldestFirst = false, after, ...rest } = filter;
   const selection = selectionOf(rest);
-  return reading(db, () => page(db, { selection, limit, oldestFirst, after: after ?? null }));
+  return reading(db, (db) => page(db, { selection, limit, oldestFirst, after: after ?? null }));
 }
 
 /**
@@ -259,5 +260,5 @@ export function list(db: Database, filter: ListFilter = {}): Listed[] {
  * @example if (countPending(db) > 1_000) throw new Error("nobody drains the outbox");
  */
 export function countPending(db: Database): number {
-  return reading(db, () => depth(db));
+  return reading(db, (db) => depth(db));
 }

@@ -81,9 +81,14 @@ export function checkToken(token: unknown): void {
     );
 }
 
+export function hasMethods<T extends object>(value: unknown, ...names: (keyof T)[]): value is T {
+  return names.every((name) => typeof (value as T | undefined)?.[name] === "function");
+}
+
 export function nameOf(value: unknown): string {
   if (value === null || value === undefined) return String(value);
   if (Array.isArray(value)) return "an array";
+  if (value instanceof Promise) return "a promise";
   return typeof value === "object" ? "an object" : `a ${typeof value}`;
 }
 

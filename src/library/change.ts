@@ -1,11 +1,11 @@
 /** Changes by an operator, for programs: retry, cancel and purge, by id or by filter. */
-import type { Database } from "../store/sqlite/drivers/bun.ts";
+import type { Database } from "./database.ts";
 import { hostClock } from "../platform/host.ts";
 import { changeOne } from "../store/sqlite/sync.ts";
 import { erasePurged } from "../store/sqlite/file/erase.ts";
 import type { Change, OperatorOutcome, RetryTerms } from "../store/operations.ts";
 import { boolean, checkOptions, type Id, refOf, text, time } from "./arguments.ts";
-import { onOurs } from "./handle.ts";
+import { handleOf, onOurs } from "./handle.ts";
 import { changeBy, type Changed, type ChangeFilter } from "./filter.ts";
 
 export interface OperatorOptions {
@@ -110,7 +110,7 @@ export function purge(
     ? changeBy(db, which, { verb: "purge", force }, options)
     : operate(db, "purge", which, options);
   const hasChanged = "outcome" in result ? result.outcome === "changed" : result.changed > 0;
-  if (hasChanged && options.dry_run !== true) erasePurged(db, hostClock.now());
+  if (hasChanged && options.dry_run !== true) erasePurged(handleOf(db), hostClock.now());
   return result;
 }
 
@@ -128,7 +128,7 @@ function operate(
 ): OperatorOutcome {
   const ref = refOf(id);
   const { actor = "library", dry_run: dryRun = false, force = false } = options;
-  return onOurs(db, () =>
+  return onOurs(db, (db) =>
     ref === null
       ? { outcome: "not_found" }
       : changeOne(db, hostClock, verb, ref, { ...times, actor, dryRun, force }),

@@ -1,5 +1,5 @@
 /** Filters as programs write them: named like the columns, each with one value or several. */
-import type { Database } from "../store/sqlite/drivers/bun.ts";
+import type { Database } from "./database.ts";
 import { OutboxError } from "../core/errors.ts";
 import { REASONS, shortReason, STATUSES, type Status } from "../core/lifecycle.ts";
 import { hostClock } from "../platform/host.ts";
@@ -130,7 +130,7 @@ export function changeBy(
       `status must be ${allowed.join(" or ")}`,
     );
   const { actor = "library", dry_run: dryRun = false } = options;
-  return onOurs(db, () => {
+  return onOurs(db, (db) => {
     const terms = { change, selection, actor, dryRun };
     const { changed, refused } = asOperator(
       db,

@@ -9,14 +9,53 @@ import { readSchemaState, SCHEMA_REVISION } from "../store/sqlite/version.ts";
 import { asTrouble } from "../store/sqlite/errors.ts";
 import { hostClock, hostEntropy, ownHolder } from "../platform/host.ts";
 import { ownership } from "../store/sqlite/file/ownership.ts";
-import { bringForward } from "../store/sqlite/migrate.ts";
+import { bringForward, install } from "../store/sqlite/migrate.ts";
 import { withSecureDelete } from "../store/sqlite/secure_delete.ts";
+import { type Connection, NodeHandle } from "../store/sqlite/drivers/node.ts";
+import { bad, hasMethods, nameOf } from "./arguments.ts";
+import type { Database } from "./database.ts";
+
+const adapters = new WeakMap<Connection, Handle>();
+
+/** Returns the client that a Drizzle database or transaction runs on, and other values as is. */
+export function unwrapDrizzle(db: unknown): unknown {
+  type Drizzle = { transaction(): unknown; session?: { client?: unknown } };
+  return hasMethods<Drizzle>(db, "transaction") ? (db.session?.client ?? db) : db;
+}
+
+/** Adapts a synchronous SQLite client. Returns null for any other value. */
+export function sqliteHandle(database: unknown): Handle | null {
+  const db = unwrapDrizzle(database);
+  if (hasMethods<Handle>(db, "query", "run")) return db;
+  if (!hasMethods<Connection>(db, "prepare", "exec")) return null;
+  // Asynchronous clients have those methods too. These identify better-sqlite3 and node:sqlite.
+  if (!("pragma" in db || "createSession" in db)) return null;
+  const handle = adapters.get(db) ?? new NodeHandle(db);
+  adapters.set(db, handle);
+  return handle;
+}
+
+/** @throws OutboxError `data` if the value is not a synchronous SQLite client */
+export function handleOf(db: unknown): Handle {
+  const handle = sqliteHandle(db);
+  if (handle !== null) return handle;
+  throw bad(
+    `expected a database of bun:sqlite, node:sqlite or better-sqlite3, but got ${nameOf(db)}`,
+    "for pg, Bun.SQL, postgres.js, Drizzle, Kysely or Prisma, use createOutbox()",
+  );
+}
+
+/** Installs, repairs or migrates the schema. Takes no write lock if there is nothing to do. */
+export function installOn(database: Database): void {
+  const db = handleOf(database);
+  if (!isComplete(db)) whole(db, () => install(db));
+}
 
 /** Runs a change in one transaction, which first migrates older outbox tables. */
-export function onOurs<T>(db: Handle, change: () => T): T {
-  return whole(db, () => {
+export function onOurs<T>(database: Database, change: (db: Handle) => T): T {
+  return whole(database, (db) => {
     if (needsMigration(db)) bringForward(db);
-    return change();
+    return change(db);
   });
 }
 
@@ -24,18 +63,22 @@ export function onOurs<T>(db: Handle, change: () => T): T {
  * Runs `body` completely or not at all: as a savepoint in the caller's transaction, else in a
  * transaction of its own.
  */
-export function whole<T>(db: Handle, body: () => T): T {
+export function whole<T>(database: Database, body: (db: Handle) => T): T {
+  const db = handleOf(database);
   return translated(db, () =>
-    withSecureDelete(db, () => (db.inTransaction ? inSavepoint : inWriteTransaction)(db, body)),
+    withSecureDelete(db, () =>
+      (db.inTransaction ? inSavepoint : inWriteTransaction)(db, () => body(db)),
+    ),
   );
 }
 
 /** Migrates only if the query needs it, so a read-only handle works and no write lock is taken. */
-export function reading<T>(db: Handle, query: () => T): T {
+export function reading<T>(database: Database, query: (db: Handle) => T): T {
+  const db = handleOf(database);
   return translated(db, () => {
     const isOlder = needsMigration(db);
     try {
-      return query();
+      return query(db);
     } catch (error) {
       if (isOlder && String(error).includes("no such ")) return onOurs(db, query);
       throw error;

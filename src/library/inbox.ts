@@ -25,7 +25,7 @@
  * }
  * @module
  */
-import type { Database } from "../store/sqlite/drivers/bun.ts";
+import type { Database } from "./database.ts";
 import { consumerProblem } from "../core/request.ts";
 import { OutboxError } from "../core/errors.ts";
 import { hostClock, hostEntropy, ownHolder, standingOf } from "../platform/host.ts";
@@ -68,7 +68,7 @@ export function begin(db: Database, consumer: string, id: string | number): Begu
       `invalid message ID "${id}"`,
       "pass a 32-digit hex ID, or a message number from this database",
     );
-  return onOurs(db, () => {
+  return onOurs(db, (db) => {
     const found = idOf(db, ref);
     if (found === null)
       throw new OutboxError(
@@ -94,7 +94,7 @@ export function begin(db: Database, consumer: string, id: string | number): Begu
  */
 export function complete(db: Database, claim: InboxClaim): "completed" | "lost" {
   checkClaim(claim);
-  return onOurs(db, () => record(db, claim, hostClock.now()));
+  return onOurs(db, (db) => record(db, claim, hostClock.now()));
 }
 
 /**
@@ -105,7 +105,7 @@ export function complete(db: Database, claim: InboxClaim): "completed" | "lost" 
  */
 export function abandon(db: Database, claim: InboxClaim): "abandoned" | "lost" {
   checkClaim(claim);
-  return onOurs(db, () => giveBack(db, claim));
+  return onOurs(db, (db) => giveBack(db, claim));
 }
 
 function checkClaim(claim: InboxClaim): void {

@@ -13,7 +13,7 @@ import type { Entropy } from "../../core/clock.ts";
 import { releaseKey, replaceOthers } from "./dedup.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
-type Entered = Pick<
+export type Entered = Pick<
   Dispatch,
   | "seq"
   | "id"
@@ -34,6 +34,10 @@ type Entered = Pick<
   | "created_at"
   | "reason_code"
 >;
+
+export const ENTERED_COLUMNS = `seq, id, status, attempt, max_attempts, next_attempt_at, expires_at,
+  ack_token, kind, deliver_to, ordering_key, ack_required, payload, session_id, schedule_run_id,
+  tenant_id, user_id, user_roles, correlation_id, created_at, reason_code`;
 
 /**
  * Enqueues one dispatch in the caller's transaction. If its dedup key exists, returns the dispatch
@@ -60,9 +64,7 @@ export function enqueue(
 function byDedupKey(db: Handle, dedupKey: string): Entered | null {
   return statement<Entered>(
     db,
-    `SELECT seq, id, status, attempt, max_attempts, next_attempt_at, expires_at, ack_token, kind,
-       deliver_to, ordering_key, ack_required, payload, session_id, schedule_run_id, tenant_id,
-       user_id, user_roles, correlation_id, created_at, reason_code
+    `SELECT ${ENTERED_COLUMNS}
      FROM main.dispatch_outbox
      WHERE dedup_key = $dedup_key AND dedup_key IS NOT NULL AND dedup_released = 0`,
   ).get({ dedup_key: dedupKey });
@@ -160,7 +162,7 @@ function firstDue(notBefore: number | null, createdAt: number, expiresAt: number
  * Returns the fields in which the existing dispatch differs from the request. Fields that the
  * caller did not give do not count, except `ack_required`.
  */
-function differences(first: Entered, request: CheckedRequest): string[] {
+export function differences(first: Entered, request: CheckedRequest): string[] {
   const emitterRole = (JSON.parse(first.payload) as { emitter_role: string | null }).emitter_role;
   const untouched =
     first.status === "pending" &&
@@ -195,7 +197,11 @@ function differences(first: Entered, request: CheckedRequest): string[] {
   );
 }
 
-function answer(row: Entered, outcome: Answer["outcome"], differs: readonly string[]): Answer {
+export function answer(
+  row: Entered,
+  outcome: Answer["outcome"],
+  differs: readonly string[],
+): Answer {
   const { id, seq, status, attempt, next_attempt_at, expires_at, ack_token } = row;
   return { id, seq, outcome, status, attempt, next_attempt_at, expires_at, ack_token, differs };
 }

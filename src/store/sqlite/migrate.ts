@@ -13,6 +13,7 @@ import status from "./migrations/0007_status.sql" with { type: "text" };
 import revisionColumn from "./migrations/0008_revision.sql" with { type: "text" };
 import dedup from "./migrations/0009_dedup.sql" with { type: "text" };
 import delivery from "./migrations/0010_delivery.sql" with { type: "text" };
+import handlers from "./migrations/0011_handlers.sql" with { type: "text" };
 import { notWhole } from "../schema_errors.ts";
 import { ownership } from "./file/ownership.ts";
 import schema from "./schema.sql" with { type: "text" };
@@ -31,6 +32,7 @@ export const MIGRATIONS: readonly string[] = [
   revisionColumn,
   dedup,
   delivery,
+  handlers,
 ];
 
 /** Extracts the last definition of each view and trigger from the baseline's migrations. */

@@ -12,7 +12,7 @@ export const SCHEMA_VERSION: number = 7;
 export const BASELINE_REVISION: number = 7;
 
 /** The number of the latest file in `migrations/`. */
-export const SCHEMA_REVISION: number = 10;
+export const SCHEMA_REVISION: number = 11;
 
 /** The tables of the schema. A test compares them with `schema.sql`. */
 export const TABLES: readonly string[] = [
@@ -21,9 +21,11 @@ export const TABLES: readonly string[] = [
   "dispatch_destinations",
   "dispatch_edges",
   "dispatch_figures",
+  "dispatch_handler_kinds",
   "dispatch_holds",
   "dispatch_inbox",
   "dispatch_kinds",
+  "dispatch_lanes",
   "dispatch_moving",
   "dispatch_outbox",
   "dispatch_runners",

@@ -2,8 +2,6 @@
 import type * as BunSqlite from "bun:sqlite";
 import type { Driver } from "../driver.ts";
 
-export type Database = BunSqlite.Database;
-
 /**
  * Bun caches 20 statements by default, and a busy runner needs nearly as many. With one statement
  * too many, Bun would prepare each of them again every time.

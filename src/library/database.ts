@@ -1,0 +1,17 @@
+/** The clients that the library accepts. The types are structural, so no client must be installed. */
+
+type Methods<Name extends string> = { readonly [Key in Name]: (...args: never) => unknown };
+
+/** A database of `bun:sqlite`, `node:sqlite` or better-sqlite3. */
+export type Database = Methods<"query" | "run"> | Methods<"prepare" | "exec">;
+
+/** A SQLite database, or a Drizzle database or transaction on top of one. */
+export type SyncTransaction = Database | Methods<"run" | "values" | "transaction">;
+
+/** A client or transaction whose queries return promises. */
+export type AsyncTransaction =
+  | Methods<"query" | "connect"> // pg
+  | Methods<"unsafe"> // Bun.SQL and postgres.js
+  | Methods<"execute" | "selectDistinctOn"> // Drizzle on PostgreSQL
+  | Methods<"executeQuery" | "withoutPlugins"> // Kysely
+  | Methods<"$queryRawUnsafe">; // Prisma

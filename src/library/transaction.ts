@@ -1,0 +1,82 @@
+/** Runs statements in the transaction of an application's database client or ORM. */
+import { type Query, ServerError } from "../store/postgres/driver.ts";
+import type { Handle } from "../store/sqlite/driver.ts";
+import { bad, hasMethods, nameOf } from "./arguments.ts";
+import { sqliteHandle, unwrapDrizzle } from "./handle.ts";
+
+type Rows = Record<string, unknown>[];
+type Values = (string | null)[];
+type Send = (sql: string, values: Values) => PromiseLike<Rows>;
+
+interface Pg {
+  query(sql: string, values: Values): Promise<{ rows: Rows }>;
+}
+
+interface Kysely {
+  withoutPlugins(): Kysely;
+  executeQuery(compiled: object): Promise<{ rows: Rows }>;
+}
+
+interface Prisma {
+  $queryRawUnsafe(sql: string, ...values: Values): PromiseLike<Rows>;
+}
+
+/**
+ * Adapts a client. A `query` sends one statement, and its `rowCount` counts only returned rows.
+ * Clients rename columns and parse types differently, so select a single text column.
+ * @throws OutboxError `data` if the client is not supported
+ */
+export function adapt(tx: unknown): { readonly handle: Handle } | { readonly query: Query } {
+  const handle = sqliteHandle(tx);
+  if (handle !== null) return { handle };
+  const send = senderOf(unwrapDrizzle(tx));
+  return {
+    async query(sql, values) {
+      try {
+        const rows = [...(await send(sql, [...values]))];
+        return { rows, rowCount: rows.length };
+      } catch (error) {
+        throw error instanceof Error ? withSqlState(error) : error;
+      }
+    },
+  };
+}
+
+function senderOf(client: unknown): Send {
+  if (hasMethods<Prisma>(client, "$queryRawUnsafe"))
+    return (sql, values) => client.$queryRawUnsafe(sql, ...values);
+  if (hasMethods<Kysely>(client, "executeQuery", "withoutPlugins"))
+    return async (sql, parameters) => {
+      const query = { kind: "RawNode", sqlFragments: [sql], parameters: [] };
+      const compiled = { sql, parameters, query, queryId: { queryId: "outbox" } };
+      return (await client.withoutPlugins().executeQuery(compiled)).rows;
+    };
+  // Bun.SQL and postgres.js
+  if (hasMethods<{ unsafe: Send }>(client, "unsafe"))
+    return (sql, values) => client.unsafe(sql, values);
+  // Many clients have `query`. These properties identify a Client and a Pool of pg.
+  if (hasMethods<Pg>(client, "query") && ("getTypeParser" in client || "idleCount" in client))
+    return async (sql, values) => (await client.query(sql, values)).rows;
+  throw bad(
+    "expected a connection or transaction of pg, Bun.SQL, postgres.js, bun:sqlite, node:sqlite, " +
+      `better-sqlite3, Drizzle (on one of those), Kysely or Prisma, but got ${nameOf(client)}`,
+    "pass it as the first argument; with other clients, enqueue in SQL (docs/orms.md)",
+  );
+}
+
+interface ClientError extends Error {
+  readonly severity?: string;
+  readonly errno?: string;
+  readonly code?: string;
+  /** Prisma's details. */
+  readonly meta?: { code?: string; driverAdapterError?: { cause?: { originalCode?: string } } };
+}
+
+function withSqlState(error: ClientError): Error {
+  const { severity, errno, code, meta } = error;
+  const state =
+    severity === undefined
+      ? (meta?.driverAdapterError?.cause?.originalCode ?? meta?.code)
+      : (errno ?? code);
+  return state?.length === 5 ? new ServerError(state, error) : error;
+}

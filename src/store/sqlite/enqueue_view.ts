@@ -1,0 +1,46 @@
+/** Enqueues over an asynchronous SQLite client. One INSERT does all the writing, so it is atomic. */
+import type { Answer } from "../../core/dispatch.ts";
+import { OutboxError } from "../../core/errors.ts";
+import { ORIGIN_FIELDS } from "../../core/origin.ts";
+import type { CheckedRequest } from "../../core/request.ts";
+import { hostEntropy } from "../../platform/host.ts";
+import { answer, differences, type Entered, ENTERED_COLUMNS } from "./enqueue.ts";
+
+type Query = (sql: string, values: (string | null)[]) => Promise<{ readonly rows: object[] }>;
+
+const FIELDS: readonly string[] = `id kind deliver_to body dedup_key on_duplicate
+  dedup_window_seconds ordering_key ack_required max_attempts expires_at not_before session_id
+  schedule_run_id emitter_role ${ORIGIN_FIELDS.join(" ")}`.split(/\s+/);
+
+// Both directions use JSON, because ORMs convert numbers and date-like strings in their own ways.
+const INSERT = `INSERT INTO main.dispatch_enqueue_dedup (${FIELDS.join()})
+  SELECT ${FIELDS.map((field) => `request ->> '${field}'`).join()} FROM (SELECT ? AS request)`;
+
+const SELECT = `SELECT json_object(${ENTERED_COLUMNS.replace(/\w+/g, "'$&', $&")}) AS entered
+  FROM (SELECT ? AS request) CROSS JOIN main.dispatch_outbox
+  WHERE id = request ->> 'id' OR (dedup_key = request ->> 'dedup_key' AND dedup_released = 0)
+  ORDER BY id = request ->> 'id' DESC`;
+
+export async function enqueueThroughView(query: Query, request: CheckedRequest): Promise<Answer> {
+  const id = hostEntropy.id();
+  const on_duplicate = request.replaces === "key" ? "replace" : null;
+  try {
+    await query(INSERT, [JSON.stringify({ ...request, id, on_duplicate })]);
+  } catch (cause) {
+    if (!/no such table|does not exist/.test(String(cause))) throw cause;
+    throw new OutboxError(
+      "no",
+      "the outbox schema is missing or incomplete in this transaction's database",
+      "call install() first, and check that both connections use the same file",
+      { cause },
+    );
+  }
+  const [found] = (await query(SELECT, [JSON.stringify({ id, dedup_key: request.dedup_key })]))
+    .rows;
+  if (found === undefined)
+    throw new OutboxError("no", "the message was purged while enqueuing", "use a transaction");
+  const row = JSON.parse(String(Object.values(found)[0])) as Entered;
+  return row.id === id
+    ? answer(row, "created", [])
+    : answer(row, "duplicate", differences(row, request));
+}

@@ -11,6 +11,14 @@ export function needsMigration(path: string, feature: string): OutboxError {
   );
 }
 
+export function missingVersion(path: string): OutboxError {
+  return new OutboxError(
+    "io",
+    `database ${path} has lost its schema version, as after TRUNCATE or a schema-only dump`,
+    `as the schema owner, repair it with: outbox migrate --db ${quoted(path)}`,
+  );
+}
+
 export function newerSchema(path: string, version: number, known: number): OutboxError {
   return new OutboxError(
     "settings",

@@ -59,7 +59,7 @@ test("only the owner migrates, and messages and grants survive", async () => {
   await requireRevision(client, "dedup", "x");
   expect(await schema.db.all(messages)).toEqual(before);
   await client.write((db) =>
-    keepingGrants(db, `CREATE FUNCTION outbox.added() RETURNS int STABLE RETURN 1;`),
+    db.run(keepingGrants(db.schema, `CREATE FUNCTION outbox.added() RETURNS int STABLE RETURN 1;`)),
   );
   await using application = clientAt(producer);
   await using reader = clientAt(viewer);

@@ -1,31 +1,52 @@
 /** Installs the schema, brings it forward, or refuses a database. No step leads back. */
 import { OutboxError } from "../../core/errors.ts";
 import { quoted } from "../../core/text.ts";
-import { newerSchema, notWhole } from "../schema_errors.ts";
+import { missingVersion, newerSchema, notWhole } from "../schema_errors.ts";
 import type { CommonOptions } from "../options.ts";
 import type { Client } from "./connection/client.ts";
-import { keepingGrants, lockSchema, requireOwner } from "./grants.ts";
+import { LOCK_SCHEMA, otherOwner, requireOwner } from "./grants.ts";
+import { migrationScript } from "./migration_script.ts";
+import { repair, RESTORE_VERSION } from "./repair.ts";
 import type { Queries } from "./queries.ts";
-import { MIGRATIONS, migrationSql, SCHEMA } from "./schema.ts";
+import { MIGRATIONS, SCHEMA } from "./schema.ts";
 import { readSchemaState, SCHEMA_VERSION, type SchemaState } from "./version.ts";
 
 /** `make` installs only into a database without tables of others, `install` into any. */
 type IfMissing = CommonOptions["missing"] | "install";
 
-/** Adds the schema to a database, whatever other schemas it has, or brings it forward. */
-export async function install(client: Client): Promise<void> {
-  await prepare(client, "install");
+export interface Migrated extends SchemaState {
+  /** The names of the parts that were repaired. */
+  readonly repaired: readonly string[];
 }
 
-/**
- * `outbox migrate`: brings a schema forward, and checks that no part of it is missing.
- */
-export async function migrate(client: Client, missing: IfMissing): Promise<SchemaState> {
+/** Installs, upgrades or repairs the schema, whatever other schemas the database has. */
+export async function install(client: Client): Promise<void> {
+  await migrate(client, "install");
+}
+
+/** Upgrades the schema and checks that no part is missing. The owner also repairs its data. */
+export async function migrate(client: Client, missing: IfMissing): Promise<Migrated> {
+  const restored = await asOwner(client, async (db) =>
+    (await db.run(RESTORE_VERSION)) > 0 ? ["schema version"] : [],
+  );
   const state = await prepare(client, missing);
   const has = new Set(await namesIn(client));
   const lost = SCHEMA.match(PART)?.find((name) => !has.has(name));
   if (lost !== undefined) throw notWhole(client.address, `${lost} is missing`);
-  return state;
+  return { ...state, repaired: [...restored, ...(await asOwner(client, repair))] };
+}
+
+/** Runs a repair, unless the schema is missing, read-only or owned by another role. */
+function asOwner(client: Client, fix: (db: Queries) => Promise<string[]>): Promise<string[]> {
+  return client.write(async (db) => {
+    await db.run(LOCK_SCHEMA);
+    if (!isOutbox(await namesIn(db)) || (await otherOwner(db)) !== null) return [];
+    return (await db.value(`SHOW transaction_read_only`)) === "on" ? [] : fix(db);
+  });
+}
+
+function isOutbox(names: readonly string[]): boolean {
+  return names.includes("dispatch_schema") && names.includes("dispatch_marks");
 }
 
 /** Matches the name of each thing that the schema creates. */
@@ -43,51 +64,26 @@ export function prepare(
 ): Promise<SchemaState> {
   const { address } = client;
   return client.write(async (db) => {
-    await lockSchema(db);
+    await db.run(LOCK_SCHEMA);
     const found = await stateOf(db, address);
-    if (found === null) await createSchema(db, address, missing);
+    if (found === null) await checkInstall(db, address, missing);
     else if (found.version > SCHEMA_VERSION)
       throw newerSchema(address, found.version, SCHEMA_VERSION);
     else if (found.revision >= steps.length) return found;
-    else {
-      await requireOwner(db, address, "run migrations");
-      await db.run(LOCK_TABLES);
-    }
-    await keepingGrants(db, migrationSql(found?.revision ?? 0, steps));
+    else await requireOwner(db, address, "run migrations");
+    await db.run(migrationScript(db.schema, found?.revision ?? 0, steps));
     return { version: SCHEMA_VERSION, revision: steps.length };
   });
 }
 
-/**
- * Locks all tables before anything changes. Each wait is shorter than the deadlock timeout,
- * and a failed attempt frees its locks. So no other transaction is aborted, and nobody queues for
- * long behind a migration that is itself waiting. Gives up after about 30 s.
- */
-const LOCK_TABLES = `DO $$
-  DECLARE main regclass := 'outbox.dispatch_outbox';
-  BEGIN
-    SET LOCAL lock_timeout = '200ms';
-    FOR attempt IN 1..75 LOOP
-      BEGIN
-        EXECUTE (
-          SELECT 'LOCK ' || string_agg(oid::regclass::text, ', ' ORDER BY oid <> main, oid)
-          FROM pg_class WHERE relkind = 'r' AND (relnamespace, relowner) =
-            (SELECT relnamespace, relowner FROM pg_class WHERE oid = main));
-        RETURN;
-      EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
-        IF attempt = 75 THEN RAISE; END IF;
-        PERFORM pg_sleep(0.2);
-      END;
-    END LOOP;
-  END $$`;
-
 /** Returns null if the schema is missing or empty. */
-async function stateOf(db: Queries, address: string): Promise<SchemaState | null> {
+export async function stateOf(db: Queries, address: string): Promise<SchemaState | null> {
   const names = await namesIn(db);
   if (names.length === 0) return null;
-  if (names.includes("dispatch_schema") && names.includes("dispatch_marks")) {
+  if (isOutbox(names)) {
     const state = await readSchemaState(db);
-    if (state !== null) return state;
+    if (state === null) throw missingVersion(address);
+    return state;
   }
   throw new OutboxError(
     "io",
@@ -110,7 +106,7 @@ async function namesIn(db: Queries): Promise<readonly string[]> {
   return rows.map(({ name }) => name);
 }
 
-async function createSchema(db: Queries, address: string, missing: IfMissing): Promise<void> {
+async function checkInstall(db: Queries, address: string, missing: IfMissing): Promise<void> {
   const hint = `check the connection URL, or run: outbox migrate --install --db ${quoted(address)}`;
   const why = { about: { is: "not installed" } } as const;
   if (missing !== "install" && (await hasTablesOfOthers(db)))
@@ -122,11 +118,8 @@ async function createSchema(db: Queries, address: string, missing: IfMissing): P
     );
   if (missing === "refuse")
     throw new OutboxError("no", `outbox is not installed in database ${address}`, hint, why);
-  // IF NOT EXISTS needs the right to create schemas. An owner who was given one may lack that.
   const sql = `SELECT 1 FROM pg_namespace WHERE nspname = $schema`;
-  if ((await db.get(sql, { schema: db.schema })) !== null) return;
-  await checkMayCreate(db, address);
-  await db.run(`CREATE SCHEMA "${db.schema}"`);
+  if ((await db.get(sql, { schema: db.schema })) === null) await checkMayCreate(db, address);
 }
 
 async function checkMayCreate(db: Queries, address: string): Promise<void> {

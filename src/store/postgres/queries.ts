@@ -60,7 +60,7 @@ export class Queries {
 }
 
 /** @param schema a name without quotes in it */
-function inSchema(sql: string, schema: string): string {
+export function inSchema(sql: string, schema: string): string {
   return sql.replace(/\boutbox\.(?=[a-z])/g, `"${schema}".`);
 }
 

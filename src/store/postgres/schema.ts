@@ -2,6 +2,7 @@
 import revision from "./migrations/0002_revision.sql" with { type: "text" };
 import dedup from "./migrations/0003_dedup.sql" with { type: "text" };
 import delivery from "./migrations/0004_delivery.sql" with { type: "text" };
+import recovery from "./migrations/0005_recovery.sql" with { type: "text" };
 import claim from "./schema/claim.sql" with { type: "text" };
 import destinations from "./schema/destinations.sql" with { type: "text" };
 import endings from "./schema/endings.sql" with { type: "text" };
@@ -46,11 +47,12 @@ export const BASELINE: string = [
 ].join("\n");
 
 /** The migration at index n leads from revision n to n + 1. */
-export const MIGRATIONS: readonly string[] = [BASELINE, revision, dedup, delivery];
+export const MIGRATIONS: readonly string[] = [BASELINE, revision, dedup, delivery, recovery];
 
 /** Returns the SQL that leads from a revision to the latest one. */
 export function migrationSql(from: number, steps: readonly string[] = MIGRATIONS): string {
-  const record = `UPDATE outbox.dispatch_schema SET revision = ${steps.length};`;
+  const record = `UPDATE outbox.dispatch_schema SET revision = ${steps.length};
+ALTER TABLE outbox.dispatch_schema ALTER revision SET DEFAULT ${steps.length};`;
   return [...steps.slice(from), record].join("\n");
 }
 

@@ -1,9 +1,14 @@
--- Lets a newer message take over a dedup key and replace older ones. The columns and indexes are
--- explained in ../../sqlite/migrations/0009_dedup.sql.
+-- Extends enqueueing with replacement, separation between roles, trace context and handler kinds.
+-- The columns and indexes for replacement are explained in ../../sqlite/migrations/0009_dedup.sql.
 
 ALTER TABLE outbox.dispatch_outbox
   ADD COLUMN dedup_released bigint NOT NULL DEFAULT 0,
-  ADD COLUMN replaced_by text;
+  ADD COLUMN replaced_by text,
+  ADD COLUMN enqueued_by text,
+  ADD COLUMN traceparent text;
+
+-- The largest body that a role without INSERT on the table may pass to `enter_all`.
+ALTER TABLE outbox.dispatch_schema ADD COLUMN max_body_bytes bigint NOT NULL DEFAULT 1048576;
 
 DROP INDEX outbox.dispatch_dedup;
 CREATE UNIQUE INDEX dispatch_dedup ON outbox.dispatch_outbox (dedup_key, dedup_released)
@@ -150,9 +155,68 @@ BEGIN
   END IF;
 END $$;
 
--- Only the message that holds the key is a duplicate.
-CREATE OR REPLACE FUNCTION outbox.insert_request(r outbox.request, due_by float8) RETURNS outbox.answer
-LANGUAGE plpgsql AS $$
+-- The calling role. In a SECURITY DEFINER function, current_user would be the owner.
+CREATE FUNCTION outbox.caller() RETURNS name LANGUAGE sql STABLE AS $$
+  SELECT coalesce(nullif(pg_catalog.current_setting('role'), 'none')::name, session_user)
+$$;
+
+-- Whether the caller has a privilege on all messages, or is a member of the role that enqueued one.
+CREATE FUNCTION outbox.caller_may(privilege text, enqueued_by text) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+  RETURN has_table_privilege(outbox.caller(), 'outbox.dispatch_outbox'::regclass, privilege)
+    OR pg_has_role(outbox.caller(), to_regrole(quote_ident(enqueued_by)), 'USAGE') IS TRUE;
+END $$;
+
+-- The answer for an existing message. Another role's token and content stay private.
+CREATE FUNCTION outbox.duplicate_of(o outbox.dispatch_outbox, r outbox.request)
+RETURNS outbox.answer LANGUAGE plpgsql STABLE AS $$
+DECLARE
+  may_read constant boolean := outbox.caller_may('SELECT', o.enqueued_by);
+BEGIN
+  RETURN (
+    o.id, o.seq, 'duplicate', o.status, o.attempt, o.next_attempt_at, o.expires_at,
+    CASE WHEN may_read OR o.ack_token = r.ack_token THEN o.ack_token END,
+    CASE WHEN may_read THEN outbox.differences(o, r) ELSE '{}' END)::outbox.answer;
+END $$;
+
+-- Returns null unless the value is a W3C traceparent. Fields that later versions add are dropped.
+CREATE FUNCTION outbox.valid_traceparent(value text) RETURNS text
+LANGUAGE plpgsql IMMUTABLE STRICT AS $$
+BEGIN
+  RETURN CASE WHEN left(value, 56) COLLATE "C"
+      ~ '^(?!ff)[0-9a-f]{2}-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}-?$'
+    AND (length(value) = 55 OR left(value, 2) <> '00') THEN left(value, 55) END;
+END $$;
+
+-- Inserts a checked request. Returns null if a unique value exists.
+CREATE FUNCTION outbox.try_insert(r outbox.request, now float8, due_at float8, traceparent text)
+RETURNS outbox.answer LANGUAGE plpgsql AS $$
+DECLARE
+  answer outbox.answer;
+BEGIN
+  IF r.ordering_key IS NOT NULL THEN PERFORM outbox.lock_key(r.ordering_key); END IF;
+  INSERT INTO outbox.dispatch_outbox (
+    id, kind, deliver_to, payload, dedup_key, ordering_key, max_attempts, next_attempt_at,
+    ack_required, ack_token, session_id, schedule_run_id, tenant_id, user_id, user_roles,
+    correlation_id, created_at, updated_at, expires_at, reason_summary, ready, is_later,
+    enqueued_by, traceparent)
+  VALUES (
+    r.id, r.kind, r.deliver_to, outbox.envelope(r, now), r.dedup_key, r.ordering_key,
+    r.max_attempts, due_at, (r.ack_token IS NOT NULL)::integer, r.ack_token, r.session_id,
+    r.schedule_run_id, r.tenant_id, r.user_id, r.user_roles, r.correlation_id, now, now,
+    r.expires_at, 'enqueued kind=' || r.kind, r.ordering_key IS NULL, due_at > now,
+    outbox.caller(), outbox.valid_traceparent(traceparent))
+  ON CONFLICT DO NOTHING
+  RETURNING id, seq, 'created', status, attempt, next_attempt_at, expires_at, ack_token,
+    '{}'::text[]
+  INTO answer;
+  RETURN answer;
+END $$;
+
+-- Inserts a message, or returns the one that holds its dedup key or has its ID.
+CREATE FUNCTION outbox.insert_or_find(r outbox.request, due_by float8, traceparent text)
+RETURNS outbox.answer LANGUAGE plpgsql AS $$
 DECLARE
   wrong text := outbox.request_problem(r);
   now constant float8 := round(outbox.clock() * 1000) / 1000;
@@ -166,9 +230,22 @@ BEGIN
   wrong := coalesce(
     wrong, 'not_before ' || outbox.time_problem(r.not_before),
     'expires_at ' || outbox.time_problem(r.expires_at),
+    'signal_id ' || outbox.text_problem(r.signal_id, 64, 'bytes'),
     CASE WHEN NOT starts_with(r.body, '{') THEN 'body is not a JSON object' END);
   IF wrong IS NOT NULL THEN PERFORM outbox.refuse(wrong); END IF;
   due_at := least(greatest(r.not_before, now), r.expires_at, due_by);
+  -- Looking first saves a `seq` for each duplicate. Under SERIALIZABLE, that read would conflict
+  -- with every concurrent insert of a nearby key.
+  IF r.dedup_key IS NOT NULL AND current_setting('transaction_isolation') = 'serializable' THEN
+    BEGIN
+      answer := outbox.try_insert(r, now, due_at, traceparent);
+      IF answer.id IS NOT NULL THEN RETURN answer; END IF;
+    EXCEPTION WHEN serialization_failure THEN
+      -- A duplicate that a runner has updated since the snapshot is still a duplicate.
+      PERFORM FROM outbox.dispatch_outbox WHERE dedup_key = r.dedup_key AND dedup_released = 0;
+      IF NOT FOUND THEN RAISE; END IF;
+    END;
+  END IF;
   -- The second round finds the winner of a race. A third is needed only if that was deleted.
   FOR round IN 1..10 LOOP
     IF r.dedup_key IS NOT NULL THEN
@@ -178,42 +255,35 @@ BEGIN
     IF round > 1 AND o.id IS NULL THEN
       SELECT * INTO o FROM outbox.dispatch_outbox WHERE id = r.id;
     END IF;
-    IF o.id IS NOT NULL THEN
-      RETURN (
-        o.id, o.seq, 'duplicate', o.status, o.attempt, o.next_attempt_at, o.expires_at, o.ack_token,
-        outbox.differences(o, r))::outbox.answer;
-    END IF;
-    IF r.ordering_key IS NOT NULL THEN PERFORM outbox.lock_key(r.ordering_key); END IF;
-    INSERT INTO outbox.dispatch_outbox (
-      id, kind, deliver_to, payload, dedup_key, ordering_key, max_attempts, next_attempt_at,
-      ack_required, ack_token, session_id, schedule_run_id, tenant_id, user_id, user_roles,
-      correlation_id, created_at, updated_at, expires_at, reason_summary, ready, is_later)
-    VALUES (
-      r.id, r.kind, r.deliver_to, outbox.envelope(r, now), r.dedup_key, r.ordering_key,
-      r.max_attempts, due_at, (r.ack_token IS NOT NULL)::integer, r.ack_token, r.session_id,
-      r.schedule_run_id, r.tenant_id, r.user_id, r.user_roles, r.correlation_id, now, now,
-      r.expires_at, 'enqueued kind=' || r.kind, r.ordering_key IS NULL, due_at > now)
-    ON CONFLICT DO NOTHING
-    RETURNING id, seq, 'created', status, attempt, next_attempt_at, expires_at, ack_token,
-      '{}'::text[]
-    INTO answer;
-    IF FOUND THEN RETURN answer; END IF;
+    IF o.id IS NOT NULL THEN RETURN outbox.duplicate_of(o, r); END IF;
+    answer := outbox.try_insert(r, now, due_at, traceparent);
+    IF answer.id IS NOT NULL THEN RETURN answer; END IF;
   END LOOP;
-  PERFORM outbox.refuse('the row was not written, because its seq or another unique value exists');
+  PERFORM outbox.refuse(
+    'the row was not written, because its seq or another unique value exists; '
+    'if the sequences are behind, as after logical replication, run outbox migrate');
 END $$;
 
--- `insert_request` with the rules of ../../sqlite/dedup.ts. `replaces` is 'key', 'seat' or null.
+-- For `enqueue_v1`.
+CREATE OR REPLACE FUNCTION outbox.insert_request(r outbox.request, due_by float8)
+RETURNS outbox.answer LANGUAGE sql AS $$ SELECT outbox.insert_or_find(r, due_by, NULL) $$;
+
+-- `insert_or_find` with the rules of ../../sqlite/dedup.ts. `replaces` is 'key', 'seat' or null.
+-- The caller replaces only messages of its own role, unless it may update the table.
 CREATE FUNCTION outbox.insert_deduplicated(
-  r outbox.request, due_by float8, replaces text, window_s float8
+  r outbox.request, due_by float8, replaces text, window_s float8, traceparent text
 ) RETURNS outbox.answer LANGUAGE plpgsql AS $$
 DECLARE
   wrong text;
   now float8;
   since float8;
-  older bigint[];
+  older bigint[] := '{}';
+  o outbox.dispatch_outbox;
   answer outbox.answer;
 BEGIN
-  IF replaces IS NULL AND window_s IS NULL THEN RETURN outbox.insert_request(r, due_by); END IF;
+  IF replaces IS NULL AND window_s IS NULL THEN
+    RETURN outbox.insert_or_find(r, due_by, traceparent);
+  END IF;
   wrong := coalesce(outbox.request_problem(r), CASE
     WHEN NOT (window_s > 0 AND window_s <= 253402300799)
       THEN 'dedup_window_seconds must be a positive number of seconds'
@@ -224,34 +294,44 @@ BEGIN
     'dedup ' || r.dedup_key, r.ordering_key,
     CASE WHEN replaces = 'seat' THEN 'seat ' || r.deliver_to END]);
 
-  -- A caller that lost its answer sends the request again. It must not replace a newer message.
-  SELECT id, seq, 'duplicate', status, attempt, next_attempt_at, expires_at, ack_token, '{}'::text[]
-  INTO answer FROM outbox.dispatch_outbox WHERE id = r.id;
-  IF FOUND THEN RETURN answer; END IF;
-
   now := outbox.clock();
   since := coalesce(now - window_s, '-infinity');
   IF replaces = 'seat' THEN
     older := ARRAY(
       SELECT seq FROM outbox.dispatch_outbox
       WHERE kind = 'revival_ping' AND status IN ('pending', 'delivering')
-        AND to_key = outbox.short_key(r.deliver_to) AND replaced_by IS NULL);
+        AND to_key = outbox.short_key(r.deliver_to) AND replaced_by IS NULL
+        AND outbox.caller_may('UPDATE', enqueued_by));
   END IF;
-  -- A plain enqueue takes no lock on the key, and may win it between these two statements.
+  -- A plain enqueue takes no lock on the key, and may win it between two rounds.
   FOR round IN 1..10 LOOP
+    answer := outbox.insert_or_find(r, due_by, traceparent);
+    EXIT WHEN answer.outcome = 'created';
+    -- A caller that lost its answer sends the request again. It must not replace a newer message.
+    SELECT * INTO o FROM outbox.dispatch_outbox WHERE id = r.id;
+    IF FOUND THEN RETURN outbox.duplicate_of(o, r); END IF;
     UPDATE outbox.dispatch_outbox SET dedup_released = seq
-    WHERE dedup_key = r.dedup_key AND dedup_released = 0 AND (
+    WHERE seq = answer.seq AND (
       replaces = 'key' OR created_at <= since
-      OR (older <> '{}' AND status IN ('expired', 'dead_letter')));
-    answer := outbox.insert_request(r, due_by);
-    EXIT WHEN answer.id = r.id OR replaces IS DISTINCT FROM 'key';
+      OR (older <> '{}' AND status IN ('expired', 'dead_letter')))
+    RETURNING * INTO o;
+    EXIT WHEN NOT FOUND AND replaces IS DISTINCT FROM 'key';
+    IF replaces = 'key' AND o.status IN ('pending', 'delivering') AND o.created_at > since
+      AND NOT outbox.caller_may('UPDATE', o.enqueued_by)
+    THEN
+      RAISE insufficient_privilege USING
+        MESSAGE = 'dispatch: permission denied to replace a message that another role enqueued',
+        HINT = 'Use another dedup key, or a role with run access.';
+    END IF;
   END LOOP;
   IF replaces = 'key' THEN
     older := ARRAY(
       SELECT seq FROM outbox.dispatch_outbox
       WHERE dedup_key = r.dedup_key AND dedup_released <> 0 AND status IN ('pending', 'delivering')
-        AND replaced_by IS NULL AND created_at > since);
+        AND replaced_by IS NULL AND created_at > since
+        AND outbox.caller_may('UPDATE', enqueued_by));
   END IF;
+  IF older = '{}' THEN RETURN answer; END IF;
   UPDATE outbox.dispatch_outbox
   SET replaced_by = answer.id, dedup_released = seq,
     expires_at = CASE status WHEN 'delivering' THEN least(expires_at, now) ELSE expires_at END,
@@ -260,14 +340,27 @@ BEGIN
   RETURN answer;
 END $$;
 
--- Passes on the dedup options of a request.
+-- Passes on the new options, and limits the body of a role that may only enqueue.
 CREATE OR REPLACE FUNCTION outbox.enter(request jsonb, due_by float8) RETURNS outbox.answer
 LANGUAGE plpgsql AS $$
 DECLARE
-  answer outbox.answer := outbox.insert_deduplicated(
-    jsonb_populate_record(NULL::outbox.request, request), due_by, request ->> 'replaces',
-    (request ->> 'dedup_window_seconds')::float8);
+  r constant outbox.request := jsonb_populate_record(NULL::outbox.request, request);
+  max_bytes bigint;
+  answer outbox.answer;
 BEGIN
+  IF NOT outbox.caller_may('INSERT', NULL) THEN
+    SELECT coalesce(min(max_body_bytes), 1048576) INTO max_bytes FROM outbox.dispatch_schema;
+    IF octet_length(r.body) > max_bytes THEN
+      PERFORM outbox.refuse(format(
+        'body has more than %s bytes; the schema owner can raise dispatch_schema.max_body_bytes',
+        max_bytes));
+    ELSIF outbox.is_deeper(r.body, 512) THEN
+      PERFORM outbox.refuse('body is nested deeper than 512 levels');
+    END IF;
+  END IF;
+  answer := outbox.insert_deduplicated(
+    r, due_by, request ->> 'replaces', (request ->> 'dedup_window_seconds')::float8,
+    request ->> 'traceparent');
   IF answer.outcome = 'duplicate' AND answer.id = request ->> 'id' THEN
     -- The first commit may not have reached a synchronous standby. A lock is a write, so this
     -- commit waits for it.
@@ -300,7 +393,8 @@ CREATE FUNCTION outbox.enqueue(
   correlation_id text DEFAULT NULL,
   id text DEFAULT NULL,
   on_duplicate text DEFAULT NULL,
-  dedup_window_seconds float8 DEFAULT NULL)
+  dedup_window_seconds float8 DEFAULT NULL,
+  traceparent text DEFAULT NULL)
 RETURNS outbox.enqueued LANGUAGE plpgsql
 SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
 DECLARE
@@ -328,7 +422,8 @@ BEGIN
     tenant_id, user_id, outbox.kept_roles(user_roles COLLATE "C"), correlation_id,
     NULL, NULL, NULL)::outbox.request;
   answer := outbox.insert_deduplicated(
-    r, NULL, CASE WHEN on_duplicate COLLATE "C" = 'replace' THEN 'key' END, dedup_window_seconds);
+    r, NULL, CASE WHEN on_duplicate COLLATE "C" = 'replace' THEN 'key' END, dedup_window_seconds,
+    traceparent COLLATE "C");
   IF answer.outcome = 'duplicate' AND answer.id = r.id THEN
     PERFORM FROM outbox.dispatch_outbox o WHERE o.id = r.id AND o.dedup_key = r.dedup_key;
     IF NOT FOUND THEN PERFORM outbox.refuse('another dispatch has this id'); END IF;
@@ -384,4 +479,27 @@ BEGIN
   more := removed = at_most;
   IF removed > 0 THEN audit_id := outbox.account_sweep(audit_id, counts, now); END IF;
   IF audit_id IS NOT NULL AND NOT more THEN PERFORM outbox.forget_idle(now); END IF;
+END $$;
+
+-- Kinds that belong to an application's handlers. Other runners do not claim them. A kind may
+-- appear twice: a unique index would make the applications' transactions wait for each other.
+CREATE TABLE outbox.dispatch_handler_kinds (
+  id uuid PRIMARY KEY DEFAULT gen_random_uuid(), kind text COLLATE "C" NOT NULL);
+CREATE INDEX dispatch_handler_kind ON outbox.dispatch_handler_kinds (kind);
+
+CREATE FUNCTION outbox.reserve_kinds(kinds jsonb) RETURNS void LANGUAGE plpgsql
+SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  INSERT INTO outbox.dispatch_handler_kinds (kind)
+  SELECT DISTINCT k FROM jsonb_array_elements_text(kinds) k
+  WHERE outbox.name_problem(k, 255) IS NULL
+    AND NOT EXISTS (SELECT FROM outbox.dispatch_handler_kinds h WHERE h.kind = k COLLATE "C");
+END $$;
+
+-- Like `handled`, but returns false for a duplicate, so that the transaction can continue.
+CREATE FUNCTION outbox.try_handled(id text, consumer text) RETURNS boolean LANGUAGE plpgsql AS $$
+BEGIN
+  PERFORM outbox.handled(id, consumer);
+  RETURN true;
+EXCEPTION WHEN SQLSTATE 'OX002' THEN RETURN false;
 END $$;

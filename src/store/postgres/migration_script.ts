@@ -1,0 +1,78 @@
+/** Builds the SQL that `outbox migrate` runs and `outbox migrate --sql` prints. */
+import { keepingGrants, LOCK_SCHEMA } from "./grants.ts";
+import { inSchema } from "./queries.ts";
+import { RESTORE_VERSION } from "./repair.ts";
+import { MIGRATIONS, migrationSql } from "./schema.ts";
+
+/**
+ * Returns one statement, so it is atomic with or without the transaction of a migration tool.
+ * @param from the current revision; 0 installs
+ */
+export function migrationScript(
+  schema: string,
+  from: number,
+  steps: readonly string[] = MIGRATIONS,
+): string {
+  const script = `DO $MIGRATION$
+DECLARE
+  old_role constant text := current_setting('role');
+  old_timeout constant text := current_setting('lock_timeout');
+BEGIN
+EXECUTE $STEPS$
+${LOCK_SCHEMA};
+${from === 0 ? createSchema(schema) : beginUpgrade(from)};
+${keepingGrants(schema, migrationSql(from, steps))};
+$STEPS$;
+PERFORM set_config('role', old_role, true), set_config('lock_timeout', old_timeout, true);
+END $MIGRATION$;
+`;
+  return inSchema(script, schema);
+}
+
+/** IF NOT EXISTS needs the right to create schemas. An owner who was given one may lack that. */
+function createSchema(schema: string): string {
+  return `DO $$ BEGIN
+  IF to_regnamespace('"${schema}"') IS NULL THEN CREATE SCHEMA "${schema}"; END IF;
+END $$`;
+}
+
+/** New objects get the owner of the old ones, even if a superuser migrates. */
+function beginUpgrade(from: number): string {
+  return `SELECT set_config('role', pg_get_userbyid(relowner), true)
+FROM pg_class WHERE oid = 'outbox.dispatch_schema'::regclass;
+${RESTORE_VERSION};
+DO $$
+DECLARE
+  actual constant text :=
+    (SELECT coalesce(to_json(s) ->> 'revision', '1') FROM outbox.dispatch_schema s LIMIT 1);
+BEGIN
+  IF actual <> '${from}' THEN
+    RAISE 'this script upgrades outbox revision ${from}, but the database is at revision %', actual
+      USING HINT = 'Generate it again with: outbox migrate --sql --from ' || actual;
+  END IF;
+END $$;
+${LOCK_TABLES}`;
+}
+
+/**
+ * Locks all tables before anything changes. Each wait is shorter than the deadlock timeout,
+ * and a failed attempt frees its locks. So no other transaction is aborted, and nobody queues for
+ * long behind a migration that is itself waiting. Gives up after about 30 s.
+ */
+const LOCK_TABLES = `DO $$
+  DECLARE main regclass := 'outbox.dispatch_outbox';
+  BEGIN
+    SET LOCAL lock_timeout = '200ms';
+    FOR attempt IN 1..75 LOOP
+      BEGIN
+        EXECUTE (
+          SELECT 'LOCK ' || string_agg(oid::regclass::text, ', ' ORDER BY oid <> main, oid)
+          FROM pg_class WHERE relkind = 'r' AND (relnamespace, relowner) =
+            (SELECT relnamespace, relowner FROM pg_class WHERE oid = main));
+        RETURN;
+      EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
+        IF attempt = 75 THEN RAISE; END IF;
+        PERFORM pg_sleep(0.2);
+      END;
+    END LOOP;
+  END $$`;

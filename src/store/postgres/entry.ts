@@ -6,6 +6,7 @@ import { askAgainIfCut, mayBeStored } from "./connection/ask_again.ts";
 import type { Client } from "./connection/client.ts";
 import { checkDedupSupport } from "./dedup.ts";
 import { enterAll, enterBatch, toEnter } from "./enqueue.ts";
+import { keyHolders } from "./fanout.ts";
 
 export function createEntry(client: Client, { entropy }: StoreDeps): Entry {
   const enter = async (
@@ -32,6 +33,7 @@ export function createEntry(client: Client, { entropy }: StoreDeps): Entry {
         .catch(() => []);
       return new Map(endings.map((ending) => [ending.id, ending]));
     },
+    keyHolders: (keys) => keyHolders(client, keys),
     now: () => client.now(),
     close: () => client.close(),
   };

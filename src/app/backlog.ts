@@ -14,6 +14,7 @@ import { inspectSource, createInspector } from "./surroundings.ts";
 export interface Backlog {
   waiting: number;
   due: number;
+  isDueLowerBound?: boolean;
   sending: number;
   /** When the next message is due, in epoch seconds on this machine; null if there is none. */
   nextDueAt: number | null;
@@ -36,6 +37,7 @@ export async function readBacklog(
         const now = await store.now();
         const found = withClaimed(await store.waiting(), { now, standingOf });
         for (const key of ["waiting", "due", "sending"] as const) total[key] += found[key];
+        if (found.isDueLowerBound === true) total.isDueLowerBound = true;
         const dueAt = await byOwnClock(found.nextDueAt, store, context);
         if (dueAt !== null) total.nextDueAt = Math.min(dueAt, total.nextDueAt ?? Infinity);
       });

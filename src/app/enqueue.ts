@@ -7,10 +7,11 @@ import type { Ending } from "../store/entry.ts";
 import { openEntry } from "../store/open.ts";
 import type { Context } from "./context.ts";
 import { databaseOf } from "./databases.ts";
+import { type AddressedRequest, withScopedKeys } from "./fanout.ts";
 import { createOptions } from "./open.ts";
 
 interface EnqueueInput {
-  readonly requests: readonly CheckedRequest[];
+  readonly requests: readonly AddressedRequest[];
   /** Stores nothing if any dedup key is already taken. */
   readonly mustBeNew?: boolean;
   readonly allowNetworkFs: boolean;
@@ -38,11 +39,12 @@ interface EnqueueResult extends Submitted {
 export async function enqueue(
   context: Context,
   settings: Settings,
-  { requests, mustBeNew = false, allowNetworkFs }: EnqueueInput,
+  { requests: given, mustBeNew = false, allowNetworkFs }: EnqueueInput,
 ): Promise<EnqueueResult> {
   const database = databaseOf(context, settings);
   const entry = await openEntry(createOptions(database, context, allowNetworkFs), context);
   try {
+    const requests = await withScopedKeys(entry, given);
     const now = await entry.now();
     const result = mustBeNew
       ? await entry.enqueueNew(requests)

@@ -1,12 +1,13 @@
 /** Stores and claims a message in one commit, so that this process can send it. */
 import { momentOf } from "../core/clock.ts";
+import type { Answer } from "../core/dispatch.ts";
 import { invariant } from "../core/errors.ts";
 import type { CheckedRequest } from "../core/request.ts";
 import { hostHolders } from "../platform/host.ts";
 import { deliverNow } from "../runner/deliver_now.ts";
 import type { RunnerDeps, SourceSpec } from "../runner/deps.ts";
 import { leaseS } from "../runner/leases.ts";
-import { lacksRoute, NO_ROUTE, type Plan, routeOf } from "../runner/plan.ts";
+import { lacksRoute, NO_ROUTE, type Plan, routeLimitsOf, routeOf } from "../runner/plan.ts";
 import type { Reading } from "../settings/settings.ts";
 import type { EnqueuedClaimed } from "../store/delivery.ts";
 import { openStore } from "../store/open.ts";
@@ -14,6 +15,7 @@ import type { Store } from "../store/store.ts";
 import type { Context } from "./context.ts";
 import { databaseOf, namingOf } from "./databases.ts";
 import type { Submitted } from "./enqueue.ts";
+import { type AddressedRequest, withScopedKeys } from "./fanout.ts";
 import { createOptions, withStore } from "./open.ts";
 import { RUNNER_BUSY_MS, runnerPlan } from "./plan.ts";
 
@@ -25,11 +27,13 @@ export interface EnqueuedNow extends Submitted, Omit<EnqueuedClaimed, "claim"> {
   readonly send: ((deps: Pick<RunnerDeps, "stop" | "now" | "onEvent">) => Promise<unknown>) | null;
 }
 
+/** @param stored the answer to the request, if it is already stored and only needs a claim */
 export async function enqueueNow(
   context: Context,
   loaded: Reading,
-  request: CheckedRequest,
+  given: AddressedRequest,
   allowNetworkFs: boolean,
+  stored?: Answer,
 ): Promise<EnqueuedNow> {
   const { clock } = context;
   const database = databaseOf(context, loaded.settings);
@@ -42,14 +46,15 @@ export async function enqueueNow(
       openStore({ ...options, missing: "refuse", lockTimeoutMs: RUNNER_BUSY_MS }, context),
   };
   const plan = runnerPlan(loaded, context);
-  const fault = faultOf(request.kind, plan, loaded);
+  const fault = faultOf(given, plan, loaded);
   const { own: holder } = await hostHolders();
   const beforeClaim = momentOf(clock);
   return withStore(options, context, async (store) => {
+    const [request = given] = stored === undefined ? await withScopedKeys(store, [given]) : [];
     const now = await store.now();
     const { answer, claim, refusal } = await enter(
       store,
-      request,
+      { request, stored },
       fault === null ? plan : null,
       holder,
     );
@@ -71,30 +76,36 @@ export async function enqueueNow(
 }
 
 /** Returns why no command can start for this kind. Null if one can. */
-function faultOf(kind: string, plan: Plan, { wrong }: Reading): string | null {
+function faultOf(
+  { kind, deliver_to }: CheckedRequest,
+  plan: Plan,
+  { wrong }: Reading,
+): string | null {
   // The mistake itself has been printed.
   if (wrong !== null) return "the settings are invalid";
   const route = routeOf(plan, kind);
-  if (route !== null) return route.transport.check();
+  if (route !== null)
+    return route.transport.check() ?? route.transport.checkDestination?.(deliver_to) ?? null;
   return lacksRoute(plan, kind) ? NO_ROUTE : "other runners handle this kind";
 }
 
 /** Stores the message, and claims it if there is a plan and nothing prevents that. */
 async function enter(
   store: Store,
-  request: CheckedRequest,
+  { request, stored }: { readonly request: CheckedRequest; readonly stored: Answer | undefined },
   plan: Plan | null,
   holder: string,
 ): Promise<EnqueuedClaimed> {
-  if (plan !== null)
-    return store.enqueueClaimed(request, {
+  if (plan !== null && stored?.outcome !== "duplicate")
+    return store.enqueueClaimed(stored ?? request, {
       holder,
       leaseS: leaseS(routeOf(plan, request.kind)),
       perDestination: plan.perDestination,
       paceS: plan.paceS,
+      routeLimits: routeLimitsOf(plan),
       circuit: plan.circuit,
     });
-  const [answer] = await store.enqueue([request]);
+  const [answer] = stored === undefined ? await store.enqueue([request]) : [stored];
   invariant(answer !== undefined, "enqueue returns one result per message");
   const refusal = answer.outcome === "duplicate" ? "duplicate" : "no route";
   return { answer, claim: null, refusal };

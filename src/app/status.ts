@@ -263,6 +263,7 @@ async function contentOf(
   const totals = {
     ...coming,
     held: held.reduce((sum, { count }) => sum + count, 0),
+    isHeldLowerBound: held.some(({ isLowerBound }) => isLowerBound === true),
     dead: figures.status.dead_letter,
     nextDueAt:
       isLater && coming.due === 0
@@ -361,6 +362,8 @@ export function totalsOf(all: readonly Content[]): Totals {
     sending: sum(({ sending }) => sending),
     due: sum(({ due }) => due),
     held: sum(({ held }) => held),
+    isDueLowerBound: all.some(({ totals }) => totals.isDueLowerBound === true),
+    isHeldLowerBound: all.some(({ totals }) => totals.isHeldLowerBound === true),
     dead: sum(({ dead }) => dead),
     nextDueAt: isLater ? Math.min(...nextDueAt) : null,
   };

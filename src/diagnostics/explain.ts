@@ -44,8 +44,8 @@ export interface Situation {
    */
   readonly open_until: number | null;
   /**
-   * When `dispatch.pace` allows the next start for its destination, in epoch seconds. Null if there
-   * is no pace.
+   * When `pace` and the receiver's rate limit allow the next start, in epoch seconds. Null if
+   * there is neither.
    */
   readonly paced_until: number | null;
 }
@@ -281,6 +281,8 @@ export function causeOf(row: Explainable, around: Around): Cause {
   if (reason !== "retry_backoff") {
     const usual = ifDue ?? around.faultOf(row.kind);
     if (usual !== null) return usual;
+    if (reason === "released" && row.last_error !== null && isPaced(row, now))
+      return { ...rateLimited(row, around), remedies: [sendNow] };
     const isFault = reason === "config_fault" && row.last_error !== null;
     const why = isFault ? errorLine(row.last_error) : `due in ${dueIn}`;
     return cause({ is: "later", tone: isFault ? "blocked" : "waits", why, remedies: [sendNow] });
@@ -354,12 +356,7 @@ function due(row: Explainable, around: Around): Cause {
   if (delegated !== null) return dueElsewhere(row, delegated, around);
   if (deliverer.is === "none")
     return noRunner(`It has been due for ${lasting(row.next_attempt_at, around)}.`, around);
-  if (isPaced(row, now))
-    return cause({
-      is: "due",
-      tone: "waits",
-      why: "rate limited by dispatch.pace",
-    });
+  if (isPaced(row, now)) return rateLimited(row, around);
   const lateS = now - row.next_attempt_at;
   const why = lateS < 1 ? "due now" : `due for ${lasting(row.next_attempt_at, around)}`;
   if (isBusy || lateS <= patienceS(deliverer)) return cause({ is: "due", tone: "waits", why });
@@ -370,6 +367,13 @@ function due(row: Explainable, around: Around): Cause {
     why: `${why}, but no runner has claimed it`,
     remedies: [runOnce(around)],
   });
+}
+
+function rateLimited({ paced_until, deliver_to, last_error }: Explainable, view: View): Cause {
+  const until = paced_until ?? 0;
+  const why = `rate limited${until > view.now ? ` until ${whenText(until, view)}` : ""}`;
+  const named = `${view.shown(deliver_to)} is ${why}`;
+  return cause({ is: "due", tone: "waits", why, named, said: last_error });
 }
 
 function isPaced({ paced_until }: Explainable, now: number): boolean {

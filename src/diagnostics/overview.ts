@@ -9,7 +9,9 @@ export interface Totals {
   readonly waiting: number;
   /** How many of them are due. */
   readonly due: number;
+  readonly isDueLowerBound?: boolean;
   readonly held: number;
+  readonly isHeldLowerBound?: boolean;
   readonly dead: number;
   /** When the next message is due, epoch seconds. Null if some wait for another reason. */
   readonly nextDueAt: number | null;
@@ -18,10 +20,10 @@ export interface Totals {
 }
 
 /** What will be sent, and when. */
-export type Coming = Pick<Totals, "waiting" | "due" | "nextDueAt" | "sending">;
+export type Coming = Pick<Totals, "waiting" | "due" | "isDueLowerBound" | "nextDueAt" | "sending">;
 
 /** The messages of a database that are pending or claimed. */
-interface Unfinished extends Pick<Totals, "due" | "nextDueAt"> {
+interface Unfinished extends Pick<Totals, "due" | "isDueLowerBound" | "nextDueAt"> {
   /** How many are pending. */
   readonly count: number;
   /** Who claimed a message, and when the lease ends, in epoch seconds. */
@@ -33,7 +35,7 @@ interface Unfinished extends Pick<Totals, "due" | "nextDueAt"> {
  * comes due when its lease ends.
  */
 export function withClaimed(
-  { count, due, nextDueAt, claimed }: Unfinished,
+  { count, due, nextDueAt, claimed, ...bound }: Unfinished,
   { now, standingOf }: { readonly now: number; readonly standingOf: (holder: string) => Standing },
 ): Coming {
   const left = claimed.filter(
@@ -42,6 +44,7 @@ export function withClaimed(
   const ends = left.map(({ lease_ends_at: endsAt }) => endsAt);
   const next = Math.min(nextDueAt ?? Infinity, ...ends.filter((endsAt) => endsAt > now));
   return {
+    ...bound,
     waiting: count + left.length,
     due: due + ends.filter((endsAt) => endsAt <= now).length,
     nextDueAt: next === Infinity ? null : next,
@@ -88,32 +91,40 @@ function calmHeadline(troubles: readonly Trouble[], now: number): string {
 }
 
 function totalsText(
-  { waiting: count, due, held, dead, nextDueAt, sending }: Totals,
+  totals: Totals,
   { isStopped, isWell }: { readonly isStopped: boolean; readonly isWell: boolean },
   { now }: Pick<View, "now">,
 ): string {
+  const { waiting: count, held, dead, nextDueAt, sending } = totals;
   // One more fact is enough. The lines below have the others.
   const isHeld = held > 0 && isWell;
   const fact = isHeld
     ? held === count
       ? "all on hold"
-      : `${held} on hold`
+      : `${atLeast(held, totals.isHeldLowerBound)} on hold`
     : dead > 0 && !isStopped && (count > 0 || sending === 0)
       ? `${dead} dead-lettered`
       : isWell || nextDueAt !== null || count === 0
-        ? dueText({ waiting: count, due, nextDueAt, sending }, { now })
+        ? dueText(totals, { now })
         : "";
   return `${count === 0 ? "No messages are waiting" : waiting(count)}${fact === "" ? "" : `, ${fact}`}.`;
 }
 
+function atLeast(count: number, isLowerBound = false): string {
+  return isLowerBound ? `at least ${count}` : String(count);
+}
+
 /** @example "the next is due in 5m" */
 export function dueText(
-  { waiting: count, due, nextDueAt, sending }: Coming,
+  { waiting: count, due, isDueLowerBound, nextDueAt, sending }: Coming,
   { now }: Pick<View, "now">,
 ): string {
   if (count === 0 && sending > 0)
     return `${sending} ${sending === 1 ? "is" : "are"} being delivered`;
-  if (due > 0) return due === count ? "due now" : `${due} ${due === 1 ? "is" : "are"} due`;
+  if (due > 0)
+    return due === count
+      ? "due now"
+      : `${atLeast(due, isDueLowerBound)} ${due === 1 ? "is" : "are"} due`;
   if (nextDueAt === null) return "";
   const next = `due in ${ahead(nextDueAt, { now })}`;
   return count === 1 ? next : `the next is ${next}`;

@@ -7,7 +7,7 @@ import { isMissed } from "../core/alert.ts";
 import { shortDuration } from "../core/duration.ts";
 import { death } from "../core/lifecycle.ts";
 import { commandFor, refOf } from "../core/ref.ts";
-import { type Around, causeOf, type Explainable } from "./explain.ts";
+import { type Around, causeOf, type Explainable, PACED_S } from "./explain.ts";
 import {
   ahead,
   type Cause,
@@ -50,6 +50,7 @@ export interface Trouble {
   readonly remedies: readonly Remedy[];
   /** How many messages it affects. */
   readonly count: number;
+  readonly isLowerBound?: boolean;
   /** Why these messages wait, and the first of them. Null if no waiting messages are meant. */
   readonly cause: Cause | null;
   readonly first: Explainable | null;
@@ -88,13 +89,15 @@ export function inOrder(troubles: readonly Trouble[]): readonly Trouble[] {
 }
 
 /** @example waiting(1) === "1 message is waiting" */
-export function waiting(count: number): string {
-  return count === 1 ? "1 message is waiting" : `${count} messages are waiting`;
+export function waiting(count: number, isLowerBound = false): string {
+  const subject = count === 1 ? "1 message is" : `${count} messages are`;
+  return `${isLowerBound ? "At least " : ""}${subject} waiting`;
 }
 
 /** Messages that wait for the same reason. */
 export interface Group {
   readonly count: number;
+  readonly isLowerBound?: boolean;
   /** The message that is due first. */
   readonly first: Explainable;
 }
@@ -114,7 +117,9 @@ export function waitingTroubles(groups: readonly Group[], around: Around): reado
     const oldest =
       (before?.first?.next_attempt_at ?? Infinity) < group.first.next_attempt_at ? before : own;
     const said = before?.said ?? own.said;
-    found.set(name, { ...own, ...oldest, said, count, why: `${waiting(count)}: ${name}` });
+    const { isLowerBound = false } = group;
+    const why = `${waiting(count, isLowerBound)}: ${name}`;
+    found.set(name, { ...own, ...oldest, said, count, isLowerBound, why });
   }
   // The trouble of an ordering key includes its first message.
   const heads = new Set(groups.map(({ first }) => first.waits_for));
@@ -160,7 +165,8 @@ function troubleOf({ count, first }: Group, around: Around): Trouble | null {
       return isMissed(first) ? blocks : null;
     case "due":
     case "later":
-      return cause.tone === "blocked" ? blocks : null;
+      if (cause.tone === "blocked") return blocks;
+      return cause.is === "due" && (first.paced_until ?? 0) > around.now + PACED_S ? keeps : null;
     case "running":
       return null;
     default:
@@ -227,8 +233,9 @@ export function merged(troubles: readonly Trouble[]): readonly Trouble[] {
     const name = troubleKey(each);
     const before = found.get(name);
     const count = each.count + (before?.count ?? 0);
-    const why = cause === null ? each.why : `${waiting(count)}: ${cause.named}`;
-    found.set(name, { ...(before ?? each), count, why });
+    const isLowerBound = each.isLowerBound === true || before?.isLowerBound === true;
+    const why = cause === null ? each.why : `${waiting(count, isLowerBound)}: ${cause.named}`;
+    found.set(name, { ...(before ?? each), count, isLowerBound, why });
   }
   return [...found.values()];
 }

@@ -1,11 +1,30 @@
 /** What every engine needs to say why messages wait. */
 import type { Explainable } from "../diagnostics/explain.ts";
-import type { WaitingGroup } from "./view.ts";
+import type { Waiting, WaitingGroup } from "./view.ts";
 
 /**
  * Nobody reads more reasons than these. Keys whose first message keeps failing are never left out.
  */
 export const MOST_GROUPS = 50;
+
+/** A backlog up to this size is read whole. A larger one is sampled. */
+export const EXACT_BACKLOG = 10_000;
+
+/** How many messages of a large backlog are searched for the last error of a destination. */
+export const ERRORS_READ = 2_000;
+
+/** Derives how many pending messages are due from two counts that stop at `EXACT_BACKLOG`. */
+export function dueCount(
+  pending: number,
+  due: number,
+  later: number,
+): Pick<Waiting, "due" | "isDueLowerBound"> {
+  if (due < EXACT_BACKLOG) return { due };
+  return later < EXACT_BACKLOG ? { due: pending - later } : { due, isDueLowerBound: true };
+}
+
+/** The SQL condition that a row was given back, as after a rate-limited attempt. */
+export const THROTTLED = `(reason_code = 'dispatch.pending.released' AND last_error IS NOT NULL)`;
 
 /** How many names are read at most. */
 export const MOST_NAMES = 10_000;
@@ -13,11 +32,15 @@ export const MOST_NAMES = 10_000;
 /** A group with only the `seq` of its first message. */
 export type Group = Omit<WaitingGroup, "first"> & { readonly seq: number };
 
-export function withFirsts(groups: readonly Group[], rows: readonly Explainable[]): WaitingGroup[] {
+export function withFirsts(
+  groups: readonly Group[],
+  rows: readonly Explainable[],
+  isLowerBound: boolean,
+): WaitingGroup[] {
   const firsts = new Map(rows.map((row) => [row.seq, row]));
   return groups.flatMap(({ seq, ...group }) => {
     const first = firsts.get(seq);
-    return first === undefined ? [] : [{ ...group, first }];
+    return first === undefined ? [] : [{ ...group, first, ...(isLowerBound && { isLowerBound }) }];
   });
 }
 

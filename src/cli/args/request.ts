@@ -1,4 +1,6 @@
 /** Turns the flags of `enqueue`, or the lines of its batch, into checked requests. */
+import type { AddressedRequest } from "../../app/fanout.ts";
+import { notUtf8 } from "../../app/values.ts";
 import { attemptsFor, MAX_ATTEMPTS_LIMIT } from "../../core/backoff.ts";
 import { formatDuration } from "../../core/duration.ts";
 import { OutboxError } from "../../core/errors.ts";
@@ -23,7 +25,7 @@ import {
 } from "./values.ts";
 
 export interface Requests {
-  readonly requests: readonly CheckedRequest[];
+  readonly requests: readonly AddressedRequest[];
   /** The line of each request in the batch. Null without a batch. */
   readonly lines: readonly number[] | null;
 }
@@ -31,6 +33,8 @@ export interface Requests {
 /** What the flags say. In a batch, a line may replace these values. */
 interface Defaults {
   readonly fields: Partial<EnqueueRequest>;
+  /** The distinct values of `--to`. */
+  readonly destinations: readonly string[];
   /** JSON text, if a flag gives a body. */
   readonly body: string | undefined;
   readonly delay_s: number | undefined;
@@ -41,15 +45,17 @@ interface Defaults {
 }
 
 /**
- * Returns the requests of the batch. Without a batch, returns the one that the flags describe.
+ * Returns the requests of the batch. Without a batch, returns one for each destination.
  * @throws OutboxError `usage`, `data`
  */
 export async function requestsOf(args: Args, io: Io, settings: Settings): Promise<Requests> {
   const batch = args.text("batch");
-  if (batch === undefined)
-    for (const flag of ["kind", "to"])
-      if (args.text(flag) === undefined)
-        throw new OutboxError("usage", `enqueue requires --${flag}`, "see outbox enqueue --help");
+  const destinations = [...new Set(args.list("to"))];
+  const missing =
+    args.text("kind") === undefined ? "kind" : destinations.length === 0 ? "to" : null;
+  if (batch === undefined && missing !== null)
+    throw new OutboxError("usage", `enqueue requires --${missing}`, "see outbox enqueue --help");
+  if (destinations.some((to) => to.includes("\ufffd"))) throw notUtf8("--to");
   if (batch === "-" && (args.text("body-file") === "-" || args.text("text-file") === "-"))
     throw new OutboxError(
       "usage",
@@ -58,6 +64,7 @@ export async function requestsOf(args: Args, io: Io, settings: Settings): Promis
     );
   const defaults: Defaults = {
     fields: fieldsOf(args, io),
+    destinations,
     body: await bodyOf(args, io, settings.limits.payloadBytes),
     delay_s: delayS(args),
     expires_in_s: durationS(args, "expires-in"),
@@ -66,7 +73,7 @@ export async function requestsOf(args: Args, io: Io, settings: Settings): Promis
     settings,
   };
   return batch === undefined
-    ? { requests: [requestOf({}, defaults.body, defaults)], lines: null }
+    ? { requests: fanOut({}, defaults.body, defaults), lines: null }
     : requestsOfBatch(io, batch, defaults);
 }
 
@@ -75,7 +82,6 @@ function fieldsOf(args: Args, io: Io): Partial<EnqueueRequest> {
   const expiry = expiryTime(args, io, start);
   const fields = {
     kind: exactText(args, "kind"),
-    deliver_to: exactText(args, "to"),
     dedup_key: exactText(args, "dedup-key"),
     ...dedupFields(args),
     ordering_key: exactText(args, "ordering-key"),
@@ -145,22 +151,24 @@ const BATCH_LIMIT = {
 } as const;
 
 async function requestsOfBatch(io: Io, file: string, defaults: Defaults): Promise<Requests> {
-  const requests: CheckedRequest[] = [];
+  const requests: AddressedRequest[] = [];
   const lines: number[] = [];
   await readBatch(io, file, BATCH_LIMIT, (text, line) => {
-    if (requests.length === BATCH_LIMIT.messages)
+    for (const request of requestsOfLine(text, defaults, io)) {
+      requests.push(request);
+      lines.push(line);
+    }
+    if (requests.length > BATCH_LIMIT.messages)
       throw new OutboxError(
         "data",
         `a batch is limited to ${BATCH_LIMIT.messages} messages`,
         BATCH_LIMIT.hint,
       );
-    requests.push(requestOfLine(text, defaults, io));
-    lines.push(line);
   });
   return { requests, lines };
 }
 
-function requestOfLine(text: string, defaults: Defaults, io: Io): CheckedRequest {
+function requestsOfLine(text: string, defaults: Defaults, io: Io): AddressedRequest[] {
   const problem = objectProblem(text);
   if (problem !== null)
     throw new OutboxError(
@@ -177,7 +185,20 @@ function requestOfLine(text: string, defaults: Defaults, io: Io): CheckedRequest
   const { body: _, ...own } = JSON.parse(text) as EnqueueRequest;
   const given = Object.fromEntries(Object.entries(own).filter(([, value]) => value !== null));
   const fields = withBatchTimes(given, io, defaults.fields.not_before);
-  return requestOf(fields, body === undefined || body === "null" ? defaults.body : body, defaults);
+  return fanOut(fields, body === undefined || body === "null" ? defaults.body : body, defaults);
+}
+
+/** Returns one request for each `--to`, unless the line has its own destination. */
+function fanOut(
+  own: Partial<EnqueueRequest>,
+  body: string | undefined,
+  defaults: Defaults,
+): AddressedRequest[] {
+  const fanout = defaults.destinations.length;
+  if (own.deliver_to !== undefined || fanout === 0) return [requestOf(own, body, defaults)];
+  return defaults.destinations.map((deliver_to) =>
+    Object.assign(requestOf({ ...own, deliver_to }, body, defaults), { fanout }),
+  );
 }
 
 /** @param own the fields of a line, which replace those of the flags */

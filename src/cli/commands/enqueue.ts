@@ -20,6 +20,7 @@ export default defineCommand<Arguments>({
     usage: "enqueue --kind KIND --to DEST [flags]",
     details: [
       "Prints the message ID once the message is committed to disk. With --dedup-key, enqueueing is idempotent: a repeat prints the existing ID and changes nothing.",
+      "Repeat --to to store one message per destination in a single transaction. Each gets its own ID and is deduplicated separately.",
       "--now also makes the first delivery attempt. If that attempt fails or cannot start, the reason is printed and the message is left to the runner; the exit code is not affected.",
     ],
     excludes: [
@@ -59,6 +60,7 @@ export default defineCommand<Arguments>({
     },
     to: {
       type: "string",
+      multiple: true,
       valueHint: "DEST",
       description: "Destination, such as a name or URL",
       group: "Message",
@@ -228,21 +230,30 @@ async function run(args: Args, io: Io): Promise<number> {
     );
   const { requests, lines } = await requestsOf(args, io, settings);
   const output = { args, io, settings };
-  if (args.on("now")) {
-    const [request] = requests;
-    invariant(request !== undefined, "without a batch there is one message");
+  const [first] = requests;
+  if (args.on("now") && first?.fanout === 1) {
     const { submitNow } = await import("../screens/enqueue_now.ts");
-    return submitNow(request, loaded, output);
+    return submitNow(first, loaded, output);
   }
   const allowNetworkFs = args.on("allow-network-fs");
   const result = await enqueue(context, settings, { requests, mustBeNew, allowNetworkFs });
   const at = result.conflictAt;
+  if (at === null && args.on("now")) {
+    const { sendEachNow } = await import("../screens/enqueue_now.ts");
+    return sendEachNow(result, loaded, output);
+  }
   if (at === null) return printEnqueued(result, output);
   await printEndings(result, output);
   const [request, answer] = [requests[at], result.answers[0]];
   invariant(request !== undefined && answer !== undefined, "a conflict names its request");
   if (lines === null) refuseDuplicate(request, answer, io);
-  const earlier = requests.slice(0, at).findIndex((each) => each.dedup_key === request.dedup_key);
+  const earlier = requests
+    .slice(0, at)
+    .findIndex(
+      (each) =>
+        each.dedup_key === request.dedup_key &&
+        ((request.fanout ?? 1) === 1 || each.deliver_to === request.deliver_to),
+    );
   const owner =
     earlier === -1
       ? `is already used by ${answer.id} (${answer.status})`

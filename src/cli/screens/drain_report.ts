@@ -44,9 +44,10 @@ export class DrainReport {
     const { problems } = remaining;
     if (counters !== null) this.io.err(summary(counters, remaining, this.io.clock.now()));
     const more = problems.slice(MOST_REASONS).reduce((sum, { count }) => sum + count, 0);
+    const isSampled = problems.some(({ isLowerBound }) => isLowerBound === true);
     const notes: Note[] = [
       ...problems.slice(0, MOST_REASONS),
-      ...(more > 0 ? [{ why: `${waiting(more)} for other reasons`, remedies: [] }] : []),
+      ...(more > 0 ? [{ why: `${waiting(more, isSampled)} for other reasons`, remedies: [] }] : []),
       ...this.faultNotes(remaining),
     ];
     printNotes(notes, this.io);

@@ -1,12 +1,15 @@
 /** The output of `enqueue --now`: the ID, and then anything except a successful delivery. */
+import type { Submitted } from "../../app/enqueue.ts";
 import { type EnqueuedNow, enqueueNow } from "../../app/enqueue_now.ts";
-import { invariant } from "../../core/errors.ts";
+import { shownDestination } from "../../core/destination.ts";
+import { invariant, OutboxError } from "../../core/errors.ts";
 import { commandIn, refOf } from "../../core/ref.ts";
 import type { CheckedRequest } from "../../core/request.ts";
 import type { Event } from "../../runner/events.ts";
 import type { Reading } from "../../settings/settings.ts";
 import { contextOf } from "../args/context.ts";
 import { interruptedCode } from "../exit.ts";
+import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
 import { printAnswers, printEndings, refuseDuplicate, type EnqueueOutput } from "./enqueued.ts";
 import { lineFor } from "./event_lines.ts";
@@ -22,14 +25,14 @@ export async function submitNow(
 ): Promise<number> {
   const { args, io } = output;
   // From here on a signal does not end the process before it prints the ID and releases its claim.
-  const { stop, now } = io.interrupts();
+  const interrupts = io.interrupts();
   const result = await enqueueNow(
     contextOf(args, io),
     loaded,
     request,
     args.on("allow-network-fs"),
   );
-  const { answer, source, send } = result;
+  const { answer, send } = result;
   if (args.text("on-duplicate") === "fail" && answer.outcome === "duplicate") {
     await printEndings(result, output);
     refuseDuplicate(request, answer, io);
@@ -41,19 +44,68 @@ export async function submitNow(
     if (!isEndingPrinted) warn(io, `not sent now: ${pendingText(result)}`);
     return code;
   }
+  await attempt(result, interrupts, io);
+  return interrupts.now.aborted ? interruptedCode(interrupts.now) : code;
+}
+
+/**
+ * Prints the IDs of a committed fan-out, then claims and sends its messages one after another.
+ * @returns the exit code, as for `submitNow`
+ */
+export async function sendEachNow(
+  submitted: Submitted,
+  loaded: Reading,
+  output: EnqueueOutput,
+): Promise<number> {
+  const { args, io } = output;
+  const interrupts = io.interrupts();
+  const code = printAnswers(submitted, output, (text) => io.outAsync(text));
+  await printEndings(submitted, output);
+  const context = contextOf(args, io);
+  for (const [at, request] of submitted.requests.entries()) {
+    const stored = submitted.answers[at];
+    const skip = (why: string): void =>
+      warn(io, `not sent now to ${shownDestination(request.deliver_to)}: ${why}`);
+    if (interrupts.stop.aborted) {
+      skip("interrupted");
+      continue;
+    }
+    try {
+      const result = await enqueueNow(
+        context,
+        loaded,
+        request,
+        args.on("allow-network-fs"),
+        stored,
+      );
+      if (result.send === null) skip(pendingText(result));
+      else await attempt(result, interrupts, io);
+    } catch (error) {
+      // The messages are stored, so the command has succeeded.
+      if (!(error instanceof OutboxError)) throw error;
+      skip(`${error.message}; left pending`);
+    }
+  }
+  return interrupts.now.aborted ? interruptedCode(interrupts.now) : code;
+}
+
+async function attempt(
+  { answer, source, send }: EnqueuedNow,
+  { stop, now }: ReturnType<Io["interrupts"]>,
+  io: Io,
+): Promise<void> {
   let isOutcomeKnown = false;
   const onEvent = (event: Event): void => {
     isOutcomeKnown ||= "dispatch" in event;
     if (!isDelivery(event)) warn(io, lineFor(event, [source]).text);
   };
-  await send({ stop, now, onEvent });
+  await send?.({ stop, now, onEvent });
   if (!isOutcomeKnown)
     warn(
       io,
       `message ${refOf(answer.seq, source.naming)} was not sent by this process: ` +
         "the lease expired before delivery started",
     );
-  return now.aborted ? interruptedCode(now) : code;
 }
 
 function isDelivery(event: Event): boolean {
@@ -71,6 +123,7 @@ const REFUSALS: Readonly<Record<Refusal, string>> = {
   "circuit open": "the circuit breaker is open",
   "destination full": "concurrency limit reached (dispatch.per_destination)",
   "too soon": "rate limit reached (dispatch.pace)",
+  "rate limited": "the destination is rate limiting requests",
   taken: "a runner claimed the message first",
 };
 

@@ -1,5 +1,6 @@
 /** Enqueues a dispatch and claims it in the same commit (docs/decisions.md#claim-at-enqueue). */
 import type { Entropy } from "../../core/clock.ts";
+import type { Answer } from "../../core/dispatch.ts";
 import type { CheckedRequest } from "../../core/request.ts";
 import type { EnqueueClaimedTerms, EnqueuedClaimed } from "../delivery.ts";
 import { isCut, mayBeStored } from "./connection/ask_again.ts";
@@ -7,29 +8,32 @@ import { claimTerms, dispatchesOf, newSeed, type Taken } from "./claim.ts";
 import type { Client } from "./connection/client.ts";
 import { checkDedupSupport } from "./dedup.ts";
 import { toEnter } from "./enqueue.ts";
+import { claimStored } from "./fanout.ts";
 import { jsonOf } from "./queries.ts";
 
 type Reply = Omit<EnqueuedClaimed, "claim"> & Pick<Taken, "dispatches">;
 
 export async function enqueueClaimed(
   db: Client,
-  request: CheckedRequest,
+  request: CheckedRequest | Answer,
   { holder, circuit, leaseS, ...limits }: EnqueueClaimedTerms,
   entropy: Entropy,
 ): Promise<EnqueuedClaimed> {
-  await checkDedupSupport(db, [request]);
-  const entering = jsonOf(toEnter(request, entropy));
+  const isStored = "seq" in request;
+  if (!isStored) await checkDedupSupport(db, [request]);
+  const entering = isStored ? null : jsonOf(toEnter(request, entropy));
   const seed = newSeed(entropy);
   const one = { ...limits, atMost: 1, kinds: new Map(), fallbackLeaseS: leaseS, inHand: [] };
   const terms = jsonOf(claimTerms({ holder, circuit, dueBy: null, claim: one }, seed));
-  const { answer, refusal, dispatches } = await db
-    .value<Reply>(`SELECT outbox.enqueue_claimed($entering::jsonb, $terms::jsonb)`, {
-      entering,
-      terms,
-    })
-    .catch((error: unknown) => {
-      throw isCut(error) ? mayBeStored(error) : error;
-    });
+  const reply = isStored
+    ? claimStored(db, request, terms)
+    : db.value<Reply>(`SELECT outbox.enqueue_claimed($entering::jsonb, $terms::jsonb)`, {
+        entering,
+        terms,
+      });
+  const { answer, refusal, dispatches } = await reply.catch((error: unknown) => {
+    throw isCut(error) ? mayBeStored(error) : error;
+  });
   if (refusal !== null) return { answer, claim: null, refusal };
   const taken = { taken: [answer.seq], dispatches };
   const [claim] = await dispatchesOf(db, taken, { seed, holder }).catch((error: unknown) => {

@@ -4,19 +4,57 @@
  */
 import { type Explainable, PACED_S, type Situation } from "../../diagnostics/explain.ts";
 import { MANY_FAILURES } from "../../diagnostics/problems.ts";
+import { type SampleDialect, sampleSql } from "../backlog_sample.ts";
 import { EXPLAINABLE } from "../columns.ts";
 import { MISSED } from "../search/missed.ts";
 import {
   awaitedBy,
+  ERRORS_READ,
+  EXACT_BACKLOG,
   type Group,
   MOST_GROUPS,
   MOST_NAMES,
+  THROTTLED,
   withFirsts,
   withOpenCircuit,
 } from "../obstacles.ts";
 import type { GroupTerms, Obstacles, WaitingGroup } from "../view.ts";
 import type { Queries } from "./queries.ts";
 import { holds, situated } from "./read.ts";
+import { hasRevision } from "./version.ts";
+
+const DIALECT: SampleDialect = {
+  schema: "outbox",
+  now: "$now::float8",
+  to: "to_key",
+  heldTo: "outbox.short_key(deliver_to)",
+  lanes: [
+    {
+      index: "dispatch_lane_by_kind",
+      kind: "(kind || '')",
+      where: `status IN ('pending', 'delivering') AND ready AND NOT is_later AND moving_hold IS NULL`,
+    },
+    {
+      index: "dispatch_parked",
+      kind: "kind",
+      where: `status = 'pending' AND (is_later OR NOT ready)`,
+    },
+  ],
+  moving: `SELECT seq FROM outbox.dispatch_outbox WHERE moving_hold BETWEEN x.id AND x.id
+    ORDER BY moving_hold, seq`,
+  by: () => "outbox.dispatch_outbox",
+  is: (column, value) => `${column} = ${value}`,
+  each: (outer, inner) => `SELECT p.seq FROM ${outer}, LATERAL (${inner}) p`,
+};
+
+/** Sampling needs the indexes of a migration. */
+async function isLarge(db: Queries): Promise<boolean> {
+  if (!(await hasRevision(db, "delivery"))) return false;
+  return db.value(
+    `SELECT EXISTS (SELECT FROM outbox.dispatch_outbox WHERE status IN ('pending', 'delivering')
+       ORDER BY status, next_attempt_at OFFSET ${EXACT_BACKLOG})`,
+  );
+}
 
 /**
  * Adds the obstacles to each unfinished row. The subqueries are look-ups whatever the statistics
@@ -32,10 +70,9 @@ const PLACED = `SELECT seq, status, kind, to_key, ordering_key, holder, attempt,
     ((
       SELECT jsonb_object_agg(to_key, open_until) FROM outbox.dispatch_destinations
       WHERE open_until IS NOT NULL) -> to_key)::float8 AS open_until,
-    (
-      SELECT jsonb_object_agg(to_key, true) FROM outbox.dispatch_destinations
-      WHERE paced_until > $now::float8 - ${PACED_S}) ? to_key AS is_paced
-  FROM outbox.dispatch_outbox o WHERE status IN ('pending', 'delivering')`;
+    (SELECT jsonb_object_agg(name, true) FROM limited) ?| ARRAY[to_key, kind || ' ' || to_key]
+      AS is_paced
+  FROM outbox.dispatch_outbox o`;
 
 /**
  * Names the reasons of each row. `strong` counts even behind the first message of its key, `weak`
@@ -63,7 +100,7 @@ const NAMED = `SELECT seq, ordering_key, next_attempt_at, updated_at, attempt,
         THEN concat('tried ', reason_code, next_attempt_at > $now::float8, CASE
           WHEN attempt >= ${MANY_FAILURES} OR (last_error IS NULL AND next_attempt_at >= expires_at)
             THEN concat(attempt >= ${MANY_FAILURES}, to_key) END)
-      WHEN next_attempt_at <= $now::float8 AND is_paced THEN 'paced ' || to_key
+      WHEN (next_attempt_at <= $now::float8 OR ${THROTTLED}) AND is_paced THEN 'paced ' || to_key
       WHEN kind = ANY ($delegatedKinds::text[])
         THEN concat('command ', next_attempt_at > $now::float8, ' ', kind)
       WHEN next_attempt_at <= $now::float8 THEN 'due'
@@ -89,10 +126,20 @@ const SHARED = `SELECT seq, next_attempt_at, updated_at, false AS follows, 0 AS 
   WINDOW line AS (PARTITION BY ordering_key ORDER BY seq ROWS UNBOUNDED PRECEDING)`;
 
 export async function waitingGroups(db: Queries, terms: GroupTerms): Promise<WaitingGroup[]> {
+  const isSampled = await isLarge(db);
+  const rows = isSampled
+    ? `seq = ANY (ARRAY(${sampleSql(DIALECT)}))`
+    : `status IN ('pending', 'delivering')`;
+  const recent = `> $now::float8 - ${PACED_S}`;
+  const paced = `SELECT to_key FROM outbox.dispatch_destinations WHERE paced_until ${recent}`;
+  const limited = (await hasRevision(db, "delivery"))
+    ? `${paced} OR throttled_until ${recent} UNION ALL
+       SELECT kind || ' ' || to_key FROM outbox.dispatch_lanes WHERE paced_until ${recent}`
+    : paced;
   const groups = await db.all<Group>(
     `WITH standing AS MATERIALIZED (
        SELECT * FROM outbox.dispatch_holds WHERE ends_at IS NULL OR ends_at > $now::float8
-     ), placed AS (${PLACED} OFFSET 0), named AS (${NAMED}), shared AS (${SHARED})
+     ), limited (name) AS (${limited}), placed AS (${PLACED} WHERE ${rows} OFFSET 0), named AS (${NAMED}), shared AS (${SHARED})
      SELECT count(*) AS count, count(*) FILTER (WHERE next_attempt_at <= $now::float8) AS due,
        count(*) FILTER (WHERE updated_at > $now::float8) AS ahead,
        (min(ARRAY[follows::integer, next_attempt_at, seq]))[3] AS seq
@@ -103,7 +150,7 @@ export async function waitingGroups(db: Queries, terms: GroupTerms): Promise<Wai
     { delegatedKinds: [], ...terms, now: await db.now() },
   );
   const seqs = groups.map(({ seq }) => seq);
-  return withFirsts(groups, await rowsOf(db, seqs));
+  return withFirsts(groups, await rowsOf(db, seqs), isSampled);
 }
 
 export function setBackS(db: Queries): Promise<number> {
@@ -137,13 +184,21 @@ async function rowsOf(db: Queries, seqs: readonly number[]): Promise<Explainable
 }
 
 /** Reads these destinations, each with the last error of a message that still waits. */
-function failing(db: Queries, destinations: readonly string[]): Promise<Obstacles["destinations"]> {
+async function failing(
+  db: Queries,
+  destinations: readonly string[],
+): Promise<Obstacles["destinations"]> {
+  const rows = (await isLarge(db))
+    ? `(SELECT * FROM outbox.dispatch_outbox
+        WHERE status = 'pending' AND reason_code = 'dispatch.pending.retry_backoff'
+        ORDER BY attempt DESC, to_key DESC LIMIT ${ERRORS_READ}) tried`
+    : "outbox.dispatch_outbox";
   return db.all(
     `WITH asked AS (
        SELECT outbox.short_key(whole) AS to_key, place
        FROM unnest($destinations::text[]) WITH ORDINALITY AS given (whole, place)
      ), errors AS MATERIALIZED (
-       SELECT DISTINCT ON (to_key) to_key, last_error FROM outbox.dispatch_outbox
+       SELECT DISTINCT ON (to_key) to_key, last_error FROM ${rows}
        WHERE status IN ('pending', 'delivering') AND last_error IS NOT NULL
          AND to_key = ANY (ARRAY(SELECT to_key FROM asked))
        ORDER BY to_key, updated_at DESC)

@@ -6,6 +6,7 @@ import { LISTED } from "../columns.ts";
 import type { Circuit, Failing, Found, Hold, Listed, Page } from "../view.ts";
 import type { Queries } from "./queries.ts";
 import { whereOf } from "./selection.ts";
+import { hasRevision } from "./version.ts";
 
 export async function find(db: Queries, ref: DispatchRef): Promise<Found | null> {
   const which = "id" in ref ? "id = $id" : "seq = $seq::bigint";
@@ -93,16 +94,21 @@ export async function situated<Row extends Pick<Dispatch, "seq" | "status">>(
   return rows.map((row) => ({ ...row, ...FREE, ...bySeq.get(row.seq) }));
 }
 
-function situations(
+async function situations(
   db: Queries,
   seqs: readonly number[],
 ): Promise<(Situation & { seq: number })[]> {
+  const limitedUntil = (await hasRevision(db, "delivery"))
+    ? `greatest(d.throttled_until, coalesce(
+        (SELECT paced_until FROM outbox.dispatch_lanes WHERE to_key = o.to_key AND kind = o.kind),
+        d.paced_until))`
+    : "d.paced_until";
   return db.all(
     `SELECT o.seq, nullif(outbox.first_of_key(o.ordering_key), o.seq) AS waits_for,
        coalesce(
          o.moving_hold,
          outbox.hold_on(o.deliver_to, o.kind, o.ordering_key, (SELECT outbox.clock()))) AS held_by,
-       d.open_until, d.paced_until
+       d.open_until, ${limitedUntil} AS paced_until
      FROM outbox.dispatch_outbox o LEFT JOIN outbox.dispatch_destinations d USING (to_key)
      WHERE o.seq = ANY ($seqs::bigint[])`,
     { seqs },

@@ -2,6 +2,7 @@
 import { invariant } from "../../core/errors.ts";
 import { type Status, STATUSES } from "../../core/lifecycle.ts";
 import { reasonCodes } from "../columns.ts";
+import { matchesDedupKey } from "../fanout.ts";
 import { isWithdrawn, type Withdrawn } from "../operations.ts";
 import type { Selection } from "../view.ts";
 
@@ -24,7 +25,8 @@ export function whereOf(selection: Selection): {
   if (status.length > 0) terms.push(`(${status.map(hasStatus).join(" OR ")})`);
   anyOf("kind", selection.kind);
   anyOf("to_key", selection.to, (to) => `outbox.short_key(${bind(to)})`);
-  anyOf("dedup_key", selection.dedupKey);
+  const keys = (selection.dedupKey ?? []).map((key) => matchesDedupKey("dedup_key", bind(key)));
+  if (keys.length > 0) terms.push(`(${keys.join(" OR ")})`);
   anyOf("ordering_key", selection.orderingKey);
   anyOf("reason_code", reasonCodes(selection.reason));
   anyOf("reason_code NOT", reasonCodes(selection.exceptReason));

@@ -1,6 +1,7 @@
 /** Reads how much waits and what has happened. schema/figures.sql keeps the counters. */
 import { STATUSES } from "../../core/lifecycle.ts";
 import { byReason, type Counter } from "../counters.ts";
+import { dueCount, EXACT_BACKLOG } from "../obstacles.ts";
 import { type Sample, samplesOf } from "../samples.ts";
 import type { Claimed, DeadLetters, Deaths, Figures, Samples, Waiting } from "../view.ts";
 import type { Queries } from "./queries.ts";
@@ -52,19 +53,46 @@ function oldestDueAge(db: Queries, now: number): Promise<number> {
 }
 
 export async function waiting(db: Queries): Promise<Waiting> {
-  const pending = await db.value<Omit<Waiting, "claimed">>(
+  const side = (operator: string): string => `SELECT next_attempt_at FROM outbox.dispatch_outbox
+    WHERE status = 'pending' AND next_attempt_at ${operator} $now::float8
+    ORDER BY next_attempt_at LIMIT ${EXACT_BACKLOG}`;
+  const { due, later, next } = await db.value<{ due: number; later: number; next: number | null }>(
     `SELECT json_build_object(
-       'count', count(*),
-       'due', count(*) FILTER (WHERE next_attempt_at <= $now::float8),
-       'nextDueAt', min(next_attempt_at) FILTER (WHERE next_attempt_at > $now::float8))
-     FROM outbox.dispatch_outbox WHERE status = 'pending'`,
+       'due', (SELECT count(*) FROM (${side("<=")}) due),
+       'later', count(*), 'next', min(next_attempt_at))
+     FROM (${side(">")}) later`,
     { now: await db.now() },
   );
   const claimed = await db.all<Claimed>(
     `SELECT holder, next_attempt_at AS lease_ends_at
      FROM outbox.dispatch_outbox WHERE status = 'delivering' ORDER BY next_attempt_at, seq`,
   );
-  return { ...pending, claimed };
+  const count =
+    Math.max(due, later) < EXACT_BACKLOG
+      ? due + later
+      : await db.value<number>(
+          `SELECT coalesce(sum(n), 0) FROM outbox.dispatch_totals
+           WHERE name = 'status' AND reason = 'pending'`,
+        );
+  return { count, ...dueCount(count, due, later), nextDueAt: next, claimed };
+}
+
+/** Bounds the work of one call, in batches of 5,000 transitions. */
+const MAX_FOLDS = 400;
+
+/**
+ * Folds the transitions that piled up while no runner was active, which every read of the counters
+ * would otherwise add up again. Does nothing for a role or server that cannot write.
+ */
+export async function foldBacklog(db: Queries): Promise<void> {
+  let hasMore = await db.value<boolean>(
+    `SELECT has_table_privilege('outbox.dispatch_uncounted', 'DELETE')
+       AND current_setting('transaction_read_only') = 'off'
+       AND EXISTS (SELECT FROM outbox.dispatch_uncounted OFFSET ${EXACT_BACKLOG})`,
+  );
+  for (let folds = 0; hasMore && folds < MAX_FOLDS; folds++)
+    // The counters are correct without folding, so a failure only costs time.
+    hasMore = await db.value<boolean>(`SELECT outbox.count_moves()`).catch(() => false);
 }
 
 export async function samples(db: Queries): Promise<Samples> {

@@ -1,6 +1,7 @@
 /** The ways in which a survey reaches its rows. Both engines understand this SQL. */
 import { EDGES, shortReason, type Status, STATUSES } from "../../core/lifecycle.ts";
 import { reasonCodes } from "../columns.ts";
+import { matchesDedupKey } from "../fanout.ts";
 import { storedStatus } from "../operations.ts";
 import type { Searched } from "./search.ts";
 import type { Selection } from "../view.ts";
@@ -66,8 +67,9 @@ function partOf(tables: Tables, status: Status, selection: Selection): Part {
   const { dedupKey = [] } = selection;
   if (dedupKey.length > 0) {
     const params = Object.fromEntries(dedupKey.map((key, place) => [`key${place}`, key]));
+    const keys = Object.keys(params).map((name) => matchesDedupKey("dedup_key", `$${name}`));
     const from = `${tables.by("dispatch_dedup")}
-      WHERE dedup_key IN ($${Object.keys(params).join(", $")}) AND dedup_key IS NOT NULL
+      WHERE (${keys.join(" OR ")}) AND dedup_key IS NOT NULL
         AND (status = '${status}') IS TRUE`;
     return { status, from, params, isCovered: false, order: "dedup_key" };
   }

@@ -4,34 +4,54 @@
  */
 import { type Explainable, PACED_S, type Situation } from "../../diagnostics/explain.ts";
 import { MANY_FAILURES } from "../../diagnostics/problems.ts";
+import { type SampleDialect, sampleSql } from "../backlog_sample.ts";
 import { EXPLAINABLE } from "../columns.ts";
 import { MISSED } from "../search/missed.ts";
 import {
   awaitedBy,
+  ERRORS_READ,
+  EXACT_BACKLOG,
   type Group,
   MOST_GROUPS,
   MOST_NAMES,
+  THROTTLED,
   withFirsts,
   withOpenCircuit,
 } from "../obstacles.ts";
 import type { GroupTerms, Obstacles, WaitingGroup } from "../view.ts";
 import { OURS } from "./claim.ts";
 import { holds } from "./holds.ts";
-import { situated } from "./read.ts";
+import { LIMITED_UNTIL, situated } from "./read.ts";
 import { type Handle, statement } from "./sqlite.ts";
-import { countClaimed } from "./stats.ts";
+import { countClaimed, countPending } from "./stats.ts";
+
+const DIALECT: SampleDialect = {
+  schema: "main",
+  now: "$now",
+  to: "deliver_to",
+  heldTo: "deliver_to",
+  lanes: [
+    { index: "dispatch_ready_kind", kind: "kind", where: `${OURS} AND ready = 1` },
+    { index: "dispatch_parked", kind: "kind", where: `status = 'pending' AND ready = 0` },
+  ],
+  moving: `SELECT seq FROM main.dispatch_moving WHERE hold = x.id`,
+  by: (index) => `main.dispatch_outbox INDEXED BY ${index}`,
+  is: (column, value) => `${column} = ${value}`,
+  each: (outer, inner) =>
+    `SELECT p.seq FROM ${outer} CROSS JOIN main.dispatch_outbox p WHERE p.seq IN (${inner})`,
+};
 
 /**
  * Adds the obstacles to each row. A row that is `ready` has no hold and no earlier message, so it
  * needs no look-up.
  */
-const PLACED = `SELECT o.*,
+const placed = (rows: string): string => `SELECT o.*,
     CASE WHEN o.ready = 0
       THEN (SELECT t.held_by FROM main.dispatch_turn t WHERE t.seq = o.seq) END AS held_by,
     CASE WHEN o.ready = 0 AND o.ordering_key IS NOT NULL
       THEN (SELECT t.waits_for FROM main.dispatch_turn t WHERE t.seq = o.seq) END AS waits_for,
-    d.open_until, d.paced_until, d.flight
-  FROM main.dispatch_outbox o INDEXED BY dispatch_due
+    d.open_until, ${LIMITED_UNTIL} AS paced_until
+  FROM ${rows}
     LEFT JOIN main.dispatch_destinations d ON d.deliver_to = o.deliver_to
   WHERE o.${OURS}`;
 
@@ -56,7 +76,7 @@ const SORTED = `SELECT seq, next_attempt_at, updated_at, attempt,
         THEN json_array('tried', reason_code, next_attempt_at > $now,
           iif(attempt >= ${MANY_FAILURES} OR (last_error IS NULL AND next_attempt_at >= expires_at),
             json_array(attempt >= ${MANY_FAILURES}, deliver_to), NULL))
-      WHEN next_attempt_at <= $now AND paced_until > $now - ${PACED_S}
+      WHEN (next_attempt_at <= $now OR ${THROTTLED}) AND paced_until > $now - ${PACED_S}
         THEN json_array('paced', deliver_to)
       WHEN kind IN delegated THEN json_array('command', kind, next_attempt_at > $now)
       WHEN next_attempt_at <= $now THEN '["due"]'
@@ -79,12 +99,16 @@ export function waitingGroups(
   { faultyKinds, soundKinds, delegatedKinds = [], isFallbackFaulty }: GroupTerms,
   now: number,
 ): WaitingGroup[] {
+  const isSampled = countPending(db) > EXACT_BACKLOG;
+  const source = isSampled
+    ? `(${sampleSql(DIALECT)}) s CROSS JOIN main.dispatch_outbox o NOT INDEXED ON o.seq = s.seq`
+    : `main.dispatch_outbox o INDEXED BY dispatch_due`;
   const groups = statement<Group>(
     db,
     `WITH faulty AS MATERIALIZED (SELECT value FROM json_each($faulty)),
        routed AS MATERIALIZED (SELECT value FROM json_each($routed)),
        delegated AS MATERIALIZED (SELECT value FROM json_each($delegated)),
-       placed AS (${PLACED}), sorted AS MATERIALIZED (${SORTED}), shared AS (${SHARED})
+       placed AS (${placed(source)}), sorted AS MATERIALIZED (${SORTED}), shared AS (${SHARED})
      SELECT count(*) AS count, sum(next_attempt_at <= $now) AS due, sum(updated_at > $now) AS ahead,
        seq, min(next_attempt_at + 1e12 * follows)
      FROM shared GROUP BY name
@@ -103,7 +127,7 @@ export function waitingGroups(
     groups.map(({ seq }) => seq),
     now,
   );
-  return withFirsts(groups, rows);
+  return withFirsts(groups, rows, isSampled);
 }
 
 /** @param now epoch seconds */
@@ -142,15 +166,22 @@ function rowsOf(db: Handle, seqs: readonly number[], now: number): Explainable[]
 
 /** Reads these destinations, each with the last error of a message that still waits. */
 function failing(db: Handle, destinations: readonly string[]): Obstacles["destinations"] {
+  // In a long queue, a failed message is at either end: it is backing off, or next in line.
+  const limit =
+    countPending(db) > EXACT_BACKLOG ? Math.ceil(ERRORS_READ / destinations.length) : -1;
+  const errors = (order: string): string => `SELECT o.last_error, o.updated_at
+    FROM main.dispatch_outbox o INDEXED BY dispatch_ready
+    WHERE o.deliver_to = d.deliver_to AND o.${OURS} AND o.ready = 1
+    ORDER BY o.next_attempt_at ${order} LIMIT $limit + 0`;
   return statement<Obstacles["destinations"][number]>(
     db,
     `SELECT d.deliver_to, d.failing_since, (
-       SELECT o.last_error FROM main.dispatch_outbox o INDEXED BY dispatch_ready
-       WHERE o.deliver_to = d.deliver_to AND o.${OURS} AND o.ready = 1 AND o.last_error IS NOT NULL
-       ORDER BY o.updated_at DESC LIMIT 1) AS last_error
+       SELECT last_error FROM (
+         SELECT * FROM (${errors("ASC")}) UNION ALL SELECT * FROM (${errors("DESC")}))
+       WHERE last_error IS NOT NULL ORDER BY updated_at DESC LIMIT 1) AS last_error
      FROM json_each($destinations) j
        CROSS JOIN main.dispatch_destinations d ON d.deliver_to = j.value`,
-  ).all({ destinations: JSON.stringify(destinations) });
+  ).all({ destinations: JSON.stringify(destinations), limit });
 }
 
 /** Returns the kinds or destinations of messages. Of many kinds, those of the newest messages. */

@@ -5,8 +5,10 @@ import type { Claimed, Listed, Page, Selection, Waiting } from "../view.ts";
 import type { AdminEvent, Dispatch, DispatchRef, Transition } from "../../core/dispatch.ts";
 import { FREE, type Situation } from "../../diagnostics/explain.ts";
 import { LISTED, reasonCodes } from "../columns.ts";
+import { matchesDedupKey } from "../fanout.ts";
+import { dueCount, EXACT_BACKLOG } from "../obstacles.ts";
 import { isWithdrawn } from "../operations.ts";
-import { nextStart, paceParams, type PaceTerms } from "./pace.ts";
+import { LIMIT_ENDS, nextStart, paceParams, type PaceTerms } from "./pace.ts";
 import { COLUMNS, type Handle, type Params, statement } from "./sqlite.ts";
 
 export function byRef(db: Handle, ref: DispatchRef): Dispatch | null {
@@ -101,11 +103,13 @@ export function moved(
 export function waiting(db: Handle, now: number): Waiting {
   const pending = `main.dispatch_outbox INDEXED BY dispatch_due
     WHERE status IN ('pending', 'delivering') AND status = 'pending'`;
-  const found = statement<{ count: number; due: number; next: number | null }>(
+  const counted = (side: string): string => `(SELECT count(*) FROM (
+    SELECT 1 FROM ${pending} AND next_attempt_at ${side} $now LIMIT ${EXACT_BACKLOG}))`;
+  const found = statement<{ count: number; due: number; later: number; next: number | null }>(
     db,
     `SELECT
        (SELECT pending FROM main.dispatch_figures WHERE one = 1) AS count,
-       (SELECT count(*) FROM ${pending} AND next_attempt_at <= $now) AS due,
+       ${counted("<=")} AS due, ${counted(">")} AS later,
        (SELECT min(next_attempt_at) FROM ${pending} AND next_attempt_at > $now) AS next`,
   ).get({ now });
   const claimed = statement<Claimed>(
@@ -114,8 +118,8 @@ export function waiting(db: Handle, now: number): Waiting {
      FROM main.dispatch_outbox INDEXED BY dispatch_due
      WHERE status IN ('pending', 'delivering') AND status = 'delivering'`,
   ).all({});
-  const { count = 0, due = 0, next = null } = found ?? {};
-  return { count, due, nextDueAt: next, claimed };
+  const { count = 0, due = 0, later = 0, next = null } = found ?? {};
+  return { count, ...dueCount(count, due, later), nextDueAt: next, claimed };
 }
 
 /**
@@ -193,10 +197,16 @@ export function nextMoment(
            AND next_attempt_at > $now
          UNION ALL
          SELECT min(ends_at) FROM main.dispatch_holds INDEXED BY dispatch_hold_ends
-         WHERE ends_at IS NOT NULL AND ends_at > $now)`,
+         WHERE ends_at IS NOT NULL AND ends_at > $now
+         UNION ALL ${LIMIT_ENDS})`,
     ).get({ now: since, present: present.now, ...paceParams(present) })?.at ?? null
   );
 }
+
+/** When the last rate limit of row `o` to destination `d` ends; null if there is none. */
+export const LIMITED_UNTIL = `nullif(max(coalesce(d.throttled_until, 0), coalesce(
+  (SELECT l.paced_until FROM main.dispatch_lanes l WHERE l.kind = o.kind AND l.deliver_to = o.deliver_to),
+  d.paced_until, 0)), 0)`;
 
 type Placed = Pick<Dispatch, "seq" | "status">;
 
@@ -216,7 +226,7 @@ export function situated<Row extends Placed>(
   if (waiting.length === 0) return rows.map((row) => ({ ...row, ...FREE }));
   const found = statement<Situation & { seq: number }>(
     db,
-    `SELECT t.seq, t.waits_for, h.id AS held_by, d.open_until, d.paced_until
+    `SELECT t.seq, t.waits_for, h.id AS held_by, d.open_until, ${LIMITED_UNTIL} AS paced_until
      FROM json_each($seqs) s
        CROSS JOIN main.dispatch_turn t ON t.seq = s.value
        CROSS JOIN main.dispatch_outbox o ON o.seq = t.seq
@@ -249,7 +259,12 @@ export function whereOf(selection: Selection): { readonly where: string; readonl
   } else anyOf("status", "status", status);
   anyOf("kind", "kind", selection.kind);
   anyOf("deliver_to", "deliver_to", selection.to);
-  anyOf("dedup_key", "dedup_key", selection.dedupKey);
+  if (selection.dedupKey !== undefined && selection.dedupKey.length > 0) {
+    terms.push(`dedup_key IN (SELECT keyed.dedup_key FROM json_each($dedup_key) wanted
+      CROSS JOIN main.dispatch_outbox keyed INDEXED BY dispatch_dedup
+      WHERE ${matchesDedupKey("keyed.dedup_key", "wanted.value")})`);
+    params["dedup_key"] = JSON.stringify(selection.dedupKey);
+  }
   anyOf("ordering_key", "ordering_key", selection.orderingKey);
   anyOf("reason_code", "reason", reasonCodes(selection.reason));
   anyOf("reason_code NOT", "except_reason", reasonCodes(selection.exceptReason));

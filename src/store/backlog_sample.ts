@@ -1,0 +1,133 @@
+/**
+ * Selects the messages that represent a large backlog. Each reason for waiting is looked up in an
+ * index of its own, so that healthy messages cannot crowd out a problem.
+ */
+import { MOST_GROUPS } from "./obstacles.ts";
+
+/** What differs between the engines. */
+export interface SampleDialect {
+  readonly schema: string;
+  readonly now: string;
+  /** The column that holds the destination in indexes. */
+  readonly to: string;
+  /** The value of that column for a row of `dispatch_holds`. */
+  readonly heldTo: string;
+  /** Two indexes by kind and destination that together cover the pending messages. */
+  readonly lanes: readonly Lanes[];
+  /** Selects the messages that hold `x.id` has set aside for a move. */
+  readonly moving: string;
+  /** The table of messages, to be read through this index. */
+  readonly by: (index: string) => string;
+  /** An equality that keeps the planner on the index whose order is requested. */
+  readonly is: (column: string, value: string) => string;
+  /** Runs `inner`, which selects `seq`, once for each row of `outer`. */
+  readonly each: (outer: string, inner: string) => string;
+}
+
+interface Lanes {
+  readonly index: string;
+  readonly where: string;
+  /** The first column of the index. */
+  readonly kind: string;
+}
+
+const MANY = 1_000;
+const FEW = 100;
+
+const UNFINISHED = `status IN ('pending', 'delivering')`;
+
+const RETRY_REASONS = [
+  "pending.retry_backoff",
+  "pending.config_fault",
+  "pending.released",
+  "delivered.transport_ok",
+];
+
+/** Returns a query for the `seq` of the sample. */
+export function sampleSql(dialect: SampleDialect): string {
+  const { schema, now, to, by, is, each } = dialect;
+  const due = `SELECT seq FROM ${by("dispatch_due")} WHERE ${UNFINISHED}`;
+  const pending = `${due} AND ${is("status", "'pending'")}`;
+  const line = (limit: number): string => `SELECT seq FROM ${by("dispatch_line")}
+    WHERE ${UNFINISHED} AND ${is("ordering_key", "x.ordering_key")}
+    ORDER BY ordering_key, seq LIMIT ${limit}`;
+  const keysOf = (seqs: string): string => `(SELECT DISTINCT (
+    SELECT ordering_key FROM ${schema}.dispatch_outbox o WHERE o.seq = s.seq) AS ordering_key
+    FROM ${seqs} s) x`;
+  const found = union([
+    `${due} AND status = 'delivering'`,
+    `${pending} ORDER BY status, next_attempt_at LIMIT ${MANY}`,
+    `${pending} AND next_attempt_at > ${now} ORDER BY status, next_attempt_at LIMIT 1`,
+    `SELECT seq FROM ${by("dispatch_expiry")} WHERE ${UNFINISHED} AND expires_at <= ${now}
+     ORDER BY expires_at LIMIT ${MANY}`,
+    `SELECT seq FROM ${by("dispatch_spent")} WHERE ${UNFINISHED} AND attempt >= max_attempts
+     ORDER BY next_attempt_at LIMIT ${FEW}`,
+    `SELECT seq FROM tried`,
+    each(keysOf("tried"), line(10)),
+    each(`${schema}.dispatch_holds x`, line(FEW)),
+    each(
+      `(SELECT id FROM ${schema}.dispatch_holds WHERE moving_to IS NOT NULL) x`,
+      `${dialect.moving} LIMIT ${FEW}`,
+    ),
+    ...dialect.lanes.map((lanes) => ofEachKind(dialect, lanes)),
+  ]);
+  const stopped = (until: string): string => `SELECT ${to} AS name
+    FROM ${schema}.dispatch_destinations WHERE ${until} IS NOT NULL
+    ORDER BY ${until} DESC LIMIT ${2 * MOST_GROUPS}`;
+  const held = `SELECT ${dialect.heldTo} FROM ${schema}.dispatch_holds WHERE deliver_to IS NOT NULL`;
+  // The first message of an ordering key explains those behind it.
+  return `WITH tried AS MATERIALIZED (${mostTried(dialect)}),
+      stopped AS MATERIALIZED (${union([stopped("open_until"), stopped("throttled_until"), held])}),
+      found AS MATERIALIZED (${found})
+    SELECT seq FROM found UNION ${each(keysOf("found"), line(1))}`;
+}
+
+function union(queries: readonly string[]): string {
+  return queries.map((query) => `SELECT * FROM (${query}) part`).join(" UNION ");
+}
+
+/** For each reason and number of attempts, highest first: messages to several destinations. */
+function mostTried({ to, by, is, each }: SampleDialect): string {
+  const from = `FROM ${by("dispatch_tried")}
+    WHERE status = 'pending' AND reason_code <> 'dispatch.pending.enqueued'
+      AND ${is("reason_code", "x.reason")}`;
+  const alike = `${from} AND ${is("attempt", "x.tries")}`;
+  const order = `ORDER BY reason_code, attempt, ${to}`;
+  const reasons = RETRY_REASONS.map((reason) => `('dispatch.${reason}', 2147483647, 0)`);
+  return `WITH RECURSIVE levels (reason, tries, step) AS (
+      SELECT * FROM (VALUES ${reasons.join(", ")}) reasons
+      UNION ALL
+      SELECT reason, (SELECT attempt ${from} AND attempt < x.tries
+        ORDER BY reason_code DESC, attempt DESC LIMIT 1), step + 1
+      FROM levels x WHERE tries IS NOT NULL AND step < ${FEW}
+    ), walk (reason, tries, name) AS (
+      SELECT reason, tries, (SELECT ${to} ${alike} ${order} LIMIT 1) FROM levels x
+      UNION ALL
+      SELECT reason, tries, (SELECT ${to} ${alike} AND ${to} > x.name ${order} LIMIT 1)
+      FROM walk x WHERE name IS NOT NULL)
+    ${each(
+      `(SELECT * FROM walk WHERE name IS NOT NULL LIMIT ${2 * FEW}) x`,
+      `SELECT seq ${alike} AND ${is(to, "x.name")} ${order} LIMIT 10`,
+    )}`;
+}
+
+/** For every kind: messages to its first destinations, and to those that are `stopped`. */
+function ofEachKind({ to, by, is, each }: SampleDialect, { index, where, kind }: Lanes): string {
+  const from = `FROM ${by(index)} WHERE ${where}`;
+  const alike = `${from} AND ${is(kind, "x.of_kind")}`;
+  const order = `ORDER BY ${kind}, ${to}`;
+  return `WITH RECURSIVE kinds (of_kind) AS (
+      SELECT (SELECT kind ${from} ${order} LIMIT 1)
+      UNION ALL
+      SELECT (SELECT kind ${from} AND ${kind} > x.of_kind ${order} LIMIT 1)
+      FROM kinds x WHERE of_kind IS NOT NULL
+    ), walk (of_kind, name, step) AS (
+      SELECT of_kind, (SELECT ${to} ${alike} ${order} LIMIT 1), 0 FROM kinds x
+      UNION ALL
+      SELECT of_kind, (SELECT ${to} ${alike} AND ${to} > x.name ${order} LIMIT 1), step + 1
+      FROM walk x WHERE name IS NOT NULL AND step * (SELECT count(*) FROM kinds) < ${FEW})
+    ${each(
+      `(SELECT of_kind, name FROM walk UNION SELECT of_kind, name FROM kinds, stopped) x`,
+      `SELECT seq ${alike} AND ${is(to, "x.name")} ${order} LIMIT 10`,
+    )}`;
+}

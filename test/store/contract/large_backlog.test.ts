@@ -1,0 +1,56 @@
+/** A backlog that is too large to read whole still shows every reason for waiting. */
+import { expect, test } from "bun:test";
+import { HOLD } from "../../fixtures/store/changes.ts";
+import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { FAILED, only, type World } from "../../fixtures/store/world.ts";
+import { T0 } from "../../fixtures/world.ts";
+
+const TERMS = { faultyKinds: ["broken", "unset"], soundKinds: [], isFallbackFaulty: false };
+const EACH = 5_100;
+
+/** Adds a due and a scheduled backlog, whose times and destinations surround all others. */
+function addBacklog(world: World): Promise<unknown> {
+  const id = world.engine === "sqlite" ? "printf('f%031x', n)" : "md5(n::text)";
+  return world.sql(
+    `INSERT INTO dispatch_outbox (id, kind, deliver_to, payload, next_attempt_at, created_at, updated_at)
+     WITH RECURSIVE g (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM g WHERE n < ${2 * EACH})
+     SELECT ${id}, 'ping', 'a' || (n % 999), '{}', ${T0} + CASE n % 2 WHEN 0 THEN -9 ELSE 3 END, 0, 0
+     FROM g`,
+  );
+}
+
+forEachEngine((open) => {
+  test("single problems are found among 10,000 healthy messages", async () => {
+    await using world = await open();
+    await world.enter({ deliver_to: "failing", ordering_key: "o" });
+    await world.settle(only(await world.claim()), FAILED);
+    await world.enter({ deliver_to: "open", max_attempts: 1 });
+    const circuit = { failures: 1, cooldownS: 60 };
+    await world.settle(only(await world.claim()), FAILED, { circuit });
+    await world.enter({ deliver_to: "running" });
+    await world.claim();
+    await world.enterAll([
+      { deliver_to: "behind", ordering_key: "o" },
+      { deliver_to: "open" },
+      { deliver_to: "held" },
+      { deliver_to: "held key", ordering_key: "h" },
+      { deliver_to: "late", expires_at: T0 + 1 },
+      { deliver_to: "no command", kind: "broken" },
+      { deliver_to: "no command later", kind: "unset", not_before: T0 + 99 },
+    ]);
+    await world.store.hold({ deliverTo: "held", kind: null, orderingKey: null }, HOLD);
+    await world.store.hold({ deliverTo: null, kind: null, orderingKey: "h" }, HOLD);
+    await world.pass(2);
+    const exact = await world.store.waitingGroups(TERMS);
+    expect(exact.map(({ isLowerBound }) => isLowerBound)).toEqual(Array(9).fill(undefined));
+
+    await addBacklog(world);
+    const sampled = await world.store.waitingGroups(TERMS);
+    expect(sampled).toHaveLength(exact.length + 2);
+    for (const group of exact) expect(sampled).toContainEqual({ ...group, isLowerBound: true });
+    expect(sampled.reduce((sum, { count }) => sum + count, 0)).toBeLessThan(EACH);
+    expect(await world.store.waiting()).toMatchObject({ count: 2 * EACH + 8, due: EACH + 6 });
+    await world.pass(2);
+    expect((await world.store.waiting()).due).toBe(2 * EACH + 6);
+  });
+});

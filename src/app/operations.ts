@@ -83,7 +83,10 @@ export async function apply(
   if ("filter" in operation) return applyToFilter(store, operation, options);
   if ("refs" in operation) {
     const targets = operation.refs.map((ref) => ({ store, ref }));
-    return Array.fromAsync(applyToEach(targets, operation, options), ([, outcome]) => outcome);
+    const outcomes: OperatorOutcome[] = [];
+    for await (const [, outcome] of applyToEach(targets, operation, options))
+      outcomes.push(outcome);
+    return outcomes;
   }
   if (operation.verb === "hold") {
     const { scope, forS, note } = operation;

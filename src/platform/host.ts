@@ -80,9 +80,12 @@ export function ownHolder(): string {
   return [hostName(), ownNamespace(), process.pid, start].filter((part) => part !== null).join(" ");
 }
 
-/** @example parseHolder("desk pid:[4026531836] 4711 8839201")?.pid === "4711" */
+/**
+ * Ignores a suffix such as ` #2`, which distinguishes the library workers of one process.
+ * @example parseHolder("desk pid:[4026531836] 4711 8839201")?.pid === "4711"
+ */
 export function parseHolder(holder: string): Holder | null {
-  const parts = /^(.*?)(?: (pid:\[[0-9]+\]))? ([0-9]+) ([0-9]+)$/s.exec(holder);
+  const parts = /^(.*?)(?: (pid:\[[0-9]+\]))? ([0-9]+) ([0-9]+)(?: #[0-9]+)?$/s.exec(holder);
   if (parts === null) return null;
   const [, host = "", namespace = null, pid = "", start = ""] = parts;
   return { host, namespace, pid, start };

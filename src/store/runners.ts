@@ -1,4 +1,5 @@
 /** Tells from the records of runners who delivers now, and who did last. */
+import { parseOrText } from "../core/json.ts";
 import { CRON_TICK_S } from "../diagnostics/deliverer.ts";
 
 /**
@@ -31,11 +32,36 @@ export interface KnownRunner {
   readonly version: string;
   /** The PATH in which it looks for commands. */
   readonly path: string;
+  /** Set for a library worker: the kinds that it has handlers for. */
+  readonly kinds?: readonly string[];
   /**
    * Of a `run` on a server, where no host sees the processes of another one: its latest sign of
    * life, epoch seconds. If that is not fresh, the runner is gone.
    */
   readonly seen?: { readonly at: number; readonly isFresh: boolean };
+}
+
+const WORKER_PREFIX = "handlers:";
+
+/** A library worker runs no commands, so it registers its kinds in place of a PATH. */
+export function workerPath(kinds: readonly string[]): string {
+  return WORKER_PREFIX + JSON.stringify(kinds);
+}
+
+function capabilities(path: string): Pick<KnownRunner, "path" | "kinds"> {
+  const kinds = path.startsWith(WORKER_PREFIX) && parseOrText(path.slice(WORKER_PREFIX.length));
+  return Array.isArray(kinds) ? { path: "", kinds: kinds.map(String) } : { path };
+}
+
+/** Returns the workers that handle a kind, or for null, the runners that use a settings file. */
+export function runnersFor(kind: string | null, { running, ended, once }: Runners): Runners {
+  const matches = ({ kinds }: KnownRunner): boolean =>
+    kind === null ? kinds === undefined : kinds?.includes(kind) === true;
+  return {
+    running: running.filter(matches),
+    ended: ended !== null && matches(ended) ? ended : null,
+    once: kind === null ? once : null,
+  };
 }
 
 /** How many starts of `run --once` are kept: enough for a median time between them. */
@@ -61,7 +87,7 @@ export function runnersOf(rows: readonly RunnerRow[], now: number): Runners {
     holder,
     since: past(since),
     version,
-    path,
+    ...capabilities(path),
     ...(seen_at == null ? {} : { seen: { at: past(seen_at), isFresh: now - seen_at <= SILENT_S } }),
   });
   const forever = rows.filter(({ once }) => once === 0);

@@ -2,6 +2,8 @@
 import type { StoreDeps } from "../entry.ts";
 import type { ForMoves, ForOperators, ForReaders, ForRunners, Store } from "../store.ts";
 import type { Client } from "./connection/client.ts";
+import { withoutKinds } from "../handler_kinds.ts";
+import { forHandlers, handlerKinds } from "./handlers.ts";
 import { createEntry } from "./entry.ts";
 import { serverHealth } from "./health.ts";
 import { enqueueClaimed } from "./deliver_now.ts";
@@ -46,6 +48,7 @@ export function createStore(client: Client, deps: StoreDeps): Store {
     ...forRunners(client, deps),
     ...forOperators(client),
     ...forMoves(client, deps),
+    ...forHandlers(client),
     path: client.address,
     health: () => serverHealth(client),
     isOverwritten: async () => false,
@@ -98,8 +101,11 @@ function forRunners(db: Client, { clock, entropy }: StoreDeps): ForRunners {
       const isSilent = passedMs !== null && clock.monotonicMs() - passedMs >= SIGN_OF_LIFE_MS;
       return snapshot !== before || isSilent;
     },
-    dueKinds: ({ except, dueBy }) =>
-      db.value(`SELECT outbox.due_kinds($except::text[], $dueBy::float8)`, { except, dueBy }),
+    dueKinds: async ({ except, dueBy }) =>
+      db.value(`SELECT outbox.due_kinds($except::text[], $dueBy::float8)`, {
+        except: [...except, ...(await handlerKinds(db))],
+        dueBy,
+      }),
     beginNotice: (topic, text) => beginNotice(db, topic, text),
     endNotice: (topic) => endNotice(db, topic),
     noticeTopics: (prefix) => noticeTopics(db, prefix),
@@ -123,7 +129,8 @@ function forReaders(client: Client, { entropy }: StoreDeps): ForReaders {
     figures: () => read(figures),
     samples: () => read(samples),
     runners: () => runners(client),
-    dryRun: (terms) => dryRun(client, terms, entropy),
+    dryRun: async (terms) =>
+      dryRun(client, withoutKinds(terms, await handlerKinds(client)), entropy),
     holds: () => holds(client),
     circuits: (atMost) => openCircuits(client, atMost),
     failing: () => failing(client),

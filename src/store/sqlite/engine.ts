@@ -3,6 +3,8 @@ import type { StoreDeps } from "../entry.ts";
 import type { ForMoves, ForOperators, ForReaders, ForRunners, Store } from "../store.ts";
 import { Cleanup } from "./file/cleanup.ts";
 import type { Companions } from "./file/companions.ts";
+import { withoutKinds } from "../handler_kinds.ts";
+import { forHandlers, handlerKinds } from "./handlers.ts";
 import { createEntry } from "./entry.ts";
 import { checkedTransaction, type OpenOptions, openDatabase } from "./open.ts";
 import { type Handle, sqliteCode, statement } from "./sqlite.ts";
@@ -75,6 +77,7 @@ export function createStore(
     ...forReaders(db, deps, transactions),
     ...forOperators(db, path, deps, transactions, cleanup),
     ...forMoves(db, deps, transactions, cleanup),
+    ...forHandlers(db, deps.clock, transactions),
     path,
     health: async () => null,
     isOverwritten: async () => companions?.areLost() === true,
@@ -125,8 +128,12 @@ function forRunners(
       if (terms.claim !== null) claimedAt = clock.now();
       const work = (given: SettleAndClaimTerms): Promise<SettledAndClaimed> =>
         end(() => {
-          if (given.claim !== null) followPace(given.claim.paceS ?? 0);
-          return settleAndClaim(db, given, { clock, entropy });
+          let { claim } = given;
+          if (claim !== null && claim.forHandlers !== true) {
+            followPace(claim.paceS ?? 0);
+            claim = withoutKinds(claim, handlerKinds(db));
+          }
+          return settleAndClaim(db, { ...given, claim }, { clock, entropy });
         });
       try {
         return await work(terms);
@@ -171,7 +178,9 @@ function forRunners(
         return dataVersion !== before;
       }),
     dueKinds: ({ except, dueBy }) =>
-      read(() => dueKinds(db, except, Math.min(dueBy ?? Infinity, clock.now()))),
+      read(() =>
+        dueKinds(db, [...except, ...handlerKinds(db)], Math.min(dueBy ?? Infinity, clock.now())),
+      ),
     beginNotice: (topic, text) => write(() => beginNotice(db, topic, text, clock.now())),
     endNotice: (topic) => write(() => endNotice(db, topic)),
     noticeTopics: (prefix) => read(() => noticeTopics(db, prefix)),
@@ -213,7 +222,8 @@ function forReaders(db: Handle, { clock, entropy }: StoreDeps, { read }: Transac
     obstacles: (rows) => read(() => obstacles(db, rows, clock.now())),
     dryRun: async (terms) => {
       const { dryRun } = await import("./dry_run.ts");
-      return dryRun(db, terms, { clock, entropy }, read);
+      const reserved = await read(() => handlerKinds(db));
+      return dryRun(db, withoutKinds(terms, reserved), { clock, entropy }, read);
     },
     holds: () => read(() => holds(db)),
     circuits: (atMost) => read(() => openCircuits(db, atMost)),

@@ -1,0 +1,56 @@
+/** The statements behind `createOutbox` on PostgreSQL. */
+import type { Answer } from "../../core/dispatch.ts";
+import type { ForHandlers } from "../handler_kinds.ts";
+import type { Client } from "./connection/client.ts";
+import type { RequestToEnter } from "./enqueue.ts";
+import { jsonOf, type Queries } from "./queries.ts";
+import { hasRevision, requireRevision } from "./version.ts";
+
+export async function handlerKinds(db: Queries): Promise<string[]> {
+  if (!(await hasRevision(db, "handlers"))) return [];
+  return db.value(
+    `SELECT coalesce(json_agg(DISTINCT kind), '[]') FROM outbox.dispatch_handler_kinds`,
+  );
+}
+
+export function forHandlers(db: Client): ForHandlers {
+  return {
+    handlerKinds: () => handlerKinds(db),
+    reserveKinds: async (kinds) => {
+      await requireRevision(db, "handlers", "running handlers");
+      await db.run(`SELECT outbox.reserve_kinds($kinds::jsonb)`, { kinds: jsonOf(kinds) });
+    },
+    releaseKind: async (kind) =>
+      (await hasRevision(db, "handlers")) &&
+      (await db.run(`DELETE FROM outbox.dispatch_handler_kinds WHERE kind = $kind`, { kind })) > 0,
+    skipWaits: async (kinds, which) => {
+      await db.run(
+        `UPDATE outbox.dispatch_outbox SET next_attempt_at = outbox.clock()
+         WHERE status = 'pending' AND next_attempt_at > outbox.clock()
+           AND kind = ANY ($kinds::text[])
+           AND ($which = 'all' OR reason_code = 'dispatch.pending.retry_backoff')`,
+        { kinds, which },
+      );
+    },
+  };
+}
+
+// These two run on the application's client. Text is the only type that all clients return alike.
+
+export async function enqueueReserving(
+  db: Queries,
+  request: RequestToEnter,
+  kinds: readonly string[],
+): Promise<Answer> {
+  const answers = await db.value<string>(
+    `SELECT outbox.enter_all($requests::jsonb)::text FROM outbox.reserve_kinds($kinds::jsonb)`,
+    { requests: jsonOf([request]), kinds: jsonOf(kinds) },
+  );
+  return (JSON.parse(answers) as [Answer])[0];
+}
+
+/** Returns false if the consumer has already handled the message. */
+export async function recordHandled(db: Queries, consumer: string, id: string): Promise<boolean> {
+  const sql = `SELECT outbox.try_handled($id, $consumer)::text`;
+  return (await db.value<string>(sql, { id, consumer })) === "true";
+}

@@ -17,6 +17,7 @@ import {
   deadLetters,
   deathsSeenAt,
   figures,
+  foldBacklog,
   newDeaths,
   samples,
   seeDeaths,
@@ -120,7 +121,10 @@ function forReaders(client: Client, { entropy }: StoreDeps): ForReaders {
     moved: (selection, mark) => read((db) => moved(db, selection, mark)),
     waiting: () => read(waiting),
     names: (of) => read((db) => names(db, of)),
-    waitingGroups: (terms) => read((db) => waitingGroups(db, terms)),
+    waitingGroups: async (terms) => {
+      await foldBacklog(client);
+      return read((db) => waitingGroups(db, terms));
+    },
     setBackS: () => read(setBackS),
     obstacles: (rows) => read((db) => obstacles(db, rows)),
     deadLetters: () => read(deadLetters),

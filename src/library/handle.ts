@@ -10,6 +10,7 @@ import { asTrouble } from "../store/sqlite/errors.ts";
 import { hostClock, hostEntropy, ownHolder } from "../platform/host.ts";
 import { ownership } from "../store/sqlite/file/ownership.ts";
 import { bringForward, install } from "../store/sqlite/migrate.ts";
+import { needsRepair, repair } from "../store/sqlite/repair.ts";
 import { withSecureDelete } from "../store/sqlite/secure_delete.ts";
 import { type Connection, NodeHandle } from "../store/sqlite/drivers/node.ts";
 import { bad, hasMethods, nameOf } from "./arguments.ts";
@@ -48,7 +49,13 @@ export function handleOf(db: unknown): Handle {
 /** Installs, repairs or migrates the schema. Takes no write lock if there is nothing to do. */
 export function installOn(database: Database): void {
   const db = handleOf(database);
-  if (!isComplete(db)) whole(db, () => install(db));
+  if (isComplete(db) && !translated(db, () => needsRepair(db))) return;
+  const warning = whole(db, () => {
+    const loss = repair(db);
+    install(db);
+    return loss;
+  });
+  if (warning !== null) process.emitWarning(warning, { code: "OUTBOX_TABLES_LOST" });
 }
 
 /** Runs a change in one transaction, which first migrates older outbox tables. */

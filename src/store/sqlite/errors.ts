@@ -8,6 +8,7 @@ import { isFull, isReadOnly } from "../../platform/files.ts";
 import { fileSizeLimit } from "../../platform/linux.ts";
 import { irregular, NAME_A_FILE } from "./file/file.ts";
 import { MIGRATIONS } from "./migrate.ts";
+import { repairable } from "./repair.ts";
 import { notWhole } from "../schema_errors.ts";
 import { companionsOf } from "./file/site.ts";
 import { extendedCode, sqliteCode } from "./sqlite.ts";
@@ -20,7 +21,7 @@ export function asTrouble(error: unknown, path: string): unknown {
   const code = sqliteCode(error);
   if (code === null || !(error instanceof Error)) return error;
   const lost = code === ERROR ? lostPart(error.message) : null;
-  if (lost !== null) return notWhole(path, lost, error);
+  if (lost !== null) return (isViewOrIndex(lost) ? repairable : notWhole)(path, lost, error);
   const options = { cause: error, limitedTo: limitOf(code) };
   const found = causeIn(extendedCode(error) ?? code, path);
   if (found !== null)
@@ -88,7 +89,7 @@ function isOfTheProgram({ message }: Error, code: number): boolean {
  * something else.
  */
 function lostPart(message: string): string | null {
-  const missing = /^no such (?:table|column): (?:main\.)?(.+)$/.exec(message)?.[1];
+  const missing = /^no such (?:table|column|index): (?:main\.)?(.+)$/.exec(message)?.[1];
   // A trigger that others wrote may refer to a table of theirs that is gone.
   if (missing !== undefined) return isOfOurs(missing) ? `${missing} is missing` : null;
   const column = /^table (\S+) has no column named (\S+)$/.exec(message);
@@ -99,6 +100,14 @@ function lostPart(message: string): string | null {
       message,
     )?.[1];
   return extra === undefined ? null : `${extra} is unexpected in this schema version`;
+}
+
+/** Whether the result of `lostPart` names something that holds no data. */
+function isViewOrIndex(lost: string): boolean {
+  const name = lost.replace(" is missing", "");
+  return MIGRATIONS.some((sql) =>
+    ["VIEW", "INDEX"].some((type) => sql.includes(`${type} main.${name} `)),
+  );
 }
 
 /** Whether outbox has a table or column of this name. */

@@ -20,8 +20,7 @@ import schema from "./schema.sql" with { type: "text" };
 import { type Handle, statement } from "./sqlite.ts";
 import { BASELINE_REVISION, SCHEMA_VERSION } from "./version.ts";
 
-/** The step at index n brings a database from revision n to n + 1. Released steps are frozen. */
-export const MIGRATIONS: readonly string[] = [
+const FIRST_ELEVEN: readonly string[] = [
   outbox,
   turns,
   figures,
@@ -35,18 +34,44 @@ export const MIGRATIONS: readonly string[] = [
   handlers,
 ];
 
-/** Extracts the last definition of each view and trigger from the baseline's migrations. */
-function baselineViewsAndTriggers(): Iterable<string> {
-  const definitions = MIGRATIONS.slice(0, BASELINE_REVISION)
-    .join("\n")
-    .matchAll(/^CREATE (?:VIEW (\S+).*?|TRIGGER (\S+).*?^END);$/gms);
-  return new Map([...definitions].map(([sql, view, trigger]) => [view ?? trigger, sql])).values();
+/** The step at index n brings a database from revision n to n + 1. Released steps are frozen. */
+export const MIGRATIONS: readonly string[] = [...FIRST_ELEVEN, oneLineViews(FIRST_ELEVEN)];
+
+/** Extracts the last definition of each view and trigger, in the order of creation. */
+function viewsAndTriggers(migrations: readonly string[]): string[] {
+  const definitions = new Map<string | undefined, string>();
+  const pattern = /^CREATE (?:VIEW (\S+).*?|TRIGGER (\S+).*?^END);$/gms;
+  for (const [sql, view, trigger] of migrations.join("\n").matchAll(pattern)) {
+    definitions.delete(view ?? trigger);
+    definitions.set(view ?? trigger, sql);
+  }
+  return [...definitions.values()];
+}
+
+/**
+ * Migration 12 puts each view on one line, because drizzle-kit rejects a database with any other
+ * view. It is generated, since dropping a view also drops hundreds of lines of triggers.
+ */
+function oneLineViews(earlier: readonly string[]): string {
+  const definitions = viewsAndTriggers(earlier);
+  return definitions
+    .flatMap((sql) => {
+      const view = /^CREATE VIEW main\.(\w+)/.exec(sql)?.[1];
+      if (view === undefined || !sql.includes("\n")) return [];
+      const onView = new RegExp(`INSTEAD OF INSERT ON ${view}\\b`);
+      return [
+        `DROP VIEW main.${view};`,
+        sql.replace(/--.*/g, "").replace(/\n\s*/g, " "),
+        ...definitions.filter((trigger) => onView.test(trigger)),
+      ];
+    })
+    .join("\n");
 }
 
 /** What a new database gets: the frozen baseline, and the migrations that came after it. */
 export const SCHEMA: string = [
   schema,
-  ...baselineViewsAndTriggers(),
+  ...viewsAndTriggers(MIGRATIONS.slice(0, BASELINE_REVISION)),
   ...MIGRATIONS.slice(BASELINE_REVISION),
 ].join("\n");
 
@@ -121,9 +146,9 @@ function setRevision(db: Handle, revision: number): void {
  * The names of all tables, indexes, triggers and views that these texts create. The database of a
  * program may use one of them already.
  */
-function namesIn(texts: readonly string[]): string[] {
+export function namesIn(texts: readonly string[]): string[] {
   const creates = /^CREATE (?:UNIQUE )?(?:TABLE|INDEX|TRIGGER|VIEW) main\.(\w+)/gm;
-  return texts.flatMap((text) => [...text.matchAll(creates)].map((match) => match[1] ?? ""));
+  return [...new Set(Array.from(texts.join("\n").matchAll(creates), (match) => match[1] ?? ""))];
 }
 
 /** Returns those of the names that exist in the database, in upper or lower case. */

@@ -8,19 +8,26 @@ import { refuseImpostor } from "./file/ownership.ts";
 import { keepLog } from "./file/write_ahead_log.ts";
 import { install, isInstalled, parts } from "./migrate.ts";
 import { openDatabase, type OpenOptions } from "./open.ts";
+import { needsRepair, repair, repairable } from "./repair.ts";
 import { inWriteTransaction, openAside } from "./sqlite.ts";
 
 /**
  * `outbox migrate --install`: adds the tables to the database of a program. Journal mode and file
- * mode stay as they are. If the tables are there already, this is `migrate`.
+ * mode stay as they are. If the tables are there already, this is `repair` and `migrate`.
  * @returns what `keepLog` returns
  * @throws OutboxError
  */
-export async function installInto(terms: OpenOptions): Promise<"kept" | "in use"> {
+export async function installInto(
+  terms: OpenOptions,
+  warn?: (text: string) => void,
+): Promise<"kept" | "in use"> {
   const db = await openAny(terms);
   try {
     refuseImpostor(db);
-    if (!isInstalled(db)) {
+    const wasInstalled = isInstalled(db);
+    const loss = needsRepair(db) ? inWriteTransaction(db, () => repair(db)) : null;
+    if (loss !== null) warn?.(loss);
+    if (!wasInstalled) {
       inWriteTransaction(db, () => install(db));
       return "kept";
     }
@@ -53,8 +60,9 @@ export async function migrate(
     install(model, steps);
     const has = new Set(parts(db));
     const lost = parts(model).filter((part) => !has.has(part));
+    const hasLostColumns = lost.some((part) => part.includes("."));
     if (lost.length > 0)
-      throw notWhole(
+      throw (hasLostColumns ? notWhole : repairable)(
         terms.path,
         `${lost.join(" and ")} ${lost.length === 1 ? "is" : "are"} missing`,
       );

@@ -11,8 +11,8 @@ export const SCHEMA_VERSION: number = 7;
 /** The revision that `schema.sql` creates. Up to here, version and revision were one number. */
 export const BASELINE_REVISION: number = 7;
 
-/** The number of the latest file in `migrations/`. */
-export const SCHEMA_REVISION: number = 11;
+/** The number of migrations in `migrate.ts`. */
+export const SCHEMA_REVISION: number = 12;
 
 /** The tables of the schema. A test compares them with `schema.sql`. */
 export const TABLES: readonly string[] = [

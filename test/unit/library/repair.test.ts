@@ -1,0 +1,94 @@
+/** `install` after a schema tool has dropped parts of the schema. */
+import { Database } from "bun:sqlite";
+import { expect, spyOn, test } from "bun:test";
+import { countPending, enqueue, install } from "../../../src/index.ts";
+import { install as migrateTo, MIGRATIONS, parts } from "../../../src/store/sqlite/migrate.ts";
+import { column } from "../../../src/store/sqlite/sqlite.ts";
+
+const REQUEST = { kind: "paid", deliver_to: "billing" };
+
+function withMessage(revision = MIGRATIONS.length): Database {
+  const db = new Database(":memory:");
+  migrateTo(db, MIGRATIONS.slice(0, revision));
+  db.run("INSERT INTO dispatch_enqueue (kind, deliver_to) VALUES ('paid', 'billing')");
+  return db;
+}
+
+function dropAll(db: Database, type: string): void {
+  const sql = `SELECT name FROM sqlite_schema WHERE type = '${type}' AND name NOT LIKE 'sqlite%'`;
+  for (const name of column(db, sql)) db.run(`DROP ${type} ${String(name)}`);
+}
+
+const COMPLETE = parts(withMessage());
+
+test.each(
+  ["view", "trigger", "index"].flatMap((type) =>
+    [5, 7, MIGRATIONS.length].map((revision) => [type, revision] as const),
+  ),
+)("install restores every %s of revision %d and keeps the messages", (type, revision) => {
+  using db = withMessage(revision);
+  dropAll(db, type);
+  install(db);
+  expect(parts(db)).toEqual(COMPLETE);
+  enqueue(db, REQUEST);
+  expect(countPending(db)).toBe(2);
+});
+
+test("a restored trigger fires in its original order", () => {
+  using db = withMessage();
+  const sql = `SELECT name FROM sqlite_schema WHERE type = 'trigger' ORDER BY tbl_name, rowid`;
+  const before = column(db, sql);
+  db.run("DROP TRIGGER dispatch_enters");
+  install(db);
+  expect(column(db, sql)).toEqual(before);
+});
+
+test("without the views, enqueue fails and points to install", () => {
+  using db = withMessage();
+  dropAll(db, "view");
+  expect(() => enqueue(db, REQUEST)).toThrow(
+    expect.objectContaining({ hint: expect.stringContaining("--install") }),
+  );
+});
+
+test("if every table is lost, install recreates them and warns once", () => {
+  using warn = spyOn(process, "emitWarning").mockImplementation(() => {});
+  using db = withMessage();
+  dropAll(db, "table");
+  install(db);
+  install(db);
+  expect(parts(db)).toEqual(COMPLETE);
+  expect(warn).toHaveBeenCalledTimes(1);
+  expect(warn).toHaveBeenCalledWith(expect.any(String), { code: "OUTBOX_TABLES_LOST" });
+});
+
+test.each(["dispatch_outbox", "dispatch_schema", "status_transitions"])(
+  "if only %s is lost, install names it and changes nothing",
+  (table) => {
+    using db = withMessage(7);
+    db.run(`DROP TABLE ${table}`);
+    const before = parts(db);
+    expect(() => install(db)).toThrow(new RegExp(`lost.*: ${table}$`));
+    expect(parts(db)).toEqual(before);
+  },
+);
+
+test("an application's view with one of our names is not taken for a leftover", () => {
+  using db = new Database(":memory:");
+  db.run("CREATE VIEW dispatch_turn AS SELECT 1");
+  expect(() => install(db)).toThrow("name conflict");
+});
+
+test("install does not put its own definitions into a newer schema", () => {
+  using db = withMessage();
+  db.run("UPDATE dispatch_schema SET revision = 99; DROP INDEX dispatch_due");
+  install(db);
+  expect(parts(db)).not.toContain("dispatch_due");
+});
+
+test("every view is defined on one line, or drizzle-kit cannot read the database", () => {
+  using db = withMessage();
+  expect(
+    column(db, "SELECT name FROM sqlite_schema WHERE type = 'view' AND instr(sql, char(10))"),
+  ).toEqual([]);
+});

@@ -71,18 +71,24 @@ DECLARE
   END;
 BEGIN
   IF wrong IS NOT NULL THEN PERFORM outbox.refuse(wrong); END IF;
-  INSERT INTO outbox.status_transitions (
-    entity_id, previous_status, status, reason_code, reason_summary, source, actor, created_at,
-    metadata, settled_token)
-  VALUES (
-    NEW.id, OLD.status, NEW.status, NEW.reason_code, NEW.reason_summary, NEW.source, NEW.actor,
-    NEW.updated_at, NEW.metadata, settled);
-  INSERT INTO outbox.dispatch_uncounted (
-    at, kind, old_status, old_reason_code, status, reason_code, lag_s, is_lost)
-  VALUES (
-    NEW.updated_at, NEW.kind, OLD.status, OLD.reason_code, NEW.status, NEW.reason_code,
-    CASE WHEN NEW.status = 'delivering' THEN greatest(0, NEW.updated_at - OLD.next_attempt_at) END,
-    OLD.status = 'delivering' AND NEW.status <> 'acked' AND settled IS NULL);
+  -- `claim` and `settle` record their transitions in batches, and say so in this setting. Any role
+  -- can set it, so it does not cover the one transition that an enqueue causes.
+  IF current_setting('outbox_history.batch_depth', true) IS DISTINCT FROM pg_trigger_depth()::text
+    OR NEW.reason_code = 'dispatch.expired.replaced'
+  THEN
+    INSERT INTO outbox.status_transitions (
+      entity_id, previous_status, status, reason_code, reason_summary, source, actor, created_at,
+      metadata, settled_token)
+    VALUES (
+      NEW.id, OLD.status, NEW.status, NEW.reason_code, NEW.reason_summary, NEW.source, NEW.actor,
+      NEW.updated_at, NEW.metadata, settled);
+    INSERT INTO outbox.dispatch_uncounted (
+      at, kind, old_status, old_reason_code, status, reason_code, lag_s, is_lost)
+    VALUES (
+      NEW.updated_at, NEW.kind, OLD.status, OLD.reason_code, NEW.status, NEW.reason_code,
+      CASE WHEN NEW.status = 'delivering' THEN greatest(0, NEW.updated_at - OLD.next_attempt_at) END,
+      OLD.status = 'delivering' AND NEW.status <> 'acked' AND settled IS NULL);
+  END IF;
   IF NEW.ordering_key IS NOT NULL AND (
     NEW.status NOT IN ('pending', 'delivering') OR NEW.source = 'operator')
   THEN

@@ -1,5 +1,5 @@
 /** Migrates and backs up a database, on either engine. */
-import { realpathSync } from "node:fs";
+import { existsSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { parseAddress, withoutSchema } from "../core/address.ts";
 import { OutboxError } from "../core/errors.ts";
@@ -7,10 +7,12 @@ import { commandIn } from "../core/ref.ts";
 import { isAddress, quoted } from "../core/text.ts";
 import { postgresClient } from "../store/open.ts";
 import type { Right } from "../store/postgres/grants.ts";
+import { openAny, troubleOf } from "../store/sqlite/connection.ts";
+import { ownership, refuseImpostor, refuseNewer } from "../store/sqlite/file/ownership.ts";
 import { backUp } from "../store/sqlite/file/backup_file.ts";
 import { companionsOf } from "../store/sqlite/file/site.ts";
 import { installInto, migrate } from "../store/sqlite/prepare.ts";
-import { SCHEMA_REVISION, SCHEMA_VERSION, type SchemaState } from "../store/sqlite/version.ts";
+import { SCHEMA_REVISION, SCHEMA_VERSION } from "../store/sqlite/version.ts";
 import type { OpenOptions } from "../store/options.ts";
 import { type Context, pathFrom } from "./context.ts";
 import { databaseOf, namingOf } from "./databases.ts";
@@ -22,23 +24,36 @@ export interface Granted {
   readonly right: Right;
 }
 
-/** Upgrades the schema. With `install`, also adds it to an application's own database. */
+export interface MigrateOptions {
+  /** Whether to add the schema to an application's own database. */
+  readonly install: boolean;
+  readonly granted?: Granted | undefined;
+  /** Without a right, all are revoked. */
+  readonly revoked?: { readonly role: string; readonly right: Right | undefined } | undefined;
+}
+
+interface MigrateResult {
+  readonly path: string;
+  readonly schema: number;
+  readonly revision: number;
+  readonly repaired?: readonly string[];
+}
+
+/** Upgrades the schema. On PostgreSQL, also repairs it and changes the access of a role. */
 export async function migrateDatabase(
   context: Context,
-  { install, granted }: { readonly install: boolean; readonly granted: Granted | undefined },
-): Promise<{ readonly path: string; readonly schema: number; readonly revision: number }> {
+  options: MigrateOptions,
+): Promise<MigrateResult> {
+  const { install, granted, revoked } = options;
   const { settings } = await lenientSettings(context);
   const database = databaseOf(context, settings);
   const { path } = database;
   const terms = openOptions(database, { ...context, inform: context.warn });
-  if (isAddress(path)) {
-    const { version: schema, revision } = await migrateServer(terms, install, granted);
-    return { path, schema, revision };
-  }
-  if (granted !== undefined)
+  if (isAddress(path)) return migrateServer(context, terms, options);
+  if (granted !== undefined || revoked !== undefined)
     throw new OutboxError(
       "usage",
-      `--grant requires PostgreSQL, but ${path} is a SQLite database`,
+      `${granted ? "--grant" : "--revoke"} requires PostgreSQL, but ${path} is a SQLite database`,
       "use --db postgres://USER@HOST/DATABASE",
     );
   const log = await (install ? installInto(terms) : migrate(terms));
@@ -56,20 +71,67 @@ export async function migrateDatabase(
 const MIGRATION_MS = 600_000;
 
 async function migrateServer(
+  context: Context,
   terms: OpenOptions,
-  mayInstall: boolean,
-  granted?: Granted,
-): Promise<SchemaState> {
-  const { grant } = await import("../store/postgres/grants.ts");
+  { install, granted, revoked }: MigrateOptions,
+): Promise<MigrateResult> {
+  const { grant, revoke } = await import("../store/postgres/grants.ts");
   const server = await import("../store/postgres/migrate.ts");
   const client = await postgresClient({ ...terms, lockTimeoutMs: MIGRATION_MS });
   try {
-    const state = await server.migrate(client, mayInstall ? "install" : "refuse");
+    const { version, revision, repaired } = await server.migrate(
+      client,
+      install ? "install" : "refuse",
+    );
     if (granted !== undefined) await grant(client, granted.role, granted.right);
-    return state;
+    if (revoked !== undefined && (await revoke(client, revoked.role, revoked.right)))
+      context.warn(
+        `role ${quoted(revoked.role)} still has access through another role, PUBLIC or superuser status`,
+      );
+    if (repaired.includes("privileges"))
+      context.warn(
+        "the outbox functions were open to every role; grant access again with outbox migrate --grant",
+      );
+    return {
+      path: terms.path,
+      schema: version,
+      revision,
+      ...(repaired.length > 0 && { repaired }),
+    };
   } finally {
     await client.close();
   }
+}
+
+/** Returns the SQL of the pending migrations. With `from`, the database is not opened. */
+export async function pendingSql(context: Context, from?: number): Promise<string> {
+  const { installSql } = await import("../store/install_sql.ts");
+  const { settings } = await lenientSettings(context);
+  const options = openOptions(databaseOf(context, settings), context);
+  if (!isAddress(options.path))
+    return installSql("sqlite", { from: from ?? (await fileRevision(options)) });
+  const { schema } = parseAddress(options.path);
+  return installSql("postgres", { from: from ?? (await serverRevision(options)), schema });
+}
+
+async function fileRevision(options: OpenOptions): Promise<number> {
+  if (!existsSync(options.path) || statSync(options.path).size === 0) return 0;
+  using db = await openAny({ ...options, readOnly: true });
+  try {
+    refuseImpostor(db);
+    const owner = ownership(db);
+    if (owner.whose !== "ours") return 0;
+    refuseNewer(owner.version, options.path);
+    return Math.min(owner.revision, SCHEMA_REVISION);
+  } catch (error) {
+    throw await troubleOf(error, options.path, options);
+  }
+}
+
+async function serverRevision(options: OpenOptions): Promise<number> {
+  const { knownRevision } = await import("../store/postgres/migrate.ts");
+  const client = await postgresClient(options);
+  return knownRevision(client).finally(() => client.close());
 }
 
 /** Copies a SQLite database that may be in use. `restore` has the commands that put it back. */

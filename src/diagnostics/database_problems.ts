@@ -158,6 +158,8 @@ export interface ServerHealth {
   readonly isStandby: boolean;
   /** Also true for a standby. */
   readonly isReadOnly: boolean;
+  /** Whether the role has the privilege to change messages. */
+  readonly mayChange: boolean;
   readonly isPooled: boolean;
   /** The default isolation of this role, in small letters. */
   readonly isolation: string;

@@ -74,6 +74,12 @@ export class ChangePlans {
     for (const source of request.sources) {
       try {
         await withStore(openOptions(source, context), context, async (store) => {
+          if (!isReadOnly && (await store.health())?.mayChange === false)
+            throw new OutboxError(
+              "permission",
+              "this database role has read-only access",
+              "connect with a role that has run access",
+            );
           const effect = await preview(store, request.operation, { ...context, signal: stop });
           for (const note of notesOf(effect, query.get("id"), await store.now()))
             notes.push(sentence(source, note));

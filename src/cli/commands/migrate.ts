@@ -1,9 +1,11 @@
-/**
- * `outbox migrate`: updates a database to the schema of this program. With `--install`, adds the
- * tables to a database of another program, if it has none. With `--grant`, gives a right to a role.
- */
+/** `outbox migrate`: installs, upgrades or repairs the schema, and manages PostgreSQL access. */
 import { defineCommand } from "citty";
-import { type Granted, migrateDatabase } from "../../app/maintenance.ts";
+import {
+  type Granted,
+  migrateDatabase,
+  type MigrateOptions,
+  pendingSql,
+} from "../../app/maintenance.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { jsonLine } from "../../core/format.ts";
 import { escapeControls } from "../../core/text.ts";
@@ -11,6 +13,7 @@ import type { Args } from "../args/args.ts";
 import { type Arguments, handler } from "../args/command.ts";
 import { contextOf } from "../args/context.ts";
 import { JSON_FLAG } from "../args/flags.ts";
+import { wholeNumber } from "../args/values.ts";
 import { OK } from "../exit.ts";
 import type { Io } from "../terminal/io.ts";
 
@@ -19,15 +22,19 @@ export default defineCommand<Arguments>({
     name: "migrate",
     group: "Setup",
     description: "Install or upgrade the database schema",
-    usage: "migrate [--install] [--grant ROLE LEVEL]",
+    usage: "migrate [--install] [--grant ROLE LEVEL | --revoke ROLE | --sql]",
     details: [
       "Applies pending migrations. --install adds the tables to your application's database, so that it can enqueue in its own transactions (the transactional outbox pattern).",
-      "On PostgreSQL, the owner can grant other roles one of three access levels: enqueue (add messages but not read them), look (read-only) or run (everything except migrate).",
+      "On PostgreSQL, it also repairs the outbox after TRUNCATE, a restored dump or logical replication. The owner can grant other roles one of three access levels: enqueue (add messages but not read them), look (read-only) or run (everything except migrate). --revoke removes all access, or only LEVEL.",
     ],
     examples: [
       {
         line: "outbox migrate --install --db ./state.db",
         description: "Set up a transactional outbox in an existing database",
+      },
+      {
+        line: "outbox migrate --sql --from 0",
+        description: "Print the install SQL for your own migration tool",
       },
     ],
     exits: [1, 65, 74, 75, 77, 78],
@@ -35,33 +42,62 @@ export default defineCommand<Arguments>({
   args: {
     LEVEL: {
       type: "positional",
-      description: "Access level for --grant: enqueue, run or look",
+      description: "Access level: enqueue, run or look",
       required: false,
       choices: ["enqueue", "run", "look"],
     },
     install: { type: "boolean", description: "Add the outbox tables to an application's database" },
     grant: { type: "string", valueHint: "ROLE", description: "Grant access to a PostgreSQL role" },
+    revoke: {
+      type: "string",
+      valueHint: "ROLE",
+      description: "Revoke access from a PostgreSQL role",
+    },
+    sql: { type: "boolean", description: "Print the pending SQL instead of running it" },
+    from: {
+      type: "string",
+      valueHint: "N",
+      description: "With --sql: start at revision N (0 installs), offline",
+    },
     ...JSON_FLAG,
   },
   run: handler(run),
 });
 
 async function run(args: Args, io: Io): Promise<number> {
-  const granted = grantOf(args);
-  const result = await migrateDatabase(contextOf(args, io), {
-    install: args.on("install"),
-    granted,
-  });
-  const right = granted === undefined ? "" : `; granted ${granted.right} to ${granted.role}`;
-  const text = escapeControls(`${result.path} is at schema ${result.schema}${right}`);
-  io.out(args.on("json") ? jsonLine({ ...result, granted }) : `${text}\n`);
+  const { granted, revoked } = accessOf(args);
+  const from = wholeNumber(args, "from", 0);
+  if (args.on("sql")) {
+    const sql = await pendingSql(contextOf(args, io), from);
+    io.out(args.on("json") ? jsonLine({ sql }) : sql);
+    return OK;
+  }
+  if (from !== undefined) throw new OutboxError("usage", "--from requires --sql", "add --sql");
+  const install = args.on("install");
+  const result = await migrateDatabase(contextOf(args, io), { install, granted, revoked });
+  const parts = [
+    `${result.path} is at schema ${result.schema}`,
+    result.repaired && `repaired ${result.repaired.join(", ")}`,
+    granted && `granted ${granted.right} to ${granted.role}`,
+    revoked && `revoked ${revoked.right ?? "all access"} from ${revoked.role}`,
+  ];
+  const text = escapeControls(parts.filter((part) => part !== undefined).join("; "));
+  io.out(args.on("json") ? jsonLine({ ...result, granted, revoked }) : `${text}\n`);
   return OK;
 }
 
-function grantOf(args: Args): Granted | undefined {
-  const [role, right] = [args.text("grant"), args.words[0] as Granted["right"] | undefined];
-  if (role === undefined && right === undefined) return undefined;
-  if (role !== undefined && right !== undefined) return { role, right };
+function accessOf(args: Args): Pick<MigrateOptions, "granted" | "revoked"> {
+  const [grant, revoke] = [args.text("grant"), args.text("revoke")];
+  const right = args.words[0] as Granted["right"] | undefined;
+  if ([grant !== undefined, revoke !== undefined, args.on("sql")].filter(Boolean).length > 1)
+    throw new OutboxError(
+      "usage",
+      "--grant, --revoke and --sql cannot be combined",
+      "run migrate once for each",
+    );
+  if (revoke !== undefined) return { revoked: { role: revoke, right } };
+  if (grant === undefined && right === undefined) return {};
+  if (grant !== undefined && right !== undefined) return { granted: { role: grant, right } };
   throw new OutboxError(
     "usage",
     "--grant requires a role and an access level",

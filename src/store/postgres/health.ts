@@ -24,6 +24,7 @@ export async function serverHealth(client: Client, oldS = OLD_S): Promise<Server
     `SELECT json_build_object(
        'isStandby', pg_is_in_recovery(),
        'isReadOnly', current_setting('transaction_read_only') = 'on',
+       'mayChange', has_table_privilege(to_regclass('outbox.dispatch_outbox'), 'UPDATE'),
        'isolation', max(reset_val) FILTER (WHERE name = 'default_transaction_isolation'),
        'commitsEarly', bool_or(name = 'synchronous_commit' AND reset_val = 'off'),
        'hasAsynchronousStandby',

@@ -67,8 +67,6 @@ export function prepare(
     await db.run(LOCK_SCHEMA);
     const found = await stateOf(db, address);
     if (found === null) await checkInstall(db, address, missing);
-    else if (found.version > SCHEMA_VERSION)
-      throw newerSchema(address, found.version, SCHEMA_VERSION);
     else if (found.revision >= steps.length) return found;
     else await requireOwner(db, address, "run migrations");
     await db.run(migrationScript(db.schema, found?.revision ?? 0, steps));
@@ -76,13 +74,19 @@ export function prepare(
   });
 }
 
+/** Returns how many of this program's migrations the database has. */
+export async function knownRevision(client: Client): Promise<number> {
+  return Math.min((await stateOf(client, client.address))?.revision ?? 0, MIGRATIONS.length);
+}
+
 /** Returns null if the schema is missing or empty. */
-export async function stateOf(db: Queries, address: string): Promise<SchemaState | null> {
+async function stateOf(db: Queries, address: string): Promise<SchemaState | null> {
   const names = await namesIn(db);
   if (names.length === 0) return null;
   if (isOutbox(names)) {
     const state = await readSchemaState(db);
     if (state === null) throw missingVersion(address);
+    if (state.version > SCHEMA_VERSION) throw newerSchema(address, state.version, SCHEMA_VERSION);
     return state;
   }
   throw new OutboxError(

@@ -72,7 +72,7 @@ export async function messagesView(reader: Reader, query: URLSearchParams): Prom
     STATUSES.map((status) => [status, sum(parts.map((part) => part.counts[status]))]),
   );
   return {
-    ...reader.frame(sources),
+    ...reader.frame(sources, chosen(sources, input.source)),
     ...(await pageOf(
       parts.map(({ entries }) => entries),
       after,

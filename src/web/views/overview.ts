@@ -65,7 +65,7 @@ export async function overviewView(reader: Reader, query: URLSearchParams): Prom
     headline,
     line: [rest, ...whoDelivers(read)].join(" "),
     firstSteps: facts.isFresh ? firstSteps(facts).map((step) => shownRemedy(step)) : [],
-    troubles: troublesOf(facts),
+    troubles: troublesOf(facts, (sources) => reader.isDenied(sources)),
     figures: read.length === 0 ? null : figuresOf(read, range, frame.now),
     ...busiest(read.flatMap(({ destinations }) => destinations)),
     dead: deadOf(read),

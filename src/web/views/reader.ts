@@ -28,16 +28,25 @@ export class Reader {
   readonly options: ReaderOptions;
   /** The last error of each silent server, by its address, and whether it is being asked again. */
   private readonly silent = new Map<string, { readonly error: OutboxError; isAsked: boolean }>();
+  /** Whether the role could change each source at its latest read, by path. */
+  private readonly mayChange = new Map<string, boolean>();
 
   constructor(context: Context, options: ReaderOptions) {
     this.context = context;
     this.options = options;
   }
 
-  frame(sources: readonly Source[]): Frame {
+  /** Whether the role may change none of these sources. Those that never answered do not count. */
+  isDenied(sources: readonly Source[]): boolean {
+    const known = sources.flatMap(({ path }) => this.mayChange.get(path) ?? []);
+    return known.length > 0 && !known.includes(true);
+  }
+
+  /** @param shown the sources that the buttons of the view would change */
+  frame(sources: readonly Source[], shown: readonly Source[] = sources): Frame {
     return {
       now: this.context.clock.now(),
-      isReadOnly: this.options.readOnly,
+      isReadOnly: this.options.readOnly || this.isDenied(shown),
       sources: sources.map(({ name }) => name),
     };
   }
@@ -86,9 +95,10 @@ export class Reader {
     } as const;
     const askedAtMs = context.clock.monotonicMs();
     try {
-      const answer = await withStore(terms, context, async (store) =>
-        work({ ...source, store, aheadS: await clockAheadS(store, context) }),
-      );
+      const answer = await withStore(terms, context, async (store) => {
+        this.mayChange.set(source.path, (await store.health())?.mayChange ?? true);
+        return work({ ...source, store, aheadS: await clockAheadS(store, context) });
+      });
       this.silent.delete(source.path);
       return answer;
     } catch (error) {

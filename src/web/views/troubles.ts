@@ -8,7 +8,10 @@ import { MANY_FAILURES, type Trouble, troubleKey } from "../../diagnostics/probl
 import { shownError } from "./secrets.ts";
 import type * as Shape from "../shapes.ts";
 
-export function troublesOf({ troubles, sources }: StatusReport): readonly Shape.Trouble[] {
+export function troublesOf(
+  { troubles, sources }: StatusReport,
+  isDenied: (sources: readonly Source[]) => boolean,
+): readonly Shape.Trouble[] {
   const groups = sources.flatMap(({ content }) => content?.groups ?? []);
   const keys = sources.map((each) => new Set(each.troubles.map(troubleKey)));
   return troubles.map((trouble) => {
@@ -19,7 +22,11 @@ export function troublesOf({ troubles, sources }: StatusReport): readonly Shape.
       ({ first, count }) => first === trouble.first && count === trouble.count,
     );
     const look = lookOf(trouble, own.source, isOneGroup);
-    return { ...shownTrouble(trouble, scope), look: look === null ? null : within(scope, look) };
+    const shown = shownTrouble(trouble, scope);
+    const remedies = isDenied([own, ...others].map(({ source }) => source))
+      ? shown.remedies.map((remedy) => ({ ...remedy, verb: null, terms: {} }))
+      : shown.remedies;
+    return { ...shown, remedies, look: look === null ? null : within(scope, look) };
   });
 }
 

@@ -32,7 +32,9 @@ function convert(schema: v.GenericSchema): object {
 }
 
 function typeOf(schema: v.GenericSchema): object {
-  const { entries, dictionary } = metadataOf(schema);
+  const { entries, dictionary, details, json } = metadataOf(schema);
+  if (details !== undefined) return typeOf(details());
+  if (json?.["anyOf"] !== undefined) return {};
   const type = ["object", "null"];
   if (entries !== undefined) {
     const properties = Object.entries(entries).map(
@@ -51,7 +53,7 @@ function typeOf(schema: v.GenericSchema): object {
       propertyNames: convert(dictionary[0]),
       additionalProperties: convert(dictionary[1]),
     };
-  // The only unions are durations and sizes.
+  // The remaining unions are durations and sizes.
   const { $schema: _, anyOf, ...rest } = toJsonSchema(schema, config);
   return anyOf === undefined ? rest : { type: ["string", "integer"], ...rest };
 }

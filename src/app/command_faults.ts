@@ -65,6 +65,7 @@ function faultIn(
   const { routes } = settings.dispatch;
   if (routes.get(kind) === null) return { is: "left to others", kind };
   const policy = policyFor(settings, kind);
+  if (policy?.http !== undefined) return null;
   const [program] = policy?.notifyTemplate ?? [];
   if (program === undefined)
     return { is: "unset", kind: routes.size === 0 ? null : kind, hasFile: file !== null };

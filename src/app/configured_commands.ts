@@ -1,15 +1,23 @@
 /** Checks that the commands in the settings exist, and that no other user can change them. */
 import { ALERT_KIND } from "../core/alert.ts";
+import { undeliverable } from "../core/http.ts";
 import { isAddress, quoted } from "../core/text.ts";
 import { filesBy } from "../platform/files.ts";
 import { exposureOf, follow } from "../platform/trust.ts";
 import type { Advice } from "../settings/advice.ts";
 import { homeOf, isVisible } from "../settings/file.ts";
 import type { Explained } from "../settings/mistakes.ts";
-import { type Key, policyFor, type RoutePolicy, type Settings } from "../settings/settings.ts";
+import {
+  hasTransport,
+  type Key,
+  policyFor,
+  type RoutePolicy,
+  type Settings,
+} from "../settings/settings.ts";
 import { settingName } from "../settings/validators.ts";
 import { readableByOthers } from "../store/sqlite/file/site.ts";
 import { lookUp } from "../transport/command/look_up.ts";
+import { checkEndpoints } from "./configured_endpoints.ts";
 import type { Host } from "./context.ts";
 
 export interface CommandAdvice {
@@ -40,10 +48,11 @@ export function readableDatabases(
   });
 }
 
-/** Looks for each command as a runner does. A problem that several routes share comes once. */
-export function checkCommands({ settings, lineOf }: Explained, host: Host): CommandAdvice {
+/** Looks for each command and secret as a runner does. A problem that several routes share comes once. */
+export function checkCommands(explained: Explained, host: Host): CommandAdvice {
+  const { settings, lineOf } = explained;
   const policies = policiesOf(settings);
-  if (policies.every(([, { notifyTemplate }]) => notifyTemplate === null)) {
+  if (!policies.some(([, policy]) => hasTransport(policy))) {
     const message = "dispatch.notify_template is not set, so nothing can be delivered";
     return { missing: [{ line: null, message }], warnings: [] };
   }
@@ -76,14 +85,24 @@ export function checkCommands({ settings, lineOf }: Explained, host: Host): Comm
       if (exposure !== null) add(warnings, `other users can modify ${file}, because ${exposure}`);
     }
   }
+  const http = checkEndpoints(explained, (file, isPublic) => fileWarnings(file, isPublic, host));
   const alerts = alertsProblem(settings);
   return {
     missing: [
       ...missing.values(),
+      ...http.missing,
       ...(alerts === null ? [] : [{ line: lineOf(["alerts", "to"]), message: alerts }]),
     ],
-    warnings: [...warnings.values()],
+    warnings: [...warnings.values(), ...http.warnings],
   };
+}
+
+function fileWarnings(file: string, isPublic: boolean, { uid }: Host): readonly string[] {
+  const exposure = exposureText(file, uid);
+  if (exposure !== null) return [`other users can modify ${file}, because ${exposure}`];
+  return isPublic || readableByOthers(file, uid).length === 0
+    ? []
+    : [`other users can read a secret; restrict access with chmod go-r ${quoted(file)}`];
 }
 
 /**
@@ -92,8 +111,12 @@ export function checkCommands({ settings, lineOf }: Explained, host: Host): Comm
  */
 function alertsProblem(settings: Settings): string | null {
   const isLeft = settings.dispatch.routes.get(ALERT_KIND) === null;
-  const hasCommand = policyFor(settings, ALERT_KIND)?.notifyTemplate != null;
-  return settings.alerts.to === null || isLeft || hasCommand
+  const policy = policyFor(settings, ALERT_KIND);
+  const { to } = settings.alerts;
+  if (to === null || isLeft) return null;
+  const problem = policy?.http === undefined ? null : undeliverable(policy.http, to);
+  if (problem !== null) return `alerts.to: ${problem}, so alerts cannot be delivered`;
+  return hasTransport(policy)
     ? null
     : `alerts.to: no command is set for kind ${ALERT_KIND}, so alerts cannot be delivered`;
 }

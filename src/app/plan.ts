@@ -7,7 +7,9 @@ import { homeOf } from "../settings/file.ts";
 import { type Loaded, policyFor, type RoutePolicy } from "../settings/settings.ts";
 import { CommandTransport } from "../transport/command/command.ts";
 import { createSpawn } from "../transport/command/spawn.ts";
+import { HttpTransport } from "../transport/http/http.ts";
 import { type Host, pathFrom } from "./context.ts";
+import { VERSION } from "./version.ts";
 
 /**
  * How long a runner waits for a lock in one call. Timers and signals are blocked meanwhile
@@ -25,6 +27,8 @@ export function runnerPlan(loaded: Loaded, host: Host, spawn = createSpawn(host.
           transport: transportFor(policy, loaded, host, spawn),
           timeoutMs: policy.timeoutMs,
           policy: policyOf(policy, loaded),
+          ...(policy.perDestination === undefined ? {} : { perDestination: policy.perDestination }),
+          ...(policy.paceMs === undefined ? {} : { paceS: policy.paceMs / 1_000 }),
         };
   return {
     routes: new Map([...dispatch.routes].map(([kind, policy]) => [kind, route(policy)])),
@@ -66,7 +70,13 @@ export function transportFor(
   { file, settings }: Loaded,
   host: Host,
   spawn = createSpawn(host.clock),
-): CommandTransport {
+): CommandTransport | HttpTransport {
+  const outputLimit = settings.limits.outputBytes;
+  if (policy.http !== undefined)
+    return new HttpTransport(
+      { route: policy.http, env: host.env, outputLimit, userAgent: `outbox/${VERSION}` },
+      host.clock,
+    );
   // Commands run in another directory, where a relative path leads elsewhere.
   const passwords = host.env["PGPASSFILE"] ?? "";
   const options = {
@@ -76,7 +86,7 @@ export function transportFor(
     settingsEnv: policy.env,
     config: file,
     cwd: workingDirectory(host),
-    outputLimit: settings.limits.outputBytes,
+    outputLimit,
     permanentExitCodes: policy.permanentExitCodes,
   };
   return new CommandTransport(options, host.clock, spawn);

@@ -1,12 +1,13 @@
 /** Determines the program, flags and environment with which a service manager starts a runner. */
 import { realpathSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
+import { secretsOf } from "../core/http.ts";
 import { inheritedPassword } from "../core/template.ts";
 import { isAddress } from "../core/text.ts";
 import { users } from "../platform/files.ts";
 import { homeOf } from "../settings/file.ts";
 import { readSettings } from "../settings/load.ts";
-import type { Settings } from "../settings/settings.ts";
+import { endpointsOf, type Settings } from "../settings/settings.ts";
 import { lookUp } from "../transport/command/look_up.ts";
 import { type Context, pathFrom } from "./context.ts";
 import { databaseOf, namedDatabase } from "./databases.ts";
@@ -48,6 +49,7 @@ export async function serviceOf(context: Context, allowNetworkFs: boolean): Prom
         `set ${name} in the crontab or service file, or write its value into ${file}`,
     );
   }
+  warnOfHttpVariables(settings, env, context);
   return {
     program: launcherPath(context) ?? programIn(context),
     flags: [
@@ -62,6 +64,27 @@ export async function serviceOf(context: Context, allowNetworkFs: boolean): Prom
     isRoot: context.uid === 0,
     stopS: Math.ceil(settings.run.shutdownGraceMs / 1_000) + TO_END_S,
   };
+}
+
+/** Other users can read a service definition, so secrets and proxy URLs are not copied into it. */
+function warnOfHttpVariables(settings: Settings, env: Service["env"], context: Context): void {
+  const endpoints = endpointsOf(settings);
+  if (endpoints.length === 0) return;
+  const secrets = endpoints
+    .flatMap(secretsOf)
+    .flatMap((secret) => ("variables" in secret ? secret.variables : []))
+    .filter(({ name, hasDefault, value }) => !(name in env) && (!hasDefault || value !== ""))
+    .map(({ name }) => name);
+  const network = Object.keys(context.env).filter(
+    (name) =>
+      /^(?:(?:https?|all)_proxy|SSL_CERT_(?:FILE|DIR)|NODE_EXTRA_CA_CERTS)$/i.test(name) &&
+      context.env[name] !== "",
+  );
+  for (const name of new Set([...secrets, ...network]))
+    context.warn(
+      `HTTP routes use ${name}, which a service does not inherit; set it in the crontab or ` +
+        `service file${secrets.includes(name) ? ", or use { file: PATH } in the settings" : ""}`,
+    );
 }
 
 /** Whether the password comes from a variable. Others can read a service, so it holds none. */

@@ -6,8 +6,9 @@ import type { CommandFields } from "../core/template.ts";
 import type { Cause } from "../diagnostics/causes.ts";
 import type { RunnerDeps } from "../runner/deps.ts";
 import { NO_ROUTE } from "../runner/plan.ts";
-import { type Loaded, policyFor } from "../settings/settings.ts";
+import { type Loaded, policyFor, type RoutePolicy } from "../settings/settings.ts";
 import type { Job } from "../transport/command/start.ts";
+import type { RequestPreview } from "../transport/http/http.ts";
 import { commandFaults } from "./command_faults.ts";
 import type { Context } from "./context.ts";
 import { databaseOf } from "./databases.ts";
@@ -22,13 +23,17 @@ export interface TestOptions {
   readonly interrupts: () => Pick<RunnerDeps, "stop" | "now">;
 }
 
-/** A command and its outcome, even if it did not start. */
-export interface TestResult {
+export interface TestCommand {
   readonly job: Job;
   /** The environment variables worth showing, without secrets. */
   readonly variables: readonly string[];
+}
+
+/** What was sent and its outcome, even if the attempt did not start. */
+export interface TestResult {
+  readonly input: TestCommand | RequestPreview;
   readonly outcome: Outcome;
-  /** The signal that ended the command, if any. */
+  /** The signal that ended the attempt, if any. */
   readonly stoppedBy: AbortSignal | null;
 }
 
@@ -51,14 +56,30 @@ export async function testDelivery(
   const { path: database } = databaseOf(context, loaded.settings);
   const { stop, now } = options.interrupts();
   const sending = { database, timeoutMs: policy.timeoutMs, abort: stop, force: now };
-  const job = transport.job(message, sending);
+  const input =
+    "job" in transport
+      ? testCommand(transport.job(message, sending), policy)
+      : transport.preview(message);
+  if (typeof input === "string") return { why: input, remedies: [] };
   const outcome = await transport.send(message, sending);
+  if (
+    outcome.kind === "ok" &&
+    "url" in input &&
+    /^\s*\{[^{]*"ok"\s*:\s*false/.test(outcome.report.head)
+  )
+    context.warn(
+      'the response says "ok": false, so the service may have refused the message; a runner counts every 2xx as delivered',
+    );
+  return { input, outcome, stoppedBy: stop.aborted ? stop : null };
+}
+
+function testCommand(job: Job, policy: RoutePolicy): TestCommand {
   const variables = [
     ...SHOWN.map((name) => `${name}=${job.env[name] ?? ""}`),
     // The values of these variables are often secrets.
     ...Object.keys(policy.env).map((name) => `${name}=…`),
   ];
-  return { job, variables, outcome, stoppedBy: stop.aborted ? stop : null };
+  return { job, variables };
 }
 
 /** The variables that are useful to see for a test message. */

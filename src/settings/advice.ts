@@ -1,6 +1,6 @@
 /** Warns of settings that are allowed but probably not meant. */
 import { type Placeholder, placeholderOf } from "../core/template.ts";
-import type { Key, Loaded } from "./settings.ts";
+import { hasTransport, type Key, type Loaded } from "./settings.ts";
 import { settingName } from "./validators.ts";
 
 export interface Advice {
@@ -25,10 +25,7 @@ export function advice(loaded: Loaded, lineOf: LineOf): Advice[] {
 function aboutKinds({ settings }: Loaded, lineOf: LineOf): Advice[] {
   const { default: fallback, routes } = settings.dispatch;
   const warnings: Advice[] = [];
-  if (
-    fallback.notifyTemplate === null &&
-    [...routes.values()].some((route) => route?.notifyTemplate != null)
-  )
+  if (!hasTransport(fallback) && [...routes.values()].some(hasTransport))
     warnings.push({
       line: null,
       message: "dispatch.notify_template is not set, so kinds without a route are not delivered",

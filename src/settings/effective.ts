@@ -1,5 +1,6 @@
 /** Lists the value of each setting and where it comes from, for `config show`. */
 import { formatDuration } from "../core/duration.ts";
+import { describeUrl, describeValue, type Endpoint } from "../core/http.ts";
 import type { Explained } from "./mistakes.ts";
 import type { Key, RoutePolicy } from "./settings.ts";
 import { formatSize, settingName } from "./validators.ts";
@@ -11,7 +12,7 @@ export interface EffectiveSetting {
    * The value as a file would have it: durations and sizes are text. Null if nothing is set. `env`
    * shows only the names of its variables.
    */
-  readonly value: string | number | readonly string[] | readonly number[] | null;
+  readonly value: string | number | boolean | readonly string[] | readonly number[] | null;
   /** `default`, `FILE:LINE`, or what overrides the file: `--db`, `OUTBOX_DB`. */
   readonly from: string;
 }
@@ -81,11 +82,26 @@ function policy(
     return { name: settingName(own.concat(path)), value, from: placeOf(explained, places) };
   };
   // `stdin` belongs to the command, so it comes from the same section.
-  const beside = levels.find((level) => explained.lineOf(level.concat("notify_template")) !== null);
-  const stdin = (beside ?? own).concat("stdin");
+  const beside =
+    levels.find((level) =>
+      ["notify_template", "http"].some((name) => explained.lineOf(level.concat(name)) !== null),
+    ) ?? own;
+  const transport = (value: EffectiveSetting["value"], name: string): EffectiveSetting => ({
+    ...one(value, name),
+    from: placeOf(explained, [beside.concat(name)]),
+  });
+  const http = [...(route.http ?? [])].flatMap(([destination, endpoint]) => {
+    const section = destination === null ? ["http"] : ["http", "to", destination];
+    return endpointValues(endpoint).map(([key, value]) => ({
+      name: settingName(own.concat(section, key)),
+      value,
+      from: placeOf(explained, [beside.concat(section, key), beside.concat("http", key)]),
+    }));
+  });
   return [
-    one(route.notifyTemplate, "notify_template"),
-    { ...one(route.stdin, "stdin"), from: placeOf(explained, [stdin]) },
+    transport(route.notifyTemplate, "notify_template"),
+    transport(route.stdin, "stdin"),
+    ...(http.length === 0 && levels.length === 1 ? [one(null, "http")] : http),
     one(formatDuration(route.timeoutMs), "timeout"),
     one(route.maxAttempts, "max_attempts"),
     one(formatDuration(route.backoff.baseMs), "backoff", "base"),
@@ -94,6 +110,24 @@ function policy(
     one(route.permanentExitCodes, "permanent_exit_codes"),
     // Values of variables are often secrets, and people send this list when they ask for help.
     one(Object.keys(route.env), "env"),
+    ...(route.perDestination === undefined ? [] : [one(route.perDestination, "per_destination")]),
+    ...(route.paceMs === undefined ? [] : [one(formatDuration(route.paceMs), "pace")]),
+  ];
+}
+
+/** Shows where each secret comes from. The constants in a JSON body may be secrets too. */
+function endpointValues(endpoint: Endpoint): [key: string, value: EffectiveSetting["value"]][] {
+  const { headers, body, sign, tls } = endpoint;
+  const named = (entries: Endpoint["headers"]): string[] =>
+    entries.map(([name, value]) => `${name}: ${describeValue(value)}`);
+  return [
+    ["url", describeUrl(endpoint)],
+    ["headers", named(headers)],
+    ["body", typeof body === "string" ? body : "a JSON mapping"],
+    ["sign", sign.map(describeValue)],
+    ["tls", named(Object.entries(tls))],
+    ["permanent_statuses", endpoint.permanentStatuses],
+    ["allow_private", endpoint.allowPrivate],
   ];
 }
 

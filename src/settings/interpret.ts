@@ -8,6 +8,7 @@ import { formatDuration } from "../core/duration.ts";
 import { OutboxError } from "../core/errors.ts";
 import { isAddress, splitPassword } from "../core/text.ts";
 import { absolute, type Place } from "./file.ts";
+import { httpRouteOf } from "./http.ts";
 import { FILE, type File, type RouteSettings } from "./schema.ts";
 import type { DatabaseSetting, Problem, Reading, RoutePolicy, Settings } from "./settings.ts";
 import { expandDatabase } from "./variables.ts";
@@ -157,17 +158,15 @@ function policyOf(
   }
   const attempts = attemptsOf(dispatch, route, path, backoff);
   if (typeof attempts !== "number") problems.push(attempts);
-  const section = route ?? dispatch;
-  if (section.stdin !== undefined && section.notify_template === undefined) {
-    const message = "requires notify_template in the same section";
-    const lacks = [...path, "notify_template"];
-    problems.push({ path: [...path, "stdin"], of: "key", message, lacks });
-  }
-  const { notify_template: template, stdin = null } =
-    route?.notify_template === undefined ? dispatch : route;
+  problems.push(...transportConflicts(route ?? dispatch, path));
+  const transport =
+    route !== null && (route.notify_template ?? route.http) !== undefined
+      ? transportOf(route, path, place)
+      : transportOf(dispatch, ["dispatch"], place);
+  problems.push(...transport.problems);
   const policy = {
-    notifyTemplate: template === undefined ? null : commandIn(template, place),
-    stdin,
+    ...transport.settings,
+    ...ownLimits(route),
     maxAttempts: typeof attempts === "number" ? attempts : DEFAULT_MAX_ATTEMPTS,
     backoff,
     timeoutMs: route?.timeout ?? dispatch.timeout,
@@ -178,6 +177,41 @@ function policyOf(
     ),
   };
   return { policy, problems };
+}
+
+function ownLimits(route: RouteSettings | null): Pick<RoutePolicy, "perDestination" | "paceMs"> {
+  return {
+    ...(route?.per_destination === undefined ? {} : { perDestination: route.per_destination }),
+    ...(route?.pace === undefined ? {} : { paceMs: route.pace }),
+  };
+}
+
+function transportConflicts(section: RouteSettings, path: readonly string[]): Problem[] {
+  if (section.notify_template !== undefined) {
+    const message = "cannot be combined with notify_template; remove one, or move it to a route";
+    return section.http === undefined ? [] : [{ path: [...path, "http"], of: "key", message }];
+  }
+  if (section.stdin === undefined) return [];
+  const message =
+    section.http === undefined
+      ? "requires notify_template in the same section"
+      : "applies only to commands; remove it, or use http.body";
+  return [{ path: [...path, "stdin"], of: "key", message, lacks: [...path, "notify_template"] }];
+}
+
+function transportOf(
+  { notify_template: template, stdin, http }: RouteSettings,
+  path: readonly string[],
+  place: Place,
+): {
+  readonly settings: Pick<RoutePolicy, "notifyTemplate" | "stdin" | "http">;
+  readonly problems: readonly Problem[];
+} {
+  const notifyTemplate = template === undefined ? null : commandIn(template, place);
+  const command = { notifyTemplate, stdin: stdin ?? null };
+  if (http === undefined) return { settings: command, problems: [] };
+  const { route, problems } = httpRouteOf(http, [...path, "http"], place);
+  return { settings: { ...command, http: route }, problems };
 }
 
 /**

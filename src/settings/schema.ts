@@ -7,6 +7,7 @@ import { DEFAULT_BACKOFF, DEFAULT_MAX_ATTEMPTS, MAX_ATTEMPTS_LIMIT } from "../co
 import { STDIN_CONTENTS } from "../core/template.ts";
 import { formatDuration, MAX_DURATION_MS } from "../core/duration.ts";
 import { DEFAULT_LIMITS } from "../core/request.ts";
+import { httpSchema } from "./http.ts";
 import { ALERT_STATUSES, LOG_FORMATS, LOG_LEVELS } from "./settings.ts";
 import * as is from "./validators.ts";
 
@@ -54,7 +55,13 @@ const shared = {
     undefined,
     { example: "text" },
   ),
-  timeout: setting(timer(1), "Time limit after which the command is killed and the attempt fails."),
+  http: setting(
+    v.lazy(httpSchema),
+    "POST messages to a URL instead of running notify_template. Keys: url, headers, body, sign, to, tls, permanent_statuses and allow_private.",
+    undefined,
+    { words: "a mapping", example: "{ url: { file: slack.url } }", details: httpSchema },
+  ),
+  timeout: setting(timer(1), "Time limit for an attempt. A command that exceeds it is killed."),
   // No default here: `attemptsOf` must see whether the file sets this or `retry_for`.
   max_attempts: setting(
     is.integer(1, MAX_ATTEMPTS_LIMIT),
@@ -78,6 +85,14 @@ const shared = {
     "Extra environment variables for the command, taken literally. PATH is also used to find the command. OUTBOX_* names are reserved.",
     undefined,
     { example: "{ PATH: /usr/local/bin:/usr/bin:/bin }" },
+  ),
+  per_destination: setting(
+    is.integer(1, 1_024),
+    "Maximum concurrent deliveries per destination and database, across all runners.",
+  ),
+  pace: setting(
+    timer(0),
+    "Rate limit: minimum time between deliveries per destination and database, across all runners. run --once waits as needed.",
   ),
 };
 
@@ -115,19 +130,11 @@ const dispatch = is.section({
     "Maximum concurrent deliveries per runner, across all databases.",
     8,
   ),
-  per_destination: setting(
-    is.integer(1, 1_024),
-    "Maximum concurrent deliveries per destination and database, across all runners.",
-    4,
-  ),
-  pace: setting(
-    timer(0),
-    "Rate limit: minimum time between deliveries per destination and database, across all runners. run --once waits as needed.",
-    "0s",
-  ),
+  per_destination: v.optional(shared.per_destination.wrapped, 4),
+  pace: v.optional(shared.pace.wrapped, "0s"),
   on_config_error: setting(
     is.oneOf(["wait", "fail"]),
-    "What to do if the command is missing or not executable: wait without using an attempt, or fail the attempt.",
+    "What to do if the command cannot start or a secret is missing: wait without using an attempt, or fail the attempt.",
     "wait",
   ),
   circuit: setting(
@@ -144,7 +151,7 @@ const dispatch = is.section({
   ),
   routes: setting(
     is.dictionary(kind, v.nullable(route)),
-    "Per-kind overrides of notify_template (with its stdin), timeout, max_attempts or retry_for, backoff, permanent_exit_codes and env. A null route leaves the kind to other runners.",
+    "Per-kind overrides of notify_template (with its stdin) or http, timeout, max_attempts or retry_for, backoff, permanent_exit_codes, env, per_destination and pace. A null route leaves the kind to other runners.",
     {},
     { example: '{ revival_ping: { notify_template: [ping-seat, --, "{deliver_to}"] } }' },
   ),
@@ -188,7 +195,7 @@ const limits = is.section({
   ),
   output: setting(
     is.size(0, 64 * MIB),
-    "Maximum command output to store. Longer output is cut in the middle.",
+    "Maximum command output or HTTP response to store. Output is cut in the middle, a response at the end.",
     "8KiB",
   ),
 });

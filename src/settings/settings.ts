@@ -3,6 +3,7 @@
  * absolute paths.
  */
 import type { Backoff } from "../core/backoff.ts";
+import type { Endpoint, HttpRoute } from "../core/http.ts";
 import type { StdinContent } from "../core/template.ts";
 import type { OutboxError } from "../core/errors.ts";
 
@@ -57,6 +58,11 @@ export interface RoutePolicy {
    * argument already holds the message.
    */
   readonly stdin: StdinContent | null;
+  /** Set instead of `notifyTemplate` for an HTTP route. */
+  readonly http?: HttpRoute;
+  /** These two are set only if the route overrides the limit in `dispatch`. */
+  readonly perDestination?: number;
+  readonly paceMs?: number;
   /** Attempts of a dispatch that names no number. `retry_for` is already turned into a number. */
   readonly maxAttempts: number;
   readonly backoff: Backoff;
@@ -81,7 +87,18 @@ export function policyFor(settings: Settings, kind: string): RoutePolicy | null 
   const { default: fallback, routes } = settings.dispatch;
   const route = routes.get(kind);
   if (route !== undefined) return route;
-  return routes.size > 0 && fallback.notifyTemplate === null ? null : fallback;
+  return routes.size > 0 && !hasTransport(fallback) ? null : fallback;
+}
+
+export function hasTransport(policy: RoutePolicy | null): boolean {
+  return policy !== null && (policy.notifyTemplate !== null || policy.http !== undefined);
+}
+
+/** Returns the endpoints of all HTTP routes. */
+export function endpointsOf({ dispatch }: Settings): Endpoint[] {
+  return [dispatch.default, ...dispatch.routes.values()].flatMap((policy) =>
+    Array.from(policy?.http?.values() ?? []),
+  );
 }
 
 /** The values that decide which settings file is used. */

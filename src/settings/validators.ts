@@ -26,6 +26,8 @@ export type SettingMetadata = {
   readonly entries?: Readonly<Record<string, v.GenericSchema>>;
   /** The keys and values of a mapping with user-defined keys. */
   readonly dictionary?: readonly [key: v.GenericSchema, value: v.GenericSchema];
+  /** The schema of a section that the reference lists as one setting. */
+  readonly details?: () => v.GenericSchema;
   /** JSON Schema keywords for a syntax that a parser checks. */
   readonly json?: Readonly<Record<string, unknown>>;
   /** An example to show instead of the default. */
@@ -269,10 +271,17 @@ export const environment = v.pipe(
   v.metadata({ words: "a mapping of variables" }),
 );
 
-const BRACED_WORD = /^\{\s*([\w-]+)\s*\}$/;
+export const BRACED_WORD = /^\{\s*([\w-]+)\s*\}$/;
 
-function placeholderIn(input: string): string | undefined {
+export function placeholderIn(input: string): string | undefined {
   return input.match(/\{[a-z_]+\}/g)?.find((braced) => placeholderOf(braced) !== null);
+}
+
+export function unknownPlaceholder(input: string): string {
+  const close = nearest(input.slice(1, -1).trim(), PLACEHOLDERS);
+  const hint =
+    close === null ? `use one of {${PLACEHOLDERS.join("} {")}}` : `did you mean {${close}}?`;
+  return `has the unknown placeholder ${excerpt(input)}; ${hint}`;
 }
 
 /** A message must never choose the program. */
@@ -292,12 +301,7 @@ const argument = v.pipe(
   v.string(),
   v.check(
     (input) => placeholderOf(input) !== null || !BRACED_WORD.test(input),
-    ({ input }) => {
-      const close = nearest(input.slice(1, -1).trim(), PLACEHOLDERS);
-      const hint =
-        close === null ? `use one of {${PLACEHOLDERS.join("} {")}}` : `did you mean {${close}}?`;
-      return `has the unknown placeholder ${excerpt(input)}; ${hint}`;
-    },
+    ({ input }) => unknownPlaceholder(input),
   ),
   v.check(
     (input) => placeholderOf(input) !== null || placeholderIn(input) === undefined,

@@ -10,7 +10,7 @@ export interface Expansion {
   readonly problem: string | null;
 }
 
-const UNSUPPORTED = "uses an unsupported substitution; write ${NAME} or ${NAME:-default}";
+export const UNSUPPORTED = "uses an unsupported substitution; write ${NAME} or ${NAME:-default}";
 
 /**
  * Expands `${NAME}` and `${NAME:-default}`. `$${NAME}` is a literal `${NAME}`. An empty variable

@@ -1,14 +1,15 @@
-/** The output of `outbox test`: what the command received, and its result. */
-import type { TestResult } from "../../app/test_delivery.ts";
+/** The output of `outbox test`: the command or request, and its result. */
+import type { TestCommand, TestResult } from "../../app/test_delivery.ts";
 import type { Outcome, Report } from "../../core/dispatch.ts";
 import { formatDuration, shortDuration } from "../../core/duration.ts";
 import { escapeControls } from "../../core/text.ts";
 import { find } from "../../transport/command/look_up.ts";
+import type { RequestPreview } from "../../transport/http/http.ts";
 import type { Terminal } from "../terminal/io.ts";
 import { dim } from "../terminal/output.ts";
 import { cut } from "./text_table.ts";
 
-export function testJson({ job, variables, outcome }: TestResult): unknown {
+export function testJson({ input, outcome }: TestResult): unknown {
   const report = reportOf(outcome);
   return {
     ok: outcome.kind === "ok",
@@ -17,24 +18,41 @@ export function testJson({ job, variables, outcome }: TestResult): unknown {
     duration_ms: report?.durationMs ?? null,
     error: outcome.kind === "ok" ? null : outcome.error,
     output: report === null ? null : outputOf(report),
-    argv: job.argv,
-    stdin: new TextDecoder().decode(job.stdin),
-    env: variables,
+    ...("job" in input
+      ? {
+          argv: input.job.argv,
+          stdin: new TextDecoder().decode(input.job.stdin),
+          env: input.variables,
+        }
+      : { status: report?.status ?? null, ...input }),
   };
 }
 
 export function testText(test: TestResult, terminal: Terminal): string {
-  const { job, variables } = test;
+  const fields = "job" in test.input ? commandFields(test.input) : requestFields(test.input);
+  const lines = fields.map(([label = "", value = ""]) => field(label, value));
+  return `${[headingOf(test), ...outputLines(test, terminal), "", ...lines].join("\n")}\n`;
+}
+
+function requestFields({ url, headers, body }: RequestPreview): string[][] {
+  const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}`);
+  return [
+    ["url", url],
+    ["headers", lines.join("\n")],
+    ["body", body === "" ? "empty" : body],
+  ];
+}
+
+function commandFields({ job, variables }: TestCommand): string[][] {
   const [program = "", ...values] = job.argv;
   const found = find(program, job.env);
   const stdin = new TextDecoder().decode(job.stdin).replace(/\n$/, "");
-  const lines = [
+  return [
     ["command", found.kind === "found" ? found.path : program],
     ...values.map((value, at) => [`argument ${at + 1}`, value === "" ? '""' : value]),
     ["stdin", stdin === "" ? "empty" : stdin],
     ["environment", variables.join("\n")],
-  ].map(([label = "", value = ""]) => field(label, value));
-  return `${[headingOf(test), ...outputLines(test, terminal), "", ...lines].join("\n")}\n`;
+  ];
 }
 
 /** Returns a label, and beside it the lines of its value. */
@@ -45,20 +63,27 @@ function field(label: string, value: string): string {
 }
 const LABEL_WIDTH = 13;
 
-function headingOf({ job, outcome, stoppedBy }: TestResult): string {
+function headingOf({ input, outcome, stoppedBy }: TestResult): string {
   const report = reportOf(outcome);
   if (report === null) {
     const error = outcome.kind === "ok" ? "" : outcome.error;
-    return escapeControls(`Nothing was run: ${error}`);
+    return escapeControls(`Nothing was ${"job" in input ? "run" : "sent"}: ${error}`);
   }
   const after = `after ${shortDuration(report.durationMs)}`;
   if (stoppedBy !== null) return `Test delivery was interrupted ${after}`;
-  const end = report.signal === null ? `exit ${report.exit}` : `signal ${report.signal}`;
+  const end = resultText(report);
   if (outcome.kind === "ok") return `Test delivery succeeded: ${end} ${after}`;
   if (outcome.kind === "rejected") return `Test delivery was permanently rejected: ${end} ${after}`;
-  const isLate = report.durationMs >= job.timeoutMs;
-  const late = `timed out after ${formatDuration(job.timeoutMs)}`;
-  return `Test delivery failed: ${isLate ? late : `${end} ${after}`}`;
+  if ("job" in input && report.durationMs >= input.job.timeoutMs)
+    return `Test delivery failed: timed out after ${formatDuration(input.job.timeoutMs)}`;
+  // A network error or a redirect has no response body that explains it.
+  const needsError = "url" in input && (report.status ?? 0) < 400;
+  return `Test delivery failed: ${needsError ? escapeControls(outcome.error) : `${end} ${after}`}`;
+}
+
+function resultText({ status, signal, exit }: Report): string {
+  if (status !== undefined) return `HTTP ${status}`;
+  return signal === null ? `exit ${exit}` : `signal ${signal}`;
 }
 
 /** Returns null if the command never started. */

@@ -1,0 +1,56 @@
+/** Checks the secrets of HTTP routes for `config check`. Sends nothing. */
+import { type Endpoint, isExternal, type Secret, secretsOf } from "../core/http.ts";
+import type { Advice } from "../settings/advice.ts";
+import type { Explained } from "../settings/mistakes.ts";
+import { endpointsOf } from "../settings/settings.ts";
+import { loadEndpoint } from "../transport/http/request.ts";
+import { readSecret, SecretError } from "../transport/http/secrets.ts";
+
+/** @param aboutFile returns warnings about the permissions of a secret's file */
+export function checkEndpoints(
+  { settings, lineOf }: Explained,
+  aboutFile: (file: string, isPublic: boolean) => readonly string[],
+): Record<"missing" | "warnings", readonly Advice[]> {
+  const missing = new Map<string, Advice>();
+  const warnings = new Map<string, Advice>();
+  const add = (list: Map<string, Advice>, { path }: Secret, message: string): void => {
+    list.set(message, { line: lineOf(path), message });
+  };
+  for (const endpoint of endpointsOf(settings)) {
+    const errors = errorsOf(endpoint);
+    for (const { secret, message } of errors)
+      if ("problem" in secret && secret.problem !== null)
+        add(warnings, secret, `${message} in this shell; make sure that the runner has it`);
+      else add(missing, secret, message);
+    for (const secret of secretsOf(endpoint)) {
+      if (!("file" in secret) || errors.some((error) => error.secret === secret)) continue;
+      const isPublic = secret === endpoint.tls.ca || secret === endpoint.tls.cert;
+      for (const text of aboutFile(secret.file, isPublic)) add(warnings, secret, text);
+    }
+    for (const secret of sentToAnyUrl(endpoint)) {
+      const text = "is sent to any URL that a message names; list the receivers in http.to instead";
+      add(warnings, secret, `${secret.name} ${text}`);
+    }
+  }
+  return { missing: [...missing.values()], warnings: [...warnings.values()] };
+}
+
+/** Loading stops at the first problem, so each secret is also read on its own. */
+function errorsOf(endpoint: Endpoint): SecretError[] {
+  const results: unknown[] = [loadEndpoint(endpoint)];
+  for (const secret of secretsOf(endpoint))
+    try {
+      readSecret(secret);
+    } catch (error) {
+      results.push(error);
+    }
+  return results.filter((result) => result instanceof SecretError);
+}
+
+function sentToAnyUrl(endpoint: Endpoint): Secret[] {
+  if (endpoint.url !== null) return [];
+  return secretsOf({ ...endpoint, sign: [], tls: {} }).filter(
+    (secret) =>
+      isExternal(secret) || /auth|key|token|secret|cookie|pass/i.test(String(secret.path.at(-1))),
+  );
+}

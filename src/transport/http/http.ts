@@ -1,0 +1,188 @@
+/** The transport that delivers each message as an HTTP POST. */
+import type { Clock } from "../../core/clock.ts";
+import { shownDestination } from "../../core/destination.ts";
+import { type Outcome, plainReport, type Report } from "../../core/dispatch.ts";
+import { formatDuration } from "../../core/duration.ts";
+import {
+  describeUrl,
+  describeValue,
+  type Endpoint,
+  endpointFor,
+  type HttpRoute,
+  NOT_A_URL,
+  notListed,
+  parseHttpUrl,
+  secretsOf,
+} from "../../core/http.ts";
+import type { CommandFields } from "../../core/template.ts";
+import type { SendOptions, Transport } from "../transport.ts";
+import {
+  describeFailure,
+  errorCode,
+  hostNetwork,
+  type Network,
+  post,
+  postToPublic,
+  PrivateAddressError,
+  proxyFor,
+} from "./network.ts";
+import {
+  buildContent,
+  fillBody,
+  type LoadedEndpoint,
+  loadEndpoint,
+  renderBody,
+} from "./request.ts";
+import { outcomeOf, readBody } from "./response.ts";
+import { fileVersion, type Redact, redactor, SecretError, urlSecrets } from "./secrets.ts";
+
+export interface HttpOptions {
+  readonly route: HttpRoute;
+  /** Supplies the proxy variables. */
+  readonly env: Readonly<Record<string, string | undefined>>;
+  readonly outputLimit: number;
+  readonly userAgent: string;
+}
+
+/** A request without its secrets. */
+export interface RequestPreview {
+  readonly url: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: string;
+}
+
+interface CacheEntry {
+  readonly files: readonly string[];
+  readonly version: string;
+  readonly loaded: LoadedEndpoint;
+}
+
+/** A first reset is usually a stale kept-alive connection, so its retry skips the backoff. */
+const RESET_RETRY_MS = 1_000;
+
+export class HttpTransport implements Transport {
+  /** Bun queues further requests, which would time out without being sent. */
+  readonly maxInFlight = 256;
+
+  private readonly options: HttpOptions;
+  private readonly clock: Clock;
+  private readonly network: Network;
+  private readonly cache = new Map<Endpoint, CacheEntry>();
+
+  constructor(options: HttpOptions, clock: Clock, network: Network = hostNetwork) {
+    this.options = options;
+    this.clock = clock;
+    this.network = network;
+  }
+
+  check(): string | null {
+    return this.options.route.has(null) ? this.checkDestination("") : null;
+  }
+
+  checkDestination(deliverTo: string): string | null {
+    const endpoint = this.load(deliverTo);
+    return typeof endpoint === "string" ? endpoint : null;
+  }
+
+  async send(message: CommandFields, { abort, timeoutMs }: SendOptions): Promise<Outcome> {
+    const endpoint = this.load(message.deliver_to);
+    if (typeof endpoint === "string")
+      return { kind: "fault", error: endpoint, destinationOnly: true };
+    if (abort.aborted)
+      return { kind: "released", error: "the runner is stopping", exhausted: false };
+    const request = new AbortController();
+    const stop = (): void => request.abort("stopped by the runner before it finished");
+    const timeOut = (): void => request.abort(`timed out after ${formatDuration(timeoutMs)}`);
+    const timer = setTimeout(timeOut, timeoutMs);
+    abort.addEventListener("abort", stop);
+    try {
+      return await this.attempt(message, endpoint, request);
+    } finally {
+      clearTimeout(timer);
+      abort.removeEventListener("abort", stop);
+    }
+  }
+
+  /** Returns the request that `send` would make, or why it cannot make one. */
+  preview(message: CommandFields): RequestPreview | string {
+    const loaded = this.load(message.deliver_to);
+    if (typeof loaded === "string") return loaded;
+    const { settings } = loaded;
+    const headers = {
+      ...buildContent(loaded, message, this.clock.now(), this.options.userAgent).headers,
+      ...Object.fromEntries(settings.headers.map(([name, value]) => [name, describeValue(value)])),
+      ...(loaded.keys.length > 0 ? { "webhook-signature": "[hidden]" } : {}),
+    };
+    const url =
+      settings.url === null ? shownDestination(message.deliver_to) : describeUrl(settings);
+    return { url, headers, body: renderBody(fillBody(settings, describeValue), message) };
+  }
+
+  private async attempt(
+    message: CommandFields,
+    endpoint: LoadedEndpoint,
+    controller: AbortController,
+  ): Promise<Outcome> {
+    const { clock, network, options } = this;
+    const { signal } = controller;
+    const { allowPrivate, permanentStatuses } = endpoint.settings;
+    const url = endpoint.url ?? parseHttpUrl(message.deliver_to);
+    if (url === null) return rejected(NOT_A_URL);
+    if (!/^[0-9a-f]{32}$/.test(message.id)) return rejected("the ID must be 32 hex digits");
+    const content = buildContent(endpoint, message, clock.now(), options.userAgent);
+    const request = { ...content, url, tls: endpoint.tls, signal };
+    const isTrusted = endpoint.url !== null || allowPrivate;
+    const proxy = isTrusted && proxyFor(url, options.env);
+    const startMs = clock.monotonicMs();
+    const report = (): Report => plainReport(Math.round(clock.monotonicMs() - startMs));
+    let response: Response;
+    try {
+      response = await (isTrusted
+        ? post(network, request, proxy)
+        : postToPublic(network, request, message.attempt));
+    } catch (error) {
+      return signal.aborted
+        ? { kind: "failed", report: report(), error: String(signal.reason), retryAfterMs: null }
+        : failure(error, report(), message.attempt, proxy !== false);
+    }
+    const redact: Redact =
+      endpoint.url === null
+        ? (text, cut) => redactor(urlSecrets(url, false))(endpoint.redact(text, cut), cut)
+        : endpoint.redact;
+    const head = await readBody(response, options.outputLimit, controller, redact);
+    const rules = { permanentStatuses, redact, now: clock.now() };
+    return outcomeOf(response, { ...report(), status: response.status, head }, rules);
+  }
+
+  /** Returns the endpoint with its current secrets, or why it cannot be used. */
+  private load(deliverTo: string): LoadedEndpoint | string {
+    const endpoint = endpointFor(this.options.route, deliverTo);
+    if (endpoint === undefined) return notListed(deliverTo);
+    const cached = this.cache.get(endpoint);
+    const files =
+      cached?.files ?? secretsOf(endpoint).flatMap((each) => ("file" in each ? each.file : []));
+    const version = files.map(fileVersion).join();
+    if (cached?.version === version) return cached.loaded;
+    const loaded = loadEndpoint(endpoint);
+    if (loaded instanceof SecretError) return loaded.message;
+    this.cache.set(endpoint, { files, version, loaded });
+    return loaded;
+  }
+}
+
+function rejected(error: string): Outcome {
+  return { kind: "rejected", report: null, error };
+}
+
+function failure(thrown: unknown, report: Report, attempt: number, hasProxy: boolean): Outcome {
+  if (thrown instanceof PrivateAddressError) return rejected(thrown.message);
+  const code = errorCode(thrown);
+  if (hasProxy && /UnsupportedProxy|InvalidProxy|ERR_INVALID_ARG/.test(code)) {
+    const error =
+      "the proxy must be an http:// or https:// URL (SOCKS is not supported); check HTTPS_PROXY, HTTP_PROXY and ALL_PROXY, or add the host to NO_PROXY";
+    return { kind: "fault", error };
+  }
+  const error = describeFailure(code) + (hasProxy ? "; a proxy is set in the environment" : "");
+  const retryAfterMs = code === "ECONNRESET" && attempt === 1 ? RESET_RETRY_MS : null;
+  return { kind: "failed", report, error, retryAfterMs };
+}

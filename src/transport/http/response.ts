@@ -1,0 +1,78 @@
+/** Reads a bounded part of a response, and maps its status to an outcome. */
+import type { Outcome, Report } from "../../core/dispatch.ts";
+import { parseRetryAfter } from "../../core/retry_after.ts";
+import type { Redact } from "./secrets.ts";
+
+/** The status decides the outcome, so a slow body must not occupy a delivery slot for long. */
+const BODY_TIMEOUT_MS = 1_000;
+const EXCERPT_LENGTH = 200;
+
+/** Returns at most `limit` bytes as text. If the body breaks off, returns what arrived. */
+export async function readBody(
+  response: Response,
+  limit: number,
+  request: AbortController,
+  redact: Redact,
+): Promise<string> {
+  if (response.status === 204 || response.headers.get("content-length") === "0") return "";
+  const reader: ReadableStreamDefaultReader<Uint8Array> | undefined = response.body?.getReader();
+  if (reader === undefined) return "";
+  const timer = setTimeout(() => request.abort(), BODY_TIMEOUT_MS);
+  const chunks: Uint8Array[] = [];
+  let size = 0;
+  let isPartial = true;
+  while (size <= limit) {
+    const next = await reader.read().catch(() => null);
+    isPartial = next?.done !== true;
+    if (next?.value === undefined) break;
+    chunks.push(next.value);
+    size += next.value.length;
+  }
+  clearTimeout(timer);
+  if (isPartial) request.abort();
+  const text = redact(decode(Buffer.concat(chunks), limit).replaceAll("\0", ""), isPartial);
+  // Redaction and replacement characters can make the text longer.
+  return Buffer.byteLength(text) > limit ? decode(Buffer.from(text), limit) : text;
+}
+
+/** With `stream`, the decoder omits a character that the limit cuts in two. */
+function decode(bytes: Buffer, limit: number): string {
+  if (bytes.length <= limit) return bytes.toString();
+  return new TextDecoder().decode(bytes.subarray(0, limit), { stream: true });
+}
+
+interface Rules {
+  readonly permanentStatuses: readonly number[];
+  readonly redact: Redact;
+  /** Epoch seconds. */
+  readonly now: number;
+}
+
+export function outcomeOf(
+  { ok, status, headers }: Response,
+  report: Report,
+  rules: Rules,
+): Outcome {
+  if (ok) return { kind: "ok", report };
+  const location = status < 400 ? headers.get("location") : null;
+  const detail = location === null ? excerpt(report.head) : rules.redact(redirectText(location));
+  const error = detail === "" ? `HTTP ${status}` : `HTTP ${status}: ${detail}`;
+  if (rules.permanentStatuses.includes(status)) return { kind: "rejected", report, error };
+  const retryAfter = headers.get("retry-after");
+  if (status !== 429 && (status !== 503 || retryAfter === null))
+    return { kind: "failed", report, error, retryAfterMs: null };
+  const retryAfterMs = retryAfter === null ? null : parseRetryAfter(retryAfter, rules.now);
+  return { kind: "failed", report, error, retryAfterMs, throttled: true };
+}
+
+function excerpt(body: string): string {
+  const line = body.replace(/\s+/g, " ").trim();
+  return line.length > EXCERPT_LENGTH ? `${line.slice(0, EXCERPT_LENGTH).toWellFormed()}…` : line;
+}
+
+function redirectText(location: string): string {
+  const target = location.startsWith("//")
+    ? URL.parse(`https:${location}`)?.host
+    : URL.parse(location)?.origin;
+  return `redirect to ${target ?? "another path"} was not followed; update the URL`;
+}

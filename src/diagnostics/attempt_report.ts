@@ -3,7 +3,7 @@ import type { Transition } from "../core/dispatch.ts";
 import { parseOrText } from "../core/json.ts";
 import { shortReason } from "../core/lifecycle.ts";
 
-/** One run of the command for the message. */
+/** One delivery attempt. */
 export interface Attempt {
   readonly number: string;
   /** Epoch seconds. */
@@ -30,11 +30,12 @@ export function attemptsOf(history: readonly Transition[], isRunning: boolean): 
     };
     if (end === undefined)
       return { ...begun, tookMs: null, result: isRunning ? "running" : "unknown" };
-    // The command never started: its runner was stopped, or the command is missing.
-    if (["released", "config_fault"].includes(shortReason(end.reason_code))) return [];
     const report = reportOf(end);
     if (typeof report.duration_ms !== "number")
-      return { ...begun, tookMs: null, result: "unknown" };
+      // A claim that was given back without a report never started.
+      return ["released", "config_fault"].includes(shortReason(end.reason_code))
+        ? []
+        : { ...begun, tookMs: null, result: "unknown" };
     return {
       ...begun,
       tookMs: report.duration_ms,
@@ -48,6 +49,7 @@ export function attemptsOf(history: readonly Transition[], isRunning: boolean): 
 /** The metadata of a transition. Other programs may write there too, so every type is checked. */
 export interface Report {
   readonly attempt?: unknown;
+  readonly status?: unknown;
   readonly exit?: unknown;
   readonly signal?: unknown;
   readonly duration_ms?: unknown;
@@ -60,9 +62,22 @@ export function reportOf({ metadata }: Transition): Report {
   return typeof report === "object" && report !== null ? report : {};
 }
 
-/** @example "exit 1", "SIGKILL", "timed out" */
-export function resultOf({ signal, exit }: Report, { reason_summary }: Transition): string {
+/** @example "exit 1", "HTTP 503", "SIGKILL", "timed out" */
+export function resultOf(
+  { status, signal, exit }: Report,
+  { reason_code, reason_summary }: Transition,
+): string {
+  if (typeof status === "number") return `HTTP ${status}`;
   if (/^attempt \d+ of \d+ timed out/.test(reason_summary)) return "timed out";
   if (typeof signal === "string") return signal;
-  return typeof exit === "number" ? `exit ${exit}` : "finished";
+  if (typeof exit === "number") return `exit ${exit}`;
+  const hasFailed = ["retry_backoff", "max_attempts", "rejected"].includes(
+    shortReason(reason_code),
+  );
+  return hasFailed ? "failed" : "finished";
+}
+
+/** Whether a result from `resultOf` is a success. */
+export function isSuccess(result: string): boolean {
+  return /^(?:exit 0|HTTP 2\d\d|finished)$/.test(result);
 }

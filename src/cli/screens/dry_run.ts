@@ -24,7 +24,7 @@ interface Shown {
   readonly move: DryMove;
   readonly source: string;
   readonly ref: string;
-  /** The program that would run. Null if the settings name none. */
+  /** The program that would run, or `HTTP POST`. Null if the settings name none. */
   readonly command: string | null;
 }
 
@@ -38,8 +38,10 @@ export async function printDryRun(
   const sources = sourcesOf(context, loaded.settings);
   const log = runnerLog("cron", io);
   const print = args.on("json") ? printJson : printTable();
-  const commandOf = (kind: string): string | null =>
-    policyFor(loaded.settings, kind)?.notifyTemplate?.[0] ?? null;
+  const commandOf = (kind: string): string | null => {
+    const policy = policyFor(loaded.settings, kind);
+    return policy?.http === undefined ? (policy?.notifyTemplate?.[0] ?? null) : "HTTP POST";
+  };
   const left: Left[] = [];
   const rollbacks: string[] = [];
   let listed = 0;
@@ -163,6 +165,7 @@ function remarks(
     [isOthers, "for other runners"],
     [({ why }) => why === "held", "on hold"],
     [({ why }) => why === "circuit open", "behind an open circuit breaker"],
+    [({ why }) => why === "rate limited", "rate limited by the receiver"],
     [({ why }) => why === "destination full", "over a destination's limit"],
     [({ why }) => why === "behind its key", "blocked by an ordering key"],
     [({ why }) => why === null, "in flight"],

@@ -99,10 +99,13 @@ function outputOf({ head, tail }: Report): string {
 const MOST_LINES = 10;
 
 /** Returns the output of the command. On a terminal, each line is cut to its width. */
-function outputLines({ outcome }: TestResult, { columns, color }: Terminal): readonly string[] {
+function outputLines(
+  { input, outcome }: TestResult,
+  { columns, color }: Terminal,
+): readonly string[] {
   const report = reportOf(outcome);
   const text = report === null ? "" : outputOf(report).trimEnd();
-  if (text === "") return [];
+  if (text === "" || ("url" in input && report?.status === undefined)) return [];
   const lines = text.split(/\r?\n/).map(escapeControls);
   const shown = columns === null ? lines : lines.slice(0, MOST_LINES);
   const left = lines.length - shown.length;

@@ -22,10 +22,14 @@ export async function endNotice(db: Queries, topic: string): Promise<boolean> {
   return (await db.run(sql, { topic })) === 1;
 }
 
-export async function noticeTopics(db: Queries, prefix: string): Promise<readonly string[]> {
-  const rows = await db.all<{ topic: string }>(
-    `SELECT topic FROM outbox.dispatch_told WHERE starts_with(topic, $prefix) ORDER BY topic`,
+export async function notices(db: Queries, prefix: string): Promise<ReadonlyMap<string, string>> {
+  const rows = await db.all<{ topic: string; text: string }>(
+    `SELECT topic, text FROM outbox.dispatch_told WHERE starts_with(topic, $prefix) ORDER BY topic`,
     { prefix },
   );
-  return rows.map(({ topic }) => topic);
+  return new Map(rows.map(({ topic, text }) => [topic, text]));
+}
+
+export async function noticeTopics(db: Queries, prefix: string): Promise<readonly string[]> {
+  return [...(await notices(db, prefix)).keys()];
 }

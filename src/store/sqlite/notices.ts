@@ -38,13 +38,16 @@ export function endNotice(db: Handle, topic: string): boolean {
   return changes === 1;
 }
 
-/** The topics of all troubles that have begun and not ended. */
-export function noticeTopics(db: Handle, prefix: string): string[] {
-  return statement<{ topic: string }>(
+/** Returns the texts of current notices, by topic. */
+export function notices(db: Handle, prefix: string): ReadonlyMap<string, string> {
+  const rows = statement<{ topic: string; text: string }>(
     db,
-    `SELECT topic FROM main.dispatch_told
+    `SELECT topic, text FROM main.dispatch_told
      WHERE substr(topic, 1, length($prefix)) = $prefix ORDER BY topic`,
-  )
-    .all({ prefix })
-    .map(({ topic }) => topic);
+  ).all({ prefix });
+  return new Map(rows.map(({ topic, text }) => [topic, text]));
+}
+
+export function noticeTopics(db: Handle, prefix: string): string[] {
+  return [...notices(db, prefix).keys()];
 }

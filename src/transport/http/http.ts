@@ -184,5 +184,6 @@ function failure(thrown: unknown, report: Report, attempt: number, hasProxy: boo
   }
   const error = describeFailure(code) + (hasProxy ? "; a proxy is set in the environment" : "");
   const retryAfterMs = code === "ECONNRESET" && attempt === 1 ? RESET_RETRY_MS : null;
-  return { kind: "failed", report, error, retryAfterMs };
+  // The history keeps each attempt's output, but only the latest error.
+  return { kind: "failed", report: { ...report, head: error }, error, retryAfterMs };
 }

@@ -15,7 +15,7 @@ export async function readBody(
   redact: Redact,
 ): Promise<string> {
   if (response.status === 204 || response.headers.get("content-length") === "0") return "";
-  const reader: ReadableStreamDefaultReader<Uint8Array> | undefined = response.body?.getReader();
+  const reader = (response.body as ReadableStream<Uint8Array> | null)?.getReader();
   if (reader === undefined) return "";
   const timer = setTimeout(() => request.abort(), BODY_TIMEOUT_MS);
   const chunks: Uint8Array[] = [];

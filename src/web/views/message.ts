@@ -13,7 +13,7 @@ import { OutboxError } from "../../core/errors.ts";
 import { shortened } from "../../core/format.ts";
 import { commandFor, type GivenRef, readRef, refOf } from "../../core/ref.ts";
 import { escapeControls } from "../../core/text.ts";
-import { attemptsOf } from "../../diagnostics/attempt_report.ts";
+import { attemptsOf, isSuccess } from "../../diagnostics/attempt_report.ts";
 import type { View } from "../../diagnostics/causes.ts";
 import type { Explained } from "../../diagnostics/explain.ts";
 import { inShell, onMessage } from "../../diagnostics/fixes.ts";
@@ -54,8 +54,10 @@ function mayHave({ name, naming, isOneOfSeveral }: Source, { source, ref }: Give
   return isOneOfSeveral !== true || name === "default" || (ref !== null && "id" in ref);
 }
 
-/** Every other result of an attempt is a failure. */
-const TONES: Readonly<Record<string, Tone>> = { "exit 0": "over", running: "waits" };
+function toneOf(result: string): Tone {
+  if (result === "running") return "waits";
+  return isSuccess(result) ? "over" : "blocked";
+}
 
 async function messageOf(
   found: Found,
@@ -86,7 +88,7 @@ async function messageOf(
     attempts: attemptsOf(found.history, explained.is === "running").map((attempt) => ({
       ...attempt,
       startedAt: attempt.startedAt - aheadS,
-      tone: TONES[attempt.result] ?? "blocked",
+      tone: toneOf(attempt.result),
       result: shown(attempt.result),
       head: shownLines(attempt.head),
       tail: shownLines(attempt.tail),

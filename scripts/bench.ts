@@ -7,6 +7,7 @@
  *   npm run bench                       all goals; growth in its short form
  *   npm run bench -- --only 1,2,4       only these goals
  *   npm run bench -- --only 11          enqueue and run --once against a release
+ *   npm run bench -- --only 12,13       HTTP delivery: rate and memory
  *   npm run bench -- --growth           growth to 5 million rows: takes minutes more, and 15 GB
  *   npm run bench -- --only 6 --growth --sizes 1000,100000
  *   npm run bench -- postgres           the goals of PostgreSQL, on servers that it starts itself
@@ -25,6 +26,7 @@ import { commits } from "./bench/commits.ts";
 import { crowd, losses } from "./bench/crowd.ts";
 import { drain } from "./bench/drain.ts";
 import { type Growth, growth, growthLines, SIZES } from "./bench/growth.ts";
+import { httpMemory, httpRates } from "./bench/http.ts";
 import { picture } from "./bench/picture.ts";
 import { benchPlace, type Place } from "./bench/place.ts";
 import {
@@ -39,6 +41,7 @@ import { idleToStart, takeover } from "./bench/postgres/runners.ts";
 import { againstRelease } from "./bench/release.ts";
 import { isMet, type Line, table } from "./bench/report.ts";
 import { starts } from "./bench/start.ts";
+import { statusOfFile, statusOfServer } from "./bench/status.ts";
 import { unrouted } from "./bench/unrouted.ts";
 import { waking } from "./bench/wake.ts";
 import { viewsOfFile, viewsOfServer } from "./bench/web/views.ts";
@@ -79,6 +82,9 @@ const ON_SQLITE: readonly Measurement[] = [
   { goals: [1, 10], measure: (place) => crowd(place, Math.ceil(ROUNDS / 6)) },
   { goals: [10], measure: (place) => losses(place, ROUNDS) },
   { goals: [11], measure: (place) => againstRelease(place, ROUNDS) },
+  { goals: [12], measure: (place) => httpRates(place, Math.ceil(ROUNDS / 6)) },
+  { goals: [13], measure: httpMemory },
+  { goals: [20], measure: (place) => statusOfFile(place, 20) },
 ];
 
 const ON_POSTGRES: readonly Measurement[] = [
@@ -90,6 +96,7 @@ const ON_POSTGRES: readonly Measurement[] = [
   { goals: [6], measure: peersBehindKey },
   { goals: [7], measure: idleToStart },
   { goals: [8], measure: takeover },
+  { goals: [20], measure: (place) => statusOfServer(place, 20) },
 ];
 
 const OF_THE_PAGE: readonly Measurement[] = [

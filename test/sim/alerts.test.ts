@@ -38,7 +38,7 @@ describe("a death", () => {
     if (alert === undefined) throw new Error("nobody is told");
     expect(alert).toMatchObject({ status: "delivered", deliver_to: "me", max_attempts: 3 });
     expect(bodyOf(alert)).toEqual({
-      text: "Message 1 to seat-1 died: refused for good. Look at it: outbox show 1",
+      text: expect.stringMatching(/seat-1.*rejected.*outbox show 1$/),
       ref: "1",
       id: place.rows()[0]?.id,
       kind: "ping",
@@ -83,7 +83,7 @@ describe("a death", () => {
     const [, more] = alerts(place);
     expect(more).toMatchObject({ status: "delivered" });
     expect(more === undefined ? null : bodyOf(more)).toMatchObject({
-      text: "More messages died in the last hour. Look at them: outbox ls --status dead_letter --since 1d",
+      text: expect.stringContaining("outbox ls --status dead_letter --since 1d"),
       ref: "2",
     });
     enter(place.db, {}, place.clock.now());

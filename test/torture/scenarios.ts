@@ -124,6 +124,15 @@ export const SCENARIOS: readonly Scenario[] = [
       return { ids, args: ["run", "--once"] };
     },
   },
+  ...Object.entries({ 200: 0, 410: 78, 429: 75, 500: 1 }).map(([status, code]) => ({
+    name: `run: the HTTP receiver answers ${status}`,
+    terms: { http: true, dispatch: { backoff: { base: "1m" } } },
+    async prepare(site: Site) {
+      const ids = await enqueued(site, 3);
+      site.commandsEnd(code);
+      return { ids, args: ["run", "--once"] };
+    },
+  })),
   {
     name: "run: what a killed runner left",
     terms: { seconds: 30 },

@@ -15,6 +15,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { movesOf, notesOf, type Row, rowsOf, unclaimed } from "./laws.ts";
+import { httpRoute } from "./receiver.ts";
 
 export const BINARY = join(import.meta.dir, "../../dist/outbox");
 
@@ -45,6 +46,8 @@ const COMMAND =
   'echo "start $1 $2 $$" >> "$HOME/log"; [ "$3" = 0 ] || sleep "$3"; read -r how < "$HOME/how"; echo "end $1 $2 $$ $how" >> "$HOME/log"; exit "$how"';
 
 export interface Terms {
+  /** Delivers over HTTP instead of through a command. */
+  readonly http?: boolean;
   readonly seconds?: number;
   readonly maxAttempts?: number;
   readonly settings?: Readonly<Record<string, unknown>>;
@@ -77,7 +80,13 @@ export class Site {
     return site;
   }
 
-  settings({ seconds = 0, maxAttempts = 3, settings = {}, dispatch = {} }: Terms): void {
+  settings({
+    http = false,
+    seconds = 0,
+    maxAttempts = 3,
+    settings = {},
+    dispatch = {},
+  }: Terms): void {
     const directory = join(this.home, ".config/outbox");
     mkdirSync(directory, { recursive: true, mode: 0o700 });
     const notify_template = ["/bin/sh", "-c", COMMAND, "sh", "{id}", "{attempt}", String(seconds)];
@@ -85,10 +94,10 @@ export class Site {
       max_attempts: maxAttempts,
       backoff: { base: 0 },
       circuit: { failures: 0 },
-      permanent_exit_codes: [78],
+      ...(http ? { http: httpRoute() } : { notify_template, permanent_exit_codes: [78] }),
     };
     const text = JSON.stringify({
-      dispatch: { notify_template, ...rest, ...dispatch },
+      dispatch: { ...rest, ...dispatch },
       ...settings,
     });
     writeFileSync(join(directory, "settings.yaml"), text, { mode: 0o600 });

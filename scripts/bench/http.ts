@@ -1,0 +1,160 @@
+/** HTTP delivery against the curl recipe of a release and a bare `fetch` loop (goals 12, 13). */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { buildRelease } from "../../test/compatibility/releases.ts";
+import { BINARY, type Place } from "./place.ts";
+import type { Line } from "./report.ts";
+import { median, ratio, shuffled } from "./rounds.ts";
+
+const BASELINE = "05bde28";
+const BODY = { text: "x".repeat(200) };
+const KEY = `whsec_${Buffer.alloc(32, 1).toString("base64")}`;
+const ROWS = { recipe: 400, http: 10_000 };
+
+/** From the baseline's docs/transports.md, with http in place of https. */
+const RECIPE = String.raw`#!/bin/sh
+url=$(printf %s "$OUTBOX_DELIVER_TO" | tr -d '\r\n' | sed 's/[\\"]/\\&/g')
+answer=$(curl -sS -g -m 15 --proto '=http' -o /dev/null -w '%{http_code} %header{retry-after}' \
+  -H 'Content-Type: application/json' --data-binary @- -K /dev/fd/3 3<<END
+url = "$url"
+END
+) || exit 1
+case $answer in 2*) exit 0 ;; esac
+exit 1
+`;
+
+const BARE = `let left = ${ROWS.http};
+await Promise.all(Array.from({ length: 64 }, async () => {
+  while (left-- > 0)
+    await (await fetch(process.argv[1], { method: "POST", body: '${JSON.stringify(BODY)}' })).text();
+}));`;
+
+interface Cost {
+  readonly perS: number;
+  /** For each message, child processes included. */
+  readonly cpuMs: number;
+  readonly peakMiB: number;
+}
+
+/** A loopback receiver, and programs that send to it. */
+class Lab implements AsyncDisposable {
+  private received = 0;
+
+  private readonly place: Place;
+  private readonly server = Bun.serve({
+    hostname: "127.0.0.1",
+    port: 0,
+    fetch: async (request) => {
+      await request.bytes();
+      this.received += 1;
+      return new Response(request.url.endsWith("/endless") ? endless() : "ok");
+    },
+  });
+
+  constructor(place: Place) {
+    this.place = place;
+  }
+
+  http(atOnce: number, rows = ROWS.http, path = ""): Promise<Cost> {
+    const http = { url: this.server.url.href + path, sign: KEY };
+    return this.drain(BINARY, { http }, atOnce, rows);
+  }
+
+  recipe(binary: string): Promise<Cost> {
+    const script = this.place.file("post");
+    writeFileSync(script, RECIPE, { mode: 0o700 });
+    return this.drain(binary, { notify_template: [script], stdin: "body" }, 8, ROWS.recipe);
+  }
+
+  bare(): Promise<Cost> {
+    return this.measure([process.execPath, "-e", BARE, this.server.url.href], ROWS.http);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.server.stop(true);
+  }
+
+  private drain(binary: string, route: object, atOnce: number, rows: number): Promise<Cost> {
+    const { place } = this;
+    const [settings, batch] = [place.file("http.yaml"), place.file("http.ndjson")];
+    const dispatch = { ...route, concurrency: atOnce, per_destination: atOnce };
+    writeFileSync(settings, JSON.stringify({ dispatch }), { mode: 0o600 });
+    const line = JSON.stringify({ kind: "k", deliver_to: this.server.url.href, body: BODY });
+    writeFileSync(batch, `${line}\n`.repeat(Math.min(rows, ROWS.http)));
+    const flags = ["--db", place.file(`http-${crypto.randomUUID()}.db`), "--config", settings];
+    const argv = [binary, "enqueue", "--batch", batch, ...flags];
+    for (let left = rows; left > 0; left -= ROWS.http)
+      place.run({ name: "enqueue", argv, env: place.env });
+    return this.measure([binary, "run", "--once", ...flags], rows);
+  }
+
+  private async measure(argv: string[], rows: number): Promise<Cost> {
+    this.received = 0;
+    const startMs = performance.now();
+    const child = Bun.spawn(argv, { env: this.place.env, stdout: "ignore" });
+    const code = await child.exited;
+    const perS = (rows * 1_000) / (performance.now() - startMs);
+    const usage = child.resourceUsage();
+    if (code !== 0 || this.received !== rows || usage === undefined)
+      throw new Error(`exit ${code}, and ${this.received} of ${rows} messages arrived`);
+    return {
+      perS,
+      cpuMs: Number(usage.cpuTime.total) / 1_000 / rows,
+      peakMiB: usage.maxRSS / 2 ** 20,
+    };
+  }
+}
+
+function endless(): ReadableStream<Uint8Array> {
+  const chunk = Buffer.alloc(65_536, "x");
+  return new ReadableStream({
+    async pull(controller) {
+      controller.enqueue(chunk);
+      await Bun.sleep(0);
+    },
+  });
+}
+
+export async function httpRates(place: Place, count: number): Promise<readonly Line[]> {
+  const release = join(await buildRelease(BASELINE), "dist/outbox");
+  await using lab = new Lab(place);
+  const side = (name: string, run: () => Promise<Cost>) => ({ name, run, costs: [] as Cost[] });
+  const recipe = side(`the ${BASELINE} curl recipe at 8`, () => lab.recipe(release));
+  const bare = side("bare fetch at 64", () => lab.bare());
+  const at8 = side("HTTP at 8", () => lab.http(8));
+  const at64 = side("HTTP at 64", () => lab.http(64));
+  for (let round = 0; round < count; round += 1)
+    for (const { run, costs } of shuffled([recipe, bare, at8, at64])) costs.push(await run());
+
+  const compare = (ours: typeof bare, theirs: typeof bare): Line => {
+    const of = ({ costs }: typeof bare, key: keyof Cost): number[] =>
+      costs.map((cost) => cost[key]);
+    const both = (key: keyof Cost, digits: number): string =>
+      [ours, theirs].map((each) => median(of(each, key)).toFixed(digits)).join(" against ");
+    const { median: value, spread } = ratio(of(ours, "perS"), of(theirs, "perS"));
+    const note = `${both("perS", 0)} a second, rounds ${spread}; CPU ${both("cpuMs", 3)} ms each`;
+    return { goal: 12, what: `${ours.name}: of ${theirs.name}`, value, unit: "x", note };
+  };
+  return [
+    { ...compare(at8, recipe), atLeast: 10 },
+    { ...compare(at64, recipe), atLeast: 20 },
+    compare(at64, bare),
+  ];
+}
+
+export async function httpMemory(place: Place): Promise<readonly Line[]> {
+  await using lab = new Lab(place);
+  const usual = await lab.http(64, 20_000);
+  const compare = (what: string, { peakMiB }: Cost): Line => ({
+    goal: 13,
+    what: `HTTP peak memory, ${what}: of 20,000 deliveries`,
+    value: peakMiB / usual.peakMiB,
+    unit: "x",
+    atMost: 1.25,
+    note: `${peakMiB.toFixed(0)} against ${usual.peakMiB.toFixed(0)} MiB`,
+  });
+  return [
+    compare("100,000 deliveries", await lab.http(64, 100_000)),
+    compare("1,000 endless responses", await lab.http(8, 1_000, "endless")),
+  ];
+}

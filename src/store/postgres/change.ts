@@ -35,6 +35,7 @@ import {
 } from "../operations.ts";
 import { amend, isRecorded, record } from "./audit.ts";
 import type { Queries } from "./queries.ts";
+import { hasRevision } from "./version.ts";
 import type { Client } from "./connection/client.ts";
 import { whereOf } from "./selection.ts";
 import { invariant } from "../../core/errors.ts";
@@ -355,22 +356,25 @@ async function endCooldown(db: Queries, to: string, now: number): Promise<void> 
   );
 }
 
-function isCircuitOpen(db: Queries, to: string): Promise<boolean> {
+/** Whether the destination's circuit is open, or it is paused by a rate limit. */
+async function isBlocked(db: Queries, to: string): Promise<boolean> {
+  const pause = (await hasRevision(db, "delivery")) ? "throttled_until" : "NULL";
   return db.value(
     `SELECT EXISTS (
        SELECT FROM outbox.dispatch_destinations
-       WHERE to_key = outbox.short_key($to) AND open_until IS NOT NULL)`,
+       WHERE to_key = outbox.short_key($to) AND coalesce(open_until, ${pause}) IS NOT NULL)`,
     { to },
   );
 }
 
-/** Closes a circuit. If it opens again, people are told again. */
+/** Closes a circuit and ends a pause. If the circuit opens again, people are told again. */
 async function closeCircuit(db: Queries, to: string): Promise<void> {
+  const endPause = (await hasRevision(db, "delivery")) ? ", throttled_until = NULL" : "";
   await db.run(
     `WITH closed AS (
        UPDATE outbox.dispatch_destinations
-       SET failures = 0, failed_at = NULL, opened_at = NULL, open_until = NULL
-       WHERE to_key = outbox.short_key($to) AND open_until IS NOT NULL
+       SET failures = 0, failed_at = NULL, opened_at = NULL, open_until = NULL${endPause}
+       WHERE to_key = outbox.short_key($to)
        RETURNING deliver_to)
      ${END_NOTICES}`,
     { to },
@@ -447,7 +451,7 @@ export async function resume(
     ? db.run(all)
     : db.run(`${all} AND ${OF_SCOPE}`, { ...scope }));
   const to = scope === "all" ? null : destinationOf(scope);
-  const circuit = to !== null && (await isCircuitOpen(db, to)) ? to : null;
+  const circuit = to !== null && (await isBlocked(db, to)) ? to : null;
   const entry = resumeEntry(scope, { holds, circuit });
   if (entry !== null) await record(db, [entry], { now, actor });
   if (circuit !== null) await closeCircuit(db, circuit);

@@ -16,6 +16,7 @@ import {
   SHORT_PAUSE_S,
   staysDue,
 } from "../delivery.ts";
+import { missingVersion } from "../schema_errors.ts";
 import { claimTerms, dispatchesOf, newSeed, type Taken } from "./claim.ts";
 import { withFinalMoves } from "./dedup.ts";
 import { toEnter } from "./enqueue.ts";
@@ -46,7 +47,8 @@ interface Reply extends Taken {
   readonly results: readonly Settled[] | null;
   readonly circuits: readonly CircuitChange[] | null;
   readonly renewed: SettledAndClaimed["renewed"] | null;
-  readonly is_outdated: boolean;
+  /** Null if `dispatch_schema` is empty. */
+  readonly is_outdated: boolean | null;
   readonly claimed_at: number;
   readonly walked_to: string;
   /** Dispatches that the next call ends, if it brings their alerts. */
@@ -74,7 +76,7 @@ export class Claimant {
   /** Whether the latest claim stopped before it had looked at everything. */
   hasMore = false;
 
-  private readonly db: Queries;
+  private readonly db: Queries & { readonly address?: string };
   private readonly entropy: Entropy;
   /** The seeds of calls that may have claimed something of which the runner does not know. */
   private readonly unanswered: Set<string>;
@@ -133,7 +135,7 @@ export class Claimant {
       renewed: first.renewed ?? [],
       taken: await dispatchesOf(this.db, last, { seed, holder: terms.holder }),
       nextInPaceMs: nextInS === null ? null : nextInS * 1_000,
-      outdated: last.is_outdated,
+      outdated: last.is_outdated === true,
       ...(!isSupported && { unsupported: feature }),
     };
   }
@@ -160,6 +162,7 @@ export class Claimant {
     const reply = await this.db.value<Reply>(`SELECT outbox.settle_and_claim($call::jsonb)`, {
       call: jsonOf(call),
     });
+    if (reply.is_outdated === null) throw missingVersion(this.db.address ?? this.db.schema);
     if (terms.claim !== null) {
       // This call has had the lock of all claims, so the earlier ones have ended.
       for (const seed of call.unanswered) this.unanswered.delete(seed);

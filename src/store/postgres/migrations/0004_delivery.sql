@@ -1,3 +1,5 @@
+-- Changes how dispatches are claimed and settled. ../schema describes the replaced functions.
+
 -- Lets claims skip destinations that have only kinds without a route.
 
 -- The expression keeps the planner from choosing this index where dispatch_lane is meant.
@@ -141,6 +143,16 @@ CREATE TABLE outbox.dispatch_lanes (
   paced_until float8 NOT NULL,
   PRIMARY KEY (to_key, kind)
 );
+
+-- The leases without the kinds that belong to handlers, unless the caller runs handlers. A kind may
+-- be reserved in the commit of its first message, so call this in the snapshot that reads messages.
+CREATE FUNCTION outbox.allowed_leases(t outbox.claim_terms) RETURNS jsonb
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+  IF t.for_handlers THEN RETURN t.leases; END IF;
+  RETURN t.leases || coalesce(
+    (SELECT jsonb_object_agg(kind, NULL::float8) FROM outbox.dispatch_handler_kinds), '{}');
+END $$;
 
 -- What a limit is counted over: the lane if its kind is in `own`, otherwise the destination.
 CREATE FUNCTION outbox.scope_of(own jsonb, key text, kind text) RETURNS text
@@ -301,6 +313,55 @@ BEGIN
   END IF;
 END $$;
 
+-- If everything due is in one lane without a hold, pace, circuit or pause, there is nothing to
+-- compare, and starting the query in `choose` would be the main cost. Otherwise returns null.
+CREATE FUNCTION outbox.choose_in_only_lane(t outbox.claim_terms) RETURNS bigint[]
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+  lane record;
+  live record;
+  room integer;
+BEGIN
+  IF t.pace_s > 0 OR num_nonnulls(t.route_limits, t.route_paces, t.skip) > 0 THEN RETURN NULL; END IF;
+  SELECT * INTO lane
+  FROM (
+    SELECT to_key, kind, next_attempt_at FROM outbox.dispatch_in_lane
+    ORDER BY to_key, kind, next_attempt_at LIMIT 1) first
+  WHERE (to_key, kind) = (
+      SELECT to_key, kind FROM outbox.dispatch_in_lane ORDER BY to_key DESC, kind DESC LIMIT 1)
+    AND NOT EXISTS (SELECT FROM outbox.dispatch_holds)
+    AND (
+      SELECT coalesce(open_until, throttled_until) FROM outbox.dispatch_destinations
+      WHERE to_key = first.to_key) IS NULL;
+  IF NOT FOUND OR outbox.lease_of(t, lane.kind) IS NULL THEN RETURN NULL; END IF;
+  live := outbox.live_claims(t.now);
+  room := t.per_destination - cardinality(array_positions(live.to_keys, lane.to_key));
+  RETURN ARRAY(
+    SELECT seq FROM outbox.due_in_lane(
+      t, lane.to_key, lane.kind, lane.next_attempt_at, live.ordering_keys, false,
+      greatest(0, least(room, t.at_most))));
+END $$;
+
+CREATE OR REPLACE FUNCTION outbox.choose_quickly(
+  t outbox.claim_terms, INOUT walked_to text, OUT chosen bigint[]
+) LANGUAGE plpgsql STABLE AS $$
+DECLARE
+  one_each outbox.claim_terms;
+  choice record;
+BEGIN
+  t.leases := outbox.allowed_leases(t);
+  IF walked_to = '' THEN chosen := outbox.choose_in_only_lane(t); END IF;
+  IF chosen IS NOT NULL THEN RETURN; END IF;
+  one_each := t;
+  IF walked_to <> '' THEN one_each.per_destination := 1; END IF;
+  choice := outbox.choose(one_each, walked_to);
+  IF walked_to <> '' AND cardinality(choice.chosen) < t.at_most THEN
+    choice := outbox.choose(t, walked_to);
+  END IF;
+  walked_to := choice.walked_to;
+  chosen := choice.chosen;
+END $$;
+
 -- Adds pauses and per-route limits. Older programs get only the refusals that they know.
 CREATE OR REPLACE FUNCTION outbox.obstacle(t outbox.claim_terms, o outbox.dispatch_outbox) RETURNS text
 LANGUAGE plpgsql STABLE AS $$
@@ -309,6 +370,7 @@ DECLARE
   flight constant integer := cardinality(array_positions(live.to_keys, o.to_key));
   d outbox.dispatch_destinations;
 BEGIN
+  t.leases := outbox.allowed_leases(t);
   SELECT * INTO d FROM outbox.dispatch_destinations WHERE to_key = o.to_key;
   RETURN CASE
     WHEN o.attempt >= o.max_attempts OR o.expires_at <= t.now THEN 'expired'
@@ -327,19 +389,48 @@ BEGIN
   END;
 END $$;
 
+-- Tells the trigger dispatch_moves whether the caller's UPDATE records its own transitions. The
+-- trigger still checks every row, and records the updates that other triggers make.
+CREATE FUNCTION outbox.batch_history(is_on boolean) RETURNS text LANGUAGE sql AS $$
+  SELECT set_config(
+    'outbox_history.batch_depth', CASE WHEN is_on THEN pg_trigger_depth() + 1 ELSE 0 END::text, true)
+$$;
+
 CREATE OR REPLACE FUNCTION outbox.claim(t outbox.claim_terms, chosen bigint[]) RETURNS void
 LANGUAGE plpgsql AS $$
+DECLARE
+  setting text := outbox.batch_history(true);
 BEGIN
-  UPDATE outbox.dispatch_outbox
-  SET status = 'delivering', reason_code = 'dispatch.delivering.attempt', attempt = attempt + 1,
-    lock_token = t.seed || lpad(to_hex(array_position(chosen, seq)), 8, '0'), holder = t.holder,
-    reason_summary = 'attempt ' || (attempt + 1) || ' of ' || max_attempts || CASE
-      WHEN status = 'delivering' THEN '; the runner of attempt ' || attempt || ' vanished'
-      ELSE '' END,
-    next_attempt_at = t.now + outbox.lease_of(t, kind), is_later = true, ready = true,
-    metadata = '{"attempt":' || (attempt + 1) || '}', updated_at = t.now, source = 'scheduler',
-    actor = t.holder
-  WHERE seq = ANY (chosen);
+  WITH claimed AS (
+    UPDATE outbox.dispatch_outbox o
+    SET status = 'delivering', reason_code = 'dispatch.delivering.attempt', attempt = attempt + 1,
+      lock_token = t.seed || lpad(to_hex(array_position(chosen, seq)), 8, '0'), holder = t.holder,
+      reason_summary = 'attempt ' || (attempt + 1) || ' of ' || max_attempts || CASE
+        WHEN status = 'delivering' THEN '; the runner of attempt ' || attempt || ' vanished'
+        ELSE '' END,
+      next_attempt_at = t.now + outbox.lease_of(t, kind), is_later = true, ready = true,
+      metadata = '{"attempt":' || (attempt + 1) || '}', updated_at = t.now, source = 'scheduler',
+      actor = t.holder
+    WHERE seq = ANY (chosen)
+    RETURNING seq, id, kind, status, reason_code, reason_summary, metadata
+  ), moved AS (
+    -- The statement's snapshot still shows the rows as they were.
+    SELECT * FROM claimed c CROSS JOIN LATERAL (
+      SELECT status, reason_code, next_attempt_at FROM outbox.dispatch_outbox
+      WHERE seq = c.seq LIMIT 1) previous (old_status, old_reason_code, due_at)
+  ), history AS (
+    INSERT INTO outbox.status_transitions (
+      entity_id, previous_status, status, reason_code, reason_summary, source, actor, created_at,
+      metadata)
+    SELECT id, old_status, status, reason_code, reason_summary, 'scheduler', t.holder, t.now,
+      metadata
+    FROM moved)
+  INSERT INTO outbox.dispatch_uncounted (
+    at, kind, old_status, old_reason_code, status, reason_code, lag_s, is_lost)
+  SELECT t.now, kind, old_status, old_reason_code, status, reason_code,
+    greatest(0, t.now - due_at), old_status = 'delivering'
+  FROM moved;
+  setting := outbox.batch_history(false);
   IF t.pace_s > 0 OR t.route_paces IS NOT NULL THEN PERFORM outbox.note_starts(t, chosen); END IF;
 END $$;
 
@@ -430,6 +521,7 @@ BEGIN
   END IF;
   -- The oldest dispatch need not be the first that may start, so it looks at more than it needs.
   t.at_most := 256;
+  t.leases := outbox.allowed_leases(t);
   waiting := (outbox.choose(t, '')).chosen;
   RETURN (
     SELECT min(start_at) - t.now
@@ -488,6 +580,7 @@ END $$;
 CREATE OR REPLACE FUNCTION outbox.settle(t outbox.claim_terms, settlements outbox.settlement[]) RETURNS text[]
 LANGUAGE plpgsql AS $$
 DECLARE
+  setting text := outbox.batch_history(true);
   written text[];
 BEGIN
   WITH settled AS (
@@ -505,9 +598,34 @@ BEGIN
     FROM unnest(settlements) s
     WHERE o.seq = s.seq AND o.lock_token = s.lock_token
       AND o.seq = ANY (ARRAY(SELECT seq FROM unnest(settlements)))
-    RETURNING s.lock_token)
+    RETURNING o.id, o.kind, o.status, o.reason_code, o.reason_summary, o.metadata, s.lock_token
+  ), history AS (
+    INSERT INTO outbox.status_transitions (
+      entity_id, previous_status, status, reason_code, reason_summary, source, actor, created_at,
+      metadata, settled_token)
+    SELECT id, 'delivering', status, reason_code, reason_summary, 'scheduler', t.holder, t.now,
+      metadata, lock_token
+    FROM settled
+  ), counted AS (
+    INSERT INTO outbox.dispatch_uncounted (at, kind, old_status, old_reason_code, status, reason_code)
+    SELECT t.now, kind, 'delivering', 'dispatch.delivering.attempt', status, reason_code
+    FROM settled)
   SELECT coalesce(array_agg(lock_token), '{}') INTO written FROM settled;
+  setting := outbox.batch_history(false);
   RETURN written;
+END $$;
+
+-- A dispatch takes about 1 kB as JSON, so larger batches are not encoded only to be discarded.
+CREATE OR REPLACE FUNCTION outbox.if_short(seqs bigint[]) RETURNS json LANGUAGE plpgsql STABLE AS $$
+DECLARE
+  most_bytes constant integer := 32768;
+  dispatches json;
+BEGIN
+  IF cardinality(seqs) NOT BETWEEN 1 AND most_bytes / 1024 THEN RETURN NULL; END IF;
+  SELECT CASE WHEN sum(octet_length(payload)) <= most_bytes
+    THEN json_agg(o) FILTER (WHERE octet_length(payload) <= most_bytes) END
+  INTO dispatches FROM outbox.dispatch_whole o WHERE seq = ANY (seqs);
+  RETURN CASE WHEN octet_length(dispatches::text) <= most_bytes THEN dispatches END;
 END $$;
 
 CREATE OR REPLACE FUNCTION outbox.settle_and_claim(call jsonb) RETURNS json LANGUAGE plpgsql

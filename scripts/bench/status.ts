@@ -18,14 +18,16 @@ interface Shape {
   readonly columns?: Columns;
   readonly isLater?: boolean;
   readonly isHeld?: boolean;
+  readonly hasOpenCircuit?: boolean;
 }
 
 const SHAPES: readonly Shape[] = [
-  { name: "due" },
+  { name: "due", columns: { kind: "'kind'", deliver_to: "'seat-1'" } },
   { name: "scheduled", isLater: true },
   { name: "held", isHeld: true },
   {
     name: "failing",
+    hasOpenCircuit: true,
     isLater: true,
     columns: {
       reason_code: "'dispatch.pending.retry_backoff'",
@@ -37,6 +39,7 @@ const SHAPES: readonly Shape[] = [
   { name: "behind one key", columns: { ordering_key: "'key'", ready: "n = 1" } },
 ];
 
+/** The idle holds match nothing, so a look-up through the wrong index reads the whole table. */
 function insert(schema: string, shape: Shape, size: number, own: Columns): string {
   const columns = {
     kind: "'kind-' || (n % 3)",
@@ -52,7 +55,15 @@ function insert(schema: string, shape: Shape, size: number, own: Columns): strin
     WITH RECURSIVE g (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM g WHERE n < ${size})
     SELECT ${Object.values(columns).join()} FROM g;
     INSERT INTO ${schema}.dispatch_holds (created_at, actor)
-    SELECT ${NOW}, 'bench' WHERE ${shape.isHeld === true}`;
+    SELECT ${NOW}, 'bench' WHERE ${shape.isHeld === true};
+    INSERT INTO ${schema}.dispatch_holds (created_at, actor, deliver_to, ordering_key)
+    VALUES (${NOW}, 'bench', 'idle', NULL), (${NOW}, 'bench', NULL, 'idle')`;
+}
+
+function openCircuit(schema: string, { hasOpenCircuit = false }: Shape): string {
+  return `UPDATE ${schema}.dispatch_destinations
+    SET failures = 5, failed_at = ${NOW}, opened_at = ${NOW}, open_until = ${NOW + 90_000}
+    WHERE deliver_to = 'seat-1' AND ${hasOpenCircuit}`;
 }
 
 /** Fills with the triggers off, and then writes the counters that they would have kept. */
@@ -70,6 +81,7 @@ function fillFile(path: string, shape: Shape, size: number): void {
     INSERT INTO dispatch_destinations (deliver_to, due_at)
     SELECT deliver_to, min(next_attempt_at) FROM dispatch_outbox
     WHERE status IN ('pending', 'delivering') AND ready = 1 GROUP BY 1;
+    ${openCircuit("main", shape)};
     UPDATE dispatch_figures SET pending = ${size};
     ${triggers.map(({ sql }) => `${sql};`).join("")}
     PRAGMA journal_mode = WAL`);
@@ -81,6 +93,8 @@ async function fillServer(url: string, shape: Shape, size: number): Promise<void
     url,
     `SET session_replication_role = replica;
      ${insert("outbox", shape, size, own)};
+     INSERT INTO outbox.dispatch_destinations (to_key, deliver_to) VALUES ('seat-1', 'seat-1');
+     ${openCircuit("outbox", shape)};
      INSERT INTO outbox.dispatch_counters VALUES ('status', '', 'pending', ${size})`,
   );
 }

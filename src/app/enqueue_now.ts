@@ -46,11 +46,14 @@ export async function enqueueNow(
       openStore({ ...options, missing: "refuse", lockTimeoutMs: RUNNER_BUSY_MS }, context),
   };
   const plan = runnerPlan(loaded, context);
-  const fault = faultOf(given, plan, loaded);
   const { own: holder } = await hostHolders();
   const beforeClaim = momentOf(clock);
   return withStore(options, context, async (store) => {
     const [request = given] = stored === undefined ? await withScopedKeys(store, [given]) : [];
+    const isReserved = (await store.handlerKinds()).includes(given.kind);
+    const fault = isReserved
+      ? "an application's handler owns this kind"
+      : faultOf(given, plan, loaded);
     const now = await store.now();
     const { answer, claim, refusal } = await enter(
       store,

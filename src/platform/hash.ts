@@ -6,9 +6,7 @@ export function checksum(text: string): string {
   return typeof Bun === "undefined" ? text : String(Bun.hash(text));
 }
 
-/** Returns a hash that is safe to store, in hex. On Bun it avoids the slow load of `node:crypto`. */
+/** Returns a hash that is safe to store, in hex. Only the executable uses it. */
 export function sha256(text: string): string {
-  return typeof Bun === "undefined"
-    ? process.getBuiltinModule("node:crypto").createHash("sha256").update(text).digest("hex")
-    : Bun.CryptoHasher.hash("sha256", text, "hex");
+  return Bun.CryptoHasher.hash("sha256", text, "hex");
 }

@@ -26,7 +26,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     test(name, async () => {
       await using server = engine === "SQLite" ? null : await freshSchema();
       using place = new Workstation().settings({
-        ...(server && { sources: { default: server.address } }),
+        ...(server && { database: server.address }),
         dispatch: { notify_template: sh('test "$OUTBOX_DELIVER_TO" != down') },
       });
       await body(place);

@@ -3,6 +3,7 @@
  * due messages still wait. Cron gets less.
  */
 import { ahead } from "../../diagnostics/causes.ts";
+import { shownDestination } from "../../core/destination.ts";
 import { death, shortReason } from "../../core/lifecycle.ts";
 import { commandFor, refOf } from "../../core/ref.ts";
 import type { Note } from "../../diagnostics/fixes.ts";
@@ -19,8 +20,8 @@ const MOST_REASONS = 5;
 export class DrainReport {
   private readonly sources: readonly Source[];
   private readonly io: Io;
-  /** The errors of routes whose command cannot start. Null is the default route. */
-  private readonly faults = new Map<string | null, string>();
+  /** The latest fault of each route, or of one of its destinations. */
+  private readonly faults = new Map<string, Extract<Event, { kind: "fault" }>>();
 
   constructor(sources: readonly Source[], io: Io) {
     this.sources = sources;
@@ -29,7 +30,8 @@ export class DrainReport {
 
   /** Returns whether this event is part of the report. Prints a death at once. */
   takes(event: Event): boolean {
-    if (event.kind === "fault") this.faults.set(event.route, event.error);
+    if (event.kind === "fault")
+      this.faults.set(JSON.stringify([event.route, event.deliverTo]), event);
     // The end of a fault needs no line: the sent messages show it.
     if (event.kind === "fault" || event.kind === "fault over") return true;
     const isDeath =
@@ -56,9 +58,10 @@ export class DrainReport {
   /** Returns the faults for which no due message waits. The exit code depends on them too. */
   private faultNotes({ problems, faultOf }: Remaining): readonly Note[] {
     const told = new Set(problems.map(({ cause }) => cause?.why));
-    return [...this.faults].flatMap(([route, error]) => {
+    return [...this.faults.values()].flatMap(({ route, error, deliverTo }) => {
       const { why, remedies } = faultOf(route ?? "") ?? { why: error, remedies: [] };
-      const which = route === null ? "" : ` of kind ${route}`;
+      const to = deliverTo == null ? "" : ` to ${shownDestination(deliverTo)}`;
+      const which = `${route === null ? "" : ` of kind ${route}`}${to}`;
       return told.has(why) ? [] : { why: `Messages${which} cannot be sent: ${why}`, remedies };
     });
   }

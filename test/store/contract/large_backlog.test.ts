@@ -1,5 +1,7 @@
 /** A backlog that is too large to read whole still shows every reason for waiting. */
 import { expect, test } from "bun:test";
+import { dueText } from "../../../src/diagnostics/overview.ts";
+import { dueCount } from "../../../src/store/obstacles.ts";
 import { HOLD } from "../../fixtures/store/changes.ts";
 import { forEachEngine } from "../../fixtures/store/engines.ts";
 import { FAILED, only, type World } from "../../fixtures/store/world.ts";
@@ -19,7 +21,33 @@ function addBacklog(world: World): Promise<unknown> {
   );
 }
 
+test("a due count is exact unless both sides reach the limit, and then it is labelled", () => {
+  const text = (due: number, later: number): string =>
+    dueText(
+      { waiting: 50_000, sending: 0, nextDueAt: 1, ...dueCount(50_000, due, later) },
+      { now: 0 },
+    );
+  expect(text(7, 10_000)).toStartWith("7 ");
+  expect(text(10_000, 7)).toStartWith("49993 ");
+  expect(text(10_000, 10_000)).toStartWith("at least 10000 ");
+});
+
 forEachEngine((open) => {
+  test("a rate-limited destination is a group of its own, with the end of its pause", async () => {
+    await using world = await open();
+    await world.enter();
+    await world.settle(only(await world.claim()), {
+      ...FAILED,
+      throttled: true,
+      retryAfterMs: 90_000,
+    });
+    await world.enterAll([{}, { deliver_to: "other" }]);
+    expect(await world.store.waitingGroups(TERMS)).toMatchObject([
+      { count: 1, first: { paced_until: null } },
+      { count: 2, first: { paced_until: T0 + 90 } },
+    ]);
+  });
+
   test("single problems are found among 10,000 healthy messages", async () => {
     await using world = await open();
     await world.enter({ deliver_to: "failing", ordering_key: "o" });

@@ -2,7 +2,7 @@
  * Finds the database of a command, and how the command names its messages. `--db` and `--source`
  * come first, then `OUTBOX_DB`, then the settings.
  */
-import { addressIdentity } from "../core/address.ts";
+import { addressIdentity, resolveFiles } from "../core/address.ts";
 import { inheritedPassword } from "../core/template.ts";
 import { OutboxError } from "../core/errors.ts";
 import type { Naming } from "../core/ref.ts";
@@ -173,7 +173,8 @@ function checkedPath(context: Context, { from, text }: GivenDatabase): string {
 }
 
 function pathOf(context: Context, text: string): string {
-  return isAddress(text) ? splitPassword(text).address : pathFrom(context, text);
+  const resolve = (path: string): string => pathFrom(context, path);
+  return isAddress(text) ? resolveFiles(splitPassword(text).address, resolve) : resolve(text);
 }
 
 /** Returns the name of the database at this path in the settings. */

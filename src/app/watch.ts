@@ -1,6 +1,7 @@
 /** Operations that wait for a database to change. They only read. */
 import type { Clock } from "../core/clock.ts";
 import { OutboxError } from "../core/errors.ts";
+import { isAddress } from "../core/text.ts";
 import { watchDatabase } from "../store/open.ts";
 import type { Store } from "../store/store.ts";
 import type { Found, Mark } from "../store/view.ts";
@@ -17,6 +18,37 @@ export interface WatchOptions {
   readonly stop: AbortSignal;
   /** Limits the next wait to less than a second. */
   readonly maxWaitMs?: () => number;
+  /** Called once for each outage of a server. */
+  readonly warn?: (text: string) => void;
+}
+
+/** Lets a watch outlast a server that is restarting or unreachable. */
+class Outages {
+  private readonly down = new Set<string>();
+  private readonly options: WatchOptions;
+
+  constructor(options: WatchOptions) {
+    this.options = options;
+  }
+
+  /** Returns undefined while the server is unavailable. */
+  async tolerate<T>({ path }: Store, read: Promise<T>): Promise<T | undefined> {
+    try {
+      const result = await read;
+      this.down.delete(path);
+      return result;
+    } catch (error) {
+      if (!isAddress(path) || !isTemporary(error)) throw error;
+      if (!this.down.has(path) && !this.options.stop.aborted)
+        this.options.warn?.(`${error.message}; retrying`);
+      this.down.add(path);
+      return undefined;
+    }
+  }
+}
+
+export function isTemporary(error: unknown): error is OutboxError {
+  return error instanceof OutboxError && error.kind === "busy";
 }
 
 /**
@@ -56,11 +88,17 @@ export async function* watchMessages(
   options: WatchOptions,
 ): AsyncGenerator<readonly Pick<Listing, "row" | "naming">[]> {
   const marks = new Map<Store, Mark>();
+  const outages = new Outages(options);
   for await (const _ of wakeups(sources, options))
     for (const { store, naming, aheadS } of sources) {
       const selection = selectionIn(filter, aheadS);
       for (let hasMore = true; hasMore;) {
-        const { rows, mark, more } = await store.moved(selection, marks.get(store) ?? null);
+        const page = await outages.tolerate(
+          store,
+          store.moved(selection, marks.get(store) ?? null),
+        );
+        if (page === undefined) break;
+        const { rows, mark, more } = page;
         marks.set(store, mark);
         hasMore = more;
         if (rows.length > 0) yield rows.map((row) => ({ row, naming }));
@@ -81,8 +119,10 @@ export type WaitResult =
 /** Waits until all messages have reached the goal, or one of them no longer can. */
 export async function waitForMessages(
   ids: readonly MessageId[],
-  { goal, timeoutMs, clock, stop }: WaitOptions & WatchOptions,
+  options: WaitOptions & WatchOptions,
 ): Promise<WaitResult> {
+  const { goal, timeoutMs, clock, stop } = options;
+  const outages = new Outages(options);
   const deadlineMs = clock.monotonicMs() + timeoutMs;
   const maxWaitMs = (): number => Math.max(0, deadlineMs - clock.monotonicMs());
   const stores = ids.map(({ store }) => store);
@@ -90,7 +130,8 @@ export async function waitForMessages(
   try {
     for await (const _ of wakeups(stores, { clock, stop, maxWaitMs })) {
       for (const id of waiting) {
-        const message = await findMessage(id);
+        const message = await outages.tolerate(id.store, findMessage(id));
+        if (message === undefined) break;
         const state = message === null ? "over" : stateOf(message.found, goal);
         if (state === "over") return { outcome: "unreachable" };
         if (state === "reached") waiting.delete(id);

@@ -1,6 +1,13 @@
 /** Reads the address of an outbox on PostgreSQL: `postgres://USER@HOST:PORT,HOST/DATABASE?...`. */
-import { OutboxError } from "./errors.ts";
-import { percentDecoded, splitPassword } from "./text.ts";
+import { hideSecretParameters, percentDecoded, splitPassword } from "./text.ts";
+import {
+  invalidUrl,
+  isFile,
+  isLibpqParameter,
+  isRelativeFile,
+  parseParameters,
+  type UrlParameters,
+} from "./url_parameters.ts";
 
 export interface Address {
   /** In the order in which they are tried. */
@@ -9,62 +16,95 @@ export interface Address {
   readonly user: string | null;
   readonly database: string;
   readonly schema: string;
-  /** A file with the certificates to trust. Null means the well-known authorities. */
-  readonly rootCertificate: string | null;
+  readonly parameters: UrlParameters;
+  /** The variables from which psql would take a host or database that the URL omits. */
+  readonly omitted: readonly ("PGHOST" | "PGDATABASE")[];
 }
 
 export interface Host {
   /** A host name, an IP address without brackets, or the directory of a socket. */
   readonly name: string;
   readonly port: number;
-  readonly sslMode: SslMode;
+  /** The IP address to connect to, if `name` serves only to verify the certificate. */
+  readonly ip?: string;
 }
-
-export const SSL_MODES = ["disable", "prefer", "require", "verify-ca", "verify-full"] as const;
-type SslMode = (typeof SSL_MODES)[number];
-
-const PARAMETERS = ["schema", "sslmode", "sslrootcert", "host", "port", "user"] as const;
-type Parameters = Partial<Record<(typeof PARAMETERS)[number], string>>;
 
 const PARTS = /^postgres(?:ql)?:\/\/(?:([^/?]*)@)?([^/?]*)(?:\/([^/?]*))?(?:\?(.*))?$/i;
 const DEFAULT_PORT = "5432";
+const DEFAULT_SOCKET = "/var/run/postgresql";
 
 /**
  * Reads an address, and ignores its password.
- * @throws OutboxError `usage`. It quotes nothing, because any part of a malformed address may be a
+ * @throws OutboxError `usage`. It quotes no value, because any part of a malformed address may be a
  *   password.
  */
 export function parseAddress(text: string): Address {
   const { address } = splitPassword(text);
   const parts = PARTS.exec(address);
-  if (parts === null || /[\p{Cc}#]|%[01]/u.test(address)) throw malformed("is malformed");
-  const [, user = "", hosts = "", database = "", query = ""] = parts;
-  const parameters = parametersOf(query);
-  if (database === "") throw malformed("has no database name");
-  if (hosts !== "" && parameters.host !== undefined) throw malformed("specifies the host twice");
+  if (parts === null || /[\p{Cc}#]|%[01]/u.test(address)) throw invalidUrl("is malformed");
+  const [, login = "", authority = "", path = "", query = ""] = parts;
+  if (/[&; ]\w+=/.test(path)) throw invalidUrl("has a parameter without a ? before it");
+  const afterPassword = /[?&]password=(.*)/is.exec(text)?.[1] ?? "";
+  const parameters = parseParameters(query, (name) => afterPassword.includes(`&${name}=`));
+  // Logs and screens show a valid URL as it is.
+  const decoded = percentDecoded(address);
+  if (hideSecretParameters(decoded) !== decoded) throw invalidUrl("has a misplaced password");
+  const user = parameters["user"] ?? (login === "" ? null : percentDecoded(login));
+  const named = parameters["dbname"] ?? (path === "" ? null : percentDecoded(path));
+  const database = named ?? user;
+  if (database === null) throw invalidUrl("has no database name");
+  const [, names = "", port] = /^(.*?)(?::(\d{1,9}))?$/.exec(authority) ?? [];
+  const hosts =
+    parameters["host"] ?? (names === "" ? parameters["hostaddr"] : percentDecoded(authority));
+  const isReplaced = names === "" || parameters["host"] !== undefined;
+  const ports = parameters["port"] ?? (isReplaced ? port : undefined) ?? DEFAULT_PORT;
   return {
-    hosts: (parameters.host ?? percentDecoded(hosts))
-      .split(",")
-      .map((host) => hostOf(host, parameters)),
-    user: parameters.user ?? (user === "" ? null : percentDecoded(user)),
-    database: percentDecoded(database),
+    hosts: hostsOf(hosts ?? DEFAULT_SOCKET, ports.split(","), parameters["hostaddr"]?.split(",")),
+    user,
+    database,
     schema: schemaOf(parameters),
-    rootCertificate: rootCertificateOf(parameters),
+    parameters: checkFiles(parameters),
+    omitted: [
+      ...(hosts === undefined ? (["PGHOST"] as const) : []),
+      ...(named === null ? (["PGDATABASE"] as const) : []),
+    ],
   };
 }
 
 /** Returns the same text for addresses that differ only in spelling, user or encryption. */
 export function addressIdentity(text: string): string {
   const { hosts, database, schema } = parseAddress(text);
-  const servers = hosts.map(({ name, port }) => {
-    return `${["127.0.0.1", "::1"].includes(name) ? "localhost" : name}:${port}`;
+  const servers = hosts.map(({ name, port, ip = name }) => {
+    return `${["127.0.0.1", "::1"].includes(ip) ? "localhost" : ip}:${port}`;
   });
   return `postgres://${servers.toSorted().join(",")}/${database}?schema=${schema}`;
 }
 
-/** Returns the address for psql and pg_dump, which do not know the parameter `schema`. */
+/** Returns the URL for psql and pg_dump, which reject `schema` and the parameters of ORMs. */
 export function withoutSchema(address: string): string {
-  return address.replace(/(?<=[?&])schema=[^&]*&?/, "").replace(/[?&]$/, "");
+  const pairs = Object.entries(parseAddress(address).parameters).flatMap(([name, value]) =>
+    value !== undefined && isLibpqParameter(name)
+      ? [`${name}=${encodeURIComponent(value).replaceAll("%2F", "/")}`]
+      : [],
+  );
+  const [base = ""] = address.split("?");
+  return pairs.length === 0 ? base : `${base}?${pairs.join("&")}`;
+}
+
+/** Rewrites the relative file paths in a URL. */
+export function resolveFiles(address: string, resolve: (path: string) => string): string {
+  return address.replace(/(?<=[?&])(\w+)=([^&]+)/g, (pair, name: string, value: string) => {
+    const path = percentDecoded(value);
+    if (!isRelativeFile(name, path)) return pair;
+    return `${name}=${encodeURIComponent(resolve(path)).replaceAll("%2F", "/")}`;
+  });
+}
+
+/** Drops the file paths of a URL, so that it compares equal before and after `resolveFiles`. */
+export function withoutFiles(address: string): string {
+  return address.replace(/(?<=[?&])(\w+)=[^&]+/g, (pair, name: string) =>
+    isFile(name) ? name : pair,
+  );
 }
 
 export function isSocket({ name }: Pick<Host, "name">): boolean {
@@ -72,68 +112,54 @@ export function isSocket({ name }: Pick<Host, "name">): boolean {
 }
 
 /** Whether the name means another server on each machine. */
-export function isLocal({ name }: Pick<Host, "name">): boolean {
-  return isSocket({ name }) || /^(?:localhost|::1|127(?:\.\d+){3})$/.test(name);
+export function isLocal({ name, ip = name }: Pick<Host, "name" | "ip">): boolean {
+  return isSocket({ name: ip }) || /^(?:localhost|::1|127(?:\.\d+){3})$/.test(ip);
 }
 
-function parametersOf(query: string): Parameters {
-  const parameters: Parameters = {};
-  for (const pair of query === "" ? [] : query.split("&")) {
-    const name = PARAMETERS.find((known) => pair.startsWith(`${known}=`));
-    if (name === undefined)
-      throw malformed("has an unknown parameter", `use only ${PARAMETERS.join(", ")}`);
-    if (name in parameters || pair === `${name}=`)
-      throw malformed(`requires exactly one value for ${name}`, "");
-    parameters[name] = percentDecoded(pair.slice(name.length + 1));
-  }
-  return parameters;
+function hostsOf(list: string, ports: readonly string[], ips?: readonly string[]): Host[] {
+  const names = list.split(",");
+  if (ports.length > 1 && ports.length !== names.length)
+    throw invalidUrl("has different numbers of hosts and ports");
+  if (ips !== undefined && ips.length !== names.length)
+    throw invalidUrl("requires one hostaddr for each host");
+  return names.map((name, at) => {
+    const port = (ports[at] ?? ports[0]) || DEFAULT_PORT;
+    const host = hostOf(name, port);
+    if (!ips?.[at]) return host;
+    const ip = hostOf(ips[at], port).name;
+    return isSocket(host) ? { ...host, name: ip } : { ...host, ip };
+  });
 }
 
-function hostOf(text: string, parameters: Parameters): Host {
-  const [, ipv6, plain, socket, port = parameters.port ?? DEFAULT_PORT] =
-    /^(?:\[([\da-f:.]+)\]|([\w.-]+)|(\/[^:]*))(?::(.*))?$/i.exec(text) ?? [];
-  const name = socket ?? (ipv6 ?? plain)?.toLowerCase();
-  if (name === undefined)
-    throw malformed(
-      "has no valid host",
-      `${FORM}, or for a socket postgres:///DATABASE?host=/var/run/postgresql`,
-    );
+function hostOf(text: string, defaultPort: string): Host {
+  // A socket directory may contain colons, as those of Cloud SQL do.
+  const [, name, written = ""] =
+    /^(\/.*?)(?::(\d{1,9}))?$/.exec(text) ??
+    /^\[([\da-f:.]+)\](?::(.*))?$/i.exec(text) ??
+    /^((?:[\da-f]{0,4}:){2,7}[\da-f.]*)$/i.exec(text) ??
+    /^([\w.-]+)(?::(.*))?$/.exec(text) ??
+    [];
+  if (name === undefined) throw invalidUrl("has no valid host");
+  const port = written === "" ? defaultPort : written;
   if (!/^[1-9]\d*$/.test(port) || Number(port) > 65_535)
-    throw malformed("has an invalid port (must be 1 to 65535)");
-  return { name, port: Number(port), sslMode: sslModeOf(name, parameters) };
-}
-
-function sslModeOf(name: string, { sslmode, sslrootcert }: Parameters): SslMode {
-  if (sslmode === undefined) {
-    if (sslrootcert !== undefined) return "verify-full";
-    return isLocal({ name }) ? "disable" : "require";
-  }
-  const mode = SSL_MODES.find((known) => known === sslmode);
-  if (mode === undefined)
-    throw malformed("has an unknown sslmode", `use one of ${SSL_MODES.join(", ")}`);
-  if (sslrootcert !== undefined && !mode.startsWith("verify"))
-    throw malformed(`has sslrootcert, which sslmode=${mode} ignores`, "use sslmode=verify-full");
-  return mode;
+    throw invalidUrl("has an invalid port (must be 1 to 65535)");
+  return { name: isSocket({ name }) ? name : name.toLowerCase(), port: Number(port) };
 }
 
 /** The name becomes a part of statements, so it may hold nothing that needs escaping. */
-function schemaOf({ schema = "outbox" }: Parameters): string {
-  if (/^(?!pg_|public$)[a-z_][a-z\d_]{0,62}$/.test(schema)) return schema;
-  throw malformed(
+function schemaOf({ schema = "public" }: UrlParameters): string {
+  if (schema === "public") return "outbox"; // Prisma writes this into every URL
+  if (/^(?!pg_)[a-z_][a-z\d_]{0,62}$/.test(schema)) return schema;
+  throw invalidUrl(
     "has an invalid schema name",
     "use a dedicated schema, named with up to 63 lowercase letters, digits and underscores",
   );
 }
 
-/** The path must be absolute, because commands get the address and run in other directories. */
-function rootCertificateOf({ sslrootcert = "system" }: Parameters): string | null {
-  if (sslrootcert === "system") return null;
-  if (sslrootcert.startsWith("/")) return sslrootcert;
-  throw malformed("has a relative path in sslrootcert", "use an absolute path");
-}
-
-const FORM = "use postgres://USER@HOST:PORT/DATABASE";
-
-function malformed(what: string, hint = FORM): OutboxError {
-  return new OutboxError("usage", `the connection URL ${what}`, hint);
+/** Paths must be absolute, because commands get the URL and run in other directories. */
+function checkFiles(parameters: UrlParameters): UrlParameters {
+  for (const [name, value = ""] of Object.entries(parameters))
+    if (isRelativeFile(name, value))
+      throw invalidUrl(`has a relative path in ${name}`, "use an absolute path");
+  return parameters;
 }

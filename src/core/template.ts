@@ -3,6 +3,7 @@
  * (docs/decisions.md#commands). Each value of the row becomes a whole argument, a whole variable or
  * all of stdin. No value is inserted into another text.
  */
+import { withoutFiles } from "./address.ts";
 import { compactJson } from "./json.ts";
 import type { Dispatch } from "./dispatch.ts";
 import { envelopeBytes, rawBody, textOf } from "./envelope.ts";
@@ -177,7 +178,7 @@ export function inheritedEnv(env: Variables, database: string): Variables {
 export function inheritedPassword(env: Variables, database: string): string | null {
   if (!isAddress(database)) return null;
   const { address, password } = splitPassword(env["OUTBOX_DB"] ?? "");
-  return address === database ? password : null;
+  return withoutFiles(address) === withoutFiles(database) ? password : null;
 }
 
 /** All placeholders, in the order of the documentation. */

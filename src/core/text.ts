@@ -94,7 +94,7 @@ export function copyable(command: string): string {
 export function isForeignAddress(text: string): boolean {
   return (
     !isAddress(text) &&
-    /^[\s"']*[a-z][\w+.:-]*:\/\/|^postgres(?:ql)?:|^host=\S* |^[^/]*\b(?:password|dbname)=/i.test(
+    /^[\s"']*[a-z][\w+.:-]*:\/\/|^(?:jdbc|postgres(?:ql)?):|^host=\S* |^[^/]*\b(?:password|pwd|dbname) ?=/i.test(
       text,
     )
   );
@@ -106,9 +106,17 @@ export function isForeignAddress(text: string): boolean {
  */
 export function hidePasswords(text: string): string {
   // A number after the colon is a port, unless an @ follows in the same word.
-  return text
-    .replace(/(?<=\w)(?<!https?)(:\/+[^\s:/[]*:)(?:\S{0,999}|(?!\d+\b).{0,999}?)@/g, "$1…@")
-    .replace(/(\bpassword=)(?:'[^']*'|\S*[^\s";])/gi, "$1…");
+  return hideSecretParameters(
+    text.replace(/(?<=\w)(?<!https?)(:\/+[^\s:/[]*:)(?:\S{0,999}|(?!\d+\b).{0,999}?)@/g, "$1…@"),
+  );
+}
+
+/** Hides the value of `password=`, and of the names that other clients and typos give it. */
+export function hideSecretParameters(text: string): string {
+  return text.replace(
+    /((?:\b(?:ssl)?password|[?&; ]pwd|[?&;]\w{0,20}(?:pas{1,2}(?:w[a-z]{1,3})?|pw|secret|token|(?:api|client|server)_?key))(?: = |=|%3D))(?:'[^']*'|\S*[^\s";])/gi,
+    "$1…",
+  );
 }
 
 /** Longest first line, in characters. */
@@ -186,15 +194,19 @@ function at(row: readonly number[], column: number): number {
 
 /** Whether a database is named by the address of a PostgreSQL server, and not by a path. */
 export function isAddress(database: string): boolean {
-  return /^postgres(?:ql)?:\/\//i.test(database);
+  return /^postgres(?:ql)?(?:\+\w+)?:\/\//i.test(database);
 }
 
 /**
  * Takes the password out of an address. It stands after the user, or in `?password=`. People forget
  * to escape `@`, `/` and `?` in it, so it reaches to the last `@` that is no part of a parameter.
+ * Also drops the driver from a SQLAlchemy scheme such as `postgresql+psycopg:`.
  */
-export function splitPassword(text: string): { address: string; password: string | null } {
-  const [head = ""] = text.split(/[?&](?:host|password|sslrootcert|user)=/i);
+export function splitPassword(url: string): { address: string; password: string | null } {
+  const text = url.replace(/^(\w+)\+\w+:/, "$1:");
+  const [head = ""] = text.split(
+    /[?&](?:host|pass(?:word|file)|pwd|ssl[a-z]{3,8}|user|options|\w{0,21}name)=/i,
+  );
   const [login = "", user, afterUser] = /^(\w+:\/\/[^:]*):(.*)@/s.exec(head) ?? [];
   let password = afterUser ?? "";
   const rest = text.slice(login.length).replace(PASSWORD_PARAMETER, (_, value: string) => {

@@ -15,7 +15,7 @@ export interface CommonOptions {
 export interface Credentials {
   /** The password that stood in the address. */
   readonly password?: string | null | undefined;
-  /** Of these variables, only PGPASSWORD, PGPASSFILE, HOME and USER count. */
+  /** For HOME, USER, and libpq's password and TLS variables. */
   readonly env?: Readonly<Record<string, string | undefined>>;
 }
 

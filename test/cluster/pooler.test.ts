@@ -17,7 +17,7 @@ await admin.run(`ALTER DATABASE ${database.name} SET synchronous_commit = off;
 const port = freePort();
 const directory = mkdtempSync("/tmp/outbox-pooler-");
 const target = `host=127.0.0.1 port=${new URL(SERVER_URL).port} dbname=${database.name}`;
-chmodSync(directory, 0o755);
+chmodSync(directory, 0o777);
 writeFileSync(`${directory}/users`, `"postgres" "secret"\n`);
 writeFileSync(
   `${directory}/ini`,
@@ -30,6 +30,7 @@ writeFileSync(
    unix_socket_dir =
    auth_type = scram-sha-256
    auth_file = users
+   logfile = log
    pool_mode = transaction
    server_round_robin = 1`,
 );
@@ -45,6 +46,15 @@ test("a login through the pooler says what is wrong", async () => {
   await until(async () => (await logIn(`${POOLER}/app`)) === "ok");
   expect(await logIn(`${POOLER.replace("secret", "wrong")}/app`)).toMatch(/^permission/);
   expect(await logIn(`${POOLER}/nothing`)).toMatch(/nothing does not exist/);
+});
+
+test("the pooler is detected without a refused login", async () => {
+  using place = new Workstation().settings({ database: `${POOLER}/app` });
+  const env = place.env({ PGOPTIONS: "-c geqo=off" });
+  expect(await Bun.spawn([BINARY, "migrate", "--install"], { env }).exited).toBe(0);
+  const log = await Bun.file(`${directory}/log`).text();
+  expect(log).toContain("login attempt");
+  expect(log).not.toContain("unsupported startup parameter");
 });
 
 test("our settings hold for each statement, and for no other user of the session", async () => {

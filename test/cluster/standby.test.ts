@@ -55,7 +55,10 @@ test("writers and the watcher pass a standby over, until it is promoted", async 
   await place.here(["status", "--db", standby], { code: 1, stdout: /the server is a standby/ });
   const { advice } = await serverHealth(follower);
   expect([await writer.run(advice.standbys), await follower.run(advice.primary)]).toEqual([1, 1]);
-  await place.here([...ENQUEUE, standby], { code: 75, stderr: /is read-only/ });
+  await place.here([...ENQUEUE, standby], {
+    code: 75,
+    stderr: /is read-only.*nothing was stored/s,
+  });
   await place.here([...ENQUEUE, both], { stdout: ID });
   await until(async () => (await follower.run(`TABLE outbox.dispatch_outbox`)) === 1);
   expect(await place.look(["ls", "--db", standby])).toHaveLength(1);
@@ -67,4 +70,34 @@ test("writers and the watcher pass a standby over, until it is promoted", async 
   await until(() => watcher.isListening);
   await place.here([...ENQUEUE, both], { stdout: ID });
   expect(await writer.run(`TABLE outbox.dispatch_outbox`)).toBe(2);
+});
+
+test("a replayed enqueue waits for the synchronous standby", async () => {
+  await using stack = new AsyncDisposableStack();
+  const place = stack.use(new Place());
+  const primary = `${stack.use(await startServer()).url}/postgres`;
+  await place.here(["migrate", "--install", "--db", primary], { stdout: /schema \d/ });
+  const follower = stack.use(clientAt(await standbyOf(primary, stack)));
+  const client = stack.use(clientAt(primary));
+  await client.run(`ALTER SYSTEM SET synchronous_standby_names = '*'`);
+  await client.run(`ALTER SYSTEM SET synchronous_commit = remote_apply`);
+  await client.run(`SELECT pg_reload_conf()`);
+  await until(
+    async () =>
+      (await client.run(`SELECT FROM pg_stat_replication WHERE sync_state = 'sync'`)) === 1,
+  );
+  await follower.run(`SELECT pg_wal_replay_pause()`);
+  await until(() => follower.value<boolean>(`SELECT pg_get_wal_replay_pause_state() = 'paused'`));
+
+  const enqueued = place.here([...ENQUEUE, primary], { stdout: ID });
+  const waiting = `FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND application_name = 'outbox'`;
+  // This leaves the first attempt committed on the primary alone.
+  await until(
+    async () => (await client.run(`SELECT pg_terminate_backend(pid, 60000) ${waiting}`)) === 1,
+  );
+  await until(async () => (await client.run(`SELECT ${waiting}`)) === 1);
+  expect(await follower.run(`TABLE outbox.dispatch_outbox`)).toBe(0);
+  await follower.run(`SELECT pg_wal_replay_resume()`);
+  await enqueued;
+  expect(await follower.run(`TABLE outbox.dispatch_outbox`)).toBe(1);
 });

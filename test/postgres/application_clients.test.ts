@@ -28,7 +28,7 @@ describe.each<[string, (secret: string) => unknown]>([
   ["pg.Pool with a URL", (secret) => new pg.Pool({ connectionString: url(secret) })],
   ["pg.Client", (secret) => new pg.Client({ ...login(secret), options })],
   ["Bun.SQL", (secret) => new Bun.SQL({ ...login(secret), connection: { options } })],
-  ["Bun.SQL with a URL", (secret) => new Bun.SQL(url(secret))],
+  ["Bun.SQL with a URL", (secret) => new Bun.SQL(`${url(secret)}&sslmode=prefer`)],
 ])("%s", (_, create) => {
   function open(secret: string) {
     const own = ownConnections(create(secret), "mail");

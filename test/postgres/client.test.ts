@@ -44,7 +44,7 @@ test("the address holds against the environment, and a silent host keeps no proc
   const address = ADDRESS.replace("@", `@127.0.0.1:1,${new URL(silent.address).host},`);
   const script = `
     import { clientAt } from "../fixtures/postgres/connecting.ts";
-    await using client = clientAt("${address}", { env: process.env });
+    await using client = clientAt("${address}?sslmode=disable&channel_binding=disable", { env: process.env });
     console.log(await client.value("SELECT concat(user, current_catalog, current_setting('my.x', true))"));`;
   const env = {
     PGHOST: "/nowhere",
@@ -59,6 +59,17 @@ test("the address holds against the environment, and a silent host keeps no proc
   };
   await using child = Bun.spawn([process.execPath, "-e", script], { env, cwd: import.meta.dir });
   expect([await child.stdout.text(), await child.exited]).toEqual(["postgrespostgres\n", 0]);
+});
+
+test("the URL sets the application name and server options", async () => {
+  await using client = clientAt(`${ADDRESS}?application_name=it's%5C&options=-c%20my.x%3D1`);
+  const sql = `SELECT current_setting('application_name') || current_setting('my.x')`;
+  expect(await client.value<string>(sql)).toBe("it's\\1");
+});
+
+test("the database defaults to the user, unless psql would choose another", async () => {
+  expect(await logIn(SERVER_URL)).toBe("ok");
+  expect(await logIn(SERVER_URL, { env: { PGDATABASE: "shop" } })).toMatch(/^usage.*PGDATABASE/);
 });
 
 test("a login says what is wrong", async () => {

@@ -17,7 +17,7 @@ const GREETING = {
 };
 
 /** Creates a client whose fake driver passes the statements with parameters to `query`. */
-async function clientOver(query: Query) {
+async function clientOver(query: Query, greeting = GREETING) {
   const sessions: { readonly config: SessionConfig; isClosed: boolean }[] = [];
   const postgresDriver: PostgresDriver = {
     connect(config) {
@@ -26,7 +26,7 @@ async function clientOver(query: Query) {
       return {
         ready: Promise.resolve(),
         query: async (sql, values) =>
-          values.length > 0 ? query(sql, values) : { rows: [GREETING], rowCount: 1 },
+          values.length > 0 ? query(sql, values) : { rows: [greeting], rowCount: 1 },
         listen: async () => {},
         close: () => void (session.isClosed = true),
       };
@@ -48,6 +48,14 @@ test("a driver gets the whole login and text parameters", async () => {
   expect(sessions).toMatchObject([
     { config: { user: "app", password: "secret", database: "shop" }, isClosed: true },
   ]);
+});
+
+test("a server older than PostgreSQL 15 is refused and disconnected", async () => {
+  const query: Query = async () => ({ rows: [], rowCount: 0 });
+  const { client, sessions } = await clientOver(query, { ...GREETING, version: "140013" });
+  const { kind, message, hint } = await failureOf(client.run("SELECT 1"));
+  expect(`${kind} ${message} ${hint}`).toMatch(/^settings.*PostgreSQL 14.*15/);
+  expect(sessions).toMatchObject([{ isClosed: true }]);
 });
 
 test.each([

@@ -155,6 +155,8 @@ describe("a password in the wrong place", () => {
     ADDRESS.replace("//", "/"),
     ADDRESS.replace("postgres", "postgers"),
     `jdbc:postgresql://127.0.0.1:1/app?user=me&password=${SECRET}`,
+    `postgres://127.0.0.1:1/app&pwd=${SECRET}`,
+    `postgresql+psycopg://127.0.0.1:1/app?sslpassword=${SECRET}`,
     `host=127.0.0.1 password=${SECRET}`,
   ];
 

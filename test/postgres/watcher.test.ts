@@ -4,8 +4,10 @@ import { bunDriver } from "../../src/store/postgres/drivers/bun.ts";
 import { ServerWatcher } from "../../src/store/postgres/watcher.ts";
 import { watchDatabase } from "../../src/store/open.ts";
 import { until } from "../cli/running.ts";
-import { admin, SERVER_URL, uniqueName } from "../fixtures/postgres/database.ts";
+import { admin, freshSchema, SERVER_URL, uniqueName } from "../fixtures/postgres/database.ts";
 import { Relay } from "../fixtures/postgres/relay.ts";
+import { connectTo } from "../fixtures/postgres/server.ts";
+import { DISPATCH, Host } from "./team.ts";
 
 test("it hears the server, looks while that is away, and then listens at another host", async () => {
   const schema = uniqueName();
@@ -32,6 +34,22 @@ test("it hears the server, looks while that is away, and then listens at another
   await until(() => changes > 1);
   second.isRefusing = false;
   await hears();
+});
+
+test("acknowledging a message with an ordering key notifies a sleeping runner", async () => {
+  await using server = await freshSchema();
+  using host = new Host().settings({ database: server.address, dispatch: DISPATCH });
+  const stdin = '{"kind":"a","deliver_to":"me","ordering_key":"k","ack_required":true}';
+  const id = await host.type("enqueue --batch -", { stdin });
+  await host.type("run --once");
+  const token = await server.db.value<string>(`SELECT ack_token FROM outbox.dispatch_outbox`);
+  await server.db.run(`INSERT INTO outbox.dispatch_sleepers VALUES ('idle', outbox.clock() + 600)`);
+  await using listener = connectTo(server.address);
+  const { promise, resolve } = Promise.withResolvers<string>();
+  await listener.listen(server.name, resolve);
+  await host.type(`ack ${id} ${token}`);
+  await admin.run(`NOTIFY ${server.name}, 'later'`);
+  expect(await promise).toBe("");
 });
 
 test("for a viewer it reports changes without a connection", async () => {

@@ -1,8 +1,9 @@
 /** Addresses of PostgreSQL, their passwords, and the password file. */
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { addressIdentity, parseAddress } from "../../src/core/address.ts";
+import { addressIdentity, parseAddress, withoutSchema } from "../../src/core/address.ts";
 import { isAddress, splitPassword } from "../../src/core/text.ts";
+import { tlsChoices } from "../../src/store/postgres/connection/tls.ts";
 import { passwordIn } from "../../src/store/postgres/connection/password.ts";
 
 test("only the two schemes make an address", () => {
@@ -21,12 +22,51 @@ test.each([
   ["localhost,127.0.0.2:1,[::1]:2/d", "localhost 5432 disable,127.0.0.2 1 disable,::1 2 disable"],
   ["127.0.0.1.example,[fd00::1]/d", "127.0.0.1.example 5432 require,fd00::1 5432 require"],
   ["h/d?sslmode=disable", "h 5432 disable"],
-  ["h:7/d?sslrootcert=/a@b.pem", "h 7 verify-full"],
+  ["h:7/d?sslrootcert=system&application_name=a@b", "h 7 verify-full"],
+  ["h/d?sslmode=verify-ca", "h 5432 verify-full"],
+  ["u:p@h/d?sslmode=require&channel_binding=require&options=endpoint%3Dep-1", "h 5432 require"],
+  [
+    "postgres.ref:p@h:6543/d?pgbouncer=true&connection_limit=1&supa=base-pooler.x",
+    "h 6543 require",
+  ],
+  ["u@server:p@localhost/d?ssl=true", "localhost 5432 require"],
+  ["localhost/d?sslmode=no-verify&pool=5&serverVersion=16&charset=utf8&", "localhost 5432 require"],
+  ["h/d?schema=public&sslaccept=strict", "h 5432 verify-full"],
+  ["localhost/d?hostaddr=192.0.2.1", "localhost 5432 192.0.2.1 require"],
+  ["u:p@localhost:7/d?host=/cloudsql/shop:eu-1:db", "/cloudsql/shop:eu-1:db 7 disable"],
+  ["u:p@/d?host=a:1&host=b:2", "a 1 require,b 2 require"],
+  ["?host=a,::1&port=1,2&dbname=d&target_session_attrs=read-write", "a 1 require,::1 2 disable"],
+  ["a,b:2/d", "a 5432 require,b 2 require"],
+  ["u@:7", "/var/run/postgresql 7 disable"],
   ["/d?host=/run/Pg&port=7", "/run/Pg 7 disable"],
   ["u@%2Frun%2Fpg:7/d", "/run/pg 7 disable"],
 ])("postgres://%s leads to %s", (rest, expected) => {
-  const { hosts } = parseAddress(`postgres://${rest}`);
-  expect(hosts.map((host) => Object.values(host).join(" ")).join()).toBe(expected);
+  const { hosts, parameters } = parseAddress(`postgres://${rest}`);
+  const found = hosts.map((host) => [
+    Object.values(host),
+    tlsChoices(host, parameters, {})[0].mode,
+  ]);
+  expect(found.map((each) => each.flat().join(" ")).join()).toBe(expected);
+});
+
+test.each([
+  ["h/d", "disable", "require"],
+  ["h/d", "prefer", "require"],
+  ["h/d", "verify-full", "verify-full"],
+  ["localhost/d", "require", "require"],
+  ["h/d?sslmode=verify-full", "disable", "verify-full"],
+  ["h/d?sslmode=disable", "require", "disable"],
+])("postgres://%s with PGSSLMODE=%s uses %s", (rest, PGSSLMODE, mode) => {
+  const { hosts, parameters } = parseAddress(`postgres://${rest}`);
+  expect(hosts.map((host) => tlsChoices(host, parameters, { PGSSLMODE }))).toMatchObject([
+    [{ mode }],
+  ]);
+});
+
+test("the URL of an ORM names the default schema, and is translated for psql", () => {
+  const url = "postgresql+asyncpg://u:p@h/d?schema=public&ssl=require&pool_timeout=1";
+  expect([isAddress(url), addressIdentity(url)]).toEqual([true, addressIdentity("postgres://h/d")]);
+  expect(withoutSchema(splitPassword(url).address)).toBe("postgresql://u@h/d?sslmode=require");
 });
 
 test("names are decoded, and the schema has a default", () => {
@@ -38,21 +78,25 @@ test("names are decoded, and the schema has a default", () => {
 });
 
 test.each([
-  ["u:secret@h", "no database"],
+  ["h?password=secret", "no database"],
   ["u:secret/d", "invalid port"],
   ["u:secret@h:65536/d", "invalid port"],
-  ["u:secret@/d", "no valid host"],
   ["u:secret@[::1/d", "no valid host"],
-  ["h/d?host=i", "host twice"],
+  ["h/d&pwd=secret", "parameter without"],
+  ["h/d?application_name=a;password=secret", "misplaced password"],
+  ["h/d?sslpassword=secret", "sslpassword"],
+  ["h/d?service=secret", "service"],
+  ["h/d?gssencmode=require", "gssencmode"],
+  ["h/d?require_auth=md5", "require_auth"],
+  ["h/d?require_auth=!scram-sha-256", "require_auth"],
   ["h/d%00secret", "malformed"],
-  ["h/d?pasword=secret", "unknown parameter"],
+  ["h/d?pasword=secret", "unknown parameter pasword"],
   ["h/d?password=a&secret=b", "unknown parameter"],
   ["h/d?sslmode=require&sslmode=disable", "exactly one value"],
-  ["h/d?password=secret&sslmode=on", "unknown sslmode"],
-  ["h/d?sslmode=require&sslrootcert=/a", "ignores"],
+  ["h/d?password=secret&sslmode=on", "value for sslmode"],
   ["h/d?sslrootcert=a", "relative path"],
   ['h/d?schema=a"b', "invalid schema"],
-  ["h/d?schema=public", "invalid schema"],
+  ["h/d?schema=pg_temp", "invalid schema"],
 ])("postgres://%s is refused without its password: %s", (rest, why) => {
   expect(() => parseAddress(`postgres://${rest}`)).toThrow(new RegExp(`^(?!.*secret).*${why}`));
 });

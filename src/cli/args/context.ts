@@ -1,7 +1,7 @@
 /** Turns the flags that all commands share into the context of an operation. */
 import type { Context } from "../../app/context.ts";
 import { givenDatabase } from "../../app/databases.ts";
-import { parseAddress } from "../../core/address.ts";
+import { parseAddress, resolveFiles } from "../../core/address.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { isAddress, splitPassword } from "../../core/text.ts";
 import type { Io } from "../terminal/io.ts";
@@ -49,7 +49,7 @@ export function checkDatabaseUrl(args: Args, io: Io): void {
       "use ~/.pgpass or PGPASSWORD, or put the connection URL in the settings file or OUTBOX_DB",
     );
   try {
-    parseAddress(text);
+    parseAddress(resolveFiles(text, (path) => `${io.cwd}/${path}`));
   } catch (error) {
     if (!(error instanceof OutboxError)) throw error;
     throw new OutboxError(error.kind, `${from}: ${error.message}`, error.hint);

@@ -128,7 +128,12 @@ function waitOptions(args: Args): WaitOptions | null {
 
 async function waitFor(ids: readonly MessageId[], options: WaitOptions, io: Io): Promise<number> {
   const { stop } = io.interrupts();
-  const result = await waitForMessages(ids, { ...options, clock: io.clock, stop });
+  const result = await waitForMessages(ids, {
+    ...options,
+    clock: io.clock,
+    stop,
+    warn: (text) => warn(io, text),
+  });
   if (result.outcome === "stopped") return interruptedCode(stop);
   if (result.outcome !== "timeout") return result.outcome === "reached" ? OK : exitCode("no");
   const id = shortened(result.waiting.text);

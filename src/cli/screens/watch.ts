@@ -3,9 +3,11 @@ import type { Filter } from "../../app/filters.ts";
 import { listMessages, type ListOptions } from "../../app/messages.ts";
 import type { OpenSource } from "../../app/open.ts";
 import type { Inspector } from "../../app/surroundings.ts";
-import { wakeups, watchMessages } from "../../app/watch.ts";
+import { isTemporary, wakeups, watchMessages } from "../../app/watch.ts";
 import { jsonLine } from "../../core/format.ts";
+import { escapeControls } from "../../core/text.ts";
 import type { Io } from "../terminal/io.ts";
+import { warn } from "../terminal/output.ts";
 import { listedJson } from "./dispatch_json.ts";
 import { listTable } from "./list.ts";
 
@@ -31,7 +33,9 @@ export async function watchTable(
   try {
     for await (const _ of wakeups(opened, { clock: io.clock, stop })) {
       // One change may wake this several times. Without a new change, only the ages are redrawn.
-      const changes = await Promise.all(opened.map(({ store }) => store.changed()));
+      const changes = await Promise.all(
+        opened.map(({ store }) => store.changed().catch(unavailable)),
+      );
       const nowMs = io.clock.monotonicMs();
       if (!changes.includes(true) && nowMs - drawnAtMs < REDRAWN_MS) continue;
       drawnAtMs = nowMs;
@@ -39,8 +43,11 @@ export async function watchTable(
       // One row is left for the cursor.
       const height = Math.max(2, (rows ?? 24) - 1);
       const limit = Math.min(options.limit || height, height - 1);
-      const listings = await listMessages(opened, { ...options, limit }, inspector);
-      const all = listings.length > 0 ? listTable(listings, io.clock.now(), io.terminal()) : empty;
+      const all = await listMessages(opened, { ...options, limit }, inspector).then(
+        (listings) =>
+          listings.length > 0 ? listTable(listings, io.clock.now(), io.terminal()) : empty,
+        unavailable,
+      );
       const text = all.split(/(?<=\n)/, height).join("");
       // In a window that got narrower, the old lines may have been wrapped into more lines.
       const isNarrower = (columns ?? 0) < width;
@@ -53,6 +60,12 @@ export async function watchTable(
     // Ctrl-C makes the terminal forget what it has not shown yet, which may end with `PLAIN`.
     if (stop.aborted) await io.outAsync(PLAIN).catch(() => undefined);
   }
+}
+
+/** Returns the text that replaces the list while a database is unavailable. */
+function unavailable(error: unknown): string {
+  if (!isTemporary(error)) throw error;
+  return `Retrying: ${escapeControls(error.message)}\n`;
 }
 
 /** Moves the cursor to the top of the window, and clears the window. */
@@ -76,6 +89,7 @@ export async function watchJson(
   io: Io,
 ): Promise<void> {
   const { stop } = io.interrupts();
-  for await (const batch of watchMessages(opened, filter, { clock: io.clock, stop }))
+  const options = { clock: io.clock, stop, warn: (text: string) => warn(io, text) };
+  for await (const batch of watchMessages(opened, filter, options))
     await io.outAsync(batch.map(({ row, naming }) => jsonLine(listedJson(row, naming))).join(""));
 }

@@ -9,15 +9,32 @@ export interface PostgresDriver {
   connect(config: SessionConfig): Session;
 }
 
-/** Describes a login completely. A driver must take nothing from PGHOST or similar variables. */
+/** From the weakest to the strongest. */
+export const SSL_MODES = ["disable", "prefer", "require", "verify-ca", "verify-full"] as const;
+
+export interface TlsConfig {
+  readonly mode: (typeof SSL_MODES)[number];
+  readonly channelBinding: "disable" | "prefer" | "require";
+  /** Such as `TLSv1.3`. */
+  readonly minVersion?: string | undefined;
+  readonly maxVersion?: string | undefined;
+  /** In PEM format. Without `ca`, the well-known authorities are trusted. */
+  readonly certificates?: Partial<Record<"ca" | "cert" | "key" | "passphrase", string>> & {
+    crl?: string[];
+  };
+}
+
+/**
+ * Describes a login completely, so a driver takes nothing from PGHOST or similar variables. A
+ * driver made from an application's client logs in like that client instead.
+ */
 export interface SessionConfig {
   readonly host: Host;
   readonly database: string;
   readonly user: string;
   /** Empty if there is none. */
   readonly password: string;
-  /** The certificates to trust, in PEM format. Null means the well-known authorities. */
-  readonly ca: string | null;
+  readonly tls: TlsConfig;
   /** Run-time parameters for the startup message. */
   readonly parameters: Readonly<Record<string, string>>;
   /** Whether named prepared statements may be used. False behind a pooler. */

@@ -37,7 +37,7 @@ const MEANINGS: readonly Meaning[] = [
     codes: /^25006/,
     kind: "busy",
     what: "is read-only",
-    hint: "connect to the primary server, or try again later",
+    hint: "nothing was stored; connect to the primary server, or try again later",
   },
   { codes: /^(?:55P03|40)/, kind: "busy", what: "is locked by another process", hint: "try again" },
   { codes: /^57014/, kind: "busy", what: "timed out", hint: "try again" },
@@ -54,6 +54,42 @@ const MEANINGS: readonly Meaning[] = [
     what: "reported a server error",
     hint: "check the PostgreSQL server log",
     limitedTo: "this moment",
+  },
+  {
+    codes: /CHANNEL_BINDING/,
+    kind: "permission",
+    what: "did not complete channel binding",
+    hint: "channel_binding and require_auth need a SCRAM password and TLS all the way to the server",
+  },
+  {
+    codes: /^TLS_REQUIRED/,
+    kind: "permission",
+    what: "rejected an unencrypted connection",
+    hint: "use ?sslmode=require, or allow this host and user in pg_hba.conf",
+  },
+  {
+    codes: /^HOST_REJECTED/,
+    kind: "permission",
+    what: "rejected the login",
+    hint: "allow this host, user and database in pg_hba.conf",
+  },
+  {
+    codes: /^CLIENT_CERTIFICATE|ALERT_(?:UNKNOWN_CA|\w{0,12}CERTIFICATE)/,
+    kind: "permission",
+    what: "requires a valid client certificate",
+    hint: "check sslcert and sslkey in the connection URL",
+  },
+  {
+    codes: /ALERT_PROTOCOL_VERSION/,
+    kind: "permission",
+    what: "does not support the requested TLS version",
+    hint: "check ssl_min_protocol_version and ssl_max_protocol_version",
+  },
+  {
+    codes: /^STARTUP_PARAMETER/,
+    kind: "settings",
+    what: "is behind a pooler that rejects a parameter",
+    hint: "remove it from the connection URL, or add it to ignore_startup_parameters",
   },
   {
     codes: /^28|AUTHENTICATION|PASSWORD|SASL/,
@@ -74,7 +110,7 @@ const MEANINGS: readonly Meaning[] = [
     hint: "enable TLS on the server, or use ?sslmode=disable on a trusted network",
   },
   {
-    codes: /CERT|UNABLE_TO_VERIFY|ERR_BORINGSSL|ERR_OSSL/,
+    codes: /CERT|CRL|UNABLE_TO_VERIFY|ERR_BORINGSSL|ERR_OSSL/,
     kind: "permission",
     what: "has an untrusted TLS certificate",
     hint: "check the host name, or set the CA certificate with ?sslrootcert=FILE",
@@ -99,17 +135,32 @@ export function asTrouble(error: unknown, address: string): OutboxError {
   if (error instanceof OutboxError) return error;
   const state = sqlState(error);
   const said = error instanceof Error ? error.message : String(error);
-  const code = state === "08P01" ? poolerState(said) : (state ?? refusedCode(error));
+  const code = codeOf(error);
   const { kind, what, hint, limitedTo } =
     MEANINGS.find(({ codes }) => codes.test(code)) ?? (state === null ? AWAY : REFUSED);
   const message = `database ${address} ${what} (${said})`;
   return new OutboxError(kind, message, hint, { cause: error, limitedTo });
 }
 
-/** PgBouncer has one SQLSTATE for all of its errors. Returns the one that a server would send. */
-function poolerState(said: string): string {
-  if (/authentication failed|no such user/.test(said)) return "28000";
-  return said.includes("no such database") ? "3D000" : "08P01";
+/** PgBouncer has one SQLSTATE for all errors, and a server one for most rejected logins. */
+function codeOf(error: unknown): string {
+  // Bun names a TLS alert only in the message.
+  if (!(error instanceof ServerError))
+    return /_ALERT_\w+/.exec(String(error))?.[0] ?? refusedCode(error);
+  const { sqlState: state, message } = error;
+  if (state !== "08P01" && state !== "28000") return state;
+  if (/no encryption|SSL (?:off|required|connection is required)|is insecure/.test(message))
+    return "TLS_REQUIRED";
+  if (message.includes("pg_hba.conf")) return "HOST_REJECTED";
+  if (/client certificate|certificate authentication/.test(message)) return "CLIENT_CERTIFICATE";
+  if (message.includes("unsupported startup parameter")) return "STARTUP_PARAMETER";
+  if (/authentication failed|no such user/.test(message)) return "28000";
+  return message.includes("no such database") ? "3D000" : state;
+}
+
+/** Whether the server might accept the same login with TLS switched on, or off. */
+export function rejectsEncryption(error: unknown): boolean {
+  return /TLS_REQUIRED|TLS_NOT_AVAILABLE|HOST_REJECTED/.test(codeOf(error));
 }
 
 /** Returns the SQLSTATE of an error, or of its cause. Null if the server did not send it. */

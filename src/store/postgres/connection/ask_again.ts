@@ -1,9 +1,9 @@
 /** Finds out what became of a write whose connection broke. The server may have committed it. */
 import { OutboxError } from "../../../core/errors.ts";
-import { endsConnection } from "../errors.ts";
+import { endsConnection, sqlState } from "../errors.ts";
 
 /**
- * Runs a write, and once more on a new connection if the first one broke.
+ * Runs a write, and once more on a new connection if the first one broke or was read-only.
  * @param write must do no harm when it has been committed before
  * @param inDoubt rewords the error of the second try, after which nobody knows what was written
  */
@@ -11,15 +11,17 @@ export async function askAgainIfCut<T>(
   write: (isRepeat: boolean) => Promise<T>,
   inDoubt = (error: unknown): unknown => error,
 ): Promise<T> {
+  let wasCut: boolean;
   try {
     return await write(false);
   } catch (error) {
-    if (!isCut(error)) throw error;
+    wasCut = isCut(error);
+    if (!wasCut && !isReadOnly(error)) throw error;
   }
   try {
-    return await write(true);
+    return await write(wasCut);
   } catch (error) {
-    throw inDoubt(error);
+    throw wasCut || isCut(error) ? inDoubt(error) : error;
   }
 }
 
@@ -31,5 +33,14 @@ export function mayBeStored(error: unknown): unknown {
 }
 
 export function isCut(error: unknown): boolean {
-  return error instanceof OutboxError && error.kind === "busy" && endsConnection(error);
+  return (
+    error instanceof OutboxError &&
+    error.kind === "busy" &&
+    endsConnection(error) &&
+    !isReadOnly(error)
+  );
+}
+
+function isReadOnly(error: unknown): boolean {
+  return sqlState(error) === "25006";
 }

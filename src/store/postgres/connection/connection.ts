@@ -2,12 +2,18 @@
  * One connection to one host. Once it is lost, it stays lost: a silent reconnect would run the rest
  * of a transaction outside of it, or on a server that has become a standby.
  */
-import { OutboxError } from "../../../core/errors.ts";
-import { asTrouble, endsConnection } from "../errors.ts";
+import { OutboxError, refusedCode } from "../../../core/errors.ts";
+import { asTrouble, endsConnection, rejectsEncryption } from "../errors.ts";
 import { type Limits, within } from "./timeouts.ts";
-import type { PostgresDriver, QueryResult, Session, SessionConfig } from "../driver.ts";
+import type { PostgresDriver, QueryResult, Session, SessionConfig, TlsConfig } from "../driver.ts";
 
-export type LoginConfig = Omit<SessionConfig, "parameters" | "prepare" | "onClose">;
+export interface LoginConfig extends Omit<SessionConfig, "prepare" | "onClose"> {
+  /** What to try if the server rejects `tls`. */
+  readonly fallbackTls: (() => TlsConfig) | undefined;
+  readonly applicationName: string;
+  /** Whether the URL says that it leads to a pooler. Otherwise the login finds out. */
+  readonly isPooled: boolean;
+}
 
 /**
  * The application name during a login. It becomes the session's default only on a direct
@@ -43,7 +49,7 @@ export class Connection {
 
   /** @throws OutboxError */
   open(login: LoginConfig): Promise<void> {
-    return this.answer(this.limits.connectMs, this.logIn(login));
+    return this.answer(this.limits.connectMs, this.negotiate(login));
   }
 
   /** @throws OutboxError */
@@ -67,11 +73,25 @@ export class Connection {
     this.hangUp();
   }
 
+  private async negotiate(login: LoginConfig): Promise<void> {
+    try {
+      await this.logIn(login);
+    } catch (error) {
+      if (login.fallbackTls === undefined || !rejectsEncryption(error)) throw error;
+      await this.logIn({ ...login, tls: login.fallbackTls() }).catch((second: unknown) => {
+        throw refusedCode(second).endsWith("TLS_NOT_AVAILABLE") ? error : second;
+      });
+    }
+  }
+
   private async logIn(login: LoginConfig): Promise<void> {
-    const isDirect = await this.greet(login, "direct");
-    this.isPooled = !isDirect;
+    this.isPooled = login.isPooled || !(await this.greet(login, "direct"));
     // A prepared statement belongs to a session, as a setting does.
-    await (isDirect ? this.send(this.settings()) : this.greet(login, "pooled"));
+    if (this.isPooled) await this.greet(login, "pooled");
+    else
+      await this.send(
+        `${this.settings()}; SET application_name = ${literal(login.applicationName)}`,
+      );
   }
 
   /** Connects, and checks the server. Returns whether the connection is direct. */
@@ -80,7 +100,10 @@ export class Connection {
     if (this.isClosed) throw this.lost();
     const session = this.driver.connect({
       ...login,
-      parameters: { application_name: assumed === "direct" ? PROBE_NAME : "outbox" },
+      parameters: {
+        ...login.parameters,
+        application_name: assumed === "direct" ? PROBE_NAME : login.applicationName,
+      },
       prepare: assumed === "direct",
       onClose: () => {
         if (this.isOpen && this.session === session) this.close();
@@ -110,7 +133,6 @@ export class Connection {
   private settings(): string {
     const { lockMs, statementMs, idleMs } = this.limits;
     const settings = {
-      application_name: `'outbox'`,
       lock_timeout: `'${lockMs}'`,
       statement_timeout: `'${statementMs}'`,
       idle_in_transaction_session_timeout: `'${idleMs}'`,
@@ -154,4 +176,9 @@ export class Connection {
   private unsupported(what: string, hint: string): OutboxError {
     return new OutboxError("settings", `database ${this.address} ${what}`, hint);
   }
+}
+
+/** Quotes a string whatever `standard_conforming_strings` is. A parameter costs a round trip. */
+function literal(text: string): string {
+  return `E'${text.replace(/['\\]/g, "$&$&")}'`;
 }

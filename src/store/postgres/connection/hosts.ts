@@ -1,12 +1,13 @@
 /** Connects to the host of an address that takes writes. */
-import { type Address, type Host, isSocket, parseAddress } from "../../../core/address.ts";
-import { isLasting, OutboxError, refusedWords } from "../../../core/errors.ts";
+import { type Address, type Host, parseAddress } from "../../../core/address.ts";
+import { isLasting, OutboxError } from "../../../core/errors.ts";
 import type { Credentials, ServerOptions } from "../../options.ts";
 import type { PostgresDriver } from "../driver.ts";
 import { Connection, type LoginConfig } from "./connection.ts";
 import { asTrouble } from "../errors.ts";
 import { type Limits, limitsFor, within } from "./timeouts.ts";
 import { passwordFor } from "./password.ts";
+import { tlsChoices } from "./tls.ts";
 
 export interface ClientOptions extends Omit<ServerOptions, "postgresDriver"> {
   readonly driver: PostgresDriver;
@@ -28,8 +29,12 @@ const HEAD_START_MS = 500;
  */
 export async function connect(options: ClientOptions, stop: AbortSignal): Promise<Connection> {
   const address = parseAddress(options.url);
+  const timeoutS = Number(
+    address.parameters["connect_timeout"] ?? options.env?.["PGCONNECT_TIMEOUT"],
+  );
   const limits = {
     ...limitsFor(options.lockTimeoutMs),
+    ...(timeoutS > 0 && { connectMs: Math.min(timeoutS, 3_600) * 1_000 }),
     ...options.limits,
     isInterrupted: options.isInterrupted,
   };
@@ -70,22 +75,42 @@ export async function connect(options: ClientOptions, stop: AbortSignal): Promis
 }
 
 function loginFor(
-  host: Host,
-  { user: named, database, rootCertificate }: Address,
-  credentials: Credentials,
+  listed: Host,
+  address: Address,
+  { password, env = {} }: Credentials,
 ): LoginConfig {
-  const user =
-    named ?? credentials.env?.["USER"] ?? process.getBuiltinModule("node:os").userInfo().username;
-  const password = passwordFor({ host, database, user }, credentials);
-  return { host, database, user, password, ca: trustedCertificates(host, rootCertificate) };
-}
-
-function trustedCertificates(host: Host, rootCertificate: string | null): string | null {
-  if (rootCertificate === null || isSocket(host) || !host.sslMode.startsWith("verify")) return null;
-  try {
-    return process.getBuiltinModule("node:fs").readFileSync(rootCertificate, "utf8");
-  } catch (error) {
-    const message = `cannot read certificate ${rootCertificate}: ${refusedWords(error)}`;
-    throw new OutboxError("settings", message, "check sslrootcert in the connection URL");
+  const { database, parameters, omitted } = address;
+  // A URL must mean the same database in every shell, in cron and in psql.
+  const variable = omitted.find(
+    (name) => env[name] && ![listed.name, database].includes(env[name]),
+  );
+  if (variable !== undefined) {
+    const message = `the connection URL relies on ${variable}, which outbox does not use`;
+    throw new OutboxError("usage", message, "write its value into the URL");
   }
+  const isMacSocket = omitted.includes("PGHOST") && process.platform === "darwin";
+  const host = isMacSocket ? { ...listed, name: "/tmp" } : listed;
+  const user =
+    address.user ?? env["USER"] ?? process.getBuiltinModule("node:os").userInfo().username;
+  const { passfile = env["PGPASSFILE"], options, pgbouncer } = parameters;
+  const [tls, fallbackTls] = tlsChoices(host, parameters, env);
+  return {
+    host,
+    database,
+    user,
+    password: passwordFor(
+      { host, database, user },
+      { password, env: { ...env, PGPASSFILE: passfile } },
+    ),
+    tls,
+    fallbackTls,
+    // Form encoding writes the spaces around -c as +.
+    parameters: options === undefined ? {} : { options: options.replace(/\+?-c\+/g, " -c ") },
+    applicationName:
+      parameters["application_name"] ??
+      env["PGAPPNAME"] ??
+      parameters["fallback_application_name"] ??
+      "outbox",
+    isPooled: pgbouncer === "true",
+  };
 }

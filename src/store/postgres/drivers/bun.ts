@@ -1,12 +1,12 @@
 /** The PostgreSQL driver for Bun's built-in client. */
 import type { SQL } from "bun";
-import { isSocket, SSL_MODES } from "../../../core/address.ts";
 import {
   type PostgresDriver,
   type Query,
   ServerError,
   type Session,
   type SessionConfig,
+  SSL_MODES,
 } from "../driver.ts";
 
 type Options = SQL.PostgresOrMySQLOptions;
@@ -14,14 +14,14 @@ type Options = SQL.PostgresOrMySQLOptions;
 export const bunDriver: PostgresDriver = {
   // Bun takes a missing option from PGHOST, DATABASE_URL and the like, so each one is set.
   connect: (config) =>
-    openSession(config, config.host.sslMode, {
-      hostname: config.host.name,
+    openSession(config, config.tls.mode, {
+      hostname: config.host.ip ?? config.host.name,
       port: config.host.port,
       username: config.user,
       password: () => config.password, // an empty string would count as missing
       database: config.database,
       tls: tlsFor(config),
-      channelBinding: "disable",
+      channelBinding: config.tls.channelBinding,
     }),
 };
 
@@ -40,28 +40,26 @@ export function isBunPostgres(handle: unknown): handle is { readonly options: Re
 
 /** Returns a driver that logs in like an existing client, without its hooks and row transforms. */
 export function bunDriverLike(options: ResolvedOptions): PostgresDriver {
-  const { hostname, port, path, username, database, tls, channelBinding, query = "" } = options;
+  const { hostname, port, path, username, database, channelBinding, query = "" } = options;
   const password = options.password === "" ? () => "" : options.password;
   const words = query.split("\0").slice(0, -1);
   const connection = Object.fromEntries(
     words.flatMap((name, at) => (at % 2 === 0 ? [[name, words[at + 1] ?? ""]] : [])),
   );
-  const login = { hostname, port, path, username, password, database, tls, channelBinding };
   const sslMode = SSL_MODES[options.sslMode] ?? "verify-full";
+  // Passing an object would make TLS mandatory.
+  const tls = sslMode === "prefer" || sslMode === "disable" ? sslMode : options.tls;
+  const login = { hostname, port, path, username, password, database, tls, channelBinding };
   return { connect: (config) => openSession(config, sslMode, { ...login, connection }) };
 }
 
 function openSession(config: SessionConfig, sslMode: string, login: Options): Session {
-  const pool = new Bun.SQL({
+  const pool = createPool({
     ...login,
     adapter: "postgres",
     url: `postgres://localhost?sslmode=${sslMode}`,
-    // An empty `options` overrides PGOPTIONS, but an older PgBouncer refuses even that.
-    connection: {
-      ...("PGOPTIONS" in process.env && { options: "" }),
-      ...login.connection,
-      ...config.parameters,
-    },
+    connection: { ...login.connection, ...config.parameters },
+    connectionTimeout: 0, // the engine has its own
     prepare: config.prepare,
     max: 1,
     bigint: true,
@@ -75,6 +73,17 @@ function openSession(config: SessionConfig, sslMode: string, login: Options): Se
     listen: (channel, onNotify) => pool.listen(channel, onNotify).catch(rethrow),
     close: () => void pool.close({ timeout: 0 }).catch(() => {}),
   };
+}
+
+/** Hides PGOPTIONS from Bun. An empty `options` would override it too, but PgBouncer refuses that. */
+function createPool(options: Options): SQL {
+  const inherited = process.env["PGOPTIONS"];
+  delete process.env["PGOPTIONS"];
+  try {
+    return new Bun.SQL(options);
+  } finally {
+    if (inherited !== undefined) process.env["PGOPTIONS"] = inherited;
+  }
 }
 
 type Row = Record<string, unknown>;
@@ -98,8 +107,19 @@ function rethrow(error: unknown): never {
     : error;
 }
 
-function tlsFor({ host, ca }: SessionConfig): SQL.PostgresOrMySQLOptions["tls"] {
-  if (isSocket(host)) return "disable";
-  if (!host.sslMode.startsWith("verify")) return host.sslMode;
-  return { rejectUnauthorized: true, ...(ca !== null && { ca }) };
+const SSL_OP_NO_TLS_1_2 = 0x08000000;
+const SSL_OP_NO_TLS_1_3 = 0x20000000;
+
+function tlsFor({ host, tls }: SessionConfig): Options["tls"] {
+  const secureOptions =
+    (tls.minVersion === "TLSv1.3" ? SSL_OP_NO_TLS_1_2 : 0) |
+    (tls.maxVersion === "TLSv1.2" ? SSL_OP_NO_TLS_1_3 : 0);
+  const options = {
+    ...tls.certificates,
+    ...(secureOptions !== 0 && { secureOptions }),
+    ...(host.ip !== undefined && { serverName: host.name }),
+  };
+  const rejectUnauthorized = tls.mode.startsWith("verify");
+  const isModeEnough = !rejectUnauthorized && Object.keys(options).length === 0;
+  return tls.mode === "disable" || isModeEnough ? tls.mode : { ...options, rejectUnauthorized };
 }

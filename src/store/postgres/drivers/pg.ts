@@ -43,12 +43,9 @@ export function pgDriver(
       // As constructor options, these would lose against a connection string.
       Object.assign(client.connectionParameters, parameters, { query_timeout: 0 });
       // pg leaves connect() pending when a client is ended during the login.
-      const ready = new Promise((resolve, reject) => {
-        client.on("end", () => reject(new Error("the connection was closed")));
-        client.connect().then(resolve, reject);
-      })
-        .then(() => onConnect?.(client))
-        .catch(rethrow);
+      const login = Promise.withResolvers<unknown>();
+      client.connect().then(login.resolve, login.reject);
+      const ready = login.promise.then(() => onConnect?.(client)).catch(rethrow);
       client.on("error", onClose);
       client.on("end", onClose);
       const query = queryOver(client, prepare ? MAX_PREPARED : 0);
@@ -62,6 +59,7 @@ export function pgDriver(
           return query(`LISTEN "${channel}"`, []);
         },
         close() {
+          login.reject(new Error("the connection was closed"));
           client.end().catch(() => {});
           client.connection?.stream.destroy(); // end() alone waits for the server
         },

@@ -1,4 +1,8 @@
 /** The clients that the library accepts. The types are structural, so no client must be installed. */
+import { TABLES } from "../store/sqlite/version.ts";
+
+/** The tables that outbox creates in SQLite. Exclude them from your schema tool (docs/orms.md). */
+export const SQLITE_TABLES: readonly string[] = TABLES;
 
 type Methods<Name extends string> = { readonly [Key in Name]: (...args: never) => unknown };
 

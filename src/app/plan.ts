@@ -2,6 +2,7 @@
 import { statSync } from "node:fs";
 import { ALERT_KIND } from "../core/alert.ts";
 import type { Policy } from "../core/transition.ts";
+import { securityVariables } from "../core/url_parameters.ts";
 import type { Plan, Route } from "../runner/plan.ts";
 import { homeOf } from "../settings/file.ts";
 import { type Loaded, policyFor, type RoutePolicy } from "../settings/settings.ts";
@@ -77,12 +78,11 @@ export function transportFor(
       { route: policy.http, env: host.env, outputLimit, userAgent: `outbox/${VERSION}` },
       host.clock,
     );
-  // Commands run in another directory, where a relative path leads elsewhere.
-  const passwords = host.env["PGPASSFILE"] ?? "";
   const options = {
     template: policy.notifyTemplate ?? [],
     stdin: policy.stdin,
-    runnerEnv: passwords === "" ? host.env : { ...host.env, PGPASSFILE: pathFrom(host, passwords) },
+    // Commands run in another directory, where a relative path leads elsewhere.
+    runnerEnv: { ...host.env, ...securityVariables(host.env, (path) => pathFrom(host, path)) },
     settingsEnv: policy.env,
     config: file,
     cwd: workingDirectory(host),

@@ -4,6 +4,7 @@ import { basename, dirname, join } from "node:path";
 import { secretsOf } from "../core/http.ts";
 import { inheritedPassword } from "../core/template.ts";
 import { isAddress } from "../core/text.ts";
+import { securityVariables } from "../core/url_parameters.ts";
 import { users } from "../platform/files.ts";
 import { homeOf } from "../settings/file.ts";
 import { readSettings } from "../settings/load.ts";
@@ -131,7 +132,6 @@ function environmentOf(context: Context): Readonly<Record<string, string>> {
     ["XDG_CONFIG_HOME", isNamed("config")],
     ["XDG_STATE_HOME", isNamed("db")],
     ["OUTBOX_CONFIG", isNamed("config")],
-    ["PGPASSFILE", false],
   ] as const;
   const database = isNamed("db") ? null : namedDatabase(context);
   return {
@@ -142,6 +142,7 @@ function environmentOf(context: Context): Readonly<Record<string, string>> {
         return isNeedless || value === "" ? [] : [[name, pathFrom(context, value)]];
       }),
     ),
+    ...securityVariables(env, (path) => pathFrom(context, path)),
     ...(database === null ? {} : { OUTBOX_DB: database }),
   };
 }

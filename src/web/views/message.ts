@@ -39,12 +39,14 @@ export async function messageView(reader: Reader, query: URLSearchParams): Promi
     sources.filter((source) => mayHave(source, given)),
     async (source) => {
       const [copy] = await copiesOf(given.ref, [source]);
-      return copy ? [{ ...copy, message: await messageOf(copy.found, source, inspector) }] : [];
+      return copy
+        ? [{ ...copy, source, message: await messageOf(copy.found, source, inspector) }]
+        : [];
     },
   );
   const place = currentCopy(text, answers.flat());
   if (place instanceof OutboxError) throw place;
-  if (place !== undefined) return { ...reader.frame(sources), ...place.message };
+  if (place !== undefined) return { ...reader.frame(sources, [place.source]), ...place.message };
   const away = unopened.find(({ error }) => error.kind !== "no");
   throw away?.error ?? new OutboxError("no", `message ${shortened(text)} not found`, "");
 }

@@ -1,5 +1,6 @@
 /** Enqueues messages in one transaction, and detects likely mistakes in them. */
 import type { Answer } from "../core/dispatch.ts";
+import { undeliverable } from "../core/http.ts";
 import { type CheckedRequest, lifetimeS } from "../core/request.ts";
 import { ELEMENT_LIMIT, overlongElement } from "../core/template.ts";
 import { policyFor, type Settings } from "../settings/settings.ts";
@@ -114,6 +115,9 @@ function createdWarnings(
       `no command is set for kind "${request.kind}", so the message cannot be delivered yet; ` +
         "set dispatch.routes or dispatch.notify_template",
     );
+  const problem =
+    policy?.http === undefined ? null : undeliverable(policy.http, request.deliver_to);
+  if (problem !== null) warnings.push(`${problem}, so the message cannot be delivered`);
   const tooLong = overlongElement(policy?.notifyTemplate ?? [], request);
   if (tooLong !== null)
     warnings.push(

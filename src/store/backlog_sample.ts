@@ -18,8 +18,6 @@ export interface SampleDialect {
   readonly moving: string;
   /** The table of messages, to be read through this index. */
   readonly by: (index: string) => string;
-  /** An equality that keeps the planner on the index whose order is requested. */
-  readonly is: (column: string, value: string) => string;
   /** Runs `inner`, which selects `seq`, once for each row of `outer`. */
   readonly each: (outer: string, inner: string) => string;
 }
@@ -45,11 +43,12 @@ const RETRY_REASONS = [
 
 /** Returns a query for the `seq` of the sample. */
 export function sampleSql(dialect: SampleDialect): string {
-  const { schema, now, to, by, is, each } = dialect;
+  const { schema, now, to, by, each } = dialect;
   const due = `SELECT seq FROM ${by("dispatch_due")} WHERE ${UNFINISHED}`;
-  const pending = `${due} AND ${is("status", "'pending'")}`;
+  const pending = `${due} AND status = 'pending'`;
+  // With `=`, PostgreSQL may walk the primary key past the messages of all other keys.
   const line = (limit: number): string => `SELECT seq FROM ${by("dispatch_line")}
-    WHERE ${UNFINISHED} AND ${is("ordering_key", "x.ordering_key")}
+    WHERE ${UNFINISHED} AND ordering_key >= x.ordering_key AND ordering_key <= x.ordering_key
     ORDER BY ordering_key, seq LIMIT ${limit}`;
   const keysOf = (seqs: string): string => `(SELECT DISTINCT (
     SELECT ordering_key FROM ${schema}.dispatch_outbox o WHERE o.seq = s.seq) AS ordering_key
@@ -87,11 +86,11 @@ function union(queries: readonly string[]): string {
 }
 
 /** For each reason and number of attempts, highest first: messages to several destinations. */
-function mostTried({ to, by, is, each }: SampleDialect): string {
+function mostTried({ to, by, each }: SampleDialect): string {
   const from = `FROM ${by("dispatch_tried")}
     WHERE status = 'pending' AND reason_code <> 'dispatch.pending.enqueued'
-      AND ${is("reason_code", "x.reason")}`;
-  const alike = `${from} AND ${is("attempt", "x.tries")}`;
+      AND reason_code = x.reason`;
+  const alike = `${from} AND attempt = x.tries`;
   const order = `ORDER BY reason_code, attempt, ${to}`;
   const reasons = RETRY_REASONS.map((reason) => `('dispatch.${reason}', 2147483647, 0)`);
   return `WITH RECURSIVE levels (reason, tries, step) AS (
@@ -107,14 +106,14 @@ function mostTried({ to, by, is, each }: SampleDialect): string {
       FROM walk x WHERE name IS NOT NULL)
     ${each(
       `(SELECT * FROM walk WHERE name IS NOT NULL LIMIT ${2 * FEW}) x`,
-      `SELECT seq ${alike} AND ${is(to, "x.name")} ${order} LIMIT 10`,
+      `SELECT seq ${alike} AND ${to} = x.name ${order} LIMIT 10`,
     )}`;
 }
 
 /** For every kind: messages to its first destinations, and to those that are `stopped`. */
-function ofEachKind({ to, by, is, each }: SampleDialect, { index, where, kind }: Lanes): string {
+function ofEachKind({ to, by, each }: SampleDialect, { index, where, kind }: Lanes): string {
   const from = `FROM ${by(index)} WHERE ${where}`;
-  const alike = `${from} AND ${is(kind, "x.of_kind")}`;
+  const alike = `${from} AND ${kind} = x.of_kind`;
   const order = `ORDER BY ${kind}, ${to}`;
   return `WITH RECURSIVE kinds (of_kind) AS (
       SELECT (SELECT kind ${from} ${order} LIMIT 1)
@@ -128,6 +127,6 @@ function ofEachKind({ to, by, is, each }: SampleDialect, { index, where, kind }:
       FROM walk x WHERE name IS NOT NULL AND step * (SELECT count(*) FROM kinds) < ${FEW})
     ${each(
       `(SELECT of_kind, name FROM walk UNION SELECT of_kind, name FROM kinds, stopped) x`,
-      `SELECT seq ${alike} AND ${is(to, "x.name")} ${order} LIMIT 10`,
+      `SELECT seq ${alike} AND ${to} = x.name ${order} LIMIT 10`,
     )}`;
 }

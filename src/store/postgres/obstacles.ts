@@ -21,6 +21,7 @@ import {
 import type { GroupTerms, Obstacles, WaitingGroup } from "../view.ts";
 import type { Queries } from "./queries.ts";
 import { holds, situated } from "./read.ts";
+import { countPending } from "./stats.ts";
 import { hasRevision } from "./version.ts";
 
 const DIALECT: SampleDialect = {
@@ -43,17 +44,12 @@ const DIALECT: SampleDialect = {
   moving: `SELECT seq FROM outbox.dispatch_outbox WHERE moving_hold BETWEEN x.id AND x.id
     ORDER BY moving_hold, seq`,
   by: () => "outbox.dispatch_outbox",
-  is: (column, value) => `${column} = ${value}`,
   each: (outer, inner) => `SELECT p.seq FROM ${outer}, LATERAL (${inner}) p`,
 };
 
 /** Sampling needs the indexes of a migration. */
 async function isLarge(db: Queries): Promise<boolean> {
-  if (!(await hasRevision(db, "delivery"))) return false;
-  return db.value(
-    `SELECT EXISTS (SELECT FROM outbox.dispatch_outbox WHERE status IN ('pending', 'delivering')
-       ORDER BY status, next_attempt_at OFFSET ${EXACT_BACKLOG})`,
-  );
+  return (await hasRevision(db, "delivery")) && (await countPending(db)) > EXACT_BACKLOG;
 }
 
 /**

@@ -67,14 +67,15 @@ export async function waiting(db: Queries): Promise<Waiting> {
     `SELECT holder, next_attempt_at AS lease_ends_at
      FROM outbox.dispatch_outbox WHERE status = 'delivering' ORDER BY next_attempt_at, seq`,
   );
-  const count =
-    Math.max(due, later) < EXACT_BACKLOG
-      ? due + later
-      : await db.value<number>(
-          `SELECT coalesce(sum(n), 0) FROM outbox.dispatch_totals
-           WHERE name = 'status' AND reason = 'pending'`,
-        );
+  const count = Math.max(due, later) < EXACT_BACKLOG ? due + later : await countPending(db);
   return { count, ...dueCount(count, due, later), nextDueAt: next, claimed };
+}
+
+export function countPending(db: Queries): Promise<number> {
+  return db.value(
+    `SELECT coalesce(sum(n), 0) FROM outbox.dispatch_totals
+     WHERE name = 'status' AND reason = 'pending'`,
+  );
 }
 
 /** Bounds the work of one call, in batches of 5,000 transitions. */

@@ -36,7 +36,6 @@ const DIALECT: SampleDialect = {
   ],
   moving: `SELECT seq FROM main.dispatch_moving WHERE hold = x.id`,
   by: (index) => `main.dispatch_outbox INDEXED BY ${index}`,
-  is: (column, value) => `${column} = ${value}`,
   each: (outer, inner) =>
     `SELECT p.seq FROM ${outer} CROSS JOIN main.dispatch_outbox p WHERE p.seq IN (${inner})`,
 };

@@ -32,19 +32,19 @@ test("a due count is exact unless both sides reach the limit, and then it is lab
   expect(text(10_000, 10_000)).toStartWith("at least 10000 ");
 });
 
-forEachEngine((open) => {
+forEachEngine((open, engine) => {
   test("a rate-limited destination is a group of its own, with the end of its pause", async () => {
     await using world = await open();
     await world.enter();
     await world.settle(only(await world.claim()), {
       ...FAILED,
       throttled: true,
-      retryAfterMs: 90_000,
+      retryAfterMs: 5_000,
     });
     await world.enterAll([{}, { deliver_to: "other" }]);
     expect(await world.store.waitingGroups(TERMS)).toMatchObject([
       { count: 1, first: { paced_until: null } },
-      { count: 2, first: { paced_until: T0 + 90 } },
+      { count: 2, first: { paced_until: T0 + 5 } },
     ]);
   });
 
@@ -74,6 +74,7 @@ forEachEngine((open) => {
 
     await addBacklog(world);
     const sampled = await world.store.waitingGroups(TERMS);
+    if (engine === "postgres") expect(await world.count("dispatch_uncounted")).toBe(0);
     expect(sampled).toHaveLength(exact.length + 2);
     for (const group of exact) expect(sampled).toContainEqual({ ...group, isLowerBound: true });
     expect(sampled.reduce((sum, { count }) => sum + count, 0)).toBeLessThan(EACH);

@@ -117,6 +117,11 @@ export interface Settlement {
   readonly policy: Policy;
 }
 
+/** Whether the attempt succeeded, and the message needs no acknowledgement. */
+export function isDelivered({ claim, outcome }: Settlement): boolean {
+  return outcome.kind === "ok" && claim.ack_required === 0;
+}
+
 /** A claim whose lease is to be renewed. */
 export interface Renewal {
   readonly seq: number;

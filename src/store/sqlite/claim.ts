@@ -70,9 +70,9 @@ const LET_THROUGH = `(d.open_until IS NULL OR $circuits = 0 OR d.open_until <= $
 /** Its receiver has not asked for a pause, or the pause is over. */
 export const UNPAUSED = `(d.throttled_until IS NULL OR d.throttled_until <= $now)`;
 /** It is not limited to a probe. */
-const HEALTHY = `(d.throttled_until IS NULL AND (d.open_until IS NULL OR $circuits = 0))`;
+export const HEALTHY = `(d.throttled_until IS NULL AND (d.open_until IS NULL OR $circuits = 0))`;
 /** The number of live claims for destination `d`. */
-const LIVE = `(SELECT count(*) FROM main.dispatch_outbox f INDEXED BY dispatch_flight
+export const LIVE = `(SELECT count(*) FROM main.dispatch_outbox f INDEXED BY dispatch_flight
   WHERE f.status = 'delivering' AND f.deliver_to = d.deliver_to AND f.next_attempt_at > $now)`;
 /**
  * The destination has room for another claim. After a cooldown or a pause it has room for only one,
@@ -206,16 +206,17 @@ export function countExpired(db: Handle, count: number): void {
   ).run({ count });
 }
 
-/** The update of a claim, without its WHERE clause. */
-export const CLAIM = `UPDATE main.dispatch_outbox AS o
+/** The update of a claim, without its WHERE clause. `token` is SQL. */
+export const claimWith = (token: string): string => `UPDATE main.dispatch_outbox AS o
   SET status = 'delivering', reason_code = 'dispatch.delivering.attempt', attempt = attempt + 1,
-    lock_token = $token, holder = $holder,
+    lock_token = ${token}, holder = $holder,
     reason_summary = 'attempt ' || (attempt + 1) || ' of ' || max_attempts || CASE
       WHEN status = 'delivering' THEN '; the runner of attempt ' || attempt || ' vanished'
       ELSE '' END,
     next_attempt_at = $now + ${LEASE}, lease_boot = $boot, lease_ends_s = $machine_s + ${LEASE},
     metadata = json_object('attempt', attempt + 1), updated_at = $now, source = 'scheduler',
     actor = $holder`;
+export const CLAIM: string = claimWith("$token");
 
 /**
  * Claims the first due row of the due destination that has the fewest live claims. Call it until it
@@ -235,11 +236,12 @@ export function claimNext(db: Handle, terms: ClaimTerms, token: string): Dispatc
   });
 }
 
-/** The first due row of destination `d` that meets the conditions of a claim, except `LASTS`. */
-const FIRST = `(SELECT o.seq FROM main.dispatch_outbox o INDEXED BY dispatch_ready
+/** The due rows of destination `d` that meet the conditions of a claim, except `LASTS`. */
+export const DUE_ROWS: string = `main.dispatch_outbox o INDEXED BY dispatch_ready
   WHERE o.deliver_to = d.deliver_to AND o.${OURS} AND o.ready = 1 AND ${DUE}
     AND ${ROUTED} AND ${ITS_TURN} AND ${ALONE} AND ${NOT_IN_HAND}
-  ORDER BY o.next_attempt_at, o.seq LIMIT 1)`;
+  ORDER BY o.next_attempt_at, o.seq`;
+const FIRST = `(SELECT o.seq FROM ${DUE_ROWS} LIMIT 1)`;
 
 /** The same among the rows of kind `k.value`, which has a route. */
 export const FIRST_OF_KIND: string = `(SELECT o.seq ${READY_BY_KIND}
@@ -247,16 +249,19 @@ export const FIRST_OF_KIND: string = `(SELECT o.seq ${READY_BY_KIND}
     AND ${DUE} AND ${NOT_IN_HAND} AND ${ALONE} AND ${ITS_TURN}
   ORDER BY o.next_attempt_at, o.seq LIMIT 1)`;
 
+/** The distinct values of `flight`, in order. */
+export const LEVELS = `WITH RECURSIVE level (n) AS (
+  SELECT min(flight) FROM main.dispatch_destinations INDEXED BY dispatch_wake
+  UNION ALL
+  SELECT (
+    SELECT min(d.flight) FROM main.dispatch_destinations d INDEXED BY dispatch_wake
+    WHERE d.flight > n)
+  FROM level WHERE n IS NOT NULL)`;
+
 /** @param isDue SQL for whether destination `d` may have a row to claim */
 const next = (isDue: string): string => `${CLAIM}
   WHERE seq = (
-    WITH RECURSIVE level (n) AS (
-      SELECT min(flight) FROM main.dispatch_destinations INDEXED BY dispatch_wake
-      UNION ALL
-      SELECT (
-        SELECT min(d.flight) FROM main.dispatch_destinations d INDEXED BY dispatch_wake
-        WHERE d.flight > n)
-      FROM level WHERE n IS NOT NULL)
+    ${LEVELS}
     SELECT o.seq FROM level
     CROSS JOIN main.dispatch_destinations d INDEXED BY dispatch_wake
     CROSS JOIN main.dispatch_outbox o

@@ -3,6 +3,7 @@
  * number of changed rows is the answer. A trigger writes the history in the same statement.
  */
 import { attemptMetadata, type Settled } from "../delivery.ts";
+import type { Dispatch } from "../../core/dispatch.ts";
 import { asReplaced, type Move } from "../../core/transition.ts";
 import { endReplaced, replacedBy } from "./dedup.ts";
 import { machineParams, type Moment } from "./lease_clock.ts";
@@ -62,7 +63,45 @@ function write(db: Handle, claim: Held, move: Move, now: number, holder: string)
     holder,
     metadata: attemptMetadata(claim.attempt, move.report),
   }).changes;
-  if (changed === 1) return "applied";
+  return changed === 1 ? "applied" : whyNotWritten(db, claim);
+}
+
+/** Like `settle`, in one statement for many moves to `delivered`. */
+export function settleDelivered(
+  db: Handle,
+  all: readonly { claim: Dispatch; move: Move }[],
+  now: number,
+  holder: string,
+): { claim: Dispatch; move: Move; result: Settled }[] {
+  const rows = all.map(({ claim, move }) => [
+    claim.seq,
+    claim.lock_token,
+    move.summary,
+    attemptMetadata(claim.attempt, move.report),
+  ]);
+  const held = statement<{ key: number }>(
+    db,
+    `SELECT j.key FROM json_each($claims) j CROSS JOIN main.dispatch_outbox o
+     WHERE o.seq = j.value ->> 0 AND o.lock_token = j.value ->> 1`,
+  ).all({ claims: JSON.stringify(rows.map((row) => row.slice(0, 2))) });
+  statement(
+    db,
+    `UPDATE main.dispatch_outbox
+     SET status = 'delivered', reason_code = 'dispatch.delivered.transport_ok',
+       reason_summary = j.value ->> 2, metadata = j.value ->> 3, next_attempt_at = $now,
+       last_error = NULL, unresolved = 0, lock_token = NULL, holder = NULL, updated_at = $now,
+       source = 'scheduler', actor = $holder
+     FROM json_each($rows) j WHERE seq = j.value ->> 0`,
+  ).run({ rows: JSON.stringify(held.map(({ key }) => rows[key])), now, holder });
+  const written = new Set(held.map(({ key }) => key));
+  return all.map(({ claim, move }, at) => ({
+    claim,
+    move,
+    result: written.has(at) ? "applied" : whyNotWritten(db, claim),
+  }));
+}
+
+function whyNotWritten(db: Handle, claim: Pick<Held, "seq">): Settled {
   const status = statement<{ status: string }>(
     db,
     `SELECT status FROM main.dispatch_outbox WHERE seq = $seq`,

@@ -13,6 +13,7 @@ import {
   type SettledAndClaimed,
   type SettleAndClaimTerms,
   type Settlement,
+  isDelivered,
   staysDue,
 } from "../delivery.ts";
 import { alignThrottles, hasThrottled, throttle, unthrottle } from "./throttle.ts";
@@ -26,6 +27,7 @@ import {
   endNext,
   nextInPaceMs,
 } from "./claim.ts";
+import { claimBatch } from "./claim_batch.ts";
 import { claimerByKind } from "./claim_by_kind.ts";
 import { endHolds } from "./holds.ts";
 import { kindsToSearch } from "./kinds.ts";
@@ -33,7 +35,7 @@ import { alignLeases, momentOf, steadyTime } from "./lease_clock.ts";
 import { ownership } from "./file/ownership.ts";
 import { applyPace, noteStart } from "./pace.ts";
 import { enter } from "./runners.ts";
-import { finalMove, renew, settle } from "./settle.ts";
+import { finalMove, renew, settle, settleDelivered } from "./settle.ts";
 import type { Handle } from "./sqlite.ts";
 import { SCHEMA_VERSION } from "./version.ts";
 
@@ -51,13 +53,18 @@ const ENDED_AT_ONCE = 256;
  */
 const LONGEST_CLAIM_MS = 50;
 
+/** Fewer rows are as cheap to write one by one. */
+const SMALLEST_BATCH = 2;
+
 /** Runs in the caller's transaction. Each part reads the clock again. */
 export function settleAndClaim(
   db: Handle,
   terms: SettleAndClaimTerms,
   deps: SettleAndClaimDeps,
 ): SettledAndClaimed {
-  const settled = terms.settle.map((settlement) => settleOne(db, settlement, terms, deps));
+  const settled =
+    settleSuccesses(db, terms, deps) ??
+    terms.settle.map((settlement) => settleOne(db, settlement, terms, deps));
   const renewed = terms.renew.map(({ seq, lockToken, leaseS }) =>
     renew(db, { seq, lockToken }, leaseS, momentOf(deps.clock)),
   );
@@ -72,6 +79,29 @@ export function settleAndClaim(
       now: deps.clock.now(),
     });
   return { settled, renewed, ...claimed, outdated };
+}
+
+/** Settles all attempts together if all have delivered their messages. Otherwise returns null. */
+function settleSuccesses(
+  db: Handle,
+  { settle: all, holder }: SettleAndClaimTerms,
+  { clock }: SettleAndClaimDeps,
+): SettledAndClaimed["settled"] | null {
+  if (all.length < SMALLEST_BATCH || !all.every(isDelivered)) return null;
+  const now = clock.now();
+  const moves = all.map(({ claim, outcome, policy }) => ({
+    claim,
+    move: moveAfter(outcome, { claim, policy, now, random: 0 }),
+  }));
+  const isThrottled = hasThrottled(db);
+  const noted = new Set<string>();
+  return settleDelivered(db, moves, now, holder).map(({ claim, move, result }) => {
+    if (result === "lost") return { result, move, circuit: null };
+    if (isThrottled) unthrottle(db, claim);
+    const circuit = noted.has(claim.deliver_to) ? null : noteSuccess(db, claim.deliver_to);
+    noted.add(claim.deliver_to);
+    return { result, move, circuit };
+  });
 }
 
 function settleOne(
@@ -174,12 +204,18 @@ function take(
   const claim = kinds === null ? claimNext : claimerByKind(kinds, wanted);
   const startedMs = clock.monotonicMs();
   const isLate = (): boolean => clock.monotonicMs() - startedMs >= LONGEST_CLAIM_MS;
+  let mayBatch = !isPaced && kinds === null;
   while (claimed.length < wanted && (claimed.length === 0 || !isLate())) {
     const now = ended.length + claimed.length === 0 ? first : fresh();
     const row = claim(db, now, entropy.token());
     if (row === null) break;
     if (isPaced) noteStart(db, row, fresh());
     claimed.push(row);
+    const left = wanted - claimed.length;
+    if (!mayBatch || left < SMALLEST_BATCH) continue;
+    const rest = claimBatch(db, row.deliver_to, left, now, entropy);
+    if (rest === null) mayBatch = false;
+    else claimed.push(...rest);
   }
   const taken = [...ended, ...claimed];
   const asksForPace =

@@ -1,5 +1,5 @@
 /** HTTP delivery against the curl recipe of a release and a bare `fetch` loop (goals 12, 13). */
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { buildRelease } from "../../test/compatibility/releases.ts";
 import { BINARY, type Place } from "./place.ts";
@@ -92,7 +92,12 @@ class Lab implements AsyncDisposable {
     this.received = 0;
     const startMs = performance.now();
     const child = Bun.spawn(argv, { env: this.place.env, stdout: "ignore" });
+    let peakMiB = 0;
+    const sampler = setInterval(() => {
+      peakMiB = Math.max(peakMiB, peakMiBOf(child.pid));
+    }, 50);
     const code = await child.exited;
+    clearInterval(sampler);
     const perS = (rows * 1_000) / (performance.now() - startMs);
     const usage = child.resourceUsage();
     if (code !== 0 || this.received !== rows || usage === undefined)
@@ -100,8 +105,19 @@ class Lab implements AsyncDisposable {
     return {
       perS,
       cpuMs: Number(usage.cpuTime.total) / 1_000 / rows,
-      peakMiB: usage.maxRSS / 2 ** 20,
+      peakMiB,
     };
+  }
+}
+
+/** 0 if the process has ended. Its `maxRSS` would include the memory of this process. */
+function peakMiBOf(pid: number): number {
+  try {
+    return (
+      Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1] ?? 0) / 1_024
+    );
+  } catch {
+    return 0;
   }
 }
 

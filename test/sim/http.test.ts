@@ -166,6 +166,16 @@ test("an unlisted destination waits alone, uses no attempts, and resumes once li
   ]);
 });
 
+test("a later run reports that a destination has been fixed", async () => {
+  const place = network(() => 200);
+  place.fill(1, { deliver_to: "c" });
+  await place.clock.until(place.runner("once", { fallback: place.http() }).ran);
+  place.endpoints.set(...endpoint("c"));
+  const { ran, events } = place.runner("once", { fallback: place.http() });
+  await place.clock.until(ran);
+  expect(events.map(({ kind }) => kind).toSorted()).toEqual(["fault over", "settled"]);
+});
+
 test("at most 256 requests are claimed over all routes, and commands use the other slots", async () => {
   const place = network(() => 200);
   for (const kind of ["one", "two"]) place.fill(150, { kind });

@@ -1,23 +1,9 @@
 /**
- * The outbox inside a program. Its tables are in the program's own SQLite file, so a message
- * commits together with the change that it announces.
+ * A transactional outbox in the application's own database. See docs/library.md.
  *
- * Every function takes the program's SQLite connection, and all but `deliver` are synchronous.
- * Inside `db.transaction(...)`, a call is part of that transaction. Outside, each call is a
- * transaction of its own. No call migrates the database.
- *
- * A runner (`outbox run`) delivers what was committed. Or the program delivers it itself: `enqueue`
- * with `claim`, then `deliver` after the commit. A program that receives messages uses `inbox` to
- * handle each one once.
- *
- * @example
- * const db = new Database("shop.db", { strict: true });
- * db.run("PRAGMA busy_timeout = 30000"); // wait while a runner writes
- * install(db); // at every start
- * db.transaction(() => {
- *   db.run("UPDATE orders SET paid = 1 WHERE id = 7");
- *   enqueue(db, { kind: "order_paid", deliver_to: "billing", dedup_key: "paid:7" });
- * }).immediate();
+ * `createOutbox` enqueues messages and retries handlers in this process, on PostgreSQL or SQLite.
+ * The functions that take a `db` work on SQLite only. Except for `deliver` they are synchronous,
+ * and join the open transaction if there is one.
  * @module
  */
 import type { Database } from "./library/database.ts";
@@ -36,8 +22,8 @@ import {
   type Changed,
   type ChangeFilter,
   type Filter,
-  FILTERS,
-  selectionOf,
+  type ListFilter,
+  pageOf,
 } from "./library/filter.ts";
 import {
   bad,
@@ -51,7 +37,6 @@ import {
   refOf,
   requestOf,
   time,
-  wholeNumber,
 } from "./library/arguments.ts";
 import { installOn, onOurs, reading } from "./library/handle.ts";
 import { enqueue as enter } from "./store/sqlite/enqueue.ts";
@@ -61,6 +46,11 @@ import { byRef, list as page } from "./store/sqlite/read.ts";
 import { type Listed } from "./store/view.ts";
 import { acknowledge } from "./store/sqlite/sync.ts";
 
+export type * from "./library/api.ts";
+export { type AsyncTransaction, SQLITE_TABLES, type SyncTransaction } from "./library/database.ts";
+export { createOutbox } from "./library/outbox.ts";
+export { installSql, type InstallSqlOptions } from "./store/install_sql.ts";
+export { Permanent, RetryAfter } from "./transport/handler_errors.ts";
 export { OutboxError, type Trouble } from "./core/errors.ts";
 export {
   deliver,
@@ -93,6 +83,7 @@ export type {
   Filter,
   Id,
   Listed,
+  ListFilter,
   OperatorOutcome,
   Status,
 };
@@ -224,15 +215,6 @@ export function get(db: Database, id: Id): Dispatch | null {
   return reading(db, (db) => (ref === null ? null : byRef(db, ref)));
 }
 
-/** Which dispatches `list` returns, and how many. */
-export interface ListFilter extends Filter {
-  /** The most dispatches to return; 50 by default. 0 means all. */
-  readonly limit?: number | undefined;
-  readonly oldest_first?: boolean | undefined;
-  /** Continues after this `seq`: the last one of the previous page. */
-  readonly after?: number | undefined;
-}
-
 /**
  * Lists dispatches in the order of their commits, newest first by default. Rows have no payload and
  * no tokens.
@@ -241,15 +223,8 @@ export interface ListFilter extends Filter {
  * @example list(db, { status: "dead_letter", limit: 10 })
  */
 export function list(db: Database, filter: ListFilter = {}): Listed[] {
-  checkOptions("the filters", filter, {
-    ...FILTERS,
-    limit: wholeNumber,
-    oldest_first: boolean,
-    after: wholeNumber,
-  });
-  const { limit = 50, oldest_first: oldestFirst = false, after, ...rest } = filter;
-  const selection = selectionOf(rest);
-  return reading(db, (db) => page(db, { selection, limit, oldestFirst, after: after ?? null }));
+  const wanted = pageOf(filter);
+  return reading(db, (handle) => page(handle, wanted));
 }
 
 /**

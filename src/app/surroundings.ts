@@ -9,7 +9,7 @@ import { parseHolder, standingOf } from "../platform/host.ts";
 import { nameOf } from "../platform/users.ts";
 import { readSettings } from "../settings/load.ts";
 import type { Reading } from "../settings/settings.ts";
-import type { Runners } from "../store/runners.ts";
+import { type Runners, runnersFor } from "../store/runners.ts";
 import type { Store } from "../store/store.ts";
 import type { CommandFaults } from "./command_faults.ts";
 import { type Context, pathFrom } from "./context.ts";
@@ -68,19 +68,28 @@ export async function inspectSource(
   const { context } = inspector;
   const view = { ...inspector.view, naming, now: await store.now() };
   const runners = await store.runners();
-  const deliverer = known ?? delivererOf(runners, view.now, { standingOf, parseHolder });
+  const among = (some: Runners): Deliverer =>
+    delivererOf(some, view.now, { standingOf, parseHolder });
+  const configured = runnersFor(null, runners);
+  const deliverer = known ?? among(configured);
+  const reserved = await store.handlerKinds();
+  const workers = new Map(reserved.map((kind) => [kind, among(runnersFor(kind, runners))]));
   // Loaded only here, because a list of ended messages does not need it.
   const { commandFaults, NO_FAULTS } = await import("./command_faults.ts");
   // Other hosts have settings and commands of their own, which cannot be checked from here.
   const isElsewhere =
-    known === undefined && isAddress(store.path) && runsElsewhere(deliverer, runners);
-  const faults = isElsewhere
-    ? NO_FAULTS
-    : commandFaults(await inspector.reading(), deliverer.path, context, view);
+    known === undefined && isAddress(store.path) && runsElsewhere(deliverer, configured);
+  const faults = exceptKinds(
+    reserved,
+    isElsewhere
+      ? NO_FAULTS
+      : commandFaults(await inspector.reading(), deliverer.path, context, view),
+  );
   const { isFallbackFaulty, soundKinds, delegatedKinds = [] } = faults.groups;
   const common = {
     ...view,
     deliverer,
+    workers,
     canSend: !isFallbackFaulty || soundKinds.length > 0,
     standingOf,
     faultOf: faults.faultOf,
@@ -96,7 +105,19 @@ export async function inspectSource(
       destinations: new Map(destinations.map((each) => [each.deliver_to, each])),
     };
   };
-  return { view, runners, deliverer, faults, around };
+  return { view, runners, deliverer: known ?? among(runners), faults, around };
+}
+
+/** The kinds that belong to handlers need no command. */
+function exceptKinds(kinds: readonly string[], { faultOf, groups }: CommandFaults): CommandFaults {
+  return {
+    faultOf: (kind, ...rest) => (kinds.includes(kind) ? null : faultOf(kind, ...rest)),
+    groups: {
+      ...groups,
+      faultyKinds: groups.faultyKinds.filter((kind) => !kinds.includes(kind)),
+      delegatedKinds: [...(groups.delegatedKinds ?? []), ...kinds],
+    },
+  };
 }
 
 /** Returns those of these kinds that a runner is sending now. */

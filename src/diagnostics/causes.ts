@@ -255,6 +255,15 @@ export function noRunner(then: string, view: View & { readonly deliverer?: Deliv
   });
 }
 
+export function noWorker(kind: string): Cause {
+  return cause({
+    is: "no command",
+    tone: "blocked",
+    why: `no worker is running for kind ${kind}`,
+    then: "This kind belongs to an application's handler. Start the application, or give the kind back with outbox.release(kind).",
+  });
+}
+
 export function runOnce(view: View): Remedy {
   return inShell("Deliver now", `outbox run --once${runnerFlags(view)}`);
 }

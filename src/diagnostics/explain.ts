@@ -19,6 +19,7 @@ import {
   heldBy,
   lasting,
   noRunner,
+  noWorker,
   runOnce,
   type Tone,
   type View,
@@ -81,7 +82,10 @@ export type Explainable = Situation &
 
 /** What the explanation depends on, besides the message. */
 export interface Around extends View {
+  /** Who delivers the kinds that have no handler. */
   readonly deliverer: Deliverer;
+  /** For each kind that belongs to a handler, the library worker that delivers it. */
+  readonly workers?: ReadonlyMap<string, Deliverer>;
   /** Whether a command can start for at least one kind. */
   readonly canSend: boolean;
   /** Whether commands are running. Then a due message only waits for its turn. */
@@ -246,6 +250,18 @@ function ended(row: Explainable, around: Around): Explained {
 
 /** Returns why the message waits, or that its command is running. */
 export function causeOf(row: Explainable, around: Around): Cause {
+  const found = findCause(row, around);
+  if (around.workers?.has(row.kind) !== true || found.is === "key") return found;
+  // Neither a runner nor its settings can help a handler.
+  const remedies = found.remedies.filter(({ command }) => !/^outbox (run|config) /.test(command));
+  return { ...found, remedies };
+}
+
+function delivererFor({ kind }: Explainable, { workers, deliverer }: Around): Deliverer {
+  return workers?.get(kind) ?? deliverer;
+}
+
+function findCause(row: Explainable, around: Around): Cause {
   if (row.status === "delivering") return underWay(row, around);
   const { now, naming } = around;
   if (row.expires_at !== null && row.expires_at <= now)
@@ -288,7 +304,11 @@ export function causeOf(row: Explainable, around: Around): Cause {
     return cause({ is: "later", tone: isFault ? "blocked" : "waits", why, remedies: [sendNow] });
   }
   const failed = `attempt ${row.attempt}/${row.max_attempts} failed`;
-  const when = isAhead ? `in ${dueIn}` : around.deliverer.is === "cron" ? "on the next run" : "now";
+  const when = isAhead
+    ? `in ${dueIn}`
+    : delivererFor(row, around).is === "cron"
+      ? "on the next run"
+      : "now";
   // `retry` does not start a message that is due already.
   const send = isAhead ? [sendNow] : runUnlessRunning(around);
   return cause({
@@ -351,11 +371,15 @@ export const PACED_S = 60;
 
 /** For a due message without an obstacle. */
 function due(row: Explainable, around: Around): Cause {
-  const { deliverer, isBusy, now } = around;
+  const { isBusy, now } = around;
+  const deliverer = delivererFor(row, around);
   const delegated = around.faultOf(row.kind);
   if (delegated !== null) return dueElsewhere(row, delegated, around);
-  if (deliverer.is === "none")
-    return noRunner(`It has been due for ${lasting(row.next_attempt_at, around)}.`, around);
+  // A drain of the library does not register itself, but its claims show that it is running.
+  if (deliverer.is === "none" && around.claimedKinds?.has(row.kind) !== true)
+    return around.workers?.has(row.kind) === true
+      ? noWorker(row.kind)
+      : noRunner(`It has been due for ${lasting(row.next_attempt_at, around)}.`, around);
   if (isPaced(row, now)) return rateLimited(row, around);
   const lateS = now - row.next_attempt_at;
   const why = lateS < 1 ? "due now" : `due for ${lasting(row.next_attempt_at, around)}`;
@@ -404,7 +428,7 @@ function underWay(row: Explainable, around: Around): Cause {
       why: `running for ${lasting(row.updated_at, around)}`,
     });
   const isLate = row.expires_at !== null && row.expires_at <= around.now;
-  const isNobodyThere = around.deliverer.is === "none";
+  const isNobodyThere = delivererFor(row, around).is === "none";
   const isAhead = row.next_attempt_at > around.now;
   const leaseEnd = `lease ends in ${ahead(row.next_attempt_at, around)}`;
   const lease = isAhead ? `Its ${leaseEnd}, at ${whenText(row.next_attempt_at, around)}. ` : "";

@@ -132,8 +132,10 @@ export function waitingTroubles(groups: readonly Group[], around: Around): reado
 function troubleOf({ count, first }: Group, around: Around): Trouble | null {
   const own = causeOf(first, around);
   if (own.is === "running") return retryInProgress({ count, first }, own, around);
+  const hasWorker = [...(around.workers?.values() ?? [])].some(({ is }) => is === "running");
   // A runner ends what has expired. Without one, nobody would say why these messages still wait.
-  const isLeft = own.is === "ended" && !isMissed(first) && around.deliverer.is === "none";
+  const isLeft =
+    own.is === "ended" && !isMissed(first) && around.deliverer.is === "none" && !hasWorker;
   const cause = causeOfAll(isLeft ? noRunner("", around) : own, { count, first }, around);
   const { said, then, remedies, named } = cause;
   const told = { why: `${waiting(count)}: ${named}`, said, then, remedies, count, cause, first };
@@ -142,10 +144,10 @@ function troubleOf({ count, first }: Group, around: Around): Trouble | null {
   const keeps = trouble({ ...told, weight: "kept", tone: "waits" });
   switch (cause.is) {
     case "no runner":
-      return stops;
+      return hasWorker ? blocks : stops;
     case "no command":
       if (cause.tone === "waits") return keeps;
-      return around.canSend ? blocks : stops;
+      return around.canSend || hasWorker ? blocks : stops;
     case "held":
       return keeps;
     case "key": {

@@ -5,9 +5,15 @@
 import { type DispatchRef, parseRef } from "../core/dispatch.ts";
 import { OutboxError } from "../core/errors.ts";
 import { inheritedOrigin, ORIGIN_FIELDS } from "../core/origin.ts";
-import { type CheckedRequest, checkRequest, type EnqueueRequest } from "../core/request.ts";
+import {
+  type CheckedRequest,
+  checkRequest,
+  consumerProblem,
+  type EnqueueRequest,
+} from "../core/request.ts";
 import { textProblem } from "../core/text.ts";
 import { MAX_TIME } from "../core/time.ts";
+import type { InboxClaim } from "../store/inbox.ts";
 
 /**
  * Names a dispatch: its id of 32 hex digits, or its short number `seq`, as a number or in digits.
@@ -108,4 +114,28 @@ export function requestOf(request: EnqueueRequest): CheckedRequest {
   if (ORIGIN_FIELDS.some((field) => checked[field] !== null)) return checked;
   const origin = inheritedOrigin(process.env);
   return { ...checked, ...origin, asked: new Set([...checked.asked, ...Object.keys(origin)]) };
+}
+
+/** Checks the name of a consumer, and parses the ID of its message. */
+export function inboxRef(consumer: string, id: Id): DispatchRef {
+  const problem =
+    typeof consumer === "string"
+      ? consumerProblem(consumer)
+      : `must be a string, not ${nameOf(consumer)}`;
+  if (problem !== null) throw bad(`consumer ${problem}`);
+  const ref = refOf(id);
+  if (ref === null)
+    throw bad(
+      `invalid message ID "${id}"`,
+      "pass a 32-digit hex ID, or a message number from this database",
+    );
+  return ref;
+}
+
+export function checkClaim(claim: InboxClaim): void {
+  const isOne =
+    typeof claim === "object" &&
+    claim !== null &&
+    [claim.consumer, claim.dispatch_id, claim.token].every((part) => typeof part === "string");
+  if (!isOne) throw bad("invalid claim", "pass the claim returned by inbox.begin()");
 }

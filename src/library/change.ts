@@ -24,7 +24,7 @@ export interface RetryOptions extends OperatorOptions {
   readonly expires_at?: number | undefined;
 }
 
-const OPERATOR_OPTIONS = { actor: text, dry_run: boolean, force: boolean };
+export const OPERATOR_OPTIONS = { actor: text, dry_run: boolean, force: boolean };
 
 /**
  * Sends a dispatch now that waits, died or expired: it becomes pending again, at attempt 0 and
@@ -115,7 +115,7 @@ export function purge(
 }
 
 /** Lists and null are no filters: `refOf` refuses them as ids. */
-function isFilter(which: Id | ChangeFilter): which is ChangeFilter {
+export function isFilter(which: Id | ChangeFilter): which is ChangeFilter {
   return typeof which === "object" && which !== null && !Array.isArray(which);
 }
 

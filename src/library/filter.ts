@@ -12,8 +12,8 @@ import {
 } from "../store/operations.ts";
 import { changeAll } from "../store/sqlite/change.ts";
 import { asOperator } from "../store/sqlite/sync.ts";
-import type { Selection } from "../store/view.ts";
-import { bad, boolean, checkOptions, number, texts } from "./arguments.ts";
+import type { Page, Selection } from "../store/view.ts";
+import { bad, boolean, checkOptions, number, texts, wholeNumber } from "./arguments.ts";
 import { onOurs } from "./handle.ts";
 
 /** Selects dispatches. All given filters must match; for a list, any of its values. */
@@ -44,7 +44,7 @@ export interface Changed {
   readonly refused: number;
 }
 
-export const FILTERS = {
+const FILTERS = {
   status: texts,
   kind: texts,
   deliver_to: texts,
@@ -59,7 +59,7 @@ export const FILTERS = {
  * Checks a filter. Refuses an empty list: if it counted as no filter, a change would hit too much.
  * @throws OutboxError `data` if a status or reason is unknown, or a list is empty
  */
-export function selectionOf(filter: Filter): Selection {
+function selectionOf(filter: Filter): Selection {
   for (const [name, value] of Object.entries(filter))
     if (Array.isArray(value) && value.length === 0)
       throw bad(`${name} must not be empty`, "pass at least one value, or omit it");
@@ -112,23 +112,7 @@ export function changeBy(
   change: Change,
   options: ChangeOptions,
 ): Changed {
-  checkOptions("the filters", filter, { ...FILTERS, all: boolean });
-  const { all, ...rest } = filter;
-  const given = Object.values(rest).filter(
-    (value) => value !== undefined && !(Array.isArray(value) && value.length === 0),
-  );
-  if (all === true && given.length > 0)
-    throw bad("all cannot be combined with other filters", "pass one or the other");
-  if (all !== true && given.length === 0)
-    throw bad("the filter is empty", "pass { all: true } to select every message");
-  const selection = selectionOf(rest);
-  const { allowed } = CHANGEABLE[change.verb];
-  const wrong = selection.status?.find((status) => !allowed.includes(storedStatus(status)));
-  if (wrong !== undefined)
-    throw bad(
-      `cannot ${change.verb} messages with status ${wrong}`,
-      `status must be ${allowed.join(" or ")}`,
-    );
+  const selection = selectionToChange(filter, change.verb);
   const { actor = "library", dry_run: dryRun = false } = options;
   return onOurs(db, (db) => {
     const terms = { change, selection, actor, dryRun };
@@ -145,4 +129,46 @@ export function changeBy(
 function several<T>(value: T | readonly T[] | undefined): readonly T[] {
   if (value === undefined) return [];
   return Array.isArray(value) ? (value as readonly T[]) : [value as T];
+}
+
+/** @throws OutboxError `data` if the filter is empty, invalid or unsuitable for the change */
+export function selectionToChange(filter: ChangeFilter, verb: Change["verb"]): Selection {
+  checkOptions("the filters", filter, { ...FILTERS, all: boolean });
+  const { all, ...rest } = filter;
+  const given = Object.values(rest).filter(
+    (value) => value !== undefined && !(Array.isArray(value) && value.length === 0),
+  );
+  if (all === true && given.length > 0)
+    throw bad("all cannot be combined with other filters", "pass one or the other");
+  if (all !== true && given.length === 0)
+    throw bad("the filter is empty", "pass { all: true } to select every message");
+  const selection = selectionOf(rest);
+  const { allowed } = CHANGEABLE[verb];
+  const wrong = selection.status?.find((status) => !allowed.includes(storedStatus(status)));
+  if (wrong !== undefined)
+    throw bad(
+      `cannot ${verb} messages with status ${wrong}`,
+      `status must be ${allowed.join(" or ")}`,
+    );
+  return selection;
+}
+
+/** Which dispatches `list` returns, and how many. */
+export interface ListFilter extends Filter {
+  /** The most dispatches to return; 50 by default. 0 means all. */
+  readonly limit?: number | undefined;
+  readonly oldest_first?: boolean | undefined;
+  /** Continues after this `seq`: the last one of the previous page. */
+  readonly after?: number | undefined;
+}
+
+export function pageOf(filter: ListFilter): Page {
+  checkOptions("the filters", filter, {
+    ...FILTERS,
+    limit: wholeNumber,
+    oldest_first: boolean,
+    after: wholeNumber,
+  });
+  const { limit = 50, oldest_first: oldestFirst = false, after, ...rest } = filter;
+  return { selection: selectionOf(rest), limit, oldestFirst, after: after ?? null };
 }

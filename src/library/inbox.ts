@@ -26,7 +26,6 @@
  * @module
  */
 import type { Database } from "./database.ts";
-import { consumerProblem } from "../core/request.ts";
 import { OutboxError } from "../core/errors.ts";
 import { hostClock, hostEntropy, ownHolder, standingOf } from "../platform/host.ts";
 import {
@@ -37,7 +36,7 @@ import {
 } from "../store/sqlite/inbox.ts";
 import { type Begun, type InboxClaim } from "../store/inbox.ts";
 import { momentOf } from "../store/sqlite/lease_clock.ts";
-import { bad, nameOf, refOf } from "./arguments.ts";
+import { checkClaim, inboxRef } from "./arguments.ts";
 import { onOurs } from "./handle.ts";
 
 export type { Begun, InboxClaim } from "../store/inbox.ts";
@@ -57,17 +56,7 @@ export type { Begun, InboxClaim } from "../store/inbox.ts";
  * @example if (inbox.begin(db, "billing", id).outcome === "duplicate") return;
  */
 export function begin(db: Database, consumer: string, id: string | number): Begun {
-  const problem =
-    typeof consumer === "string"
-      ? consumerProblem(consumer)
-      : `must be a string, not ${nameOf(consumer)}`;
-  if (problem !== null) throw bad(`consumer ${problem}`);
-  const ref = refOf(id);
-  if (ref === null)
-    throw bad(
-      `invalid message ID "${id}"`,
-      "pass a 32-digit hex ID, or a message number from this database",
-    );
+  const ref = inboxRef(consumer, id);
   return onOurs(db, (db) => {
     const found = idOf(db, ref);
     if (found === null)
@@ -106,12 +95,4 @@ export function complete(db: Database, claim: InboxClaim): "completed" | "lost" 
 export function abandon(db: Database, claim: InboxClaim): "abandoned" | "lost" {
   checkClaim(claim);
   return onOurs(db, (db) => giveBack(db, claim));
-}
-
-function checkClaim(claim: InboxClaim): void {
-  const isOne =
-    typeof claim === "object" &&
-    claim !== null &&
-    [claim.consumer, claim.dispatch_id, claim.token].every((part) => typeof part === "string");
-  if (!isOne) throw bad("invalid claim", "pass the claim returned by inbox.begin()");
 }

@@ -9,7 +9,7 @@ import { serverHealth } from "./health.ts";
 import { enqueueClaimed } from "./deliver_now.ts";
 import { leave, recordIdleRun, runners } from "./runners.ts";
 import { Claimant, unlessLocked } from "./settle_and_claim.ts";
-import { beginNotice, endNotice, noticeTopics } from "./notices.ts";
+import { beginNotice, endNotice, notices, noticeTopics } from "./notices.ts";
 import type { Queries } from "./queries.ts";
 import { FOLD_EVERY, Retention } from "./retention.ts";
 import { failing, find, holds, list, openCircuits, situated } from "./read.ts";
@@ -109,6 +109,7 @@ function forRunners(db: Client, { clock, entropy }: StoreDeps): ForRunners {
       }),
     beginNotice: (topic, text) => beginNotice(db, topic, text),
     endNotice: (topic) => endNotice(db, topic),
+    notices: (prefix) => notices(db, prefix),
     noticeTopics: (prefix) => noticeTopics(db, prefix),
   };
 }

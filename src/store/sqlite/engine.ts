@@ -16,7 +16,7 @@ import { applyCircuitTerms, failing, openCircuits } from "./circuits.ts";
 import { enqueueClaimed } from "./deliver_now.ts";
 import { dueKinds } from "./kinds.ts";
 import { momentOf } from "./lease_clock.ts";
-import { beginNotice, endNotice, noticeTopics } from "./notices.ts";
+import { beginNotice, endNotice, notices, noticeTopics } from "./notices.ts";
 import { endPace } from "./pace.ts";
 import { audit, byRef, history, list, moved, nextMoment, situated, waiting } from "./read.ts";
 import { leave, runners } from "./runners.ts";
@@ -183,6 +183,7 @@ function forRunners(
       ),
     beginNotice: (topic, text) => write(() => beginNotice(db, topic, text, clock.now())),
     endNotice: (topic) => write(() => endNotice(db, topic)),
+    notices: (prefix) => read(() => notices(db, prefix)),
     noticeTopics: (prefix) => read(() => noticeTopics(db, prefix)),
     sweep: (retention, isAlive) => cleanup.sweep(retention, isAlive),
   };

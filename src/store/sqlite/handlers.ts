@@ -43,13 +43,13 @@ export function forHandlers(db: Handle, clock: Clock, { read, write }: Transacti
 type Query = (sql: string, values: readonly string[]) => Promise<unknown>;
 
 export async function reserveKindThrough(query: Query, kind: string): Promise<void> {
-  await query(`${RESERVE} ($1)`, [kind]);
+  await query(`${RESERVE} (?)`, [kind]);
 }
 
 /** Returns false if the consumer has already handled the message. */
 export async function recordThrough(query: Query, consumer: string, id: string): Promise<boolean> {
   try {
-    await query(`INSERT INTO main.dispatch_handled (id, consumer) VALUES ($1, $2)`, [id, consumer]);
+    await query(`INSERT INTO main.dispatch_handled (id, consumer) VALUES (?, ?)`, [id, consumer]);
     return true;
   } catch (error) {
     if (String(error).includes("this message is handled already")) return false;

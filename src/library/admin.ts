@@ -1,0 +1,108 @@
+/** The operator's commands as library calls, on either engine. */
+import { currentHolds, isEverything } from "../app/holds.ts";
+import { apply, type MessageChange, whenUnlocked } from "../app/operations.ts";
+import { countRefused, type OperatorOutcome } from "../store/operations.ts";
+import type { Store } from "../store/store.ts";
+import type { HoldScope } from "../store/view.ts";
+import { isAddress, nameProblem } from "../core/text.ts";
+import type { Admin, ChangeMessages, HoldFilter, MessageFilter } from "./api.ts";
+import {
+  bad,
+  boolean,
+  type Check,
+  checkOptions,
+  checkToken,
+  type Id,
+  refOf,
+  text,
+  time,
+} from "./arguments.ts";
+import { type Backend, onDemand, type Use } from "./backend.ts";
+import { isFilter, OPERATOR_OPTIONS, type RetryOptions } from "./change.ts";
+import { type Changed, pageOf, selectionToChange } from "./filter.ts";
+import { HERE } from "./handle.ts";
+import { checkKindName } from "./kinds.ts";
+import { duration, seconds, withoutDates } from "./options.ts";
+
+const ACTOR = "library";
+
+export function createAdmin(backend: Backend): Admin {
+  const useStore = onDemand(() => backend.open("admin"));
+  const use: Use<Store> = (work) =>
+    isAddress(backend.path) ? useStore(work) : whenUnlocked(HERE, () => useStore(work));
+  const changer = (verb: MessageChange["verb"]): ChangeMessages =>
+    ((which: Id | MessageFilter, options: RetryOptions = {}) =>
+      use((store) => change(store, verb, which, withoutDates(options)))) as ChangeMessages;
+  return {
+    async get(id) {
+      const ref = refOf(id);
+      const found = ref && (await use((store) => store.find(ref)));
+      return found && { ...found.row, history: found.history };
+    },
+    list: (filter = {}) => use((store) => store.list(pageOf(withoutDates(filter)))),
+    stats: () => use((store) => store.figures()),
+    retry: changer("retry"),
+    cancel: changer("cancel"),
+    purge: changer("purge"),
+    async ack(id, token) {
+      const ref = refOf(id);
+      checkToken(token);
+      return ref === null ? "not_found" : use((store) => store.ack(ref, token));
+    },
+    async hold(filter, options = {}) {
+      checkOptions("hold() options", options, { for: duration(1), note: text, actor: text });
+      const { note = null, actor = ACTOR } = options;
+      const forS = options.for === undefined ? null : seconds(options.for);
+      const hold = { verb: "hold", scope: scopeOf(filter), forS, note } as const;
+      return use((store) => apply(store, hold, { ...HERE, actor }));
+    },
+    async resume(filter, options = {}) {
+      checkOptions("resume() options", options, { actor: text });
+      const scope = scopeOf(filter);
+      const resume = { verb: "resume", scope: isEverything(scope) ? "all" : scope } as const;
+      return use((store) => apply(store, resume, { ...HERE, actor: options.actor ?? ACTOR }));
+    },
+    holds: () => use(currentHolds),
+    async release(kind) {
+      checkKindName(kind);
+      return use((store) => store.releaseKind(kind));
+    },
+  };
+}
+
+async function change(
+  store: Store,
+  verb: MessageChange["verb"],
+  given: Id | MessageFilter,
+  options: RetryOptions,
+): Promise<OperatorOutcome | Changed> {
+  const checks = { ...OPERATOR_OPTIONS, ...(verb === "retry" && { expires_at: time }) };
+  checkOptions(`${verb}() options`, options, checks);
+  const { actor = ACTOR, dry_run: dryRun = false, force = false, expires_at: expiresAt } = options;
+  const expiresInS = expiresAt === undefined ? null : expiresAt - (await store.now());
+  const operation: MessageChange =
+    verb === "retry" ? { verb, force, gapS: 0, expiresInS } : { verb, force };
+  const context = { ...HERE, actor, dryRun };
+  const which = typeof given === "object" ? withoutDates(given) : given;
+  if (isFilter(which)) {
+    const filter = selectionToChange(which, verb);
+    const { changed, refused } = await apply(store, { ...operation, filter }, context);
+    return { changed, refused: countRefused(refused) };
+  }
+  const ref = refOf(which);
+  const [outcome] = await apply(store, { ...operation, refs: ref === null ? [] : [ref] }, context);
+  return outcome ?? { outcome: "not_found" };
+}
+
+const name: Check = (value) =>
+  typeof value === "string" ? nameProblem(value, 8_192) : "must be a string";
+
+function scopeOf(filter: HoldFilter): HoldScope {
+  const checks = { kind: name, deliver_to: name, ordering_key: name, all: boolean };
+  checkOptions("the filter", filter, checks);
+  const given: Exclude<HoldFilter, { all: true }> & { readonly all?: boolean } = filter;
+  const { kind = null, deliver_to: deliverTo = null, ordering_key: orderingKey = null } = given;
+  const scope = { kind, deliverTo, orderingKey };
+  if (isEverything(scope) === (given.all === true)) return scope;
+  throw bad("pass either { all: true }, or a kind, deliver_to or ordering_key");
+}

@@ -1,0 +1,74 @@
+/** The kinds that an application declares, and the validation of their bodies. */
+import { type Backoff, DEFAULT_BACKOFF, MAX_ATTEMPTS_LIMIT } from "../core/backoff.ts";
+import { parseDuration } from "../core/duration.ts";
+import { nameProblem } from "../core/text.ts";
+import type { BodySchema, KindOptions, Kinds, Validation } from "./api.ts";
+import { bad, boolean, type Check, checkOptions } from "./arguments.ts";
+import { countUpTo, duration, nested } from "./options.ts";
+
+const KIND_OPTIONS: Readonly<Record<keyof KindOptions, Check>> = {
+  body: (value) =>
+    typeof (value as Partial<BodySchema> | null)?.["~standard"]?.validate === "function"
+      ? null
+      : "must be a Standard Schema, such as one from Zod, Valibot or ArkType",
+  max_attempts: countUpTo(MAX_ATTEMPTS_LIMIT),
+  timeout: duration(1),
+  backoff: nested("backoff", {
+    base: duration(),
+    max: duration(),
+    jitter: (value) =>
+      typeof value === "number" && value >= 0 && value <= 1 ? null : "must be from 0 to 1",
+  }),
+  handler: boolean,
+};
+
+export function checkKinds(kinds: Kinds): void {
+  for (const [name, options] of Object.entries(kinds)) {
+    checkKindName(name);
+    checkOptions(`kind "${name}"`, options, KIND_OPTIONS);
+  }
+}
+
+export function checkKindName(name: unknown): void {
+  const problem = typeof name === "string" ? nameProblem(name, 255) : "must be a string";
+  if (problem !== null) throw bad(`kind ${problem}`);
+}
+
+/** @param kinds undefined accepts any kind */
+export function kindOf(kinds: Kinds | undefined, name: string): KindOptions {
+  checkKindName(name);
+  if (kinds === undefined || Object.hasOwn(kinds, name)) return kinds?.[name] ?? {};
+  throw bad(
+    `unknown kind "${name}" (declared: ${Object.keys(kinds).join(", ") || "none"})`,
+    "add it to the kinds of createOutbox()",
+  );
+}
+
+export function backoffOf({ backoff = {} }: KindOptions): Backoff {
+  const { base, max, jitter = DEFAULT_BACKOFF.jitter } = backoff;
+  const baseMs = base === undefined ? DEFAULT_BACKOFF.baseMs : parseDuration(base);
+  const maxMs = max === undefined ? Math.max(baseMs, DEFAULT_BACKOFF.maxMs) : parseDuration(max);
+  return { baseMs, maxMs, jitter };
+}
+
+/**
+ * Returns the schema's output for a parsed JSON body, or a promise if the schema is asynchronous.
+ * @param fail creates the error for an invalid body
+ */
+export function validateBody(
+  kind: string,
+  schema: BodySchema,
+  body: unknown,
+  fail: (message: string) => Error,
+): unknown {
+  const outputOf = (result: Validation<unknown>): unknown => {
+    if (result.issues === undefined) return result.value;
+    const issues = Array.from(result.issues, ({ path = [], message }) => {
+      const keys = Array.from(path, (key) => String(typeof key === "object" ? key.key : key));
+      return keys.length === 0 ? message : `${keys.join(".")}: ${message}`;
+    });
+    throw fail(`invalid JSON body for kind ${kind}: ${issues.join("; ")}`);
+  };
+  const result = schema["~standard"].validate(body);
+  return result instanceof Promise ? result.then(outputOf) : outputOf(result);
+}

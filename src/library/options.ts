@@ -1,0 +1,50 @@
+/** Checks and converts the values that only `createOutbox` accepts. */
+import { formatDuration, parseDuration } from "../core/duration.ts";
+import { type Check, checkOptions } from "./arguments.ts";
+
+export const callback: Check = (value) =>
+  typeof value === "function" ? null : "must be a function";
+
+export const object: Check = (value) =>
+  typeof value === "object" && value !== null && !Array.isArray(value) ? null : "must be an object";
+
+export function countUpTo(max: number): Check {
+  return (value) =>
+    Number.isInteger(value) && Number(value) >= 1 && Number(value) <= max
+      ? null
+      : `must be an integer from 1 to ${max}`;
+}
+
+export function duration(minMs = 0): Check {
+  return (value) => {
+    try {
+      const ms = parseDuration(typeof value === "string" ? value : "");
+      return ms >= minMs ? null : `must be at least ${formatDuration(minMs)}`;
+    } catch {
+      return 'must be a duration such as "500ms" or "1h30m"';
+    }
+  };
+}
+
+export function nested(name: string, checks: Readonly<Record<string, Check>>): Check {
+  return (value) => {
+    checkOptions(name, value, checks);
+    return null;
+  };
+}
+
+export function seconds(text: string): number {
+  return parseDuration(text) / 1_000;
+}
+
+type WithoutDates<T> = { [K in keyof T]: Exclude<T[K], Date> };
+
+/** Replaces each `Date` with epoch seconds. */
+export function withoutDates<T extends object>(options: T): WithoutDates<T> {
+  if (object(options) !== null) return options as WithoutDates<T>; // the caller reports this
+  const entries = Object.entries(options).map(([name, value]: [string, unknown]) => [
+    name,
+    value instanceof Date ? value.getTime() / 1_000 : value,
+  ]);
+  return Object.fromEntries(entries) as WithoutDates<T>;
+}

@@ -1,0 +1,117 @@
+/** A transactional outbox whose messages are handled by functions in this process. */
+import type { Answer } from "../core/dispatch.ts";
+import { ownConnections } from "../store/postgres/drivers/application.ts";
+import { createAdmin } from "./admin.ts";
+import type { EnqueueOptions, Kinds, Outbox, OutboxInbox, OutboxOptions } from "./api.ts";
+import { bad, type Check, checkClaim, checkOptions, inboxRef, requestOf } from "./arguments.ts";
+import type { Backend, Joined } from "./backend.ts";
+import { sqliteHandle } from "./handle.ts";
+import { handledKinds } from "./handler_plan.ts";
+import { checkKinds, kindOf, validateBody } from "./kinds.ts";
+import { object, withoutDates } from "./options.ts";
+import { postgresBackend } from "./postgres_backend.ts";
+import { sqliteBackend } from "./sqlite_backend.ts";
+import { drain, work } from "./worker.ts";
+
+const schemaName: Check = (value) =>
+  typeof value === "string" && /^[a-z_][a-z0-9_]{0,62}$/.test(value)
+    ? null
+    : "must consist of lowercase letters, digits and underscores";
+
+/**
+ * Creates an outbox in the application's database. It holds no connection while it is idle.
+ * @param db a `pg` Pool, a `Bun.SQL`, or a `bun:sqlite`, `node:sqlite` or better-sqlite3 database
+ * @throws OutboxError `data` if the database or an option is invalid
+ * @example const outbox = createOutbox(pool, { kinds: { order_paid: { max_attempts: 20 } } });
+ */
+export function createOutbox<K extends Kinds = Kinds>(
+  db: object,
+  options: OutboxOptions<K> = {},
+): Outbox<K> {
+  checkOptions("createOutbox() options", options, { kinds: object, schema: schemaName });
+  const { kinds } = options;
+  const declared = kinds ?? ({} as K);
+  checkKinds(declared);
+  const backend = backendOf(db, options.schema);
+  const reserved = Object.keys(declared).filter((name) => declared[name]?.handler !== false);
+
+  function enqueue(
+    tx: unknown,
+    kind: string,
+    body: object,
+    fields: EnqueueOptions = {},
+  ): Answer | Promise<Answer> {
+    return within(backend.join(tx), (joined) => {
+      const { body: schema, max_attempts } = kindOf(kinds, kind);
+      if (object(fields) !== null) throw bad("enqueue() options must be an object");
+      const request = requestOf({
+        ...withoutDates(fields),
+        kind,
+        body,
+        deliver_to: fields.deliver_to ?? kind,
+        max_attempts: fields.max_attempts ?? max_attempts,
+      });
+      const store = (): Answer | Promise<Answer> =>
+        joined.enqueue(request, reserved.includes(kind));
+      // The stored JSON is checked, because that is what the handler's check will see.
+      const checked = schema && validateBody(kind, schema, JSON.parse(request.body), bad);
+      if (!(checked instanceof Promise)) return store();
+      if (!joined.isSync) return checked.then(store);
+      checked.catch(() => {});
+      throw bad(
+        `kind "${kind}" needs a synchronous schema, because this transaction is synchronous`,
+      );
+    });
+  }
+
+  return {
+    ...createAdmin(backend),
+    kinds: declared,
+    inbox: createInbox(backend),
+    install: () => backend.install(reserved),
+    enqueue: enqueue as Outbox<K>["enqueue"],
+    work: (handlers, given = {}) => work(backend, handledKinds(kinds, handlers), given),
+    drain: async (handlers, given = {}) => drain(backend, handledKinds(kinds, handlers), given),
+  };
+}
+
+function backendOf(db: unknown, schema: string | undefined): Backend {
+  const server = ownConnections(db, schema);
+  if (server !== null) return postgresBackend(server, schema);
+  const handle = sqliteHandle(db);
+  if (handle === null)
+    throw bad(
+      "createOutbox() takes a pg Pool, a Bun.SQL, or a bun:sqlite, node:sqlite or better-sqlite3 database",
+      "with an ORM or postgres.js, pass one of these here and your transaction to enqueue()",
+    );
+  if (schema !== undefined) throw bad("the schema option applies only to PostgreSQL");
+  return sqliteBackend(handle);
+}
+
+/** A synchronous transaction rolls back only on a throw. Any other expects a rejection. */
+function within<T>(tx: Joined, call: (tx: Joined) => T | Promise<T>): T | Promise<T> {
+  return tx.isSync ? call(tx) : (async () => call(tx))();
+}
+
+function createInbox(backend: Backend): OutboxInbox {
+  const record = (tx: unknown, consumer: string, id: string): boolean | Promise<boolean> =>
+    within(backend.join(tx), (joined) => joined.record(consumer, fullId(consumer, id)));
+  return {
+    record: record as OutboxInbox["record"],
+    begin: async (consumer, id) => backend.inbox.begin(consumer, fullId(consumer, id)),
+    async complete(claim) {
+      checkClaim(claim);
+      return backend.inbox.complete(claim);
+    },
+    async abandon(claim) {
+      checkClaim(claim);
+      return backend.inbox.abandon(claim);
+    },
+  };
+}
+
+function fullId(consumer: string, id: string): string {
+  const ref = inboxRef(consumer, id);
+  if ("id" in ref) return ref.id;
+  throw bad(`invalid message ID "${id}": expected 32 hex digits or a UUID`);
+}

@@ -1,0 +1,73 @@
+/** Connects `createOutbox` to the application's PostgreSQL database. */
+import { invariant, OutboxError } from "../core/errors.ts";
+import { standingOf } from "../platform/host.ts";
+import { openInbox, openStore, postgresClient, watchDatabase } from "../store/open.ts";
+import type { ServerOptions } from "../store/options.ts";
+import { ServerError } from "../store/postgres/driver.ts";
+import { toEnter } from "../store/postgres/enqueue.ts";
+import { enqueueReserving, forHandlers, recordHandled } from "../store/postgres/handlers.ts";
+import { install } from "../store/postgres/migrate.ts";
+import { Queries } from "../store/postgres/queries.ts";
+import { bad } from "./arguments.ts";
+import { type Backend, inProgress, onDemand, OPEN_EXISTING } from "./backend.ts";
+import { HERE } from "./handle.ts";
+import { adapt } from "./transaction.ts";
+
+const LOCK_TIMEOUT_MS = { worker: 100, admin: 30_000, install: 600_000 };
+
+export function postgresBackend(
+  server: ServerOptions & { readonly path: string },
+  schema = "outbox",
+): Backend {
+  const { path } = server;
+  const options = { ...OPEN_EXISTING, ...server, lockTimeoutMs: LOCK_TIMEOUT_MS.admin };
+  const useClient = onDemand(() =>
+    postgresClient({ ...options, lockTimeoutMs: LOCK_TIMEOUT_MS.install }),
+  );
+  const useInbox = onDemand(() => openInbox(options, HERE));
+  return {
+    path,
+    install: (kinds) =>
+      useClient(async (client) => {
+        await install(client);
+        await forHandlers(client).reserveKinds(kinds);
+      }),
+    open: (purpose) => openStore({ ...options, lockTimeoutMs: LOCK_TIMEOUT_MS[purpose] }, HERE),
+    watch: (onChange) => watchDatabase(path, onChange, { ...server, credentials: () => server }),
+    join(tx) {
+      const adapted = adapt(tx);
+      if (!("query" in adapted))
+        throw bad("this outbox uses PostgreSQL, but the transaction uses SQLite");
+      const db = new Queries(schema, (sql, values) => adapted.query(sql, values).catch(rethrow));
+      return {
+        isSync: false,
+        enqueue: (request, reserve) =>
+          enqueueReserving(db, toEnter(request, HERE.entropy), reserve ? [request.kind] : []),
+        record: (consumer, id) => recordHandled(db, consumer, id),
+      };
+    },
+    inbox: {
+      async begin(consumer, id) {
+        const worker = { holder: HERE.holder(), standing: standingOf };
+        const begun = await useInbox((inbox) => inbox.begin(consumer, { id }, worker));
+        invariant(begun !== null, "a full ID needs no lookup");
+        return begun;
+      },
+      complete: (claim) => useInbox((inbox) => inbox.complete(claim)),
+      abandon: (claim) => useInbox((inbox) => inbox.abandon(claim)),
+    },
+  };
+}
+
+/** SQLSTATE codes for a missing schema, function and table. */
+const NOT_INSTALLED = ["3F000", "42883", "42P01"];
+
+/** Other errors stay those of the client, so the application can retry a serialization failure. */
+function rethrow(error: unknown): never {
+  if (!(error instanceof ServerError)) throw error;
+  const { sqlState, cause } = error;
+  if (sqlState === "OX003") throw inProgress();
+  if (!NOT_INSTALLED.includes(sqlState)) throw cause;
+  const hint = "call outbox.install() or run `outbox migrate --install`";
+  throw new OutboxError("no", "the outbox schema is missing or out of date", hint, { cause });
+}

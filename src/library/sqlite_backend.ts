@@ -1,0 +1,99 @@
+/** Connects `createOutbox` to the application's SQLite database. */
+import { OutboxError } from "../core/errors.ts";
+import { openStore, watchDatabase } from "../store/open.ts";
+import { databaseFile } from "../store/sqlite/drivers/node.ts";
+import { createStore } from "../store/sqlite/engine.ts";
+import { enqueue } from "../store/sqlite/enqueue.ts";
+import { enqueueThroughView } from "../store/sqlite/enqueue_view.ts";
+import {
+  ensureBusyTimeout,
+  handlerKinds,
+  recordThrough,
+  reserveKind,
+  reserveKindThrough,
+} from "../store/sqlite/handlers.ts";
+import { driverOf, type Handle } from "../store/sqlite/sqlite.ts";
+import type { Run } from "../store/sqlite/transactions.ts";
+import type { Store } from "../store/store.ts";
+import { whenUnlocked } from "../app/operations.ts";
+import { type Backend, inProgress, type Joined, OPEN_EXISTING } from "./backend.ts";
+import { HERE, installOn, onOurs, reading } from "./handle.ts";
+import * as inbox from "./inbox.ts";
+import { adapt } from "./transaction.ts";
+
+export function sqliteBackend(db: Handle): Backend {
+  const path = databaseFile(db) || ":memory:";
+  const isMemory = path === ":memory:";
+  /** Wake the workers of an in-memory database, which has no file to watch. */
+  const wakers = new Set<() => void>();
+  const alone = <T>(work: () => T): Promise<T> =>
+    whenUnlocked(HERE, async () => outsideTransaction(db, work));
+  ensureBusyTimeout(db);
+  return {
+    path,
+    async install(kinds) {
+      installOn(db);
+      const reserved = reading(db, handlerKinds);
+      const added = kinds.filter((kind) => !reserved.includes(kind));
+      if (added.length > 0) onOurs(db, () => added.forEach((kind) => reserveKind(db, kind)));
+    },
+    async open() {
+      reading(db, handlerKinds); // throws if the tables are missing
+      // Waiting for a lock would block the event loop that has to release it.
+      const options = { ...OPEN_EXISTING, path, driver: driverOf(db), lockTimeoutMs: 0 };
+      return isMemory ? sharedStore(db) : openStore(options, HERE);
+    },
+    watch(onChange) {
+      if (!isMemory) return watchDatabase(path, onChange);
+      wakers.add(onChange);
+      return { opened() {}, check: () => "same", close: () => void wakers.delete(onChange) };
+    },
+    join(tx) {
+      for (const wake of wakers) wake();
+      return join(adapt(tx));
+    },
+    inbox: {
+      begin: (consumer, id) => alone(() => inbox.begin(db, consumer, id)),
+      complete: (claim) => alone(() => inbox.complete(db, claim)),
+      abandon: (claim) => alone(() => inbox.abandon(db, claim)),
+    },
+  };
+}
+
+function outsideTransaction<T>(db: Handle, work: () => T): T {
+  if (!db.inTransaction) return work();
+  throw new OutboxError("busy", "the application has an open transaction", "commit it first");
+}
+
+/** An in-memory database has only one connection, so it is used between the application's transactions. */
+function sharedStore(db: Handle): Store {
+  const run: Run = async (transaction, body) => outsideTransaction(db, () => transaction(db, body));
+  const store = createStore(db, ":memory:", HERE, { run });
+  return { ...store, changed: async () => true, close: async () => {} };
+}
+
+function join(tx: ReturnType<typeof adapt>): Joined {
+  if ("query" in tx)
+    return {
+      isSync: false,
+      async enqueue(request, reserve) {
+        if (reserve) await reserveKindThrough(tx.query, request.kind);
+        return enqueueThroughView(tx.query, request);
+      },
+      record: (consumer, id) => recordThrough(tx.query, consumer, id),
+    };
+  return {
+    isSync: true,
+    enqueue: (request, reserve) =>
+      onOurs(tx.handle, (db) => {
+        if (reserve) reserveKind(db, request.kind);
+        return enqueue(db, request, HERE.clock.now(), HERE.entropy);
+      }),
+    record: (consumer, id) =>
+      onOurs(tx.handle, (db) => {
+        const begun = inbox.begin(db, consumer, id);
+        if (begun.outcome === "held") throw inProgress();
+        return begun.outcome === "begun" && inbox.complete(db, begun.claim) === "completed";
+      }),
+  };
+}

@@ -56,7 +56,7 @@ export async function migrateDatabase(
       `${granted ? "--grant" : "--revoke"} requires PostgreSQL, but ${path} is a SQLite database`,
       "use --db postgres://USER@HOST/DATABASE",
     );
-  const log = await (install ? installInto(terms) : migrate(terms));
+  const log = await (install ? installInto(terms, context.warn) : migrate(terms));
   if (log === "in use") {
     const again = commandIn("migrate", namingOf(context, settings, path));
     context.warn(

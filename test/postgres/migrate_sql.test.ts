@@ -1,0 +1,55 @@
+/** `outbox migrate --sql` prints what `migrate` would run, on both engines. */
+import { Database } from "bun:sqlite";
+import { expect, test } from "bun:test";
+import { existsSync } from "node:fs";
+import { BASELINE } from "../../src/store/postgres/schema.ts";
+import { MIGRATIONS } from "../../src/store/sqlite/migrate.ts";
+import { freshSchema } from "../fixtures/postgres/database.ts";
+import { resultOf } from "../fixtures/postgres/program.ts";
+import { DISPATCH, Host } from "./team.ts";
+
+async function expectUpToDate(host: Host): Promise<void> {
+  expect(await host.type("migrate --sql")).toMatch(/^--.*$/);
+  await host.type("enqueue --kind k --to d --dedup-key a --dedup-window 1h --now");
+  expect(host.lines("sent")).toHaveLength(1);
+  expect(await host.type("migrate")).not.toContain("repaired");
+}
+
+test.each([0, 1])("PostgreSQL, from revision %d", async (from) => {
+  await using schema = await freshSchema(from === 0 ? "" : BASELINE);
+  if (from === 0) await schema.db.run(`DROP SCHEMA ${schema.name}`);
+  using host = new Host().settings({ database: schema.address, dispatch: DISPATCH });
+  const sql = await host.type("migrate --sql");
+  expect(await host.type(`migrate --sql --from ${from}`)).toBe(sql);
+  expect(sql).not.toContain("outbox.dispatch_outbox");
+  await schema.db.run(`BEGIN; SET LOCAL lock_timeout = '7s'; ${sql}`);
+  const settings = `SELECT current_setting('lock_timeout') || ' ' || current_setting('role')`;
+  expect(await schema.db.value<string>(settings)).toBe("7s none");
+  await schema.db.run("COMMIT");
+  expect(await resultOf(schema.db.run(sql))).toContain(from === 0 ? "exists" : "revision 1");
+  await expectUpToDate(host);
+});
+
+test.each([0, 5, 7, 8])("SQLite, from revision %d", async (from) => {
+  using host = new Host();
+  const database = host.file("app.db");
+  host.settings({ database, dispatch: DISPATCH });
+  await host.type("migrate --sql");
+  expect(existsSync(database)).toBe(false);
+  using db = new Database(database);
+  db.run(`CREATE TABLE orders (id); ${MIGRATIONS.slice(0, from).join("\n")}`);
+  if (from > 0) db.run(`UPDATE dispatch_schema SET version = min(${from}, 7)`);
+  const sql = await host.type("migrate --sql");
+  const apply = db.transaction(() => db.run(sql));
+  apply();
+  expect(apply).toThrow(from === 0 ? "exists" : `revision ${from}`);
+  await expectUpToDate(host);
+});
+
+test.each(["--from 1", "--sql --from 999", "--sql --revoke a", "--revoke a"])(
+  "migrate %s is a usage error",
+  async (flags) => {
+    using host = new Host();
+    expect(await host.type(`migrate ${flags}`, { code: 2 })).toMatch(/--from|revision|--revoke/);
+  },
+);

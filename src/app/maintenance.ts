@@ -131,7 +131,11 @@ async function fileRevision(options: OpenOptions): Promise<number> {
 async function serverRevision(options: OpenOptions): Promise<number> {
   const { knownRevision } = await import("../store/postgres/migrate.ts");
   const client = await postgresClient(options);
-  return knownRevision(client).finally(() => client.close());
+  try {
+    return await knownRevision(client);
+  } finally {
+    await client.close();
+  }
 }
 
 /** Copies a SQLite database that may be in use. `restore` has the commands that put it back. */

@@ -1,9 +1,7 @@
 /** What test cleaners and logical replication leave behind, and how `migrate` repairs it. */
 import { expect, test } from "bun:test";
-import { runCommandLine } from "../../src/cli/command_line.ts";
 import { install } from "../../src/store/postgres/migrate.ts";
 import { BASELINE, MIGRATIONS, SCHEMA } from "../../src/store/postgres/schema.ts";
-import { ioIn } from "../cli/in_process.ts";
 import { until } from "../cli/running.ts";
 import { clientAt } from "../fixtures/postgres/connecting.ts";
 import { type Fresh, freshSchema } from "../fixtures/postgres/database.ts";
@@ -50,20 +48,15 @@ test("a live runner reports the lost version, and resumes after the library's in
   await using schema = await freshSchema();
   await using client = clientAt(schema.address);
   using host = hostOf(schema);
-  const [stop, output] = [new AbortController(), { stdout: "", stderr: "" }];
-  const io = ioIn({ cwd: host.home, env: host.env(), stop: stop.signal }, output);
-  const running = runCommandLine(["run"], io);
-  try {
-    await until(() => schema.db.value(`SELECT EXISTS (TABLE outbox.dispatch_sleepers)`));
-    await schema.db.run(`TRUNCATE outbox.dispatch_schema`);
-    await callEnqueue(schema.db);
-    await until(() => (output.stdout + output.stderr).includes("outbox migrate"));
-    await install(client);
-    await until(() => host.lines("sent").length === 1);
-  } finally {
-    stop.abort();
-    await running;
-  }
+  const runner = host.background("run");
+  await until(() => schema.db.value(`SELECT EXISTS (TABLE outbox.dispatch_sleepers)`));
+  await schema.db.run(`TRUNCATE outbox.dispatch_schema`);
+  const { id } = await callEnqueue(schema.db);
+  await until(() => runner.said().includes("schema version"));
+  expect(runner.said()).toContain("outbox migrate");
+  await install(client);
+  await until(() => host.lines("sent").length > 0);
+  expect(host.lines("sent")).toEqual([id]);
 }, 30_000);
 
 test("truncating the messages resets their counts and history", async () => {

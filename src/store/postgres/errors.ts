@@ -127,7 +127,18 @@ const MEANINGS: readonly Meaning[] = [
     what: "has an invalid outbox schema",
     hint: "restore the database from a backup",
   },
-  { codes: /^(?:22|54)/, kind: "data", what: "rejected a value", hint: "" },
+  {
+    ...REFUSED,
+    codes: /^SEQUENCE_BEHIND/,
+    hint: "its sequences may be behind; as the schema owner, run: outbox migrate",
+  },
+  {
+    codes: /^OTHER_ROLE/,
+    kind: "permission",
+    what: "denied access to this role",
+    hint: "use another dedup key, or a role with run access",
+  },
+  { codes: /^(?:22|54|BODY_LIMIT)/, kind: "data", what: "rejected a value", hint: "" },
 ];
 
 /** @param address has no password */
@@ -148,6 +159,13 @@ function codeOf(error: unknown): string {
   if (!(error instanceof ServerError))
     return /_ALERT_\w+/.exec(String(error))?.[0] ?? refusedCode(error);
   const { sqlState: state, message } = error;
+  if (
+    /because its seq|(?:dispatch_(?:outbox|holds|runners)|admin_events)_pkey/.test(message) &&
+    ["OX001", "23505"].includes(state)
+  )
+    return "SEQUENCE_BEHIND";
+  if (state === "OX001" && message.includes("max_body_bytes")) return "BODY_LIMIT";
+  if (state === "42501" && message.includes("another role enqueued")) return "OTHER_ROLE";
   if (state !== "08P01" && state !== "28000") return state;
   if (/no encryption|SSL (?:off|required|connection is required)|is insecure/.test(message))
     return "TLS_REQUIRED";

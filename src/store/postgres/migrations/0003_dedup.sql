@@ -265,9 +265,9 @@ BEGIN
     answer := outbox.try_insert(r, now, due_at, traceparent);
     IF answer.id IS NOT NULL THEN RETURN answer; END IF;
   END LOOP;
-  PERFORM outbox.refuse(
-    'the row was not written, because its seq or another unique value exists; '
-    'if the sequences are behind, as after logical replication, run outbox migrate');
+  RAISE SQLSTATE 'OX001' USING
+    MESSAGE = 'dispatch: the row was not written, because its seq or another unique value exists',
+    HINT = 'The sequences may be behind, as after logical replication. Run: outbox migrate';
 END $$;
 
 -- For `enqueue_v1`.

@@ -58,10 +58,6 @@ const LEFT: Readonly<Record<string, readonly (readonly [file: string, text: stri
     ["~/messages.txt", '{"order":10}'],
   ],
   "docs/transports.md": [
-    ["~/asked.txt", '{"build":7}'],
-    ["~/asked.txt", 'url = "https://hook.example/ci"'],
-    ["~/asked.txt", "text/plain --data-binary @- -K /dev/fd/3\ndisk full"],
-    ["~/asked.txt", 'url = "https://ntfy.example/my-topic"'],
     ["~/asked.txt", "mail -s outbox me@mail.example: disk full"],
     ["~/asked.txt", "notify-send -- outbox disk full"],
   ],
@@ -329,20 +325,6 @@ test("docs/transports.md names every placeholder and every variable that a comma
   expect([...table.matchAll(/`(OUTBOX_\w+)`/g)].map((match) => match[1] ?? "").toSorted()).toEqual(
     given.toSorted(),
   );
-});
-
-test("the command for web addresses shows none in its arguments, and no address adds an option", () => {
-  using reader = readerOf("docs/transports.md");
-  reader.write("~/bin/post", blockWith("docs/transports.md", "/dev/fd/3").text);
-  const address = 'https://a.example/"\\\nuser = "me:secret"';
-  expect(reader.sh(`echo '{}' | OUTBOX_DELIVER_TO='${address}' ~/bin/post`).code).toBe(0);
-  const [options = "", message, config] = reader.asked().split("\n");
-  expect(options).toStartWith("curl ");
-  expect(options).not.toContain("a.example");
-  expect([config, message]).toEqual([
-    'url = "https://a.example/\\"\\\\user = \\"me:secret\\""',
-    "{}",
-  ]);
 });
 
 test("docs/sql.md takes out every table and view, and no other", () => {

@@ -1,8 +1,8 @@
 /** Predicts what a drain would do now, assuming that every attempt that can start succeeds. */
 import { type Dispatch, type Outcome, plainReport } from "../core/dispatch.ts";
-import type { DryRun, DryRunTerms } from "../store/dry_run.ts";
+import type { DryMove, DryRun, DryRunTerms } from "../store/dry_run.ts";
 import type { Settlement } from "../store/delivery.ts";
-import { lacksRoute, NO_ROUTE, type Plan, policyOf, routeName } from "../runner/plan.ts";
+import { lacksRoute, NO_ROUTE, type Plan, policyOf, routeLimitsOf, routeName, routeOf } from "../runner/plan.ts";
 import { leasesOf } from "../runner/leases.ts";
 import { OutboxError } from "../core/errors.ts";
 import type { Event } from "../runner/events.ts";
@@ -14,7 +14,9 @@ import { runnerPlan } from "./plan.ts";
 
 export type DryRunResult =
   | Extract<Event, { kind: "fault" | "outage" }>
-  | (DryRun & { readonly kind: "prediction"; readonly source: Source });
+  | (DryRun & { readonly kind: "prediction"; readonly source: Source;
+/** The kinds that library handlers deliver. */
+readonly reserved: ReadonlySet<string> });
 
 /** Yields the problems that a drain would report, and a prediction for each readable database. */
 export async function* dryRun(
@@ -30,16 +32,46 @@ export async function* dryRun(
   for (const source of sources) {
     try {
       const options = readOnlyOptions(source, context, allowNetworkFs);
-      const found = await withStore(options, context, (store) => store.dryRun(terms));
+      const { found, reserved } = await withStore(options, context, async (store) => ({
+        found: await store.dryRun(terms),
+        reserved: new Set(await store.handlerKinds()),
+      }));
       for (const left of found.left)
-        if (left.why === "no route" && lacksRoute(plan, left.kind)) unrouted.add(left.kind);
-      yield { ...found, kind: "prediction", source };
+        if (left.why === "no route" && lacksRoute(plan, left.kind) && !reserved.has(left.kind))
+          unrouted.add(left.kind);
+      const checked = yield* checkDestinations(found, plan);
+      yield { ...checked, kind: "prediction", source, reserved };
     } catch (error) {
       if (!(error instanceof OutboxError)) throw error;
       yield { kind: "outage", source: source.name, error };
     }
   }
   for (const route of unrouted) yield { kind: "fault", route, error: NO_ROUTE };
+}
+
+/** The store predicts by kind. This corrects the moves whose destination has a fault of its own. */
+function* checkDestinations(found: DryRun, plan: Plan): Generator<DryRunResult, DryRun> {
+  const moves: DryMove[] = [];
+  const left = [...found.left];
+  const reported = new Set<string>();
+  const blockedKeys = new Map<string | null, number>();
+  for (const move of found.moves) {
+    const { kind, deliver_to: deliverTo, ordering_key: key, seq } = move;
+    const route = move.action === "send" ? routeOf(plan, kind) : null;
+    const error = route?.transport.checkDestination?.(deliverTo) ?? null;
+    const first = blockedKeys.get(key) ?? Infinity;
+    if (route !== null && first < seq) left.push({ why: "behind its key", first, count: 1 });
+    else if (error === null) moves.push(move);
+    else if (route?.policy.onConfigError === "fail") moves.push({ ...move, action: "fail", error });
+    else {
+      left.push({ why: "no route", kind, count: 1 });
+      if (key !== null) blockedKeys.set(key, seq);
+      if (!reported.has(error))
+        yield { kind: "fault", route: routeName(plan, kind), deliverTo, error };
+      reported.add(error);
+    }
+  }
+  return { ...found, moves, left };
 }
 
 const SUCCESS: Outcome = { kind: "ok", report: plainReport(0) };
@@ -72,5 +104,6 @@ export function dryRunOf(plan: Plan): {
   const leases = leasesOf(plan, (name) => faults.some(({ route }) => route === name));
   const kindsDiffer =
     errors.size > 0 || plan.fallback === null || [...plan.routes.values()].includes(null);
-  return { terms: { ...leases, kindsDiffer, circuit, perDestination, settlementOf }, faults };
+  const limits = { circuit, perDestination, routeLimits: routeLimitsOf(plan) };
+  return { terms: { ...leases, ...limits, kindsDiffer, settlementOf }, faults };
 }

@@ -20,24 +20,6 @@ import { dirname, join } from "node:path";
 export const ROOT = join(import.meta.dir, "../..");
 const TSC = join(ROOT, "node_modules/typescript/bin/tsc");
 
-/**
- * Writes down its arguments, and answers by the address: `busy` gets 429 for two minutes, `gone`
- * gets 404, and all others get 200. The address may come from a file after -K.
- */
-const CURL = `#!/bin/sh
-echo "curl $*" >> "$HOME/asked.txt"
-asked=$*
-while [ $# -gt 0 ]; do
-  case $1 in
-    -K) asked=$(cat "$2"); printf "%s\\n" "$asked" >> "$HOME/asked.txt" ;;
-    -w) format=$2 ;;
-    @-) cat >> "$HOME/asked.txt" ;;
-  esac
-  shift
-done
-case $asked in *busy*) code=429 after=120 ;; *gone*) code=404 ;; *) code=200 ;; esac
-printf %s "$format" | sed "s/%{http_code}/$code/; s/%header{retry-after}/$after/"
-`;
 /** Accepts only the scripts in package.json. */
 const NPM = `#!/bin/sh
 [ "$1" = run ] && shift
@@ -59,7 +41,7 @@ const TMUX = `#!/bin/sh
 case $1 in display-message) echo 0 ;; load-buffer) cat >> "$HOME/typed.txt" ;; *) echo "tmux $*" >> "$HOME/asked.txt" ;; esac
 `;
 const STAND_INS: Readonly<Record<string, string>> = {
-  curl: CURL,
+  curl: `#!/bin/sh\necho "curl $*" >> "$HOME/asked.txt"\n`,
   npm: NPM,
   systemctl: `#!/bin/sh\necho "systemctl $*" >> "$HOME/asked.txt"\n`,
   sqlite3: `#!/bin/sh\nexec bun "$HOME/stand-ins/sqlite3.ts" "$@"\n`,

@@ -30,7 +30,7 @@ export default defineCommand<Arguments>({
     description: "Check, show or edit the settings",
     usage: "config check|show|edit|path|schema",
     details: [
-      "check reports errors with line numbers, missing commands (exit 1) and likely mistakes.",
+      "check reports errors with line numbers, missing commands or secret files (exit 1) and likely mistakes.",
       "show prints the effective value of each setting and where it comes from.",
       "edit opens $VISUAL or $EDITOR at the first error, and saves the file only if it is valid.",
       "path prints the location of the settings file.",

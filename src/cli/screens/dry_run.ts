@@ -43,6 +43,7 @@ export async function printDryRun(
     return policy?.http === undefined ? (policy?.notifyTemplate?.[0] ?? null) : "HTTP POST";
   };
   const left: Left[] = [];
+  const delegated = new Set<Left>();
   const rollbacks: string[] = [];
   let listed = 0;
   let firstError: OutboxError | null = null;
@@ -55,7 +56,12 @@ export async function printDryRun(
       continue;
     }
     const { source } = found;
-    left.push(...found.left);
+    const isDelegated = (kind: string): boolean =>
+      found.reserved.has(kind) || loaded.settings.dispatch.routes.get(kind) === null;
+    for (const each of found.left) {
+      left.push(each);
+      if (each.why === "no route" && isDelegated(each.kind)) delegated.add(each);
+    }
     // A script must learn that a list is cut, too.
     if (found.rolledBack !== undefined && (found.rolledBack.isCut || !args.on("json")))
       rollbacks.push(rollbackText(found.rolledBack, sources.length > 1 ? source.name : null));
@@ -64,7 +70,7 @@ export async function printDryRun(
       print(shownOf(found.moves.slice(from, from + PAGE), source, commandOf), io);
   }
   const hasOutput = listed > 0 || firstError !== null;
-  if (!args.on("json")) for (const line of remarks(hasOutput, left, loaded)) warn(io, line);
+  if (!args.on("json")) for (const line of remarks(hasOutput, left, delegated)) warn(io, line);
   for (const line of rollbacks) warn(io, line);
   if (firstError !== null) return exitCode(firstError.kind);
   return hasFault ? exitCode("settings") : OK;
@@ -156,10 +162,10 @@ function inWords(move: DryMove, command: string | null): string {
 function remarks(
   hasOutput: boolean,
   left: readonly Left[],
-  { settings }: Loaded,
+  delegated: ReadonlySet<Left>,
 ): readonly string[] {
   const isOthers = (each: Left): boolean =>
-    each.why === "no route" && settings.dispatch.routes.get(each.kind) === null;
+    delegated.has(each);
   const reasons: readonly (readonly [(each: Left) => boolean, string])[] = [
     [(each) => each.why === "no route" && !isOthers(each), "with a configuration error"],
     [isOthers, "for other runners"],

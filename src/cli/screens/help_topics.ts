@@ -30,20 +30,28 @@ const ANSWERS: readonly Line[] = [
   ],
 ];
 
-/** Settings for common commands. */
+const HTTP: readonly Line[] = [
+  ["url", 'A URL, "${VAR}", { file: PATH } or "{deliver_to}"'],
+  ["body", "body (default), text, payload, or a mapping to send as JSON"],
+  ["headers", "Extra headers: text, variables, files or placeholders"],
+  ["sign", "A Standard Webhooks key (whsec_...), or a list of keys"],
+  ["to", "These settings by destination"],
+  ["tls", "PEM files: ca, cert and key"],
+  ["permanent_statuses", "Statuses that are not retried (default: 400, 410, 413, 415, 422). Only 2xx is a success; 429 pauses the destination"],
+  ["allow_private", "Let {deliver_to} be a private address"],
+];
+
+/** Settings for common routes. */
 export const TRANSPORTS: readonly (readonly [about: string, yaml: string])[] = [
   [
-    "POST the body to a URL and require a 2xx response",
+    "POST the body to the URL in a file, such as a Slack webhook",
     `dispatch:
-  notify_template:
-    - sh
-    - -c
-    - |
-      code=$(curl -sSg --proto =http,https -o /dev/null -w '%{http_code}' \\
-        -H 'Content-Type: application/json' --data-binary @- \\
-        --url "$OUTBOX_DELIVER_TO") || exit 1
-      case $code in 2??) ;; *) echo "HTTP $code" >&2; exit 1 ;; esac
-  stdin: body`,
+  http: { url: { file: slack.url } }`,
+  ],
+  [
+    "POST your own JSON, here to Discord",
+    `dispatch:
+  http: { url: "\${DISCORD_URL}?wait=true", body: { content: "{text}" } }`,
   ],
   [
     "Send the text by email",
@@ -68,13 +76,14 @@ function transport(terminal: Style): string {
   );
   return page.text([
     page.paragraph(
-      "outbox delivers each message by running the command in dispatch.notify_template. Try yours with `outbox test DEST`. Delivery is at least once, so make the command idempotent or wrap it in `outbox inbox run`.",
+      "outbox delivers each message by running the command in dispatch.notify_template, or by a POST to the URL in dispatch.http. Try yours with `outbox test DEST`. Delivery is at least once, so make the command idempotent or wrap it in `outbox inbox run`.",
     ),
     page.paragraph("A placeholder must be a whole argument. dispatch.stdin selects the input."),
     page.section("Placeholders", placeholders),
     page.section("Environment", variables),
     page.section("Standard input", STDIN),
     page.section("Results", ANSWERS),
+    page.section("HTTP settings", HTTP),
     page.examples(TRANSPORTS),
   ]);
 }

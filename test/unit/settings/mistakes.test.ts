@@ -42,11 +42,11 @@ const WRONG: readonly (readonly [string, ...string[]])[] = [
   // Durations and sizes.
   [
     "dispatch: { timeout: 10 }",
-    'F:1:22: dispatch.timeout is invalid: "10" is a number without a unit; write 10s, 10m, 10h or 10d',
+    'F:1:22: dispatch.timeout is invalid: "10" is missing a unit; use 10s, 10m, 10h or 10d',
   ],
   [
     "run: { interval: -5s }",
-    'F:1:18: run.interval is invalid: "-5s" is not a duration; write numbers with units ms, s, m, h or d, for example 1h30m',
+    'F:1:18: run.interval is invalid: "-5s" is not a duration; use the units ms, s, m, h or d, as in 1h30m',
   ],
   ["dispatch: { timeout: 0 }", "F:1:22: dispatch.timeout must be at least 1ms"],
   [
@@ -56,7 +56,7 @@ const WRONG: readonly (readonly [string, ...string[]])[] = [
   ["dispatch: { timeout: 25h }", "F:1:22: dispatch.timeout must be at most 1d"],
   [
     "dispatch: { timeout: 1e12 }",
-    'F:1:22: dispatch.timeout is invalid: "1000000000000" is a number without a unit; write 1000000000000s, 1000000000000m, 1000000000000h or 1000000000000d',
+    'F:1:22: dispatch.timeout is invalid: "1000000000000" is missing a unit; use 1000000000000s, 1000000000000m, 1000000000000h or 1000000000000d',
   ],
   ["limits: { payload: 0 }", "F:1:20: limits.payload must be at least 1B"],
   [
@@ -246,11 +246,11 @@ const WRONG: readonly (readonly [string, ...string[]])[] = [
   ],
   [
     "dispatch:\n  retry_for: 3d\n  backoff: { base: 0 }",
-    "F:2:3: dispatch.retry_for cannot be satisfied: retry_for needs a backoff that waits; set backoff.base and backoff.max above 0, or use max_attempts",
+    "F:2:3: dispatch.retry_for cannot be satisfied: retry_for requires a non-zero backoff; set backoff.base and backoff.max above 0, or use max_attempts",
   ],
   [
     "dispatch:\n  retry_for: 3d\n  routes:\n    a: { backoff: { base: 0 } }",
-    "F:4:10: dispatch.routes.a.backoff cannot be satisfied: retry_for needs a backoff that waits; set backoff.base and backoff.max above 0, or use max_attempts",
+    "F:4:10: dispatch.routes.a.backoff cannot be satisfied: retry_for requires a non-zero backoff; set backoff.base and backoff.max above 0, or use max_attempts",
   ],
   [
     "dispatch:\n  backoff: { base: 1h }",
@@ -383,4 +383,8 @@ const INVALID: readonly string[] = [
 test.each(INVALID)("%j is rejected with either parser", (text) => {
   expect(problems(text)).not.toEqual([]);
   expect(quick(text)).toBeNull();
+});
+
+test("a mapping that is used as a key and has an invalid merge is reported", () => {
+  expect(problems("dispatch:\n  routes:\n  ?   <<:\n      backoff: 1\n")).not.toEqual([]);
 });

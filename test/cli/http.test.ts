@@ -1,0 +1,102 @@
+/** HTTP routes through the command line. Every URL and proxy is a server that the test started. */
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { blockWith } from "../docs/pages.ts";
+import { receiver } from "../unit/transport/http/receiver.ts";
+import { inProcess } from "./in_process.ts";
+import { Workstation } from "./running.ts";
+
+setDefaultTimeout(60_000);
+
+const ANY = { stdout: /^/, stderr: /^/ };
+
+test("the guide's routes send what each service expects", async () => {
+  using server = receiver();
+  const yaml = blockWith("docs/webhooks.md", "telegram:").text;
+  using place = new Workstation().settingsText(yaml.replace(/https?:\/\/[\w.]+/g, server.url));
+  writeFileSync(place.file(".config/outbox/slack.url"), `${server.url}/slack\n`);
+  const text = 'a "b"\né';
+  for (const kind of ["slack", "discord", "telegram", "ntfy"])
+    await place.enqueue({ kind, deliver_to: "-100123", body: { text } });
+  const env = { DISCORD_URL: `${server.url}/discord`, BOT_TOKEN: "1:a", NTFY_TOPIC: "topic" };
+  await place.run(["run", "--once"], {}, { env });
+  const sent = server.requests.map(({ url, body }) => [url.slice(server.url.length), body]);
+  expect(Object.fromEntries(sent)).toEqual({
+    "/slack": JSON.stringify({ text }),
+    "/discord?wait=true": JSON.stringify({ content: text }),
+    "/bot1:a/sendMessage": JSON.stringify({ chat_id: "-100123", text }),
+    "/topic": text,
+  });
+});
+
+test("show has the response, and no output or stored row has a secret", async () => {
+  using server = receiver(
+    ({ url, headers }) => new Response(`denied ${url} ${headers.get("a")}`, { status: 401 }),
+  );
+  const http = { url: `${server.url}/SECRET`, headers: { A: "${A}" }, body: { key: "${A}" } };
+  using place = new Workstation().settings({ dispatch: { http } });
+  await place.enqueue({}, { delay: "1h" });
+  const env = place.env({ A: "SECRET-token", BUN_CONFIG_VERBOSE_FETCH: "curl" });
+  const outputs: unknown[] = [await place.start(["run", "--once"], { env })];
+  place.ageWaits();
+  for (const line of ["test me", "test me --json", "config show", "run --dry-run", "service cron"])
+    outputs.push(await inProcess(line.split(" "), { cwd: place.home, env }));
+  expect(JSON.stringify([outputs, place.rows(), place.history()])).not.toContain("SECRET");
+  expect(await place.here(["show", "1"], ANY)).toMatch(/attempt 1: HTTP 401 .*\n.*denied/);
+});
+
+test("status follows the runner's environment, not the shell's", async () => {
+  using server = receiver();
+  using place = new Workstation().settings({ dispatch: { http: { url: "${HOOK}" } } });
+  const env = { HOOK: server.url };
+  await place.enqueue({});
+  await place.here(["config", "check"], { ...ANY, stderr: /HOOK/ });
+  await place.here(["service", "cron"], { ...ANY, stderr: /HOOK/ });
+  await place.run(["run", "--once"], { code: 78, stderr: /HOOK/ });
+  expect(place.row(1).attempt).toBe(0);
+  await place.here(["status"], { code: 1, stdout: /HOOK/ }, { env });
+  await place.run(["run", "--once"], ANY, { env });
+  await place.enqueue({});
+  expect(await place.here(["status"], ANY)).not.toContain("HOOK");
+});
+
+test("a broken destination stops no other, as the dry run predicts", async () => {
+  using server = receiver();
+  const to = { good: { url: server.url }, bad: { url: { file: "absent" } } };
+  using place = new Workstation().settings({ dispatch: { http: { to } } });
+  await place.enqueue({ deliver_to: "bad" }, { deliver_to: "good" });
+  await place.here(["enqueue", "--kind", "k", "--to", "typo"], { ...ANY, stderr: /typo/ });
+  await place.here(["config", "check"], { code: 1, stderr: /absent/ });
+  const fault = { code: 78, stderr: /absent/ };
+  expect(await place.look(["run", "--dry-run"], fault)).toMatchObject([{ deliver_to: "good" }]);
+  await place.run(["run", "--once"], fault);
+  expect(place.rows().map(({ attempt }) => attempt)).toEqual([0, 1, 0]);
+});
+
+test('test warns about a 200 with "ok": false', async () => {
+  using server = receiver(() => Response.json({ ok: false, error: "channel_not_found" }));
+  using place = new Workstation().settings({ dispatch: { http: { url: server.url } } });
+  await place.here(["test", "me"], { stdout: /HTTP 200.*\n.*channel_not_found/, stderr: /false/ });
+});
+
+test("proxy variables apply, and a SOCKS proxy is not bypassed", async () => {
+  using server = receiver();
+  using proxy = receiver();
+  using place = new Workstation().settings({ dispatch: { http: { url: server.url } } });
+  const ALL_PROXY = proxy.url.replace("http", "socks5");
+  await place.run(["test", "me"], ANY, { env: { HTTP_PROXY: proxy.url } });
+  await place.run(["test", "me"], { code: 1, stdout: /SOCKS/ }, { env: { ALL_PROXY } });
+  expect([proxy.requests.length, server.requests.length]).toEqual([1, 0]);
+  await place.run(["test", "me"], ANY, { env: { ALL_PROXY, NO_PROXY: "127.0.0.1" } });
+  expect(server.requests).toHaveLength(1);
+});
+
+test("the environment can add a root certificate but cannot disable verification", async () => {
+  const name = join(import.meta.dir, "../fixtures/http/server");
+  using server = receiver(undefined, { cert: readFileSync(`${name}.crt`), key: readFileSync(`${name}.key`) });
+  using place = new Workstation().settings({ dispatch: { http: { url: server.url } } });
+  const env = { NODE_TLS_REJECT_UNAUTHORIZED: "0" };
+  await place.run(["test", "me"], { code: 1, stdout: /tls\.ca/ }, { env });
+  await place.run(["test", "me"], ANY, { env: { NODE_EXTRA_CA_CERTS: `${name}.crt` } });
+});

@@ -3,7 +3,9 @@
  * current settings. Starts nothing.
  */
 import { type Cause, type CommandFault, noCommand, type View } from "../diagnostics/causes.ts";
-import { policyFor, type Reading } from "../settings/settings.ts";
+import { namedFile, userFile } from "../settings/file.ts";
+import { endpointsOf, policyFor, type Reading } from "../settings/settings.ts";
+import type { Store } from "../store/store.ts";
 import type { GroupTerms } from "../store/view.ts";
 import { find } from "../transport/command/look_up.ts";
 import type { Context } from "./context.ts";
@@ -24,6 +26,26 @@ export const NO_FAULTS: CommandFaults = {
 const ANY_OTHER = "";
 
 /**
+ * Returns the faults that the runner with this PATH has reported, by route. Only the runner can
+ * check the secrets of an HTTP route, because it has its own variables and file permissions.
+ */
+export async function reportedFaults(
+  store: Store,
+  { settings }: Reading,
+  path: string | null,
+  context: Context,
+): Promise<ReadonlyMap<string, string>> {
+  if (path === null || endpointsOf(settings).length === 0) return new Map();
+  // A topic is `route [FILE,PATH] KIND`. On a shared database, the list also has a host name.
+  const file = namedFile(context)?.path ?? userFile(context.env);
+  const prefix = `route ${JSON.stringify([file, path]).slice(0, -1)}`;
+  const notices = [...(await store.notices(prefix))];
+  return new Map(
+    notices.map(([topic, text]) => [topic.slice(topic.indexOf("] ", prefix.length) + 2), text]),
+  );
+}
+
+/**
  * @param path the PATH of the last runner. Null if there never was a runner; then the PATH of this
  * shell counts
  */
@@ -32,6 +54,7 @@ export function commandFaults(
   path: string | null,
   { env }: Pick<Context, "env">,
   view: View,
+  reported: ReadonlyMap<string, string> = new Map(),
 ): CommandFaults {
   const { routes, onConfigError } = reading.settings.dispatch;
   // If the settings are wrong, a runner keeps the previous ones, which are unknown here. With
@@ -41,7 +64,10 @@ export function commandFaults(
   const faultOf = (kind: string): Cause | null => {
     const known = found.get(kind);
     if (known !== undefined) return known;
-    const fault = faultIn(reading, kind, path, env);
+    const fault =
+      policyFor(reading.settings, kind)?.http === undefined
+        ? faultIn(reading, kind, path, env)
+        : httpFault(reported.get(routes.has(kind) ? kind : ANY_OTHER));
     const cause = fault === null ? null : noCommand(fault, view);
     found.set(kind, cause);
     return cause;
@@ -56,6 +82,12 @@ export function commandFaults(
   return { faultOf, groups };
 }
 
+function httpFault(error: string | undefined): CommandFault | null {
+  return error === undefined
+    ? null
+    : { is: "unstartable", reason: `the runner reports that ${error}` };
+}
+
 function faultIn(
   { settings, file }: Reading,
   kind: string,
@@ -65,7 +97,6 @@ function faultIn(
   const { routes } = settings.dispatch;
   if (routes.get(kind) === null) return { is: "left to others", kind };
   const policy = policyFor(settings, kind);
-  if (policy?.http !== undefined) return null;
   const [program] = policy?.notifyTemplate ?? [];
   if (program === undefined)
     return { is: "unset", kind: routes.size === 0 ? null : kind, hasFile: file !== null };

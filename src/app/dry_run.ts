@@ -2,7 +2,15 @@
 import { type Dispatch, type Outcome, plainReport } from "../core/dispatch.ts";
 import type { DryMove, DryRun, DryRunTerms } from "../store/dry_run.ts";
 import type { Settlement } from "../store/delivery.ts";
-import { lacksRoute, NO_ROUTE, type Plan, policyOf, routeLimitsOf, routeName, routeOf } from "../runner/plan.ts";
+import {
+  lacksRoute,
+  NO_ROUTE,
+  type Plan,
+  policyOf,
+  routeLimitsOf,
+  routeName,
+  routeOf,
+} from "../runner/plan.ts";
 import { leasesOf } from "../runner/leases.ts";
 import { OutboxError } from "../core/errors.ts";
 import type { Event } from "../runner/events.ts";
@@ -14,9 +22,12 @@ import { runnerPlan } from "./plan.ts";
 
 export type DryRunResult =
   | Extract<Event, { kind: "fault" | "outage" }>
-  | (DryRun & { readonly kind: "prediction"; readonly source: Source;
-/** The kinds that library handlers deliver. */
-readonly reserved: ReadonlySet<string> });
+  | (DryRun & {
+      readonly kind: "prediction";
+      readonly source: Source;
+      /** The kinds that library handlers deliver. */
+      readonly reserved: ReadonlySet<string>;
+    });
 
 /** Yields the problems that a drain would report, and a prediction for each readable database. */
 export async function* dryRun(

@@ -347,6 +347,8 @@ function isMerge({ key }: Pair): boolean {
 }
 
 function keyOf({ key }: Pair): string {
+  // Converting a collection to text would resolve its merges, which may be invalid.
+  if (isCollection(key)) return `collection at ${key.range?.[0]}`;
   return String(isScalar(key) ? key.value : key);
 }
 

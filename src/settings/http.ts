@@ -153,6 +153,8 @@ function secretOf(written: Written, path: readonly Key[], { place, report }: Sco
   const template = typeof written === "string" ? written : written.file;
   const { text, variables, problem } = expandVariables(template, place.env);
   if (problem === UNSUPPORTED) report(path, problem);
+  if (/(?:^(?:\w+ )?|\/)\$[A-Z][A-Z\d_]{3,63}(?:$|\/)/.test(template))
+    report(path, "has a variable without braces; write ${NAME}");
   const setting = { path, name: is.settingName(path) };
   if (typeof written !== "string" && problem === null)
     return { ...setting, file: absolute(text, place) };

@@ -36,7 +36,7 @@ test("show has the response, and no output or stored row has a secret", async ()
   );
   const http = { url: `${server.url}/SECRET`, headers: { A: "${A}" }, body: { key: "${A}" } };
   using place = new Workstation().settings({ dispatch: { http } });
-  await place.enqueue({}, { delay: "1h" });
+  await place.enqueue({});
   const env = place.env({ A: "SECRET-token", BUN_CONFIG_VERBOSE_FETCH: "curl" });
   const outputs: unknown[] = [await place.start(["run", "--once"], { env })];
   place.ageWaits();
@@ -94,7 +94,10 @@ test("proxy variables apply, and a SOCKS proxy is not bypassed", async () => {
 
 test("the environment can add a root certificate but cannot disable verification", async () => {
   const name = join(import.meta.dir, "../fixtures/http/server");
-  using server = receiver(undefined, { cert: readFileSync(`${name}.crt`), key: readFileSync(`${name}.key`) });
+  using server = receiver(undefined, {
+    cert: readFileSync(`${name}.crt`),
+    key: readFileSync(`${name}.key`),
+  });
   using place = new Workstation().settings({ dispatch: { http: { url: server.url } } });
   const env = { NODE_TLS_REJECT_UNAUTHORIZED: "0" };
   await place.run(["test", "me"], { code: 1, stdout: /tls\.ca/ }, { env });

@@ -164,8 +164,7 @@ function remarks(
   left: readonly Left[],
   delegated: ReadonlySet<Left>,
 ): readonly string[] {
-  const isOthers = (each: Left): boolean =>
-    delegated.has(each);
+  const isOthers = (each: Left): boolean => delegated.has(each);
   const reasons: readonly (readonly [(each: Left) => boolean, string])[] = [
     [(each) => each.why === "no route" && !isOthers(each), "with a configuration error"],
     [isOthers, "for other runners"],

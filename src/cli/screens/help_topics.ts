@@ -37,7 +37,10 @@ const HTTP: readonly Line[] = [
   ["sign", "A Standard Webhooks key (whsec_...), or a list of keys"],
   ["to", "These settings by destination"],
   ["tls", "PEM files: ca, cert and key"],
-  ["permanent_statuses", "Statuses that are not retried (default: 400, 410, 413, 415, 422). Only 2xx is a success; 429 pauses the destination"],
+  [
+    "permanent_statuses",
+    "Statuses that are not retried (default: 400, 410, 413, 415, 422). Only 2xx is a success; 429 pauses the destination",
+  ],
   ["allow_private", "Let {deliver_to} be a private address"],
 ];
 

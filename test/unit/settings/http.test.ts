@@ -35,5 +35,6 @@ test("a section has one transport, which a route inherits or replaces", () => {
   const [own, ...inherited] = ["a", "b", "c"].map((kind) => policyFor(settings, kind));
   expect(own).toMatchObject({ notifyTemplate: ["a"], paceMs: 0, perDestination: 2 });
   expect(own).not.toHaveProperty("http");
-  for (const policy of inherited) expect([policy?.http?.size, policy?.paceMs]).toEqual([1, undefined]);
+  for (const policy of inherited)
+    expect([policy?.http?.size, policy?.paceMs]).toEqual([1, undefined]);
 });

@@ -3,6 +3,7 @@
  * current settings. Starts nothing.
  */
 import { type Cause, type CommandFault, noCommand, type View } from "../diagnostics/causes.ts";
+import { laneKey } from "../runner/plan.ts";
 import { namedFile, userFile } from "../settings/file.ts";
 import { endpointsOf, policyFor, type Reading } from "../settings/settings.ts";
 import type { Store } from "../store/store.ts";
@@ -12,7 +13,7 @@ import type { Context } from "./context.ts";
 
 export interface CommandFaults {
   /** Returns why no command can start for a kind; null if one can. */
-  readonly faultOf: (kind: string) => Cause | null;
+  readonly faultOf: (kind: string, deliverTo?: string) => Cause | null;
   /** The same for all kinds, as the store needs it. */
   readonly groups: GroupTerms;
 }
@@ -25,24 +26,32 @@ export const NO_FAULTS: CommandFaults = {
 /** Stands for every kind without its own route. No kind has an empty name. */
 const ANY_OTHER = "";
 
+/** Errors by route name, and by the `laneKey` of a kind and destination. */
+type ReportedFaults = Readonly<Record<"routes" | "lanes", ReadonlyMap<string, string>>>;
+
+const NONE_REPORTED: ReportedFaults = { routes: new Map(), lanes: new Map() };
+
 /**
- * Returns the faults that the runner with this PATH has reported, by route. Only the runner can
- * check the secrets of an HTTP route, because it has its own variables and file permissions.
+ * Returns the faults that the runner with this PATH has reported. Only the runner can check the
+ * secrets of an HTTP route, because it has its own variables and file permissions.
  */
 export async function reportedFaults(
   store: Store,
   { settings }: Reading,
   path: string | null,
   context: Context,
-): Promise<ReadonlyMap<string, string>> {
-  if (path === null || endpointsOf(settings).length === 0) return new Map();
-  // A topic is `route [FILE,PATH] KIND`. On a shared database, the list also has a host name.
+): Promise<ReportedFaults> {
+  if (path === null || endpointsOf(settings).length === 0) return NONE_REPORTED;
   const file = namedFile(context)?.path ?? userFile(context.env);
-  const prefix = `route ${JSON.stringify([file, path]).slice(0, -1)}`;
-  const notices = [...(await store.notices(prefix))];
-  return new Map(
-    notices.map(([topic, text]) => [topic.slice(topic.indexOf("] ", prefix.length) + 2), text]),
-  );
+  const read = async (type: string): Promise<ReadonlyMap<string, string>> => {
+    // A topic is `TYPE [FILE,PATH] NAME`. On a shared database, the list also has a host name.
+    const prefix = `${type} ${JSON.stringify([file, path]).slice(0, -1)}`;
+    const notices = [...(await store.notices(prefix))];
+    return new Map(
+      notices.map(([topic, text]) => [topic.slice(topic.indexOf("] ", prefix.length) + 2), text]),
+    );
+  };
+  return { routes: await read("route"), lanes: await read("lane") };
 }
 
 /**
@@ -54,20 +63,22 @@ export function commandFaults(
   path: string | null,
   { env }: Pick<Context, "env">,
   view: View,
-  reported: ReadonlyMap<string, string> = new Map(),
+  reported: ReportedFaults = NONE_REPORTED,
 ): CommandFaults {
   const { routes, onConfigError } = reading.settings.dispatch;
   // If the settings are wrong, a runner keeps the previous ones, which are unknown here. With
   // `on_config_error: fail`, a missing command fails the attempt, and no message waits for it.
   if (reading.wrong !== null || onConfigError === "fail") return NO_FAULTS;
   const found = new Map<string, Cause | null>();
-  const faultOf = (kind: string): Cause | null => {
+  const faultOf = (kind: string, deliverTo = ""): Cause | null => {
+    const ofLane = httpFault(reported.lanes.get(laneKey({ kind, deliverTo })));
+    if (ofLane !== null) return noCommand(ofLane, view);
     const known = found.get(kind);
     if (known !== undefined) return known;
     const fault =
       policyFor(reading.settings, kind)?.http === undefined
         ? faultIn(reading, kind, path, env)
-        : httpFault(reported.get(routes.has(kind) ? kind : ANY_OTHER));
+        : httpFault(reported.routes.get(routes.has(kind) ? kind : ANY_OTHER));
     const cause = fault === null ? null : noCommand(fault, view);
     found.set(kind, cause);
     return cause;
@@ -75,6 +86,9 @@ export function commandFaults(
   const kinds = Map.groupBy(routes.keys(), (kind) => faultOf(kind)?.tone);
   const groups = {
     faultyKinds: kinds.get("blocked") ?? [],
+    faultyDestinations: [...reported.lanes.keys()].map(
+      (key) => (JSON.parse(key) as [string, string])[1],
+    ),
     delegatedKinds: kinds.get("waits") ?? [],
     soundKinds: kinds.get(undefined) ?? [],
     isFallbackFaulty: faultOf(ANY_OTHER) !== null,

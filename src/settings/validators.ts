@@ -50,6 +50,10 @@ export function excerpt(written: string, longest = 60): string {
 export function settingName(path: readonly Key[]): string {
   const parts = path.map((key, index) => {
     if (typeof key === "number") return `[${key}]`;
+    // Without its `: `, a URL or a header becomes a key, together with its secret.
+    const cut = path.slice(0, index).includes("http") ? key.search(/[\s:/=]/) : -1;
+    if (cut !== -1 && (path[index - 1] !== "to" || key.includes("/")))
+      return `."${excerpt(key.slice(0, cut))}…"`;
     return `${index === 0 ? "" : "."}${/^[\w-]+$/.test(key) ? excerpt(key) : `"${excerpt(key)}"`}`;
   });
   return parts.join("");

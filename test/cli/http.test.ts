@@ -72,6 +72,11 @@ test("a broken destination stops no other, as the dry run predicts", async () =>
   expect(await place.look(["run", "--dry-run"], fault)).toMatchObject([{ deliver_to: "good" }]);
   await place.run(["run", "--once"], fault);
   expect(place.rows().map(({ attempt }) => attempt)).toEqual([0, 1, 0]);
+  await place.here(["status"], { code: 1, stdout: /absent/ });
+  writeFileSync(place.file(".config/outbox/absent"), server.url);
+  await place.start(["run", "--once"]);
+  await place.enqueue({ deliver_to: "bad" });
+  expect(await place.here(["status"], { ...ANY, code: 1 })).not.toContain("absent");
 });
 
 test('test warns about a 200 with "ok": false', async () => {

@@ -112,7 +112,9 @@ function attemptLines(attempts: readonly Attempt[], view: PageView): string[] {
     isToday ? inLocalTime(startedAt, view) : whenText(startedAt, view),
     tookMs === null ? "-" : shortDuration(tookMs),
     result,
-    firstLine(findError(output.head + output.tail) ?? linesOf(output).at(-1) ?? ""),
+    result.startsWith("HTTP ")
+      ? output.head.replace(/\s+/g, " ").trim()
+      : firstLine(findError(output.head + output.tail) ?? linesOf(output).at(-1) ?? ""),
   ]);
   return table(COLUMNS, rows, view.terminal).trimEnd().split("\n");
 }

@@ -11,6 +11,7 @@ test.each([
   [".url", '{ url: "file:///SECRET" }'],
   [".url", '{ url: "https://a.example/SECRET/{deliver_to}" }'],
   [".url", "{ url: { path: SECRET } }"],
+  ['."url…"', "{ url:https://a.example/SECRET }"],
   [".method", `{ ${URL}, method: PUT }`],
   [".headers.Host", `{ ${URL}, headers: { Host: SECRET } }`],
   [".headers.A", `{ ${URL}, headers: { A: "SECRET {text}" } }`],

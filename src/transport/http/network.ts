@@ -102,9 +102,9 @@ export async function postToPublic(
 
 /** A lookup cannot be cancelled, so an aborted one is left behind. */
 function resolve(network: Network, host: string, signal: AbortSignal): Promise<readonly string[]> {
-  return new Promise((done, fail) => {
+  return new Promise((succeed, fail) => {
     signal.addEventListener("abort", fail, { once: true });
-    network.resolve(host).then(done, fail);
+    network.resolve(host).then(succeed, fail);
   });
 }
 

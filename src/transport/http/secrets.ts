@@ -82,7 +82,7 @@ export function redactor(secrets: readonly string[]): Redact {
 }
 
 function encodingsOf(secret: string): string[] {
-  if (secret.length < MIN_SECRET_LENGTH) return [];
+  if (secret.length < MIN_SECRET_LENGTH || secret === "true" || secret === "false") return [];
   return [secret, percentDecoded(secret)].flatMap((text) => {
     const json = JSON.stringify(text).slice(1, -1);
     return [

@@ -12,6 +12,8 @@ export interface SampleDialect {
   readonly to: string;
   /** The value of that column for a row of `dispatch_holds`. */
   readonly heldTo: string;
+  /** Selects the values of that column for `faultyDestinations`. */
+  readonly faultyTo: string;
   /** Two indexes by kind and destination that together cover the pending messages. */
   readonly lanes: readonly Lanes[];
   /** Selects the messages that hold `x.id` has set aside for a move. */
@@ -74,9 +76,10 @@ export function sampleSql(dialect: SampleDialect): string {
     FROM ${schema}.dispatch_destinations WHERE ${until} IS NOT NULL
     ORDER BY ${until} DESC LIMIT ${2 * MOST_GROUPS}`;
   const held = `SELECT ${dialect.heldTo} FROM ${schema}.dispatch_holds WHERE deliver_to IS NOT NULL`;
+  const obstructed = [stopped("open_until"), stopped("throttled_until"), held, dialect.faultyTo];
   // The first message of an ordering key explains those behind it.
   return `WITH tried AS MATERIALIZED (${mostTried(dialect)}),
-      stopped AS MATERIALIZED (${union([stopped("open_until"), stopped("throttled_until"), held])}),
+      stopped AS MATERIALIZED (${union(obstructed)}),
       found AS MATERIALIZED (${found})
     SELECT seq FROM found UNION ${each(keysOf("found"), line(1))}`;
 }

@@ -74,6 +74,8 @@ export interface Claimed {
 /** The kinds for which no command can start. */
 export interface GroupTerms {
   readonly faultyKinds: readonly string[];
+  /** The destinations that a route cannot serve, such as for a missing secret. */
+  readonly faultyDestinations?: readonly string[];
   /** The kinds with their own route whose command exists. */
   readonly soundKinds: readonly string[];
   /** The kinds that are left to other runners. */

@@ -29,6 +29,7 @@ const DIALECT: SampleDialect = {
   now: "$now::float8",
   to: "to_key",
   heldTo: "outbox.short_key(deliver_to)",
+  faultyTo: `SELECT outbox.short_key(name) FROM unnest($faultyDestinations::text[]) name`,
   lanes: [
     {
       index: "dispatch_lane_by_kind",
@@ -87,7 +88,9 @@ const NAMED = `SELECT seq, ordering_key, next_attempt_at, updated_at, attempt,
         OR ($isFallbackFaulty::boolean
           AND kind NOT IN (SELECT unnest($soundKinds::text[] || $delegatedKinds::text[])))
         THEN 'command ' || kind
-      ELSE 'held ' || held_by
+      WHEN held_by IS NOT NULL THEN 'held ' || held_by
+      WHEN to_key IN (${DIALECT.faultyTo}) AND next_attempt_at <= $now::float8
+        THEN concat('command ', kind, ' ', to_key)
     END AS strong,
     CASE
       WHEN open_until IS NOT NULL AND next_attempt_at <= greatest(open_until, $now::float8)
@@ -143,7 +146,7 @@ export async function waitingGroups(db: Queries, terms: GroupTerms): Promise<Wai
      ORDER BY name LIKE 'key %' AND max(first_attempt) >= ${MANY_FAILURES} DESC,
        split_part(name, ' ', 1) IN ('key', 'paced'), count DESC, name
      LIMIT ${MOST_GROUPS}`,
-    { delegatedKinds: [], ...terms, now: await db.now() },
+    { delegatedKinds: [], faultyDestinations: [], ...terms, now: await db.now() },
   );
   const seqs = groups.map(({ seq }) => seq);
   return withFirsts(groups, await rowsOf(db, seqs), isSampled);

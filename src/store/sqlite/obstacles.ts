@@ -30,6 +30,7 @@ const DIALECT: SampleDialect = {
   now: "$now",
   to: "deliver_to",
   heldTo: "deliver_to",
+  faultyTo: `SELECT value FROM json_each($faulty_to)`,
   lanes: [
     { index: "dispatch_ready_kind", kind: "kind", where: `${OURS} AND ready = 1` },
     { index: "dispatch_parked", kind: "kind", where: `status = 'pending' AND ready = 0` },
@@ -69,6 +70,8 @@ const SORTED = `SELECT seq, next_attempt_at, updated_at, attempt,
       WHEN kind IN faulty OR ($is_fallback_faulty AND kind NOT IN routed)
         THEN json_array('command', kind)
       WHEN held_by IS NOT NULL THEN json_array('held', held_by)
+      WHEN deliver_to IN (${DIALECT.faultyTo}) AND next_attempt_at <= $now
+        THEN json_array('command', kind, deliver_to)
       WHEN waits_for IS NOT NULL THEN json_array('key', waits_for)
       WHEN next_attempt_at <= max(open_until, $now) THEN json_array('destination', deliver_to)
       WHEN reason_code IN ('dispatch.pending.retry_backoff', 'dispatch.delivered.transport_ok')
@@ -95,7 +98,13 @@ const SHARED = `SELECT s.seq, s.next_attempt_at, s.updated_at, s.first IS NOT NU
 /** @param now epoch seconds */
 export function waitingGroups(
   db: Handle,
-  { faultyKinds, soundKinds, delegatedKinds = [], isFallbackFaulty }: GroupTerms,
+  {
+    faultyKinds,
+    faultyDestinations = [],
+    soundKinds,
+    delegatedKinds = [],
+    isFallbackFaulty,
+  }: GroupTerms,
   now: number,
 ): WaitingGroup[] {
   const isSampled = countPending(db) > EXACT_BACKLOG;
@@ -117,6 +126,7 @@ export function waitingGroups(
   ).all({
     now,
     faulty: JSON.stringify(faultyKinds),
+    faulty_to: JSON.stringify(faultyDestinations),
     routed: JSON.stringify([...faultyKinds, ...soundKinds, ...delegatedKinds]),
     delegated: JSON.stringify(delegatedKinds),
     is_fallback_faulty: isFallbackFaulty ? 1 : 0,

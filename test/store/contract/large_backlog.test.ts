@@ -7,7 +7,12 @@ import { forEachEngine } from "../../fixtures/store/engines.ts";
 import { FAILED, only, type World } from "../../fixtures/store/world.ts";
 import { T0 } from "../../fixtures/world.ts";
 
-const TERMS = { faultyKinds: ["broken", "unset"], soundKinds: [], isFallbackFaulty: false };
+const TERMS = {
+  faultyKinds: ["broken", "unset"],
+  faultyDestinations: ["no secret"],
+  soundKinds: [],
+  isFallbackFaulty: false,
+};
 const EACH = 5_100;
 
 /** Adds a due and a scheduled backlog, whose times and destinations surround all others. */
@@ -61,6 +66,7 @@ forEachEngine((open, engine) => {
       { deliver_to: "behind", ordering_key: "o" },
       { deliver_to: "open" },
       { deliver_to: "held" },
+      { deliver_to: "no secret" },
       { deliver_to: "held key", ordering_key: "h" },
       { deliver_to: "late", expires_at: T0 + 1 },
       { deliver_to: "no command", kind: "broken" },
@@ -70,7 +76,7 @@ forEachEngine((open, engine) => {
     await world.store.hold({ deliverTo: null, kind: null, orderingKey: "h" }, HOLD);
     await world.pass(2);
     const exact = await world.store.waitingGroups(TERMS);
-    expect(exact.map(({ isLowerBound }) => isLowerBound)).toEqual(Array(9).fill(undefined));
+    expect(exact.map(({ isLowerBound }) => isLowerBound)).toEqual(Array(10).fill(undefined));
 
     await addBacklog(world);
     const sampled = await world.store.waitingGroups(TERMS);
@@ -78,8 +84,8 @@ forEachEngine((open, engine) => {
     expect(sampled).toHaveLength(exact.length + 2);
     for (const group of exact) expect(sampled).toContainEqual({ ...group, isLowerBound: true });
     expect(sampled.reduce((sum, { count }) => sum + count, 0)).toBeLessThan(EACH);
-    expect(await world.store.waiting()).toMatchObject({ count: 2 * EACH + 8, due: EACH + 6 });
+    expect(await world.store.waiting()).toMatchObject({ count: 2 * EACH + 9, due: EACH + 7 });
     await world.pass(2);
-    expect((await world.store.waiting()).due).toBe(2 * EACH + 6);
+    expect((await world.store.waiting()).due).toBe(2 * EACH + 7);
   });
 });

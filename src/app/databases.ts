@@ -142,6 +142,13 @@ function placeOfSource(settings: Settings, source: string): Place {
   if (path !== undefined)
     return { path, isDefault: source === "default" && settings.databaseIsDefault };
   const known = [...settings.sources.keys()];
+  // Any part of a malformed URL may be a password.
+  if (/[:=]/.test(source))
+    throw new OutboxError(
+      "usage",
+      "a source is a name from the settings, not a connection URL",
+      `put the URL in the settings or OUTBOX_DB; available sources: ${known.join(", ")}`,
+    );
   const meant = nearest(source, known);
   throw new OutboxError(
     "usage",

@@ -94,7 +94,7 @@ export function copyable(command: string): string {
 export function isForeignAddress(text: string): boolean {
   return (
     !isAddress(text) &&
-    /^[\s"']*[a-z][\w+.:-]*:\/\/|^(?:jdbc|postgres(?:ql)?):|^host=\S* |^[^/]*\b(?:password|pwd|dbname) ?=/i.test(
+    /^[\s"']*[a-z][\w+.:-]*:\/\/|^(?:jdbc|postgres(?:ql)?):|^postgres(?:ql)?\/\/[^@]*@|^host=\S* |^[^/]*\b(?:password|pwd|dbname) ?=/i.test(
       text,
     )
   );
@@ -107,7 +107,11 @@ export function isForeignAddress(text: string): boolean {
 export function hidePasswords(text: string): string {
   // A number after the colon is a port, unless an @ follows in the same word.
   return hideSecretParameters(
-    text.replace(/(?<=\w)(?<!https?)(:\/+[^\s:/[]*:)(?:\S{0,999}|(?!\d+\b).{0,999}?)@/g, "$1…@"),
+    text
+      .replace(/(?<=\w)(?<!https?)(:\/+[^\s:/[]*:)(?:\S{0,999}|(?!\d+\b).{0,999}?)@/g, "$1…@")
+      // A mistyped scheme, an escaped colon, or a missing @.
+      .replace(/(\bpostgres(?:ql)?[:/]{1,3}[\w.-]{1,63}(?::|%3A))\S{1,999}@/gi, "$1…@")
+      .replace(/(\bpostgres(?:ql)?:\/\/[\w.-]{1,63}:)(?!\d+\b|…)[^\s/]+/gi, "$1…"),
   );
 }
 

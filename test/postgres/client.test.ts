@@ -78,6 +78,7 @@ test("a login says what is wrong", async () => {
   expect(await logIn(silent.address, { limits: { connectMs: 50 } })).toMatch(/^busy.*no response/);
   expect(await logIn("postgres://u@127.0.0.1:1/d")).toMatch(/^busy.*cannot be reached/);
   expect(await logIn(`${SERVER_URL}/nothing`)).toMatch(/^io.*nothing does not exist/);
+  expect(await logIn(`${ADDRESS}?options=-cnope%3D1`)).toMatch(/^settings.*nope/);
   const name = uniqueName();
   await admin.run(`CREATE DATABASE ${name} TEMPLATE template0 ENCODING LATIN1 LOCALE 'C'`);
   expect(await logIn(`${SERVER_URL}/${name}`)).toMatch(/^settings.*encoding LATIN1/);

@@ -10,7 +10,7 @@ import {
 import { failureOf } from "../fixtures/postgres/connecting.ts";
 
 const GREETING = {
-  default_name: "outbox login",
+  default_name: "outbox session",
   read_only: "off",
   encoding: "UTF8",
   version: "150000",

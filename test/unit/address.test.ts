@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { addressIdentity, parseAddress, withoutSchema } from "../../src/core/address.ts";
-import { isAddress, splitPassword } from "../../src/core/text.ts";
+import { hidePasswords, isAddress, splitPassword } from "../../src/core/text.ts";
 import { tlsChoices } from "../../src/store/postgres/connection/tls.ts";
 import { passwordIn } from "../../src/store/postgres/connection/password.ts";
 
@@ -118,6 +118,17 @@ test("a password is split off whole wherever it stands, even if nobody escaped i
     { seed: 1 },
   );
   expect(splitPassword(address)).toEqual({ address, password: null });
+});
+
+test.each([
+  "postgres:u:secret@h/d",
+  "postgres//u:secret@h/d",
+  "postgres://u:secret.h:1/d",
+  "postgres://u%3Asecret@h/d",
+  "Host=h;Pwd=secret",
+  "host=h password = 'a secret'",
+])("errors hide the password of %s", (text) => {
+  expect(hidePasswords(text)).not.toContain("secret");
 });
 
 test("an outbox is identified by its hosts, database and schema", () => {

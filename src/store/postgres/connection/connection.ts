@@ -3,7 +3,7 @@
  * of a transaction outside of it, or on a server that has become a standby.
  */
 import { OutboxError, refusedCode } from "../../../core/errors.ts";
-import { asTrouble, endsConnection, rejectsEncryption } from "../errors.ts";
+import { asTrouble, endsConnection, rejectsEncryption, sqlState } from "../errors.ts";
 import { type Limits, within } from "./timeouts.ts";
 import type { PostgresDriver, QueryResult, Session, SessionConfig, TlsConfig } from "../driver.ts";
 
@@ -19,7 +19,7 @@ export interface LoginConfig extends Omit<SessionConfig, "prepare" | "onClose"> 
  * The application name during a login. It becomes the session's default only on a direct
  * connection, because a pooler applies it with SET. PgBouncer would refuse a custom parameter.
  */
-const PROBE_NAME = "outbox login";
+const PROBE_NAME = "outbox session";
 const OLDEST_SERVER = 15;
 
 /** It runs before the search path is ours. So it qualifies its functions, and has no operator. */
@@ -110,7 +110,11 @@ export class Connection {
       },
     });
     this.session = session;
-    await session.ready;
+    await session.ready.catch((error: Error) => {
+      if (!/^(?:22023|42601|42704|55P02)/.test(sqlState(error) ?? "")) throw error;
+      const hint = "check options in the connection URL";
+      throw this.unsupported(`rejected a startup option (${error.message})`, hint);
+    });
     this.isOpen = this.session === session;
     const [server = {}] = (await this.send(GREETING)).rows;
     const encoding = String(server["encoding"]);

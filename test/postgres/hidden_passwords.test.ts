@@ -145,6 +145,15 @@ test("the command of inbox run gets the password of OUTBOX_DB as PGPASSWORD alon
   ]);
 });
 
+test("a service keeps the shell's TLS variables, but not the key's password", async () => {
+  using host = new Host();
+  const env = { PGSSLMODE: "verify-full", PGSSLROOTCERT: "ca.pem", PGSSLPASSWORD: PASSWORD };
+  const text = await host.type("service systemd", { env });
+  expect(text).toContain("PGSSLMODE=verify-full");
+  expect(text).toContain(`PGSSLROOTCERT=${host.file("ca.pem")}`);
+  expect(text).not.toContain(PASSWORD);
+});
+
 describe("a password in the wrong place", () => {
   const ADDRESS = `postgres://me:${PASSWORD}@127.0.0.1:1/app`;
   const WRITTEN = [

@@ -17,7 +17,8 @@ export function declarations(): ReadonlyMap<string, string> {
   const out = mkdtempSync(join(tmpdir(), "outbox-types-"));
   try {
     emit(out);
-    const files = new Map<string, string>();
+    // The build for Node is CommonJS, which both kinds of module can import.
+    const files = new Map([["package.json", '{ "type": "commonjs" }\n']]);
     const ahead = [DOOR];
     for (let name = ahead.pop(); name !== undefined; name = ahead.pop()) {
       if (files.has(name)) continue;
@@ -65,7 +66,7 @@ function emit(out: string): void {
 function standing(): ReadonlyMap<string, string> {
   try {
     const names = readdirSync(target, { recursive: true, encoding: "utf8" }).filter((name) =>
-      name.endsWith(".ts"),
+      /\.(?:ts|json)$/.test(name),
     );
     return new Map(names.map((name) => [name, readFileSync(join(target, name), "utf8")]));
   } catch {

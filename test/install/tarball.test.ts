@@ -80,6 +80,7 @@ test("--omit=optional installs the library without Bun, and the command names th
   expect(readdirSync(user.file("node_modules"))).not.toContain("@oven");
   expect(readdirSync(user.file("node_modules/outbox"))).not.toContain("test");
   await user.expectLibrary();
+  await user.expectNodeLibrary();
   await user.sh("mkdir -p .local/bin; cd .local/bin; echo 'echo 1.0.0' > bun; chmod +x bun");
   expect(await user.sh("node_modules/.bin/outbox version || echo $?")).toMatch(
     /--omit=optional.*\n69\n$/,

@@ -72,6 +72,25 @@ export class User implements Disposable {
     expect(await this.sh("cat node_modules/outbox/types/index.d.ts")).toContain("countPending");
   }
 
+  /**
+   * Checks `import` and `require` of the build for Node, and that both have types without those of
+   * Bun or Node. On a machine without Node, Bun runs the programs.
+   */
+  async expectNodeLibrary(): Promise<void> {
+    for (const name of ["shop.mts", "shop.cts"])
+      writeFileSync(
+        this.file(name),
+        `import { OutboxError } from "outbox"; console.log(new OutboxError("no", "loaded", "").message);`,
+      );
+    const tsc = quoted(join(ROOT, "node_modules/typescript/bin/tsc"));
+    await this.install(`bun ${tsc} --strict --module node16 --target es2022 shop.mts shop.cts`);
+    const node = quoted(Bun.which("node") ?? process.execPath);
+    expect(await this.install(`${node} shop.mjs; ${node} shop.cjs`)).toBe("loaded\nloaded\n");
+    expect(
+      readFileSync(this.file("node_modules/outbox/lib/index.cjs")).includes(`${ROOT}/src`),
+    ).toBe(false);
+  }
+
   [Symbol.dispose](): void {
     this.#scratch[Symbol.dispose]();
   }

@@ -52,6 +52,16 @@ test.each([
   await user.expectLibrary();
 });
 
+test.each([
+  ["npm install", "git"],
+  ["npm install --omit=dev --omit=optional", "git"],
+  ["npm install --ignore-scripts --omit=optional", "tarball"],
+] as const)("Node imports the library after %s from %s", async (command, source) => {
+  using user = new User(registryEnv);
+  await user.install(`${command} ${SOURCES[source]}`);
+  await user.expectNodeLibrary();
+});
+
 test("npx from the tarball, with a warning for services", async () => {
   using user = new User(registryEnv);
   const npx = `npx --yes file:${SOURCES.tarball}`;

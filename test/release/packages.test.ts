@@ -113,7 +113,7 @@ test.each([
   await runner.exited;
 });
 
-test("Node is told what the library needs, and Bun adds it", () => {
+test("Bun and Node import the released library", () => {
   using project = scratch();
   writeFileSync(project.file("package.json"), '{ "name": "shop", "type": "module" }');
   const archive = join(RELEASE, `outbox-${version}.tgz`);
@@ -124,7 +124,5 @@ test("Node is told what the library needs, and Bun adds it", () => {
     'import { enqueue } from "outbox";\nconsole.log(typeof enqueue);\n',
   );
   expect(run([process.execPath, "a.mjs"], project.path).text).toBe("function\n");
-  const { code, text } = run(["node", "a.mjs"], project.path);
-  expect(code).toBe(1);
-  expect(text).toContain("Error: outbox: this library works in Bun");
+  expect(run(["node", "a.mjs"], project.path).text).toBe("function\n");
 });

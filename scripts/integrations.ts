@@ -1,0 +1,72 @@
+/**
+ * `npm run test:integrations`: the packed library with real drivers, ORMs and schema tools, on Bun
+ * and several versions of Node. Anything missing is an error. Arguments go to `bun test`.
+ */
+import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { version } from "../package.json" with { type: "json" };
+import { installPackages } from "../test/fixtures/postgres/programs.ts";
+import {
+  MODULES,
+  NODE_VERSIONS,
+  nodePath,
+  nodeVariable,
+  run,
+  TSC,
+} from "../test/integrations/project.ts";
+
+const root = join(import.meta.dir, "..");
+const INSTALL_MS = 900_000;
+
+if (Bun.which("node") === null || Bun.which("npm") === null) fail("install Node with npm");
+await run(["node", join(root, "scripts/in-step.mjs")]).catch(() =>
+  installPackages(join(MODULES, "..")),
+);
+await run(["node", "-e", "require('better-sqlite3')()"]).catch(() =>
+  run(["npm", "run", "build-release"], join(MODULES, "better-sqlite3"), INSTALL_MS),
+);
+
+for (const node of NODE_VERSIONS) {
+  if (existsSync(nodePath(node))) continue;
+  if (Bun.which("micromamba") === null || nodeVariable(node) in process.env)
+    fail(
+      `set ${nodeVariable(node)} to the path of Node ${node}, or unset it and install micromamba`,
+    );
+  const create = ["micromamba", "create", "-y", "-p", join(nodePath(node), "../..")];
+  await run([...create, "-c", "conda-forge", `nodejs=${node}`], root, INSTALL_MS);
+}
+
+const installed = join(MODULES, "outbox");
+rmSync(installed, { recursive: true, force: true });
+mkdirSync(installed);
+await run(["npm", "pack", "--pack-destination", installed], root);
+await run(["tar", "-xzf", `outbox-${version}.tgz`, "--strip-components=1"], installed);
+
+for (const provider of ["postgresql", "sqlite"]) {
+  const schema = join(MODULES, `${provider}.prisma`);
+  writeFileSync(
+    schema,
+    `generator client {\nprovider = "prisma-client-js"\noutput = "generated-${provider}"\n}
+    datasource db {\nprovider = "${provider}"\n}
+    model orders {\nid Int @id\n}`,
+  );
+  await run(["node", join(MODULES, "prisma/build/index.js"), "generate", "--schema", schema]);
+}
+
+// This also checks each client's types against the published declarations.
+await run([...TSC, "-p", "app"]);
+
+const tests = [
+  process.execPath,
+  "test",
+  "--timeout=120000",
+  "./test/integrations",
+  ...process.argv.slice(2),
+];
+process.exitCode = await Bun.spawn(tests, { cwd: root, stdio: ["ignore", "inherit", "inherit"] })
+  .exited;
+
+function fail(fix: string): never {
+  console.error(`test:integrations cannot run: ${fix}`);
+  process.exit(1);
+}

@@ -1,0 +1,66 @@
+/** What every client must do: a message commits or rolls back together with its order. */
+import assert from "node:assert/strict";
+import { EventEmitter, once } from "node:events";
+import { type Answer, createOutbox, type EnqueueOptions, type Outbox } from "outbox";
+
+export const CREATE_ORDERS = "CREATE TABLE orders (id integer PRIMARY KEY)";
+
+export interface Order {
+  readonly outbox: Outbox;
+  readonly id: number;
+  readonly insert: string;
+  readonly message: [kind: string, body: object, options: EnqueueOptions];
+  /** The last step of the transaction. It throws to roll back. */
+  readonly finish: (answer: Answer) => Answer;
+}
+
+export type Place = (order: Order) => Answer | Promise<Answer>;
+
+const TEXT = `'"\\ $1 ? $name é 😀 ${"x".repeat(500_000)}`;
+
+export async function check(db: object, place: Place, readOrders: () => unknown): Promise<void> {
+  const outbox = createOutbox(db, { kinds: { paid: {} } }) as Outbox;
+  const order = async (id: number, options: EnqueueOptions = {}, failure?: Error) =>
+    place({
+      outbox,
+      id,
+      insert: `INSERT INTO orders VALUES (${id})`,
+      message: ["paid", { order_id: id, text: TEXT }, { ordering_key: "007", ...options }],
+      finish(answer) {
+        if (failure !== undefined) throw failure;
+        return answer;
+      },
+    });
+
+  await assert.rejects(order(0), { name: "OutboxError", hint: /install/ });
+  await outbox.install();
+  const dedup_key = "2030-01-01T00:00:00.000Z";
+  const first = await order(1, { dedup_key });
+  assert.deepEqual([first.outcome, first.seq], ["created", 1]);
+  await assert.rejects(order(2, {}, new Error("roll back")), /roll back/);
+  const repeat = await order(3, { dedup_key });
+  assert.deepEqual(repeat, { ...first, outcome: "duplicate", differs: ["body"] });
+  await order(4, { dedup_key: "key" });
+  await order(5, { dedup_key: "key", on_duplicate: "replace" });
+  await assert.rejects(order(6, { max_attempts: 0 }), /max_attempts/);
+  assert.deepEqual(await readOrders(), [1, 3, 4, 5]);
+  assert.equal((await outbox.get(first.id))?.dedup_key, dedup_key);
+
+  const handled: unknown[] = [];
+  await outbox.drain(
+    {
+      paid({ body, attempt }) {
+        if (attempt === 1) throw new Error("try again");
+        handled.push(body.text === TEXT && body.order_id);
+      },
+    },
+    { skip_waits: true },
+  );
+  assert.deepEqual(handled, [1, 5]);
+
+  const ids = new EventEmitter();
+  const next = once(ids, "id");
+  const worker = outbox.work({ paid: ({ id }) => ids.emit("id", id) });
+  assert.deepEqual([(await order(7)).id], await next);
+  assert.equal((await worker.stop()).delivered, 1);
+}

@@ -1,0 +1,63 @@
+/** Commit, rollback and delivery with each real client. The assertions are in app/scenario.ts. */
+import { expect, test } from "bun:test";
+import { freshDatabase } from "../fixtures/postgres/database.ts";
+import { scratch } from "../fixtures/world.ts";
+import { NODE_VERSIONS, nodePath, run } from "./project.ts";
+
+function binaryOf(runtime: string): string {
+  if (runtime === "bun") return process.execPath;
+  return runtime === "node" ? "node" : nodePath(runtime);
+}
+
+function cases(clients: Record<string, readonly string[]>): [client: string, runtime: string][] {
+  return Object.entries(clients).flatMap(([client, runtimes]) =>
+    runtimes.map((runtime): [string, string] => [client, runtime]),
+  );
+}
+
+test.each(
+  cases({
+    pg: ["bun", ...NODE_VERSIONS],
+    "Bun.SQL": ["bun"],
+    "postgres.js": ["bun", "node"],
+    "Drizzle on pg": ["node"],
+    "Drizzle on postgres.js": ["node"],
+    "Drizzle on Bun.SQL": ["bun"],
+    Kysely: ["node"],
+    Prisma: ["node"],
+  }),
+)("PostgreSQL with %s (%s)", async (client, runtime) => {
+  await using db = await freshDatabase();
+  expect(await run([binaryOf(runtime), "dist/postgres.js", client, db.address])).toBe("passed\n");
+});
+
+test.each(
+  cases({
+    "bun:sqlite": ["bun"],
+    "node:sqlite": ["bun", "22.13", "26"],
+    "better-sqlite3": ["node"],
+    "Drizzle on bun:sqlite": ["bun"],
+    "Drizzle on better-sqlite3": ["node"],
+    Kysely: ["node"],
+    Prisma: ["node"],
+  }),
+)("SQLite with %s (%s)", async (client, runtime) => {
+  using dir = scratch();
+  const output = await run([binaryOf(runtime), "dist/sqlite.js", client, dir.file("shop.db")]);
+  expect(output).toStartWith("passed\n");
+});
+
+test.each([...NODE_VERSIONS])(
+  "on Node %s, import and require agree and patch nothing",
+  async (version) => {
+    const program = `
+    const globals = () => [globalThis, process, Map, Promise, Symbol].flatMap(Reflect.ownKeys);
+    const before = globals();
+    const required = require("outbox");
+    assert.deepStrictEqual(globals(), before);
+    import("outbox").then((imported) =>
+      console.log(Object.keys(required).filter((name) => imported[name] === required[name]).sort().join()));`;
+    const names = Object.keys(await import("../../src/index.ts")).toSorted();
+    expect(await run([nodePath(version), "-e", program])).toBe(`${names.join()}\n`);
+  },
+);

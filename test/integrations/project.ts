@@ -1,0 +1,35 @@
+/** This directory acts as an application that depends on the packed outbox. */
+import { join } from "node:path";
+
+export const MODULES = join(import.meta.dir, "node_modules");
+export const TSC = [
+  process.execPath,
+  join(import.meta.dir, "../../node_modules/typescript/bin/tsc"),
+];
+
+/**
+ * Node binaries besides the one in PATH. 20.5 lacks `process.getBuiltinModule`, and 22.13 has the
+ * first `node:sqlite` that needs no flag.
+ */
+export const NODE_VERSIONS = ["20.5", "22.13", "26"] as const;
+
+export function nodePath(version: string): string {
+  return process.env[nodeVariable(version)] ?? join(MODULES, ".cache", version, "bin/node");
+}
+
+export function nodeVariable(version: string): string {
+  return `TEST_NODE_${parseInt(version)}`;
+}
+
+/** Returns the output of a command. @throws with the output if it fails or does not exit */
+export async function run(
+  command: string[],
+  cwd: string = import.meta.dir,
+  timeout = 100_000,
+): Promise<string> {
+  const env = { ...process.env, CHECKPOINT_DISABLE: "1" }; // Prisma's telemetry
+  const child = Bun.spawn(command, { cwd, env, stderr: "pipe", timeout });
+  const output = (await Promise.all([child.stdout.text(), child.stderr.text()])).join("");
+  if ((await child.exited) !== 0) throw new Error(`${command.join(" ")} failed\n${output}`);
+  return output;
+}

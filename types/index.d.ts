@@ -2,7 +2,7 @@
  * The outbox inside a program. Its tables are in the program's own SQLite file, so a message
  * commits together with the change that it announces.
  *
- * Every function takes the program's `bun:sqlite` handle, and all but `deliver` are synchronous.
+ * Every function takes the program's SQLite connection, and all but `deliver` are synchronous.
  * Inside `db.transaction(...)`, a call is part of that transaction. Outside, each call is a
  * transaction of its own. No call migrates the database.
  *
@@ -20,7 +20,7 @@
  * }).immediate();
  * @module
  */
-import type { Database } from "./store/sqlite/drivers/bun.js";
+import type { Database } from "./library/database.js";
 import type { Answer, Dispatch } from "./core/dispatch.js";
 import type { Status } from "./core/lifecycle.js";
 import type { EnqueueRequest } from "./core/request.js";
@@ -34,11 +34,13 @@ export { deliver, type DeliverOptions, type Delivery, type Handler, type Handler
 export { cancel, type OperatorOptions, purge, type PurgeOptions, retry, type RetryOptions, } from "./library/change.js";
 export * as inbox from "./library/inbox.js";
 export type { Begun, InboxClaim } from "./library/inbox.js";
-export type { AckOutcome, Answer, Changed, ChangeFilter, Claim, ClaimedAnswer, ClaimOptions, Dispatch, EnqueueRequest, Filter, Id, Listed, OperatorOutcome, Status, };
+export type { AckOutcome, Answer, Changed, ChangeFilter, Claim, ClaimedAnswer, ClaimOptions, Database, Dispatch, EnqueueRequest, Filter, Id, Listed, OperatorOutcome, Status, };
 /**
  * Adds the outbox tables to a database that does not have them, and brings older ones up to date.
- * Changes nothing else in the file. A program may call it at every start.
- * @throws OutboxError `no` if another table has the name of one of ours
+ * Restores views, triggers and indexes that a schema tool dropped. If every table was dropped, it
+ * recreates them and emits the process warning OUTBOX_TABLES_LOST. Call it at every start.
+ * @throws OutboxError `no` if another table has the name of one of ours, `io` if only some of our
+ *   tables are left
  * @example install(new Database("shop.db"))
  */
 export declare function install(db: Database): void;

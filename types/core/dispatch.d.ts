@@ -104,6 +104,8 @@ export interface Report {
     readonly exit: number | null;
     /** Signal name, for example `SIGKILL`; null when it exited. */
     readonly signal: string | null;
+    /** The status of the HTTP response, if there was one. */
+    readonly status?: number;
     /** How long it ran, in milliseconds. */
     readonly durationMs: number;
     /** First bytes of its output as text without NUL. Stdout and stderr are mixed as they arrived. */
@@ -129,6 +131,8 @@ export type Outcome =
     readonly report: Report;
     readonly error: string;
     readonly retryAfterMs: number | null;
+    /** The receiver is rate limiting: the whole destination waits, and its circuit stays as is. */
+    readonly throttled?: boolean;
 }
 /**
  * No attempt can ever succeed. With a report: the exit code is a permanent one. Without: the
@@ -143,6 +147,8 @@ export type Outcome =
  | {
     readonly kind: "fault";
     readonly error: string;
+    /** The route's other destinations are not affected. */
+    readonly destinationOnly?: boolean;
 }
 /** The settings name no command for this kind. Nothing started. */
  | {

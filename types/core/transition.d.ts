@@ -7,6 +7,7 @@ export interface Claim {
     readonly attempt: number;
     readonly max_attempts: number;
     readonly ack_required: number;
+    readonly created_at?: number;
     readonly expires_at: number | null;
     readonly unresolved: number;
 }
@@ -25,6 +26,8 @@ export interface Move {
     readonly lastError: string | null;
     readonly unresolved: number;
     readonly report: Report | null;
+    /** Set if the receiver is rate limiting: nothing is sent to the destination for this long. */
+    readonly pauseS?: number;
 }
 /** The values that decide a move, besides the outcome. */
 export interface MoveTerms {

@@ -15,11 +15,11 @@ export type Tone = "lost" | "blocked" | "waits" | "over";
 export interface Cause {
     readonly is: "running" | "vanished" | "ended" | "no command" | "held" | "moving" | "key" | "destination" | "unacknowledged" | "failing" | "later" | "due" | "no runner";
     readonly tone: Tone;
-    /** For a table that has the destination too: `nothing gets through; again in 4m9s`. */
+    /** For a table that has the destination too: `circuit breaker open; retrying in 4m9s`. */
     readonly brief: string;
-    /** For a sentence about one message: `nothing gets through to its destination`. */
+    /** For a sentence about one message: `circuit breaker is open for its destination`. */
     readonly why: string;
-    /** For a sentence about several messages: `nothing gets through to https://erp.example.com`. */
+    /** For a sentence about several messages: `circuit breaker is open for https://erp.example.com`. */
     readonly named: string;
     /** The last error, or the note of a hold. Null if there is none. */
     readonly said: string | null;

@@ -18,8 +18,8 @@ export interface Situation {
      */
     readonly open_until: number | null;
     /**
-     * When `dispatch.pace` allows the next start for its destination, in epoch seconds. Null if there
-     * is no pace.
+     * When `pace` and the receiver's rate limit allow the next start, in epoch seconds. Null if
+     * there is neither.
      */
     readonly paced_until: number | null;
 }
@@ -51,11 +51,11 @@ export interface Explained {
     readonly tone: Tone;
     /** Its status, or `cancelled` or `replaced` if that is why it ended. */
     readonly status: string;
-    /** For a table: `failed 6 of 8 times; again in 9m23s`. */
+    /** For a table: `attempt 6/8 failed; retrying in 9m23s`. */
     readonly brief: string;
     /** The last error. Null if there is none, or if `then` has it. */
     readonly said: string | null;
-    /** `Message 2871 waits: nothing gets through to its destination`. */
+    /** `Message 2871 is waiting: circuit breaker is open for its destination`. */
     readonly why: string;
     /** What happens next, as lines. */
     readonly then: readonly string[];

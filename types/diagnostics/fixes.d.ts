@@ -12,7 +12,7 @@ export interface Remedy {
      */
     readonly terms: Readonly<Record<string, string>>;
 }
-/** @example onMessage("Send it now", "retry", 417, naming).command === "outbox retry 417" */
+/** @example onMessage("Retry now", "retry", 417, naming).command === "outbox retry 417" */
 export declare function onMessage(label: string, verb: "retry" | "cancel", seq: number, naming: Naming, flags?: Remedy["terms"]): Remedy;
 /** @example byFilter("Resume", "resume", { to: "me" }, naming).command === "outbox resume --to me" */
 export declare function byFilter(label: string, verb: "retry" | "cancel" | "resume", terms: Remedy["terms"], naming: Naming): Remedy;

@@ -22,7 +22,7 @@ export declare const texts: Check;
 export declare const signal: Check;
 /**
  * Checks an object of options. A value of undefined counts as not given.
- * @param what a name for messages: "the options of retry"
+ * @param what a name for messages: "retry() options"
  * @throws OutboxError `data`, with the name of the wrong option
  */
 export declare function checkOptions(what: string, given: unknown, checks: Readonly<Record<string, Check>>): void;
@@ -33,6 +33,7 @@ export declare function checkOptions(what: string, given: unknown, checks: Reado
 export declare function refOf(id: unknown): DispatchRef | null;
 /** @throws OutboxError `data` if the token is not a string */
 export declare function checkToken(token: unknown): void;
+export declare function hasMethods<T extends object>(value: unknown, ...names: (keyof T)[]): value is T;
 export declare function nameOf(value: unknown): string;
 export declare function bad(message: string, hint?: string): OutboxError;
 /**

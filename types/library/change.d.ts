@@ -1,5 +1,5 @@
 /** Changes by an operator, for programs: retry, cancel and purge, by id or by filter. */
-import type { Database } from "../store/sqlite/drivers/bun.js";
+import type { Database } from "./database.js";
 import type { OperatorOutcome } from "../store/operations.js";
 import { type Id } from "./arguments.js";
 import { type Changed, type ChangeFilter } from "./filter.js";

@@ -3,7 +3,7 @@
  * The lease is renewed while the function runs. The result is written under the lock token, so a
  * program that lost its lease changes nothing.
  */
-import type { Database } from "../store/sqlite/drivers/bun.js";
+import type { Database } from "./database.js";
 import type { Dispatch } from "../core/dispatch.js";
 import type { Claim } from "./claim.js";
 export interface HandlerInput {

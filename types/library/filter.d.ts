@@ -1,5 +1,5 @@
 /** Filters as programs write them: named like the columns, each with one value or several. */
-import type { Database } from "../store/sqlite/drivers/bun.js";
+import type { Database } from "./database.js";
 import { type Status } from "../core/lifecycle.js";
 import { type Change, type Withdrawn } from "../store/operations.js";
 import type { Selection } from "../store/view.js";

@@ -25,7 +25,7 @@
  * }
  * @module
  */
-import type { Database } from "../store/sqlite/drivers/bun.js";
+import type { Database } from "./database.js";
 import { type Begun, type InboxClaim } from "../store/inbox.js";
 export type { Begun, InboxClaim } from "../store/inbox.js";
 /**

@@ -37,6 +37,19 @@ export interface Entering {
     /** The holders of other runners that no longer live. Their entries are deleted. */
     readonly gone: readonly string[];
 }
+/**
+ * A route's own limits. Each one replaces the general limit for that kind: it counts only that
+ * kind's attempts per destination, and the general limit does not count them.
+ */
+export interface RouteLimits {
+    readonly perDestination?: number | undefined;
+    readonly paceS?: number | undefined;
+}
+/** The messages of one kind for one destination. */
+export interface Lane {
+    readonly kind: string;
+    readonly deliverTo: string;
+}
 /** Which dispatches may be claimed, and how many. */
 export interface ClaimLimits {
     readonly atMost: number;
@@ -44,6 +57,12 @@ export interface ClaimLimits {
     readonly perDestination: number;
     /** The shortest time between two starts for one destination, over all runners; 0 by default. */
     readonly paceS?: number;
+    /** By kind. */
+    readonly routeLimits?: ReadonlyMap<string, RouteLimits>;
+    /** Lanes that are not claimed. Their dispatches can still expire. */
+    readonly skip?: readonly Lane[];
+    /** Set by library workers. Only they may claim the kinds that belong to handlers. */
+    readonly forHandlers?: boolean;
     /**
      * The lease in seconds for each kind. Null means that the kind is not claimed; its dispatches can
      * still expire or run out of attempts.
@@ -71,8 +90,8 @@ export interface SettledAndClaimed {
     /** Dispatches that were claimed (`delivering`) or ended (`expired`, `dead_letter`). */
     readonly taken: readonly Dispatch[];
     /**
-     * How long a run that drains has to wait for the next dispatch that only the pace holds back;
-     * null if there is none.
+     * How long a run that drains has to wait for the next dispatch that only a pace or a short pause
+     * holds back; null if there is none.
      */
     readonly nextInPaceMs: number | null;
     /**
@@ -128,7 +147,7 @@ export interface Swept {
     readonly more: boolean;
 }
 /** What keeps a dispatch from being claimed. */
-export type Refusal = "not due" | "expired" | "no route" | "held" | "behind its key" | "circuit open" | "destination full" | "too soon" | "taken";
+export type Refusal = "not due" | "expired" | "no route" | "held" | "behind its key" | "circuit open" | "destination full" | "too soon" | "rate limited" | "taken";
 /** How to claim a dispatch in the transaction that enqueues it. */
 export interface EnqueueClaimedTerms {
     /** The host, PID namespace, process ID and start time of this process. */
@@ -138,6 +157,8 @@ export interface EnqueueClaimedTerms {
     readonly perDestination: number;
     /** The shortest time between two starts for one destination, over all runners; 0 by default. */
     readonly paceS?: number;
+    /** By kind. */
+    readonly routeLimits?: ReadonlyMap<string, RouteLimits>;
     readonly circuit: CircuitTerms;
 }
 /** The result of an enqueue with a claim. */
@@ -157,5 +178,9 @@ export declare function circuitTopic(path: string, deliverTo: string): string;
 export declare const NOTICE_AGAIN_S = 3600;
 /** The least time between two claims for one destination, in seconds. */
 export declare function claimGapS(paceS: number): number;
+/** A drain waits for a rate-limited destination whose pause ends within this many seconds. */
+export declare const SHORT_PAUSE_S = 10;
+/** Whether the message stays due after this outcome, so that the same drain claims it again. */
+export declare function staysDue(outcome: Outcome): boolean;
 /** The JSON that the history keeps of an attempt. */
 export declare function attemptMetadata(attempt: number, report: Report | null): string;

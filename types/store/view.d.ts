@@ -50,6 +50,8 @@ export interface Waiting {
     readonly count: number;
     /** How many of them are due. */
     readonly due: number;
+    /** Set if there were too many to count, so that `due` is a lower bound. */
+    readonly isDueLowerBound?: boolean;
     /** When the next dispatch comes due that is not due yet, epoch seconds. Null if all are due. */
     readonly nextDueAt: number | null;
     /** The dispatches that runners have claimed. */
@@ -78,6 +80,8 @@ export interface WaitingGroup {
     readonly due: number;
     /** How many have their last change in the future, because the clock was set back. */
     readonly ahead: number;
+    /** Set if only a sample of a large backlog was counted. */
+    readonly isLowerBound?: boolean;
     /** The message that is due first. */
     readonly first: Explainable;
 }

@@ -2,6 +2,7 @@
 import { expect } from "bun:test";
 import { mkdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { quoted } from "../../src/core/text.ts";
 import { scratch } from "../fixtures/world.ts";
 
 export const ROOT = join(import.meta.dir, "../..");

@@ -1,23 +1,9 @@
 /**
- * The outbox inside a program. Its tables are in the program's own SQLite file, so a message
- * commits together with the change that it announces.
+ * A transactional outbox in the application's own database. See docs/library.md.
  *
- * Every function takes the program's SQLite connection, and all but `deliver` are synchronous.
- * Inside `db.transaction(...)`, a call is part of that transaction. Outside, each call is a
- * transaction of its own. No call migrates the database.
- *
- * A runner (`outbox run`) delivers what was committed. Or the program delivers it itself: `enqueue`
- * with `claim`, then `deliver` after the commit. A program that receives messages uses `inbox` to
- * handle each one once.
- *
- * @example
- * const db = new Database("shop.db", { strict: true });
- * db.run("PRAGMA busy_timeout = 30000"); // wait while a runner writes
- * install(db); // at every start
- * db.transaction(() => {
- *   db.run("UPDATE orders SET paid = 1 WHERE id = 7");
- *   enqueue(db, { kind: "order_paid", deliver_to: "billing", dedup_key: "paid:7" });
- * }).immediate();
+ * `createOutbox` enqueues messages and retries handlers in this process, on PostgreSQL or SQLite.
+ * The functions that take a `db` work on SQLite only. Except for `deliver` they are synchronous,
+ * and join the open transaction if there is one.
  * @module
  */
 import type { Database } from "./library/database.js";
@@ -25,16 +11,21 @@ import type { Answer, Dispatch } from "./core/dispatch.js";
 import type { Status } from "./core/lifecycle.js";
 import type { EnqueueRequest } from "./core/request.js";
 import { type Claim, type ClaimedAnswer, type ClaimOptions } from "./library/claim.js";
-import { type Changed, type ChangeFilter, type Filter } from "./library/filter.js";
+import { type Changed, type ChangeFilter, type Filter, type ListFilter } from "./library/filter.js";
 import { type Id } from "./library/arguments.js";
 import type { AckOutcome, OperatorOutcome } from "./store/operations.js";
 import { type Listed } from "./store/view.js";
+export type * from "./library/api.js";
+export { type AsyncTransaction, SQLITE_TABLES, type SyncTransaction } from "./library/database.js";
+export { createOutbox } from "./library/outbox.js";
+export { installSql, type InstallSqlOptions } from "./store/install_sql.js";
+export { Permanent, RetryAfter } from "./transport/handler_errors.js";
 export { OutboxError, type Trouble } from "./core/errors.js";
 export { deliver, type DeliverOptions, type Delivery, type Handler, type HandlerInput, } from "./library/deliver.js";
 export { cancel, type OperatorOptions, purge, type PurgeOptions, retry, type RetryOptions, } from "./library/change.js";
 export * as inbox from "./library/inbox.js";
 export type { Begun, InboxClaim } from "./library/inbox.js";
-export type { AckOutcome, Answer, Changed, ChangeFilter, Claim, ClaimedAnswer, ClaimOptions, Database, Dispatch, EnqueueRequest, Filter, Id, Listed, OperatorOutcome, Status, };
+export type { AckOutcome, Answer, Changed, ChangeFilter, Claim, ClaimedAnswer, ClaimOptions, Database, Dispatch, EnqueueRequest, Filter, Id, Listed, ListFilter, OperatorOutcome, Status, };
 /**
  * Adds the outbox tables to a database that does not have them, and brings older ones up to date.
  * Restores views, triggers and indexes that a schema tool dropped. If every table was dropped, it
@@ -105,14 +96,6 @@ export declare function ack(db: Database, id: Id, token: string): AckOutcome;
  * @example get(db, 417)?.status
  */
 export declare function get(db: Database, id: Id): Dispatch | null;
-/** Which dispatches `list` returns, and how many. */
-export interface ListFilter extends Filter {
-    /** The most dispatches to return; 50 by default. 0 means all. */
-    readonly limit?: number | undefined;
-    readonly oldest_first?: boolean | undefined;
-    /** Continues after this `seq`: the last one of the previous page. */
-    readonly after?: number | undefined;
-}
 /**
  * Lists dispatches in the order of their commits, newest first by default. Rows have no payload and
  * no tokens.

@@ -116,6 +116,7 @@ export declare function cutOff(next: number, openUntil: number, destination: Fai
 export declare function noRunner(then: string, view: View & {
     readonly deliverer?: Deliverer;
 }): Cause;
+export declare function noWorker(kind: string): Cause;
 export declare function runOnce(view: View): Remedy;
 export declare function printCronLine(view: View): Remedy;
 /** Returns the time since a moment: `5m`. */

@@ -28,7 +28,10 @@ export declare const FREE: Situation;
 export type Explainable = Situation & Pick<Dispatch, "seq" | "kind" | "deliver_to" | "status" | "attempt" | "max_attempts" | "next_attempt_at" | "ack_required" | "expires_at" | "reason_code" | "last_error" | "updated_at" | "actor" | "holder"> & Partial<Pick<Dispatch, "ack_token" | "unresolved">>;
 /** What the explanation depends on, besides the message. */
 export interface Around extends View {
+    /** Who delivers the kinds that have no handler. */
     readonly deliverer: Deliverer;
+    /** For each kind that belongs to a handler, the library worker that delivers it. */
+    readonly workers?: ReadonlyMap<string, Deliverer>;
     /** Whether a command can start for at least one kind. */
     readonly canSend: boolean;
     /** Whether commands are running. Then a due message only waits for its turn. */

@@ -5,6 +5,7 @@
 import { type DispatchRef } from "../core/dispatch.js";
 import { OutboxError } from "../core/errors.js";
 import { type CheckedRequest, type EnqueueRequest } from "../core/request.js";
+import type { InboxClaim } from "../store/inbox.js";
 /**
  * Names a dispatch: its id of 32 hex digits, or its short number `seq`, as a number or in digits.
  */
@@ -43,3 +44,6 @@ export declare function bad(message: string, hint?: string): OutboxError;
  * @throws OutboxError `data`, with the name of the field or variable
  */
 export declare function requestOf(request: EnqueueRequest): CheckedRequest;
+/** Checks the name of a consumer, and parses the ID of its message. */
+export declare function inboxRef(consumer: string, id: Id): DispatchRef;
+export declare function checkClaim(claim: InboxClaim): void;

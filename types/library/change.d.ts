@@ -17,6 +17,11 @@ export interface RetryOptions extends OperatorOptions {
     /** A new expiry, epoch seconds. By default the old one stays, and must not have passed. */
     readonly expires_at?: number | undefined;
 }
+export declare const OPERATOR_OPTIONS: {
+    actor: import("./arguments.js").Check;
+    dry_run: import("./arguments.js").Check;
+    force: import("./arguments.js").Check;
+};
 /**
  * Sends a dispatch now that waits, died or expired: it becomes pending again, at attempt 0 and
  * without its error (docs/operations.md). With a filter, does so for all dead and
@@ -62,3 +67,5 @@ export interface PurgeOptions extends OperatorOptions {
  */
 export declare function purge(db: Database, id: Id, options?: PurgeOptions): OperatorOutcome;
 export declare function purge(db: Database, filter: ChangeFilter, options?: PurgeOptions): Changed;
+/** Lists and null are no filters: `refOf` refuses them as ids. */
+export declare function isFilter(which: Id | ChangeFilter): which is ChangeFilter;

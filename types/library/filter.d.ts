@@ -2,7 +2,7 @@
 import type { Database } from "./database.js";
 import { type Status } from "../core/lifecycle.js";
 import { type Change, type Withdrawn } from "../store/operations.js";
-import type { Selection } from "../store/view.js";
+import type { Page, Selection } from "../store/view.js";
 /** Selects dispatches. All given filters must match; for a list, any of its values. */
 export interface Filter {
     /** `cancelled` and `replaced` select the expired dispatches with that reason. */
@@ -32,21 +32,6 @@ export interface Changed {
      */
     readonly refused: number;
 }
-export declare const FILTERS: {
-    status: import("./arguments.js").Check;
-    kind: import("./arguments.js").Check;
-    deliver_to: import("./arguments.js").Check;
-    dedup_key: import("./arguments.js").Check;
-    ordering_key: import("./arguments.js").Check;
-    reason: import("./arguments.js").Check;
-    since: import("./arguments.js").Check;
-    before: import("./arguments.js").Check;
-};
-/**
- * Checks a filter. Refuses an empty list: if it counted as no filter, a change would hit too much.
- * @throws OutboxError `data` if a status or reason is unknown, or a list is empty
- */
-export declare function selectionOf(filter: Filter): Selection;
 export interface ChangeOptions {
     readonly actor?: string | undefined;
     readonly dry_run?: boolean | undefined;
@@ -56,3 +41,14 @@ export interface ChangeOptions {
  * @throws OutboxError as `retry`
  */
 export declare function changeBy(db: Database, filter: ChangeFilter, change: Change, options: ChangeOptions): Changed;
+/** @throws OutboxError `data` if the filter is empty, invalid or unsuitable for the change */
+export declare function selectionToChange(filter: ChangeFilter, verb: Change["verb"]): Selection;
+/** Which dispatches `list` returns, and how many. */
+export interface ListFilter extends Filter {
+    /** The most dispatches to return; 50 by default. 0 means all. */
+    readonly limit?: number | undefined;
+    readonly oldest_first?: boolean | undefined;
+    /** Continues after this `seq`: the last one of the previous page. */
+    readonly after?: number | undefined;
+}
+export declare function pageOf(filter: ListFilter): Page;

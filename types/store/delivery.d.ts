@@ -109,6 +109,8 @@ export interface Settlement {
     readonly outcome: Outcome;
     readonly policy: Policy;
 }
+/** Whether the attempt succeeded, and the message needs no acknowledgement. */
+export declare function isDelivered({ claim, outcome }: Settlement): boolean;
 /** A claim whose lease is to be renewed. */
 export interface Renewal {
     readonly seq: number;

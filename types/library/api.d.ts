@@ -1,0 +1,206 @@
+/** The public types of `createOutbox`. */
+import type { Answer, Dispatch, Transition } from "../core/dispatch.js";
+import type { EnqueueRequest } from "../core/request.js";
+import type { Begun, InboxClaim } from "../store/inbox.js";
+import type { AckOutcome, OperatorOutcome, Resumed } from "../store/operations.js";
+import type { Figures, Hold, Listed } from "../store/view.js";
+import type { Id } from "./arguments.js";
+import type { OperatorOptions } from "./change.js";
+import type { AsyncTransaction, SyncTransaction } from "./database.js";
+import type { Changed, Filter, ListFilter } from "./filter.js";
+/** A duration with units, such as `"500ms"` or `"1h30m"`. */
+export type Duration = string;
+/** Lets the fields `Times`, which are epoch seconds, also be a `Date`. */
+type WithDates<T, Times extends keyof T> = Omit<T, Times> & {
+    readonly [K in Times]?: T[K] | Date;
+};
+/** A validator that implements Standard Schema, such as one from Zod, Valibot or ArkType. */
+export interface BodySchema<Input = unknown, Output = Input> {
+    readonly "~standard": {
+        readonly validate: (value: unknown) => Validation<Output> | Promise<Validation<Output>>;
+        readonly types?: {
+            readonly input: Input;
+            readonly output: Output;
+        } | undefined;
+    };
+}
+export type Validation<Output> = {
+    readonly value: Output;
+    readonly issues?: undefined;
+} | {
+    readonly issues: readonly {
+        readonly message: string;
+        readonly path?: readonly (PropertyKey | {
+            readonly key: PropertyKey;
+        })[] | undefined;
+    }[];
+};
+export interface KindOptions {
+    /** Checks the JSON body at enqueue and before each attempt. The handler gets its output. */
+    readonly body?: BodySchema | undefined;
+    /** 8 by default. */
+    readonly max_attempts?: number | undefined;
+    /** When the handler's signal aborts; 5 minutes by default. */
+    readonly timeout?: Duration | undefined;
+    /** The delay after attempt n is `base * 2^n`, up to `max`. The defaults are 30s, 30m and 0.2. */
+    readonly backoff?: {
+        readonly base?: Duration;
+        readonly max?: Duration;
+        readonly jitter?: number;
+    } | undefined;
+    /** Set to false for a kind that `outbox run` delivers. */
+    readonly handler?: boolean | undefined;
+}
+export type Kinds = Readonly<Record<string, KindOptions>>;
+export interface OutboxOptions<K extends Kinds = Kinds> {
+    /** The kinds that may be enqueued and handled. If omitted, any kind is accepted. */
+    readonly kinds?: K | undefined;
+    /** The PostgreSQL schema; `outbox` by default. */
+    readonly schema?: string | undefined;
+}
+type InputOf<Kind> = Kind extends {
+    body: BodySchema<infer Input, unknown>;
+} ? Input : object;
+type OutputOf<Kind> = Kind extends {
+    body: BodySchema<unknown, infer Output>;
+} ? Output : Record<string, unknown>;
+export interface EnqueueOptions extends WithDates<Omit<EnqueueRequest, "kind" | "body" | "deliver_to">, "not_before" | "expires_at"> {
+    /** The destination; the kind by default. */
+    readonly deliver_to?: string | undefined;
+}
+/** The argument of a handler. */
+export interface Message<Body = unknown> {
+    /** The same for every attempt, so it can serve as an idempotency key. */
+    readonly id: string;
+    readonly kind: string;
+    readonly body: Body;
+    /** Starts at 1. */
+    readonly attempt: number;
+    /** Aborts at the timeout, at the end of the shutdown grace period, or if the lease is lost. */
+    readonly signal: AbortSignal;
+    /** The stored row, with the destination, keys and origin. */
+    readonly dispatch: Dispatch;
+}
+type HandlersOf<K extends Kinds> = {
+    readonly [Name in keyof K]?: (message: Message<OutputOf<K[Name]>>) => unknown;
+};
+/** @example const handlers: Handlers<typeof outbox> = { order_paid: ({ body }) => bill(body) } */
+export type Handlers<O extends {
+    readonly kinds: Kinds;
+}> = HandlersOf<O["kinds"]>;
+/** Events about a message are emitted after its outcome is committed. */
+export type WorkerEvent = {
+    /** `lost`: the outcome could not be recorded, so the message may be handled again. */
+    readonly type: "delivered" | "retried" | "dead_letter" | "expired" | "lost";
+    readonly dispatch: Dispatch;
+    /** What the handler threw, if anything. */
+    readonly error?: unknown;
+}
+/** A problem of the worker itself, such as a database outage. */
+ | {
+    readonly type: "error";
+    readonly error: Error;
+};
+export interface WorkOptions {
+    /** How many handlers run at once in this worker; 8 by default. */
+    readonly concurrency?: number | undefined;
+    /** The same limit per destination, across all workers. Unlimited by default. */
+    readonly per_destination?: number | undefined;
+    /** Pauses a destination after consecutive failures. Off unless set; `{}` means 5 and 1m. */
+    readonly circuit?: {
+        readonly failures?: number;
+        readonly cooldown?: Duration;
+    } | undefined;
+    /** How soon after a crash another worker takes over; 15 seconds by default. */
+    readonly lease?: Duration | undefined;
+    /** How long finished messages of any kind are kept: 7d, 30d and 30d by default. "0" is forever. */
+    readonly retention?: {
+        readonly delivered?: Duration;
+        readonly dead_letter?: Duration;
+        readonly inbox?: Duration;
+    } | undefined;
+    /** Without this, errors of the worker itself become process warnings. */
+    readonly on_event?: ((event: WorkerEvent) => unknown) | undefined;
+    /** Wraps every handler call, for example in a tracing span. It must call `run`. */
+    readonly around?: ((message: Message, run: () => Promise<unknown>) => unknown) | undefined;
+}
+export interface DrainOptions extends WorkOptions {
+    /** For tests: also runs delayed messages, and retries at once until nothing is left. */
+    readonly skip_waits?: boolean | undefined;
+    /** Ends the drain early: nothing more is claimed, and running handlers are aborted. */
+    readonly signal?: AbortSignal | undefined;
+}
+export type WorkCounts = Record<"attempted" | "delivered" | "retried" | "dead_letter" | "expired", number>;
+export interface Worker {
+    /** Settles when the worker has ended. Rejects on a fatal error, such as a wrong password. */
+    readonly done: Promise<WorkCounts>;
+    /**
+     * Stops claiming, and resolves when all handlers have returned and their outcomes are written.
+     * Their signals abort after `grace`, which is 10 seconds by default.
+     */
+    stop(options?: {
+        readonly grace?: Duration | undefined;
+    }): Promise<WorkCounts>;
+}
+export type MessageFilter = WithDates<Filter, "since" | "before"> | {
+    readonly all: true;
+};
+export interface ChangeMessages<Options = OperatorOptions> {
+    (id: Id, options?: Options): Promise<OperatorOutcome>;
+    (filter: MessageFilter, options?: Options): Promise<Changed>;
+}
+export type HoldFilter = {
+    readonly kind?: string;
+    readonly deliver_to?: string;
+    readonly ordering_key?: string;
+} | {
+    readonly all: true;
+};
+/** These calls commit on their own, outside the application's transactions. */
+export interface Admin {
+    get(id: Id): Promise<(Dispatch & {
+        readonly history: readonly Transition[];
+    }) | null>;
+    list(filter?: WithDates<ListFilter, "since" | "before">): Promise<readonly Listed[]>;
+    stats(): Promise<Figures>;
+    readonly retry: ChangeMessages<OperatorOptions & {
+        readonly expires_at?: number | Date;
+    }>;
+    readonly cancel: ChangeMessages;
+    readonly purge: ChangeMessages;
+    ack(id: Id, token: string): Promise<AckOutcome>;
+    hold(filter: HoldFilter, options?: {
+        readonly for?: Duration;
+        readonly note?: string;
+        readonly actor?: string;
+    }): Promise<Omit<Hold, "id">>;
+    resume(filter: HoldFilter, options?: {
+        readonly actor?: string;
+    }): Promise<Resumed>;
+    holds(): Promise<readonly Hold[]>;
+    /** Gives a kind back to `outbox run`. Returns whether it belonged to a handler. */
+    release(kind: string): Promise<boolean>;
+}
+export interface OutboxInbox {
+    /** Marks a message as handled in your transaction. Returns false if it already was. */
+    record(tx: SyncTransaction, consumer: string, id: string): boolean;
+    record(tx: AsyncTransaction, consumer: string, id: string): Promise<boolean>;
+    /** Claims a message for work outside the database. Follow it with `complete` or `abandon`. */
+    begin(consumer: string, id: string): Promise<Begun>;
+    complete(claim: InboxClaim): Promise<"completed" | "lost">;
+    abandon(claim: InboxClaim): Promise<"abandoned" | "lost">;
+}
+export interface Outbox<K extends Kinds = Kinds> extends Admin {
+    readonly kinds: K;
+    readonly inbox: OutboxInbox;
+    /** Creates or migrates the tables, and reserves the declared kinds. Call it at every start. */
+    install(): Promise<void>;
+    /** Stores a message in your transaction. Synchronous if the transaction is. */
+    enqueue<Name extends keyof K & string>(tx: SyncTransaction, kind: Name, body: InputOf<K[Name]>, options?: EnqueueOptions): Answer;
+    enqueue<Name extends keyof K & string>(tx: AsyncTransaction, kind: Name, body: InputOf<K[Name]>, options?: EnqueueOptions): Promise<Answer>;
+    /** Starts a worker, which calls the handlers until it is stopped. A throw is a failed attempt. */
+    work(handlers: HandlersOf<K>, options?: WorkOptions): Worker;
+    /** Makes one attempt for each message that is due now. */
+    drain(handlers: HandlersOf<K>, options?: DrainOptions): Promise<WorkCounts>;
+}
+export {};

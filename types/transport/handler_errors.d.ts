@@ -1,0 +1,13 @@
+/** Throw this from a handler to dead-letter the message without further attempts. */
+export declare class Permanent extends Error {
+    readonly name: string;
+}
+/** Throw this from a handler to fail the attempt and choose the next delay, up to one day. */
+export declare class RetryAfter extends Error {
+    readonly name: string;
+    readonly delay_ms: number;
+    /** @param when a duration such as `"30s"`, or a time */
+    constructor(when: string | Date, message?: string, options?: {
+        readonly cause?: unknown;
+    });
+}

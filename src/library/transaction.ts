@@ -1,4 +1,5 @@
 /** Runs statements in the transaction of an application's database client or ORM. */
+import { OutboxError } from "../core/errors.ts";
 import { type Query, ServerError } from "../store/postgres/driver.ts";
 import type { Handle } from "../store/sqlite/driver.ts";
 import { bad, hasMethods, nameOf } from "./arguments.ts";
@@ -36,7 +37,7 @@ export function adapt(tx: unknown): { readonly handle: Handle } | { readonly que
         const rows = [...(await send(sql, [...values]))];
         return { rows, rowCount: rows.length };
       } catch (error) {
-        throw error instanceof Error ? withSqlState(error) : error;
+        throw error instanceof Error ? translate(error) : error;
       }
     },
   };
@@ -72,7 +73,14 @@ interface ClientError extends Error {
   readonly meta?: { code?: string; driverAdapterError?: { cause?: { originalCode?: string } } };
 }
 
-function withSqlState(error: ClientError): Error {
+function translate(error: ClientError): Error {
+  if (error.message.includes("no such table: main.dispatch_"))
+    return new OutboxError(
+      "no",
+      "the outbox schema is missing or incomplete in this transaction's database",
+      "call install() first, and check that both connections use the same file",
+      { cause: error },
+    );
   const { severity, errno, code, meta } = error;
   const state =
     severity === undefined

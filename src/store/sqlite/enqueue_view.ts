@@ -24,17 +24,7 @@ const SELECT = `SELECT json_object(${ENTERED_COLUMNS.replace(/\w+/g, "'$&', $&")
 export async function enqueueThroughView(query: Query, request: CheckedRequest): Promise<Answer> {
   const id = hostEntropy.id();
   const on_duplicate = request.replaces === "key" ? "replace" : null;
-  try {
-    await query(INSERT, [JSON.stringify({ ...request, id, on_duplicate })]);
-  } catch (cause) {
-    if (!/no such table|does not exist/.test(String(cause))) throw cause;
-    throw new OutboxError(
-      "no",
-      "the outbox schema is missing or incomplete in this transaction's database",
-      "call install() first, and check that both connections use the same file",
-      { cause },
-    );
-  }
+  await query(INSERT, [JSON.stringify({ ...request, id, on_duplicate })]);
   const [found] = (await query(SELECT, [JSON.stringify({ id, dedup_key: request.dedup_key })]))
     .rows;
   if (found === undefined)

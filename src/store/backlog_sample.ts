@@ -94,13 +94,14 @@ function mostTried({ to, by, each }: SampleDialect): string {
     WHERE status = 'pending' AND reason_code <> 'dispatch.pending.enqueued'
       AND reason_code = x.reason`;
   const alike = `${from} AND attempt = x.tries`;
-  const order = `ORDER BY reason_code, attempt, ${to}`;
+  // SQLite would sort if the order also named the columns that are fixed.
+  const order = `ORDER BY ${to}`;
   const reasons = RETRY_REASONS.map((reason) => `('dispatch.${reason}', 2147483647, 0)`);
   return `WITH RECURSIVE levels (reason, tries, step) AS (
       SELECT * FROM (VALUES ${reasons.join(", ")}) reasons
       UNION ALL
       SELECT reason, (SELECT attempt ${from} AND attempt < x.tries
-        ORDER BY reason_code DESC, attempt DESC LIMIT 1), step + 1
+        ORDER BY attempt DESC LIMIT 1), step + 1
       FROM levels x WHERE tries IS NOT NULL AND step < ${FEW}
     ), walk (reason, tries, name) AS (
       SELECT reason, tries, (SELECT ${to} ${alike} ${order} LIMIT 1) FROM levels x
@@ -109,7 +110,7 @@ function mostTried({ to, by, each }: SampleDialect): string {
       FROM walk x WHERE name IS NOT NULL)
     ${each(
       `(SELECT * FROM walk WHERE name IS NOT NULL LIMIT ${2 * FEW}) x`,
-      `SELECT seq ${alike} AND ${to} = x.name ${order} LIMIT 10`,
+      `SELECT seq ${alike} AND ${to} = x.name LIMIT 10`,
     )}`;
 }
 
@@ -130,6 +131,6 @@ function ofEachKind({ to, by, each }: SampleDialect, { index, where, kind }: Lan
       FROM walk x WHERE name IS NOT NULL AND step * (SELECT count(*) FROM kinds) < ${FEW})
     ${each(
       `(SELECT of_kind, name FROM walk UNION SELECT of_kind, name FROM kinds, stopped) x`,
-      `SELECT seq ${alike} AND ${to} = x.name ${order} LIMIT 10`,
+      `SELECT seq ${alike} AND ${to} = x.name LIMIT 10`,
     )}`;
 }

@@ -14,19 +14,20 @@ const ANY = { stdout: /^/, stderr: /^/ };
 test("the guide's routes send what each service expects", async () => {
   using server = receiver();
   const yaml = blockWith("docs/webhooks.md", "telegram:").text;
-  using place = new Workstation().settingsText(yaml.replace(/https?:\/\/[\w.]+/g, server.url));
-  writeFileSync(place.file(".config/outbox/slack.url"), `${server.url}/slack\n`);
+  expect(yaml).not.toContain("://");
+  using place = new Workstation().settingsText(yaml);
   const text = 'a "b"\né';
-  for (const kind of ["slack", "discord", "telegram", "ntfy"])
-    await place.enqueue({ kind, deliver_to: "-100123", body: { text } });
-  const env = { DISCORD_URL: `${server.url}/discord`, BOT_TOKEN: "1:a", NTFY_TOPIC: "topic" };
-  await place.run(["run", "--once"], {}, { env });
+  for (const kind of ["slack", "discord", "telegram", "ntfy"]) {
+    writeFileSync(place.file(`.config/outbox/${kind}.url`), `${server.url}/${kind}\n`);
+    await place.enqueue({ kind, deliver_to: `@${kind}`, body: { text } });
+  }
+  await place.run(["run", "--once"]);
   const sent = server.requests.map(({ url, body }) => [url.slice(server.url.length), body]);
   expect(Object.fromEntries(sent)).toEqual({
     "/slack": JSON.stringify({ text }),
-    "/discord?wait=true": JSON.stringify({ content: text }),
-    "/bot1:a/sendMessage": JSON.stringify({ chat_id: "-100123", text }),
-    "/topic": text,
+    "/discord": JSON.stringify({ content: text }),
+    "/telegram": JSON.stringify({ chat_id: "@telegram", text }),
+    "/ntfy": text,
   });
 });
 

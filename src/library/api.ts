@@ -110,7 +110,10 @@ export interface WorkOptions {
   readonly circuit?: { readonly failures?: number; readonly cooldown?: Duration } | undefined;
   /** How soon after a crash another worker takes over; 15 seconds by default. */
   readonly lease?: Duration | undefined;
-  /** How long finished messages of any kind are kept: 7d, 30d and 30d by default. "0" is forever. */
+  /**
+   * How long finished messages of any kind are kept: 7d, 30d and 30d by default; "0" is forever.
+   * If this is unset and `outbox run` also uses the database, the worker deletes nothing.
+   */
   readonly retention?:
     | { readonly delivered?: Duration; readonly dead_letter?: Duration; readonly inbox?: Duration }
     | undefined;

@@ -57,7 +57,11 @@ export async function callHandler(
   // The attempt lasts as long as the handler, even if the hook does not wait for it.
   let running: Promise<unknown> | undefined;
   try {
-    await around(message, () => (running ??= (async () => run(message))()));
+    await around(message, () => {
+      running ??= (async () => run(message))();
+      running.catch(() => {}); // rethrown below
+      return running;
+    });
   } finally {
     await running?.catch(() => {});
   }

@@ -65,7 +65,7 @@ function outsideTransaction<T>(db: Handle, work: () => T): T {
   throw new OutboxError("busy", "the application has an open transaction", "commit it first");
 }
 
-/** An in-memory database has only one connection, so it is used between the application's transactions. */
+/** Uses the only connection to an in-memory database between the application's transactions. */
 function sharedStore(db: Handle): Store {
   const run: Run = async (transaction, body) => outsideTransaction(db, () => transaction(db, body));
   const store = createStore(db, ":memory:", HERE, { run });

@@ -8,7 +8,7 @@ import { hostClock, hostHolders } from "../platform/host.ts";
 import { type Event, newCounters } from "../runner/events.ts";
 import { runForever, runOnce } from "../runner/loop.ts";
 import type { Plan } from "../runner/plan.ts";
-import { workerPath } from "../store/runners.ts";
+import { runnersFor, workerPath } from "../store/runners.ts";
 import type { Store } from "../store/store.ts";
 import { type HandlerTransport, handlerTransport } from "../transport/handler.ts";
 import type { DrainOptions, WorkCounts, Worker, WorkerEvent, WorkOptions } from "./api.ts";
@@ -148,6 +148,10 @@ class HandlerRunner {
       ...store,
       // Other kinds belong to other runners, so they are not a fault of this one.
       dueKinds: async () => [],
+      sweep: async (retention, isAlive) => {
+        const isLeftToOthers = this.options.retention === undefined && (await isShared(store));
+        return store.sweep(isLeftToOthers ? KEEP_FOREVER : retention, isAlive);
+      },
       settleAndClaim: async (terms) => {
         const claim = terms.claim && { ...terms.claim, forHandlers: true };
         const result = await store.settleAndClaim({ ...terms, claim });
@@ -157,6 +161,17 @@ class HandlerRunner {
       },
     };
   }
+}
+
+const KEEP_FOREVER = { deliveredS: 0, deadLetterS: 0, inboxS: 0 };
+
+/** Whether `outbox run` has used this database. Its settings may keep messages for longer. */
+async function isShared(store: Store): Promise<boolean> {
+  const { running, ended, once } = runnersFor(null, await store.runners());
+  if (running.length > 0 || ended !== null || once !== null) return true;
+  // The counters outlast the records of runners. The empty kind stands for all beyond the 100th.
+  const own = ["", ...(await store.handlerKinds())];
+  return (await store.figures()).attempts.some(({ kind }) => !own.includes(kind));
 }
 
 function warn(error: unknown): void {

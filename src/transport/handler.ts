@@ -66,7 +66,7 @@ export function handlerTransport(
 function failureOf(thrown: unknown, report: Report, timeout: string | null): Outcome {
   const error = storable(() => messageOf(thrown)) || "failed with no error message";
   if (thrown instanceof Permanent) return { kind: "rejected", report, error };
-  const retryAfterMs = thrown instanceof RetryAfter ? thrown.delay_ms : null;
+  const retryAfterMs = thrown instanceof RetryAfter && thrown.delay_ms > 0 ? thrown.delay_ms : null;
   return { kind: "failed", report, error: timeout ?? error, retryAfterMs };
 }
 

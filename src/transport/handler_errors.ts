@@ -13,7 +13,7 @@ export class RetryAfter extends Error {
   override readonly name: string = "RetryAfter";
   readonly delay_ms: number;
 
-  /** @param when a duration such as `"30s"`, or a time */
+  /** @param when a duration such as `"30s"`, or a time; zero or the past means normal backoff */
   constructor(when: string | Date, message?: string, options?: { readonly cause?: unknown }) {
     const delayMs = typeof when === "string" ? parseDuration(when) : msUntil(when);
     super(message ?? `retry requested after ${formatDuration(delayMs)}`, options);

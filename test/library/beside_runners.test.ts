@@ -1,5 +1,9 @@
 /** Kinds that belong to handlers, as the command line sees them. */
-import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { describe, expect, setDefaultTimeout, setSystemTime, test } from "bun:test";
+import { createOutbox } from "../../src/index.ts";
+import { postgresClient } from "../../src/store/open.ts";
+import { grant } from "../../src/store/postgres/grants.ts";
+import { freshRole, freshSchema } from "../fixtures/postgres/database.ts";
 import { application, ENGINES, until } from "../fixtures/library.ts";
 
 setDefaultTimeout(30_000);
@@ -50,4 +54,40 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(withCommand.stdout).toContain("outbox run");
     expect(withCommand.stdout).not.toContain("has stopped");
   });
+});
+
+test.each([
+  { isShared: false, retention: undefined, left: 0 },
+  { isShared: true, retention: undefined, left: 1 },
+  { isShared: true, retention: {}, left: 0 },
+])(
+  "a worker leaves retention to other runners unless it is set: %j",
+  async ({ isShared, retention, left }) => {
+    await using app = await application("sqlite");
+    const outbox = app.outbox();
+    await outbox.enqueue(app.db, isShared ? "command" : "k", {});
+    if (isShared) await app.cli("init").then(() => app.cli("run", "--once"));
+    await outbox.drain({ k() {} });
+    setSystemTime(Date.now() + 8 * 86_400_000);
+    await outbox.drain({ k() {} }, { retention }).finally(() => setSystemTime());
+    expect(await outbox.list()).toHaveLength(left);
+  },
+);
+
+test.each([
+  ["enqueue", 0],
+  ["run", 1],
+] as const)("a role with the %s right reserves %d kinds", async (right, count) => {
+  await using schema = await freshSchema();
+  const role = await freshRole();
+  const owner = await postgresClient({ path: schema.address, lockTimeoutMs: 30_000 });
+  await grant(owner, role, right).finally(() => owner.close());
+  await using sql = new Bun.SQL(
+    Object.assign(new URL(schema.address), { username: role, search: "" }),
+    { max: 1 },
+  );
+  const outbox = createOutbox(sql, { schema: schema.name, kinds: { k: {} } });
+  await outbox.install();
+  expect((await sql.begin((tx) => outbox.enqueue(tx, "k", {}))).outcome).toBe("created");
+  expect(await schema.db.all("SELECT * FROM outbox.dispatch_handler_kinds")).toHaveLength(count);
 });

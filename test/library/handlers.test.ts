@@ -194,10 +194,26 @@ test("the around hook can neither skip a handler nor hide its failure", async ()
   const outbox = app.outbox();
   const k = (): Promise<void> => Promise.reject(new Error("late"));
   await outbox.enqueue(app.db, "k", {});
-  await outbox.drain({ k }, { around: (_, run) => void run() });
+  await outbox.drain(
+    { k },
+    {
+      around: (_, run) => {
+        void run();
+        return Bun.sleep(1);
+      },
+    },
+  );
   await outbox.enqueue(app.db, "k", {});
   await outbox.drain({ k }, { around: succeed });
   expect(await outbox.list()).toMatchObject([{ status: "pending" }, { last_error: "late" }]);
+});
+
+test.each(["0s", new Date(0)])("RetryAfter(%p) uses the normal backoff", async (when) => {
+  await using app = await application("memory");
+  const outbox = app.outbox();
+  const { next_attempt_at } = await outbox.enqueue(app.db, "k", {});
+  await outbox.drain({ k: () => Promise.reject(new RetryAfter(when)) });
+  expect((await outbox.get(1))?.next_attempt_at).toBeGreaterThan(next_attempt_at + 40);
 });
 
 test("a signal ends a drain", async () => {

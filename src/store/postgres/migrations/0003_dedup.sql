@@ -494,8 +494,10 @@ CREATE TABLE outbox.dispatch_handler_kinds (
 CREATE INDEX dispatch_handler_kind ON outbox.dispatch_handler_kinds (kind);
 
 CREATE FUNCTION outbox.reserve_kinds(kinds jsonb) RETURNS void LANGUAGE plpgsql
-SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
+  -- A role that may only enqueue must not be able to stop the delivery of a kind.
+  IF NOT has_table_privilege('outbox.dispatch_handler_kinds', 'INSERT') THEN RETURN; END IF;
   INSERT INTO outbox.dispatch_handler_kinds (kind)
   SELECT DISTINCT k FROM jsonb_array_elements_text(kinds) k
   WHERE outbox.name_problem(k, 255) IS NULL

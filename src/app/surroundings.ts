@@ -75,7 +75,7 @@ export async function inspectSource(
   const reserved = await store.handlerKinds();
   const workers = new Map(reserved.map((kind) => [kind, among(runnersFor(kind, runners))]));
   // Loaded only here, because a list of ended messages does not need it.
-  const { commandFaults, NO_FAULTS } = await import("./command_faults.ts");
+  const { commandFaults, NO_FAULTS, reportedFaults } = await import("./command_faults.ts");
   // Other hosts have settings and commands of their own, which cannot be checked from here.
   const isElsewhere =
     known === undefined && isAddress(store.path) && runsElsewhere(deliverer, configured);
@@ -83,7 +83,13 @@ export async function inspectSource(
     reserved,
     isElsewhere
       ? NO_FAULTS
-      : commandFaults(await inspector.reading(), deliverer.path, context, view),
+      : commandFaults(
+          await inspector.reading(),
+          deliverer.path,
+          context,
+          view,
+          await reportedFaults(store, await inspector.reading(), deliverer.path, context),
+        ),
   );
   const { isFallbackFaulty, soundKinds, delegatedKinds = [] } = faults.groups;
   const common = {
@@ -111,7 +117,7 @@ export async function inspectSource(
 /** The kinds that belong to handlers need no command. */
 function exceptKinds(kinds: readonly string[], { faultOf, groups }: CommandFaults): CommandFaults {
   return {
-    faultOf: (kind, ...rest) => (kinds.includes(kind) ? null : faultOf(kind, ...rest)),
+    faultOf: (kind, deliverTo) => (kinds.includes(kind) ? null : faultOf(kind, deliverTo)),
     groups: {
       ...groups,
       faultyKinds: groups.faultyKinds.filter((kind) => !kinds.includes(kind)),

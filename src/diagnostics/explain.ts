@@ -95,7 +95,7 @@ export interface Around extends View {
   /** Whether the process that claimed a message is still alive. */
   readonly standingOf: (holder: string) => Standing;
   /** Returns why no command can start for a kind; null if one can. */
-  readonly faultOf: (kind: string) => Cause | null;
+  readonly faultOf: (kind: string, deliverTo?: string) => Cause | null;
   readonly holds: ReadonlyMap<number, Held>;
   /** The first message of each ordering key, by `seq`. */
   readonly firsts: ReadonlyMap<number, Explainable>;
@@ -295,7 +295,7 @@ function findCause(row: Explainable, around: Around): Cause {
     });
   }
   if (reason !== "retry_backoff") {
-    const usual = ifDue ?? around.faultOf(row.kind);
+    const usual = ifDue ?? around.faultOf(row.kind, row.deliver_to);
     if (usual !== null) return usual;
     if (reason === "released" && row.last_error !== null && isPaced(row, now))
       return { ...rateLimited(row, around), remedies: [sendNow] };
@@ -344,7 +344,7 @@ export function expiresFirst(row: Pick<Explainable, "expires_at" | "next_attempt
 
 /** Returns what delays the message, apart from its due time. Null if nothing does. */
 function blocked(row: Explainable, around: Around): Cause | null {
-  const fault = around.faultOf(row.kind);
+  const fault = around.faultOf(row.kind, row.deliver_to);
   if (fault?.tone === "blocked") return fault;
   if (row.held_by !== null) {
     const hold = around.holds.get(row.held_by);
@@ -373,7 +373,7 @@ export const PACED_S = 60;
 function due(row: Explainable, around: Around): Cause {
   const { isBusy, now } = around;
   const deliverer = delivererFor(row, around);
-  const delegated = around.faultOf(row.kind);
+  const delegated = around.faultOf(row.kind, row.deliver_to);
   if (delegated !== null) return dueElsewhere(row, delegated, around);
   // A drain of the library does not register itself, but its claims show that it is running.
   if (deliverer.is === "none" && around.claimedKinds?.has(row.kind) !== true)

@@ -81,7 +81,8 @@ test.each([
   await using schema = await freshSchema();
   const role = await freshRole();
   const owner = await postgresClient({ path: schema.address, lockTimeoutMs: 30_000 });
-  await grant(owner, role, right).finally(() => owner.close());
+  await grant(owner, role, right);
+  await owner.close();
   await using sql = new Bun.SQL(
     Object.assign(new URL(schema.address), { username: role, search: "" }),
     { max: 1 },

@@ -71,7 +71,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     for (const _ of errors) await outbox.enqueue(app.db, "k", {});
     const events: WorkerEvent[] = [];
     await outbox.drain(
-      { k: ({ dispatch }) => Promise.reject(errors[dispatch.seq - 1] as Error) },
+      { k: ({ dispatch }) => Promise.reject(errors[dispatch.seq - 1]) },
       { concurrency: 1, on_event: (event) => events.push(event) },
     );
     expect(events.map(({ type }) => type)).toEqual(["dead_letter", "retried", "retried"]);
@@ -230,7 +230,9 @@ test("a signal ends a drain", async () => {
 test("mistakes are named, and throw synchronously in a SQLite transaction", async () => {
   using db = new Database(":memory:");
   const outbox = createOutbox(db, { kinds: { k: ORDER, slow: { body: v.objectAsync({}) } } });
-  expect(await errorOf(() => outbox.drain({ k: succeed }))).toContain("no outbox tables");
+  expect(await errorOf(() => outbox.drain({ k: succeed }, { on_event() {} }))).toContain(
+    "no outbox tables",
+  );
   await outbox.install();
   expect(db.query("PRAGMA busy_timeout").get()).toEqual({ timeout: 5_000 });
   const mistakes: Record<string, () => unknown> = {

@@ -81,6 +81,10 @@ export class Capacity {
     return this.deps.running() >= concurrency;
   }
 
+  get hasPooledAttempts(): boolean {
+    return this.pooled > 0;
+  }
+
   /** How many more attempts the transport of this route can take. */
   roomIn(route: Route | null): number {
     return Math.max(0, (route?.transport.maxInFlight ?? Infinity) - this.pooled);

@@ -25,7 +25,7 @@ export class Errand {
     if (waitMs === Infinity) return work();
     const ended = new AbortController();
     const result = work();
-    const end = (): void => ended.abort();
+    const end = (): void => ended.abort("ended"); // the default reason captures a stack trace
     result.then(end, end);
     await this.clock.sleep(waitMs, ended.signal);
     if (ended.signal.aborted) return result;

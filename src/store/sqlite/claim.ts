@@ -275,8 +275,8 @@ const NEXT_IN_PACE = next(`d.next_at <= $now AND d.wake_at <= $due_by AND ${IN_P
 
 /**
  * Returns the milliseconds until the next row may start that only a pace or a short pause keeps
- * back; null if there is none. A pace that has just ended gives 0, so that no row falls between this
- * query and the claim before it.
+ * back; null if there is none. A pace that has just ended gives 0, so that no row falls between
+ * this query and the claim before it.
  * @param kinds the result of `kindsToSearch`
  */
 export function nextInPaceMs(

@@ -1,24 +1,35 @@
 /** Reads how much waits and what has happened. schema/figures.sql keeps the counters. */
 import { STATUSES } from "../../core/lifecycle.ts";
 import { byReason, type Counter } from "../counters.ts";
+import { histogramOf, type LagCounter } from "../lag.ts";
 import { dueCount, EXACT_BACKLOG } from "../obstacles.ts";
 import { type Sample, samplesOf } from "../samples.ts";
 import type { Claimed, DeadLetters, Deaths, Figures, Samples, Waiting } from "../view.ts";
 import type { Queries } from "./queries.ts";
 
+function readCounters(db: Queries): Promise<Counter[]> {
+  return db.all(`SELECT * FROM outbox.dispatch_totals WHERE n <> 0 ORDER BY kind, name, reason`);
+}
+
+/** Claims from before migration "lag" have an empty kind. */
+export async function lagCounters(db: Queries): Promise<LagCounter[]> {
+  return lagIn(await readCounters(db));
+}
+
+function lagIn(counters: readonly Counter[]): LagCounter[] {
+  return counters.flatMap(({ name, kind, reason, n }) => {
+    if (name === "claims") return { kind, le: Number(reason), n, sum_s: 0 };
+    return name === "lag_s" ? { kind, le: Infinity, n: 0, sum_s: n } : [];
+  });
+}
+
 export async function figures(db: Queries): Promise<Figures> {
-  const counters = await db.all<Counter>(
-    `SELECT * FROM outbox.dispatch_totals WHERE n <> 0 ORDER BY kind, name, reason`,
-  );
-  const total = (of: string, counts = (_reason: string): boolean => true): number =>
-    counters.reduce(
-      (sum, { name, reason, n }) => (name === of && counts(reason) ? sum + n : sum),
-      0,
-    );
+  const counters = await readCounters(db);
+  const inStatus = (status: string): number =>
+    counters.find(({ name, reason }) => name === "status" && reason === status)?.n ?? 0;
   const status = Object.fromEntries(
-    STATUSES.map((each) => [each, total("status", (reason) => reason === each)]),
+    STATUSES.map((each) => [each, inStatus(each)]),
   ) as Figures["status"];
-  const bounds = await db.value<number[]>(`SELECT to_json(outbox.lag_bounds())`);
   const { dead_letters, ...totals } = byReason(counters);
   const now = await db.now();
   return {
@@ -33,11 +44,7 @@ export async function figures(db: Queries): Promise<Figures> {
       { now },
     ),
     dead_letters,
-    lag: {
-      count: total("claims"),
-      sum: total("lag_s"),
-      buckets: bounds.map((le) => ({ le, count: total("claims", (kept) => Number(kept) <= le) })),
-    },
+    lag: histogramOf(lagIn(counters)),
     ...totals,
   };
 }

@@ -8,6 +8,7 @@
 import type { DeadLetters, Deaths, Figures, Happened, Samples } from "../view.ts";
 import { shortReason, type Status, STATUSES } from "../../core/lifecycle.ts";
 import { byReason, type Counter } from "../counters.ts";
+import type { LagCounter } from "../lag.ts";
 import { notWhole } from "../schema_errors.ts";
 import { type Handle, statement } from "./sqlite.ts";
 import { COARSE_S, DAY_S, MINUTE_S, NOTHING, type Sample, samplesOf, WEEK_S } from "../samples.ts";
@@ -66,6 +67,16 @@ export function figures(db: Handle, now: number): Figures {
     },
     ...totals,
   };
+}
+
+/** A kind is registered when its first attempt ends, and the limit may be reached by then. */
+export function lagCounters(db: Handle): LagCounter[] {
+  return statement<LagCounter>(
+    db,
+    `SELECT CASE WHEN kind IN main.dispatch_kinds OR (SELECT count(*) FROM main.dispatch_kinds) < 100
+       THEN kind ELSE '' END AS kind, le, n, sum_s
+     FROM main.dispatch_lag`,
+  ).all({});
 }
 
 /** How many dispatches are unfinished, including claimed ones. */

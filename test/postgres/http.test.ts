@@ -1,0 +1,19 @@
+import { expect, test } from "bun:test";
+import { freshSchema } from "../fixtures/postgres/database.ts";
+import { receiver } from "../unit/transport/http/receiver.ts";
+import { Host } from "./team.ts";
+
+test("an HTTP route waits out a 429, records statuses and reports a missing secret", async () => {
+  const statuses = [429];
+  const headers = { "retry-after": "0.05" };
+  using server = receiver(() => new Response("a\0b", { status: statuses.pop() ?? 201, headers }));
+  await using schema = await freshSchema();
+  const to = { good: { url: server.url }, bad: { url: "${HOOK}" } };
+  using host = new Host().settings({ database: schema.address, dispatch: { http: { to } } });
+  await host.enqueue({ deliver_to: "good" }, { deliver_to: "bad" });
+  await host.type("run --once", { code: 78 });
+  expect(await host.type("show 1")).toMatch(/attempt 1: HTTP 429[^]*attempt 1: HTTP 201.*\n.*ab/);
+  expect(await host.type("status", { code: 1 })).toContain("HOOK");
+  await host.type("run --once", { env: { HOOK: server.url } });
+  expect(await host.listed("status")).toEqual(["delivered", "delivered"]);
+});

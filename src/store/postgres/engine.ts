@@ -18,6 +18,7 @@ import {
   deathsSeenAt,
   figures,
   foldBacklog,
+  lagCounters,
   newDeaths,
   samples,
   seeDeaths,
@@ -132,6 +133,7 @@ function forReaders(client: Client, { entropy }: StoreDeps): ForReaders {
     deathsSeenAt: () => deathsSeenAt(client),
     newDeaths: (withinS) => read((db) => newDeaths(db, withinS)),
     figures: () => read(figures),
+    lagCounters: () => read(lagCounters),
     samples: () => read(samples),
     runners: () => runners(client),
     dryRun: async (terms) =>

@@ -21,7 +21,15 @@ import { endPace } from "./pace.ts";
 import { audit, byRef, history, list, moved, nextMoment, situated, waiting } from "./read.ts";
 import { leave, runners } from "./runners.ts";
 import { settleAndClaim } from "./settle_and_claim.ts";
-import { deadLetters, deathsSeenAt, figures, newDeaths, samples, seeDeaths } from "./stats.ts";
+import {
+  deadLetters,
+  deathsSeenAt,
+  figures,
+  lagCounters,
+  newDeaths,
+  samples,
+  seeDeaths,
+} from "./stats.ts";
 import { hold, holds, resume } from "./holds.ts";
 import { names, obstacles, setBackS, waitingGroups } from "./obstacles.ts";
 import { retryAt } from "../operations.ts";
@@ -215,6 +223,7 @@ function forReaders(db: Handle, { clock, entropy }: StoreDeps, { read }: Transac
       }),
     waiting: () => read(() => waiting(db, clock.now())),
     figures: () => read(() => figures(db, clock.now())),
+    lagCounters: () => read(() => lagCounters(db)),
     names: (of) => read(() => names(db, of)),
     waitingGroups: (terms) => read(() => waitingGroups(db, terms, clock.now())),
     setBackS: () => read(() => setBackS(db, clock.now())),

@@ -52,10 +52,11 @@ function values(benchmark: Benchmark, head: string[], rows: Record<string, strin
 export function headlineFigures(): string {
   const [enqueue] = sides(sqlite, "enqueue, a run");
   const [deliveries] = sides(sqlite, "run --once:");
-  const [ours, pgBoss] = sides(postgres, "claim and settle, 8 at a time: of pg-boss");
+  const [ours, peer] = sides(postgres, "handlers, 8 at a time: of graphile-worker");
+  const [, batched] = sides(postgres, "handlers, 8 at a time: of graphile-worker in batches");
   return [
     `- SQLite: \`outbox enqueue\` takes ${enqueue}, and a runner delivers messages at ${deliveries}.`,
-    `- PostgreSQL: a runner claims and completes messages at ${ours} (pg-boss: ${pgBoss}).`,
+    `- PostgreSQL: a worker handles ${ours} (graphile-worker: ${peer}, or ${batched} batched).`,
   ].join("\n");
 }
 
@@ -104,25 +105,26 @@ export function performanceTable(): string {
 
 export function postgresTable(): string {
   const enqueue = (peer: string): string[] => sides(postgres, `enqueue, a commit each: of ${peer}`);
-  const claim = (peer: string): string[] =>
-    sides(postgres, `claim and settle, 8 at a time: of ${peer}`);
+  const handled = (peer: string, side = 1): string[] =>
+    [8, 64].map((slots) => sides(postgres, `handlers, ${slots} at a time: of ${peer}`)[side] ?? "");
   const row = (label: string, peer: string, side: number): string[] => [
     label,
     enqueue(peer)[side] ?? "",
-    claim(peer)[side] ?? "",
+    ...handled(peer, side),
   ];
   const beside = "cost of a claim beside";
   return [
     conditions(postgres, "npm run bench -- postgres"),
     table(
-      ["Queue", "Enqueue", "Claim and complete"],
+      ["Queue", "Enqueue", "Handled, 8 at a time", "64 at a time"],
       [
         row("outbox", "pg-boss", 0),
-        ["`outbox.enqueue()` in SQL", sides(postgres, "outbox.enqueue()")[0], ""],
+        ["`outbox.enqueue()` in SQL", sides(postgres, "outbox.enqueue()")[0], "", ""],
         row("pg-boss", "pg-boss", 1),
+        ["pg-boss, batched", "", ...handled("pg-boss in batches")],
         row("graphile-worker", "graphile-worker", 1),
-        ["graphile-worker, batched", "", claim("graphile-worker in batches")[1] ?? ""],
-        row("Bare `SKIP LOCKED` table in pgbench", "a bare table", 1),
+        ["graphile-worker, batched", "", ...handled("graphile-worker in batches")],
+        ["Bare table in pgbench", enqueue("a bare table")[1] ?? "", "", ""],
       ],
     ),
     values(postgres, ["Backlog", "Claim slowdown"], {

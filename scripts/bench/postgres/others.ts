@@ -1,9 +1,10 @@
-/** What outbox is compared with: other queues on Node, and a bare table in pgbench. */
+/** Starts the queues that are compared: each in a Node process, and a bare table in pgbench. */
 import { cpSync, existsSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import { findPrograms, installPackages } from "../../../test/fixtures/postgres/programs.ts";
+import { buildLibrary } from "../../library.ts";
 import { execute, type Lab } from "./lab.ts";
 import { BATCH, BODY, type Queue } from "./ours.ts";
 
@@ -13,6 +14,8 @@ const PEER_TIMEOUT_MS = 600_000;
 
 export interface Peer extends Queue {
   readonly address: string;
+  /** Adds jobs, which is not timed, and works them off. Returns jobs a second. */
+  drain(count: number, concurrency?: number): Promise<number>;
   /** Puts so many jobs behind one busy key. */
   block(count: number): Promise<unknown>;
 }
@@ -23,6 +26,7 @@ export interface Peer extends Queue {
  */
 export async function startPeer(lab: Lab, name: string): Promise<Peer> {
   cpSync(join(import.meta.dir, "peers"), HOME, { recursive: true });
+  if (name === "outbox") await buildLibrary(join(HOME, "outbox"));
   const node = await findNode();
   if (!existsSync(join(HOME, "node_modules", ".package-lock.json"))) await installPackages(HOME);
   const address = await lab.database();
@@ -34,13 +38,15 @@ export async function startPeer(lab: Lab, name: string): Promise<Peer> {
     }),
   );
   const answers = createInterface({ input: Readable.from(child.stdout) })[Symbol.asyncIterator]();
-  const ask = (verb: string) => async (count: number) => {
-    await child.stdin.write(`${verb} ${count}\n`);
-    await child.stdin.flush();
-    const rate = Number((await answers.next()).value);
-    if (Number.isNaN(rate)) throw new Error(`${name} did not ${verb}`);
-    return rate;
-  };
+  const ask =
+    (verb: string) =>
+    async (count: number, concurrency = BATCH) => {
+      await child.stdin.write(`${verb} ${count} ${concurrency}\n`);
+      await child.stdin.flush();
+      const rate = Number((await answers.next()).value);
+      if (Number.isNaN(rate)) throw new Error(`${name} did not ${verb}`);
+      return rate;
+    };
   return { name, address, enqueue: ask("enqueue"), drain: ask("drain"), block: ask("block") };
 }
 
@@ -63,11 +69,6 @@ const BARE_TABLE = `
   CREATE INDEX ON q (id) WHERE status = 'pending';
   CREATE INDEX ON q (id) WHERE status = 'running'`;
 const BARE_INSERT = `INSERT INTO q (payload) SELECT '${JSON.stringify(BODY)}'`;
-const BARE_TURN = `
-  WITH settled AS (UPDATE q SET status = 'done' WHERE status = 'running')
-  UPDATE q SET status = 'running' WHERE id = ANY (ARRAY(
-    SELECT id FROM q WHERE status = 'pending' ORDER BY id LIMIT ${BATCH} FOR UPDATE SKIP LOCKED))
-  RETURNING id, payload`;
 
 /**
  * The least that a queue can do: no history, keys, limits or leases.
@@ -82,16 +83,12 @@ export async function startFloor(lab: Lab): Promise<Queue> {
   const repeat = async (statement: string, times: number): Promise<number> => {
     const options = ["--no-vacuum", "--protocol=prepared", "--file=-", `--transactions=${times}`];
     const said = await Bun.$`${pgbench} ${options} ${address} < ${Buffer.from(statement)}`
-      .env({ PGOPTIONS: "-c enable_seqscan=off -c enable_bitmapscan=off" })
+      .env({})
       .text();
     return Number(/tps = ([\d.]+)/.exec(said)?.[1]);
   };
   return {
     name: "a bare table in pgbench",
     enqueue: (count) => repeat(BARE_INSERT, count),
-    drain: async (count) => {
-      await execute(address, `${BARE_INSERT} FROM generate_series(1, ${count})`);
-      return BATCH * (await repeat(BARE_TURN, count / BATCH));
-    },
   };
 }

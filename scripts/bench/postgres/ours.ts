@@ -15,13 +15,10 @@ const DESTINATIONS = 50;
 /** Longer than the benchmark, so that a claim or an open circuit stays in the way. */
 export const HOUR_S = 3_600;
 
-/** Both methods return messages a second. */
 export interface Queue {
   readonly name: string;
-  /** Adds messages one after the other, with a commit each. */
+  /** Adds messages one after the other, with a commit each. Returns messages a second. */
   enqueue(count: number): Promise<number>;
-  /** Adds messages, which is not timed. Then claims and settles as many. */
-  drain(count: number): Promise<number>;
 }
 
 export class Ours implements Queue, AsyncDisposable {
@@ -48,6 +45,7 @@ export class Ours implements Queue, AsyncDisposable {
     return perSecond(count, began);
   }
 
+  /** Adds messages, which is not timed. Then claims and settles as many. */
   async drain(count: number): Promise<number> {
     await this.store.enqueue(Array.from({ length: count + BATCH }, (_, at) => message(at)));
     let inHand = await this.turn([]);

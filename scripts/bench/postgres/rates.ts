@@ -3,7 +3,7 @@ import { connectTo } from "../../../test/fixtures/postgres/server.ts";
 import type { Line } from "../report.ts";
 import { compared, inTurns, type Lab, startLab } from "./lab.ts";
 import { startFloor, startPeer } from "./others.ts";
-import { BATCH, BODY, Ours, perSecond, type Queue } from "./ours.ts";
+import { BODY, Ours, perSecond, type Queue } from "./ours.ts";
 
 export async function enqueueRates(rounds: number): Promise<readonly Line[]> {
   await using lab = await startLab();
@@ -21,19 +21,42 @@ export async function enqueueRates(rounds: number): Promise<readonly Line[]> {
   return [...lines, ...missing];
 }
 
+/** The required rate as a multiple of default graphile-worker's. */
+const WORKLOADS = [
+  { concurrency: 8, count: 640, atLeast: 1 },
+  { concurrency: 64, count: 1_280, atLeast: 1.8 },
+];
+
+/** Every queue runs a no-op handler through its public API, on Node with `pg`. */
 export async function drainRates(rounds: number): Promise<readonly Line[]> {
   await using lab = await startLab();
-  const ours = await Ours.start(lab);
-  const names = ["pg-boss", "graphile-worker", "graphile-worker in batches"];
-  const { peers, others, missing } = await startOthers(lab, 2, names);
-  const ratesOf = await inTurns([ours, ...others], rounds, (side) => side.drain(960));
-  const lines = others.map((other) => ({
-    goal: 2,
-    what: `claim and settle, ${BATCH} at a time: of ${other.name}`,
-    ...compared(ratesOf(ours), ratesOf(other)),
-    ...(peers.includes(other) && { atLeast: 0.95 }),
-  }));
-  return [...lines, ...missing];
+  const ours = await startPeer(lab, "outbox");
+  const graphile = await startPeer(lab, "graphile-worker");
+  const peers = [
+    graphile,
+    await startPeer(lab, "graphile-worker in batches"),
+    await startPeer(lab, "pg-boss in batches"),
+  ];
+  const polling = await startPeer(lab, "pg-boss");
+  const lines: Line[] = [];
+  for (const { concurrency, count, atLeast } of WORKLOADS) {
+    const ratesOf = await inTurns([ours, ...peers], rounds, (side) =>
+      side.drain(count, concurrency),
+    );
+    // Default pg-boss is bound by its polling interval, so one short round is enough.
+    const polled = await polling.drain(2 * concurrency, concurrency);
+    for (const peer of [polling, ...peers])
+      lines.push({
+        goal: 2,
+        what: `handlers, ${concurrency} at a time: of ${peer.name}`,
+        ...compared(
+          ratesOf(ours),
+          peer === polling ? ratesOf(ours).map(() => polled) : ratesOf(peer),
+        ),
+        ...(peer === graphile && { atLeast }),
+      });
+  }
+  return lines;
 }
 
 /** A program that calls the SQL function, which also checks the body and draws the ids. */

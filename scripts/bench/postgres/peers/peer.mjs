@@ -1,17 +1,37 @@
 /**
- * Drives another queue through its own API: `node peer.mjs NAME ADDRESS`. Each line of the input is
- * a verb and a count. The answer is a line with the jobs a second.
+ * Drives a queue through its own API: `node peer.mjs NAME ADDRESS`. Each line of the input is
+ * a verb, a count and a concurrency. The answer is a line with the jobs a second.
  */
 import { createInterface } from "node:readline";
 import { Logger, makeWorkerUtils, run } from "graphile-worker";
+import pg from "pg";
 import { PgBoss } from "pg-boss";
 
 const [name, connectionString] = process.argv.slice(2);
 const BODY = { text: "x".repeat(200) };
-const BATCH = 8;
+const pool = new pg.Pool({ connectionString, idleTimeoutMillis: 0 });
 
-async function pgBoss(policy) {
+async function ours() {
+  const { createOutbox } = await import("./outbox/index.cjs");
+  const outbox = createOutbox(pool, { kinds: { q: {} } });
+  await outbox.install();
+  return {
+    unfinished: () => "outbox.dispatch_outbox WHERE status IN ('pending', 'delivering')",
+    addMany: ({ length }) =>
+      pool.query("SELECT count(outbox.enqueue('q', 'q', $1::text)) FROM generate_series(1, $2)", [
+        JSON.stringify(BODY),
+        length,
+      ]),
+    work: (q, concurrency) => {
+      const worker = outbox.work({ q }, { concurrency });
+      return () => worker.stop();
+    },
+  };
+}
+
+async function pgBoss(policy, optionsFor) {
   const boss = new PgBoss({ connectionString, schedule: false, supervise: false });
+  let lastId;
   await boss.start();
   await boss.createQueue("q", { policy });
   const job = (key) => ({
@@ -19,18 +39,18 @@ async function pgBoss(policy) {
     ...(policy !== "standard" && { singletonKey: key ?? crypto.randomUUID() }),
   });
   return {
+    unfinished: () => `pgboss.job WHERE name = 'q' AND id = '${lastId}' AND state < 'completed'`,
     add: () => boss.send("q", BODY),
     addMany: (keys) => boss.insert("q", keys.map(job)),
     keepOne: () => boss.fetch("q"),
-    work: async (onJob) => {
-      const options = { batchSize: BATCH, pollingIntervalSeconds: 0.5, burstWhenBatchFull: true };
-      await boss.work("q", options, async (jobs) => jobs.forEach(onJob));
+    work: async (onJob, concurrency) => {
+      await boss.work("q", optionsFor(concurrency), async (jobs) => { lastId = jobs[0].id; jobs.forEach(onJob); });
       return () => boss.offWork("q", { wait: true });
     },
   };
 }
 
-async function graphile(options) {
+async function graphile(optionsFor) {
   const logger = new Logger(() => () => {});
   const utils = await makeWorkerUtils({ connectionString, logger });
   await utils.migrate();
@@ -40,26 +60,33 @@ async function graphile(options) {
   };
   const job = (queueName) => ({ identifier: "q", payload: BODY, queueName });
   return {
+    unfinished: () => "graphile_worker._private_jobs",
     add: () => utils.addJob("q", BODY),
     addMany: (keys) => utils.addJobs(keys.map(job)),
     keepOne: () =>
       new Promise((kept) => void start({ concurrentJobs: 1 }, () => new Promise(() => kept()))),
-    work: async (onJob) => {
-      const runner = await start({ concurrentJobs: BATCH, ...options }, onJob);
+    work: async (onJob, concurrentJobs) => {
+      const runner = await start({ concurrentJobs, ...optionsFor(concurrentJobs) }, onJob);
       return () => runner.stop();
     },
   };
 }
 
+const bursts = (batchSize) => ({ batchSize, pollingIntervalSeconds: 0.5, burstWhenBatchFull: true });
+
 const queue = await {
-  "pg-boss": () => pgBoss("standard"),
-  "pg-boss with keys": () => pgBoss("key_strict_fifo"),
-  "graphile-worker": () => graphile({}),
+  outbox: ours,
+  "pg-boss": () => pgBoss("standard", (localConcurrency) => ({ localConcurrency })),
+  "pg-boss in batches": () => pgBoss("standard", bursts),
+  "pg-boss with keys": () => pgBoss("key_strict_fifo", bursts),
+  "graphile-worker": () => graphile(() => ({})),
   "graphile-worker in batches": () =>
-    graphile({ localQueue: { size: BATCH }, completeJobBatchDelay: 0, failJobBatchDelay: 0 }),
+    graphile((size) => ({ localQueue: { size }, completeJobBatchDelay: 0, failJobBatchDelay: 0 })),
 }[name]();
 
 const perSecond = (count, began) => (count / (performance.now() - began)) * 1_000;
+
+let isBlocked = false;
 
 const VERBS = {
   async enqueue(count) {
@@ -68,23 +95,28 @@ const VERBS = {
     return perSecond(count, began);
   },
 
-  /** The first fifth is not timed, because a new worker opens its connections then. */
-  async drain(count) {
-    const untimed = count / 4;
+  /** Times until every outcome is written. The first jobs, which open connections, are not timed. */
+  async drain(count, concurrency) {
+    const untimed = Math.ceil(count / 4 / concurrency) * concurrency;
     await queue.addMany(Array.from({ length: untimed + count }));
     const { promise, resolve } = Promise.withResolvers();
     let [seen, began] = [0, 0];
     const stop = await queue.work(() => {
       seen += 1;
       if (seen === untimed) began = performance.now();
-      if (seen === untimed + count) resolve(perSecond(count, began));
-    });
-    return promise.finally(stop);
+      if (seen === untimed + count) resolve();
+    }, concurrency);
+    await promise;
+    while (!isBlocked && (await pool.query(`SELECT FROM ${queue.unfinished()} LIMIT 1`)).rowCount > 0);
+    const rate = perSecond(count, began);
+    await stop();
+    return rate;
   },
 
   /** Puts jobs behind one that never ends. */
   async block(count) {
     const began = performance.now();
+    isBlocked = true;
     await queue.addMany(["busy"]);
     await queue.keepOne();
     for (let done = 0; done < count; done += 1_000) await queue.addMany(Array(1_000).fill("busy"));
@@ -93,7 +125,7 @@ const VERBS = {
 };
 
 for await (const line of createInterface({ input: process.stdin })) {
-  const [verb, count] = line.split(" ");
-  console.log(String(await VERBS[verb](Number(count))));
+  const [verb, ...numbers] = line.split(" ");
+  console.log(String(await VERBS[verb](...numbers.map(Number))));
 }
 process.exit(0);

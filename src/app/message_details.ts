@@ -45,6 +45,7 @@ export function fieldsOf(
     user: row.user_id,
     roles: row.user_roles,
     correlation: row.correlation_id,
+    traceparent: row.traceparent ?? null,
     "ack token": row.ack_token,
     holder: row.holder,
   };

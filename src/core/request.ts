@@ -9,6 +9,7 @@ import { compactJson, objectProblem, trimJson } from "./json.ts";
 import { keptRoles, type Origin, ORIGIN_FIELDS, originProblem } from "./origin.ts";
 import { bytesOf, nameProblem, textProblem } from "./text.ts";
 import { MAX_TIME } from "./time.ts";
+import { validTraceparent } from "./traceparent.ts";
 
 export interface EnqueueRequest {
   readonly kind: string;
@@ -44,6 +45,8 @@ export interface EnqueueRequest {
   readonly user_roles?: string | null | undefined;
   /** Id of the operation that the message is a part of. At most 64 characters. */
   readonly correlation_id?: string | null | undefined;
+  /** W3C trace context; `$TRACEPARENT` by default. An invalid value is ignored. */
+  readonly traceparent?: string | null | undefined;
 }
 
 /** A request that can be stored as it is. `body` is JSON text. */
@@ -72,6 +75,7 @@ export interface CheckedRequest extends Origin {
   readonly session_id: string | null;
   readonly schedule_run_id: string | null;
   readonly emitter_role: string | null;
+  readonly traceparent?: string | undefined;
   /** The fields that the caller set. A duplicate is compared by these. */
   readonly asked: ReadonlySet<string>;
 }
@@ -116,6 +120,7 @@ const FIELDS: readonly string[] = [
   "not_before",
   "on_duplicate",
   "dedup_window_seconds",
+  "traceparent",
 ];
 
 /**
@@ -172,6 +177,7 @@ export function checkRequest(
     user_id: originField(request, "user_id"),
     user_roles: originField(request, "user_roles"),
     correlation_id: originField(request, "correlation_id"),
+    traceparent: validTraceparent(request.traceparent),
     asked,
     ...dedupOptions(request),
   };

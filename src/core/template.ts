@@ -11,6 +11,7 @@ import type { Origin } from "./origin.ts";
 import { OutboxError } from "./errors.ts";
 import type { CheckedRequest } from "./request.ts";
 import { bytesOf, isAddress, splitPassword } from "./text.ts";
+import { validTraceparent } from "./traceparent.ts";
 
 /** The command that the settings name for a kind. */
 export interface CommandTemplate {
@@ -51,6 +52,7 @@ export type CommandFields = Origin &
     | "ack_token"
     | "dedup_key"
     | "ordering_key"
+    | "traceparent"
   >;
 
 /** Arguments, environment and stdin of one command. */
@@ -147,6 +149,10 @@ export function environmentOf(
     OUTBOX_USER_ID: dispatch.user_id,
     OUTBOX_USER_ROLES: dispatch.user_roles,
     OUTBOX_CORRELATION_ID: dispatch.correlation_id,
+    TRACEPARENT:
+      validTraceparent(dispatch.traceparent) ?? settings.settingsEnv["TRACEPARENT"] ?? null,
+    // The runner's own state belongs to another trace.
+    TRACESTATE: settings.settingsEnv["TRACESTATE"] ?? null,
     OUTBOX_DB: settings.database,
     OUTBOX_CONFIG: settings.config,
   };

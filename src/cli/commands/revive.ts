@@ -128,7 +128,7 @@ async function run(args: Args, io: Io): Promise<number> {
   const requests = heartbeats.map((heartbeat): CheckedRequest => {
     const policy = policyFor(settings, heartbeat.kind) ?? settings.dispatch.default;
     const checked = checkRequest(
-      { ...heartbeat, ...origin },
+      { ...heartbeat, ...origin, traceparent: io.env["TRACEPARENT"] },
       { payloadBytes: settings.limits.payloadBytes, maxAttempts: policy.maxAttempts },
     );
     return {

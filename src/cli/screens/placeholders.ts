@@ -34,6 +34,7 @@ export const GIVEN: readonly Given[] = [
   given(null, "OUTBOX_TENANT_ID", "Tenant ID"),
   given(null, "OUTBOX_USER_ID", "User ID"),
   given(null, "OUTBOX_USER_ROLES", "User roles"),
+  given(null, "TRACEPARENT", "W3C trace context of the producer"),
   given(
     null,
     "OUTBOX_DB",

@@ -27,6 +27,8 @@ import { ack, AMONG_SEQS, lockDispatches, putBack, remove, seqsOf } from "./chan
 import { holdsKey } from "./dedup.ts";
 import { jsonOf, type Queries } from "./queries.ts";
 import { whereOf } from "./selection.ts";
+import { hasRevision } from "./version.ts";
+import { WHOLE } from "./whole.ts";
 
 /** The columns of a `Twin`. A `Candidate` has them too. */
 const TWIN = `seq, id, status, attempt, next_attempt_at, expires_at,
@@ -141,7 +143,7 @@ export async function bySeqs(db: Queries, seqs: readonly number[]): Promise<Movi
        (SELECT dedup_key FROM outbox.dispatch_outbox
         WHERE seq = o.seq AND ${await holdsKey(db)}) AS held_key,
        (SELECT coalesce(moving_token, '') FROM outbox.dispatch_outbox WHERE seq = o.seq) AS token
-     FROM outbox.dispatch_whole o WHERE ${AMONG_SEQS} ORDER BY seq`,
+     FROM ${WHOLE} o WHERE ${AMONG_SEQS} ORDER BY seq`,
     { seqs },
   );
   // Only the holder takes a dedup key along.
@@ -224,6 +226,7 @@ export async function takeIn(
   const fresh = hoped.filter(({ row }) => !twins.has(row.id));
   const failed = await insert(db, fresh, route, by);
   const decided = decideInTurn(moving, earlier, (each) => failed[each.row.id] ?? admit(each));
+  await storeTraces(db, decided.filter(entersNow));
 
   const back = decided.filter(entersNow).flatMap(({ row }) => twins.get(row.id) ?? []);
   if (back.length > 0) await release(db, seqsOf(back));
@@ -271,6 +274,18 @@ async function twinsOf(db: Queries, moving: readonly Moving[]): Promise<Map<stri
     { ids: moving.map(({ row }) => row.id), keys: moving.map(({ row }) => row.dedup_key) },
   );
   return new Map(found.map((twin) => [twin.arriving, twin]));
+}
+
+/** `outbox.take_in` does not copy the trace context, and an unmigrated database drops it. */
+async function storeTraces(db: Queries, entered: readonly Moving[]): Promise<void> {
+  const rows = entered.map(({ row }) => row).filter(({ traceparent }) => traceparent != null);
+  if (rows.length === 0 || !(await hasRevision(db, "tracing"))) return;
+  await db.run(
+    `UPDATE outbox.dispatch_outbox
+     SET traceparent = ($traces::text[])[array_position($ids::text[], id)]
+     WHERE id = ANY ($ids::text[])`,
+    { ids: rows.map(({ id }) => id), traces: rows.map(({ traceparent }) => traceparent ?? null) },
+  );
 }
 
 /** Returns the verdicts of those that do not get in, by id. */

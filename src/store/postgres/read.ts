@@ -7,10 +7,11 @@ import type { Circuit, Failing, Found, Hold, Listed, Page } from "../view.ts";
 import type { Queries } from "./queries.ts";
 import { whereOf } from "./selection.ts";
 import { hasRevision } from "./version.ts";
+import { WHOLE } from "./whole.ts";
 
 export async function find(db: Queries, ref: DispatchRef): Promise<Found | null> {
   const which = "id" in ref ? "id = $id" : "seq = $seq::bigint";
-  const rows = await db.all<Dispatch>(`SELECT * FROM outbox.dispatch_whole WHERE ${which}`, ref);
+  const rows = await db.all<Dispatch>(`SELECT * FROM ${WHOLE} o WHERE ${which}`, ref);
   const [row] = await situated(db, rows);
   if (row === undefined) return null;
   const candidates = row.held_by === null ? [] : await holds(db);

@@ -332,12 +332,12 @@ function enter(
        id, kind, deliver_to, payload, dedup_key, ordering_key, max_attempts, next_attempt_at,
        ack_required, ack_token, session_id, schedule_run_id, tenant_id, user_id, user_roles,
        correlation_id, created_at, expires_at, updated_at, reason_code, reason_summary, source,
-       actor)
+       actor, traceparent)
      VALUES (
        $id, $kind, $deliver_to, $payload, $dedup_key, $ordering_key, $max_attempts, $due_at,
        $ack_required, $ack_token, $session_id, $schedule_run_id, $tenant_id, $user_id, $user_roles,
        $correlation_id, $created_at, $expires_at, $now, 'dispatch.pending.enqueued',
-       'moved from ' || $from, 'system', $actor)
+       'moved from ' || $from, 'system', $actor, $traceparent)
      RETURNING seq`,
   );
   const params = {
@@ -357,6 +357,7 @@ function enter(
     user_id: row.user_id,
     user_roles: row.user_roles,
     correlation_id: row.correlation_id,
+    traceparent: row.traceparent ?? null,
     created_at: row.created_at,
     expires_at: row.expires_at,
     now,

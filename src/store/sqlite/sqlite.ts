@@ -105,4 +105,4 @@ export const COLUMNS = `seq, id, kind, deliver_to, payload, dedup_key, ordering_
   status, attempt, max_attempts, next_attempt_at, ack_required, ack_token, lock_token, holder,
   unresolved, session_id, schedule_run_id, tenant_id, user_id, user_roles, correlation_id,
   last_error, created_at, expires_at, updated_at, reason_code, reason_summary, source, actor,
-  metadata`;
+  metadata, traceparent`;

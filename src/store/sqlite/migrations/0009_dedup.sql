@@ -2,9 +2,11 @@
 --
 --   dedup_released   0 while the message holds its dedup key; its own `seq` once it has given it up
 --   replaced_by      the id of the message that replaced it
+--   traceparent      the W3C trace context of the producer
 
 ALTER TABLE main.dispatch_outbox ADD COLUMN dedup_released INTEGER NOT NULL DEFAULT 0;
 ALTER TABLE main.dispatch_outbox ADD COLUMN replaced_by TEXT;
+ALTER TABLE main.dispatch_outbox ADD COLUMN traceparent TEXT;
 
 DROP TRIGGER main.dispatch_edges_gain_none;
 INSERT INTO main.dispatch_edges (from_status, to_status, reason_code) VALUES
@@ -315,13 +317,15 @@ BEGIN
   UPDATE dispatch_outbox SET replaced_by = NULL WHERE seq = NEW.seq;
 END;
 
--- dispatch_enqueue with two more columns. It is a separate view, because programs may rely on the
+-- dispatch_enqueue with more columns. It is a separate view, because programs may rely on the
 -- number of columns of the first. A SELECT shows the message that holds each key.
 CREATE VIEW main.dispatch_enqueue_dedup AS
-SELECT e.*, NULL AS on_duplicate, NULL AS dedup_window_seconds
+SELECT e.*, NULL AS on_duplicate, NULL AS dedup_window_seconds, o.traceparent
 FROM dispatch_enqueue e JOIN dispatch_outbox o ON o.id = e.id
 WHERE o.dedup_released = 0;
 
+-- A trigger cannot see whether its INSERT was skipped. So that a duplicate gives no trace context
+-- to the holder of its key, a holder without one has '' until the trigger ends.
 CREATE TRIGGER main.dispatch_enqueue_dedup_enters INSTEAD OF INSERT ON dispatch_enqueue_dedup
 BEGIN
   SELECT CASE
@@ -339,6 +343,8 @@ BEGIN
   WHERE dedup_key = NEW.dedup_key AND dedup_released = 0 AND id IS NOT NEW.id AND (
     NEW.on_duplicate = 'replace'
     OR created_at <= (julianday('now') - 2440587.5) * 86400 - NEW.dedup_window_seconds);
+  UPDATE dispatch_outbox SET traceparent = '' WHERE NEW.traceparent IS NOT NULL
+    AND dedup_key = NEW.dedup_key AND dedup_released = 0 AND traceparent IS NULL;
   INSERT INTO dispatch_enqueue (
     id, kind, deliver_to, body, dedup_key, ack_required, max_attempts, expires_at, not_before,
     ordering_key, session_id, schedule_run_id, emitter_role, tenant_id, user_id, user_roles,
@@ -347,6 +353,17 @@ BEGIN
     NEW.id, NEW.kind, NEW.deliver_to, NEW.body, NEW.dedup_key, NEW.ack_required, NEW.max_attempts,
     NEW.expires_at, NEW.not_before, NEW.ordering_key, NEW.session_id, NEW.schedule_run_id,
     NEW.emitter_role, NEW.tenant_id, NEW.user_id, NEW.user_roles, NEW.correlation_id);
+  UPDATE dispatch_outbox SET traceparent = substr(NEW.traceparent, 1, 55)
+  WHERE typeof(NEW.traceparent) = 'text' AND seq = (SELECT max(seq) FROM dispatch_outbox)
+    AND dedup_key IS NEW.dedup_key AND traceparent IS NULL
+    AND NEW.traceparent || '-' GLOB
+      replace(printf('00-%032d-%016d-00-*', 0, 0), '0', '[0-9a-f]')
+    AND NEW.traceparent NOT GLOB 'ff*'
+    AND (length(NEW.traceparent) = 55 OR NEW.traceparent NOT GLOB '00*')
+    AND trim(substr(NEW.traceparent, 4, 32), '0') <> ''
+    AND trim(substr(NEW.traceparent, 37, 16), '0') <> '';
+  UPDATE dispatch_outbox SET traceparent = NULL
+  WHERE dedup_key = NEW.dedup_key AND dedup_released = 0 AND traceparent = '';
   INSERT INTO dispatch_replace (seq, replaced_by, at)
   SELECT older.seq, newer.id, newer.created_at
   FROM dispatch_outbox newer CROSS JOIN dispatch_outbox older INDEXED BY dispatch_released

@@ -58,7 +58,11 @@ export interface Runtime {
 }
 
 /** Code that runs in a thread needs its own entry point in the bundle. */
-const THREADS: readonly string[] = ["src/platform/watchdog.ts", "src/app/thread.ts"];
+const THREADS: readonly string[] = [
+  "src/platform/watchdog.ts",
+  "src/app/thread.ts",
+  "src/cli/terminal/progress.ts",
+];
 
 /**
  * Makes the executable. It contains its own name, so equal sources give equal files only under one

@@ -25,7 +25,10 @@ export async function changeDatabase(
   earlier = 0,
 ): Promise<Step> {
   let changed = earlier;
-  const onProgress = (here: number): void => void (changed = earlier + here);
+  const onProgress = (here: number): void => {
+    changed = earlier + here;
+    context.onProgress?.(changed);
+  };
   const options = { ...openOptions(database, context), lockTimeoutMs: SHORT_BUSY_MS };
   try {
     return await withStore(options, context, (store) =>

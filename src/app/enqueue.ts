@@ -4,7 +4,7 @@ import { undeliverable } from "../core/http.ts";
 import { type CheckedRequest, lifetimeS } from "../core/request.ts";
 import { ELEMENT_LIMIT, overlongElement } from "../core/template.ts";
 import { policyFor, type Settings } from "../settings/settings.ts";
-import type { Ending } from "../store/entry.ts";
+import type { Ending, StoreDeps } from "../store/entry.ts";
 import { openEntry } from "../store/open.ts";
 import type { Context } from "./context.ts";
 import { databaseOf } from "./databases.ts";
@@ -38,7 +38,7 @@ interface EnqueueResult extends Submitted {
 
 /** Commits all requests or none. Creates the database if needed. */
 export async function enqueue(
-  context: Context,
+  context: Context & StoreDeps,
   settings: Settings,
   { requests: given, mustBeNew = false, allowNetworkFs }: EnqueueInput,
 ): Promise<EnqueueResult> {

@@ -10,6 +10,8 @@ import type { CheckedRequest } from "../core/request.ts";
 export interface StoreDeps {
   readonly clock: Clock;
   readonly entropy: Entropy;
+  /** Reports how many requests of a batch are written, before the commit. */
+  readonly onBatchProgress?: ((written: number) => void) | undefined;
 }
 
 /** The result of `enqueueNew`. */

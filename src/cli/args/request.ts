@@ -92,6 +92,7 @@ function fieldsOf(args: Args, io: Io): Partial<EnqueueRequest> {
     user_id: exactText(args, "user-id"),
     user_roles: exactText(args, "user-roles"),
     correlation_id: exactText(args, "correlation-id"),
+    traceparent: io.env["TRACEPARENT"],
     ack_required: args.on("ack") ? true : undefined,
     max_attempts: maxAttempts(args),
     not_before: start,
@@ -153,11 +154,15 @@ const BATCH_LIMIT = {
 async function requestsOfBatch(io: Io, file: string, defaults: Defaults): Promise<Requests> {
   const requests: AddressedRequest[] = [];
   const lines: number[] = [];
+  // The line would overwrite what a person is typing.
+  const isTyped = file === "-" && io.isStdinRedirected?.() === false;
+  const progress = isTyped ? undefined : await io.progress?.();
   await readBatch(io, file, BATCH_LIMIT, (text, line) => {
     for (const request of requestsOfLine(text, defaults, io)) {
       requests.push(request);
       lines.push(line);
     }
+    progress?.(`Reading messages: ${requests.length}`);
     if (requests.length > BATCH_LIMIT.messages)
       throw new OutboxError(
         "data",

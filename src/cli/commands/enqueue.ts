@@ -236,7 +236,11 @@ async function run(args: Args, io: Io): Promise<number> {
     return submitNow(first, loaded, output);
   }
   const allowNetworkFs = args.on("allow-network-fs");
-  const result = await enqueue(context, settings, { requests, mustBeNew, allowNetworkFs });
+  const progress = lines === null ? undefined : await io.progress?.("Enqueuing messages");
+  const onBatchProgress = (written: number): void =>
+    progress?.(`Enqueuing messages: ${written}/${requests.length}`);
+  const input = { requests, mustBeNew, allowNetworkFs };
+  const result = await enqueue({ ...context, onBatchProgress }, settings, input);
   const at = result.conflictAt;
   if (at === null && args.on("now")) {
     const { sendEachNow } = await import("../screens/enqueue_now.ts");

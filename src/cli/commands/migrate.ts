@@ -74,6 +74,7 @@ async function run(args: Args, io: Io): Promise<number> {
   }
   if (from !== undefined) throw new OutboxError("usage", "--from requires --sql", "add --sql");
   const install = args.on("install");
+  await io.progress?.("Migrating the database");
   const result = await migrateDatabase(contextOf(args, io), { install, granted, revoked });
   const parts = [
     `${result.path} is at schema ${result.schema}`,

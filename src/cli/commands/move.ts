@@ -160,6 +160,8 @@ async function moveAll(
   const { stop, now } = io.interrupts();
   const dryRun = args.on("dry-run");
   const options = { ...contextOf(args, io), dryRun, signal: stop, forceSignal: now };
+  const label = `${dryRun ? "Counting" : "Moving"} messages`;
+  const progress = await io.progress?.(label);
   let [changed, refused, isDone, isUnfinished] = [0, missing, true, false];
   for (const { from, naming, which } of parts) {
     const lost = which === null ? [] : await holdsLostByMove(from, into, which);
@@ -169,7 +171,10 @@ async function moveAll(
     }));
     printNotes(notes, io);
     let soFar: string | undefined;
-    const onProgress = (moved: number): void => void (soFar = count(changed + moved, "message"));
+    const onProgress = (moved: number): void => {
+      soFar = count(changed + moved, "message");
+      progress?.(`${label}: ${changed + moved}`);
+    };
     const moving = moveMessages(from, { into, name, which }, { ...options, onProgress });
     const result = await moving.catch((error: unknown) => {
       if (soFar !== undefined && !dryRun)

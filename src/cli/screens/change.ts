@@ -26,6 +26,7 @@ import {
 import { lenientSettings } from "../../app/settings.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { count, jsonLine, shortened } from "../../core/format.ts";
+import { STATUSES } from "../../core/lifecycle.ts";
 import { commandFor, refOf } from "../../core/ref.ts";
 import { quoted } from "../../core/text.ts";
 import { countRefused, type OperatorOutcome, type Step } from "../../store/operations.ts";
@@ -60,6 +61,17 @@ interface Call {
   readonly context: Context & { readonly dryRun: boolean };
 }
 
+const ACTIVITIES = { retry: "Retrying", cancel: "Cancelling", purge: "Purging" } as const;
+
+async function showProgress(
+  { io, context }: Call,
+  { verb }: MessageChange,
+): Promise<(changed: number) => void> {
+  const label = `${context.dryRun ? "Counting" : ACTIVITIES[verb]} messages`;
+  const progress = await io.progress?.(label);
+  return (changed) => progress?.(`${label}: ${changed}`);
+}
+
 async function changeByIds(
   call: Call,
   change: MessageChange,
@@ -70,8 +82,10 @@ async function changeByIds(
   const outcomes: OperatorOutcome[] = [];
   const changed: MessageId[] = [];
   const distinct = [...new Map(ids.map((id) => [id.text, id])).values()];
+  const onProgress = await showProgress(call, change);
   for await (const [id, result] of applyToEach(distinct, change, context)) {
     outcomes.push(result);
+    onProgress(changed.length);
     const cannot = `cannot ${verb} ${shortened(id.text)}:`;
     if (result.outcome === "changed") changed.push(id);
     else if (result.outcome === "live") {
@@ -100,7 +114,9 @@ function printResult(
   totals: Totals,
   refused: number,
 ): Promise<void> {
-  if (args.on("json")) return io.outAsync(jsonLine({ changed: totals.changed, refused }));
+  const counts = STATUSES.map((status) => [status, totals.statuses[status] ?? 0] as const);
+  const statuses = change.verb === "purge" ? Object.fromEntries(counts) : undefined;
+  if (args.on("json")) return io.outAsync(jsonLine({ changed: totals.changed, refused, statuses }));
   return io.outAsync(`${changedText(totals, change, context)}\n`);
 }
 
@@ -109,10 +125,11 @@ async function changeByFilter(call: Call, operation: ChangeByFilter): Promise<nu
   const names = new Set(args.list("source"));
   const { settings } = await lenientSettings(context);
   const options = { ...context, signal: io.interrupts().stop };
+  const reporting = { ...options, onProgress: await showProgress(call, operation) };
   let result = NO_CHANGES;
   for (const source of names.size === 0 ? [undefined] : names) {
     const database = databaseOf({ ...context, source }, settings);
-    result = sum(result, await changeDatabase(database, operation, options, result.changed));
+    result = sum(result, await changeDatabase(database, operation, reporting, result.changed));
     if (!result.done) break;
   }
   for (const line of refusalLines(result.refused, operation, context.dryRun)) warn(io, line);

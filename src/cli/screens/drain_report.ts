@@ -11,7 +11,7 @@ import { waiting } from "../../diagnostics/problems.ts";
 import type { Counters, Event } from "../../runner/events.ts";
 import type { Source } from "../../app/databases.ts";
 import type { Remaining } from "../../app/backlog.ts";
-import type { Io } from "../terminal/io.ts";
+import type { Io, Progress } from "../terminal/io.ts";
 import { printNotes, saidLine } from "./trouble_text.ts";
 
 /** The most reasons to print. The messages of the others are counted in one line. */
@@ -22,14 +22,25 @@ export class DrainReport {
   private readonly io: Io;
   /** The latest fault of each route, or of one of its destinations. */
   private readonly faults = new Map<string, Extract<Event, { kind: "fault" }>>();
+  private readonly progress: Progress | undefined;
+  private sent = 0;
+  private failed = 0;
 
-  constructor(sources: readonly Source[], io: Io) {
+  constructor(sources: readonly Source[], io: Io, progress?: Progress) {
+    this.progress = progress;
+    this.showProgress();
     this.sources = sources;
     this.io = io;
   }
 
   /** Returns whether this event is part of the report. Prints a death at once. */
   takes(event: Event): boolean {
+    if (event.kind === "settled") {
+      const { kind } = event.outcome;
+      if (kind === "ok") this.sent += 1;
+      else if (kind !== "released" && kind !== "fault") this.failed += 1;
+      this.showProgress();
+    }
     if (event.kind === "fault")
       this.faults.set(JSON.stringify([event.route, event.deliverTo]), event);
     // The end of a fault needs no line: the sent messages show it.
@@ -53,6 +64,10 @@ export class DrainReport {
       ...this.faultNotes(remaining),
     ];
     printNotes(notes, this.io);
+  }
+
+  private showProgress(): void {
+    this.progress?.(`Delivering messages: ${this.sent} sent, ${this.failed} failed`);
   }
 
   /** Returns the faults for which no due message waits. The exit code depends on them too. */

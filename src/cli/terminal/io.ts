@@ -29,12 +29,19 @@ export interface Io extends Host {
   isStdinRedirected?(): boolean;
   terminal(): Terminal;
   /**
+   * Starts a progress line on stderr, which appears after a second. Writing to stdout removes it.
+   * @returns a function that changes its text, or undefined if stderr is not a terminal
+   */
+  progress?(text?: string): Promise<Progress | undefined>;
+  /**
    * Handles SIGINT, SIGTERM and SIGHUP from the first call on. Before it, a signal ends the program
    * at once. The first signal aborts `stop`, and the second one aborts `now`. The abort reason is
    * the name of the signal. SIGHUP counts as a first SIGTERM, and is ignored under `nohup`.
    */
   interrupts(): Interrupts;
 }
+
+export type Progress = (text: string) => void;
 
 /** Which streams are terminals, and what stdout can show. */
 export interface Terminal {

@@ -3,7 +3,8 @@ import { OutboxError, refusedCode, refusedWords } from "../../core/errors.ts";
 import { hostClock, hostEntropy, hostZone } from "../../platform/host.ts";
 import { libc } from "../../platform/libc.ts";
 import { isTerminal, nonblocking, writeAll } from "./descriptor.ts";
-import { type Interrupts, type Io, StdoutClosed, type Terminal } from "./io.ts";
+import { type Interrupts, type Io, type Progress, StdoutClosed, type Terminal } from "./io.ts";
+import type { ProgressLine } from "./progress.ts";
 import { type GapLine, gapText, UnreadLines } from "./unread_lines.ts";
 import { localZone } from "../../platform/zone.ts";
 
@@ -28,6 +29,7 @@ export class Stdio implements Io {
   private writeStdout: ReturnType<typeof nonblocking> | undefined;
   /** Undefined until `terminal` is called, because finding out takes milliseconds. */
   private knownTerminal: Omit<Terminal, "columns" | "rows"> | undefined;
+  private progressLine: ProgressLine | undefined;
 
   /** @param handleSignals installs the signal handlers; called at most once */
   constructor(handleSignals: () => Interrupts) {
@@ -35,6 +37,7 @@ export class Stdio implements Io {
   }
 
   out(text: string): void {
+    this.progressLine?.erase();
     try {
       writeAll(1, new TextEncoder().encode(text));
     } catch (error) {
@@ -43,6 +46,7 @@ export class Stdio implements Io {
   }
 
   async outAsync(text: string): Promise<void> {
+    this.progressLine?.erase();
     let left = new TextEncoder().encode(text);
     const write = (this.writeStdout ??= nonblocking(1));
     const flush = (): boolean => {
@@ -56,12 +60,29 @@ export class Stdio implements Io {
   }
 
   err(line: string, gapLine: GapLine = (lines) => `outbox: ${gapText(lines)}`): void {
-    this.stderr ??= new UnreadLines(nonblocking(2), hostClock);
-    this.stderr.add(line, gapLine);
+    const stderr = (this.stderr ??= new UnreadLines(nonblocking(2), hostClock));
+    if (this.progressLine === undefined) stderr.add(line, gapLine);
+    else
+      this.progressLine.erase(() => {
+        stderr.add(line, gapLine);
+        return stderr.flush();
+      });
+  }
+
+  async progress(text = ""): Promise<Progress | undefined> {
+    if ((this.env["TERM"] ?? "dumb") === "dumb" || !isTerminal(2)) return undefined;
+    const line = (this.progressLine ??= new (await import("./progress.ts")).ProgressLine());
+    const update: Progress = (next) => {
+      // Drawing would erase a line that is only partly written.
+      if (this.stderr?.flush() !== false) line.set(next);
+    };
+    update(text);
+    return update;
   }
 
   /** Resolves when everything on stderr is written, or soon after a signal. */
   async drained(): Promise<void> {
+    this.progressLine?.erase();
     const { stderr } = this;
     if (stderr !== undefined) await this.untilRead(() => stderr.flush());
   }

@@ -44,6 +44,7 @@ export function enterBatch(
   client: Client,
   requests: readonly RequestToEnter[],
   isKept: (answers: readonly Answer[]) => boolean,
+  onProgress?: (written: number) => void,
 ): Promise<Answer[]> {
   const allKeys = keysOf(requests);
   return client.write(async (db) => {
@@ -55,6 +56,7 @@ export function enterBatch(
     const answers: Answer[] = [];
     for (const portion of portions(requests, ({ body }) => body.length)) {
       answers.push(...(await enterAll(db, portion)));
+      onProgress?.(answers.length);
       await db.run(TIDY_LOCKS);
     }
     if (!isKept(answers)) await db.run(`ROLLBACK TO batch`);

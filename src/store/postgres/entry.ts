@@ -8,7 +8,7 @@ import { checkDedupSupport } from "./dedup.ts";
 import { enterAll, enterBatch, toEnter } from "./enqueue.ts";
 import { keyHolders } from "./fanout.ts";
 
-export function createEntry(client: Client, { entropy }: StoreDeps): Entry {
+export function createEntry(client: Client, { entropy, onBatchProgress }: StoreDeps): Entry {
   const enter = async (
     requests: readonly CheckedRequest[],
     onlyNew: boolean,
@@ -18,7 +18,12 @@ export function createEntry(client: Client, { entropy }: StoreDeps): Entry {
     const write = (): Promise<Answer[]> =>
       entering.length <= 1
         ? enterAll(client, entering)
-        : enterBatch(client, entering, (answers) => !(onlyNew && answers.some(isDuplicate)));
+        : enterBatch(
+            client,
+            entering,
+            (answers) => !(onlyNew && answers.some(isDuplicate)),
+            onBatchProgress,
+          );
     return askAgainIfCut(write, mayBeStored);
   };
   return {

@@ -1,6 +1,7 @@
 /** Enqueues into SQLite. Each method is one transaction. */
 import type { Entry, KeyHolder, StoreDeps } from "../entry.ts";
 import type { Answer } from "../../core/dispatch.ts";
+import type { CheckedRequest } from "../../core/request.ts";
 import { endings, enqueue } from "./enqueue.ts";
 import { type Handle, statement } from "./sqlite.ts";
 import { writerOf } from "./connection.ts";
@@ -18,17 +19,21 @@ export async function openSqliteEntry(terms: OpenOptions, deps: StoreDeps): Prom
 const KNOWN = new Error("the batch contains a duplicate");
 
 /** Creates the entry for an open handle of an outbox database that has the current schema. */
-export function createEntry(db: Handle, path: string, { clock, entropy }: StoreDeps): Entry {
+export function createEntry(db: Handle, path: string, deps: StoreDeps): Entry {
+  const { clock, entropy, onBatchProgress } = deps;
   const transact = writerOf(db, path);
+  const write = (request: CheckedRequest, index: number): Answer => {
+    onBatchProgress?.(index + 1);
+    return enqueue(db, request, clock.now(), entropy);
+  };
   return {
-    enqueue: (requests) =>
-      transact(() => requests.map((request) => enqueue(db, request, clock.now(), entropy))),
+    enqueue: (requests) => transact(() => requests.map(write)),
     enqueueNew: async (requests) => {
       const answers: Answer[] = [];
       try {
         await transact(() => {
           for (const request of requests) {
-            answers.push(enqueue(db, request, clock.now(), entropy));
+            answers.push(write(request, answers.length));
             if (answers.at(-1)?.outcome === "duplicate") throw KNOWN;
           }
         });

@@ -25,7 +25,7 @@ interface Place {
 }
 
 export interface Database extends Place {
-  /** Whether `--allow-shared-dir` was given. */
+  /** Whether `--allow-shared-dir` or `OUTBOX_ALLOW_SHARED_DIR` was given. */
   readonly allowSharedDir: boolean;
   /** The password that stood in its address, in `OUTBOX_DB` or in the settings. */
   readonly password: string | null;
@@ -102,19 +102,26 @@ export function givenDatabase(context: Context): GivenDatabase | null {
  */
 export function namingOf(context: Context, settings: Settings, path: string): Naming {
   const source = sourceAt(settings, path);
-  if (source === undefined) return namingByPath(path);
+  if (source === undefined) return namingByPath(path, context.allowSharedDir);
   const config = context.config;
   const flags = config === undefined ? "" : ` --config ${quoted(pathFrom(context, config))}`;
   // If OUTBOX_DB names another database, a number alone would mean a message in that one.
   const variable = context.env["OUTBOX_DB"] ?? "";
   const isNumberEnough =
     source === "default" && (variable === "" || isSame(pathOf(context, variable), path));
-  return { source: isNumberEnough ? null : source, flags };
+  return {
+    source: isNumberEnough ? null : source,
+    flags: flags + sharedDirFlag(context.allowSharedDir),
+  };
 }
 
 /** Returns how commands name the messages of a database that is not in the settings. */
-export function namingByPath(path: string): Naming {
-  return { source: null, flags: ` --db ${quoted(path)}` };
+export function namingByPath(path: string, allowSharedDir = false): Naming {
+  return { source: null, flags: ` --db ${quoted(path)}${sharedDirFlag(allowSharedDir)}` };
+}
+
+function sharedDirFlag(isAllowed: boolean): string {
+  return isAllowed ? " --allow-shared-dir" : "";
 }
 
 function placeOf(context: Context, settings: Settings): Place {

@@ -95,7 +95,13 @@ export async function findDatabase(
   }
   if (path !== null) {
     const allowSharedDir = context.allowSharedDir;
-    return { path, isDefault: false, allowSharedDir, password: null, naming: namingByPath(path) };
+    return {
+      path,
+      isDefault: false,
+      allowSharedDir,
+      password: null,
+      naming: namingByPath(path, allowSharedDir),
+    };
   }
   const { settings } = await lenientSettings(context, [idSource]);
   const database = databaseOf(context, settings, idSource);

@@ -60,7 +60,7 @@ function reasonOf(error: OutboxError, view: DatabaseView): Consequence {
       return { isStopped: "store", ...how };
     }
     case "older": {
-      const migrate = `outbox migrate --db ${quoted(path)}`;
+      const migrate = `outbox migrate --db ${quoted(path)}${sharedDirFlag(view)}`;
       return { remedies: [inShell("Migrate", migrate)] };
     }
     case "newer": {
@@ -68,7 +68,7 @@ function reasonOf(error: OutboxError, view: DatabaseView): Consequence {
       return { isStopped: "deliver", then: "Upgrade outbox to use this database.", remedies };
     }
     case "not installed": {
-      const install = `outbox migrate --install --db ${quoted(path)}`;
+      const install = `outbox migrate --install --db ${quoted(path)}${sharedDirFlag(view)}`;
       return { then: "", remedies: [inShell("Install the schema", install)] };
     }
     case undefined:
@@ -108,9 +108,14 @@ function withoutPath(message: string, path: string): string {
   return rest.startsWith(": ") ? rest.slice(2) : `the database${rest}`;
 }
 
-function askAgain({ source, path, configFlag }: DatabaseView): Remedy {
+function sharedDirFlag({ naming }: View): string {
+  return / --allow-shared-dir$/.exec(naming.flags)?.[0] ?? "";
+}
+
+function askAgain(view: DatabaseView): Remedy {
+  const { source, path, configFlag } = view;
   const which = source === null ? `--db ${quoted(path)}` : `--source ${source}${configFlag}`;
-  return inShell("Try again", `outbox status ${which}`);
+  return inShell("Try again", `outbox status ${which}${sharedDirFlag(view)}`);
 }
 
 /** @example sentence("free some space") === "Free some space." */

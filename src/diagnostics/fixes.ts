@@ -62,7 +62,7 @@ export function runnerFlags({
   readonly naming: Naming;
   readonly configFlag: string;
 }): string {
-  return naming.flags === configFlag ? configFlag : `${configFlag}${naming.flags}`;
+  return naming.flags.startsWith(configFlag) ? naming.flags : `${configFlag}${naming.flags}`;
 }
 
 /**

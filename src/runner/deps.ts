@@ -7,6 +7,7 @@ import type { Counters, OnEvent } from "./events.ts";
 import type { Faults } from "./faults.ts";
 import type { Notices } from "./notices.ts";
 import type { Capacity } from "./capacity.ts";
+import type { Outage } from "./outage.ts";
 import type { Plan } from "./plan.ts";
 import type { Signals } from "./signals.ts";
 import type { EntryDeps } from "./entry.ts";
@@ -39,6 +40,14 @@ export interface RunnerDeps extends EntryDeps {
   readonly onPlanChange?: (listener: () => void) => void;
   /** Waits until `plan` follows a change of the settings that was made before this call. */
   readonly refreshPlan?: () => Promise<void>;
+  /** Called at the start, and about once a second while the loop is running. */
+  readonly onHeartbeat?: (sources: readonly SourceState[]) => void;
+}
+
+/** A live view of one of the runner's databases. */
+export interface SourceState {
+  readonly name: string;
+  readonly outage: Pick<Outage, "hasAnswered" | "current">;
 }
 
 /** Where a database is, and how to open it. */

@@ -128,7 +128,7 @@ function named(names: readonly string[], all: readonly Source[]): readonly Sourc
 export function commandOf(
   operation: Operation,
   query: URLSearchParams,
-  { naming, allowSharedDir }: Source,
+  { naming }: Source,
 ): string {
   const { verb } = operation;
   const flags = new URLSearchParams(query);
@@ -141,7 +141,6 @@ export function commandOf(
       if (time !== undefined) flags.set(name, new Date(Math.round(time * 1_000)).toISOString());
     }
   }
-  if (allowSharedDir) flags.set("allow-shared-dir", "");
   const rest = Array.from(flags, ([name, value]) => flagsOf({ [name]: value })).join("");
   const [ref] = "refs" in operation ? operation.refs : [];
   if (ref !== undefined && "seq" in ref) return copyable(commandFor(verb, ref.seq, naming) + rest);

@@ -14,8 +14,10 @@ export function contextOf(
   io: Io,
   { source }: Pick<Context, "source"> = { source: args.text("source") },
 ): Context {
+  // Commands that outbox starts inherit the flag as a variable.
+  const env = args.on("allow-shared-dir") ? { ...io.env, OUTBOX_ALLOW_SHARED_DIR: "1" } : io.env;
   return {
-    env: io.env,
+    env,
     cwd: io.cwd,
     uid: io.uid,
     clock: io.clock,
@@ -25,13 +27,19 @@ export function contextOf(
     config: args.text("config"),
     db: args.text("db"),
     source,
-    allowSharedDir: args.on("allow-shared-dir"),
+    allowSharedDir: allowsSharedDir(env["OUTBOX_ALLOW_SHARED_DIR"]),
     actor: `uid ${io.uid}`,
     warn: (text) => warn(io, text),
     inform: (text) => {
       if (io.terminal().stderr) warn(io, text);
     },
   };
+}
+
+function allowsSharedDir(value: string | undefined): boolean {
+  if (value === undefined || /^(?:0|false|no|off|)$/i.test(value)) return false;
+  if (/^(?:1|true|yes|on)$/i.test(value)) return true;
+  throw new OutboxError("usage", "OUTBOX_ALLOW_SHARED_DIR is not a boolean", "set it to 1 or 0");
 }
 
 /**

@@ -70,13 +70,14 @@ async function run(args: Args, io: Io): Promise<number> {
   const { onSignal, ignoresHangup } = io.interrupts();
   const first: { signal: Signal | null } = { signal: null };
   onSignal((signal) => (first.signal ??= signal));
-  const work = await beginWork(contextOf(args, io), message, consumer);
+  const context = contextOf(args, io);
+  const work = await beginWork(context, message, consumer);
   if (work === null) return OK;
   // The command may take long. The database is closed meanwhile, because an open one counts as in
   // use.
   await io.clock.sleep(0); // lets pending signals arrive
-  const env = inheritedEnv(io.env, work.path);
-  const isEnvChanged = env["OUTBOX_DB"] !== io.env["OUTBOX_DB"];
+  const env = inheritedEnv(context.env, work.path);
+  const isEnvChanged = args.on("allow-shared-dir") || env["OUTBOX_DB"] !== io.env["OUTBOX_DB"];
   const code =
     first.signal === null
       ? await runCommand({ argv: args.rest, env, isEnvChanged, onSignal, ignoresHangup }, io)

@@ -59,7 +59,7 @@ await run([...TSC, "-p", "app"]);
 const tests = [
   process.execPath,
   "test",
-  "--timeout=120000",
+  "--timeout=300000",
   "./test/integrations",
   ...process.argv.slice(2),
 ];

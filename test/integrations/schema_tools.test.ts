@@ -49,7 +49,10 @@ class Shop implements Disposable {
     return run(["node", join(MODULES, "drizzle-kit/bin.cjs"), command], this.#dir.path);
   }
 
-  /** Uses Prisma 6, whose schema engine is on npm as WebAssembly. Prisma 7 must download its own. */
+  /**
+   * Uses Prisma 6, whose schema engine is on npm as WebAssembly; Prisma 7 must download its own.
+   * That engine leaves a timer running, so each call takes a minute.
+   */
   prismaPush(isConfigured: boolean, column = "String?"): Promise<string> {
     this.write("documented.ts", documented("prisma.config.ts"));
     this.write(
@@ -89,32 +92,41 @@ class Shop implements Disposable {
   }
 }
 
-test("drizzle-kit push creates and rebuilds a table, and install restores the views", async () => {
-  using shop = new Shop();
-  await shop.drizzleKit("push");
-  await shop.install();
-  shop.expectIntact(1, "TEXT");
-  await shop.drizzleKit("push", "integer()");
-  await shop.install();
-  shop.expectIntact(2, "INTEGER");
-});
+test.concurrent(
+  "drizzle-kit push creates and rebuilds a table, and install restores the views",
+  async () => {
+    using shop = new Shop();
+    await shop.drizzleKit("push");
+    await shop.install();
+    shop.expectIntact(1, "TEXT");
+    await shop.drizzleKit("push", "integer()");
+    await shop.install();
+    shop.expectIntact(2, "INTEGER");
+  },
+);
 
-test("drizzle-kit generate, migrate and pull leave the outbox alone", async () => {
+test.concurrent("drizzle-kit generate, migrate and pull leave the outbox alone", async () => {
   using shop = new Shop();
   for (const command of ["generate", "migrate", "pull"]) await shop.drizzleKit(command);
   shop.expectIntact(1, "TEXT");
 });
 
-test("prisma db push creates and rebuilds a table, and leaves the outbox alone", async () => {
-  using shop = new Shop();
-  await shop.prismaPush(true);
-  await shop.prismaPush(true, "Int?");
-  shop.expectIntact(1, "INTEGER");
-});
+test.concurrent(
+  "prisma db push creates and rebuilds a table, and leaves the outbox alone",
+  async () => {
+    using shop = new Shop();
+    await shop.prismaPush(true);
+    await shop.prismaPush(true, "Int?");
+    shop.expectIntact(1, "INTEGER");
+  },
+);
 
-test("after an unconfigured prisma db push, install reports the loss and starts over", async () => {
-  using shop = new Shop();
-  await shop.prismaPush(false);
-  expect(await shop.install()).toContain("lost");
-  shop.expectIntact(0, "TEXT");
-});
+test.concurrent(
+  "after an unconfigured prisma db push, install reports the loss and starts over",
+  async () => {
+    using shop = new Shop();
+    await shop.prismaPush(false);
+    expect(await shop.install()).toContain("lost");
+    shop.expectIntact(0, "TEXT");
+  },
+);

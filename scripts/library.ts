@@ -1,8 +1,9 @@
 /**
- * Builds lib/index.cjs, the library for Node 20 and later. npm runs this before it packs or installs
- * from git. `import` and `require` load the same file, so there is only one copy of each class.
+ * Builds lib/index.cjs, the library for Node 20 and later. npm runs this before it packs or
+ * installs from git. `import` and `require` load the same file, so each class exists only once.
  */
 import { join } from "node:path";
+import { version } from "../package.json" with { type: "json" };
 import * as library from "../src/index.ts";
 
 const root = join(import.meta.dir, "..");
@@ -41,7 +42,10 @@ export async function buildLibrary(outdir: string = join(root, "lib")): Promise<
     naming: "index.cjs",
     target: "node",
     format: "cjs",
-    define: Object.fromEntries(replacements.map(([name]) => [name, localName(name)])),
+    define: {
+      ...Object.fromEntries(replacements.map(([name]) => [name, localName(name)])),
+      OUTBOX_VERSION: JSON.stringify(version),
+    },
     banner: [
       '"use strict";',
       ...replacements.map(([name, code]) => `const ${localName(name)} = ${code};`),

@@ -13,7 +13,7 @@ import {
 import type { Operation } from "../app/operations.ts";
 import type { DispatchRef } from "../core/dispatch.ts";
 import { OutboxError } from "../core/errors.ts";
-import { commandFor, commandIn, readRef } from "../core/ref.ts";
+import { commandIn, readRef, refOf } from "../core/ref.ts";
 import { copyable } from "../core/text.ts";
 import { flagsOf } from "../diagnostics/fixes.ts";
 
@@ -79,6 +79,18 @@ function validate(query: URLSearchParams): v.InferOutput<typeof REQUEST> {
   throw new OutboxError("usage", `${message === TWICE ? "--" : ""}${name} ${message}`);
 }
 
+/** Splits a request with IDs from several sources into one request per source. */
+export function splitBySource(query: URLSearchParams): readonly URLSearchParams[] {
+  const others = [...query].filter(([name]) => name !== "id");
+  const groups = Map.groupBy(new Set(query.getAll("id")), (id) => readRef(id).source);
+  if (groups.size === 0) return [query];
+  return Array.from(groups.values(), (ids) => {
+    const part = new URLSearchParams(others);
+    for (const id of ids) part.append("id", id);
+    return part;
+  });
+}
+
 /** @throws OutboxError `usage`, `data` */
 export function readChangeRequest(
   query: URLSearchParams,
@@ -88,19 +100,22 @@ export function readChangeRequest(
   const input = validate(query);
   const ids = query.getAll("id");
   const [id] = ids.map(readRef);
-  if (ids.length > 1 || id?.ref === null || ids[0]?.startsWith("-"))
-    throw new OutboxError("usage", `invalid message ID "${ids.join(" ")}"`);
+  const refs = ids.map((text) => {
+    const { source, ref } = readRef(text);
+    if (ref !== null && source === id?.source && !text.startsWith("-")) return ref;
+    throw new OutboxError("usage", `invalid message ID "${text}"`);
+  });
   const sources = named(id?.source == null ? query.getAll("source") : [id.source], all);
   // A number without a source means the first one. A long id may be in any, or in two.
-  if (id !== undefined && "id" in id.ref && sources.length > 1)
-    throw new OutboxError("usage", `ID ${ids[0]} requires a source`, "use SOURCE:NUMBER");
-  const operation = operationOf(input, id?.ref, context);
+  if (refs.some((ref) => "id" in ref) && sources.length > 1)
+    throw new OutboxError("usage", `ID ${ids.join(" ")} requires a source`, "use SOURCE:NUMBER");
+  const operation = operationOf(input, refs, context);
   return { operation, sources: id ? sources.slice(0, 1) : sources };
 }
 
 function operationOf(
   input: v.InferOutput<typeof REQUEST>,
-  ref: DispatchRef | undefined,
+  refs: readonly DispatchRef[],
   context: Context,
 ): Operation {
   if (input.verb === "seen") return input;
@@ -113,8 +128,8 @@ function operationOf(
   }
   const change = parseChange(input.verb, { force: false, ...input });
   const filter = parseFilter(input, context);
-  checkSelection(input.verb, filter, { hasIds: ref !== undefined, all: input.all });
-  return ref === undefined ? { ...change, filter } : { ...change, refs: [ref] };
+  checkSelection(input.verb, filter, { hasIds: refs.length > 0, all: input.all });
+  return refs.length === 0 ? { ...change, filter } : { ...change, refs };
 }
 
 /** A page that was started for one source reaches no other. */
@@ -142,8 +157,10 @@ export function commandOf(
     }
   }
   const rest = Array.from(flags, ([name, value]) => flagsOf({ [name]: value })).join("");
-  const [ref] = "refs" in operation ? operation.refs : [];
-  if (ref !== undefined && "seq" in ref) return copyable(commandFor(verb, ref.seq, naming) + rest);
+  if ("refs" in operation) {
+    const ids = operation.refs.map((ref) => ("seq" in ref ? refOf(ref.seq, naming) : ref.id));
+    return copyable(`outbox ${verb} ${ids.join(" ")}${naming.flags}${rest}`);
+  }
   if (verb !== "seen") return copyable(commandIn(verb + rest, naming));
   // Without a source, `status` takes all of them.
   const name = naming.flags.startsWith(" --db") ? null : (naming.source ?? "default");

@@ -78,6 +78,8 @@ export interface Message<Body = unknown> {
   readonly attempt: number;
   /** Aborts at the timeout, at the end of the shutdown grace period, or if the lease is lost. */
   readonly signal: AbortSignal;
+  /** The producer's W3C trace context. The message can serve as an OpenTelemetry carrier. */
+  readonly traceparent?: string | undefined;
   /** The stored row, with the destination, keys and origin. */
   readonly dispatch: Dispatch;
 }

@@ -14,6 +14,7 @@ import {
 import { textProblem } from "../core/text.ts";
 import { MAX_TIME } from "../core/time.ts";
 import type { InboxClaim } from "../store/inbox.ts";
+import { validTraceparent } from "../core/traceparent.ts";
 
 /**
  * Names a dispatch: its id of 32 hex digits, or its short number `seq`, as a number or in digits.
@@ -109,7 +110,10 @@ export function bad(message: string, hint = ""): OutboxError {
  * @throws OutboxError `data`, with the name of the field or variable
  */
 export function requestOf(request: EnqueueRequest): CheckedRequest {
-  const checked = checkRequest(request);
+  const checked = {
+    ...checkRequest(request),
+    traceparent: validTraceparent(request.traceparent ?? process.env["TRACEPARENT"]),
+  };
   // Take all of them or none: a user of one tenant means nothing in another.
   if (ORIGIN_FIELDS.some((field) => checked[field] !== null)) return checked;
   const origin = inheritedOrigin(process.env);

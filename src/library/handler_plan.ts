@@ -52,7 +52,8 @@ export async function callHandler(
   let { body } = JSON.parse(payload) as { body: unknown };
   if (schema !== undefined)
     body = await validateBody(kind, schema, body, (text) => new Permanent(text));
-  const message = { id, kind, attempt, body, signal, dispatch };
+  const traceparent = dispatch.traceparent ?? undefined;
+  const message = { id, kind, attempt, body, signal, traceparent, dispatch };
   if (around === undefined) return run(message);
   // The attempt lasts as long as the handler, even if the hook does not wait for it.
   let running: Promise<unknown> | undefined;

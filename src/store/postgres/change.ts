@@ -40,6 +40,7 @@ import type { Client } from "./connection/client.ts";
 import { whereOf } from "./selection.ts";
 import { invariant } from "../../core/errors.ts";
 import type { Hold, HoldScope } from "../view.ts";
+import { WHOLE } from "./whole.ts";
 
 interface Target {
   readonly row: Dispatch;
@@ -60,7 +61,7 @@ export async function targetOf(
   const found = await db.get<Dispatch & { is_moving: boolean; now: number }>(
     `SELECT *, outbox.clock() AS now,
        (SELECT moving_hold IS NOT NULL FROM outbox.dispatch_outbox WHERE seq = o.seq) AS is_moving
-     FROM outbox.dispatch_whole o WHERE ${where}`,
+     FROM ${WHOLE} o WHERE ${where}`,
     ref,
   );
   if (found === null) return null;

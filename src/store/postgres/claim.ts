@@ -3,6 +3,7 @@ import type { Entropy } from "../../core/clock.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import { claimGapS, type ClaimLimits, type SettleAndClaimTerms } from "../delivery.ts";
 import type { Queries } from "./queries.ts";
+import { WHOLE } from "./whole.ts";
 
 /** Draws the beginning of the lock tokens of one call. */
 export function newSeed(entropy: Entropy): string {
@@ -69,7 +70,7 @@ export async function dispatchesOf(
   const rows =
     dispatches ??
     (await db.all<Dispatch>(
-      `SELECT * FROM outbox.dispatch_whole
+      `SELECT * FROM ${WHOLE} o
        WHERE seq = ANY ($taken::bigint[]) AND actor = $holder
          AND (starts_with(lock_token, $seed) OR status IN ('expired', 'dead_letter'))`,
       { taken, seed, holder },

@@ -10,6 +10,7 @@ import {
   secretsOf,
 } from "../../core/http.ts";
 import { type CommandFields, placeholderValue } from "../../core/template.ts";
+import { validTraceparent } from "../../core/traceparent.ts";
 import {
   readSecret,
   type Redact,
@@ -128,6 +129,8 @@ export function buildContent(
     "webhook-id": message.id,
     "webhook-timestamp": timestamp,
   };
+  const traceparent = validTraceparent(message.traceparent);
+  if (traceparent !== undefined) headers["traceparent"] = traceparent;
   for (const [name, value] of endpoint.headers) {
     const text =
       typeof value === "string" ? value : headerValue(placeholderValue(message, value.placeholder));

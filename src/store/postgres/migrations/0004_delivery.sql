@@ -624,7 +624,13 @@ BEGIN
   IF cardinality(seqs) NOT BETWEEN 1 AND most_bytes / 1024 THEN RETURN NULL; END IF;
   SELECT CASE WHEN sum(octet_length(payload)) <= most_bytes
     THEN json_agg(o) FILTER (WHERE octet_length(payload) <= most_bytes) END
-  INTO dispatches FROM outbox.dispatch_whole o WHERE seq = ANY (seqs);
+  INTO dispatches FROM (
+    SELECT seq, id, kind, deliver_to, payload, dedup_key, ordering_key, status, attempt,
+      max_attempts, next_attempt_at, ack_required, ack_token, lock_token, holder, unresolved,
+      session_id, schedule_run_id, tenant_id, user_id, user_roles, correlation_id, last_error,
+      created_at, expires_at, updated_at, reason_code, reason_summary, source, actor, metadata,
+      traceparent
+    FROM outbox.dispatch_outbox WHERE seq = ANY (seqs)) o;
   RETURN CASE WHEN octet_length(dispatches::text) <= most_bytes THEN dispatches END;
 END $$;
 

@@ -39,8 +39,8 @@ export function blockWith(page: string, text: string): Block {
 export function readerOf(page: string, machine = false): Reader {
   const reader = new Reader(machine);
   if (page === "docs/install.md") writeFirstRelease(reader);
-  // The order service imports pg and valibot.
-  if (page === "docs/library.md")
+  // These pages import npm packages.
+  if (page === "docs/library.md" || page === "docs/tracing.md")
     symlinkSync(join(ROOT, "node_modules"), reader.path("~/node_modules"));
   mkdirSync(reader.path("~/.local/bin"), { recursive: true, mode: 0o700 });
   symlinkSync(join(ROOT, "dist/outbox"), reader.path("~/.local/bin/outbox"));

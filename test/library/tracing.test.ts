@@ -114,7 +114,7 @@ test.each([
     for (const line of [
       "enqueue --kind k --to d",
       "enqueue --kind k --to d --batch -",
-      "revive d --reset-at +0s",
+      "revive d --reset-in 1h",
       "move --all --into server",
       "enqueue --kind k --to d --source server",
       "move --all --source server --into default",

@@ -85,7 +85,7 @@ async function changeByIds(
   const onProgress = await showProgress(call, change);
   for await (const [id, result] of applyToEach(distinct, change, context)) {
     outcomes.push(result);
-    onProgress(changed.length);
+    onProgress(outcomes.length);
     const cannot = `cannot ${verb} ${shortened(id.text)}:`;
     if (result.outcome === "changed") changed.push(id);
     else if (result.outcome === "live") {

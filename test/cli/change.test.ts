@@ -140,7 +140,9 @@ test("--dry-run says what would change and changes nothing", async () => {
   using place = new Place();
   await enqueue(place);
   await place.here(["cancel", "1", "--dry-run"], { stdout: "1 message would be cancelled\n" });
-  expect(await place.look(["purge", "1", "--dry-run"])).toMatchObject([{ changed: 1, refused: 0 }]);
+  expect(await place.look(["purge", "1", "--dry-run"])).toEqual([
+    { changed: 1, refused: 0, statuses: expect.any(Object) },
+  ]);
   expect(await status(place, "1")).toBe("pending");
 });
 

@@ -233,7 +233,7 @@ test("one message named twice is one message, whether it is changed or refused",
     stdout: "0 messages cancelled\n",
     stderr: /^.*cancel 1: .*expired.*\n$/,
   });
-  expect(await place.look(["purge", "1", id, "--json"].slice(0, 3))).toMatchObject([
-    { changed: 1, refused: 0 },
+  expect(await place.look(["purge", "1", id, "--json"].slice(0, 3))).toEqual([
+    { changed: 1, refused: 0, statuses: expect.any(Object) },
   ]);
 });

@@ -108,6 +108,7 @@ function insert(
     user_id: request.user_id,
     user_roles: request.user_roles,
     correlation_id: request.correlation_id,
+    traceparent: request.traceparent ?? null,
     created_at: createdAt,
     expires_at: request.expires_at,
     reason_summary: `enqueued kind=${request.kind}`,
@@ -128,12 +129,12 @@ function insert(
        id, kind, deliver_to, payload, dedup_key, ordering_key, max_attempts,
        next_attempt_at, ack_required, ack_token, session_id, schedule_run_id,
        tenant_id, user_id, user_roles, correlation_id, created_at, expires_at, updated_at,
-       reason_code, reason_summary, source, actor)
+       reason_code, reason_summary, source, actor, traceparent)
      VALUES (
        $id, $kind, $deliver_to, $payload, $dedup_key, $ordering_key, $max_attempts,
        $next_attempt_at, $ack_required, $ack_token, $session_id, $schedule_run_id,
        $tenant_id, $user_id, $user_roles, $correlation_id, $created_at, $expires_at, $created_at,
-       'dispatch.pending.enqueued', $reason_summary, 'system', 'enqueue_dispatch')
+       'dispatch.pending.enqueued', $reason_summary, 'system', 'enqueue_dispatch', $traceparent)
      RETURNING seq`,
   ).get(row);
   invariant(entered !== null, "an INSERT that succeeds returns its row");

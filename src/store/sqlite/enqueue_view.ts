@@ -10,7 +10,7 @@ type Query = (sql: string, values: (string | null)[]) => Promise<{ readonly rows
 
 const FIELDS: readonly string[] = `id kind deliver_to body dedup_key on_duplicate
   dedup_window_seconds ordering_key ack_required max_attempts expires_at not_before session_id
-  schedule_run_id emitter_role ${ORIGIN_FIELDS.join(" ")}`.split(/\s+/);
+  schedule_run_id emitter_role traceparent ${ORIGIN_FIELDS.join(" ")}`.split(/\s+/);
 
 // Both directions use JSON, because ORMs convert numbers and date-like strings in their own ways.
 const INSERT = `INSERT INTO main.dispatch_enqueue_dedup (${FIELDS.join()})

@@ -499,7 +499,9 @@ test.each(DOCUMENTS)("%s: links lead somewhere, files exist, nothing is of one m
 
 /** All that the pattern finds in our own code. */
 function foundIn(files: string, pattern: RegExp): string[] {
-  const texts = [...new Bun.Glob(files).scanSync({ cwd: ROOT })].map((file) => read(file) ?? "");
+  const texts = [...new Bun.Glob(files).scanSync({ cwd: ROOT })]
+    .filter((file) => !file.includes("node_modules/"))
+    .map((file) => read(file) ?? "");
   return texts.flatMap((text) => [...text.matchAll(pattern)].map((match) => match[1] ?? ""));
 }
 

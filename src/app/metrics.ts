@@ -4,7 +4,9 @@ import { formatDuration, shortDuration } from "../core/duration.ts";
 import { OutboxError } from "../core/errors.ts";
 import { count } from "../core/format.ts";
 import { needsPerson } from "../diagnostics/problems.ts";
-import type { Circuit, Figures } from "../store/view.ts";
+import { histogramOf, type LagCounter } from "../store/lag.ts";
+import type { OpenOptions } from "../store/options.ts";
+import type { Circuit, Figures, Lag } from "../store/view.ts";
 import type { Context } from "./context.ts";
 import { type Source, sourcesOf } from "./databases.ts";
 import { openOptions, withStore } from "./open.ts";
@@ -15,6 +17,7 @@ export interface SourceMetrics {
   readonly source: string;
   readonly path: string;
   readonly figures: Figures;
+  readonly lagByKind: readonly (readonly [kind: string, lag: Lag])[];
   /** The circuits that have been open longest. `figures.open_circuits` counts all of them. */
   readonly circuits: readonly ShownCircuit[];
 }
@@ -55,19 +58,39 @@ export interface Metrics {
 
 export async function getMetrics(context: Context): Promise<Metrics> {
   const sources = sourcesOf(context, (await lenientSettings(context)).settings);
-  const read = await Promise.all(sources.map((source) => figuresOf(source, context)));
+  return readMetrics(sources, context, (source) => openOptions(source, context));
+}
+
+export async function readMetrics(
+  sources: readonly Source[],
+  context: Context,
+  optionsOf: (source: Source) => OpenOptions,
+): Promise<Metrics> {
+  const read = await Promise.all(
+    sources.map((source) => figuresOf(source, optionsOf(source), context)),
+  );
   return {
     all: read.filter((each) => "figures" in each),
     unread: read.filter((each) => "error" in each),
   };
 }
 
-async function figuresOf(source: Source, context: Context): Promise<SourceMetrics | Unread> {
+function byKind(counters: readonly LagCounter[]): SourceMetrics["lagByKind"] {
+  const groups = Map.groupBy(counters, ({ kind }) => kind);
+  return Array.from(groups, ([kind, group]) => [kind, histogramOf(group)]);
+}
+
+async function figuresOf(
+  source: Source,
+  options: OpenOptions,
+  context: Context,
+): Promise<SourceMetrics | Unread> {
   try {
-    return await withStore(openOptions(source, context), context, async (store) => ({
+    return await withStore(options, context, async (store) => ({
       source: source.name,
       path: source.path,
       figures: await store.figures(),
+      lagByKind: byKind(await store.lagCounters()),
       circuits: byShownName(await store.circuits(MOST_CIRCUITS)),
     }));
   } catch (error) {

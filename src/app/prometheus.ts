@@ -4,10 +4,12 @@
  * unreadable.
  */
 import { escapeControls } from "../core/text.ts";
+import type { Lag } from "../store/view.ts";
 import type { SourceMetrics } from "./metrics.ts";
 
 /** The figures of a source that the page shows. */
 export interface PageFigures extends Pick<SourceMetrics, "source" | "figures"> {
+  readonly lagByKind?: SourceMetrics["lagByKind"];
   /** The circuits that are listed. `figures.open_circuits` counts all of them. */
   readonly circuits: readonly Pick<
     SourceMetrics["circuits"][number],
@@ -59,12 +61,15 @@ const METRICS: readonly Metric[] = [
     name: "outbox_dispatch_lag_seconds",
     type: "histogram",
     help: "Seconds between a message becoming due and the start of its attempt.",
-    samples: ({ figures: { lag } }) => [
-      ...lag.buckets.map(({ le, count }) => ["_bucket", { le: String(le) }, count] as const),
-      ["_bucket", { le: "+Inf" }, lag.count],
-      ["_sum", {}, lag.sum],
-      ["_count", {}, lag.count],
-    ],
+    samples: ({ figures }) => histogram(figures.lag, {}),
+  },
+  {
+    name: "outbox_delivery_lag_seconds",
+    type: "histogram",
+    help:
+      "Seconds between a message becoming due and the start of its attempt, by kind. " +
+      "Kinds over the limit of 100 share an empty kind label.",
+    samples: ({ lagByKind = [] }) => lagByKind.flatMap(([kind, lag]) => histogram(lag, { kind })),
   },
   {
     name: "outbox_attempts_total",
@@ -136,6 +141,15 @@ export function prometheus(
     ),
     ...METRICS.map((metric) => section(metric, samplesOf(metric))),
   ].join("");
+}
+
+function histogram(lag: Lag, labels: Sample[1]): readonly Sample[] {
+  return [
+    ...lag.buckets.map(({ le, count }): Sample => ["_bucket", { ...labels, le: `${le}` }, count]),
+    ["_bucket", { ...labels, le: "+Inf" }, lag.count],
+    ["_sum", labels, lag.sum],
+    ["_count", labels, lag.count],
+  ];
 }
 
 function section({ name, type, help }: Heading, samples: readonly Sample[]): string {

@@ -13,6 +13,7 @@ import type { Store } from "../store/store.ts";
 import { createSpawn } from "../transport/command/spawn.ts";
 import type { Context } from "./context.ts";
 import { type Source, sourcesOf } from "./databases.ts";
+import { type Health, HealthMonitor } from "./health.ts";
 import { createOptions } from "./open.ts";
 import { RUNNER_BUSY_MS, runnerPlan } from "./plan.ts";
 import { SettingsReloader } from "./settings_reloader.ts";
@@ -34,6 +35,7 @@ export interface Worker {
   readonly sources: () => readonly Source[];
   /** Reads the settings again, even if their file has not changed. */
   readonly reload: () => void;
+  readonly health: () => Health;
   readonly run: () => Promise<RunResult>;
 }
 
@@ -57,6 +59,7 @@ export function createWorker(context: Context, loaded: Loaded, options: WorkerOp
       onPlanChange?.();
     },
   });
+  const monitor = new HealthMonitor(clock);
   const run = async (): Promise<RunResult> => {
     const holders = await hostHolders();
     return (options.once ? runOnce : runForever)({
@@ -67,6 +70,7 @@ export function createWorker(context: Context, loaded: Loaded, options: WorkerOp
         reloader.reloadIfChanged(); // a later call returns the new plan
         return plan;
       },
+      onHeartbeat: (states) => monitor.heartbeat(states),
       refreshPlan: () => reloader.refresh(),
       onPlanChange: (listener) => void (onPlanChange = listener),
       watch: (path, onChange) =>
@@ -81,7 +85,12 @@ export function createWorker(context: Context, loaded: Loaded, options: WorkerOp
       settings: settingsName(file, sources, context),
     });
   };
-  return { sources: () => sources, reload: () => reloader.reload(), run };
+  return {
+    sources: () => sources,
+    reload: () => reloader.reload(),
+    health: () => monitor.check(),
+    run,
+  };
 }
 
 /**

@@ -13,6 +13,7 @@ export function filesBy(): Files {
     text: readText,
     // If we cannot ask, we assume that the file has an access control list.
     hasAcl: (path) => libc()?.hasAcl(path) ?? true,
+    isReadOnly,
   };
 }
 

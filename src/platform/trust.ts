@@ -24,6 +24,8 @@ export interface Files {
   text(path: string): string | null;
   /** Whether an access control list gives others rights that the mode does not show. */
   hasAcl(path: string): boolean;
+  /** Whether a read-only mount is what prevents the caller from writing to the path. */
+  isReadOnly(path: string): boolean;
 }
 
 export interface Way {
@@ -109,7 +111,7 @@ class Walk {
     }
     const end = this.#place();
     this.#noteOwner(end);
-    const isShared = end !== null && this.#isOpen(end);
+    const isShared = end !== null && this.#isOpen(end) && !this.#isReadOnly(end);
     return this.#way({ file: this.#here, isShared, link: null });
   }
 
@@ -131,7 +133,7 @@ class Walk {
     const directory = this.#place();
     this.#noteOwner(directory);
     const isOpen = directory !== null && this.#isOpen(directory);
-    const isExchangeable = isOpen && !this.#isKept(found, directory.facts);
+    const isExchangeable = isOpen && !this.#isKept(found, directory);
     if (found?.kind === "link") {
       this.#links += 1;
       if (this.#links > MOST_LINKS) return { is: "dangling" };
@@ -184,11 +186,18 @@ class Walk {
    * Whether a directory is sticky (/tmp) and so protects this name. Anybody may add a name there;
    * only its owner or the directory's may remove it. The owner of `/` is not trusted here: in a
    * container, all users that it does not know have the same number.
+   *
+   * A read-only mount, such as a ConfigMap, counts like a sticky directory. A name that belongs to
+   * another user shows that they can write through a second mount.
    */
-  #isKept(found: FileFacts | null, directory: FileFacts): boolean {
-    const isSticky = (directory.mode & 0o1000) !== 0;
+  #isKept(found: FileFacts | null, directory: FileAt): boolean {
+    const isSticky = (directory.facts.mode & 0o1000) !== 0 && this.#isTrusted(directory.facts.uid);
     const isOurs = found === null || found.uid === this.#uid || found.uid === 0;
-    return isSticky && isOurs && this.#isTrusted(directory.uid);
+    return isOurs && (isSticky || this.#isReadOnly(directory));
+  }
+
+  #isReadOnly({ path, facts }: FileAt): boolean {
+    return this.#isTrusted(facts.uid) && this.#files.isReadOnly(path);
   }
 }
 

@@ -151,8 +151,12 @@ function exists(path: string): boolean {
  */
 export function homeOf(env: Choice["env"]): string {
   if (env["HOME"]?.startsWith("/") === true) return env["HOME"];
-  const known = process.getBuiltinModule("node:os").homedir();
-  if (known.startsWith("/")) return known;
+  try {
+    const known = process.getBuiltinModule("node:os").homedir();
+    if (known.startsWith("/")) return known;
+  } catch {
+    // In a container, the uid may have no passwd entry.
+  }
   const home = users().find(({ uid }) => uid === process.getuid?.())?.home;
   return home?.startsWith("/") === true ? home : "/";
 }

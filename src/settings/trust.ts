@@ -13,7 +13,7 @@ import { attempt, readText } from "./contents.ts";
  * Reads the settings file at `path`.
  * @param path absolute
  * @param uid the caller's
- * @returns the path with all links followed, and the text
+ * @returns the path with all links followed, except those of a ConfigMap, and the text
  * @throws OutboxError `permission` when others could change it or it cannot be read; `settings`
  *   when it is no text file
  */
@@ -23,7 +23,17 @@ export function readTrusted(
 ): { readonly file: string; readonly text: string } {
   const isPlain = isPlainWay(path, uid) && plainFacts(path, "file", uid) !== null;
   const file = isPlain ? path : trustedFile(path, uid);
-  return { file, text: readText(file) };
+  return { file: isPlain ? file : stablePath(file, uid), text: readText(file) };
+}
+
+/**
+ * Kubernetes links each file of a volume into a directory such as `..2026_01_31_12_00_00.123`, and
+ * deletes that at the next update. Running commands and relative paths need the link.
+ */
+function stablePath(real: string, uid: number): string {
+  const link = real.replace(/\/\.\.\d[^/]*(?=\/)/, "");
+  if (link === real) return real;
+  return attempt(link, () => follow(link, uid, filesBy())).real === real ? link : real;
 }
 
 /**
@@ -68,7 +78,7 @@ function refusal(exposure: Exposure, file: string, uid: number): OutboxError {
       return new OutboxError(
         "permission",
         `the settings file ${escapeControls(file)} is reached through a symlink that other users can change: ${name}`,
-        "pass the real path with --config",
+        "restrict write access to the symlink's directory, mount it read-only, or pass a file outside it with --config",
       );
     case "owner":
       return new OutboxError(

@@ -6,6 +6,8 @@ export interface Access {
   readonly token: string | null;
   /** The address of the page at a proxy. Its path ends with a slash. */
   readonly origin: URL | null;
+  /** The host that the server listens on, if the user named one. */
+  readonly host?: string | undefined;
 }
 
 /** A request that the server does not serve. */
@@ -40,27 +42,44 @@ export const SAFE_HEADERS: Readonly<Record<string, string>> = {
   "cache-control": "no-store",
 };
 
-const PROXY_HINT = "behind a proxy, pass the public URL to outbox web --origin";
+const PROXY_HINT = "behind a proxy or DNS name, pass the public URL to outbox web --origin";
 
-/** Any port is right, because `ssh -L` changes it. */
-const LOOPBACK = /^(?:127\.0\.0\.1|localhost|\[::1\])(?::\d{1,5})?$/;
+/** Any port is right, because `ssh -L` and container runtimes change it. */
+function withoutPort(host: string): string {
+  return host.toLowerCase().replace(/:\d{1,5}$/, "");
+}
+
+export function isLoopback(host: string): boolean {
+  return ["127.0.0.1", "localhost", "[::1]"].includes(withoutPort(host));
+}
+
+export function isAllInterfaces(host: string | undefined): boolean {
+  return host === "0.0.0.0" || host === "[::]";
+}
+
+/** On all interfaces, any IP address may be ours. DNS rebinding only works with a name. */
+function isOwnHost(host: string, listening: Access["host"]): boolean {
+  const name = withoutPort(host);
+  if (isLoopback(host) || name === listening) return true;
+  return isAllInterfaces(listening) && /^(?:\d+(?:\.\d+){3}|\[[\da-f:.]+\])$/.test(name);
+}
 
 /**
  * Checks Host and Origin. Any site can make its own name lead to the loopback, and can make a
  * browser send a request there.
  * @throws Refusal
  */
-export function checkSite({ headers, method }: Request, { origin }: Access): void {
+export function checkSite({ headers, method }: Request, { origin, host: listening }: Access): void {
   const host = (headers.get("host") ?? "").toLowerCase();
-  const isLoopback = LOOPBACK.test(host);
+  const isOwn = isOwnHost(host, listening);
   // Some proxies pass the name on without its port.
-  if (!isLoopback && host !== origin?.host && host !== origin?.hostname)
+  if (!isOwn && host !== origin?.host && host !== origin?.hostname)
     throw new Refusal(421, "host not allowed", PROXY_HINT);
   const from = headers.get("origin");
   const fits =
     from === null
       ? method === "GET" || method === "HEAD"
-      : from === origin?.origin || (isLoopback && from === `http://${host}`);
+      : from === origin?.origin || (isOwn && from === `http://${host}`);
   if (!fits) throw notFromPage();
 }
 

@@ -1,9 +1,18 @@
-/** Listens on a port of the loopback, or on a socket that only its owner can open. */
+/** Listens on a TCP port, or on a socket that only its owner can open. */
 import { lstatSync, rmSync } from "node:fs";
 import { isDenied, OutboxError, refusedCode, refusedWords } from "../core/errors.ts";
 
-/** Port 0 is any free port. The path of a socket is absolute. */
-export type Endpoint = { readonly port: number } | { readonly socket: string };
+export interface TcpEndpoint {
+  /** 0 is any free port. */
+  readonly port: number;
+  /** As in a URL, so IPv6 has brackets. Defaults to the loopback. */
+  readonly host?: string | undefined;
+  /** What to suggest if the address cannot be used. */
+  readonly hint?: string | undefined;
+}
+
+/** The path of a socket is absolute. */
+export type Endpoint = TcpEndpoint | { readonly socket: string };
 
 type Server = Bun.Server<undefined>;
 type Fetch = (request: Request, server: Server) => Promise<Response>;
@@ -17,8 +26,10 @@ const MAX_SOCKET_BYTES = 103;
 export async function listen(endpoint: Endpoint, uid: number, fetch: Fetch): Promise<Server> {
   const options = { fetch, development: false, maxRequestBodySize: MAX_BODY_BYTES };
   try {
-    if ("port" in endpoint)
-      return Bun.serve({ ...options, ...endpoint, hostname: "127.0.0.1", reusePort: false });
+    if ("port" in endpoint) {
+      const hostname = endpoint.host?.replaceAll(/[[\]]/g, "") ?? "127.0.0.1";
+      return Bun.serve({ ...options, port: endpoint.port, hostname, reusePort: false });
+    }
     await freeSocket(endpoint.socket, uid);
     // A chmod afterwards would leave a moment in which others can connect.
     const mask = process.umask(0o177);
@@ -62,7 +73,12 @@ async function isAbandoned(unix: string): Promise<boolean> {
 function cannotListen(endpoint: Endpoint, kind: OutboxError["kind"], why: string): OutboxError {
   const [where, hint] =
     "port" in endpoint
-      ? [`port ${endpoint.port}`, "choose another --port, or omit it to use a free port"]
+      ? [
+          endpoint.host === undefined
+            ? `port ${endpoint.port}`
+            : `${endpoint.host}:${endpoint.port}`,
+          endpoint.hint ?? "choose another --port, or omit it to use a free port",
+        ]
       : [endpoint.socket, "choose another --socket"];
   return new OutboxError(kind, `cannot listen on ${where}: ${why}`, hint);
 }

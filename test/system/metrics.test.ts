@@ -4,6 +4,7 @@
  */
 import { expect, test } from "bun:test";
 import { prometheus } from "../../src/app/prometheus.ts";
+import { startListening } from "../cli/listening.ts";
 import { Workstation, sh } from "../cli/running.ts";
 
 /**
@@ -45,6 +46,10 @@ test("promtool takes the page of an empty database, and that of one with everyth
   await place.start(["run", "--once"]);
   const page = await place.run(["stats", "--prometheus"], { stdout: /outbox_circuit_open\{/ });
   expect(page.match(/^outbox_attempts_total\{source="default"/gm)).toHaveLength(101);
+  expect(page.match(/^outbox_delivery_lag_seconds_count\{source="default"/gm)).toHaveLength(101);
+  expect(await (await (await startListening(place)).get("/metrics")).text().then(promtool)).toEqual(
+    { code: 0, said: "" },
+  );
   expect(promtool(`${page}\n`)).toEqual({ code: 0, said: "" });
 });
 
@@ -54,4 +59,14 @@ test("a page that is broken is noticed, and so is a name that is unwise", () => 
     promtool("# HELP outbox_attempts x\n# TYPE outbox_attempts counter\noutbox_attempts 1\n").code,
   ).not.toBe(0);
   expect(promtool(prometheus([]))).toEqual({ code: 0, said: "" });
+});
+
+test.each([
+  ["check", "../../docs/alerts.yaml"],
+  ["test", "../fixtures/alerts_test.yaml"],
+])("the example alerts pass promtool %s rules", (verb, file) => {
+  const { exitCode, stderr } = Bun.spawnSync(["promtool", verb, "rules", file], {
+    cwd: import.meta.dir,
+  });
+  expect([exitCode, stderr.toString().trim()]).toEqual([0, ""]);
 });

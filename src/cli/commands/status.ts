@@ -111,6 +111,7 @@ export async function printStatus(args: Args, io: Io, name: Name): Promise<Statu
     const value = args.text(flag);
     return value === undefined ? [] : [[flag, value] as const];
   });
+  if (args.on("allow-shared-dir")) given.push(["allow-shared-dir", ""]);
   const command = `outbox ${name}${flagsOf(Object.fromEntries(given))}`;
   printReport(statusScreen(facts, io.terminal(), command), io);
   return facts;

@@ -8,12 +8,14 @@ import { OutboxError } from "../../core/errors.ts";
 import { shortened } from "../../core/format.ts";
 import { escapeControls } from "../../core/text.ts";
 import { openBrowser } from "../../transport/command/browser.ts";
+import { isAllInterfaces, isLoopback } from "../../web/access.ts";
 import { type Endpoint, listen } from "../../web/listen.ts";
 import { pageFiles } from "../../web/page_files.ts";
 import { Routes } from "../../web/routes.ts";
 import { answer } from "../../web/server.ts";
 import type { Args } from "../args/args.ts";
 import { contextOf } from "../args/context.ts";
+import { parseHost } from "../args/endpoint.ts";
 import { exactText, wholeNumber } from "../args/values.ts";
 import { OK } from "../exit.ts";
 import type { Io } from "../terminal/io.ts";
@@ -26,12 +28,16 @@ export default defineCommand<Arguments>({
     name: "web",
     group: "Monitoring",
     description: "Start the web dashboard",
-    usage: "web [--port N | --socket PATH] [--origin URL] [--open] [--read-only]",
+    usage: "web [--host HOST] [--port N | --socket PATH] [--origin URL] [flags]",
     details: [
       "Serves the dashboard on 127.0.0.1 and prints its URL. Use it to browse, retry, cancel, hold, resume and purge messages. Delivery still requires a runner.",
       "The URL contains an access token that changes at every start. With --socket there is no token, and file permissions control access.",
+      "With --host the token is still required, and travels unencrypted. To reach the dashboard under another DNS name, pass its URL with --origin.",
     ],
-    excludes: [["port", "socket"]],
+    excludes: [
+      ["port", "socket"],
+      ["host", "socket"],
+    ],
     examples: [
       { line: "outbox web --open", description: "Open the dashboard in your browser" },
       {
@@ -42,6 +48,11 @@ export default defineCommand<Arguments>({
     exits: [65, 74, 75, 77, 78],
   },
   args: {
+    host: {
+      type: "string",
+      valueHint: "HOST",
+      description: "Address to listen on, such as 0.0.0.0 (default: 127.0.0.1)",
+    },
     port: {
       type: "string",
       valueHint: "N",
@@ -77,14 +88,18 @@ async function run(args: Args, io: Io): Promise<number> {
     allowNetworkFs: args.on("allow-network-fs"),
     stop,
   });
-  const site = { access: { token, origin }, files: await pageFiles(), routes: routes.byName };
+  const host = "port" in endpoint ? endpoint.host : undefined;
+  const site = { access: { token, origin, host }, files: await pageFiles(), routes: routes.byName };
   const server = await listen(endpoint, io.uid, (request, self) => answer(site, request, self));
   using cleanUp = new DisposableStack();
   try {
-    const own = "port" in endpoint ? `http://127.0.0.1:${server.port}/` : endpoint.socket;
+    const shownHost = host === undefined || isAllInterfaces(host) ? "127.0.0.1" : host;
+    const own = "port" in endpoint ? `http://${shownHost}:${server.port}/` : endpoint.socket;
     const address = `${origin?.href ?? own}${token === null ? "" : `#${token}`}`;
     await io.outAsync(`${escapeControls(address)}\n`);
     if (origin !== null) warn(io, `point the reverse proxy at ${own}`);
+    if (host !== undefined && !isLoopback(host))
+      warn(io, `listening on ${host} without TLS; use a trusted network or a TLS proxy`);
     if (io.terminal().stderr) io.err(greeting(token !== null, args.on("read-only")));
     const tell = (why: string): void =>
       warn(io, `cannot open a browser: ${why}; open the URL manually`);
@@ -113,7 +128,12 @@ function greeting(hasToken: boolean, isReadOnly: boolean): string {
 
 function endpointOf(args: Args, io: Io): Endpoint {
   const socket = exactText(args, "socket", "use another path");
-  if (socket === undefined) return { port: wholeNumber(args, "port", 0, 65_535) ?? 0 };
+  if (socket === undefined) {
+    const [host, port] = [args.text("host"), wholeNumber(args, "port", 0, 65_535) ?? 0];
+    if (host === undefined) return { port };
+    const hint = "choose a free --port, and a --host that is an address of this machine";
+    return { port, host: parseHost(host, "host"), hint };
+  }
   if (args.on("open") && args.text("origin") === undefined)
     throw new OutboxError(
       "usage",

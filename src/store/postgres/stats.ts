@@ -11,7 +11,7 @@ function readCounters(db: Queries): Promise<Counter[]> {
   return db.all(`SELECT * FROM outbox.dispatch_totals WHERE n <> 0 ORDER BY kind, name, reason`);
 }
 
-/** Claims from before migration "lag" have an empty kind. */
+/** Claims from before migration 6 have an empty kind. */
 export async function lagCounters(db: Queries): Promise<LagCounter[]> {
   return lagIn(await readCounters(db));
 }

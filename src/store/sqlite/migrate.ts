@@ -14,6 +14,7 @@ import revisionColumn from "./migrations/0008_revision.sql" with { type: "text" 
 import dedup from "./migrations/0009_dedup.sql" with { type: "text" };
 import delivery from "./migrations/0010_delivery.sql" with { type: "text" };
 import handlers from "./migrations/0011_handlers.sql" with { type: "text" };
+import lag from "./migrations/0013_lag.sql" with { type: "text" };
 import { notWhole } from "../schema_errors.ts";
 import { ownership } from "./file/ownership.ts";
 import schema from "./schema.sql" with { type: "text" };
@@ -35,7 +36,7 @@ const FIRST_ELEVEN: readonly string[] = [
 ];
 
 /** The step at index n brings a database from revision n to n + 1. Released steps are frozen. */
-export const MIGRATIONS: readonly string[] = [...FIRST_ELEVEN, oneLineViews(FIRST_ELEVEN)];
+export const MIGRATIONS: readonly string[] = [...FIRST_ELEVEN, oneLineViews(FIRST_ELEVEN), lag];
 
 /** Extracts the last definition of each view and trigger, in the order of creation. */
 function viewsAndTriggers(migrations: readonly string[]): string[] {

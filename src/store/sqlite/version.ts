@@ -12,7 +12,7 @@ export const SCHEMA_VERSION: number = 7;
 export const BASELINE_REVISION: number = 7;
 
 /** The number of migrations in `migrate.ts`. */
-export const SCHEMA_REVISION: number = 12;
+export const SCHEMA_REVISION: number = 13;
 
 /** The tables of the schema. A test compares them with `schema.sql`. */
 export const TABLES: readonly string[] = [
@@ -25,6 +25,7 @@ export const TABLES: readonly string[] = [
   "dispatch_holds",
   "dispatch_inbox",
   "dispatch_kinds",
+  "dispatch_lag",
   "dispatch_lanes",
   "dispatch_moving",
   "dispatch_outbox",

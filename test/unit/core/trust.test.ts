@@ -53,6 +53,7 @@ function files(
     },
     target: (link) => all[link]?.[3]?.to ?? "",
     text: (path) => texts[path] ?? null,
+    isReadOnly: () => false,
     hasAcl: (path) => listed.includes(path),
   };
 }

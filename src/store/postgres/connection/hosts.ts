@@ -90,8 +90,7 @@ function loginFor(
   }
   const isMacSocket = omitted.includes("PGHOST") && process.platform === "darwin";
   const host = isMacSocket ? { ...listed, name: "/tmp" } : listed;
-  const user =
-    address.user ?? env["USER"] ?? process.getBuiltinModule("node:os").userInfo().username;
+  const user = address.user ?? env["USER"] ?? systemUser();
   const { passfile = env["PGPASSFILE"], options, pgbouncer } = parameters;
   const [tls, fallbackTls] = tlsChoices(host, parameters, env);
   return {
@@ -113,4 +112,13 @@ function loginFor(
       "outbox",
     isPooled: pgbouncer === "true",
   };
+}
+
+function systemUser(): string {
+  try {
+    return process.getBuiltinModule("node:os").userInfo().username;
+  } catch {
+    const message = "the connection URL has no user, and the current uid has no name";
+    throw new OutboxError("usage", message, "use postgres://USER@HOST/DATABASE");
+  }
 }

@@ -13,7 +13,7 @@ import { SCHEMA_REVISION, schemaOf, TABLES } from "../version.ts";
  * The sum of a database that release 05bde28 created, after migration. That release formatted its
  * triggers differently. A new migration changes the sum; test/store/releases.test.ts reports it.
  */
-const RELEASED_SUM = "9206882187613162800";
+const RELEASED_SUM = "3437076914485093621";
 
 let sums: readonly string[] | undefined;
 

@@ -99,7 +99,9 @@ function makeDirectory(directory: string): void {
       throw new OutboxError(
         isDenied(error) ? "permission" : "io",
         `cannot create directory ${at}: ${refusedWords(error)}`,
-        "create it manually, or choose another database with --db",
+        at === "/.local"
+          ? "this user has no home directory: set OUTBOX_DB, or set HOME to a writable directory"
+          : "create it manually, or choose another database with --db",
         { cause: error },
       );
     }

@@ -1,0 +1,54 @@
+/** Serves `/metrics` and `/healthz` for a runner. */
+import type { Context } from "../app/context.ts";
+import { scrapeInThread } from "../app/thread.ts";
+import type { Worker } from "../app/worker.ts";
+import { isLoopback, SAFE_HEADERS } from "./access.ts";
+import { listen, type TcpEndpoint } from "./listen.ts";
+
+interface MonitoringOptions {
+  readonly endpoint: TcpEndpoint;
+  readonly allowNetworkFs: boolean;
+  readonly onError: (error: unknown) => void;
+}
+
+const PROMETHEUS_TEXT = "text/plain; version=0.0.4; charset=utf-8";
+
+export function serveMonitoring(
+  context: Context,
+  worker: Worker,
+  { endpoint, allowNetworkFs, onError }: MonitoringOptions,
+): Promise<Bun.Server<undefined>> {
+  // Concurrent requests share one read, so there is never more than one thread.
+  let reading: Promise<string> | null = null;
+  const metrics = async (): Promise<Response> => {
+    reading ??= scrapeInThread({ sources: worker.sources(), allowNetworkFs }, context).finally(
+      () => (reading = null),
+    );
+    try {
+      return respond(200, await reading, { "content-type": PROMETHEUS_TEXT });
+    } catch (error) {
+      onError(error);
+      return respond(500, "cannot read the metrics; see the runner's log\n");
+    }
+  };
+  return listen(endpoint, context.uid, async (request, server) => {
+    // Any website can make its own name resolve to the loopback.
+    if (endpoint.host === undefined && !isLoopback(request.headers.get("host") ?? "localhost"))
+      return respond(421, "host not allowed; use --listen HOST:PORT\n");
+    const path = URL.parse(request.url, "http://localhost")?.pathname;
+    if (path !== "/metrics" && path !== "/healthz")
+      return respond(404, "not found; use /metrics or /healthz\n");
+    if (!["GET", "HEAD"].includes(request.method))
+      return respond(405, "method not allowed\n", { allow: "GET, HEAD" });
+    if (path === "/metrics") {
+      server.timeout(request, 60);
+      return metrics();
+    }
+    const health = worker.health();
+    return Response.json(health, { status: health.healthy ? 200 : 503, headers: SAFE_HEADERS });
+  });
+}
+
+function respond(status: number, text: string, headers: Record<string, string> = {}): Response {
+  return new Response(text, { status, headers: { ...SAFE_HEADERS, ...headers } });
+}

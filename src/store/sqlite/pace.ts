@@ -52,7 +52,11 @@ export const LIMIT_ENDS = `
   WHERE ${nextLaneStart("$present")} > $now`;
 
 /** Records that the attempt of this dispatch starts now. */
-export function noteStart(db: Handle, { kind, deliver_to: to }: Dispatch, terms: PaceTerms): void {
+export function noteStart(
+  db: Handle,
+  { kind, deliver_to: to }: Pick<Dispatch, "kind" | "deliver_to">,
+  terms: PaceTerms,
+): void {
   const paceS = terms.routeLimits?.get(kind)?.paceS;
   if (paceS === 0) return;
   if (paceS !== undefined) {

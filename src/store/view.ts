@@ -5,7 +5,7 @@ import type { Explainable, Situation } from "../diagnostics/explain.ts";
 import type { Status } from "../core/lifecycle.ts";
 
 /** A dispatch as lists show it: without payload and tokens. */
-export type Listed = Omit<Dispatch, "payload" | "ack_token" | "lock_token">;
+export type Listed = Omit<Dispatch, "payload" | "ack_token" | "lock_token" | "traceparent">;
 
 /**
  * A filter. A dispatch matches if it matches every given field. It matches a field with several

@@ -11,6 +11,7 @@ import type { Store } from "../store/store.ts";
 import type { Page } from "../store/view.ts";
 import { type Filter, selectionIn } from "./filters.ts";
 import type { OpenSource } from "./open.ts";
+import { type Search, searchMessages } from "./search.ts";
 import { inspectSource, type Inspector, surroundingsOf } from "./surroundings.ts";
 
 type Row = Awaited<ReturnType<Store["list"]>>[number];
@@ -21,6 +22,8 @@ export interface Listing {
   readonly naming: Naming;
   /** When it was enqueued, by the clock of this machine. */
   readonly createdAt: number;
+  /** In a search, the content that matched. */
+  readonly preview?: string | undefined;
 }
 
 export interface ExplainedListing extends Listing {
@@ -29,6 +32,7 @@ export interface ExplainedListing extends Listing {
 
 export interface ListOptions extends Pick<Page, "limit" | "oldestFirst"> {
   readonly selection: Filter;
+  readonly search?: Search | null;
   /** The message after which the page begins. Requires a single source. */
   readonly after: DispatchRef | null;
 }
@@ -87,11 +91,18 @@ async function* chunksOf(
   let after = page.after === null ? null : await seqOf(store, page.after);
   for (let left = page.limit === 0 ? Number.POSITIVE_INFINITY : page.limit; left > 0;) {
     const limit = Math.min(left, CHUNK);
-    const rows = await store.list({ ...page, selection, after, limit });
+    const chunk = { ...page, selection, after, limit };
+    const found = page.search ? await searchMessages(store, page.search, chunk) : null;
+    const rows = found?.rows ?? (await store.list(chunk));
     if (rows.length > 0)
-      yield rows.map((row) => ({ row, naming, createdAt: row.created_at - aheadS }));
-    if (rows.length < limit) return;
-    after = rows.at(-1)?.seq ?? null;
+      yield rows.map((row) => ({
+        row,
+        naming,
+        createdAt: row.created_at - aheadS,
+        preview: found?.previews.get(row.seq),
+      }));
+    after = (rows.length < limit ? found?.stoppedAt : rows.at(-1)?.seq) ?? null;
+    if (after === null) return;
     left -= rows.length;
   }
 }

@@ -57,10 +57,12 @@ async function previewIds(
   const outcomes = await whenUnlocked(options, () =>
     apply(store, operation, { ...options, dryRun: true }),
   );
-  const found = outcomes.filter((each) => each.outcome !== "not_found");
+  const existing = outcomes.filter((each) => each.outcome !== "not_found");
+  const changed = existing.filter(({ outcome }) => outcome === "changed");
+  // Refused messages are left out, because they could become eligible before the user confirms.
+  const found = changed.length > 0 ? changed : existing;
   const counts = new Map<string, number>();
-  for (const { outcome, row } of found)
-    if (outcome === "changed") counts.set(row.deliver_to, (counts.get(row.deliver_to) ?? 0) + 1);
+  for (const { row } of changed) counts.set(row.deliver_to, (counts.get(row.deliver_to) ?? 0) + 1);
   return {
     operation: { ...operation, refs: found.map(({ row }) => ({ seq: row.seq })) },
     changes: counts.size > 0,

@@ -9,6 +9,7 @@ import { type Filter, selectionIn } from "./filters.ts";
 import { findMessage, type MessageId } from "./message_ids.ts";
 import type { Listing } from "./messages.ts";
 import type { OpenSource } from "./open.ts";
+import { keepMatches, type Search } from "./search.ts";
 
 /** The longest wait. The file system may miss a change, and messages come due without one. */
 const POLL_MS = 1_000;
@@ -85,7 +86,7 @@ export async function* wakeups(
 export async function* watchMessages(
   sources: readonly OpenSource[],
   filter: Filter,
-  options: WatchOptions,
+  options: WatchOptions & { readonly search?: Search | null },
 ): AsyncGenerator<readonly Pick<Listing, "row" | "naming">[]> {
   const marks = new Map<Store, Mark>();
   const outages = new Outages(options);
@@ -98,7 +99,11 @@ export async function* watchMessages(
           store.moved(selection, marks.get(store) ?? null),
         );
         if (page === undefined) break;
-        const { rows, mark, more } = page;
+        const { mark, more } = page;
+        const rows = options.search
+          ? await outages.tolerate(store, keepMatches(store, options.search, page.rows))
+          : page.rows;
+        if (rows === undefined) break;
         marks.set(store, mark);
         hasMore = more;
         if (rows.length > 0) yield rows.map((row) => ({ row, naming }));

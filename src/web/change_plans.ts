@@ -34,7 +34,7 @@ import { escapeControls, isAddress } from "../core/text.ts";
 import { noteLine } from "../diagnostics/fixes.ts";
 import { countRefused } from "../store/operations.ts";
 import { Refusal } from "./access.ts";
-import { commandOf, readChangeRequest } from "./change_request.ts";
+import { commandOf, readChangeRequest, splitBySource } from "./change_request.ts";
 import type { ChangeReport, Preview } from "./change_shapes.ts";
 import { notesOf, summaryOf } from "./preview.ts";
 
@@ -67,11 +67,15 @@ export class ChangePlans {
   /** @throws OutboxError if the request is wrong, or if none of its sources answers */
   async preview(query: URLSearchParams, stop: AbortSignal): Promise<Preview> {
     const { context, readOnly: isReadOnly } = this;
-    const request = readChangeRequest(query, await currentSources(context), context);
+    const all = await currentSources(context);
+    const targets = splitBySource(query).flatMap((part) => {
+      const { operation, sources } = readChangeRequest(part, all, context);
+      return sources.map((source) => ({ source, operation, ids: part.getAll("id") }));
+    });
     const effects: (Effect & Part)[] = [];
     const errors: OutboxError[] = [];
     const notes: string[] = [];
-    for (const source of request.sources) {
+    for (const { source, operation, ids } of targets) {
       try {
         await withStore(openOptions(source, context), context, async (store) => {
           if (!isReadOnly && (await store.health())?.mayChange === false)
@@ -80,8 +84,8 @@ export class ChangePlans {
               "this database role has read-only access",
               "connect with a role that has run access",
             );
-          const effect = await preview(store, request.operation, { ...context, signal: stop });
-          for (const note of notesOf(effect, query.get("id"), await store.now()))
+          const effect = await preview(store, operation, { ...context, signal: stop });
+          for (const note of notesOf(effect, ids, await store.now()))
             notes.push(sentence(source, note));
           effects.push({ ...effect, source });
         });
@@ -89,14 +93,16 @@ export class ChangePlans {
         if (!(error instanceof OutboxError)) throw error;
         errors.push(error);
         // A missing database has no messages.
-        if (error.kind !== "no") notes.push(sentence(source, `skipped: ${errorText(error)}`));
+        if (error.kind !== "no" || ids.length > 0)
+          notes.push(sentence(source, `skipped: ${errorText(error)}`));
       }
     }
-    if (effects.length === 0) throw errors[0];
+    const [first] = effects;
+    if (first === undefined) throw errors[0];
     const parts = effects.filter(({ changes }) => changes);
     const shown = parts.length === 0 ? effects : parts;
     return {
-      ...summaryOf(request.operation.verb, effects),
+      ...summaryOf(first.operation.verb, effects),
       notes,
       command: shown.map(({ operation, source }) => commandOf(operation, query, source)).join("\n"),
       isReadOnly,

@@ -3,6 +3,7 @@
  *
  * `GET api/preview?verb=VERB&...` returns a `Preview`. The other parameters are `id`, or flags of
  * the command by their names; `all` has no value. Without `source`, a filter means every source.
+ * `id` may be repeated.
  *
  * `POST api/change?plan=PLAN` does what the preview said, and returns a `ChangeReport`.
  *

@@ -68,16 +68,20 @@ function refusedCount({ refused, outcomes = [] }: Effect): number {
 }
 
 /**
- * @param id the ID in the request, if any
+ * @param ids the IDs of this source as they were requested
  * @param now the time of the database
- * @throws OutboxError `no` if no message has that ID
+ * @throws OutboxError `no` if none of these messages exists
  */
-export function notesOf(effect: Effect, id: string | null, now: number): readonly string[] {
-  const { operation, counts, unread = 0, refused, outcomes: [result] = [], resumed } = effect;
-  if ("refs" in operation && result !== undefined && result.outcome !== "changed") {
-    const note = `cannot ${operation.verb} ${id}: ${refusalOf(result, operation, now)}`;
-    if (result.outcome === "not_found") throw new OutboxError("no", note);
-    return [note];
+export function notesOf(effect: Effect, ids: readonly string[], now: number): readonly string[] {
+  const { operation, counts, unread = 0, refused, outcomes = [], resumed } = effect;
+  if ("refs" in operation) {
+    const notes = outcomes.flatMap((result, at) =>
+      result.outcome === "changed"
+        ? []
+        : `cannot ${operation.verb} ${ids[at]}: ${refusalOf(result, operation, now)}`,
+    );
+    if (operation.refs.length === 0) throw new OutboxError("no", notes.join("; "));
+    return notes;
   }
   if ("filter" in operation && refused !== undefined) {
     const read = counts.values().reduce((sum, each) => sum + each, 0);

@@ -6,9 +6,10 @@
  *     GET api/message?id=shop:12                        Message; 404 if there is none
  *
  * FILTER is the flags of `ls` by name, and they repeat as there: status, kind, to, reason,
- * dedup-key, ordering-key, since, before, source. Times are epoch seconds by the clock of the
- * server's machine. In all text, control characters are written out. Only terms and choices
- * have exact values, because they go back to the server.
+ * dedup-key, ordering-key, since, before, source, search, correlation-id, tenant-id.
+ *
+ * Times are epoch seconds by the clock of the server's machine. In all text, control characters
+ * are written out. Only terms and choices have exact values, because they go back to the server.
  */
 import type { Verb } from "./change_shapes.ts";
 
@@ -138,6 +139,13 @@ export interface Row {
   readonly said: string | null;
 }
 
+export interface ListRow extends Row {
+  /** A few lines of content. In a search, they show the match. */
+  readonly preview: string;
+  /** False if the dashboard, or its role in this source, is read-only. */
+  readonly mayChange: boolean;
+}
+
 export interface Count {
   readonly count: number;
   /** Whether counting stopped early, so that there are at least `count`. */
@@ -152,7 +160,7 @@ export interface Choice {
 
 export interface Messages extends Frame {
   /** The newest first. */
-  readonly rows: readonly Row[];
+  readonly rows: readonly ListRow[];
   readonly total: Count;
   /** By status, and `all`: within the other filters. `expired` includes cancelled messages. */
   readonly counts: Readonly<Record<string, Count>>;
@@ -201,6 +209,8 @@ export interface Message extends Frame, Row {
   /** Both are indented, with line breaks. */
   readonly body: string;
   readonly envelope: string;
+  /** The strings in the body that have several lines. */
+  readonly texts: readonly { readonly path: string; readonly text: string }[];
   readonly history: readonly {
     readonly at: number;
     readonly status: string;

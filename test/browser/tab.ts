@@ -90,6 +90,7 @@ export class Tab implements AsyncDisposable {
 
   async confirm(): Promise<void> {
     await this.page.click("dialog [type=submit]");
+    await this.page.waitForSelector("dialog", { hidden: true });
     await this.shows("Done.", ".report");
   }
 

@@ -31,6 +31,7 @@ export const VIEWS: Readonly<Record<State, readonly View[]>> = {
     { name: "week", text: "Last week", query: "?range=week" },
     { name: "list", text: "Older", query: LIST },
     { name: "pending", text: "38 messages", query: `${LIST}&status=pending` },
+    { name: "search", text: "your turn", query: `${LIST}&search=TURN` },
     { name: "no-match", text: "No messages match", query: `${LIST}&to=nobody` },
     { name: "dead", text: "Broken pipe", kind: "archive" },
     { name: "behind", text: "ordering key", kind: "order" },

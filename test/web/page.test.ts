@@ -16,7 +16,7 @@ import type { Ask } from "../../src/web/page/server/answer.ts";
 import { oneAtATime } from "../../src/web/page/server/one_at_a_time.ts";
 import { isNumberOf, labelOn, stepsFor } from "../../src/web/page/steps.ts";
 import { age, cappedFigure, inOwnZone, momentOf, totalOf } from "../../src/web/page/words.ts";
-import type { Bucket, Messages, Row } from "../../src/web/shapes.ts";
+import type { Bucket, Messages, ListRow } from "../../src/web/shapes.ts";
 
 describe("an address", () => {
   test("carries any value unchanged, also of a flag that repeats", () => {
@@ -29,7 +29,11 @@ describe("an address", () => {
           ["to", other],
         ];
         expect(through(listAddress(filter))).toEqual({ view: "messages", filter, after: null });
-        expect(through(addressOf({ id: one }))).toEqual({ view: "message", id: one });
+        expect(through(addressOf({ id: one }))).toEqual({
+          view: "message",
+          id: one,
+          orSearch: false,
+        });
       }),
     );
   });
@@ -100,7 +104,7 @@ describe("the chart", () => {
 });
 
 describe("the list", () => {
-  const ROW = { ref: "1" } as Row;
+  const ROW = { ref: "1" } as ListRow;
 
   /** Gives these answers in turn, and the last one for ever. */
   function serverOf(...answers: Partial<Messages>[]) {

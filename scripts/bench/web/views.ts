@@ -32,6 +32,17 @@ const VIEWS: Readonly<Record<string, readonly string[]>> = {
   "list, few or none match": lists(RARE),
   "list of dead letters, filtered": lists([...RARE, ...COMMON].map((each) => `${DEAD}&${each}`)),
   "list, deep page": lists(["", DEAD, "kind=rare"].map((each) => `${each}&after=200000`)),
+  "list, content search": lists([
+    "search=order+305",
+    "search=once-700",
+    "search=xxx",
+    "search=body",
+    "search=注文",
+    "search=absent&after=200000",
+    `search=absent&${DEAD}`,
+    "correlation-id=absent",
+    "tenant-id=absent",
+  ]),
   message: ["message?id=11", "message?id=1100550"],
   "dialogue, one message or those that wait": [
     "preview?verb=purge&id=11",

@@ -10,6 +10,7 @@ import {
   streamMessages,
 } from "../../app/messages.ts";
 import type { OpenSource } from "../../app/open.ts";
+import { parseSearch } from "../../app/search.ts";
 import { lenientSettings } from "../../app/settings.ts";
 import { type Inspector, createInspector } from "../../app/surroundings.ts";
 import type { DispatchRef } from "../../core/dispatch.ts";
@@ -37,9 +38,14 @@ export default defineCommand<Arguments>({
     details: [
       "Lists messages from all sources, unless --source or --db selects one. An unavailable source is reported and skipped, with exit code 74.",
       "Messages must match every filter. Repeat a filter to match any of its values.",
+      "--search is literal and ignores case. It covers the body, correlation ID, tenant ID, dedup key and ordering key.",
     ],
     excludes: [["after", "watch"]],
     examples: [
+      {
+        line: "outbox ls --search 'order 305'",
+        description: "Find messages by their content",
+      },
       {
         line: "outbox ls --status dead_letter --since 1d",
         description: "List the dead letters of the last 24 hours",
@@ -53,6 +59,26 @@ export default defineCommand<Arguments>({
   },
   args: {
     ...FILTERS,
+    "correlation-id": {
+      type: "string",
+      multiple: true,
+      valueHint: "ID",
+      description: "Filter by correlation ID",
+      group: "Filters",
+    },
+    "tenant-id": {
+      type: "string",
+      multiple: true,
+      valueHint: "ID",
+      description: "Filter by tenant ID",
+      group: "Filters",
+    },
+    search: {
+      type: "string",
+      valueHint: "TEXT",
+      description: "Filter by text in the body or keys",
+      group: "Filters",
+    },
     limit: {
       type: "string",
       valueHint: "N",
@@ -78,6 +104,11 @@ const DEFAULT_LIMIT = 50;
 async function run(args: Args, io: Io): Promise<number> {
   const context = contextOf(args, io);
   const selection = parseFilter(filterInput(args), context);
+  const search = parseSearch({
+    search: args.text("search"),
+    "correlation-id": args.list("correlation-id"),
+    "tenant-id": args.list("tenant-id"),
+  });
   const limit = wholeNumber(args, "limit", 0) ?? DEFAULT_LIMIT;
   const after = afterOf(args);
   if (args.on("watch")) checkWatch(args, io);
@@ -93,7 +124,13 @@ async function run(args: Args, io: Io): Promise<number> {
       "--after requires --source when there are several sources",
       `use one of ${sources.map(({ name }) => name).join(", ")}`,
     );
-  const options = { selection, limit, oldestFirst: args.on("oldest"), after: after?.ref ?? null };
+  const options = {
+    selection,
+    search,
+    limit,
+    oldestFirst: args.on("oldest"),
+    after: after?.ref ?? null,
+  };
   const inspector = createInspector(context, reading);
   const told = args.on("watch") ? "before" : "after";
   return withSources(sources, context, io, { command: "ls", told }, async (opened) => {
@@ -102,7 +139,7 @@ async function run(args: Args, io: Io): Promise<number> {
       const { stop } = io.interrupts();
       try {
         await (args.on("json")
-          ? watchJson(opened, selection, io)
+          ? watchJson(opened, options, io)
           : watchTable(opened, options, inspector, io));
       } catch (error) {
         // If nobody reads the output, only a signal ends the wait for a reader.
@@ -115,6 +152,7 @@ async function run(args: Args, io: Io): Promise<number> {
       : await printTable(opened, options, inspector, io);
     if (printed > 0) return OK;
     if (after !== null) printNoMore(io);
+    else if (search !== null) await printNoMatch({}, opened, io);
     else if (Object.keys(selection).length > 0) await printNoMatch(selection, opened, io);
     else printNoMessage(opened, io);
     return OK;
@@ -132,7 +170,8 @@ async function printTable(
   if (listings.length === 0) return 0;
   const terminal = io.terminal();
   io.out(listTable(listings, io.clock.now(), terminal));
-  if (Object.keys(options.selection).length === 0 && terminal.stdout && terminal.stderr)
+  const isUnfiltered = Object.keys(options.selection).length === 0 && !options.search;
+  if (isUnfiltered && terminal.stdout && terminal.stderr)
     printRest(await getBacklog(listings, opened, inspector), opened, io);
   return listings.length;
 }

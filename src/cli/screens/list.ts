@@ -49,9 +49,12 @@ export function listTable(
       ? table(ALL, rowsWith(isInline ? Infinity : 0), terminal)
       : table(NARROW, narrowRows(rowsWith(0), columns), terminal);
   const [head = "", ...lines] = text.trimEnd().split("\n");
-  const body = shown.flatMap(({ explained: { tone, said } }, at) => [
+  const body = shown.flatMap(({ explained: { tone, said }, preview }, at) => [
     toned(lines[at] ?? "", tone, terminal),
     ...(isInline || said === null ? [] : [saidLine(said, terminal)]),
+    ...(preview ? preview.split("\n") : []).map((line) =>
+      cut(`    > ${line}`, columns ?? Infinity),
+    ),
   ]);
   return [head, ...body].map((line) => `${line}\n`).join("");
 }

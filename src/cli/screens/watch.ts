@@ -1,5 +1,4 @@
 /** `ls --watch`: redraws the list at each change, or prints each change as a line of JSON. */
-import type { Filter } from "../../app/filters.ts";
 import { listMessages, type ListOptions } from "../../app/messages.ts";
 import type { OpenSource } from "../../app/open.ts";
 import type { Inspector } from "../../app/surroundings.ts";
@@ -22,7 +21,9 @@ export async function watchTable(
 ): Promise<void> {
   const { stop } = io.interrupts();
   const empty =
-    Object.keys(options.selection).length > 0 ? "No messages match.\n" : "No messages yet.\n";
+    Object.keys(options.selection).length > 0 || options.search
+      ? "No messages match.\n"
+      : "No messages yet.\n";
   let before = "";
   let width = 0;
   let drawnAtMs = Number.NEGATIVE_INFINITY;
@@ -85,11 +86,11 @@ function redrawn(before: string, text: string): string {
 
 export async function watchJson(
   opened: readonly OpenSource[],
-  filter: Filter,
+  { selection, search = null }: ListOptions,
   io: Io,
 ): Promise<void> {
   const { stop } = io.interrupts();
   const options = { clock: io.clock, stop, warn: (text: string) => warn(io, text) };
-  for await (const batch of watchMessages(opened, filter, options))
+  for await (const batch of watchMessages(opened, selection, { ...options, search }))
     await io.outAsync(batch.map(({ row, naming }) => jsonLine(listedJson(row, naming))).join(""));
 }

@@ -7,11 +7,17 @@ import type { Missed } from "../../diagnostics/problems.ts";
 import type { Situation } from "../../diagnostics/explain.ts";
 import type { Status } from "../../core/lifecycle.ts";
 import type { ManyTerms, Tally } from "../operations.ts";
-import type { Listed, Selection } from "../view.ts";
+import type { Listed, Page, Selection } from "../view.ts";
 
 export interface Survey {
   /** Returns the newest dispatches of a selection. */
   search(terms: SearchTerms): Promise<Searched>;
+  /** Reads one step of a content search. */
+  scan(options: ScanOptions): Promise<ScanStep>;
+  /** With `head`, long payloads are cut off. */
+  contents(seqs: readonly number[], extent: "head" | "whole"): Promise<readonly Content[]>;
+  /** Returns these messages, oldest first. */
+  listed(seqs: readonly number[]): Promise<Searched["rows"]>;
   /** Counts a selection by status. `expired` includes cancelled dispatches. */
   counts(selection: Selection): Promise<Readonly<Record<Status, Count>>>;
   /** Returns the highest `seq`; 0 if there is no dispatch. */
@@ -69,6 +75,27 @@ export interface Searched {
   readonly stoppedAt: number | null;
 }
 
+export interface ScanOptions extends Omit<Page, "limit"> {
+  /** Runs of lowercase ASCII letters and digits that every match contains, in this order. */
+  readonly words: readonly string[];
+  readonly correlationId: readonly string[];
+  readonly tenantId: readonly string[];
+}
+
+export interface ScanStep {
+  /** Every match of this step, and possibly other messages. */
+  readonly candidates: readonly Content[];
+  /** The `after` of the next step; null at the end of the table. */
+  readonly next: number | null;
+}
+
+export interface Content extends Pick<
+  Listed,
+  "seq" | "id" | "kind" | "correlation_id" | "dedup_key" | "ordering_key" | "tenant_id"
+> {
+  readonly payload: string;
+}
+
 export interface Count {
   readonly count: number;
   /** Whether counting stopped early. Then there are at least `count`, which may be 0. */
@@ -82,6 +109,9 @@ export interface Traffic {
   readonly waiting: number;
   readonly running: number;
   readonly delivered: number;
+  readonly dead: number;
+  /** The dead letters that the destination permanently rejected. */
+  readonly rejected: number;
   /** The failed attempts of the dispatches that changed in the period. */
   readonly failed: number;
   /** The median seconds from enqueueing to delivery; null if none was delivered. */

@@ -3,6 +3,7 @@ import { shortReason } from "../../core/lifecycle.ts";
 import { missedSince } from "./missed.ts";
 import type { DeadExample, Survey } from "./search.ts";
 import { foresee } from "./change.ts";
+import { contents, listed, scan } from "./content.ts";
 import { counts, newer, search, topBelow } from "./messages.ts";
 import { REACH, type Tables } from "./tables.ts";
 import { arrivals, destinations } from "./traffic.ts";
@@ -13,6 +14,9 @@ export type WithTables = <T>(body: (tables: Tables) => Promise<T>) => Promise<T>
 export function surveyOver(read: WithTables, reach = REACH): Survey {
   return {
     search: (terms) => read((tables) => search(tables, terms, reach)),
+    scan: (options) => read((tables) => scan(tables, options, reach)),
+    contents: (seqs, extent) => read((tables) => contents(tables, seqs, extent)),
+    listed: (seqs) => read((tables) => listed(tables, seqs)),
     counts: (selection) => read((tables) => counts(tables, selection, reach)),
     top: () => read((tables) => topBelow(tables, null)),
     newer: (selection, than) => read((tables) => newer(tables, selection, than, reach)),

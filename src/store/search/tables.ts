@@ -17,6 +17,12 @@ export interface Tables {
   readonly destination: string;
   /** Selects the `seq` of the dispatches that are on their way to another database. */
   readonly moving: string;
+  /** The condition that `seq` is in the JSON array `$seqs`. */
+  readonly inSeqs: string;
+  /** Returns an expression for the size of `payload`, which avoids reading it if possible. */
+  payloadBytes(): Promise<string>;
+  /** Wraps a text expression so that LIKE with a lowercase pattern ignores ASCII case. */
+  caseless(text: string): string;
   whereOf(selection: Selection): { readonly where: string; readonly params: Params };
   all<Row>(sql: string, params?: Params): Promise<Row[]>;
   /** Like `all`, for dispatches as lists show them. */

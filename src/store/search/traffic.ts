@@ -22,7 +22,7 @@ export async function destinations(
   const rows = await tables.all<Row>(
     `SELECT deliver_to, count(*) FILTER (WHERE status = 'pending') AS waiting,
        count(*) FILTER (WHERE status = 'delivering') AS running, sum(${FAILED}) AS failed,
-       NULL AS delay_s
+       0 AS dead, 0 AS rejected, NULL AS delay_s
      FROM ${tables.by("dispatch_due")} WHERE status IN ('pending', 'delivering')
      GROUP BY deliver_to`,
     { since },
@@ -32,6 +32,8 @@ export async function destinations(
     const { from, order, params } = byTime(tables, status, { since });
     const latest = await tables.all<Row>(
       `SELECT deliver_to, 0 AS waiting, 0 AS running, ${FAILED} AS failed,
+         ${status === "dead_letter" ? 1 : 0} AS dead,
+         CASE reason_code WHEN 'dispatch.dead_letter.rejected' THEN 1 ELSE 0 END AS rejected,
          CASE WHEN status IN ('delivered', 'acked') THEN updated_at - created_at END AS delay_s
        FROM ${from} ORDER BY ${order} LIMIT ${reach.near}`,
       { ...params, since },
@@ -61,7 +63,7 @@ export async function arrivals(
 }
 
 function trafficOf([deliver_to, rows]: readonly [string, readonly Row[]]): Traffic {
-  const sum = (of: "waiting" | "running" | "failed"): number =>
+  const sum = (of: "waiting" | "running" | "failed" | "dead" | "rejected"): number =>
     rows.reduce((total, row) => total + row[of], 0);
   const delays = rows.flatMap(({ delay_s }) => delay_s ?? []).toSorted((one, other) => one - other);
   return {
@@ -69,6 +71,8 @@ function trafficOf([deliver_to, rows]: readonly [string, readonly Row[]]): Traff
     waiting: sum("waiting"),
     running: sum("running"),
     delivered: delays.length,
+    dead: sum("dead"),
+    rejected: sum("rejected"),
     failed: sum("failed"),
     delay_s: delays[delays.length >> 1] ?? null,
   };

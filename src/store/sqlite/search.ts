@@ -15,6 +15,9 @@ export function survey(db: Handle, clock: Clock, read: Transaction, reach?: Reac
     by: (index) => `main.dispatch_outbox ${index === null ? "NOT INDEXED" : `INDEXED BY ${index}`}`,
     destination: "deliver_to",
     moving: `SELECT seq FROM main.dispatch_moving`,
+    inSeqs: `seq IN (SELECT value FROM json_each($seqs))`,
+    payloadBytes: () => read(() => payloadBytes(db)),
+    caseless: (text) => text,
     whereOf,
     all: <Row>(sql: string, params: Params = {}) => read(() => statement<Row>(db, sql).all(params)),
     listed: (sql, params) =>
@@ -24,4 +27,10 @@ export function survey(db: Handle, clock: Clock, read: Transaction, reach?: Reac
     now: async () => clock.now(),
   };
   return surveyOver((body) => body(tables), reach);
+}
+
+/** `octet_length` was added in SQLite 3.43. */
+function payloadBytes(db: Handle): string {
+  const isOld = statement(db, `SELECT 1 WHERE sqlite_version() < '3.43'`).get({}) !== null;
+  return isOld ? "length(CAST(payload AS BLOB))" : "octet_length(payload)";
 }

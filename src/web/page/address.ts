@@ -10,9 +10,12 @@ export type Filter = readonly (readonly [name: string, value: string])[];
 export type Place =
   | { readonly view: "overview"; readonly range: Range }
   | { readonly view: "messages"; readonly filter: Filter; readonly after: string | null }
-  | { readonly view: "message"; readonly id: string };
+  | { readonly view: "message"; readonly id: string; readonly orSearch: boolean };
 
 export const RANGES: readonly Range[] = ["hour", "day", "week"];
+
+/** Only lists accept these. A change cannot select messages by them. */
+const SEARCH_NAMES = ["search", "correlation-id", "tenant-id"];
 
 /** Only these pass from an address to a change, so a link cannot smuggle in another flag. */
 const FILTER_NAMES = [
@@ -25,12 +28,13 @@ const FILTER_NAMES = [
   "ordering-key",
   "since",
   "before",
+  ...SEARCH_NAMES,
 ];
 
 export function placeOf(search: string): Place {
   const query = new URLSearchParams(search);
   const id = query.get("id");
-  if (id) return { view: "message", id };
+  if (id) return { view: "message", id, orSearch: query.get("or") === "search" };
   if (query.get("view") === "messages") {
     const filter = [...query].filter(
       ([name, value]) => FILTER_NAMES.includes(name) && value !== "",
@@ -42,6 +46,16 @@ export function placeOf(search: string): Place {
 
 export function listAddress(filter: Filter): string {
   return `?${queryOf([["view", "messages"], ...filter])}`;
+}
+
+export function isSearch(filter: Filter): boolean {
+  return filter.some(([name]) => SEARCH_NAMES.includes(name));
+}
+
+/** Text that could be a message ID opens that message if it exists. */
+export function searchAddress(text: string): string {
+  const mayBeId = /^([\w.-]+:)?(\d{1,15}|[\da-f-]{32,36})$/i.test(text);
+  return mayBeId ? `${addressOf({ id: text })}&or=search` : addressOf({ search: text });
 }
 
 /** Returns the address of the message or the list that the terms name. */

@@ -50,6 +50,6 @@ export function App() {
 
 function ViewOf({ place }: { place: Place }) {
   if (place.view === "overview") return <OverviewView range={place.range} />;
-  if (place.view === "message") return <MessageView key={place.id} id={place.id} />;
+  if (place.view === "message") return <MessageView key={place.id} {...place} />;
   return <MessagesView filter={place.filter} after={place.after} />;
 }

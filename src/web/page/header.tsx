@@ -1,6 +1,6 @@
 /** The line above every view. */
 import { useState } from "preact/hooks";
-import { addressOf, listAddress, type Place } from "./address.ts";
+import { listAddress, type Place, searchAddress } from "./address.ts";
 import { focusContent, go, Link } from "./navigation.tsx";
 
 export function Header({ view, isReadOnly }: { view: Place["view"]; isReadOnly: boolean }) {
@@ -31,16 +31,16 @@ function Search() {
     event.preventDefault();
     if (typed.trim() === "") return;
     focusContent();
-    go(addressOf({ id: typed.trim() }));
+    go(searchAddress(typed.trim()));
     setTyped("");
   };
   return (
     <form role="search" onSubmit={find}>
       <input
         type="search"
-        name="id"
-        aria-label="Find a message by ID"
-        placeholder="Message ID"
+        name="search"
+        aria-label="Search messages by ID, key or text"
+        placeholder="ID, key or text"
         autocomplete="off"
         spellcheck={false}
         value={typed}

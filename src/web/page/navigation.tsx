@@ -10,6 +10,12 @@ export function go(address: string, { keepsScroll = false } = {}): void {
   dispatchEvent(new PopStateEvent("popstate"));
 }
 
+/** Replaces the current history entry, so that Back skips it. */
+export function redirect(address: string): void {
+  history.replaceState({ top: 0 }, "", address);
+  dispatchEvent(new PopStateEvent("popstate"));
+}
+
 /** Does what a browser does after loading. It cannot know when our content has come. */
 export function arrive(): void {
   const state = history.state as { top: number } | null;

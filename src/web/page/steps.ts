@@ -1,7 +1,7 @@
 /** The changes that the page proposes. The server decides what each of them would do. */
 import type { Preview, Verb } from "../change_shapes.ts";
-import type { Remedy } from "../shapes.ts";
-import { type Filter, onlyValue } from "./address.ts";
+import type { Remedy, Row } from "../shapes.ts";
+import { type Filter, isSearch, onlyValue } from "./address.ts";
 
 export interface Step {
   readonly label: string;
@@ -13,6 +13,7 @@ const HOLD_SCOPES = ["to", "kind", "ordering-key"];
 
 /** Returns the buttons above a list. Each acts on the whole filter, not on the rows that show. */
 export function stepsFor(filter: Filter): readonly Step[] {
+  if (isSearch(filter)) return [];
   const step = (label: string, verb: Verb, terms = filter): Step => ({ label, verb, terms });
   const purge = step("Delete", "purge");
   switch (onlyValue(filter, "status")) {
@@ -30,6 +31,34 @@ export function stepsFor(filter: Filter): readonly Step[] {
     default:
       return filter.some(([name]) => HOLD_SCOPES.includes(name)) ? holdOf(filter) : [];
   }
+}
+
+const ROW_STEPS: readonly (Step & { readonly statuses: readonly string[] })[] = [
+  { label: "Retry", verb: "retry", terms: [], statuses: ["pending", "dead_letter", "cancelled"] },
+  {
+    label: "Retry with 1-day expiry",
+    verb: "retry",
+    terms: [["expires-in", "1d"]],
+    statuses: ["expired"],
+  },
+  { label: "Cancel", verb: "cancel", terms: [], statuses: ["pending"] },
+  {
+    label: "Delete",
+    verb: "purge",
+    terms: [],
+    statuses: ["pending", "delivered", "acked", "dead_letter", "expired", "cancelled", "replaced"],
+  },
+];
+
+/** Returns the buttons for selected rows. Each names the rows that it applies to by ID. */
+export function stepsForRows(rows: readonly Row[]): readonly Step[] {
+  return ROW_STEPS.flatMap(({ label, verb, terms, statuses }) => {
+    const ids = rows
+      .filter(({ status }) => statuses.includes(status))
+      .map(({ ref }) => ["id", ref] as const);
+    if (ids.length === 0) return [];
+    return { label: `${label} (${ids.length})`, verb, terms: [...ids, ...terms] };
+  });
 }
 
 /** A hold knows fewer flags than a filter. There is none if it would have to ignore one. */

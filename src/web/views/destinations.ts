@@ -6,8 +6,9 @@ import { shortDuration } from "../../core/duration.ts";
 import { shortReason } from "../../core/lifecycle.ts";
 import { escapeControls } from "../../core/text.ts";
 import { causeOf } from "../../diagnostics/explain.ts";
+import type { Traffic } from "../../store/search/search.ts";
 import type { Store } from "../../store/store.ts";
-import { age } from "../page/words.ts";
+import { age, figure } from "../page/words.ts";
 import type { Destination, Overview } from "../shapes.ts";
 import { scopeOf } from "./troubles.ts";
 
@@ -24,7 +25,8 @@ export async function destinationsOf(
   const traffic = await survey.destinations({ withinS, atMost: MOST_DESTINATIONS + 1 });
   const stateOf = await statesIn(source.store, content);
   const abandoned = await abandonedIn(source, content, inspector);
-  return traffic.map(({ deliver_to: to, waiting, running, delivered, failed, delay_s }) => {
+  return traffic.map((row) => {
+    const { deliver_to: to, waiting, running, delivered, failed, delay_s } = row;
     const left = Math.min(running, abandoned.filter((each) => each === to).length);
     return {
       to: escapeControls(to),
@@ -35,7 +37,7 @@ export async function destinationsOf(
       delivered,
       failed,
       delay: delay_s === null ? null : shortDuration(Math.max(0, delay_s) * 1_000),
-      ...stateOf(to),
+      ...stateOf(row),
     };
   });
 }
@@ -56,7 +58,10 @@ export function busiest(
 
 type State = Pick<Destination, "tone" | "state">;
 
-async function statesIn(store: Store, { now, groups }: Content): Promise<(to: string) => State> {
+async function statesIn(
+  store: Store,
+  { now, groups }: Content,
+): Promise<(traffic: Traffic) => State> {
   const holds = (await store.holds()).filter(
     ({ kind, ordering_key, moving_to, ends_at }) =>
       (kind ?? ordering_key ?? moving_to) === null && (ends_at ?? Infinity) > now,
@@ -64,11 +69,17 @@ async function statesIn(store: Store, { now, groups }: Content): Promise<(to: st
   const circuits = await store.circuits();
   const failing = await store.failing();
   const unacknowledged = await unacknowledgedIn(store, groups);
-  return (to) => {
+  return ({ deliver_to: to, delivered, dead, rejected }) => {
     if (holds.some(({ deliver_to }) => (deliver_to ?? to) === to))
       return { tone: "waits", state: "on hold" };
     const circuit = circuits.find(({ deliver_to }) => deliver_to === to);
     const failure = circuit ?? failing.find(({ deliver_to }) => deliver_to === to);
+    // A rejection is not a failure to the circuit breaker.
+    if (failure === undefined && dead > 0 && (dead > delivered || !unacknowledged.has(to)))
+      return {
+        tone: dead > delivered ? "lost" : "waits",
+        state: `${figure(dead)} ${rejected === dead ? "rejected" : "dead-lettered"}`,
+      };
     if (failure === undefined)
       return { tone: "waits", state: unacknowledged.has(to) ? "awaiting ack" : "" };
     const how = circuit === undefined ? "failing" : "circuit open";

@@ -1,9 +1,16 @@
 /** The view of one message: what `show` prints, without the token. */
 import * as v from "valibot";
+import { multilineTexts } from "../../app/content.ts";
 import type { Source } from "../../app/databases.ts";
 import { envelopeLines, explainMessage, fieldsOf } from "../../app/message_details.ts";
 import { copiesOf, currentCopy } from "../../app/message_ids.ts";
 import type { OpenSource } from "../../app/open.ts";
+import {
+  redactedPayload,
+  withoutPasswords,
+  withoutSecrets,
+  withoutToken,
+} from "../../app/secrets.ts";
 import { knownSources } from "../../app/status.ts";
 import { type Inspector, createInspector } from "../../app/surroundings.ts";
 import { ALERT_KIND } from "../../core/alert.ts";
@@ -22,7 +29,6 @@ import type { Field, Frame, Message, Remedy, Tone } from "../shapes.ts";
 import { parseQuery, single } from "./query.ts";
 import type { Reader } from "./reader.ts";
 import { rowOf } from "./row.ts";
-import { withoutPasswords, withoutSecrets, withoutToken } from "./secrets.ts";
 import { scopeOf, shownRemedy } from "./troubles.ts";
 
 const QUERY = v.object({ id: v.pipe(single, v.optional(v.string(), ""), v.trim()) });
@@ -76,8 +82,7 @@ async function messageOf(
   const shownLines = (text: string): string =>
     hide(text).split(/\r?\n/).map(escapeControls).join("\n");
   const last_error = row.last_error === null ? null : errorLine(hide(row.last_error));
-  // An alert quotes the last error of another message.
-  const payload = withoutToken(row.kind === ALERT_KIND ? hide(row.payload) : row.payload);
+  const payload = redactedPayload(row);
   return {
     ...rowOf(row, explained, source),
     why: escapeControls(explained.why),
@@ -97,6 +102,7 @@ async function messageOf(
     })),
     body: envelopeLines(rawBody(payload) ?? "{}").join("\n"),
     envelope: envelopeLines(payload).join("\n"),
+    texts: multilineTexts(row),
     history: found.history.map((each) => ({
       at: each.created_at - aheadS,
       status: shown(each.status),
@@ -143,14 +149,21 @@ function remediesOf(
   ].map((remedy) => shownRemedy(remedy, scopeOf(source)));
 }
 
-/** The fields by which `ls` can filter. */
-const FILTERED = new Set(["kind", "to", "dedup key", "ordering key"]);
+/** The filters of `ls`, by field. */
+const FILTERS: Readonly<Record<string, string>> = {
+  kind: "kind",
+  to: "to",
+  "dedup key": "dedup-key",
+  "ordering key": "ordering-key",
+  correlation: "correlation-id",
+  tenant: "tenant-id",
+};
 
 function linkedFields({ row, hold }: Found, source: Source, view: View): readonly Field[] {
   const fields = fieldsOf(row, hold, view).map(([label, value]) => ({
     label,
     value: escapeControls(value),
-    look: FILTERED.has(label) ? { [label.replace(" ", "-")]: value, ...scopeOf(source) } : null,
+    look: FILTERS[label] ? { [FILTERS[label]]: value, ...scopeOf(source) } : null,
   }));
   const first = row.waits_for === null ? null : refOf(row.waits_for, source.naming);
   return [

@@ -3,8 +3,16 @@ import * as v from "valibot";
 import { namingByPath, type Source } from "../../app/databases.ts";
 import { type Filter, type FilterInput, parseFilter, selectionIn } from "../../app/filters.ts";
 import type { OpenSource, Unopened } from "../../app/open.ts";
+import {
+  type Matches,
+  parseSearch,
+  type Search,
+  searchMessages,
+  withPreviews,
+} from "../../app/search.ts";
 import { knownSources, wrongSettings } from "../../app/status.ts";
 import { type Inspector, createInspector, surroundingsOf } from "../../app/surroundings.ts";
+import type { Clock } from "../../core/clock.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { shortened } from "../../core/format.ts";
 import { death, REASONS, shortReason, type Status, STATUSES } from "../../core/lifecycle.ts";
@@ -12,7 +20,8 @@ import { escapeControls, isAddress } from "../../core/text.ts";
 import { unopenedTrouble } from "../../diagnostics/database_problems.ts";
 import { summarize } from "../../diagnostics/explain.ts";
 import { isWithdrawn } from "../../store/operations.ts";
-import type { Searched } from "../../store/search/search.ts";
+import type { Store } from "../../store/store.ts";
+import type { Page } from "../../store/view.ts";
 import type { Choice, Count, Messages, Trouble } from "../shapes.ts";
 import { Cursor, type Entry, PAGE_ROWS, pageOf } from "./paging.ts";
 import { parseQuery, single } from "./query.ts";
@@ -22,8 +31,13 @@ import { shownTrouble } from "./troubles.ts";
 
 /** Nobody finds a name among more than these. */
 const MOST_CHOICES = 200;
+/** How long one request scans for content, and how much of that may go to newer messages. */
+const SEARCH_MS = 80;
+const NEWER_MS = 20;
 
 interface Asked {
+  readonly search: Search | null;
+  readonly mayChange: boolean;
   readonly filter: Filter;
   readonly after: Cursor;
   readonly upto: Cursor;
@@ -46,11 +60,14 @@ const list = v.pipe(
   v.array(v.pipe(v.string(), v.excludes("\0", "filters cannot contain NUL characters"))),
   v.filterItems((text) => text !== ""),
 );
-const time = v.pipe(list, single);
+const one = v.pipe(list, single);
 const QUERY = v.object({
   ...v.entriesFromList(["status", "kind", "to", "dedup-key", "ordering-key", "reason"], list),
-  since: time,
-  before: time,
+  since: one,
+  before: one,
+  search: one,
+  "correlation-id": list,
+  "tenant-id": list,
   source: list,
   after: single,
   upto: single,
@@ -60,12 +77,16 @@ const QUERY = v.object({
 export async function messagesView(reader: Reader, query: URLSearchParams): Promise<Messages> {
   const input = parseQuery(QUERY, query);
   const filter = parseFilter(input, reader.context);
+  const search = parseSearch(input);
   const [after, upto] = [new Cursor(input.after ?? null), new Cursor(input.upto ?? null)];
   const inspector = createInspector(reader.context);
   const sources = await knownSources(inspector);
   const { answers: parts, unopened } = await reader.readAll(
     chosen(sources, input.source),
-    (source) => partOf(source, { filter, after, upto }, inspector),
+    (source) => {
+      const mayChange = !reader.frame([source]).isReadOnly;
+      return partOf(source, { filter, search, after, upto, mayChange }, inspector);
+    },
   );
   for (const { source, top } of parts) upto.set(source, top);
   const counts = Object.fromEntries(
@@ -106,29 +127,69 @@ async function partOf(source: OpenSource, asked: Asked, inspector: Inspector): P
   const survey = await store.survey();
   const top = asked.upto.get(source) ?? (await survey.top());
   const after = asked.after.get(source) ?? top + 1;
-  const searched = await survey.search({ selection, limit: PAGE_ROWS + 1, after });
+  const page = { selection, limit: PAGE_ROWS + 1, after, oldestFirst: false };
+  const { matches, ...numbers } = await (asked.search === null
+    ? byFilter(store, page, top)
+    : byContent(store, { ...page, top }, asked.search, inspector.context.clock));
+  return {
+    source,
+    top,
+    ...numbers,
+    entries: await entriesOf(matches, source, inspector, asked.mayChange),
+    kinds: await store.names("kind"),
+    destinations: await store.names("deliver_to"),
+  };
+}
+
+interface Results extends Pick<Part, "total" | "counts" | "newer"> {
+  readonly matches: Matches;
+}
+
+async function byFilter(store: Store, page: Page, top: number): Promise<Results> {
+  const { selection } = page;
+  const survey = await store.survey();
+  const matches = await withPreviews(store, await survey.search(page));
   const { status = STATUSES, ...others } = selection;
   const counts = await survey.counts(others);
   // Cancelled and replaced messages are stored as expired, so they need their own count.
   const matching = status.some(isWithdrawn)
     ? Object.values(await survey.counts(selection))
     : STATUSES.filter((each) => status.includes(each)).map((each) => counts[each]);
+  return { matches, total: sum(matching), counts, newer: await survey.newer(selection, top) };
+}
+
+/** Counts only what it has found, so the numbers are exact only if it read every message. */
+async function byContent(
+  store: Store,
+  { top, ...page }: Page & { readonly top: number },
+  search: Search,
+  clock: Clock,
+): Promise<Results> {
+  const startMs = clock.monotonicMs();
+  const within = (limitMs: number, range: Page): Promise<Matches> =>
+    searchMessages(store, search, range, () => clock.monotonicMs() - startMs >= limitMs);
+  const isPartial = ({ rows, stoppedAt }: Matches): boolean =>
+    stoppedAt !== null || rows.length === page.limit;
+  const newer = await within(NEWER_MS, { ...page, after: top, oldestFirst: true });
+  const matches = await within(SEARCH_MS, page);
+  const isMore = isPartial(matches) || page.after !== top + 1;
+  const counts = STATUSES.map((status) => {
+    const count = matches.rows.filter((row) => row.status === status).length;
+    return [status, { count, isMore: isMore || page.selection.status?.includes(status) === false }];
+  });
   return {
-    source,
-    top,
-    entries: await entriesOf(searched, source, inspector),
-    total: sum(matching),
-    counts,
-    newer: await survey.newer(selection, top),
-    kinds: await store.names("kind"),
-    destinations: await store.names("deliver_to"),
+    matches,
+    total: { count: matches.rows.length, isMore },
+    counts: Object.fromEntries(counts) as Part["counts"],
+    newer: { count: newer.rows.length, isMore: isPartial(newer) },
   };
 }
 
 async function entriesOf(
-  { rows, stoppedAt: after }: Searched,
+  { rows, previews, stoppedAt: after }: Matches,
   source: OpenSource,
   inspector: Inspector,
+  mayChange: boolean,
 ): Promise<readonly Entry[]> {
   const { store, naming, aheadS } = source;
   const around = await surroundingsOf(rows, store, naming, inspector);
@@ -138,7 +199,14 @@ async function entriesOf(
     row,
     naming,
     createdAt: row.created_at - aheadS,
-    shown: at < rows.length ? rowOf(row, summarize(row, around), source) : null,
+    shown:
+      at < rows.length
+        ? {
+            ...rowOf(row, summarize(row, around), source),
+            preview: previews.get(row.seq) ?? "",
+            mayChange,
+          }
+        : null,
   }));
 }
 

@@ -1,5 +1,6 @@
 /** The first view: what `status` prints, with figures by time and by destination. */
 import * as v from "valibot";
+import { shownError } from "../../app/secrets.ts";
 import {
   type Content,
   deadByReason,
@@ -19,7 +20,6 @@ import { busiest, destinationsOf } from "./destinations.ts";
 import { figuresOf, RANGES, type Timed } from "./figures.ts";
 import { parseQuery, single } from "./query.ts";
 import type { Reader } from "./reader.ts";
-import { shownError } from "./secrets.ts";
 import { shownRemedy, troublesOf } from "./troubles.ts";
 
 /** What the page shows of a source, which is more than `status` has room for. */

@@ -4,13 +4,13 @@ import { type Listing, mergeLists } from "../../app/messages.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { shortened } from "../../core/format.ts";
 import { readRef, refOf } from "../../core/ref.ts";
-import type { Row } from "../shapes.ts";
+import type { ListRow } from "../shapes.ts";
 
 export const PAGE_ROWS = 50;
 
 export interface Entry extends Listing {
   /** Null for the first message that a search did not reach. A page must end before it. */
-  readonly shown: Row | null;
+  readonly shown: ListRow | null;
 }
 
 /**
@@ -20,8 +20,8 @@ export interface Entry extends Listing {
 export async function pageOf(
   lists: readonly (readonly Entry[])[],
   after: Cursor,
-): Promise<{ readonly rows: readonly Row[]; readonly next: string | null }> {
-  const rows: Row[] = [];
+): Promise<{ readonly rows: readonly ListRow[]; readonly next: string | null }> {
+  const rows: ListRow[] = [];
   for await (const entry of mergeLists(
     lists.map((list) => list.values()),
     { oldestFirst: false },

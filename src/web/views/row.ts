@@ -1,11 +1,11 @@
 /** One message as a line of a list. */
 import type { OpenSource } from "../../app/open.ts";
+import { shownError } from "../../app/secrets.ts";
 import { refOf } from "../../core/ref.ts";
 import { escapeControls } from "../../core/text.ts";
 import type { Summary } from "../../diagnostics/explain.ts";
 import type { Listed } from "../../store/view.ts";
 import type { Row } from "../shapes.ts";
-import { shownError } from "./secrets.ts";
 
 export function rowOf(row: Listed, summary: Summary, { naming, aheadS }: OpenSource): Row {
   return {

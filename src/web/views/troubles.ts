@@ -1,11 +1,11 @@
 /** Gives the troubles of `status` what a page has and a terminal lacks: links and buttons. */
 import type { Source } from "../../app/databases.ts";
+import { shownError } from "../../app/secrets.ts";
 import type { StatusReport } from "../../app/status.ts";
 import { refOf } from "../../core/ref.ts";
 import { copyable, escapeControls } from "../../core/text.ts";
 import type { Remedy } from "../../diagnostics/fixes.ts";
 import { MANY_FAILURES, type Trouble, troubleKey } from "../../diagnostics/problems.ts";
-import { shownError } from "./secrets.ts";
 import type * as Shape from "../shapes.ts";
 
 export function troublesOf(

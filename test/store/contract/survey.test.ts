@@ -102,8 +102,26 @@ forEachEngine((open) => {
     await fill(world);
     const survey = await world.store.survey();
     expect(await survey.destinations({ withinS: 10, atMost: 9 })).toEqual([
-      { deliver_to: "b", waiting: 2, running: 0, delivered: 0, failed: 1, delay_s: null },
-      { deliver_to: "seat-1", waiting: 0, running: 1, delivered: 8, failed: 0, delay_s: 10 },
+      {
+        deliver_to: "b",
+        waiting: 2,
+        running: 0,
+        delivered: 0,
+        dead: 1,
+        rejected: 1,
+        failed: 1,
+        delay_s: null,
+      },
+      {
+        deliver_to: "seat-1",
+        waiting: 0,
+        running: 1,
+        delivered: 8,
+        dead: 0,
+        rejected: 0,
+        failed: 0,
+        delay_s: 10,
+      },
     ]);
     expect(await survey.destinations({ withinS: 20, atMost: 2 })).toMatchObject([
       {},

@@ -1,7 +1,9 @@
 /** One message: why it is where it is, what was tried, and what is in it. */
+import { useLayoutEffect } from "preact/hooks";
 import { escapeControls } from "../../../core/text.ts";
 import type { Message } from "../../shapes.ts";
-import { queryOf } from "../address.ts";
+import { addressOf, queryOf } from "../address.ts";
+import { Link, redirect } from "../navigation.tsx";
 import { RemedyButtons, RemedyCommands } from "../parts/remedies.tsx";
 import { Lines, Linked, Stored, Time } from "../parts/text.tsx";
 import { Section, View } from "../parts/view.tsx";
@@ -14,12 +16,22 @@ interface Props {
   readonly message: Message;
 }
 
-export function MessageView({ id }: { id: string }) {
+export function MessageView({ id, orSearch }: { id: string; orSearch: boolean }) {
   const live = useLive<Message>(`api/message?${queryOf([["id", id]])}`);
+  const search = addressOf({ search: id });
+  // Only the first response counts: a message that is purged later does not start a search.
+  useLayoutEffect(() => {
+    if (orSearch && live.failure?.status === 404) redirect(search);
+  }, [live.path]);
   return (
     <View title={`Message ${escapeControls(id)}`} live={live}>
       {(message) => (
         <>
+          {orSearch && (
+            <p class="search-instead soft">
+              Found by message ID. <Link to={search}>Search for “{id}” in keys and text</Link>
+            </p>
+          )}
           <Reason message={message} />
           <Attempts message={message} />
           <div class="columns">
@@ -61,6 +73,16 @@ function Reason({ message }: Props) {
 function Content({ message }: Props) {
   return (
     <Section title="Payload">
+      {message.texts.map(({ path, text }) => (
+        <div key={path} class="multiline">
+          <p class="note clipped">
+            <Stored text={path} />
+          </p>
+          <pre tabIndex={0} role="group" aria-label={`Lines of ${path}`}>
+            <Stored text={text} />
+          </pre>
+        </div>
+      ))}
       <pre tabIndex={0} role="group" aria-label="Body">
         <Stored text={message.body} />
       </pre>

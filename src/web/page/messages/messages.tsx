@@ -1,15 +1,16 @@
 /** Lists messages by the filters of `ls`. They stand in the address, so a view can be sent. */
 import type { Messages } from "../../shapes.ts";
-import { type Filter, listAddress, withValue } from "../address.ts";
+import { type Filter, isSearch, listAddress, withValue } from "../address.ts";
 import { focusContent, go, Link } from "../navigation.tsx";
 import { StepButtons } from "../parts/remedies.tsx";
 import { Troubles } from "../parts/troubles.tsx";
 import { View } from "../parts/view.tsx";
 import { useLive } from "../server/hooks.ts";
-import { stepsFor } from "../steps.ts";
+import { stepsFor, stepsForRows } from "../steps.ts";
 import { cappedFigure, totalOf } from "../words.ts";
 import { Filters, StatusTabs } from "./filters.tsx";
 import { listPath, listReader } from "./reader.ts";
+import { useRowSelection } from "./selection.ts";
 import { Table } from "./table.tsx";
 
 export function MessagesView({ filter, after }: { filter: Filter; after: string | null }) {
@@ -28,16 +29,23 @@ export function MessagesView({ filter, after }: { filter: Filter; after: string 
           <StatusTabs filter={filter} counts={list.counts} />
           <Filters filter={filter} list={list} />
           <Troubles of={list.troubles} />
-          <Summary filter={filter} list={list} onNewer={showNewer} />
-          {list.rows.length > 0 && <Table key={live.path} {...list} />}
+          <Results key={live.path} filter={filter} list={list} onNewer={showNewer} />
           {list.total.count === 0 && !list.total.isMore && list.troubles.length === 0 && (
             <NoMatch isFiltered={filter.length > 0} />
           )}
+          {isSearch(filter) && list.next !== null && (
+            <p class="no-match soft">Older messages have not been searched yet.</p>
+          )}
+          {after !== null &&
+            list.next === null &&
+            list.rows.length === 0 &&
+            list.total.isMore &&
+            list.troubles.length === 0 && <p class="no-match">No older messages match.</p>}
           <nav class="pages" aria-label="Pagination">
             {after !== null && <Link to={listAddress(filter)}>Newest</Link>}
             {list.next !== null && (
               <Link key={after} to={listAddress(withValue(filter, "after", list.next))}>
-                Older
+                {isSearch(filter) ? "Search older messages" : "Older"}
               </Link>
             )}
           </nav>
@@ -47,7 +55,7 @@ export function MessagesView({ filter, after }: { filter: Filter; after: string 
   );
 }
 
-function Summary({
+function Results({
   filter,
   list,
   onNewer,
@@ -57,16 +65,29 @@ function Summary({
   onNewer: () => void;
 }) {
   const { total, newer } = list;
+  const selection = useRowSelection(list.rows);
+  const selected = selection.rows.length;
   return (
-    <div class="title summary">
-      <h2 id="total">{totalOf(total)}</h2>
-      {newer.count > 0 && (
-        <button type="button" class="quiet" onClick={onNewer}>
-          {cappedFigure(newer)} newer
-        </button>
-      )}
-      {total.count > 0 && <StepButtons of={stepsFor(filter)} subject="total" />}
-    </div>
+    <>
+      <div class={selected > 0 ? "title summary selecting" : "title summary"}>
+        <h2 id="total">{totalOf(total)}</h2>
+        {newer.count > 0 && (
+          <button type="button" class="quiet" onClick={onNewer}>
+            {cappedFigure(newer)} newer
+          </button>
+        )}
+        <span id="selected" aria-live="polite">
+          {selected > 0 && `${selected} selected`}
+        </span>
+        <div class="actions">
+          {selected > 0 && <StepButtons of={stepsForRows(selection.rows)} subject="selected" />}
+          {selected === 0 && total.count > 0 && (
+            <StepButtons of={stepsFor(filter)} subject="total" />
+          )}
+        </div>
+      </div>
+      {list.rows.length > 0 && <Table {...list} selection={selection} />}
+    </>
   );
 }
 

@@ -1,12 +1,14 @@
 /** Reads a page of the list. */
 import type { Messages } from "../../shapes.ts";
-import { type Filter, queryOf, withValue } from "../address.ts";
+import { type Filter, isSearch, queryOf, withValue } from "../address.ts";
 import type { Answer, Ask, Reader } from "../server/answer.ts";
 
 /** These fill a screen. */
 const ENOUGH_ROWS = 25;
 /** After so many requests, a link lets the reader search on. */
 const MAX_REQUESTS = 20;
+/** A content search covers fewer messages per request, so it gets more until its first match. */
+const MAX_SEARCH_REQUESTS = 60;
 /** For so long, old messages among which nothing matched are not searched again. */
 const SKIP_S = 30;
 
@@ -39,7 +41,9 @@ async function search(
   if (first.value === null) return first;
   let { rows } = first.value;
   let next = empty.begin(first.value);
-  for (let asked = 1; next !== null && rows.length < ENOUGH_ROWS && asked < MAX_REQUESTS; asked++) {
+  const limit = (): number =>
+    isSearch(page) && rows.length === 0 ? MAX_SEARCH_REQUESTS : MAX_REQUESTS;
+  for (let asked = 1; next !== null && rows.length < ENOUGH_ROWS && asked < limit(); asked++) {
     const end = empty.ends.get(next);
     if (end !== undefined) {
       next = end;
@@ -47,9 +51,8 @@ async function search(
     }
     const more = await ask(listPath(withValue(page, "after", next)));
     if (more.value === null) return more;
-    if (more.value.rows.length === 0) empty.ends.set(next, more.value.next);
     rows = rows.concat(more.value.rows);
-    next = more.value.next;
+    next = empty.record(next, more.value);
   }
   // The search may have got further than the count.
   const { total } = first.value;
@@ -62,6 +65,7 @@ async function search(
 class EmptyStretches {
   /** The end of each stretch, by its beginning. Null is the end of the list. */
   readonly ends = new Map<string, string | null>();
+  private readonly answers = new Map<string, Messages>();
   private first: Messages | null = null;
 
   /**
@@ -73,8 +77,21 @@ class EmptyStretches {
     const isRecent = known !== null && Math.abs(first.now - known.now) < SKIP_S;
     if (isRecent && findingsOf(known) === findingsOf(first)) return known.next;
     this.ends.clear();
+    this.answers.clear();
     this.first = first;
     return first.next;
+  }
+
+  /**
+   * Returns where to continue. A text search stops at a different message each time, so the earlier
+   * end is kept while the rows are the same.
+   */
+  record(start: string, answer: Messages): string | null {
+    const known = this.answers.get(start);
+    if (known !== undefined && findingsOf(known) === findingsOf(answer)) return known.next;
+    if (answer.rows.length === 0) this.ends.set(start, answer.next);
+    else this.answers.set(start, answer);
+    return answer.next;
   }
 }
 

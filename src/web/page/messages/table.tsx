@@ -1,31 +1,51 @@
 /** The rows of the list. The arrows, j and k move the focus through them, and Enter opens one. */
-import type { Messages, Row } from "../../shapes.ts";
+import type { ListRow, Messages } from "../../shapes.ts";
 import { addressOf } from "../address.ts";
 import { go, hasModifier, Link } from "../navigation.tsx";
 import type { Placed } from "../parts/in_place.ts";
 import { useSteadyRows } from "../parts/steady_rows.ts";
 import { Clipped, Stored, Time } from "../parts/text.tsx";
+import { shortUrls } from "../short_urls.ts";
 import { age, statusWord, withoutAge } from "../words.ts";
+import type { RowSelection } from "./selection.ts";
 
 const KEY_STEPS: Readonly<Record<string, number>> = { ArrowDown: 1, j: 1, ArrowUp: -1, k: -1 };
 
-export function Table({ rows: latest, now }: Messages) {
+export function Table({ rows: latest, now, selection }: Messages & { selection: RowSelection }) {
   const { rows, handlers } = useSteadyRows(latest, (row) => row.ref);
   // A colour that every row has points at nothing.
   const isAlike = latest.every(({ tone }) => tone === "lost");
   const longestRef = Math.max(...rows.map(({ row }) => row.ref.length));
+  const urls = shortUrls(rows.map(({ row }) => row.to));
+  const selectable = latest.filter((row) => row.mayChange);
+  const canSelect = selectable.length > 0;
+  const isAll = selection.rows.length === selectable.length;
   return (
     <table
-      class={isAlike ? "messages alike" : "messages"}
+      class={`messages${isAlike ? " alike" : ""}${canSelect ? " selectable" : ""}`}
       style={{ "--ref-width": `${longestRef}ch` }}
       aria-labelledby="total"
     >
       <thead>
         <tr>
+          {canSelect && (
+            <th class="select">
+              <label>
+                <input
+                  type="checkbox"
+                  checked={isAll}
+                  indeterminate={!isAll && selection.rows.length > 0}
+                  onChange={() => selection.set(selectable, !isAll)}
+                />
+                <span>Select all on this page</span>
+              </label>
+            </th>
+          )}
           <th class="ref figure">ID</th>
           <th class="status">Status</th>
           <th class="kind">Kind</th>
           <th class="to">Destination</th>
+          <th class="preview">Content</th>
           <th class="attempt figure">Attempt</th>
           <th class="brief">Details</th>
           <th class="age figure">Updated</th>
@@ -33,14 +53,27 @@ export function Table({ rows: latest, now }: Messages) {
       </thead>
       <tbody {...handlers} onKeyDown={moveFocus}>
         {rows.map((placed) => (
-          <MessageRow key={placed.row.ref} {...placed} now={now} />
+          <MessageRow
+            key={placed.row.ref}
+            {...placed}
+            now={now}
+            url={urls.get(placed.row.to)}
+            selection={canSelect ? selection : null}
+          />
         ))}
       </tbody>
     </table>
   );
 }
 
-function MessageRow({ row, isGone, now }: Placed<Row> & { now: number }) {
+interface RowProps extends Placed<ListRow> {
+  readonly now: number;
+  /** The shortened destination, if it is a URL. */
+  readonly url: string | undefined;
+  readonly selection: RowSelection | null;
+}
+
+function MessageRow({ row, isGone, now, url, selection }: RowProps) {
   const address = addressOf({ id: row.ref });
   const open = (event: MouseEvent) => {
     const isSelecting = getSelection()?.isCollapsed === false;
@@ -48,6 +81,20 @@ function MessageRow({ row, isGone, now }: Placed<Row> & { now: number }) {
   };
   return (
     <tr class={isGone || row.tone === "over" ? "soft" : undefined} onClick={open}>
+      {selection !== null && (
+        <td class="select" onClick={(event) => event.stopPropagation()}>
+          {row.mayChange && !isGone && (
+            <label>
+              <input
+                type="checkbox"
+                aria-label={`Select message ${row.ref}`}
+                checked={selection.rows.includes(row)}
+                onChange={(event) => selection.set([row], event.currentTarget.checked)}
+              />
+            </label>
+          )}
+        </td>
+      )}
       <th scope="row" class="ref figure">
         <Link to={address}>{row.ref}</Link>
       </th>
@@ -56,7 +103,18 @@ function MessageRow({ row, isGone, now }: Placed<Row> & { now: number }) {
         <Clipped text={row.kind} />
       </td>
       <td class="to">
-        <Clipped text={row.to} />
+        {url === undefined ? (
+          <Clipped text={row.to} />
+        ) : (
+          <span class="url" title={row.to}>
+            <Stored text={url} />
+          </span>
+        )}
+      </td>
+      <td class="preview">
+        {row.preview.split("\n").map((line, index) => (
+          <Clipped key={index} text={line} />
+        ))}
       </td>
       <td class="attempt figure">
         {row.attempt}
@@ -82,6 +140,7 @@ function moveFocus(event: KeyboardEvent): void {
   const step = KEY_STEPS[event.key];
   if (step === undefined || hasModifier(event)) return;
   event.preventDefault();
-  const links = [...(event.currentTarget as Element).querySelectorAll("a")];
-  links[links.findIndex((link) => link === event.target) + step]?.focus();
+  const selector = event.target instanceof HTMLInputElement ? "input" : "a";
+  const stops = [...(event.currentTarget as Element).querySelectorAll(selector)];
+  stops[stops.findIndex((stop) => stop === event.target) + step]?.focus();
 }

@@ -3,12 +3,14 @@ import type { Dead, Destination } from "../../shapes.ts";
 import { useSteadyRows } from "../parts/steady_rows.ts";
 import { Clipped, Linked, Source, Stored } from "../parts/text.tsx";
 import { Section } from "../parts/view.tsx";
+import { shortUrls } from "../short_urls.ts";
 import { figure } from "../words.ts";
 
 const keyOf = ({ source, to }: Destination) => `${source}:${to}`;
 
 export function Destinations({ of, hasMore }: { of: readonly Destination[]; hasMore: boolean }) {
   const { rows, handlers } = useSteadyRows(of, keyOf);
+  const urls = shortUrls(rows.map(({ row }) => row.to));
   if (of.length === 0)
     return (
       <Section title="Destinations">
@@ -31,7 +33,7 @@ export function Destinations({ of, hasMore }: { of: readonly Destination[]; hasM
         </thead>
         <tbody {...handlers}>
           {rows.map(({ row }) => (
-            <DestinationRow key={keyOf(row)} row={row} />
+            <DestinationRow key={keyOf(row)} row={row} url={urls.get(row.to)} />
           ))}
         </tbody>
       </table>
@@ -42,15 +44,15 @@ export function Destinations({ of, hasMore }: { of: readonly Destination[]; hasM
   );
 }
 
-function DestinationRow({ row }: { row: Destination }) {
+function DestinationRow({ row, url }: { row: Destination; url: string | undefined }) {
   // Zero is a dash, so that the other figures stand out.
   const dash = <span class="soft">–</span>;
   const cell = (count: number) => (count === 0 ? dash : figure(count));
   return (
     <tr>
-      <th scope="row" class="to" title={row.to}>
+      <th scope="row" class={url === undefined ? "to" : "to url"} title={row.to}>
         <Source name={row.source} />
-        <Linked text={row.to} look={row.look} />
+        <Linked text={url ?? row.to} look={row.look} />
       </th>
       <td class="figure">{cell(row.waiting)}</td>
       <td class="figure running">{cell(row.running)}</td>

@@ -1,6 +1,8 @@
-/** Keeps tokens and passwords off the page. More people may see it than can open the database. */
-import { errorLine } from "../../core/error_line.ts";
-import { escapeControls, hidePasswords } from "../../core/text.ts";
+/** Keeps tokens and passwords out of the dashboard and of search results. */
+import { ALERT_KIND } from "../core/alert.ts";
+import type { Dispatch } from "../core/dispatch.ts";
+import { errorLine } from "../core/error_line.ts";
+import { escapeControls, hidePasswords } from "../core/text.ts";
 
 const HIDDEN = "[hidden]";
 /** A token has 32 hex digits, but an output may be cut within it. Nobody can guess 17 of them. */
@@ -34,6 +36,15 @@ export function withoutPasswords(text: string): string {
 /** Hides the token of an envelope, and of any envelope that its body quotes. */
 export function withoutToken(payload: string): string {
   return payload.replace(/(ack_token\\*": ?\\*")[^"\\]+/g, `$1${HIDDEN}`);
+}
+
+/** An alert quotes the last error of another message, so more is hidden in it. */
+export function redactedPayload({
+  id,
+  kind,
+  payload,
+}: Pick<Dispatch, "id" | "kind" | "payload">): string {
+  return withoutToken(kind === ALERT_KIND ? withoutSecrets(payload, id) : payload);
 }
 
 /** Returns the line that names an error, ready to be shown. */

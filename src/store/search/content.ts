@@ -1,0 +1,85 @@
+/** Reads the content of messages. It has no index, so a search scans the table in small steps. */
+import { LISTED } from "../columns.ts";
+import type { Content, ScanStep, ScanOptions, Searched } from "./search.ts";
+import { BETWEEN } from "./messages.ts";
+import { filterOf, type Reach, type Tables } from "./tables.ts";
+
+const KEYS = ["correlation_id", "dedup_key", "ordering_key", "tenant_id"];
+const COLUMNS = `seq, id, kind, ${KEYS.join(", ")}`;
+/** The most payload that one step reads, unless a single message is larger. */
+const STEP_BYTES = 1_000_000;
+/** Covers the start of the body, even after the longest destination. */
+const HEAD_LENGTH = 20_000;
+
+export async function scan(tables: Tables, options: ScanOptions, reach: Reach): Promise<ScanStep> {
+  const { after, oldestFirst, words } = options;
+  const { where, params } = conditionOf(tables, options);
+  const order = `ORDER BY seq ${oldestFirst ? "ASC" : "DESC"}`;
+  const size = await tables.payloadBytes();
+  for (let limit = reach.near; ;) {
+    const [range] = await tables.all<Record<"low" | "high" | "n" | "bytes", number>>(
+      `SELECT min(seq) AS low, max(seq) AS high, count(*) AS n, sum(size) AS bytes
+       FROM (
+         SELECT seq, CASE WHEN ${where} THEN ${size} ELSE 0 END AS size
+         FROM ${tables.by(null)} WHERE seq ${oldestFirst ? ">" : "<"} CAST($after AS bigint)
+         ${order} LIMIT CAST($limit AS bigint)) step`,
+      { ...params, limit, after: after ?? (oldestFirst ? 0 : Number.MAX_SAFE_INTEGER) },
+    );
+    if (range === undefined || range.n === 0) return { candidates: [], next: null };
+    const { low, high, n, bytes } = range;
+    if (bytes > STEP_BYTES && n > 1) {
+      limit = Math.max(1, Math.floor((0.8 * n * STEP_BYTES) / bytes));
+      continue;
+    }
+    const last = oldestFirst ? high : low;
+    const next = n < limit ? null : last;
+    if (bytes === 0) return { candidates: [], next };
+    const candidates = await tables.all<Content>(
+      `SELECT ${COLUMNS}, payload FROM ${tables.by(null)}
+       WHERE ${BETWEEN} AND CASE WHEN ${where} THEN ${mayContain(tables)} END ${order}`,
+      { ...params, low, high, pattern: `%${words.join("%")}%`, escape: "%\\u00" },
+    );
+    return { candidates, next };
+  }
+}
+
+function conditionOf(tables: Tables, options: ScanOptions): ReturnType<typeof filterOf> {
+  const filter = filterOf(tables, options.selection);
+  const [terms, params] = [[filter.where], { ...filter.params }];
+  const exact = { correlation_id: options.correlationId, tenant_id: options.tenantId };
+  for (const [column, values] of Object.entries(exact)) {
+    if (values.length === 0) continue;
+    terms.push(`${column} IN (${values.map((_, at) => `$${column}${at}`).join(", ")})`);
+    for (const [at, value] of values.entries()) params[`${column}${at}`] = value;
+  }
+  return { where: terms.join(" AND "), params };
+}
+
+/** JSON may spell letters and digits as escapes from `\u0030` up, so such rows always qualify. */
+function mayContain(tables: Tables): string {
+  // Without the token, not even the duration of a search depends on it.
+  const payload = `CASE WHEN ack_token IS NULL THEN payload ELSE replace(payload, ack_token, '') END`;
+  const matches = [...KEYS, payload].map((text) => `${tables.caseless(text)} LIKE $pattern`);
+  const escapes = (digit: string): string => `payload LIKE ($escape || '${digit}%') ESCAPE '!'`;
+  return `${matches.join(" OR ")}
+    OR (${escapes("")} AND (${["3", "4", "5", "6", "7"].map(escapes).join(" OR ")}))`;
+}
+
+export function contents(
+  tables: Tables,
+  seqs: readonly number[],
+  extent: "head" | "whole",
+): Promise<Content[]> {
+  const payload = extent === "head" ? `substr(payload, 1, ${HEAD_LENGTH})` : "payload";
+  return tables.all(
+    `SELECT ${COLUMNS}, ${payload} AS payload FROM ${tables.by(null)} WHERE ${tables.inSeqs}`,
+    { seqs: JSON.stringify(seqs) },
+  );
+}
+
+export function listed(tables: Tables, seqs: readonly number[]): Promise<Searched["rows"]> {
+  return tables.listed(
+    `SELECT ${LISTED} FROM ${tables.by(null)} WHERE ${tables.inSeqs} ORDER BY seq + 0`,
+    { seqs: JSON.stringify(seqs) },
+  );
+}

@@ -1,0 +1,83 @@
+/** Finding messages, and changing the selected ones. */
+import { expect, test } from "bun:test";
+import { asUser } from "../fixtures/postgres/connecting.ts";
+import { freshRole, freshSchema } from "../fixtures/postgres/database.ts";
+import { DISPATCH, Host } from "../postgres/team.ts";
+import { barriers, flaws } from "./flaws.ts";
+import { browserOfFile, scene, seqsIn } from "./scene.ts";
+import { serve } from "./served.ts";
+import { Tab } from "./tab.ts";
+import { DEAD, LIST } from "./views.ts";
+
+const browser = await browserOfFile();
+const CONTROLS = "main :is([aria-haspopup=dialog], [type=checkbox])";
+const ORDER = { body: { text: "Order 305\n<b>4 items</b>" }, correlation_id: "cart:7" };
+
+test("the search box finds text and keys, even if they look like IDs", async () => {
+  await using shown = await scene(browser);
+  const { tab, home } = shown;
+  await home.enqueue(ORDER);
+  for (const text of ["order 305", "305", "cart:7", "<b>"]) {
+    await tab.page.type("[type=search]", `${text}\n`);
+    await tab.shows(text, ".chip");
+    await tab.shows(/^6$/, "tbody .ref");
+    await tab.page.goBack();
+    await tab.shows("Destinations");
+  }
+  await tab.page.type("[type=search]", "4\n");
+  await tab.shows("Message 4", "h1");
+  await tab.click(/^Search for/);
+  expect(await tab.text("td.preview")).toContain("<b>4 items</b>");
+  await tab.click(/^6$/);
+  expect(await tab.page.$eval(".multiline pre", (pre) => pre.innerText)).toBe(ORDER.body.text);
+  await tab.page.type("[type=search]", "%\n");
+  await tab.shows("No messages match");
+});
+
+test("a searched list changes only the rows that were checked", async () => {
+  await using shown = await scene(browser);
+  const { tab, home, served } = shown;
+  await home.enqueue(ORDER, ORDER);
+  await tab.go(served.address(`${LIST}&status=pending&search=order`));
+  expect(await tab.text("main [aria-haspopup]")).toBe("");
+  await tab.page.click("thead input");
+  await home.enqueue(ORDER);
+  await tab.shows("1 newer");
+  expect([...(await flaws(tab)), ...(await barriers(tab))]).toEqual([]);
+  await tab.ask(/^Cancel \(2\)/);
+  await tab.confirm();
+  expect(seqsIn(home, "pending")).toEqual([4, 5, 8]);
+});
+
+test("rows are checked by keyboard, and unchecked once they have changed", async () => {
+  await using shown = await scene(browser, LIST);
+  const { tab, home } = shown;
+  await tab.page.focus("[aria-label='Select message 3']");
+  await tab.page.keyboard.type(" jj ");
+  await tab.ask(/^Retry \(2\)/);
+  await tab.confirm();
+  expect(seqsIn(home, "dead_letter")).toEqual([2]);
+  await tab.shows(/^$/, "#selected");
+  await tab.page.click("[aria-label='Select message 2']");
+  await tab.ask(/^Delete \(1\)/);
+  await tab.confirm();
+  expect(home.rows().map(({ seq }) => seq)).toEqual([1, 3, 4, 5]);
+});
+
+test.each([
+  ["look", false],
+  ["run", true],
+])("a PostgreSQL role with %s access has buttons and checkboxes: %p", async (right, mayChange) => {
+  await using schema = await freshSchema();
+  using host = new Host().settings({ dispatch: DISPATCH });
+  const role = await freshRole();
+  await host.type(`migrate --db ${schema.address} --grant ${role} ${right}`);
+  await host.type(`enqueue --db ${schema.address} --kind k --to bad --text hello`);
+  await host.start(["run", "--once", "--db", schema.address]);
+  await using served = await serve(host, "--db", asUser(role, schema.address));
+  for (const query of ["", DEAD, `${LIST}&search=hello`, "?id=1"]) {
+    await using tab = await Tab.open(browser, served.address(query));
+    await tab.shows(query === "" ? "1 rejected" : "hello");
+    expect((await tab.page.$(CONTROLS)) !== null).toBe(mayChange);
+  }
+});

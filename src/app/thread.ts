@@ -28,31 +28,58 @@ interface Job extends Pick<Context, "env" | (typeof COPIED)[number]> {
   readonly task: Task;
 }
 
-type Reply<T> = { readonly result: T } | Pick<OutboxError, "kind" | "message" | "hint">;
+type Reply = { readonly result: unknown } | Pick<OutboxError, "kind" | "message" | "hint">;
 
-export function applyInThread<O extends Operation>(
+export async function applyInThread<O extends Operation>(
   database: Database,
   operation: O,
   context: Context,
 ): Promise<ResultOf<O>> {
-  return inThread({ database, operation }, context);
+  const thread = new Thread();
+  return thread.run<ResultOf<O>>({ database, operation }, context).finally(() => thread.stop());
 }
 
-export function scrapeInThread(options: ScrapeOptions, context: Context): Promise<string> {
-  return inThread(options, context);
+/**
+ * Returns a function that reads the Prometheus page. Concurrent calls share one read. The thread
+ * is reused, because Bun does not release all the memory of a terminated one.
+ */
+export function createScraper(context: Context): (options: ScrapeOptions) => Promise<string> {
+  const thread = new Thread();
+  let reading: Promise<string> | null = null;
+  return (options) =>
+    (reading ??= thread.run<string>(options, context).finally(() => (reading = null)));
 }
 
-function inThread<T>(task: Task, context: Context): Promise<T> {
-  const { promise, resolve, reject } = Promise.withResolvers<T>();
-  const thread = new Worker(new URL("./thread.ts", import.meta.url));
-  thread.addEventListener("error", ({ message }) => reject(new Error(message)));
-  thread.addEventListener("message", ({ data }: MessageEvent<Reply<T>>) => {
-    if ("result" in data) resolve(data.result);
-    else reject(new OutboxError(data.kind, data.message, data.hint));
-  });
-  const copied = Object.fromEntries(COPIED.map((key) => [key, context[key]]));
-  thread.postMessage({ ...copied, env: { ...context.env }, task }, []);
-  return promise.finally(() => thread.terminate());
+/** Runs one task at a time. Starts on first use, and again after a crash. */
+class Thread {
+  private worker: Worker | null = null;
+  private onReply: ((reply: Reply) => void) | null = null;
+
+  async run<T>(task: Task, context: Context): Promise<T> {
+    const { promise, resolve } = Promise.withResolvers<Reply>();
+    this.onReply = resolve;
+    this.worker ??= this.start();
+    const copied = Object.fromEntries(COPIED.map((key) => [key, context[key]]));
+    this.worker.postMessage({ ...copied, env: { ...context.env }, task }, []);
+    const reply = await promise;
+    if ("result" in reply) return reply.result as T;
+    throw new OutboxError(reply.kind, reply.message, reply.hint);
+  }
+
+  stop(): void {
+    this.worker?.terminate();
+    this.worker = null;
+  }
+
+  private start(): Worker {
+    const worker = new Worker(new URL("./thread.ts", import.meta.url));
+    worker.addEventListener("message", ({ data }: MessageEvent<Reply>) => this.onReply?.(data));
+    worker.addEventListener("error", ({ message }) => {
+      this.stop();
+      this.onReply?.({ kind: "bug", message, hint: "please report this bug" });
+    });
+    return worker;
+  }
 }
 
 function perform(task: Task, context: Context): Promise<unknown> {

@@ -60,6 +60,8 @@ function watch({ shared, words }: Orders): void {
 
 if (typeof Bun !== "undefined" && !Bun.isMainThread)
   addEventListener("message", ({ data }: MessageEvent<Orders>) => {
+    // A guarded worker thread imports this module too, and gets other messages.
+    if (!Object.hasOwn(data, "shared")) return;
     watch(data);
     postMessage("watching");
   });

@@ -1,6 +1,6 @@
 /** Serves `/metrics` and `/healthz` for a runner. */
 import type { Context } from "../app/context.ts";
-import { scrapeInThread } from "../app/thread.ts";
+import { createScraper } from "../app/thread.ts";
 import type { Worker } from "../app/worker.ts";
 import { isLoopback, SAFE_HEADERS } from "./access.ts";
 import { listen, type TcpEndpoint } from "./listen.ts";
@@ -18,14 +18,11 @@ export function serveMonitoring(
   worker: Worker,
   { endpoint, allowNetworkFs, onError }: MonitoringOptions,
 ): Promise<Bun.Server<undefined>> {
-  // Concurrent requests share one read, so there is never more than one thread.
-  let reading: Promise<string> | null = null;
+  const scrape = createScraper(context);
   const metrics = async (): Promise<Response> => {
-    reading ??= scrapeInThread({ sources: worker.sources(), allowNetworkFs }, context).finally(
-      () => (reading = null),
-    );
     try {
-      return respond(200, await reading, { "content-type": PROMETHEUS_TEXT });
+      const page = await scrape({ sources: worker.sources(), allowNetworkFs });
+      return respond(200, page, { "content-type": PROMETHEUS_TEXT });
     } catch (error) {
       onError(error);
       return respond(500, "cannot read the metrics; see the runner's log\n");

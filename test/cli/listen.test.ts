@@ -54,6 +54,9 @@ test.each(["SQLite", "PostgreSQL"])(
 
 test("health follows each database, and metrics survive invalid settings", async () => {
   using place = new Workstation().settings({ sources: { shop: "~/disk/shop.db" } });
+  await place.enqueue({ not_before: "2099-01-01T00:00:00Z" });
+  // A foreign trigger starts the watchdog inside the thread that reads the metrics.
+  place.sql("CREATE TRIGGER theirs AFTER INSERT ON dispatch_holds BEGIN SELECT 1; END");
   const runner = await startListening(place, "127.0.0.2:0");
   await until(() => runner.said().includes("shop.db"));
   const health = await runner.get("/healthz", { headers: { host: "outbox.example" } });

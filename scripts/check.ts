@@ -44,7 +44,7 @@ const SHORT_LIVED = {
 };
 
 /** These directories need root, browsers or a release. Each has its own `npm run test:*`. */
-const SEPARATE_SUITES = /^test\/(?:system|release|cluster|browser)\//;
+const SEPARATE_SUITES = /^test\/(?:system|release|cluster|browser|integrations)\//;
 
 const PARALLEL: readonly string[] = [
   // One more worker than cores, because many tests wait for child processes.
@@ -117,8 +117,9 @@ function looks(): Step[] {
         "--type-check",
         "--type-aware",
         "--deny-warnings",
-        // `npm run test:web` installs the packages that these files import, and checks them.
+        // Their own suites install the packages that these files import, and check them.
         "--ignore-pattern=test/browser",
+        "--ignore-pattern=test/integrations/app",
         "src",
         "test",
         "scripts",

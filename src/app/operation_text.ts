@@ -159,6 +159,6 @@ export function notHeldText(scope: HoldScope | "all", naming: Naming): string {
 /** Returns what was resumed, as subjects of a sentence. */
 export function resumedParts({ holds, circuit }: Resumed): readonly string[] {
   if (circuit === null) return [count(holds, "hold")];
-  const pause = escapeControls(`the circuit breaker pause for ${circuit}`);
+  const pause = escapeControls(`the pause for ${circuit}`);
   return holds === 0 ? [pause] : [count(holds, "hold"), pause];
 }

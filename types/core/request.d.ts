@@ -33,6 +33,8 @@ export interface EnqueueRequest {
     readonly user_roles?: string | null | undefined;
     /** Id of the operation that the message is a part of. At most 64 characters. */
     readonly correlation_id?: string | null | undefined;
+    /** W3C trace context; `$TRACEPARENT` by default. An invalid value is ignored. */
+    readonly traceparent?: string | null | undefined;
 }
 /** A request that can be stored as it is. `body` is JSON text. */
 export interface CheckedRequest extends Origin {
@@ -60,6 +62,7 @@ export interface CheckedRequest extends Origin {
     readonly session_id: string | null;
     readonly schedule_run_id: string | null;
     readonly emitter_role: string | null;
+    readonly traceparent?: string | undefined;
     /** The fields that the caller set. A duplicate is compared by these. */
     readonly asked: ReadonlySet<string>;
 }

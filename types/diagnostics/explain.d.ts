@@ -41,7 +41,7 @@ export interface Around extends View {
     /** Whether the process that claimed a message is still alive. */
     readonly standingOf: (holder: string) => Standing;
     /** Returns why no command can start for a kind; null if one can. */
-    readonly faultOf: (kind: string) => Cause | null;
+    readonly faultOf: (kind: string, deliverTo?: string) => Cause | null;
     readonly holds: ReadonlyMap<number, Held>;
     /** The first message of each ordering key, by `seq`. */
     readonly firsts: ReadonlyMap<number, Explainable>;

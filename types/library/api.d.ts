@@ -78,6 +78,8 @@ export interface Message<Body = unknown> {
     readonly attempt: number;
     /** Aborts at the timeout, at the end of the shutdown grace period, or if the lease is lost. */
     readonly signal: AbortSignal;
+    /** The producer's W3C trace context. The message can serve as an OpenTelemetry carrier. */
+    readonly traceparent?: string | undefined;
     /** The stored row, with the destination, keys and origin. */
     readonly dispatch: Dispatch;
 }
@@ -113,7 +115,10 @@ export interface WorkOptions {
     } | undefined;
     /** How soon after a crash another worker takes over; 15 seconds by default. */
     readonly lease?: Duration | undefined;
-    /** How long finished messages of any kind are kept: 7d, 30d and 30d by default. "0" is forever. */
+    /**
+     * How long finished messages of any kind are kept: 7d, 30d and 30d by default; "0" is forever.
+     * If this is unset and `outbox run` also uses the database, the worker deletes nothing.
+     */
     readonly retention?: {
         readonly delivered?: Duration;
         readonly dead_letter?: Duration;

@@ -4,7 +4,7 @@ import type { FailingDestination } from "../diagnostics/causes.js";
 import type { Explainable, Situation } from "../diagnostics/explain.js";
 import type { Status } from "../core/lifecycle.js";
 /** A dispatch as lists show it: without payload and tokens. */
-export type Listed = Omit<Dispatch, "payload" | "ack_token" | "lock_token">;
+export type Listed = Omit<Dispatch, "payload" | "ack_token" | "lock_token" | "traceparent">;
 /**
  * A filter. A dispatch matches if it matches every given field. It matches a field with several
  * values if it has one of them.
@@ -66,6 +66,8 @@ export interface Claimed {
 /** The kinds for which no command can start. */
 export interface GroupTerms {
     readonly faultyKinds: readonly string[];
+    /** The destinations that a route cannot serve, such as for a missing secret. */
+    readonly faultyDestinations?: readonly string[];
     /** The kinds with their own route whose command exists. */
     readonly soundKinds: readonly string[];
     /** The kinds that are left to other runners. */

@@ -6,7 +6,7 @@ export declare class Permanent extends Error {
 export declare class RetryAfter extends Error {
     readonly name: string;
     readonly delay_ms: number;
-    /** @param when a duration such as `"30s"`, or a time */
+    /** @param when a duration such as `"30s"`, or a time; zero or the past means normal backoff */
     constructor(when: string | Date, message?: string, options?: {
         readonly cause?: unknown;
     });

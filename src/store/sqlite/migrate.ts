@@ -130,11 +130,18 @@ export function bringForward(db: Handle, steps: readonly string[] = MIGRATIONS):
   if (isNumberWrong || taken.includes("dispatch_schema"))
     throw notWhole(db.filename, "dispatch_schema does not match the installed schema");
   if (taken.length > 0) throw new OutboxError("io", takenText(taken), "rename it, then try again");
+  const triggers = statement<{ name: string; sql: string }>(
+    db,
+    `SELECT name, sql FROM main.sqlite_schema WHERE type = 'trigger' ORDER BY rowid`,
+  ).all({});
   for (const [index, step] of steps.entries()) {
     if (index < owner.revision) continue;
     db.run(step);
     setRevision(db, index + 1);
   }
+  // Replacing a view also drops the application's triggers on it.
+  for (const { name, sql } of triggers)
+    if (!before.has(name) && has(db, [name]).length === 0) statement(db, sql).run({});
 }
 
 function setRevision(db: Handle, revision: number): void {

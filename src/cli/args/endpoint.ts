@@ -29,6 +29,6 @@ export function parseListen(text: string): TcpEndpoint {
   return {
     port: Number(port),
     host: host === undefined ? undefined : parseHost(host, "listen"),
-    hint: "pass --listen a free port, and an address of this machine",
+    hint: "pass --listen a free port above 1023, and an address of this machine",
   };
 }

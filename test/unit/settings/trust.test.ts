@@ -42,7 +42,10 @@ describe("a settings file", () => {
     symlinkSync(write(join(real, "s.yaml"), ""), join(open, "link"));
     chmodSync(open, 0o777);
     const refused = await trouble(() => readTrusted(join(open, "link"), UID));
-    expect(refused).toMatchObject({ kind: "permission", hint: "pass the real path with --config" });
+    expect(refused).toMatchObject({
+      kind: "permission",
+      hint: expect.stringMatching(/read-only.*--config/),
+    });
     // Where nobody can take it away, nobody can turn it.
     chmodSync(open, 0o1777);
     expect(readTrusted(join(open, "link"), UID).text).toBe("");

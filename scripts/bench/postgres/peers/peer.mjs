@@ -107,7 +107,8 @@ const VERBS = {
       if (seen === untimed + count) resolve();
     }, concurrency);
     await promise;
-    while (!isBlocked && (await pool.query(`SELECT FROM ${queue.unfinished()} LIMIT 1`)).rowCount > 0);
+    if (!isBlocked)
+      while ((await pool.query(`SELECT FROM ${queue.unfinished()} LIMIT 1`)).rowCount > 0);
     const rate = perSecond(count, began);
     await stop();
     return rate;

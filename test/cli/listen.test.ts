@@ -116,3 +116,8 @@ test.each(["0.0.0.0", "[::]"])("on %s, the dashboard accepts IP addresses but no
   for (const host of ["192.0.2.1:80", "[2001:db8::1]"]) expect(check(host)).not.toThrow();
   for (const host of ["a.example", "192.0.2.1.a.example", ""]) expect(check(host)).toThrow("host");
 });
+
+test("zsh completion escapes the colon in HOST:PORT, which separates its fields", async () => {
+  using place = new Workstation();
+  await place.here(["completion", "zsh"], { stdout: /--listen=.*:\[HOST\\:\]PORT: '/ });
+});

@@ -88,7 +88,7 @@ function specs(
     const description = flag.description.replaceAll(/[\\[\]:]/g, "\\$&");
     if (flag.type === "boolean") return quoted(`${begin}--${name}[${description}]`);
     return quoted(
-      `${begin}--${name}=[${description}]:${flag.valueHint}:${action(offerOf(name, flag))}`,
+      `${begin}--${name}=[${description}]:${flag.valueHint?.replaceAll(":", "\\:")}:${action(offerOf(name, flag))}`,
     );
   });
 }

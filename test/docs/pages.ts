@@ -17,8 +17,11 @@ export const SERVER_PAGE = "docs/postgres.md";
 /** The page that needs a browser. test/browser/docs.test.ts follows it. */
 export const BROWSER_PAGE = "docs/dashboard.md";
 
+/** The page that needs ORMs. test/integrations/schema_tools.test.ts runs its examples. */
+const ORM_PAGE = "docs/orms.md";
+
 export const LOCAL_PAGES: readonly string[] = PAGES.filter(
-  (page) => ![SERVER_PAGE, BROWSER_PAGE].includes(page),
+  (page) => ![SERVER_PAGE, BROWSER_PAGE, ORM_PAGE].includes(page),
 );
 
 export function textOf(page: string): string {
@@ -40,7 +43,7 @@ export function readerOf(page: string, machine = false): Reader {
   const reader = new Reader(machine);
   if (page === "docs/install.md") writeFirstRelease(reader);
   // These pages import npm packages.
-  if (page === "docs/library.md" || page === "docs/tracing.md")
+  if (page === "docs/library.md" || page === "docs/monitoring.md")
     symlinkSync(join(ROOT, "node_modules"), reader.path("~/node_modules"));
   mkdirSync(reader.path("~/.local/bin"), { recursive: true, mode: 0o700 });
   symlinkSync(join(ROOT, "dist/outbox"), reader.path("~/.local/bin/outbox"));

@@ -1,4 +1,5 @@
 /** `--allow-shared-dir` and its variable reach the commands that outbox starts or suggests. */
+import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { chmodSync, mkdirSync } from "node:fs";
 import { BINARY, ID } from "./outbox.ts";
@@ -43,4 +44,20 @@ test("suggested commands have each flag once", async () => {
     const suggested = /outbox run .*/.exec(report)?.[0].match(/ --\S+/g);
     expect(suggested).toEqual([" --config", ...(db.length > 0 ? [" --db"] : []), ` ${FLAG}`]);
   }
+});
+
+test("the suggested install and repair work, and have the flag only where it is needed", async () => {
+  using place = sharedVolume();
+  for (const file of ["data/shop.db", "private.db"])
+    for (const change of ["CREATE TABLE orders (id)", "DROP VIEW dispatch_turn"]) {
+      const path = place.file(file);
+      using db = new Database(path);
+      db.run(change);
+      const flags = ["--db", path, FLAG];
+      const report = await place.here(["status", ...flags], { code: 1, stdout: /migrate/ });
+      const suggested = /`outbox ([^`]+)`/.exec(report)?.[1]?.split(/\s+/) ?? [];
+      expect(suggested.includes(FLAG)).toBe(file !== "private.db");
+      await place.here(suggested, { stdout: /^/, stderr: /^/ });
+      await place.here([...ENQUEUE, ...flags], { stdout: ID });
+    }
 });

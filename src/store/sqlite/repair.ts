@@ -1,7 +1,7 @@
 /** Restores the parts of the schema that a tool such as drizzle-kit or Prisma has dropped. */
 import { OutboxError } from "../../core/errors.ts";
-import { quoted } from "../../core/text.ts";
 import { notWhole } from "../schema_errors.ts";
+import { installCommand } from "./file/ownership.ts";
 import { install, MIGRATIONS, namesIn, SCHEMA } from "./migrate.ts";
 import { type Handle, openAside, statement } from "./sqlite.ts";
 import { BASELINE_REVISION, readSchemaState, SCHEMA_REVISION, TABLES } from "./version.ts";
@@ -84,6 +84,6 @@ export function repair(db: Handle): string | null {
 
 /** The error for a schema that `repair` can restore. */
 export function repairable(path: string, why: string, cause?: unknown): OutboxError {
-  const hint = `restore it with install() or \`outbox migrate --install --db ${quoted(path)}\``;
+  const hint = `restore it with install() or \`${installCommand(path)}\``;
   return new OutboxError("io", notWhole(path, why).message, hint, { cause });
 }

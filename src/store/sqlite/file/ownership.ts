@@ -4,6 +4,7 @@ import { quoted } from "../../../core/text.ts";
 import { newerSchema, notWhole } from "../../schema_errors.ts";
 import { type Handle, statement } from "../sqlite.ts";
 import { readSchemaState, SCHEMA_VERSION, type SchemaState, TABLES } from "../version.ts";
+import { isShared } from "./site.ts";
 
 export type Ownership =
   /** An outbox database, with the number of its schema. */
@@ -46,13 +47,18 @@ export function isOurOwn(db: Handle): boolean {
   return others?.n === 0;
 }
 
+/** Returns the command that adds or repairs the schema of a database that is already in use. */
+export function installCommand(path: string): string {
+  const flag = isShared(path, process.getuid?.() ?? 0) ? " --allow-shared-dir" : "";
+  return `outbox migrate --install --db ${quoted(path)}${flag}`;
+}
+
 /** The error for a database that has tables, but none of ours. */
 export function foreign(path: string): OutboxError {
   return new OutboxError(
     "io",
     `database ${path} belongs to another application and has no outbox tables`,
-    "choose another path, or add the outbox tables with " +
-      `\`outbox migrate --install --db ${quoted(path)}\``,
+    `choose another path, or add the outbox tables with \`${installCommand(path)}\``,
   );
 }
 

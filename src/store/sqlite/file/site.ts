@@ -54,6 +54,16 @@ export function isSound({ file, open, link, companions, writable }: Site, uid: n
   );
 }
 
+/** Whether other users can write to the database or its directory. False if that is unknown. */
+export function isShared(path: string, uid: number): boolean {
+  try {
+    const { file, open, writable } = siteOf(path, uid);
+    return file !== null && (open !== null || writable.length > 0);
+  } catch {
+    return false;
+  }
+}
+
 /** Whether a companion is neither this user's nor root's. */
 export function isStrange(companion: FileFacts, uid: number): boolean {
   return companion.uid !== uid && companion.uid !== 0;

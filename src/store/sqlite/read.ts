@@ -9,16 +9,22 @@ import { matchesDedupKey } from "../fanout.ts";
 import { dueCount, EXACT_BACKLOG } from "../obstacles.ts";
 import { isWithdrawn } from "../operations.ts";
 import { LIMIT_ENDS, nextStart, paceParams, type PaceTerms } from "./pace.ts";
-import { COLUMNS, type Handle, type Params, statement } from "./sqlite.ts";
+import { BASELINE_COLUMNS, COLUMNS, type Handle, type Params, statement } from "./sqlite.ts";
 
+/** Also reads a released schema, because a read-only database cannot be migrated. */
 export function byRef(db: Handle, ref: DispatchRef): Dispatch | null {
-  return "id" in ref
-    ? statement<Dispatch>(db, `SELECT ${COLUMNS} FROM main.dispatch_outbox WHERE id = $id`).get({
-        id: ref.id,
-      })
-    : statement<Dispatch>(db, `SELECT ${COLUMNS} FROM main.dispatch_outbox WHERE seq = $seq`).get({
-        seq: ref.seq,
-      });
+  const [key, value] = "id" in ref ? ["id", ref.id] : ["seq", ref.seq];
+  const select = (columns: string): Dispatch | null =>
+    statement<Dispatch>(
+      db,
+      `SELECT ${columns} FROM main.dispatch_outbox WHERE ${key} = $value`,
+    ).get({ value });
+  try {
+    return select(COLUMNS);
+  } catch (error) {
+    if (!String(error).includes("no such column: traceparent")) throw error;
+    return select(`${BASELINE_COLUMNS}, NULL AS traceparent`);
+  }
 }
 
 /** The history of one dispatch, oldest first. */

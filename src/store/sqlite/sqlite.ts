@@ -97,12 +97,15 @@ export function extendedCode(error: unknown): number | null {
   return typeof errno === "number" ? errno : null;
 }
 
+/** The columns of a dispatch that every released schema has. */
+export const BASELINE_COLUMNS = `seq, id, kind, deliver_to, payload, dedup_key, ordering_key,
+  status, attempt, max_attempts, next_attempt_at, ack_required, ack_token, lock_token, holder,
+  unresolved, session_id, schedule_run_id, tenant_id, user_id, user_roles, correlation_id,
+  last_error, created_at, expires_at, updated_at, reason_code, reason_summary, source, actor,
+  metadata`;
+
 /**
  * The columns of a dispatch that code outside of this directory gets. `ready` is not among them: it
  * is a cache for claims.
  */
-export const COLUMNS = `seq, id, kind, deliver_to, payload, dedup_key, ordering_key,
-  status, attempt, max_attempts, next_attempt_at, ack_required, ack_token, lock_token, holder,
-  unresolved, session_id, schedule_run_id, tenant_id, user_id, user_roles, correlation_id,
-  last_error, created_at, expires_at, updated_at, reason_code, reason_summary, source, actor,
-  metadata, traceparent`;
+export const COLUMNS: string = `${BASELINE_COLUMNS}, traceparent`;

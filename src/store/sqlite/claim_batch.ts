@@ -16,9 +16,6 @@ import {
 } from "./claim.ts";
 import { COLUMNS, type Handle, statement } from "./sqlite.ts";
 
-/** Keeps one statement short, even with large messages. */
-const LARGEST_BATCH = 32;
-
 const ROOM_IF_ALONE = `${LEVELS}
   SELECT $per_destination - ${LIVE} AS room FROM main.dispatch_destinations d
   WHERE d.deliver_to = $to AND ${HEALTHY} AND NOT EXISTS (
@@ -48,7 +45,7 @@ export function claimBatch(
   if (room === undefined) return null;
   if (room <= 0) return [];
   const seqs = statement<{ seq: number }>(db, FIRST_ROWS)
-    .all({ ...params, count: Math.min(room, atMost, LARGEST_BATCH) })
+    .all({ ...params, count: Math.min(room, atMost) })
     .map(({ seq }) => seq);
   const tokens = JSON.stringify(Object.fromEntries(seqs.map((seq) => [seq, entropy.token()])));
   const rows = statement<Dispatch>(db, CLAIM_ALL).all({ ...params, tokens });

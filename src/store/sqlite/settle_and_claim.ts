@@ -56,6 +56,9 @@ const LONGEST_CLAIM_MS = 50;
 /** Fewer rows are as cheap to write one by one. */
 const SMALLEST_BATCH = 2;
 
+/** Keeps one claim statement short, even with large messages. */
+const LARGEST_BATCH = 32;
+
 /** Runs in the caller's transaction. Each part reads the clock again. */
 export function settleAndClaim(
   db: Handle,
@@ -203,19 +206,23 @@ function take(
   const kinds = wanted > 0 ? kindsToSearch(db, limits, began) : null;
   const claim = kinds === null ? claimNext : claimerByKind(kinds, wanted);
   const startedMs = clock.monotonicMs();
-  const isLate = (): boolean => clock.monotonicMs() - startedMs >= LONGEST_CLAIM_MS;
+  let spentMs = 0;
   let mayBatch = !isPaced && kinds === null;
-  while (claimed.length < wanted && (claimed.length === 0 || !isLate())) {
+  while (claimed.length < wanted && spentMs < LONGEST_CLAIM_MS) {
     const now = ended.length + claimed.length === 0 ? first : fresh();
     const row = claim(db, now, entropy.token());
     if (row === null) break;
     if (isPaced) noteStart(db, row, fresh());
     claimed.push(row);
-    const left = wanted - claimed.length;
-    if (!mayBatch || left < SMALLEST_BATCH) continue;
-    const rest = claimBatch(db, row.deliver_to, left, now, entropy);
+    spentMs = clock.monotonicMs() - startedMs;
+    const size = Math.min(wanted - claimed.length, LARGEST_BATCH);
+    // A batch cannot be interrupted, so it must fit in the time limit at the speed so far.
+    const fits = spentMs + (size * spentMs) / claimed.length < LONGEST_CLAIM_MS;
+    if (!mayBatch || size < SMALLEST_BATCH || !fits) continue;
+    const rest = claimBatch(db, row.deliver_to, size, now, entropy);
     if (rest === null) mayBatch = false;
     else claimed.push(...rest);
+    spentMs = clock.monotonicMs() - startedMs;
   }
   const taken = [...ended, ...claimed];
   const asksForPace =

@@ -105,13 +105,15 @@ async function migrateServer(
 
 /** Returns the SQL of the pending migrations. With `from`, the database is not opened. */
 export async function pendingSql(context: Context, from?: number): Promise<string> {
-  const { installSql } = await import("../store/install_sql.ts");
   const { settings } = await lenientSettings(context);
   const options = openOptions(databaseOf(context, settings), context);
-  if (!isAddress(options.path))
-    return installSql("sqlite", { from: from ?? (await fileRevision(options)) });
+  if (!isAddress(options.path)) {
+    const { sqliteInstallSql } = await import("../store/sqlite/install_sql.ts");
+    return sqliteInstallSql(from ?? (await fileRevision(options)));
+  }
+  const { postgresInstallSql } = await import("../store/postgres/install_sql.ts");
   const { schema } = parseAddress(options.path);
-  return installSql("postgres", { from: from ?? (await serverRevision(options)), schema });
+  return postgresInstallSql(from ?? (await serverRevision(options)), schema);
 }
 
 async function fileRevision(options: OpenOptions): Promise<number> {

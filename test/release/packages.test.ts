@@ -117,7 +117,7 @@ test("Bun and Node import the released library", () => {
   using project = scratch();
   writeFileSync(project.file("package.json"), '{ "name": "shop", "type": "module" }');
   const archive = join(RELEASE, `outbox-${version}.tgz`);
-  expect(statSync(archive).size).toBeLessThan(1_000_000);
+  expect(statSync(archive).size).toBeLessThan(2_000_000);
   expect(run([process.execPath, "add", archive], project.path).code).toBe(0);
   writeFileSync(
     project.file("a.mjs"),

@@ -48,15 +48,20 @@ test("a live runner reports the lost version, and resumes after the library's in
   await using schema = await freshSchema();
   await using client = clientAt(schema.address);
   using host = hostOf(schema);
+  const first = await callEnqueue(schema.db);
   const runner = host.background("run");
+  // A runner exits if its first pass fails, and it registers as a sleeper before that pass ends.
+  await until(() =>
+    schema.db.value(`SELECT bool_and(status = 'delivered') FROM outbox.dispatch_outbox`),
+  );
   await until(() => schema.db.value(`SELECT EXISTS (TABLE outbox.dispatch_sleepers)`));
   await schema.db.run(`TRUNCATE outbox.dispatch_schema`);
   const { id } = await callEnqueue(schema.db);
   await until(() => runner.said().includes("schema version"));
   expect(runner.said()).toContain("outbox migrate");
   await install(client);
-  await until(() => host.lines("sent").length > 0);
-  expect(host.lines("sent")).toEqual([id]);
+  await until(() => host.lines("sent").length > 1 || runner.hasExited());
+  expect(host.lines("sent")).toEqual([first.id, id]);
 }, 30_000);
 
 test("truncating the messages resets their counts and history", async () => {

@@ -24,6 +24,15 @@ async function soundAfter(place: Workstation): Promise<void> {
   expect(breaches(db, Date.now() / 1_000)).toEqual([]);
 }
 
+const NONE_PURGED = {
+  pending: 0,
+  delivering: 0,
+  delivered: 0,
+  acked: 0,
+  dead_letter: 0,
+  expired: 0,
+};
+
 describe("what is named", () => {
   test.concurrent("is said: an ID, a filter or --all, and one of them", async () => {
     using place = new Workstation();
@@ -84,7 +93,9 @@ describe("what is named", () => {
       expect(await place.json(["retry", "--status", "cancelled"])).toEqual([
         { changed: 2, refused: 0 },
       ]);
-      expect(await place.json(["purge", "--all"])).toEqual([{ changed: 0, refused: 0 }]);
+      expect(await place.json(["purge", "--all"])).toEqual([
+        { changed: 0, refused: 0, statuses: NONE_PURGED },
+      ]);
       await place.run(["purge", "--status", "pending", "--kind", "b"], {
         stdout: "1 message purged: 1 pending\n",
       });
@@ -251,7 +262,11 @@ describe("beside a runner at work", () => {
     expect(await runner.exited).toBe(0);
     const sent = place.lines("sent");
     expect(new Set(sent).size).toBe(sent.length);
-    expect(purged).toEqual({ changed: sent.length, refused: 0 });
+    expect(purged).toEqual({
+      changed: sent.length,
+      refused: 0,
+      statuses: { ...NONE_PURGED, delivered: sent.length },
+    });
     expect(sent.length + cancelled.changed).toBe(300);
     await soundAfter(place);
   });

@@ -61,6 +61,7 @@ describe("enqueue()", () => {
       user_id: "u-1",
       user_roles: "reader,writer",
       correlation_id: "c-1",
+      traceparent: null,
       last_error: null,
       created_at: T0,
       expires_at: T0 + 600,

@@ -130,10 +130,12 @@ describe("list()", () => {
     expect(list(own, page)).toEqual(before);
   });
 
-  test("tells every column but payload and tokens", () => {
+  test("tells every column but payload, tokens and trace context", () => {
     const [listed] = list(db, { ...PAGE, limit: 1 });
-    const { payload, ack_token, lock_token } = row(db, 40);
-    expect({ ...listed, payload, ack_token, lock_token }).toEqual(row(db, 40));
+    const { payload, ack_token, lock_token, traceparent } = row(db, 40);
+    expect<unknown>({ ...listed, payload, ack_token, lock_token, traceparent }).toEqual(
+      row(db, 40),
+    );
     expect(Object.keys(listed ?? {})).not.toContain("payload");
   });
 });

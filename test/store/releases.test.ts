@@ -17,7 +17,7 @@ import { openDatabase } from "../fixtures/store/open.ts";
 import { schemaOf, SCHEMA_REVISION, SCHEMA_VERSION } from "../../src/store/sqlite/version.ts";
 import { settle } from "../../src/store/sqlite/settle.ts";
 import { terms as openTerms } from "../fixtures/store/terms.ts";
-import { enter, POLICY, row, scratch, T0, take } from "../fixtures/world.ts";
+import { POLICY, row, scratch, T0, take } from "../fixtures/world.ts";
 
 const RELEASES = join(import.meta.dir, "..", "fixtures", "releases");
 /** A time after all times in these files. */
@@ -138,7 +138,10 @@ test.each([1, 2])(
     const db = new Database(":memory:", { strict: true });
     install(db, MIGRATIONS.slice(0, version));
     for (let n = 1; n <= 120; n++) {
-      enter(db, { kind: `kind-${n}` });
+      db.run(
+        `INSERT INTO dispatch_outbox (id, kind, deliver_to, payload, next_attempt_at, created_at, updated_at)
+         VALUES (printf('%032x', ${n}), 'kind-${n}', 'seat-1', '{}', ${T0}, ${T0}, ${T0})`,
+      );
       db.query(CLAIM).run(`desk ${n} 1`, n);
       // From row 91 on, the attempt was ended by another process than its runner.
       db.query(

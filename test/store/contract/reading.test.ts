@@ -40,7 +40,12 @@ forEachEngine((open) => {
     await using world = await open();
     await world.enter({ ack_required: true });
     const row = only(await world.claim());
-    const hidden = { payload: undefined, ack_token: undefined, lock_token: undefined };
+    const hidden = {
+      payload: undefined,
+      ack_token: undefined,
+      lock_token: undefined,
+      traceparent: undefined,
+    };
     const listed: unknown = await world.store.list(ALL);
     expect(listed).toEqual([{ ...row, ...hidden, ...FREE }]);
   });

@@ -60,7 +60,7 @@ describe("parse() accepts", () => {
 
   test("a value as the next word or after an equals sign", () => {
     expect(args("enqueue", "--kind", "a", "--to=b=c").text("kind")).toBe("a");
-    expect(args("enqueue", "--kind", "a", "--to=b=c").text("to")).toBe("b=c");
+    expect(args("enqueue", "--kind", "a", "--to=b=c").list("to")).toEqual(["b=c"]);
   });
 
   test("the common flags before and after the command", () => {

@@ -3,17 +3,17 @@
  */
 import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
-import { copyFileSync, readdirSync, readFileSync } from "node:fs";
+import { copyFileSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { EDGES, REASONS, STATUSES } from "../../src/core/lifecycle.ts";
 import { moveAfter } from "../../src/core/transition.ts";
 import { breaches } from "./invariants.ts";
-import { bringForward, install, MIGRATIONS, parts } from "../../src/store/sqlite/migrate.ts";
+import { bringForward, MIGRATIONS, parts } from "../../src/store/sqlite/migrate.ts";
 import { ownership } from "../../src/store/sqlite/file/ownership.ts";
 import { openDatabase } from "../fixtures/store/open.ts";
 import { migrate } from "../../src/store/sqlite/prepare.ts";
 import { SCHEMA_REVISION, SCHEMA_VERSION } from "../../src/store/sqlite/version.ts";
 import { settle } from "../../src/store/sqlite/settle.ts";
-import { populate, seqOf, STAGES, writeDatabase } from "../fixtures/store/stages.ts";
+import { seqOf, STAGES, writeDatabase } from "../fixtures/store/stages.ts";
 import { terms } from "../fixtures/store/terms.ts";
 import { enter, POLICY, row, scratch, take, T0 } from "../fixtures/world.ts";
 
@@ -37,14 +37,22 @@ function columnsOf(db: Database): ReadonlyMap<string, readonly string[]> {
   );
 }
 
-function inMemory(
-  version: number,
-  steps: readonly string[] = MIGRATIONS.slice(0, version),
-): Database {
-  const db = new Database(":memory:", { strict: true });
-  install(db, steps);
-  populate(db, T0);
-  return db;
+/** Each schema is built and populated once; every test gets its own copy. */
+const images = new Map<number, Uint8Array>();
+
+function imageOf(version: number): Uint8Array {
+  const cached = images.get(version);
+  if (cached !== undefined) return cached;
+  using dir = scratch();
+  writeDatabase(dir.file("outbox.db"), T0, version);
+  const image = readFileSync(dir.file("outbox.db"));
+  images.set(version, image);
+  return image;
+}
+
+function inMemory(version: number): Database {
+  // Bytes 18 and 19 of the header select WAL mode, which a database in memory cannot have.
+  return Database.deserialize(new Uint8Array(imageOf(version)).fill(1, 18, 20), { strict: true });
 }
 
 /** From this schema on, nobody can change the lawful moves. */
@@ -70,7 +78,7 @@ describe.each(OLDER)("a database of schema %d", (version) => {
   test("is brought forward with every row and its history as they were, and with the parts and caches of a new one", async () => {
     using dir = scratch();
     const path = dir.file("outbox.db");
-    writeDatabase(path, T0, version);
+    writeFileSync(path, imageOf(version), { mode: 0o600 });
     const before = new Database(path, { readwrite: true });
     const columns = columnsOf(before);
     const rows = contents(before, columns);
@@ -111,7 +119,7 @@ describe.each(OLDER)("a database of schema %d", (version) => {
   test("keeps the copy of before, whole and of its schema", async () => {
     using dir = scratch();
     const path = dir.file("outbox.db");
-    writeDatabase(path, T0, version);
+    writeFileSync(path, imageOf(version), { mode: 0o600 });
     copyFileSync(path, dir.file("kept.db"));
     (await openDatabase(terms(path))).close();
     const [copy, kept] = [`${path}.schema-${version}.backup`, dir.file("kept.db")].map(

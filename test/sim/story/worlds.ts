@@ -1,4 +1,5 @@
 /** Plays many stories, and shortens the first that fails. The same seed gives the same stories. */
+import type { Database } from "bun:sqlite";
 import fc from "fast-check";
 import type { Production } from "../production.ts";
 import { aloud } from "./aloud.ts";
@@ -73,15 +74,12 @@ export async function worlds(
  * and replaced after a failure.
  */
 export function player(production: Production): (story: Story) => Promise<void> {
-  let db = newDatabase(production);
+  let reusable: Database | null = null;
   return async (story) => {
-    let well = false;
-    try {
-      await play(db, production, story);
-      empty(db);
-      well = true;
-    } finally {
-      if (!well) db = newDatabase(production);
-    }
+    const db = reusable ?? newDatabase(production);
+    reusable = null;
+    await play(db, production, story);
+    empty(db);
+    reusable = db;
   };
 }

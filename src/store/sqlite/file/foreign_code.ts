@@ -71,8 +71,7 @@ export function sizeOf(db: Handle): number {
  * @param revision that of the database; what a later release added counts as foreign
  */
 export function foreignPart(db: Handle, revision: number = SCHEMA_REVISION): string | null {
-  using model = made(db, revision);
-  const ours = partsOf(model);
+  const ours = modelOf(db, revision).parts;
   const codes = new Set(ours.map(({ code }) => code));
   const owners = new Set(ours.map(({ owner }) => owner));
   const found = partsOf(db).find(
@@ -109,15 +108,28 @@ function behindReference(db: Handle): string | null {
  * columns. Null if nothing was changed.
  */
 export function changedPart(db: Handle, revision: number): string | null {
-  using model = made(db, revision);
+  const model = modelOf(db, revision);
   const there = new Set(partsOf(db).map(({ code }) => code));
-  const changed = partsOf(model).find(({ type, code }) => type !== "table" && !there.has(code));
-  return changed?.name ?? (movesOf(db) === movesOf(model) ? null : "dispatch_edges");
+  const changed = model.parts.find(({ type, code }) => type !== "table" && !there.has(code));
+  return changed?.name ?? (movesOf(db) === model.moves ? null : "dispatch_edges");
 }
 
-function made(source: DriverOption, revision: number): Handle {
-  const model = openAside(source);
-  install(model, MIGRATIONS.slice(0, revision));
+/** What an unmodified database of one revision contains. */
+interface Model {
+  readonly parts: readonly Part[];
+  readonly moves: string;
+}
+
+/** Cached by revision, because building a model runs every migration. */
+const models = new Map<number, Model>();
+
+function modelOf(source: DriverOption, revision: number): Model {
+  const cached = models.get(revision);
+  if (cached !== undefined) return cached;
+  using db = openAside(source);
+  install(db, MIGRATIONS.slice(0, revision));
+  const model = { parts: partsOf(db), moves: movesOf(db) };
+  models.set(revision, model);
   return model;
 }
 

@@ -142,7 +142,7 @@ async function buildAndTest(): Promise<Result[]> {
   if (!built.ok) return [built];
   const files = [...new Bun.Glob("test/**/*.test.ts").scanSync({ cwd: root })]
     .toSorted()
-    .filter((file) => !SEPARATE_SUITES.test(file));
+    .filter((file) => !SEPARATE_SUITES.test(file) && !file.includes("/node_modules/"));
   // These measure memory, so they need a small process: a child's peak starts at its parent's size.
   const hostile = files.filter((file) => /^test\/(?:hostile\/|unit\/transport\/spawn)/.test(file));
   const others = files.filter((file) => !hostile.includes(file));

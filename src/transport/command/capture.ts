@@ -11,6 +11,8 @@ const STDERR_LIMIT = 8_000;
 /** Bytes of stdout that are kept for its last line. A longer line cannot be a `retry-after`. */
 const LAST_LINE_LIMIT = 256;
 
+const EMPTY: Uint8Array = new Uint8Array();
+
 /** The parts that were kept, as well-formed text without NUL. */
 export interface Captured {
   /** The first half of the limit, or the whole output if it fits into the limit. */
@@ -75,7 +77,7 @@ function firstBytes(limit: number): {
   empty(): boolean;
   bytes(): Uint8Array;
 } {
-  let buffer = new Uint8Array();
+  let buffer = EMPTY;
   let length = 0;
   return {
     take(chunk) {
@@ -97,7 +99,7 @@ function lastBytes(limit: number): {
   overflowed(): boolean;
   bytes(): Uint8Array;
 } {
-  let ring = new Uint8Array();
+  let ring = EMPTY;
   let total = 0;
   return {
     take(chunk) {
@@ -121,6 +123,7 @@ function lastBytes(limit: number): {
 }
 
 function join(a: Uint8Array, b: Uint8Array): Uint8Array {
+  if (b.length === 0) return a;
   const whole = new Uint8Array(a.length + b.length);
   whole.set(a);
   whole.set(b, a.length);
@@ -132,6 +135,7 @@ function join(a: Uint8Array, b: Uint8Array): Uint8Array {
  * @param cut the end at which bytes are missing
  */
 function decode(bytes: Uint8Array, cut?: "start" | "end"): string {
+  if (bytes.length === 0) return "";
   let from = 0;
   // Skips the rest of a character whose beginning is missing: at most three bytes.
   if (cut === "start") while (from < 3 && ((bytes[from] ?? 0) & 0xc0) === 0x80) from += 1;
@@ -148,8 +152,8 @@ function decode(bytes: Uint8Array, cut?: "start" | "end"): string {
  * @param keep the end of the text that stays
  */
 function fit(text: string, limit: number, keep: "start" | "end"): string {
+  if (Buffer.byteLength(text) <= limit) return text;
   const bytes = new TextEncoder().encode(text);
-  if (bytes.length <= limit) return text;
   return keep === "start"
     ? decode(bytes.subarray(0, limit), "end")
     : decode(bytes.subarray(bytes.length - limit), "start");

@@ -26,6 +26,9 @@ const COLLECT_BYTES = 16 * 1_048_576;
 /** How many turns of the event loop the exit of a killed command may take to arrive. */
 const EXIT_TURNS = 50;
 
+/** Without a reason, each `abort` creates an exception and its stack trace. */
+const DONE = "done";
+
 /**
  * Runs one command until it ends. Never rejects: every failure is an outcome.
  * @param kill ends the process group when it aborts: SIGTERM, and SIGKILL 2 s later. The outcome
@@ -91,7 +94,7 @@ async function attend(
   const stderr = child.stderr.getReader();
   const drained = new AbortController();
   void Promise.all([read(stdout, capture.stdout), read(stderr, capture.stderr)]).then(() =>
-    drained.abort(),
+    drained.abort(DONE),
   );
 
   const stopped = await untilEnded(child, job.timeoutMs, startedAt, ends, clock);
@@ -99,7 +102,8 @@ async function attend(
 
   await clock.sleep(DRAIN_MS, drained.signal);
   const captured = capture.captured();
-  for (const reader of [stdout, stderr]) void reader.cancel().catch(() => {});
+  if (!drained.signal.aborted)
+    for (const reader of [stdout, stderr]) void reader.cancel().catch(() => {});
   child.unref();
   return verdict(
     {
@@ -123,7 +127,7 @@ async function untilEnded(
   clock: Clock,
 ): Promise<Stopped | null> {
   const woken = new AbortController();
-  const wake = (): void => woken.abort();
+  const wake = (): void => woken.abort(DONE);
   void child.exited.then(wake, wake);
   kill.addEventListener("abort", wake, { once: true });
   // A timer may fire early, so the clock decides.

@@ -29,13 +29,21 @@ export type Child = Bun.Subprocess<"ignore" | Uint8Array, "pipe", "pipe">;
  * open. Never throws. Uses `/` if the working directory is gone.
  */
 export function start(job: Job): Child | Outcome {
-  const [name = "", ...rest] = job.argv;
+  const [name = ""] = job.argv;
+  // An absolute path needs no search, so the file is examined only to explain a failure.
+  const started = name.startsWith("/") ? startFile(name, job) : null;
+  if (started !== null && !("kind" in started)) return started;
   const found = lookUp(name, job.env);
   if (found.kind === "fault") return found;
+  return started ?? startFile(found.path, job);
+}
+
+function startFile(path: string, job: Job): Child | Outcome {
+  const [name = "", ...rest] = job.argv;
   const refused = unpassable(job);
   if (refused !== null) return refused;
   const spawnIn = (cwd: string): Child =>
-    Bun.spawn([found.path, ...rest], {
+    Bun.spawn([path, ...rest], {
       argv0: name,
       cwd,
       env: { ...job.env },
@@ -47,13 +55,13 @@ export function start(job: Job): Child | Outcome {
   try {
     return spawnIn(job.cwd);
   } catch (error) {
-    if (job.cwd === "/" || canEnter(job.cwd)) return notStarted(error, found.path);
+    if (job.cwd === "/" || canEnter(job.cwd)) return notStarted(error, path);
   }
   // The system reports a missing directory as a missing command (ENOENT), so try again in `/`.
   try {
     return spawnIn("/");
   } catch (error) {
-    return notStarted(error, found.path);
+    return notStarted(error, path);
   }
 }
 
@@ -108,7 +116,7 @@ export function notStarted(error: unknown, path: string): Outcome {
   switch (code) {
     case "ENOENT":
     case "ENOTDIR":
-      // `lookUp` has just found the file itself, so its interpreter is missing.
+      // `lookUp` reports a missing file, so this is about its interpreter.
       return {
         kind: "fault",
         error: `${path} cannot be started: #! interpreter not found (${code})`,

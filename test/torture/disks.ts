@@ -64,11 +64,11 @@ export async function disks(
 ): Promise<Omit<Part, "name" | "seconds">> {
   const violations: string[] = [];
   const counts = {
-    "calls refused": 0,
+    "failed calls": 0,
     "full disks": 0,
     "read-only disks": 0,
-    "limits of a file": 0,
-    "runners that went on": 0,
+    "file size limits": 0,
+    "runner recoveries": 0,
   };
   const models = new Map<Work, readonly [Site, readonly string[]]>();
   for (const work of WORKS) models.set(work, await modelOf(scratch, work));
@@ -95,7 +95,7 @@ export async function disks(
       for (const error of ERRORS[point.call] ?? ["EIO"])
         for (const ever of waitsForEver(work, point) ? [false] : [false, true])
           add(
-            "calls refused",
+            "failed calls",
             `${work.name}, ${point.call} ${point.nth}${ever ? " and all after it" : ""} ${error}`,
             () =>
               inCopy(model, (site) =>
@@ -111,7 +111,7 @@ export async function disks(
       inCopy(model, (site) => onReadOnly(site, work, ids)),
     );
     for (const blocks of LIMITS.filter((_, at) => at % every === 0))
-      add("limits of a file", `${work.name}, files of ${blocks / 2} KiB`, () =>
+      add("file size limits", `${work.name}, files of ${blocks / 2} KiB`, () =>
         inCopy(model, (site) =>
           refused(site, work, ids, [
             "/bin/sh",
@@ -123,7 +123,7 @@ export async function disks(
       );
   }
   for (const pages of [0, 1, 2, 4, 8])
-    add("runners that went on", `run, ${pages} pages free`, async () => {
+    add("runner recoveries", `run, ${pages} pages free`, async () => {
       const site = Site.make(scratch, { seconds: 0.4, settings: { run: { interval: "300ms" } } });
       return goesOn(site, pages).finally(() => site.remove());
     });

@@ -19,7 +19,8 @@ const LINES = fc.sample(lines.filter(ends), { numRuns: 60, seed });
 function ends(argv: readonly string[]): boolean {
   try {
     const parsed = parse(argv);
-    return parsed.what === "run" && (parsed.command.name !== "run" || parsed.args.on("once"));
+    if (parsed.what !== "run" || parsed.command.name === "web") return false;
+    return parsed.command.name !== "run" || parsed.args.on("once");
   } catch {
     return argv.length % 4 === 0; // some of those that the parser refuses: it has its own test
   }

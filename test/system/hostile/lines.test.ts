@@ -20,6 +20,7 @@ function ends(argv: readonly string[]): boolean {
   try {
     const parsed = parse(argv);
     if (parsed.what !== "run" || parsed.command.name === "web") return false;
+    if (parsed.command.name === "ls") return !(parsed.args.on("watch") && parsed.args.on("json"));
     return parsed.command.name !== "run" || parsed.args.on("once");
   } catch {
     return argv.length % 4 === 0; // some of those that the parser refuses: it has its own test

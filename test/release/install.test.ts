@@ -93,7 +93,7 @@ describe.each(["dash", "bash", "busybox"])("with nothing but %s and a few tools"
     const installed = user.sh(`sh ${RELEASE}/install.sh --from ${RELEASE}`);
     expect(installed).toEqual({
       code: 0,
-      text: expect.stringMatching(/^outbox \S+ is installed: .*\nNext: outbox init\n$/) as string,
+      text: expect.stringMatching(/^Installed outbox \S+ to .*\nNext: outbox init\n$/) as string,
     });
     const settings = `dispatch: { notify_template: [sh, -c, 'cat >> "$HOME/delivered"'] }`;
     const file = join(user.home, "settings.yaml");

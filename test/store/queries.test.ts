@@ -133,9 +133,8 @@ describe("list()", () => {
   test("tells every column but payload, tokens and trace context", () => {
     const [listed] = list(db, { ...PAGE, limit: 1 });
     const { payload, ack_token, lock_token, traceparent } = row(db, 40);
-    expect<unknown>({ ...listed, payload, ack_token, lock_token, traceparent }).toEqual(
-      row(db, 40),
-    );
+    const whole: unknown = { ...listed, payload, ack_token, lock_token, traceparent };
+    expect(whole).toEqual(row(db, 40));
     expect(Object.keys(listed ?? {})).not.toContain("payload");
   });
 });

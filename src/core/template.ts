@@ -149,13 +149,16 @@ export function environmentOf(
     OUTBOX_USER_ID: dispatch.user_id,
     OUTBOX_USER_ROLES: dispatch.user_roles,
     OUTBOX_CORRELATION_ID: dispatch.correlation_id,
-    TRACEPARENT:
-      validTraceparent(dispatch.traceparent) ?? settings.settingsEnv["TRACEPARENT"] ?? null,
-    // The runner's own state belongs to another trace.
-    TRACESTATE: settings.settingsEnv["TRACESTATE"] ?? null,
     OUTBOX_DB: settings.database,
     OUTBOX_CONFIG: settings.config,
   };
+  // Trace context is the exception: without one of its own, a message joins the runner's trace.
+  const traceparent = validTraceparent(dispatch.traceparent);
+  if (traceparent !== undefined) {
+    ours["TRACEPARENT"] = traceparent;
+    if (traceparent !== settings.runnerEnv["TRACEPARENT"])
+      ours["TRACESTATE"] = settings.settingsEnv["TRACESTATE"] ?? null;
+  }
   const env: Record<string, string> = {};
   for (const [name, value] of Object.entries({
     ...inheritedEnv(settings.runnerEnv, settings.database),

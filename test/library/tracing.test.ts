@@ -96,9 +96,12 @@ describe.each([...ENGINES])("%s", (engine) => {
   });
 });
 
+/** A message without a context leaves the runner's variables as they are. */
+const INHERITED = `02-${FIELDS}runner=1`;
+
 test.each([
-  ["current", undefined, [VALID, VALID, OTHER, "unset", VALID, VALID]],
-  ["unmigrated", BASELINE, Array<string>(6).fill("unset")],
+  ["current", undefined, [VALID, VALID, OTHER, INHERITED, VALID, VALID]],
+  ["unmigrated", BASELINE, Array<string>(6).fill(INHERITED)],
 ])(
   "commands get the producer's context after a move through a %s server",
   async (_, text, expected) => {
@@ -155,6 +158,15 @@ test("a TRACEPARENT in the settings applies to messages without one", () => {
     (traceparent) => environmentOf({ ...message(), traceparent }, settings)["TRACEPARENT"],
   );
   expect(values).toEqual([VALID, OTHER]);
+});
+
+test("a command inherits TRACESTATE only with the TRACEPARENT that it belongs to", () => {
+  const runnerEnv = { TRACEPARENT: VALID, TRACESTATE: "a=1" };
+  const settings = { runnerEnv, settingsEnv: {}, database: "", config: null };
+  const values = [VALID, null, OTHER].map(
+    (traceparent) => environmentOf({ ...message(), traceparent }, settings)["TRACESTATE"],
+  );
+  expect(values).toEqual(["a=1", "a=1", undefined]);
 });
 
 test("an HTTP request has the header only if its message has a valid context", async () => {

@@ -4,6 +4,7 @@ import { basename, dirname } from "node:path";
 import { parseAddress, withoutSchema } from "../core/address.ts";
 import { OutboxError } from "../core/errors.ts";
 import { commandIn } from "../core/ref.ts";
+import { DEFAULT_LIMITS } from "../core/request.ts";
 import { isAddress, quoted } from "../core/text.ts";
 import { postgresClient } from "../store/open.ts";
 import type { Right } from "../store/postgres/grants.ts";
@@ -49,7 +50,7 @@ export async function migrateDatabase(
   const database = databaseOf(context, settings);
   const { path } = database;
   const terms = openOptions(database, { ...context, inform: context.warn });
-  if (isAddress(path)) return migrateServer(context, terms, options);
+  if (isAddress(path)) return migrateServer(context, terms, options, settings.limits.payloadBytes);
   if (granted !== undefined || revoked !== undefined)
     throw new OutboxError(
       "usage",
@@ -74,6 +75,7 @@ async function migrateServer(
   context: Context,
   terms: OpenOptions,
   { install, granted, revoked }: MigrateOptions,
+  payloadBytes: number,
 ): Promise<MigrateResult> {
   const { grant, revoke } = await import("../store/postgres/grants.ts");
   const server = await import("../store/postgres/migrate.ts");
@@ -83,6 +85,8 @@ async function migrateServer(
       client,
       install ? "install" : "refuse",
     );
+    if (payloadBytes > DEFAULT_LIMITS.payloadBytes)
+      await server.raiseBodyLimit(client, payloadBytes);
     if (granted !== undefined) await grant(client, granted.role, granted.right);
     if (revoked !== undefined && (await revoke(client, revoked.role, revoked.right)))
       context.warn(

@@ -83,6 +83,19 @@ test("an enqueue role stores no more than the owner allows", async () => {
   expect(await resultOf(enter(shop, { body }))).toBe("ok");
 });
 
+test("a limits.payload above the default still applies after an upgrade", async () => {
+  await using old = await freshSchema(BASELINE);
+  using owner = new Host().settings({ database: old.address, limits: { payload: "3MiB" } });
+  using producer = new Host().settings({ database: old.address, limits: { payload: "9MiB" } });
+  const limit = () => old.db.value(`SELECT max_body_bytes::int FROM outbox.dispatch_schema`);
+  await owner.type(`migrate --grant ${sender} run`);
+  expect(await limit()).toBe(3 * 1_048_576);
+  // Only the owner raises the limit, and default settings do not lower it.
+  await producer.type(`migrate --db ${asUser(sender, old.address)}`);
+  await host.type(`migrate --db ${old.address}`);
+  expect(await limit()).toBe(3 * 1_048_576);
+});
+
 test.each(["enqueue", "look", "run"])("after --revoke, a %s role can be dropped", async (right) => {
   const role = await roleWith(right);
   await host.type(`migrate --revoke ${role} ${as(sender)}`, { code: 77 });

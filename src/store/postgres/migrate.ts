@@ -36,6 +36,18 @@ export async function migrate(client: Client, missing: IfMissing): Promise<Migra
   return { ...state, repaired: [...restored, ...(await asOwner(client, repair))] };
 }
 
+/** Lets roles that may only enqueue store bodies of this size. Only the owner's call counts. */
+export async function raiseBodyLimit(client: Client, bytes: number): Promise<void> {
+  await asOwner(client, async (db) => {
+    await db.run(
+      `UPDATE outbox.dispatch_schema SET max_body_bytes = $bytes::bigint
+       WHERE max_body_bytes < $bytes::bigint`,
+      { bytes },
+    );
+    return [];
+  });
+}
+
 /** Runs a repair, unless the schema is missing, read-only or owned by another role. */
 function asOwner(client: Client, fix: (db: Queries) => Promise<string[]>): Promise<string[]> {
   return client.write(async (db) => {

@@ -1,4 +1,5 @@
 /** Describes one message, for `show` and the dashboard. */
+import { errorLine } from "../core/error_line.ts";
 import { relative } from "../core/format.ts";
 import { indentJson, parseOrText } from "../core/json.ts";
 import { escapeControls } from "../core/text.ts";
@@ -32,7 +33,8 @@ export function fieldsOf(
     to: row.deliver_to,
     attempt: `${row.attempt}/${row.max_attempts}`,
     "on hold": hold === null ? null : holdText(hold, at),
-    "last error": row.last_error,
+    // The attempt shows every line.
+    "last error": row.last_error?.includes("\n") ? errorLine(row.last_error) : row.last_error,
     created: at(row.created_at),
     updated: at(row.updated_at),
     [row.status === "delivering" ? "lease ends" : "due"]: isOpen ? at(row.next_attempt_at) : null,

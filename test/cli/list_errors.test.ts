@@ -1,7 +1,8 @@
-/** `ls` shows why a message fails at every terminal width. */
+/** `ls` and `show` say why a message fails. */
 import { expect, test } from "bun:test";
 import { hostClock } from "../../src/platform/host.ts";
 import { inProcess } from "./in_process.ts";
+import { Workstation } from "./running.ts";
 import { build, NOW, STATES } from "./states.ts";
 
 test("the last error appears once, and no line wraps", async () => {
@@ -17,3 +18,15 @@ test("the last error appears once, and no line wraps", async () => {
     expect(stdout.split("\n").filter((line) => Bun.stringWidth(line) > columns)).toEqual([]);
   }
 }, 60_000);
+
+test("show summarizes a stack trace in one field and prints it whole under the attempt", async () => {
+  const trace = 'Traceback (most recent call last):\n  File "a.py", line 1\nValueError: no seat';
+  using place = new Workstation().settings({
+    dispatch: { notify_template: ["sh", "-c", 'echo "$0" >&2; exit 1', trace] },
+  });
+  await place.enqueue({});
+  await inProcess(["run", "--once"], { cwd: place.home, env: place.env() });
+  const shown = await place.here(["show", "1"], { stdout: /./ });
+  expect(shown).toMatch(/last error +ValueError: no seat/);
+  for (const line of trace.split("\n")) expect(shown).toContain(`| ${line}\n`);
+});

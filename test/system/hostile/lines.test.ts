@@ -11,9 +11,8 @@ import { Workstation } from "../../cli/running.ts";
 import { lines } from "../../fixtures/cli/lines.ts";
 import { TRACE } from "../../hostile/cases.ts";
 
-/** Printed, so that lines that failed can be had again. */
-const seed = Math.trunc(Math.random() * 2 ** 31);
-const LINES = fc.sample(lines.filter(ends), { numRuns: 60, seed });
+const { seed } = fc.readConfigureGlobal();
+const LINES = fc.sample(lines.filter(ends), 60);
 
 /** Whether it is more than a slip, and comes to an end by itself. */
 function ends(argv: readonly string[]): boolean {

@@ -274,8 +274,10 @@ export function whereOf(selection: Selection): { readonly where: string; readonl
   anyOf("ordering_key", "ordering_key", selection.orderingKey);
   anyOf("reason_code", "reason", reasonCodes(selection.reason));
   anyOf("reason_code NOT", "except_reason", reasonCodes(selection.exceptReason));
-  // A message that was replaced while running does not have that reason yet.
-  if (selection.exceptReason?.includes("replaced")) terms.push("replaced_by IS NULL");
+  // A message that was replaced while running does not have that reason yet. Other statuses skip
+  // the check, which would keep SQLite from using a covering index.
+  if (status.includes("delivering") && selection.exceptReason?.includes("replaced"))
+    terms.push("replaced_by IS NULL");
   if (selection.since !== undefined) {
     terms.push("updated_at >= $since");
     params["since"] = selection.since;

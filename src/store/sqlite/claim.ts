@@ -4,6 +4,9 @@
  * that cannot be claimed cost nothing: they are not `ready`, or their destination is not due. Rows
  * without a route are the exception; `claim_by_kind.ts` takes over if there are many, and for kinds
  * with their own limits.
+ *
+ * A parameter written as `+$name` is hidden from the planner. If the planner looks at a value,
+ * SQLite compiles the statement again on every call.
  */
 import { type ClaimLimits, type Refusal, type RouteLimits, SHORT_PAUSE_S } from "../delivery.ts";
 import type { MachineTime } from "../../core/clock.ts";
@@ -326,7 +329,7 @@ export function claimThis(
      WHERE seq = (
        SELECT o.seq FROM main.dispatch_outbox o
        CROSS JOIN main.dispatch_destinations d ON d.deliver_to = o.deliver_to
-       WHERE o.seq = $seq AND o.${OURS} AND ${DUE} AND ${LASTS} AND ${ROUTED} AND ${ITS_TURN}
+       WHERE o.seq = +$seq AND o.${OURS} AND ${DUE} AND ${LASTS} AND ${ROUTED} AND ${ITS_TURN}
          AND ${ALONE} AND ${NOT_IN_HAND} AND ${LET_THROUGH} AND ${UNPAUSED}
          AND ${roomFor("o.kind")} AND ${inPace("o.kind")})
      RETURNING ${COLUMNS}`,
@@ -361,7 +364,7 @@ export function refusalOf(db: Handle, seq: number, terms: ClaimTerms): Refusal {
        ELSE coalesce(${OBSTACLE}, 'taken') END AS why
      FROM main.dispatch_outbox o
      CROSS JOIN main.dispatch_destinations d ON d.deliver_to = o.deliver_to
-     WHERE o.seq = $seq`,
+     WHERE o.seq = +$seq`,
   ).get({ ...obstacleParams(terms), seq });
   return found?.why ?? "taken";
 }

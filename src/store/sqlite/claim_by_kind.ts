@@ -34,7 +34,7 @@ const CLAIMABLE = `d.wake_at <= $due_by AND ${UNPAUSED} AND ${inPace("k.value")}
 
 /** The unary plus keeps SQLite from a skip-scan over all destinations. */
 const destinationAfter = (previous: string): string => `(
-  SELECT o.deliver_to ${READY_BY_KIND} AND o.kind = $kind AND o.deliver_to > ${previous} AND +${DUE}
+  SELECT o.deliver_to ${READY_BY_KIND} AND o.kind = +$kind AND o.deliver_to > ${previous} AND +${DUE}
   ORDER BY o.deliver_to LIMIT 1)`;
 
 /** Live claims raise the limit, so that busy destinations cannot crowd out idle ones. */
@@ -43,7 +43,7 @@ const CANDIDATES = `WITH RECURSIVE walk (deliver_to) AS (
     UNION ALL
     SELECT ${destinationAfter("walk.deliver_to")} FROM walk WHERE deliver_to IS NOT NULL)
   SELECT d.deliver_to, d.flight, o.next_attempt_at, o.seq
-  FROM walk CROSS JOIN (SELECT $kind AS value) k
+  FROM walk CROSS JOIN (SELECT +$kind AS value) k
   CROSS JOIN main.dispatch_destinations d CROSS JOIN main.dispatch_outbox o
   WHERE d.deliver_to = walk.deliver_to AND ${CLAIMABLE}
   LIMIT $enough + (SELECT delivering FROM main.dispatch_figures)`;
@@ -52,7 +52,7 @@ const CLAIM_BEST = `${CLAIM}
   WHERE seq = (
     SELECT o.seq FROM main.dispatch_destinations d
     CROSS JOIN json_each($routed) k CROSS JOIN main.dispatch_outbox o
-    WHERE d.deliver_to = $to AND ${CLAIMABLE}
+    WHERE d.deliver_to = +$to AND ${CLAIMABLE}
     ORDER BY o.next_attempt_at, o.seq LIMIT 1)
   RETURNING ${COLUMNS}`;
 

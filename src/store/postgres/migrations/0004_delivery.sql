@@ -313,7 +313,7 @@ BEGIN
   END IF;
 END $$;
 
--- If everything due is in one lane without a hold, pace, circuit or pause, there is nothing to
+-- If there is at most one lane, without a hold, pace, circuit or pause, there is nothing to
 -- compare, and starting the query in `choose` would be the main cost. Otherwise returns null.
 CREATE FUNCTION outbox.choose_in_only_lane(t outbox.claim_terms) RETURNS bigint[]
 LANGUAGE plpgsql STABLE AS $$
@@ -323,17 +323,19 @@ DECLARE
   room integer;
 BEGIN
   IF t.pace_s > 0 OR num_nonnulls(t.route_limits, t.route_paces, t.skip) > 0 THEN RETURN NULL; END IF;
-  SELECT * INTO lane
-  FROM (
-    SELECT to_key, kind, next_attempt_at FROM outbox.dispatch_in_lane
-    ORDER BY to_key, kind, next_attempt_at LIMIT 1) first
-  WHERE (to_key, kind) = (
+  SELECT *,
+    (to_key, kind) = (
       SELECT to_key, kind FROM outbox.dispatch_in_lane ORDER BY to_key DESC, kind DESC LIMIT 1)
     AND NOT EXISTS (SELECT FROM outbox.dispatch_holds)
     AND (
       SELECT coalesce(open_until, throttled_until) FROM outbox.dispatch_destinations
-      WHERE to_key = first.to_key) IS NULL;
-  IF NOT FOUND OR outbox.lease_of(t, lane.kind) IS NULL THEN RETURN NULL; END IF;
+      WHERE to_key = first.to_key) IS NULL AS is_simple
+  INTO lane
+  FROM (
+    SELECT to_key, kind, next_attempt_at FROM outbox.dispatch_in_lane
+    ORDER BY to_key, kind, next_attempt_at LIMIT 1) first;
+  IF NOT FOUND THEN RETURN '{}'; END IF;
+  IF NOT lane.is_simple OR outbox.lease_of(t, lane.kind) IS NULL THEN RETURN NULL; END IF;
   live := outbox.live_claims(t.now);
   room := t.per_destination - cardinality(array_positions(live.to_keys, lane.to_key));
   RETURN ARRAY(

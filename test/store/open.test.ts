@@ -350,6 +350,15 @@ describe("what is no database of ours", () => {
     );
   });
 
+  test("an empty file with a reader is busy after one wait for the lock", async () => {
+    using dir = scratch();
+    using other = new Database(dir.file("a.db"));
+    other.run("BEGIN; SELECT * FROM sqlite_schema");
+    using query = spyOn(Database.prototype, "query");
+    expect(await refusal(() => open(other.filename, { lockTimeoutMs: 200 }))).toMatch(/^busy: /);
+    expect(query.mock.calls.filter(([sql]) => sql.includes("journal_mode = WAL"))).toHaveLength(1);
+  });
+
   test("who only reads waits for a lock too", async () => {
     using dir = scratch();
     const path = await ours(dir.file("a.db"));

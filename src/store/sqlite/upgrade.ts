@@ -87,13 +87,15 @@ async function fill(db: Handle, terms: OpenOptions, steps?: readonly string[]): 
  * waiting for the busy timeout. So the switch is tried again.
  */
 async function switchToWal(db: Handle, lockTimeoutMs: number): Promise<void> {
-  for (let left = lockTimeoutMs; ; left -= WAL_AGAIN_MS) {
+  const deadline = AbortSignal.timeout(Math.round(lockTimeoutMs));
+  for (;;) {
     try {
       statement(db, `PRAGMA journal_mode = WAL`).get({});
       return;
     } catch (error) {
-      if (sqliteCode(error) !== BUSY || left <= 0) throw error;
+      if (sqliteCode(error) !== BUSY) throw error;
       await new Promise((resolve) => setTimeout(resolve, WAL_AGAIN_MS));
+      if (deadline.aborted) throw error;
     }
   }
 }

@@ -53,7 +53,7 @@ export function changedText(
     purged.length === 0
       ? ""
       : `: ${purged.map((status) => `${statuses[status]} ${status}`).join(", ")}`;
-  if (change.verb === "retry" && spread === "" && !dryRun)
+  if (change.verb === "retry" && changed > 0 && spread === "" && !dryRun)
     return `${count(changed, "message")} ${changed === 1 ? "is" : "are"} due now.`;
   const done = `${dryRun ? "would be " : ""}${PARTICIPLE[change.verb]}`;
   return `${count(changed, "message")} ${done}${spread}${byStatus}`;

@@ -88,7 +88,7 @@ test.concurrent("one whose command runs is on its way, exit 0", async () => {
   const runner = place.background("run", "--once");
   await until(() => place.row(1).status === "delivering");
   await place.here(["retry", "1"], {
-    stdout: "0 messages are due now.\n",
+    stdout: "0 messages requeued\n",
     stderr: /lease .* in \d.*: outbox retry 1 --force\n$/,
   });
   place.letGo();

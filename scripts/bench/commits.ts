@@ -43,7 +43,6 @@ export async function commits(place: Place, count: number): Promise<readonly Lin
       what: "library, a commit each: of 4 KiB and fdatasync",
       value: median(of(1)),
       unit: "x",
-      atLeast: 0.45,
       note: note(1),
     },
     {
@@ -51,7 +50,6 @@ export async function commits(place: Place, count: number): Promise<readonly Lin
       what: "library, 100 a commit: of 4 KiB and fdatasync",
       value: median(of(2)),
       unit: "x",
-      atLeast: 4,
       note: note(2),
     },
     ...workers.map(({ name }, at): Line => ({

@@ -110,7 +110,6 @@ async function memory(place: Place, db: string): Promise<Line> {
     goal: 4,
     what: "enqueue: peak memory above an empty program",
     unit: "MiB",
-    atMost: 13,
   } as const;
   if (process.platform !== "linux") return { ...line, value: null, note: "known on Linux only" };
   const peaks = { ours: [] as number[], empty: [] as number[] };

@@ -44,20 +44,20 @@ const VIEWS: Readonly<Record<string, readonly string[]>> = {
     "tenant-id=absent",
   ]),
   message: ["message?id=11", "message?id=1100550"],
-  "dialogue, one message or those that wait": [
+  "preview, one message or those that wait": [
     "preview?verb=purge&id=11",
     "preview?verb=cancel&all",
     `preview?verb=hold&${TO}`,
   ],
-  "dialogue, dead letters": [
+  "preview, dead letters": [
     `preview?verb=retry&${DEAD}`,
     `preview?verb=purge&${DEAD}&${TO}`,
     "preview?verb=retry&ordering-key=order-7",
     "preview?verb=seen",
   ],
-  "dialogue, delete all delivered": ["preview?verb=purge&status=delivered"],
-  "dialogue, delete delivered by time": ["preview?verb=purge&status=delivered&before=10h"],
-  "dialogue, delete delivered by destination": [`preview?verb=purge&status=delivered&${TO}`],
+  "preview, delete all delivered": ["preview?verb=purge&status=delivered"],
+  "preview, delete delivered by time": ["preview?verb=purge&status=delivered&before=10h"],
+  "preview, delete delivered by destination": [`preview?verb=purge&status=delivered&${TO}`],
 };
 
 export function viewsOfFile(place: Place, rounds: number): Promise<Line[]> {

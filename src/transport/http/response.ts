@@ -30,7 +30,8 @@ export async function readBody(
   }
   clearTimeout(timer);
   if (isPartial) request.abort();
-  const text = redact(decode(Buffer.concat(chunks), limit).replaceAll("\0", ""), isPartial);
+  const bytes = Buffer.concat(chunks, Math.min(size, limit + 1));
+  const text = redact(decode(bytes, limit).replaceAll("\0", ""), isPartial);
   // Redaction and replacement characters can make the text longer.
   return Buffer.byteLength(text) > limit ? decode(Buffer.from(text), limit) : text;
 }

@@ -32,7 +32,7 @@ import { shownTrouble } from "./troubles.ts";
 /** Nobody finds a name among more than these. */
 const MOST_CHOICES = 200;
 /** How long one request scans for content, and how much of that may go to newer messages. */
-const SEARCH_MS = 80;
+const SEARCH_MS = 50;
 const NEWER_MS = 20;
 
 interface Asked {

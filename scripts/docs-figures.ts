@@ -23,6 +23,12 @@ function result({ lines }: Benchmark, prefix: string): Line {
   return line;
 }
 
+/** The highest of the results whose names start with `prefix`. */
+function worst({ lines, ...benchmark }: Benchmark, prefix: string): string {
+  const highest = (lines as readonly Line[]).toSorted((a, b) => (b.value ?? 0) - (a.value ?? 0));
+  return figure(result({ ...benchmark, lines: highest }, prefix));
+}
+
 /** Both sides of a comparison, each with its unit. */
 function sides(benchmark: Benchmark, prefix: string): [subject: string, baseline: string] {
   const { note } = result(benchmark, prefix);
@@ -37,15 +43,15 @@ function grouped(number: unknown): string {
 }
 
 function conditions({ date, machine, server, bun, rounds }: Benchmark, command: string): string {
-  const setup = [machine, `Bun ${bun}`, server].filter((part) => part !== undefined).join(", ");
-  return `\`${command}\`, medians of ${rounds} rounds on ${date}:\n${setup}.`;
+  const setup = [`${machine}, Bun ${bun}`, server].filter((part) => part !== undefined).join(",\n");
+  return `\`${command}\`, medians of up to ${rounds} rounds on ${date}:\n${setup}.`;
 }
 
-/** A table with one measured value per row. `rows` maps each label to the prefix of its result. */
+/** A table with one measured value per row. `rows` maps each label to the prefix of its results. */
 function values(benchmark: Benchmark, head: string[], rows: Record<string, string>): string {
   return table(
     head,
-    Object.entries(rows).map(([label, prefix]) => [label, figure(result(benchmark, prefix))]),
+    Object.entries(rows).map(([label, prefix]) => [label, worst(benchmark, prefix)]),
   );
 }
 
@@ -54,8 +60,9 @@ export function headlineFigures(): string {
   const [deliveries] = sides(sqlite, "run --once:");
   const [ours, peer] = sides(postgres, "handlers, 8 at a time: of graphile-worker");
   const [, batched] = sides(postgres, "handlers, 8 at a time: of graphile-worker in batches");
+  const [requests] = sides(sqlite, "HTTP at 8:");
   return [
-    `- SQLite: \`outbox enqueue\` takes ${enqueue}, and a runner delivers messages at ${deliveries}.`,
+    `- SQLite: \`enqueue\` takes ${enqueue}; a runner delivers ${deliveries} by command or ${requests} by HTTP.`,
     `- PostgreSQL: a worker handles ${ours} (graphile-worker: ${peer}, or ${batched} batched).`,
   ].join("\n");
 }
@@ -71,7 +78,7 @@ export function performanceTable(): string {
   const value = (prefix: string): string => figure(result(sqlite, prefix));
   const growth = result(sqlite, "claim of 8,").what.replace(/^.*?, /, "");
   return [
-    conditions(sqlite, "npm run bench"),
+    conditions(sqlite, "npm run bench -- --growth"),
     table(
       ["Measurement", "outbox", "Compared with"],
       [
@@ -84,7 +91,11 @@ export function performanceTable(): string {
         compare("`enqueue` peak memory", "enqueue: peak memory", "empty Bun program"),
         compare("`ls`", "outbox ls", "empty Bun program"),
         ["`show`", sides(sqlite, "outbox show")[0], ""],
-        compare("Deliveries by `run --once`", "run --once:", "spawning only"),
+        compare("Command deliveries", "run --once:", "spawning only"),
+        compare("HTTP deliveries, 8 at a time", "HTTP at 8:", "a curl script"),
+        compare("HTTP deliveries, 64 at a time", "HTTP at 64: of bare", "`fetch` only"),
+        compare("Peak memory, 100,000 requests", "HTTP peak memory, 100,000", "20,000 requests"),
+        ["Peak memory, endless responses", sides(sqlite, "HTTP peak memory, 1,000")[0], ""],
         ["Library enqueue, synced", sides(sqlite, "library, a commit")[0], peers.join("; ")],
         compare("Library, 100 per commit", "library, 100", "synced 4 KiB writes"),
         ["Syncs per enqueue", value("fsyncs, a run"), `no runner: ${value("fsyncs, nobody")}`],
@@ -99,6 +110,8 @@ export function performanceTable(): string {
       "List, same range": "newest page",
       "Claim beside 100,000 rows behind one key": "claim behind 100000 rows of one failing",
       "Claim beside 100,000 for a busy destination": "claim behind 100000 rows of one saturated",
+      "Delivery CPU beside 100,000 without a route": "run --once beside",
+      "`status`, from 1,000 to 1,000,000 waiting": "status with",
     }),
   ].join("\n\n");
 }
@@ -135,12 +148,14 @@ export function postgresTable(): string {
       "100,000 on hold": `${beside} 100000 rows on hold`,
       "100,000 behind a circuit breaker": `${beside} 100000 rows behind an open`,
       "100,000 due later": `${beside} 100000 rows that are due later`,
+      "100,000 without a route": `${beside} 100000 rows without a route`,
       "1,000,000 finished": `${beside} 1000000 finished`,
       "10,000 destinations": `${beside} 10000 destinations`,
     }),
-    values(postgres, ["Latency", "Time"], {
+    values(postgres, ["Latency", "Result"], {
       "Enqueue to command start": "call of enqueue",
       "Takeover from a runner killed 1 s into a 15 s lease": "kill -9",
+      "`status`, 1,000,000 waiting relative to 1,000": "status with",
     }),
   ].join("\n\n");
 }
@@ -148,10 +163,11 @@ export function postgresTable(): string {
 export function webTable(): string {
   const requests = {
     Overview: /overview/,
-    "List or search": /: list/,
+    List: /: list(?!, content)/,
+    Search: /: list, content/,
     Message: /: message/,
-    "Preview a change": /: dialog(?!.*by destination)/,
-    "Preview a purge with a full scan": /: dialog.*by destination/,
+    "Preview a change": /: preview(?!.*by destination)/,
+    "Preview a purge with a full scan": /: preview.*by destination/,
   };
   const engines = ["SQLite", "PostgreSQL"];
   const rows = Object.entries(requests).map(([label, pattern]) => [

@@ -4,6 +4,7 @@ import dedup from "./migrations/0003_dedup.sql" with { type: "text" };
 import delivery from "./migrations/0004_delivery.sql" with { type: "text" };
 import recovery from "./migrations/0005_recovery.sql" with { type: "text" };
 import lag from "./migrations/0006_lag.sql" with { type: "text" };
+import waitingClaims from "./migrations/0007_waiting_claims.sql" with { type: "text" };
 import claim from "./schema/claim.sql" with { type: "text" };
 import destinations from "./schema/destinations.sql" with { type: "text" };
 import endings from "./schema/endings.sql" with { type: "text" };
@@ -48,7 +49,15 @@ export const BASELINE: string = [
 ].join("\n");
 
 /** The migration at index n leads from revision n to n + 1. */
-export const MIGRATIONS: readonly string[] = [BASELINE, revision, dedup, delivery, recovery, lag];
+export const MIGRATIONS: readonly string[] = [
+  BASELINE,
+  revision,
+  dedup,
+  delivery,
+  recovery,
+  lag,
+  waitingClaims,
+];
 
 /** Returns the SQL that leads from a revision to the latest one. */
 export function migrationSql(from: number, steps: readonly string[] = MIGRATIONS): string {

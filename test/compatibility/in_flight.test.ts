@@ -1,0 +1,61 @@
+/** Calls that begin on the released PostgreSQL schema, wait for a migration, and end after it. */
+import { expect, test } from "bun:test";
+import { createStore } from "../../src/store/postgres/engine.ts";
+import { migrationScript } from "../../src/store/postgres/migration_script.ts";
+import { BASELINE } from "../../src/store/postgres/schema.ts";
+import { until } from "../cli/running.ts";
+import { clientAt } from "../fixtures/postgres/connecting.ts";
+import { admin, freshSchema } from "../fixtures/postgres/database.ts";
+import { CIRCUIT, claiming, FAILED, only, request, settlement } from "../fixtures/store/world.ts";
+import { countedEntropy, handClock } from "../fixtures/world.ts";
+
+const SENDER = { holder: "shop 7 7", leaseS: 15, perDestination: 9, circuit: CIRCUIT };
+const ONE = claiming({ atMost: 1 });
+
+/** Each call finds message 1 claimed and message 2 due. */
+const CALLS = {
+  "a claim": async (store) => {
+    expect(only((await store.settleAndClaim(ONE)).taken).seq).toBe(2);
+  },
+  "a delivery and the next claim": async (store, claim) => {
+    const passed = await store.settleAndClaim({ ...ONE, settle: [settlement(claim)] });
+    expect(passed).toMatchObject({ settled: [{ result: "applied" }], taken: [{ seq: 2 }] });
+  },
+  "a failure and the next claim": async (store, claim) => {
+    const passed = await store.settleAndClaim({ ...ONE, settle: [settlement(claim, FAILED)] });
+    expect(passed).toMatchObject({ settled: [{ result: "applied" }], taken: [{ seq: 2 }] });
+  },
+  "a paced drain that finds nothing": async (store) => {
+    const terms = claiming({ paceS: 1, perDestination: 1 });
+    expect((await store.settleAndClaim({ ...terms, dueBy: 4e9 })).taken).toEqual([]);
+  },
+  "an enqueue that claims": async (store) => {
+    expect((await store.enqueueClaimed(request(), SENDER)).claim).toMatchObject({ seq: 3 });
+  },
+  "a sweep": async (store) => {
+    const kept = { deliveredS: 1, deadLetterS: 1, inboxS: 0 };
+    expect(await store.sweep(kept, () => true)).toMatchObject({ removed: 0 });
+  },
+  "an acknowledgement": async (store, claim) => {
+    expect(await store.ack({ seq: 1 }, claim.ack_token)).toBe("acked");
+  },
+};
+
+test.each(Object.entries(CALLS))("%s survives a migration", async (_, call) => {
+  await using schema = await freshSchema(BASELINE);
+  await using client = clientAt(schema.address);
+  const store = createStore(client, { clock: handClock(), entropy: countedEntropy() });
+  await store.enqueue([request({ ack_required: true }), request()]);
+  const claim = only((await store.settleAndClaim(ONE)).taken);
+
+  await schema.db.run(`BEGIN; ${migrationScript(schema.name, 1)}`);
+  const pid = await schema.db.value(`SELECT pg_backend_pid()`);
+  const commitOnceWaitedFor = async () => {
+    await until(() =>
+      admin.value(`SELECT EXISTS (SELECT FROM pg_locks
+        WHERE NOT granted AND ${pid} = ANY (pg_blocking_pids(pid)))`),
+    );
+    await schema.db.run(`COMMIT`);
+  };
+  await Promise.all([call(store, claim), commitOnceWaitedFor()]);
+});

@@ -1,8 +1,10 @@
 /** Calls that begin on the released PostgreSQL schema, wait for a migration, and end after it. */
 import { expect, test } from "bun:test";
+import type { Dispatch } from "../../src/core/dispatch.ts";
 import { createStore } from "../../src/store/postgres/engine.ts";
 import { migrationScript } from "../../src/store/postgres/migration_script.ts";
 import { BASELINE } from "../../src/store/postgres/schema.ts";
+import type { Store } from "../../src/store/store.ts";
 import { until } from "../cli/running.ts";
 import { clientAt } from "../fixtures/postgres/connecting.ts";
 import { admin, freshSchema } from "../fixtures/postgres/database.ts";
@@ -13,7 +15,7 @@ const SENDER = { holder: "shop 7 7", leaseS: 15, perDestination: 9, circuit: CIR
 const ONE = claiming({ atMost: 1 });
 
 /** Each call finds message 1 claimed and message 2 due. */
-const CALLS = {
+const CALLS: Record<string, (store: Store, claim: Dispatch) => Promise<void>> = {
   "a claim": async (store) => {
     expect(only((await store.settleAndClaim(ONE)).taken).seq).toBe(2);
   },
@@ -37,7 +39,7 @@ const CALLS = {
     expect(await store.sweep(kept, () => true)).toMatchObject({ removed: 0 });
   },
   "an acknowledgement": async (store, claim) => {
-    expect(await store.ack({ seq: 1 }, claim.ack_token)).toBe("acked");
+    expect(await store.ack({ seq: 1 }, claim.ack_token ?? "")).toBe("acked");
   },
 };
 
@@ -49,8 +51,8 @@ test.each(Object.entries(CALLS))("%s survives a migration", async (_, call) => {
   const claim = only((await store.settleAndClaim(ONE)).taken);
 
   await schema.db.run(`BEGIN; ${migrationScript(schema.name, 1)}`);
-  const pid = await schema.db.value(`SELECT pg_backend_pid()`);
-  const commitOnceWaitedFor = async () => {
+  const pid = await schema.db.value<number>(`SELECT pg_backend_pid()`);
+  const commitOnceWaitedFor = async (): Promise<void> => {
     await until(() =>
       admin.value(`SELECT EXISTS (SELECT FROM pg_locks
         WHERE NOT granted AND ${pid} = ANY (pg_blocking_pids(pid)))`),

@@ -3,13 +3,16 @@ import { expect, test } from "bun:test";
 import type { Dispatch } from "../../src/core/dispatch.ts";
 import { createStore } from "../../src/store/postgres/engine.ts";
 import { migrationScript } from "../../src/store/postgres/migration_script.ts";
-import { BASELINE } from "../../src/store/postgres/schema.ts";
+import { BASELINE, migrationSql } from "../../src/store/postgres/schema.ts";
 import type { Store } from "../../src/store/store.ts";
-import { until } from "../cli/running.ts";
+import { inProcess } from "../cli/in_process.ts";
+import { until, Workstation } from "../cli/running.ts";
 import { clientAt } from "../fixtures/postgres/connecting.ts";
 import { admin, freshSchema } from "../fixtures/postgres/database.ts";
 import { CIRCUIT, claiming, FAILED, only, request, settlement } from "../fixtures/store/world.ts";
 import { countedEntropy, handClock } from "../fixtures/world.ts";
+import { type Run, succeed } from "./releases.ts";
+import { SETTINGS } from "./scenario.ts";
 
 const SENDER = { holder: "shop 7 7", leaseS: 15, perDestination: 9, circuit: CIRCUIT };
 const ONE = claiming({ atMost: 1 });
@@ -60,4 +63,26 @@ test.each(Object.entries(CALLS))("%s survives a migration", async (_, call) => {
     await schema.db.run(`COMMIT`);
   };
   await Promise.all([call(store, claim), commitOnceWaitedFor()]);
+});
+
+test("enqueues from SQL and the CLI survive a migration", async () => {
+  await using schema = await freshSchema(BASELINE);
+  await using application = clientAt(schema.address);
+  using place = new Workstation().settings(SETTINGS);
+  const env = place.env({ OUTBOX_DB: schema.address });
+  const run: Run = (args) => inProcess(args, { cwd: place.home, env });
+  const enqueue = (key: string): Promise<number> =>
+    application.run(`SELECT outbox.enqueue('k', 'd', dedup_key => $key)`, { key });
+  await enqueue("first");
+  await schema.db.run(`BEGIN; LOCK outbox.dispatch_outbox`);
+  const calls = [enqueue("second"), succeed(run, "enqueue --kind k --to d --dedup-key third")];
+  const results = Promise.allSettled(calls);
+  await until(() =>
+    admin.value(`SELECT count(*) = ${calls.length} FROM pg_locks
+      WHERE NOT granted AND relation = '${schema.name}.dispatch_outbox'::regclass`),
+  );
+  await schema.db.run(`${migrationSql(1)} COMMIT`);
+  expect((await results).filter(({ status }) => status === "rejected")).toEqual([]);
+  await enqueue("second");
+  expect(await place.look(["ls", "--db", schema.address])).toHaveLength(3);
 });

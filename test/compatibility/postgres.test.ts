@@ -1,7 +1,7 @@
 /** This program on the released PostgreSQL schema, before and after `outbox migrate`. */
 import { expect, test } from "bun:test";
 import { grant, keepingGrants } from "../../src/store/postgres/grants.ts";
-import { BASELINE, MIGRATIONS, migrationSql } from "../../src/store/postgres/schema.ts";
+import { BASELINE, MIGRATIONS } from "../../src/store/postgres/schema.ts";
 import { readSchemaState, requireRevision } from "../../src/store/postgres/version.ts";
 import { inProcess } from "../cli/in_process.ts";
 import { until, Workstation } from "../cli/running.ts";
@@ -86,25 +86,4 @@ test("a migration that waits for a long transaction lets others enqueue", async 
   await schema.db.run(`COMMIT`);
   await migrated;
   expect(await place.look(["ls", "--db", schema.address])).toHaveLength(2);
-});
-
-test("calls that began before a migration finish after it", async () => {
-  await using schema = await freshSchema(BASELINE);
-  await using application = clientAt(schema.address);
-  using place = new Workstation().settings(SETTINGS);
-  const run = runAt(place, schema.address);
-  const enqueue = (key: string): Promise<number> =>
-    application.run(`SELECT outbox.enqueue('k', 'd', dedup_key => $key)`, { key });
-  await enqueue("first");
-  await schema.db.run(`BEGIN; LOCK outbox.dispatch_outbox`);
-  const calls = [enqueue("second"), succeed(run, `${ENQUEUE} --dedup-key third`)];
-  const results = Promise.allSettled(calls);
-  await until(() =>
-    admin.value(`SELECT count(*) = ${calls.length} FROM pg_locks
-      WHERE NOT granted AND relation = '${schema.name}.dispatch_outbox'::regclass`),
-  );
-  await schema.db.run(`${migrationSql(1)} COMMIT`);
-  expect((await results).filter(({ status }) => status === "rejected")).toEqual([]);
-  await enqueue("second");
-  expect(await place.look(["ls", "--db", schema.address])).toHaveLength(3);
 });

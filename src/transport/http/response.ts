@@ -30,6 +30,7 @@ export async function readBody(
   }
   clearTimeout(timer);
   if (isPartial) request.abort();
+  // The extra byte tells `decode` that the body was cut.
   const bytes = Buffer.concat(chunks, Math.min(size, limit + 1));
   const text = redact(decode(bytes, limit).replaceAll("\0", ""), isPartial);
   // Redaction and replacement characters can make the text longer.

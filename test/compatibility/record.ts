@@ -1,11 +1,15 @@
-/** `bun test/compatibility/record.ts COMMIT` writes the fixtures of a release, with its binary. */
+/**
+ * `bun test/compatibility/record.ts COMMIT` writes the fixtures of a release, with its binary. Set
+ * TEST_POSTGRES_BIN to the oldest supported PostgreSQL, so that every server can restore the dump.
+ */
 import { Database } from "bun:sqlite";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { COMMANDS } from "../fixtures/cli/commands.ts";
 import { hostClock } from "../../src/platform/host.ts";
 import { Workstation } from "../cli/running.ts";
-import { buildRelease, fixtureOf, runWith } from "./releases.ts";
+import { recordPostgres } from "./postgres_dump.ts";
+import { buildRelease, COMPATIBLE, fixtureOf, runWith } from "./releases.ts";
 import { ackToken, commandLines, exportsOf, fill, flagsOf, namesIn, SETTINGS } from "./scenario.ts";
 
 const release = process.argv[2];
@@ -43,3 +47,5 @@ const table = join(checkout, "src/web/routes.ts");
 const routes = existsSync(table) ? readFileSync(table, "utf8").match(/[A-Z]+ api\/\w+/g) : [];
 const text = JSON.stringify({ at, flags, outputs, exports, routes }, null, 2);
 writeFileSync(fixtureOf(release, "interface.json"), `${text}\n`);
+
+if (COMPATIBLE.includes(release)) await recordPostgres(release, join(checkout, "dist/outbox"));

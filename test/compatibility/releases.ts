@@ -6,8 +6,11 @@ import type { Place, Result } from "../cli/outbox.ts";
 
 const ROOT = join(import.meta.dir, "../..");
 
-/** The commits that wrote SQLite schemas 5, 6 and 7. */
-export const RELEASES: readonly string[] = ["90c8677", "972233a", "05bde28"];
+/** The releases that support PostgreSQL. They can also use today's schemas. */
+export const COMPATIBLE: readonly string[] = ["05bde28", "a25a2cf"];
+
+/** The commits that wrote SQLite schemas 5 and 6, and all later releases. */
+export const RELEASES: readonly string[] = ["90c8677", "972233a", ...COMPATIBLE];
 
 export type Run = (args: readonly string[]) => Promise<Result>;
 

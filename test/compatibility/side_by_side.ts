@@ -6,11 +6,9 @@ import * as library from "../../src/index.ts";
 import { BINARY } from "../cli/outbox.ts";
 import { sh, until, Workstation } from "../cli/running.ts";
 import { freshRole, freshSchema } from "../fixtures/postgres/database.ts";
-import { buildRelease, RELEASES, type Run, runWith, succeed } from "./releases.ts";
+import { buildRelease, COMPATIBLE, RELEASES, type Run, runWith, succeed } from "./releases.ts";
 import { ackToken, commandLines, fill, SETTINGS } from "./scenario.ts";
 
-/** The oldest release that can use today's schemas. */
-const COMPATIBLE = "05bde28";
 const ENQUEUE = "enqueue --kind k --to d";
 const PING = { kind: "k", deliver_to: "d" };
 const LOG = 'echo "$1" >> "$HOME/log"';
@@ -25,7 +23,7 @@ describe.each([...RELEASES])("release %s", (release) => {
     using place = new Workstation().settings({ dispatch: { notify_template } });
     const old = runWith(await binaryOf(release), place);
     await succeed(old, `${ENQUEUE} --ack`);
-    expect(await old(["run", "--once"])).toMatchObject({ code: release === COMPATIBLE ? 0 : 75 });
+    expect(await old(["run", "--once"])).toMatchObject({ code: COMPATIBLE.includes(release) ? 0 : 75 });
     expect(place.row(1)).toMatchObject({ status: "acked", attempt: 1 });
     expect(place.lines("log")).toHaveLength(1);
   });
@@ -38,7 +36,7 @@ describe.each([...RELEASES])("release %s", (release) => {
     const keyed = { ...PING, dedup_key: "once" };
     old.enqueue(db, keyed);
     await succeed(runWith(BINARY, place), "run --once --db app.db");
-    if (release === COMPATIBLE) {
+    if (COMPATIBLE.includes(release)) {
       old.install(db);
       expect(old.enqueue(db, keyed)).toMatchObject({ seq: 1, status: "delivered" });
       expect(old.enqueue(db, PING).seq).toBe(2);
@@ -49,15 +47,22 @@ describe.each([...RELEASES])("release %s", (release) => {
   });
 });
 
-describe.each(["SQLite", "PostgreSQL"])(`${COMPATIBLE} on %s`, (engine) => {
+const PAIRS = COMPATIBLE.flatMap((release) => [
+  [release, "SQLite"],
+  [release, "PostgreSQL"],
+]) as [release: string, engine: string][];
+
+describe.each(PAIRS)("%s on %s", (release, engine) => {
   async function withBoth(
     settings: object,
     body: (old: Run, current: Run, place: Workstation) => Promise<void>,
+    installer = binaryOf(release),
   ): Promise<void> {
     await using schema = engine === "SQLite" ? null : await freshSchema("");
     using place = new Workstation().settings({ ...settings, database: schema?.address });
-    const old = runWith(await binaryOf(COMPATIBLE), place);
-    await succeed(old, schema === null ? "run --once" : "migrate --install");
+    const old = runWith(await binaryOf(release), place);
+    const install = schema === null ? "run --once" : "migrate --install";
+    await succeed(runWith(await installer, place), install);
     await body(old, runWith(BINARY, place), place);
   }
 
@@ -78,9 +83,20 @@ describe.each(["SQLite", "PostgreSQL"])(`${COMPATIBLE} on %s`, (engine) => {
           await succeed(old, `migrate --grant ${await freshRole()} ${right}`);
     }));
 
+  test("every old command works on a database that this program created", () =>
+    withBoth(
+      SETTINGS,
+      async (old) => {
+        await fill(old);
+        for (const line of commandLines(await ackToken(old, 3)))
+          expect([line, await old(line.split(" "))]).toMatchObject([line, { code: 0 }]);
+      },
+      Promise.resolve(BINARY),
+    ));
+
   test("an old runner and old producers keep working during the migration", () =>
     withBoth({ dispatch: { notify_template: sh(LOG) } }, async (old, current, place) => {
-      const command = [await binaryOf(COMPATIBLE), "run"];
+      const command = [await binaryOf(release), "run"];
       await using runner = Bun.spawn(command, { env: place.env(), stderr: "pipe" });
       const ids: string[] = [];
       const produce = async (run: Run): Promise<void> => {

@@ -2,7 +2,6 @@
  * Compiles executables: outbox itself, and the small programs that the benchmark compares it with.
  */
 import { join } from "node:path";
-import { schemaSums } from "../src/store/sqlite/file/foreign_code.ts";
 
 const root = join(import.meta.dir, "..");
 
@@ -84,7 +83,6 @@ export function compileOutbox(outfile: string, origin: Origin, runtime?: Runtime
       "process.env.NODE_ENV": '"production"',
       OUTBOX_VERSION: JSON.stringify(origin.version),
       OUTBOX_COMMIT: JSON.stringify(origin.commit),
-      OUTBOX_SCHEMA_SUMS: JSON.stringify(schemaSums().join()),
     },
     compile: {
       ...EXECUTABLE,

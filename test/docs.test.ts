@@ -507,8 +507,8 @@ function foundIn(files: string, pattern: RegExp): string[] {
 
 test("every page that the code names is there, with its heading", () => {
   // The released PostgreSQL schema is left out because it is frozen, including its comments.
-  const links = ["{src,scripts,test}/**/*.{ts,cjs,sh}", "src/store/*/migrations/*.sql"].flatMap(
-    (files) => foundIn(files, /\b(docs\/[\w-]+\.md(?:#[\w-]+)?)/g),
+  const links = ["{src,scripts,test}/**/*.{ts,cjs,sh}", "src/store/**/*.sql"].flatMap((files) =>
+    foundIn(files, /\b(docs\/[\w-]+\.md(?:#[\w-]+)?)/g),
   );
   expect(links.length).toBeGreaterThan(0);
   expect(brokenLinks(links.map((link) => `[x](${link})`).join(" "), read)).toEqual([]);

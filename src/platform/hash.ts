@@ -6,7 +6,9 @@ export function checksum(text: string): string {
   return typeof Bun === "undefined" ? text : String(Bun.hash(text));
 }
 
-/** Returns a hash that is safe to store, in hex. Only the executable uses it. */
+/** Returns a hash that is safe to store, in hex. */
 export function sha256(text: string): string {
+  if (typeof Bun === "undefined")
+    return process.getBuiltinModule("node:crypto").createHash("sha256").update(text).digest("hex");
   return Bun.CryptoHasher.hash("sha256", text, "hex");
 }

@@ -1,12 +1,13 @@
 /** Restores with the real pg_dump and pg_restore. */
 import { $ } from "bun";
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { BASELINE, SCHEMA } from "../../src/store/postgres/schema.ts";
+import { SCHEMA } from "../../src/store/postgres/schema.ts";
 import { asUser } from "../fixtures/postgres/connecting.ts";
 import { freshDatabase, freshRole, Session } from "../fixtures/postgres/database.ts";
 import { callEnqueue, resultOf } from "../fixtures/postgres/program.ts";
 import { findPrograms } from "../fixtures/postgres/programs.ts";
 import { DISPATCH, Host } from "../postgres/team.ts";
+import { BASELINE } from "../fixtures/revisions.ts";
 
 setDefaultTimeout(120_000);
 const { bin } = await findPrograms();

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import type { Dispatch } from "../../src/core/dispatch.ts";
 import { createStore } from "../../src/store/postgres/engine.ts";
 import { migrationScript } from "../../src/store/postgres/migration_script.ts";
-import { BASELINE, migrationSql } from "../../src/store/postgres/schema.ts";
+import { migrationSql } from "../../src/store/postgres/schema.ts";
 import type { Store } from "../../src/store/store.ts";
 import { inProcess } from "../cli/in_process.ts";
 import { until, Workstation } from "../cli/running.ts";
@@ -13,6 +13,7 @@ import { CIRCUIT, claiming, FAILED, only, request, settlement } from "../fixture
 import { countedEntropy, handClock } from "../fixtures/world.ts";
 import { type Run, succeed } from "./releases.ts";
 import { SETTINGS } from "./scenario.ts";
+import { BASELINE } from "../fixtures/revisions.ts";
 
 const SENDER = { holder: "shop 7 7", leaseS: 15, perDestination: 9, circuit: CIRCUIT };
 const ONE = claiming({ atMost: 1 });

@@ -1,7 +1,7 @@
 /** This program on the released PostgreSQL schema, before and after `outbox migrate`. */
 import { expect, test } from "bun:test";
 import { grant, keepingGrants } from "../../src/store/postgres/grants.ts";
-import { BASELINE, MIGRATIONS } from "../../src/store/postgres/schema.ts";
+import { MIGRATIONS } from "../../src/store/postgres/schema.ts";
 import { readSchemaState, requireRevision } from "../../src/store/postgres/version.ts";
 import { inProcess } from "../cli/in_process.ts";
 import { until, Workstation } from "../cli/running.ts";
@@ -9,6 +9,7 @@ import { asUser, clientAt, failureOf } from "../fixtures/postgres/connecting.ts"
 import { admin, freshRole, freshSchema } from "../fixtures/postgres/database.ts";
 import { type Run, succeed } from "./releases.ts";
 import { ackToken, commandLines, fill, SETTINGS } from "./scenario.ts";
+import { BASELINE } from "../fixtures/revisions.ts";
 
 const ENQUEUE = "enqueue --kind k --to d";
 

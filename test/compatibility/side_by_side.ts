@@ -23,7 +23,9 @@ describe.each([...RELEASES])("release %s", (release) => {
     using place = new Workstation().settings({ dispatch: { notify_template } });
     const old = runWith(await binaryOf(release), place);
     await succeed(old, `${ENQUEUE} --ack`);
-    expect(await old(["run", "--once"])).toMatchObject({ code: COMPATIBLE.includes(release) ? 0 : 75 });
+    expect(await old(["run", "--once"])).toMatchObject({
+      code: COMPATIBLE.includes(release) ? 0 : 75,
+    });
     expect(place.row(1)).toMatchObject({ status: "acked", attempt: 1 });
     expect(place.lines("log")).toHaveLength(1);
   });

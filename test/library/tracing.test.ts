@@ -15,12 +15,12 @@ import {
 } from "@opentelemetry/sdk-trace-base";
 import { environmentOf } from "../../src/core/template.ts";
 import { requestOf } from "../../src/library/arguments.ts";
-import { BASELINE } from "../../src/store/postgres/schema.ts";
 import { inProcess } from "../cli/in_process.ts";
 import { sh, Workstation } from "../cli/running.ts";
 import { application, ENGINES } from "../fixtures/library.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { message, receiver, SEND, transport } from "../unit/transport/http/receiver.ts";
+import { BASELINE } from "../fixtures/revisions.ts";
 
 setDefaultTimeout(30_000);
 

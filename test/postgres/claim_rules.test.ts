@@ -4,10 +4,11 @@ import type { Dispatch, Outcome } from "../../src/core/dispatch.ts";
 import { hostEntropy } from "../../src/platform/host.ts";
 import type { ClaimLimits, SettleAndClaimTerms } from "../../src/store/delivery.ts";
 import type { Queries } from "../../src/store/postgres/queries.ts";
-import { BASELINE, migrationSql } from "../../src/store/postgres/schema.ts";
+import { migrationSql } from "../../src/store/postgres/schema.ts";
 import { Claimant } from "../../src/store/postgres/settle_and_claim.ts";
 import { admin, freshSchema, Session } from "../fixtures/postgres/database.ts";
 import { claiming, passTerms, settlement } from "../fixtures/store/world.ts";
+import { BASELINE } from "../fixtures/revisions.ts";
 
 const THROTTLED: Outcome = {
   kind: "failed",

@@ -1,11 +1,11 @@
 /** Dedup options before a migration and after a lost answer. */
 import { expect, test } from "bun:test";
 import { enterAll, toEnter } from "../../src/store/postgres/enqueue.ts";
-import { BASELINE } from "../../src/store/postgres/schema.ts";
 import { Workstation } from "../cli/running.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { request } from "../fixtures/store/world.ts";
 import { countedEntropy } from "../fixtures/world.ts";
+import { BASELINE } from "../fixtures/revisions.ts";
 
 const STATUSES = `SELECT string_agg(status, ' ' ORDER BY seq) FROM outbox.dispatch_outbox`;
 

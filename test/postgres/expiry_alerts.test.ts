@@ -2,9 +2,9 @@
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { BASELINE } from "../../src/store/postgres/schema.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { DISPATCH, Host } from "./team.ts";
+import { BASELINE } from "../fixtures/revisions.ts";
 
 test("a runner names migrate until it can send expiry alerts", async () => {
   await using schema = await freshSchema(BASELINE);

@@ -2,11 +2,10 @@
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
-import { BASELINE } from "../../src/store/postgres/schema.ts";
-import { MIGRATIONS } from "../../src/store/sqlite/migrate.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { resultOf } from "../fixtures/postgres/program.ts";
 import { DISPATCH, Host } from "./team.ts";
+import { BASELINE, installRevision } from "../fixtures/revisions.ts";
 
 async function expectUpToDate(host: Host): Promise<void> {
   expect(await host.type("migrate --sql")).toMatch(/^--.*$/);
@@ -37,8 +36,8 @@ test.each([0, 5, 7, 8])("SQLite, from revision %d", async (from) => {
   await host.type("migrate --sql");
   expect(existsSync(database)).toBe(false);
   using db = new Database(database);
-  db.run(`CREATE TABLE orders (id); ${MIGRATIONS.slice(0, from).join("\n")}`);
-  if (from > 0) db.run(`UPDATE dispatch_schema SET version = min(${from}, 7)`);
+  db.run("CREATE TABLE orders (id)");
+  if (from > 0) installRevision(db, from);
   const sql = await host.type("migrate --sql");
   const apply = db.transaction(() => db.run(sql));
   apply();

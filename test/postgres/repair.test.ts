@@ -1,12 +1,13 @@
 /** What test cleaners and logical replication leave behind, and how `migrate` repairs it. */
 import { expect, test } from "bun:test";
 import { install } from "../../src/store/postgres/migrate.ts";
-import { BASELINE, MIGRATIONS, SCHEMA } from "../../src/store/postgres/schema.ts";
+import { MIGRATIONS, SCHEMA } from "../../src/store/postgres/schema.ts";
 import { until } from "../cli/running.ts";
 import { clientAt } from "../fixtures/postgres/connecting.ts";
 import { type Fresh, freshSchema } from "../fixtures/postgres/database.ts";
 import { callEnqueue } from "../fixtures/postgres/program.ts";
 import { DISPATCH, Host } from "./team.ts";
+import { BASELINE } from "../fixtures/revisions.ts";
 
 const ENQUEUE = "enqueue --kind k --to d";
 const COUNTS = `SELECT reason, n FROM outbox.dispatch_totals

@@ -2,12 +2,12 @@
 import { afterAll, expect, test } from "bun:test";
 import type { Answer } from "../../src/core/dispatch.ts";
 import { grant } from "../../src/store/postgres/grants.ts";
-import { BASELINE } from "../../src/store/postgres/schema.ts";
 import { asUser, clientAt } from "../fixtures/postgres/connecting.ts";
 import { admin, freshRole, freshSchema, Session } from "../fixtures/postgres/database.ts";
 import { callEnqueue, resultOf } from "../fixtures/postgres/program.ts";
 import { Looking } from "../web/looking.ts";
 import { DISPATCH, Host } from "./team.ts";
+import { BASELINE } from "../fixtures/revisions.ts";
 
 const schema = await freshSchema("");
 const host = new Host().settings({ database: schema.address, dispatch: DISPATCH });

@@ -3,14 +3,15 @@ import { describe, expect, test } from "bun:test";
 import {
   changedPart,
   foreignPart,
-  schemaSums,
   watchForeignCode,
 } from "../../src/store/sqlite/file/foreign_code.ts";
-import { bringForward, install, MIGRATIONS } from "../../src/store/sqlite/migrate.ts";
+import { bringForward, install } from "../../src/store/sqlite/migrate.ts";
 import { openStore } from "../../src/store/open.ts";
 import { terms } from "../fixtures/store/terms.ts";
 import { count, entropy, handClock, scratch } from "../fixtures/world.ts";
 import { schemaOf, SCHEMA_REVISION } from "../../src/store/sqlite/version.ts";
+import knownSums from "../../src/store/sqlite/schema/sums.json";
+import { installRevision, SQLITE_REVISIONS } from "../fixtures/revisions.ts";
 
 function made(...more: readonly string[]): Database {
   const db = new Database(":memory:");
@@ -76,7 +77,7 @@ describe("what others wrote and runs with our statements is found", () => {
   ])("%s", (_, name, sql) => {
     using db = made(sql);
     expect(foreignPart(db)).toBe(name);
-    expect(schemaSums()).not.toContain(sumOf(db));
+    expect(knownSums).not.toContain(sumOf(db));
   });
 
   test("and nothing else of theirs", () => {
@@ -88,25 +89,25 @@ describe("what others wrote and runs with our statements is found", () => {
        END`,
     );
     expect([foreignPart(db), changedPart(db, SCHEMA_REVISION)]).toEqual([null, null]);
-    expect(schemaSums()).toContain(sumOf(db));
+    expect(knownSums).toContain(sumOf(db));
   });
 });
 
-test.each(MIGRATIONS.map((_, at) => at + 1))(
+test.each([...SQLITE_REVISIONS])(
   "a database that came from schema %d is as one that is new",
   (version) => {
     using db = new Database(":memory:");
-    install(db, MIGRATIONS.slice(0, version));
+    installRevision(db, version);
     expect(changedPart(db, version)).toBeNull();
     bringForward(db);
     expect([foreignPart(db), changedPart(db, SCHEMA_REVISION)]).toEqual([null, null]);
-    expect(schemaSums()).toContain(sumOf(db));
+    expect(knownSums).toContain(sumOf(db));
   },
 );
 
 test("the sum of a new database is known", () => {
   using db = made();
-  expect(schemaSums()).toContain(sumOf(db));
+  expect(knownSums).toContain(sumOf(db));
 });
 
 test("a copy whose parts stand in another order has the same sum", () => {
@@ -114,7 +115,7 @@ test("a copy whose parts stand in another order has the same sum", () => {
   using db = made("CREATE TABLE orders (id INTEGER PRIMARY KEY)");
   db.run("VACUUM INTO ?", [dir.file("copy.db")]);
   using copy = new Database(dir.file("copy.db"));
-  expect(schemaSums()).toContain(sumOf(copy));
+  expect(knownSums).toContain(sumOf(copy));
 });
 
 test("who watches a statement gives it ten seconds, and more in a large database", async () => {

@@ -6,11 +6,11 @@ import { hostClock, hostEntropy } from "../../src/platform/host.ts";
 import { openStore } from "../../src/store/open.ts";
 import type { Driver } from "../../src/store/sqlite/driver.ts";
 import { bunDriver } from "../../src/store/sqlite/drivers/bun.ts";
-import { MIGRATIONS } from "../../src/store/sqlite/migrate.ts";
 import { openDatabase } from "../../src/store/sqlite/open.ts";
 import { BY, finish, RETRY_ALL } from "../fixtures/store/changes.ts";
 import { terms } from "../fixtures/store/terms.ts";
-import { scratch } from "../fixtures/world.ts";
+import { scratch, T0 } from "../fixtures/world.ts";
+import { writeDatabase } from "../fixtures/store/stages.ts";
 
 function unsupported(): never {
   throw new Error("this test needs no snapshot");
@@ -48,7 +48,8 @@ test("an injected driver creates, migrates and runs a store without Bun's driver
   using dir = scratch();
   using bunOpen = spyOn(bunDriver, "open");
   const options = terms(dir.file("a.db"), { driver, checkFileSystem: true });
-  (await openDatabase(options, MIGRATIONS.slice(0, 7))).close();
+  (await openDatabase({ ...options, path: dir.file("new.db") })).close();
+  writeDatabase(options.path, T0, 7, 0);
   const store = await openStore(options, { clock: hostClock, entropy: hostEntropy });
   const { claim } = await store.enqueueClaimed(checkRequest({ kind: "k", deliver_to: "d" }), {
     holder: "test",

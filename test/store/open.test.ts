@@ -13,7 +13,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { bringForward, install, MIGRATIONS, SCHEMA } from "../../src/store/sqlite/migrate.ts";
+import { bringForward, install } from "../../src/store/sqlite/migrate.ts";
 import { closeToOthers } from "../../src/store/sqlite/file/make_file.ts";
 import { ownership } from "../../src/store/sqlite/file/ownership.ts";
 import { openDatabase } from "../fixtures/store/open.ts";
@@ -24,6 +24,8 @@ import { checkFileSystem } from "../../src/store/sqlite/file/file.ts";
 import { terms } from "../fixtures/store/terms.ts";
 import { count, enter, scratch, take, T0 } from "../fixtures/world.ts";
 import { errorWith, refusal } from "./refusal.ts";
+import { MIGRATIONS, SCHEMA } from "../../src/store/sqlite/schema.ts";
+import { installRevision, SQLITE_REVISIONS } from "../fixtures/revisions.ts";
 
 const mode = (path: string): string => (statSync(path).mode & 0o777).toString(8);
 /** A schema newer than the released one. */
@@ -604,7 +606,7 @@ describe("install() in a program's own database", () => {
 
   test("refuses by name what a later schema needs", async () => {
     using db = new Database(":memory:");
-    install(db, MIGRATIONS.slice(0, 1));
+    installRevision(db, 1);
     db.run("CREATE TABLE dispatch_runners (id)");
     expect(await refusal(() => install(db))).toMatch(
       errorWith("io", "conflict", "dispatch_runners", "rename"),
@@ -645,7 +647,7 @@ describe("install() in a program's own database", () => {
 
   test("brings an older schema forward", () => {
     using db = new Database(":memory:");
-    install(db, MIGRATIONS.slice(0, 1));
+    installRevision(db, 1);
     db.run(
       `INSERT INTO dispatch_outbox
          (id, kind, deliver_to, dedup_key, payload, next_attempt_at, created_at, updated_at)
@@ -660,10 +662,10 @@ describe("install() in a program's own database", () => {
     expect(enter(db, { dedup_key: "k" }).outcome).toBe("duplicate");
   });
 
-  test.each(MIGRATIONS.map((_, index) => index + 1))("adds what schema %d lacks", (version) => {
+  test.each([...SQLITE_REVISIONS])("adds what schema %d lacks", (version) => {
     using db = new Database(":memory:");
     db.run("CREATE TABLE orders (id)");
-    install(db, MIGRATIONS.slice(0, version));
+    installRevision(db, version);
     install(db);
     expect(ownership(db)).toEqual({
       whose: "ours",
@@ -712,7 +714,7 @@ describe("installInto()", () => {
     using dir = scratch();
     const path = foreign(dir.file("shop.db"));
     using db = new Database(path);
-    install(db, MIGRATIONS.slice(0, 1));
+    installRevision(db, 1);
     for (const _ of ["older", "up to date"]) {
       await installInto(terms(path));
       expect(ownership(db)).toEqual({

@@ -10,14 +10,15 @@ import type { Dispatch } from "../../src/core/dispatch.ts";
 import { moveAfter } from "../../src/core/transition.ts";
 import { figures } from "../../src/store/sqlite/stats.ts";
 import { breaches } from "./invariants.ts";
-import { bringForward, install, MIGRATIONS } from "../../src/store/sqlite/migrate.ts";
-import { schemaSums } from "../../src/store/sqlite/file/foreign_code.ts";
+import { bringForward } from "../../src/store/sqlite/migrate.ts";
 import { ownership } from "../../src/store/sqlite/file/ownership.ts";
 import { openDatabase } from "../fixtures/store/open.ts";
 import { schemaOf, SCHEMA_REVISION, SCHEMA_VERSION } from "../../src/store/sqlite/version.ts";
 import { settle } from "../../src/store/sqlite/settle.ts";
 import { terms as openTerms } from "../fixtures/store/terms.ts";
 import { POLICY, row, scratch, T0, take } from "../fixtures/world.ts";
+import knownSums from "../../src/store/sqlite/schema/sums.json";
+import { installRevision } from "../fixtures/revisions.ts";
 
 const RELEASES = join(import.meta.dir, "..", "fixtures", "releases");
 /** A time after all times in these files. */
@@ -60,7 +61,7 @@ describe.each(readdirSync(RELEASES))("the file of release %s", (release) => {
     ]).toEqual(before);
     expect(breaches(db, LATER)).toEqual([]);
     // With an unknown sum, every command would check the schema in detail.
-    expect(schemaSums()).toContain(String(schemaOf(db)?.sum));
+    expect(knownSums).toContain(String(schemaOf(db)?.sum));
     db.close();
   });
 });
@@ -103,7 +104,7 @@ describe("the file of release 0.1.0", () => {
 
 test("what stands in a table of schema 1, keyed or not, waiting, claimed or finished, gets the caches and counters of later ones", () => {
   const db = new Database(":memory:", { strict: true });
-  install(db, MIGRATIONS.slice(0, 1));
+  installRevision(db, 1);
   for (let n = 1; n <= 60; n++)
     db.run(
       `INSERT INTO dispatch_outbox (id, kind, deliver_to, ordering_key, payload, next_attempt_at, created_at, updated_at)
@@ -136,7 +137,7 @@ test.each([1, 2])(
   "the history in a table of schema %d fills the counters of what ever happened",
   (version) => {
     const db = new Database(":memory:", { strict: true });
-    install(db, MIGRATIONS.slice(0, version));
+    installRevision(db, version);
     for (let n = 1; n <= 120; n++) {
       db.run(
         `INSERT INTO dispatch_outbox (id, kind, deliver_to, payload, next_attempt_at, created_at, updated_at)

@@ -1,28 +1,26 @@
 /**
- * A new database gets `schema.sql`, and an older one gets the same by migrations. The tests compare
+ * A new database gets `schema/`, and an older one gets the same by migrations. The tests compare
  * what a user can notice. They ignore the order of columns and the layout of SQL text, because
  * ALTER TABLE keeps both.
  */
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { REASONS, STATUSES } from "../../src/core/lifecycle.ts";
-import { install, MIGRATIONS } from "../../src/store/sqlite/migrate.ts";
+import { install } from "../../src/store/sqlite/migrate.ts";
 import { TABLES } from "../../src/store/sqlite/version.ts";
 import { populate } from "../fixtures/store/stages.ts";
 import { T0 } from "../fixtures/world.ts";
+import { installRevision } from "../fixtures/revisions.ts";
 
 type Row = Readonly<Record<string, unknown>>;
 
-function made(steps?: readonly string[]): Database {
-  const db = new Database(":memory:", { strict: true });
-  install(db, steps);
-  return db;
-}
-
 /** Returns the answer for a new database, and that for a migrated one. */
 function both<T>(look: (db: Database) => T): readonly [T, T] {
-  using fresh = made();
-  using older = made(MIGRATIONS);
+  using fresh = new Database(":memory:", { strict: true });
+  using older = new Database(":memory:", { strict: true });
+  installRevision(older, 1);
+  install(fresh);
+  install(older);
   return [look(fresh), look(older)];
 }
 

@@ -7,7 +7,7 @@ import { copyFileSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { EDGES, REASONS, STATUSES } from "../../src/core/lifecycle.ts";
 import { moveAfter } from "../../src/core/transition.ts";
 import { breaches } from "./invariants.ts";
-import { bringForward, MIGRATIONS, parts } from "../../src/store/sqlite/migrate.ts";
+import { bringForward, parts } from "../../src/store/sqlite/migrate.ts";
 import { ownership } from "../../src/store/sqlite/file/ownership.ts";
 import { openDatabase } from "../fixtures/store/open.ts";
 import { migrate } from "../../src/store/sqlite/prepare.ts";
@@ -16,8 +16,10 @@ import { settle } from "../../src/store/sqlite/settle.ts";
 import { seqOf, STAGES, writeDatabase } from "../fixtures/store/stages.ts";
 import { terms } from "../fixtures/store/terms.ts";
 import { enter, POLICY, row, scratch, take, T0 } from "../fixtures/world.ts";
+import { MIGRATIONS } from "../../src/store/sqlite/schema.ts";
+import { SQLITE_REVISIONS } from "../fixtures/revisions.ts";
 
-const VERSIONS = MIGRATIONS.map((_, index) => index + 1);
+const VERSIONS = [...SQLITE_REVISIONS];
 const OLDER = VERSIONS.slice(0, -1);
 
 type Row = Readonly<Record<string, unknown>>;

@@ -1,10 +1,11 @@
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
-import { bringForward, install, MIGRATIONS } from "../../src/store/sqlite/migrate.ts";
+import { bringForward } from "../../src/store/sqlite/migrate.ts";
+import { installRevision } from "../fixtures/revisions.ts";
 
 test.each([5, 6, 7])("migrating schema %d keeps an application's trigger on our view", (schema) => {
   using db = new Database(":memory:", { strict: true });
-  install(db, MIGRATIONS.slice(0, schema));
+  installRevision(db, schema);
   db.run(`CREATE TABLE audit (kind TEXT);
     CREATE TRIGGER audited INSTEAD OF INSERT ON dispatch_enqueue
     BEGIN INSERT INTO audit VALUES (NEW.kind); END`);

@@ -1,38 +1,46 @@
-/** The text of the schema, in the order in which it is installed. */
-import revision from "./migrations/0002_revision.sql" with { type: "text" };
-import dedup from "./migrations/0003_dedup.sql" with { type: "text" };
-import delivery from "./migrations/0004_delivery.sql" with { type: "text" };
-import recovery from "./migrations/0005_recovery.sql" with { type: "text" };
-import lag from "./migrations/0006_lag.sql" with { type: "text" };
-import waitingClaims from "./migrations/0007_waiting_claims.sql" with { type: "text" };
+/** The current schema, and the migrations that lead to it from earlier revisions. */
+import migration2 from "./migrations/0002_revision.sql" with { type: "text" };
+import migration3 from "./migrations/0003_dedup.sql" with { type: "text" };
+import migration4 from "./migrations/0004_delivery.sql" with { type: "text" };
 import claim from "./schema/claim.sql" with { type: "text" };
+import clock from "./schema/clock.sql" with { type: "text" };
 import destinations from "./schema/destinations.sql" with { type: "text" };
 import endings from "./schema/endings.sql" with { type: "text" };
 import enqueue from "./schema/enqueue.sql" with { type: "text" };
-import figures from "./schema/figures.sql" with { type: "text" };
 import forPrograms from "./schema/for_programs.sql" with { type: "text" };
+import handlers from "./schema/handlers.sql" with { type: "text" };
 import inbox from "./schema/inbox.sql" with { type: "text" };
+import lanes from "./schema/lanes.sql" with { type: "text" };
 import lifecycle from "./schema/lifecycle.sql" with { type: "text" };
+import limits from "./schema/limits.sql" with { type: "text" };
+import metrics from "./schema/metrics.sql" with { type: "text" };
 import moves from "./schema/moves.sql" with { type: "text" };
 import next from "./schema/next.sql" with { type: "text" };
 import operators from "./schema/operators.sql" with { type: "text" };
 import ordering from "./schema/ordering.sql" with { type: "text" };
+import released from "./schema/released.sql" with { type: "text" };
 import request from "./schema/request.sql" with { type: "text" };
 import retention from "./schema/retention.sql" with { type: "text" };
+import roles from "./schema/roles.sql" with { type: "text" };
 import runners from "./schema/runners.sql" with { type: "text" };
 import settle from "./schema/settle.sql" with { type: "text" };
 import settleAndClaim from "./schema/settle_and_claim.sql" with { type: "text" };
 import tables from "./schema/tables.sql" with { type: "text" };
+import types from "./schema/types.sql" with { type: "text" };
 import waking from "./schema/waking.sql" with { type: "text" };
 
-/** Revision 1. It is released, so its files never change. */
-export const BASELINE: string = [
-  tables,
+/** Every function, view and trigger. A view or an SQL function must follow those that it uses. */
+const DEFINITIONS: string = [
+  clock,
   lifecycle,
   ordering,
   request,
+  roles,
   enqueue,
   forPrograms,
+  handlers,
+  lanes,
+  limits,
   claim,
   destinations,
   settle,
@@ -43,27 +51,34 @@ export const BASELINE: string = [
   next,
   operators,
   moves,
-  figures,
+  metrics,
   inbox,
   retention,
+  released,
 ].join("\n");
 
-/** The migration at index n leads from revision n to n + 1. */
-export const MIGRATIONS: readonly string[] = [
-  BASELINE,
-  revision,
-  dedup,
-  delivery,
-  recovery,
-  lag,
-  waitingClaims,
-];
+/**
+ * The migration at index n leads from revision n to n + 1. It is empty if only definitions changed.
+ * The first is never run, because a new database gets the current tables.
+ */
+export const MIGRATIONS: readonly string[] = ["", migration2, migration3, migration4, "", "", ""];
 
-/** Returns the SQL that leads from a revision to the latest one. */
+/** Returns the SQL that leads from a revision to the latest one. Revision 0 is an empty schema. */
 export function migrationSql(from: number, steps: readonly string[] = MIGRATIONS): string {
   const record = `UPDATE outbox.dispatch_schema SET revision = ${steps.length};
 ALTER TABLE outbox.dispatch_schema ALTER revision SET DEFAULT ${steps.length};`;
-  return [...steps.slice(from), record].join("\n");
+  const changes = from === 0 ? [tables, types] : steps.slice(from);
+  return [...changes, from === 0 ? DEFINITIONS : replacing(DEFINITIONS), record].join("\n");
+}
+
+/**
+ * Makes definitions replace the existing ones in place, which keeps their grants and the objects
+ * that depend on them. Only a constraint trigger cannot be replaced.
+ */
+function replacing(definitions: string): string {
+  return definitions
+    .replace(/^CREATE (?=FUNCTION|VIEW|TRIGGER)/gm, "CREATE OR REPLACE ")
+    .replace(/^CREATE CONSTRAINT TRIGGER (\w+) .*?(ON \S+)/gm, "DROP TRIGGER IF EXISTS $1 $2;\n$&");
 }
 
 /** What a new database gets. */

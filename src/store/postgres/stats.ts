@@ -1,4 +1,4 @@
-/** Reads how much waits and what has happened. schema/figures.sql keeps the counters. */
+/** Reads how much waits and what has happened. schema/metrics.sql keeps the counters. */
 import { STATUSES } from "../../core/lifecycle.ts";
 import { byReason, type Counter } from "../counters.ts";
 import { histogramOf, type LagCounter } from "../lag.ts";

@@ -9,7 +9,7 @@ import type { Queries } from "./queries.ts";
 /** A database with a higher `version` is refused. Additive migrations do not raise it. */
 export const SCHEMA_VERSION = 1;
 
-/** The numbers of the files in `migrations/`. */
+/** The revision that added each feature. */
 const REVISIONS = { dedup: 3, handlers: 3, tracing: 3, delivery: 4 } as const;
 type Migration = keyof typeof REVISIONS;
 

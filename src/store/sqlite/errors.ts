@@ -7,7 +7,7 @@ import { quoted } from "../../core/text.ts";
 import { isFull, isReadOnly } from "../../platform/files.ts";
 import { fileSizeLimit } from "../../platform/linux.ts";
 import { irregular, NAME_A_FILE } from "./file/file.ts";
-import { MIGRATIONS } from "./migrate.ts";
+import { DEFINITIONS, SCHEMA } from "./schema.ts";
 import { repairable } from "./repair.ts";
 import { notWhole } from "../schema_errors.ts";
 import { companionsOf } from "./file/site.ts";
@@ -79,8 +79,7 @@ const OF_THE_PROGRAM = [
 function isOfTheProgram({ message }: Error, code: number): boolean {
   if (code !== CONSTRAINT) return false;
   const check = /^CHECK constraint failed: (.+)$/.exec(message)?.[1];
-  if (check !== undefined)
-    return !MIGRATIONS.some((sql) => sql.includes(`CONSTRAINT ${check} CHECK`));
+  if (check !== undefined) return !SCHEMA.includes(`CONSTRAINT ${check} CHECK`);
   return !/^dispatch: |\b(?:dispatch_\w+|status_transitions|admin_events)\.\w+/.test(message);
 }
 
@@ -105,15 +104,13 @@ function lostPart(message: string): string | null {
 /** Whether the result of `lostPart` names something that holds no data. */
 function isViewOrIndex(lost: string): boolean {
   const name = lost.replace(" is missing", "");
-  return MIGRATIONS.some((sql) =>
-    ["VIEW", "INDEX"].some((type) => sql.includes(`${type} main.${name} `)),
-  );
+  return DEFINITIONS.some((part) => part.name === name && part.type !== "trigger");
 }
 
 /** Whether outbox has a table or column of this name. */
 function isOfOurs(name: string): boolean {
   const last = name.split(".").at(-1) ?? "";
-  return MIGRATIONS.some((sql) => new Set<string>(sql.match(/\w+/g)).has(last));
+  return new Set<string>(SCHEMA.replace(/--.*/g, "").match(/\w+/g)).has(last);
 }
 
 /** The kind of the error, its cause and the remedy. `what` follows the words "database PATH". */

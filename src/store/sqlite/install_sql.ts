@@ -1,6 +1,7 @@
 /** Generates the install or upgrade SQL for SQLite. */
 import { upgradeSql } from "../upgrade_sql.ts";
-import { MIGRATIONS, SCHEMA } from "./migrate.ts";
+import { entriesAt } from "./revisions.ts";
+import { dropSql, MIGRATIONS, SCHEMA, upgradePlan } from "./schema.ts";
 import { SCHEMA_VERSION } from "./version.ts";
 
 export function sqliteInstallSql(from: number): string {
@@ -11,10 +12,19 @@ export function sqliteInstallSql(from: number): string {
 function sqliteScript(from: number): string {
   return [
     "SAVEPOINT outbox_migration;",
-    ...(from === 0 ? [SCHEMA] : [sqliteGuard(from), ...MIGRATIONS.slice(from)]),
+    ...(from === 0 ? [SCHEMA] : [sqliteGuard(from), ...upgradeStatements(from)]),
     `UPDATE main.dispatch_schema SET version = ${SCHEMA_VERSION}, revision = ${MIGRATIONS.length};`,
     "RELEASE outbox_migration;\n",
   ].join("\n");
+}
+
+/** Replaces only what has changed, because a script cannot restore an application's triggers. */
+function upgradeStatements(from: number): string[] {
+  const existing = entriesAt(from).map(({ name }) => name);
+  const changed = entriesAt(MIGRATIONS.length, from).map(({ name }) => name);
+  const plan = upgradePlan(MIGRATIONS.slice(from), ({ name }) => changed.includes(name));
+  const drops = plan.replaced.filter(({ name }) => existing.includes(name)).map(dropSql);
+  return [...drops, ...plan.changes, ...plan.replaced.map(({ sql }) => sql)];
 }
 
 /** Fails at any other revision. Without the column `revision`, the name resolves to the alias. */

@@ -1,94 +1,28 @@
 /**
- * Creates the schema in a new database, and brings an older one forward by numbered steps. There
- * are no steps back, and no step removes a table or a column.
+ * Creates the schema in a new database, and upgrades an older one. There are no downgrades, and no
+ * migration removes a table or a column.
  */
 import { invariant, OutboxError } from "../../core/errors.ts";
-import outbox from "./migrations/0001_outbox.sql" with { type: "text" };
-import turns from "./migrations/0002_turns.sql" with { type: "text" };
-import figures from "./migrations/0003_figures.sql" with { type: "text" };
-import inbox from "./migrations/0004_inbox.sql" with { type: "text" };
-import door from "./migrations/0005_door.sql" with { type: "text" };
-import stricter from "./migrations/0006_stricter.sql" with { type: "text" };
-import status from "./migrations/0007_status.sql" with { type: "text" };
-import revisionColumn from "./migrations/0008_revision.sql" with { type: "text" };
-import dedup from "./migrations/0009_dedup.sql" with { type: "text" };
-import delivery from "./migrations/0010_delivery.sql" with { type: "text" };
-import handlers from "./migrations/0011_handlers.sql" with { type: "text" };
-import lag from "./migrations/0013_lag.sql" with { type: "text" };
 import { notWhole } from "../schema_errors.ts";
 import { ownership } from "./file/ownership.ts";
-import schema from "./schema.sql" with { type: "text" };
+import { codeOf, entriesAt, storedParts } from "./revisions.ts";
+import { dropSql, MIGRATIONS, type Part, partsIn, SCHEMA, upgradePlan } from "./schema.ts";
 import { type Handle, statement } from "./sqlite.ts";
-import { BASELINE_REVISION, SCHEMA_VERSION } from "./version.ts";
-
-const FIRST_ELEVEN: readonly string[] = [
-  outbox,
-  turns,
-  figures,
-  inbox,
-  door,
-  stricter,
-  status,
-  revisionColumn,
-  dedup,
-  delivery,
-  handlers,
-];
-
-/** The step at index n brings a database from revision n to n + 1. Released steps are frozen. */
-export const MIGRATIONS: readonly string[] = [...FIRST_ELEVEN, oneLineViews(FIRST_ELEVEN), lag];
-
-/** Extracts the last definition of each view and trigger, in the order of creation. */
-function viewsAndTriggers(migrations: readonly string[]): string[] {
-  const definitions = new Map<string | undefined, string>();
-  const pattern = /^CREATE (?:VIEW (\S+).*?|TRIGGER (\S+).*?^END);$/gms;
-  for (const [sql, view, trigger] of migrations.join("\n").matchAll(pattern)) {
-    definitions.delete(view ?? trigger);
-    definitions.set(view ?? trigger, sql);
-  }
-  return [...definitions.values()];
-}
-
-/**
- * Migration 12 puts each view on one line, because drizzle-kit rejects a database with any other
- * view. It is generated, since dropping a view also drops hundreds of lines of triggers.
- */
-function oneLineViews(earlier: readonly string[]): string {
-  const definitions = viewsAndTriggers(earlier);
-  return definitions
-    .flatMap((sql) => {
-      const view = /^CREATE VIEW main\.(\w+)/.exec(sql)?.[1];
-      if (view === undefined || !sql.includes("\n")) return [];
-      const onView = new RegExp(`INSTEAD OF INSERT ON ${view}\\b`);
-      return [
-        `DROP VIEW main.${view};`,
-        sql.replace(/--.*/g, "").replace(/\n\s*/g, " "),
-        ...definitions.filter((trigger) => onView.test(trigger)),
-      ];
-    })
-    .join("\n");
-}
-
-/** What a new database gets: the frozen baseline, and the migrations that came after it. */
-export const SCHEMA: string = [
-  schema,
-  ...viewsAndTriggers(MIGRATIONS.slice(0, BASELINE_REVISION)),
-  ...MIGRATIONS.slice(BASELINE_REVISION),
-].join("\n");
+import { SCHEMA_VERSION } from "./version.ts";
 
 /**
  * Adds what a database lacks of the outbox schema, in the caller's transaction: all of it, or the
  * steps from an older version. A complete or newer schema stays as it is. Nothing else in the file
  * changes.
- * @param steps the migrations to run instead of today's schema, to make an older or newer version
+ * @param steps today's migrations, or those and more, as a later release has them
  * @throws OutboxError `no` if a name is taken by another program, or if the encoding is not UTF-8
  */
-export function install(db: Handle, steps?: readonly string[]): void {
+export function install(db: Handle, steps: readonly string[] = MIGRATIONS): void {
   if (isInstalled(db)) {
     bringForward(db, steps);
     return;
   }
-  const texts = steps ?? [SCHEMA];
+  const texts = [SCHEMA, ...steps.slice(MIGRATIONS.length)];
   const taken = has(db, namesIn(texts));
   if (taken.length > 0) throw new OutboxError("no", takenText(taken), "use another database file");
   // Our CHECKs count bytes of UTF-8. In UTF-16, the 32 digits of an ID have 64 bytes.
@@ -100,7 +34,7 @@ export function install(db: Handle, steps?: readonly string[]): void {
       "use another database file",
     );
   for (const text of texts) db.run(text);
-  setRevision(db, (steps ?? MIGRATIONS).length);
+  setRevision(db, steps.length);
 }
 
 /**
@@ -116,38 +50,60 @@ function takenText(names: readonly string[]): string {
 }
 
 /**
- * Runs the steps that an older schema lacks, in the caller's transaction.
+ * Runs the migrations that an older schema lacks, in the caller's transaction. Then every index,
+ * view and trigger is the current one, even if it was missing.
  * @throws OutboxError `io` if the program has a table with the name of a new one of ours
  */
 export function bringForward(db: Handle, steps: readonly string[] = MIGRATIONS): void {
   const owner = ownership(db);
   invariant(owner.whose === "ours", "bringForward on a file that is not ours");
-  const before = new Set(namesIn(steps.slice(0, owner.revision)));
-  const added = namesIn(steps.slice(owner.revision)).filter((name) => !before.has(name));
+  if (owner.revision >= steps.length) return;
+  const migrations = steps.slice(owner.revision);
+  const before = new Set(entriesAt(owner.revision).map(({ name }) => name));
+  const added = namesIn([SCHEMA, ...migrations]).filter((name) => !before.has(name));
   const taken = has(db, added);
   // If all of them exist, they are ours, and the number of the schema is wrong.
   const isNumberWrong = taken.length > 0 && taken.length === added.length;
   if (isNumberWrong || taken.includes("dispatch_schema"))
     throw notWhole(db.filename, "dispatch_schema does not match the installed schema");
   if (taken.length > 0) throw new OutboxError("io", takenText(taken), "rename it, then try again");
-  const triggers = statement<{ name: string; sql: string }>(
-    db,
-    `SELECT name, sql FROM main.sqlite_schema WHERE type = 'trigger' ORDER BY rowid`,
-  ).all({});
-  for (const [index, step] of steps.entries()) {
-    if (index < owner.revision) continue;
-    db.run(step);
-    setRevision(db, index + 1);
-  }
-  // Replacing a view also drops the application's triggers on it.
-  for (const { name, sql } of triggers)
-    if (!before.has(name) && has(db, [name]).length === 0) statement(db, sql).run({});
+  const stored = new Map(storedParts(db).map((part) => [part.name, part]));
+  const plan = upgradePlan(migrations, (part) => differs(stored.get(part.name), part));
+  replaceDefinitions(db, plan.replaced, plan.changes);
+  setRevision(db, steps.length);
+}
+
+/** Another layout counts, because it makes the sum unknown. It is no reason to rebuild an index. */
+function differs(stored: Part | undefined, current: Part): boolean {
+  // SQLite stores a statement without the name of the database, and without the semicolon.
+  const sql = current.sql.replace("main.", "").slice(0, -1);
+  if (stored?.type !== "index") return stored?.sql !== sql;
+  return codeOf(stored) !== codeOf({ ...current, sql });
+}
+
+/**
+ * Drops definitions, runs `changes`, and creates the definitions again. An application's triggers
+ * on the same tables and views are created again after ours, where they were before.
+ */
+export function replaceDefinitions(
+  db: Handle,
+  definitions: readonly Part[],
+  changes: readonly string[] = [],
+): void {
+  const ours = namesIn([SCHEMA]);
+  const owners = definitions.filter(({ type }) => type !== "index").map(({ owner }) => owner);
+  const theirs = storedParts(db).filter(
+    ({ type, name, owner }) =>
+      type === "trigger" && !ours.includes(name) && owners.includes(owner.toLowerCase()),
+  );
+  const drops = [...theirs, ...definitions].map(dropSql);
+  for (const sql of [...drops, ...changes, ...definitions.map(({ sql }) => sql)]) db.run(sql);
+  // A prepared statement ignores whatever follows the trigger in the stored text.
+  for (const { sql } of theirs) statement(db, sql.replace(/^CREATE TRIGGER /, "$&main.")).run({});
 }
 
 function setRevision(db: Handle, revision: number): void {
-  db.run(`UPDATE main.dispatch_schema SET version = ${Math.min(revision, SCHEMA_VERSION)}`);
-  if (revision > BASELINE_REVISION)
-    db.run(`UPDATE main.dispatch_schema SET revision = ${revision}`);
+  db.run(`UPDATE main.dispatch_schema SET version = ${SCHEMA_VERSION}, revision = ${revision}`);
 }
 
 /**
@@ -155,8 +111,7 @@ function setRevision(db: Handle, revision: number): void {
  * program may use one of them already.
  */
 export function namesIn(texts: readonly string[]): string[] {
-  const creates = /^CREATE (?:UNIQUE )?(?:TABLE|INDEX|TRIGGER|VIEW) main\.(\w+)/gm;
-  return [...new Set(Array.from(texts.join("\n").matchAll(creates), (match) => match[1] ?? ""))];
+  return [...new Set(texts.flatMap(partsIn).map(({ name }) => name))];
 }
 
 /** Returns those of the names that exist in the database, in upper or lower case. */

@@ -8,11 +8,9 @@
 import type { CommonOptions } from "../options.ts";
 import { openAny, troubleOf } from "./connection.ts";
 import type { DriverOption } from "./driver.ts";
+import knownSums from "./schema/sums.json" with { type: "json" };
 import { column, type Handle, type inWriteTransaction, openAside, statement } from "./sqlite.ts";
 import { SCHEMA_REVISION, SCHEMA_VERSION, schemaOf, type SchemaState } from "./version.ts";
-
-/** The result of `schemaSums`, joined by commas. The build defines it, to keep the start fast. */
-declare const OUTBOX_SCHEMA_SUMS: string | undefined;
 
 export interface OpenOptions extends CommonOptions, DriverOption {
   /** Whether the directory may be created too: only at the default path. */
@@ -104,16 +102,12 @@ async function checkSchema(db: Handle, terms: OpenOptions): Promise<SchemaState 
   // Read first: a change during the check then leads to another check.
   checked.set(db, changeOfSchema(db));
   const seen = schemaOf(db);
-  if (seen !== null && !(await knownSums(db)).includes(seen.sum)) {
+  // These are the sums of new and of migrated databases. Any other gets a slower check.
+  if (seen !== null && !knownSums.includes(seen.sum)) {
     const { watchForeignCode } = await import("./file/foreign_code.ts");
     await watchForeignCode(db, seen.state?.revision ?? 0, terms.onForeignCode);
   }
   return seen?.state ?? null;
-}
-
-async function knownSums(db: Handle): Promise<readonly string[]> {
-  if (typeof OUTBOX_SCHEMA_SUMS === "string") return OUTBOX_SCHEMA_SUMS.split(",");
-  return (await import("./file/foreign_code.ts")).schemaSums(db);
 }
 
 /** Bun contains SQLite, except on macOS, where it uses that of the system. */

@@ -8,13 +8,13 @@ import { column, type Handle, statement } from "./sqlite.ts";
 /** A database with a higher `version` is refused. Additive migrations do not raise it. */
 export const SCHEMA_VERSION: number = 7;
 
-/** The revision that `schema.sql` creates. Up to here, version and revision were one number. */
+/** Up to this revision, the version and the revision were one number. */
 export const BASELINE_REVISION: number = 7;
 
-/** The number of migrations in `migrate.ts`. */
+/** The number of migrations in `schema.ts`. */
 export const SCHEMA_REVISION: number = 13;
 
-/** The tables of the schema. A test compares them with `schema.sql`. */
+/** The tables of the schema. A test compares them with `schema/tables.sql`. */
 export const TABLES: readonly string[] = [
   "admin_events",
   "dispatch_counters",

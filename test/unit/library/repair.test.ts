@@ -2,14 +2,16 @@
 import { Database } from "bun:sqlite";
 import { expect, spyOn, test } from "bun:test";
 import { countPending, enqueue, install } from "../../../src/index.ts";
-import { install as migrateTo, MIGRATIONS, parts } from "../../../src/store/sqlite/migrate.ts";
+import { parts } from "../../../src/store/sqlite/migrate.ts";
 import { column } from "../../../src/store/sqlite/sqlite.ts";
+import { MIGRATIONS } from "../../../src/store/sqlite/schema.ts";
+import { installRevision } from "../../fixtures/revisions.ts";
 
 const REQUEST = { kind: "paid", deliver_to: "billing" };
 
 function withMessage(revision = MIGRATIONS.length): Database {
   const db = new Database(":memory:");
-  migrateTo(db, MIGRATIONS.slice(0, revision));
+  installRevision(db, revision);
   db.run("INSERT INTO dispatch_enqueue (kind, deliver_to) VALUES ('paid', 'billing')");
   return db;
 }

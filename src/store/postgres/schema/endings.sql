@@ -18,7 +18,7 @@ BEGIN
     ORDER BY next_attempt_at LIMIT at_most - cardinality(expired) FOR UPDATE SKIP LOCKED);
 END $$;
 
--- How such a dispatch ends.
+-- How an overdue message ends.
 CREATE FUNCTION outbox.ending(
   o outbox.dispatch_outbox, at float8,
   OUT status text, OUT reason_code text, OUT reason_summary text, OUT last_error text
@@ -29,10 +29,14 @@ BEGIN
   status := 'dead_letter';
   reason_code := 'dispatch.dead_letter.max_attempts';
   last_error := o.last_error;
-  IF o.expires_at <= at THEN
+  IF o.replaced_by IS NOT NULL THEN
+    status := 'expired';
+    reason_code := 'dispatch.expired.replaced';
+    reason_summary := 'replaced by ' || o.replaced_by;
+  ELSIF o.expires_at <= at THEN
     status := 'expired';
     reason_code := 'dispatch.expired.deadline';
-    reason_summary := 'its time was over' || CASE
+    reason_summary := 'expiry time reached' || CASE
       WHEN o.status = 'delivering' THEN '; the runner of attempt ' || o.attempt || ' vanished'
       ELSE '' END;
   ELSIF o.status = 'delivering' THEN
@@ -40,7 +44,7 @@ BEGIN
     last_error := 'the runner vanished during attempt ' || o.attempt;
   ELSIF o.ack_required = 1 THEN
     reason_code := 'dispatch.dead_letter.ack_timeout';
-    reason_summary := 'sent, ' || used || ' attempts used, no acknowledgement came';
+    reason_summary := 'sent, ' || used || ' attempts used, no acknowledgement received';
   ELSE
     reason_summary := used || ' attempts used';
   END IF;
@@ -56,33 +60,40 @@ BEGIN
   WHERE seq = ANY (seqs);
 END $$;
 
--- Of these overdue dispatches, the first two that die, if `alerts` lacks one of them; else null.
--- The runner words the alerts and calls again, so that a death and its alert share one commit. An
--- hour has two alerts at most, and none tells of the death of an alert.
-CREATE FUNCTION outbox.unannounced(t outbox.claim_terms, seqs bigint[], alerts jsonb) RETURNS json
-LANGUAGE plpgsql STABLE AS $$
+-- Of these overdue messages, the first two of each status that need an alert, if `alerts` lacks one
+-- of them; otherwise null. The runner writes the alerts and calls again, so that a message ends in
+-- the same commit that enqueues its alert. The rule is that of `needsAlert` in src/core/alert.ts.
+-- `alerts -> 'on'` lists the statuses that cause an alert; without it, only dead letters do.
+CREATE FUNCTION outbox.unannounced(t outbox.claim_terms, seqs bigint[], alerts jsonb)
+RETURNS json LANGUAGE plpgsql STABLE AS $$
 BEGIN
   RETURN (
-    SELECT json_agg(dying)
+    SELECT json_agg(ended)
     FROM (
-      SELECT o.seq, o.id, o.kind, o.deliver_to, o.attempt, e.reason_code, e.last_error
+      SELECT o.seq, o.id, o.kind, o.deliver_to, o.attempt, e.reason_code, e.last_error,
+        row_number() OVER (PARTITION BY e.status ORDER BY array_position(seqs, o.seq)) AS place
       FROM outbox.dispatch_outbox o CROSS JOIN outbox.ending(o, t.now) e
-      WHERE o.seq = ANY (seqs) AND e.status = 'dead_letter' AND o.kind <> 'dead_letter'
-      ORDER BY array_position(seqs, o.seq) LIMIT 2) dying
-    HAVING NOT bool_and(alerts ? dying.seq::text));
+      WHERE o.seq = ANY (seqs) AND o.kind <> 'dead_letter'
+        AND coalesce(alerts -> 'on', '["dead_letter"]') ? e.status
+        AND (e.status = 'dead_letter' OR (
+          e.reason_code = 'dispatch.expired.deadline'
+          AND (o.kind = 'revival_ping' OR o.attempt > 0 OR e.last_error IS NOT NULL)))) ended
+    WHERE place <= 2
+    HAVING NOT bool_and(alerts ? ended.seq::text));
 END $$;
 
--- Enters the alerts for those of these dispatches that are dead. `alerts` has the two requests of
--- src/core/alert.ts for each `seq`. An error undoes only the alerts.
-CREATE FUNCTION outbox.enter_alerts(t outbox.claim_terms, seqs bigint[], alerts jsonb) RETURNS void
-LANGUAGE plpgsql SET lock_timeout = '100ms' AS $$
+-- Enqueues the alerts for those of these messages that were dead-lettered or have expired. `alerts`
+-- has the two requests of src/core/alert.ts for each `seq`. An error undoes only the alerts.
+CREATE FUNCTION outbox.enter_alerts(t outbox.claim_terms, seqs bigint[], alerts jsonb)
+RETURNS void LANGUAGE plpgsql SET lock_timeout = '100ms' AS $$
 DECLARE
   alert jsonb;
 BEGIN
   FOR alert IN
     SELECT alerts -> seq::text FROM outbox.dispatch_outbox
-    WHERE seq = ANY (seqs) AND status = 'dead_letter' AND alerts ? seq::text
-    ORDER BY array_position(seqs, seq) LIMIT 2
+    WHERE seq = ANY (seqs) AND alerts ? seq::text
+      AND (status = 'dead_letter' OR reason_code = 'dispatch.expired.deadline')
+    ORDER BY array_position(seqs, seq) LIMIT 4 -- two for each status
   LOOP
     IF (outbox.enter(alert -> 'first', t.due_by)).outcome = 'duplicate' THEN
       PERFORM outbox.enter(alert -> 'more', NULL);

@@ -1,11 +1,6 @@
 -- Enqueues dispatches. The functions with SECURITY DEFINER serve a role that may only enqueue. It
 -- has no right on any table, and none of them returns the content of a dispatch.
 
--- An `Answer` of src/core/dispatch.ts.
-CREATE TYPE outbox.answer AS (
-  id text, seq bigint, outcome text, status text, attempt integer, next_attempt_at float8,
-  expires_at float8, ack_token text, differs text[]);
-
 -- Writes the envelope as src/core/envelope.ts does; a test compares the bytes.
 CREATE FUNCTION outbox.envelope(r outbox.request, created_at float8) RETURNS text
 LANGUAGE plpgsql STABLE AS $$
@@ -48,13 +43,49 @@ BEGIN
     WHERE is_same IS NOT TRUE AND (field = 'ack_required' OR field = ANY (r.asked)));
 END $$;
 
--- Inserts a dispatch, or answers `duplicate` with the one that has its dedup key or its id. It
--- looks before it inserts, because an INSERT that does nothing still uses up a `seq`.
+-- The answer for an existing message. Another role's token and content stay private.
+CREATE FUNCTION outbox.duplicate_of(o outbox.dispatch_outbox, r outbox.request)
+RETURNS outbox.answer LANGUAGE plpgsql STABLE AS $$
+DECLARE
+  may_read constant boolean := outbox.caller_may('SELECT', o.enqueued_by);
+BEGIN
+  RETURN (
+    o.id, o.seq, 'duplicate', o.status, o.attempt, o.next_attempt_at, o.expires_at,
+    CASE WHEN may_read OR o.ack_token = r.ack_token THEN o.ack_token END,
+    CASE WHEN may_read THEN outbox.differences(o, r) ELSE '{}' END)::outbox.answer;
+END $$;
+
+-- Inserts a checked request. Returns null if a unique value exists.
+CREATE FUNCTION outbox.try_insert(r outbox.request, now float8, due_at float8, traceparent text)
+RETURNS outbox.answer LANGUAGE plpgsql AS $$
+DECLARE
+  answer outbox.answer;
+BEGIN
+  IF r.ordering_key IS NOT NULL THEN PERFORM outbox.lock_key(r.ordering_key); END IF;
+  INSERT INTO outbox.dispatch_outbox (
+    id, kind, deliver_to, payload, dedup_key, ordering_key, max_attempts, next_attempt_at,
+    ack_required, ack_token, session_id, schedule_run_id, tenant_id, user_id, user_roles,
+    correlation_id, created_at, updated_at, expires_at, reason_summary, ready, is_later,
+    enqueued_by, traceparent)
+  VALUES (
+    r.id, r.kind, r.deliver_to, outbox.envelope(r, now), r.dedup_key, r.ordering_key,
+    r.max_attempts, due_at, (r.ack_token IS NOT NULL)::integer, r.ack_token, r.session_id,
+    r.schedule_run_id, r.tenant_id, r.user_id, r.user_roles, r.correlation_id, now, now,
+    r.expires_at, 'enqueued kind=' || r.kind, r.ordering_key IS NULL, due_at > now,
+    outbox.caller(), outbox.valid_traceparent(traceparent))
+  ON CONFLICT DO NOTHING
+  RETURNING id, seq, 'created', status, attempt, next_attempt_at, expires_at, ack_token,
+    '{}'::text[]
+  INTO answer;
+  RETURN answer;
+END $$;
+
+-- Inserts a message, or returns the one that holds its dedup key or has its ID.
 --
 -- Callers switch off `enable_seqscan`. A plan that was made for an empty table would read the whole
 -- table for each request of a batch.
-CREATE FUNCTION outbox.insert_request(r outbox.request, due_by float8) RETURNS outbox.answer
-LANGUAGE plpgsql AS $$
+CREATE FUNCTION outbox.insert_or_find(r outbox.request, due_by float8, traceparent text)
+RETURNS outbox.answer LANGUAGE plpgsql AS $$
 DECLARE
   wrong text := outbox.request_problem(r);
   now constant float8 := round(outbox.clock() * 1000) / 1000;
@@ -68,49 +99,135 @@ BEGIN
   wrong := coalesce(
     wrong, 'not_before ' || outbox.time_problem(r.not_before),
     'expires_at ' || outbox.time_problem(r.expires_at),
+    'signal_id ' || outbox.text_problem(r.signal_id, 64, 'bytes'),
     CASE WHEN NOT starts_with(r.body, '{') THEN 'body is not a JSON object' END);
   IF wrong IS NOT NULL THEN PERFORM outbox.refuse(wrong); END IF;
   due_at := least(greatest(r.not_before, now), r.expires_at, due_by);
+  -- Looking first saves a `seq` for each duplicate. Under SERIALIZABLE, that read would conflict
+  -- with every concurrent insert of a nearby key.
+  IF r.dedup_key IS NOT NULL AND current_setting('transaction_isolation') = 'serializable' THEN
+    BEGIN
+      answer := outbox.try_insert(r, now, due_at, traceparent);
+      IF answer.id IS NOT NULL THEN RETURN answer; END IF;
+    EXCEPTION WHEN serialization_failure THEN
+      -- A duplicate that a runner has updated since the snapshot is still a duplicate.
+      PERFORM FROM outbox.dispatch_outbox WHERE dedup_key = r.dedup_key AND dedup_released = 0;
+      IF NOT FOUND THEN RAISE; END IF;
+    END;
+  END IF;
   -- The second round finds the winner of a race. A third is needed only if that was deleted.
   FOR round IN 1..10 LOOP
     IF r.dedup_key IS NOT NULL THEN
-      SELECT * INTO o FROM outbox.dispatch_outbox WHERE dedup_key = r.dedup_key;
+      SELECT * INTO o FROM outbox.dispatch_outbox
+      WHERE dedup_key = r.dedup_key AND dedup_released = 0;
     END IF;
     IF round > 1 AND o.id IS NULL THEN
       SELECT * INTO o FROM outbox.dispatch_outbox WHERE id = r.id;
     END IF;
-    IF o.id IS NOT NULL THEN
-      RETURN (
-        o.id, o.seq, 'duplicate', o.status, o.attempt, o.next_attempt_at, o.expires_at, o.ack_token,
-        outbox.differences(o, r))::outbox.answer;
-    END IF;
-    IF r.ordering_key IS NOT NULL THEN PERFORM outbox.lock_key(r.ordering_key); END IF;
-    INSERT INTO outbox.dispatch_outbox (
-      id, kind, deliver_to, payload, dedup_key, ordering_key, max_attempts, next_attempt_at,
-      ack_required, ack_token, session_id, schedule_run_id, tenant_id, user_id, user_roles,
-      correlation_id, created_at, updated_at, expires_at, reason_summary, ready, is_later)
-    VALUES (
-      r.id, r.kind, r.deliver_to, outbox.envelope(r, now), r.dedup_key, r.ordering_key,
-      r.max_attempts, due_at, (r.ack_token IS NOT NULL)::integer, r.ack_token, r.session_id,
-      r.schedule_run_id, r.tenant_id, r.user_id, r.user_roles, r.correlation_id, now, now,
-      r.expires_at, 'enqueued kind=' || r.kind, r.ordering_key IS NULL, due_at > now)
-    ON CONFLICT DO NOTHING
-    RETURNING id, seq, 'created', status, attempt, next_attempt_at, expires_at, ack_token,
-      '{}'::text[]
-    INTO answer;
-    IF FOUND THEN RETURN answer; END IF;
+    IF o.id IS NOT NULL THEN RETURN outbox.duplicate_of(o, r); END IF;
+    answer := outbox.try_insert(r, now, due_at, traceparent);
+    IF answer.id IS NOT NULL THEN RETURN answer; END IF;
   END LOOP;
-  PERFORM outbox.refuse('the row was not written, because its seq or another unique value exists');
+  RAISE SQLSTATE 'OX001' USING
+    MESSAGE = 'dispatch: the row was not written, because its seq or another unique value exists',
+    HINT = 'The sequences may be behind, as after logical replication. Run: outbox migrate';
+END $$;
+
+-- `insert_or_find` with the rules of ../../sqlite/dedup.ts. `replaces` is 'key', 'seat' or null.
+-- The caller replaces only messages of its own role, unless it may update the table.
+CREATE FUNCTION outbox.insert_deduplicated(
+  r outbox.request, due_by float8, replaces text, window_s float8, traceparent text
+) RETURNS outbox.answer LANGUAGE plpgsql AS $$
+DECLARE
+  wrong text;
+  now float8;
+  since float8;
+  older bigint[] := '{}';
+  o outbox.dispatch_outbox;
+  answer outbox.answer;
+BEGIN
+  IF replaces IS NULL AND window_s IS NULL THEN
+    RETURN outbox.insert_or_find(r, due_by, traceparent);
+  END IF;
+  wrong := coalesce(outbox.request_problem(r), CASE
+    WHEN NOT (window_s > 0 AND window_s <= 253402300799)
+      THEN 'dedup_window_seconds must be a positive number of seconds'
+    WHEN r.dedup_key IS NULL AND replaces IS NULL THEN 'dedup_window_seconds needs a dedup_key'
+    WHEN r.dedup_key IS NULL THEN 'on_duplicate needs a dedup_key' END);
+  IF wrong IS NOT NULL THEN PERFORM outbox.refuse(wrong); END IF;
+  PERFORM outbox.lock_keys(ARRAY[
+    'dedup ' || r.dedup_key, r.ordering_key,
+    CASE WHEN replaces = 'seat' THEN 'seat ' || r.deliver_to END]);
+
+  now := outbox.clock();
+  since := coalesce(now - window_s, '-infinity');
+  IF replaces = 'seat' THEN
+    older := ARRAY(
+      SELECT seq FROM outbox.dispatch_outbox
+      WHERE kind = 'revival_ping' AND status IN ('pending', 'delivering')
+        AND to_key = outbox.short_key(r.deliver_to) AND replaced_by IS NULL
+        AND outbox.caller_may('UPDATE', enqueued_by));
+  END IF;
+  -- A plain enqueue takes no lock on the key, and may win it between two rounds.
+  FOR round IN 1..10 LOOP
+    answer := outbox.insert_or_find(r, due_by, traceparent);
+    EXIT WHEN answer.outcome = 'created';
+    -- A caller that lost its answer sends the request again. It must not replace a newer message.
+    SELECT * INTO o FROM outbox.dispatch_outbox WHERE id = r.id;
+    IF FOUND THEN RETURN outbox.duplicate_of(o, r); END IF;
+    UPDATE outbox.dispatch_outbox SET dedup_released = seq
+    WHERE seq = answer.seq AND (
+      replaces = 'key' OR created_at <= since
+      OR (older <> '{}' AND status IN ('expired', 'dead_letter')))
+    RETURNING * INTO o;
+    EXIT WHEN NOT FOUND AND replaces IS DISTINCT FROM 'key';
+    IF replaces = 'key' AND o.status IN ('pending', 'delivering') AND o.created_at > since
+      AND NOT outbox.caller_may('UPDATE', o.enqueued_by)
+    THEN
+      RAISE insufficient_privilege USING
+        MESSAGE = 'dispatch: permission denied to replace a message that another role enqueued',
+        HINT = 'Use another dedup key, or a role with run access.';
+    END IF;
+  END LOOP;
+  IF replaces = 'key' THEN
+    older := ARRAY(
+      SELECT seq FROM outbox.dispatch_outbox
+      WHERE dedup_key = r.dedup_key AND dedup_released <> 0 AND status IN ('pending', 'delivering')
+        AND replaced_by IS NULL AND created_at > since
+        AND outbox.caller_may('UPDATE', enqueued_by));
+  END IF;
+  IF older = '{}' THEN RETURN answer; END IF;
+  UPDATE outbox.dispatch_outbox
+  SET replaced_by = answer.id, dedup_released = seq,
+    expires_at = CASE status WHEN 'delivering' THEN least(expires_at, now) ELSE expires_at END,
+    updated_at = CASE status WHEN 'pending' THEN outbox.clock() ELSE updated_at END
+  WHERE seq = ANY (older) AND seq <> answer.seq AND status IN ('pending', 'delivering');
+  RETURN answer;
 END $$;
 
 -- Enters a request of `toEnter` in ../enqueue.ts. It is due at `due_by` at the latest. A caller
 -- that lost its answer may send the same request again, and is told that it has created it.
+-- The body is limited for a role that may only enqueue.
 CREATE FUNCTION outbox.enter(request jsonb, due_by float8) RETURNS outbox.answer
 LANGUAGE plpgsql AS $$
 DECLARE
-  answer outbox.answer :=
-    outbox.insert_request(jsonb_populate_record(NULL::outbox.request, request), due_by);
+  r constant outbox.request := jsonb_populate_record(NULL::outbox.request, request);
+  max_bytes bigint;
+  answer outbox.answer;
 BEGIN
+  IF NOT outbox.caller_may('INSERT', NULL) THEN
+    SELECT coalesce(min(max_body_bytes), 1048576) INTO max_bytes FROM outbox.dispatch_schema;
+    IF octet_length(r.body) > max_bytes THEN
+      PERFORM outbox.refuse(format(
+        'body has more than %s bytes; the schema owner can raise dispatch_schema.max_body_bytes',
+        max_bytes));
+    ELSIF outbox.is_deeper(r.body, 512) THEN
+      PERFORM outbox.refuse('body is nested deeper than 512 levels');
+    END IF;
+  END IF;
+  answer := outbox.insert_deduplicated(
+    r, due_by, request ->> 'replaces', (request ->> 'dedup_window_seconds')::float8,
+    request ->> 'traceparent');
   IF answer.outcome = 'duplicate' AND answer.id = request ->> 'id' THEN
     -- The first commit may not have reached a synchronous standby. A lock is a write, so this
     -- commit waits for it.

@@ -1,4 +1,4 @@
--- The two functions that programs call in their own transactions (docs/postgres-programs.md).
+-- The functions that applications call in their own transactions (docs/postgres.md).
 
 -- 32 random hex digits. A UUID alone has some fixed bits.
 CREATE FUNCTION outbox.new_token() RETURNS text LANGUAGE plpgsql AS $$
@@ -13,8 +13,6 @@ BEGIN
   RETURN lpad(to_hex((outbox.clock() * 1000)::bigint), 12, '0')
     || '7' || right(encode(uuid_send(gen_random_uuid()), 'hex'), 19);
 END $$;
-
-CREATE TYPE outbox.enqueued AS (id text, seq bigint, outcome text);
 
 -- Enqueues a dispatch. Null means that a field is not given. The types spare the caller casts:
 -- `anycompatible` takes text, json and jsonb, and float8 takes every kind of number.
@@ -35,7 +33,10 @@ CREATE FUNCTION outbox.enqueue(
   user_id text DEFAULT NULL,
   user_roles text DEFAULT NULL,
   correlation_id text DEFAULT NULL,
-  id text DEFAULT NULL)
+  id text DEFAULT NULL,
+  on_duplicate text DEFAULT NULL,
+  dedup_window_seconds float8 DEFAULT NULL,
+  traceparent text DEFAULT NULL)
 RETURNS outbox.enqueued LANGUAGE plpgsql
 SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
 DECLARE
@@ -49,6 +50,9 @@ BEGIN
   IF pg_typeof(body) <> ALL ('{text,varchar,json,jsonb}'::regtype[]) THEN
     PERFORM outbox.refuse('body is not text, json or jsonb');
   END IF;
+  IF on_duplicate COLLATE "C" NOT IN ('keep', 'replace') THEN
+    PERFORM outbox.refuse('on_duplicate must be keep or replace');
+  END IF;
   body_text := body::text;
   wrong := coalesce('id ' || outbox.id_problem(id), 'body ' || outbox.body_problem(body_text));
   IF wrong IS NOT NULL THEN PERFORM outbox.refuse(wrong); END IF;
@@ -59,9 +63,11 @@ BEGIN
     coalesce(max_attempts, 8), expires_at, not_before, session_id, schedule_run_id, emitter_role,
     tenant_id, user_id, outbox.kept_roles(user_roles COLLATE "C"), correlation_id,
     NULL, NULL, NULL)::outbox.request;
-  answer := outbox.insert_request(r, NULL);
+  answer := outbox.insert_deduplicated(
+    r, NULL, CASE WHEN on_duplicate COLLATE "C" = 'replace' THEN 'key' END, dedup_window_seconds,
+    traceparent COLLATE "C");
   IF answer.outcome = 'duplicate' AND answer.id = r.id THEN
-    PERFORM FROM outbox.dispatch_outbox o WHERE o.dedup_key = r.dedup_key;
+    PERFORM FROM outbox.dispatch_outbox o WHERE o.id = r.id AND o.dedup_key = r.dedup_key;
     IF NOT FOUND THEN PERFORM outbox.refuse('another dispatch has this id'); END IF;
   END IF;
   RETURN (answer.id, answer.seq, answer.outcome)::outbox.enqueued;
@@ -92,4 +98,12 @@ BEGIN
     RAISE EXCEPTION 'dispatch: this message is handled already' USING ERRCODE = 'OX002';
   END IF;
   RAISE EXCEPTION 'dispatch: somebody else handles this message now' USING ERRCODE = 'OX003';
+END $$;
+
+-- Like `handled`, but returns false for a duplicate, so that the transaction can continue.
+CREATE FUNCTION outbox.try_handled(id text, consumer text) RETURNS boolean LANGUAGE plpgsql AS $$
+BEGIN
+  PERFORM outbox.handled(id, consumer);
+  RETURN true;
+EXCEPTION WHEN SQLSTATE 'OX002' THEN RETURN false;
 END $$;

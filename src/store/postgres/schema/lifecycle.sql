@@ -64,6 +64,8 @@ DECLARE
       'delivering expired dispatch.expired.deadline',
       'pending expired dispatch.expired.cancelled',
       'delivering expired dispatch.expired.cancelled',
+      'pending expired dispatch.expired.replaced',
+      'delivering expired dispatch.expired.replaced',
       'pending acked dispatch.acked.consumer',
       'delivering acked dispatch.acked.consumer',
       'pending pending dispatch.pending.operator_retry',
@@ -91,18 +93,24 @@ DECLARE
   END;
 BEGIN
   IF wrong IS NOT NULL THEN PERFORM outbox.refuse(wrong); END IF;
-  INSERT INTO outbox.status_transitions (
-    entity_id, previous_status, status, reason_code, reason_summary, source, actor, created_at,
-    metadata, settled_token)
-  VALUES (
-    NEW.id, OLD.status, NEW.status, NEW.reason_code, NEW.reason_summary, NEW.source, NEW.actor,
-    NEW.updated_at, NEW.metadata, settled);
-  INSERT INTO outbox.dispatch_uncounted (
-    at, kind, old_status, old_reason_code, status, reason_code, lag_s, is_lost)
-  VALUES (
-    NEW.updated_at, NEW.kind, OLD.status, OLD.reason_code, NEW.status, NEW.reason_code,
-    CASE WHEN NEW.status = 'delivering' THEN greatest(0, NEW.updated_at - OLD.next_attempt_at) END,
-    OLD.status = 'delivering' AND NEW.status <> 'acked' AND settled IS NULL);
+  -- `claim` and `settle` record their transitions in batches, and say so in this setting. Any role
+  -- can set it, so it does not cover the one transition that an enqueue causes.
+  IF current_setting('outbox_history.batch_depth', true) IS DISTINCT FROM pg_trigger_depth()::text
+    OR NEW.reason_code = 'dispatch.expired.replaced'
+  THEN
+    INSERT INTO outbox.status_transitions (
+      entity_id, previous_status, status, reason_code, reason_summary, source, actor, created_at,
+      metadata, settled_token)
+    VALUES (
+      NEW.id, OLD.status, NEW.status, NEW.reason_code, NEW.reason_summary, NEW.source, NEW.actor,
+      NEW.updated_at, NEW.metadata, settled);
+    INSERT INTO outbox.dispatch_uncounted (
+      at, kind, old_status, old_reason_code, status, reason_code, lag_s, is_lost)
+    VALUES (
+      NEW.updated_at, NEW.kind, OLD.status, OLD.reason_code, NEW.status, NEW.reason_code,
+      CASE WHEN NEW.status = 'delivering' THEN greatest(0, NEW.updated_at - OLD.next_attempt_at) END,
+      OLD.status = 'delivering' AND NEW.status <> 'acked' AND settled IS NULL);
+  END IF;
   IF NEW.ordering_key IS NOT NULL AND (
     NEW.status NOT IN ('pending', 'delivering') OR NEW.source = 'operator')
   THEN
@@ -114,6 +122,45 @@ CREATE TRIGGER dispatch_moves
 AFTER UPDATE OF status, attempt, lock_token, reason_code, reason_summary, source, actor, metadata
 ON outbox.dispatch_outbox
 FOR EACH ROW EXECUTE FUNCTION outbox.dispatch_moves();
+
+-- Tells the trigger dispatch_moves whether the caller's UPDATE records its own transitions. The
+-- trigger still checks every row, and records the updates that other triggers make.
+CREATE FUNCTION outbox.batch_history(is_on boolean) RETURNS text LANGUAGE sql AS $$
+  SELECT set_config(
+    'outbox_history.batch_depth', CASE WHEN is_on THEN pg_trigger_depth() + 1 ELSE 0 END::text, true)
+$$;
+
+-- A replaced message is never dead-lettered: its attempt is recorded as an ordinary failure, and
+-- the next trigger ends it. An operator's retry undoes the replacement.
+CREATE FUNCTION outbox.dispatch_replaced_moves() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+  IF NEW.reason_code = 'dispatch.pending.operator_retry' THEN
+    NEW.replaced_by := NULL;
+  ELSIF NEW.status IN ('pending', 'dead_letter') THEN
+    IF NEW.status = 'dead_letter' THEN NEW.reason_code := 'dispatch.pending.retry_backoff'; END IF;
+    NEW.status := 'pending';
+    NEW.reason_summary := split_part(NEW.reason_summary, '; ', 1);
+    NEW.next_attempt_at := least(NEW.next_attempt_at, NEW.expires_at);
+  END IF;
+  RETURN NEW;
+END $$;
+CREATE TRIGGER dispatch_replaced_moves BEFORE UPDATE OF status ON outbox.dispatch_outbox
+FOR EACH ROW WHEN (OLD.replaced_by IS NOT NULL) EXECUTE FUNCTION outbox.dispatch_replaced_moves();
+
+-- Ends a replaced message as soon as it is pending. Triggers fire in name order, so dispatch_moves
+-- has recorded the previous transition.
+CREATE FUNCTION outbox.dispatch_replaced_ends() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+  UPDATE outbox.dispatch_outbox
+  SET status = 'expired', reason_code = 'dispatch.expired.replaced',
+    reason_summary = 'replaced by ' || replaced_by, next_attempt_at = updated_at,
+    source = 'system', actor = 'enqueue_dispatch', metadata = '{"attempt":' || attempt || '}'
+  WHERE seq = NEW.seq;
+  RETURN NULL;
+END $$;
+CREATE TRIGGER dispatch_replaced_ends AFTER UPDATE OF status, replaced_by ON outbox.dispatch_outbox
+FOR EACH ROW WHEN (NEW.replaced_by IS NOT NULL AND NEW.status = 'pending')
+EXECUTE FUNCTION outbox.dispatch_replaced_ends();
 
 -- A dispatch is deleted, so the next one of its key may go.
 CREATE FUNCTION outbox.dispatch_leaves() RETURNS trigger LANGUAGE plpgsql AS $$

@@ -18,6 +18,8 @@ BEGIN
      WHERE status IN ('pending', 'delivering') AND expires_at > since ORDER BY 1 LIMIT 1),
     (SELECT min(open_until) FROM outbox.dispatch_destinations WHERE open_until > since),
     (SELECT min(paced_until) FROM outbox.dispatch_destinations WHERE paced_until > since),
+    (SELECT min(throttled_until) FROM outbox.dispatch_destinations WHERE throttled_until > since),
+    (SELECT min(paced_until) FROM outbox.dispatch_lanes WHERE paced_until > since),
     (SELECT min(ends_at) FROM outbox.dispatch_holds WHERE ends_at > since)) - present;
 END $$;
 
@@ -30,17 +32,17 @@ DECLARE
 BEGIN
   due_by := least(due_by, present);
   RETURN ARRAY(
-    SELECT DISTINCT l.kind
-    FROM outbox.destinations_after('') w CROSS JOIN outbox.lanes_of(w.to_key, w.kind, w.due_at) l
-    WHERE l.due_at <= due_by AND l.kind <> ALL (known)
-      AND outbox.hold_on(w.deliver_to, l.kind, NULL, present) IS NULL
-      AND NOT EXISTS (
-        SELECT FROM outbox.dispatch_destinations d
-        WHERE d.to_key = w.to_key AND d.open_until > due_by)
-      AND EXISTS (
-        SELECT FROM outbox.dispatch_in_lane o
-        WHERE o.to_key = w.to_key AND o.kind = l.kind AND o.next_attempt_at <= due_by
-          AND outbox.hold_on(o.deliver_to, o.kind, o.ordering_key, present) IS NULL
-        OFFSET 0)
-    ORDER BY 1 LIMIT 10);
+    SELECT k.kind FROM outbox.lane_kinds() k
+    WHERE CASE WHEN k.kind <> ALL (known) THEN EXISTS (
+      SELECT FROM outbox.destinations_with(ARRAY[k.kind], '') w
+      WHERE outbox.hold_on(w.deliver_to, k.kind, NULL, present) IS NULL
+        AND NOT EXISTS (
+          SELECT FROM outbox.dispatch_destinations d
+          WHERE d.to_key = w.to_key AND d.open_until > due_by OFFSET 0)
+        AND EXISTS (
+          SELECT FROM outbox.dispatch_in_lane o
+          WHERE o.to_key = w.to_key AND o.kind = k.kind AND o.next_attempt_at <= due_by
+            AND outbox.hold_on(o.deliver_to, o.kind, o.ordering_key, present) IS NULL
+          ORDER BY o.next_attempt_at OFFSET 0)) END
+    LIMIT 10);
 END $$;

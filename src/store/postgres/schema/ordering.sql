@@ -1,14 +1,16 @@
 -- Keeps the dispatches of an ordering key in order.
 
--- The keys that open transactions have locked. A second INSERT of a key waits for the transaction
--- of the first. Advisory locks would not do: a server has room for only some thousands of them.
-CREATE UNLOGGED TABLE outbox.dispatch_key_locks (key text COLLATE "C" PRIMARY KEY);
-
--- The commit deletes the row.
+-- The commit deletes the row. Under SERIALIZABLE, finding it by its key would conflict with the
+-- locks of other keys. This also sends the notification that `dispatch_wakes` has deferred.
 CREATE FUNCTION outbox.dispatch_unlocks() RETURNS trigger LANGUAGE plpgsql
 SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
 BEGIN
-  DELETE FROM outbox.dispatch_key_locks WHERE key = NEW.key;
+  DELETE FROM outbox.dispatch_key_locks WHERE ctid = NEW.ctid;
+  IF NEW.key = 'notify ' || pg_current_xact_id()
+    AND coalesce(current_query(), '') !~* 'prepare[[:space:]]+transaction'
+  THEN
+    PERFORM pg_notify(TG_TABLE_SCHEMA, '');
+  END IF;
   RETURN NULL;
 END $$;
 CREATE CONSTRAINT TRIGGER dispatch_unlocks AFTER INSERT ON outbox.dispatch_key_locks

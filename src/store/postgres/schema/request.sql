@@ -1,13 +1,6 @@
 -- A request and its checks. The limits are those of src/core/request.ts, and the words are those of
 -- the SQLite view dispatch_enqueue; tests compare them.
 
--- A `CheckedRequest` of src/core/request.ts with its random values.
-CREATE TYPE outbox.request AS (
-  id text, signal_id text, ack_token text, kind text, deliver_to text, body text, dedup_key text,
-  ordering_key text, max_attempts float8, expires_at float8, not_before float8, session_id text,
-  schedule_run_id text, emitter_role text, tenant_id text, user_id text, user_roles text,
-  correlation_id text, delay_s float8, expires_in_s float8, asked text[]);
-
 -- Each function `..._problem` returns what is wrong, or null. A strict one costs nothing for a
 -- field that is not given.
 CREATE FUNCTION outbox.text_problem(value text, at_most integer, unit text) RETURNS text
@@ -126,4 +119,13 @@ BEGIN
     PERFORM outbox.refuse('user_roles begins with a role of more than 512 characters');
   END IF;
   RETURN kept;
+END $$;
+
+-- Returns null unless the value is a W3C traceparent. Fields that later versions add are dropped.
+CREATE FUNCTION outbox.valid_traceparent(value text) RETURNS text
+LANGUAGE plpgsql IMMUTABLE STRICT AS $$
+BEGIN
+  RETURN CASE WHEN left(value, 56) COLLATE "C"
+      ~ '^(?!ff)[0-9a-f]{2}-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}-?$'
+    AND (length(value) = 55 OR left(value, 2) <> '00') THEN left(value, 55) END;
 END $$;

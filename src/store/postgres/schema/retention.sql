@@ -28,6 +28,19 @@ BEGIN
   RETURN CASE WHEN seqs = '{}' THEN 0 ELSE cardinality(outbox.remove_dispatches(seqs)) END;
 END $$;
 
+-- Deletes the oldest expired messages of a reason, and returns how many.
+CREATE FUNCTION outbox.sweep_expired(reason text, before float8, at_most integer) RETURNS integer
+LANGUAGE plpgsql AS $$
+DECLARE
+  seqs constant bigint[] := ARRAY(
+    SELECT seq FROM outbox.dispatch_outbox
+    WHERE status = 'expired' AND reason_code = 'dispatch.expired.' || reason
+      AND updated_at <= before
+    ORDER BY updated_at LIMIT at_most FOR UPDATE SKIP LOCKED);
+BEGIN
+  RETURN CASE WHEN seqs = '{}' THEN 0 ELSE cardinality(outbox.remove_dispatches(seqs)) END;
+END $$;
+
 -- Deletes old entries of inboxes. An entry stays while its message may come again, and while
 -- somebody may work on it. `unseen` are the holders that do not live on the host of the caller.
 CREATE FUNCTION outbox.sweep_inbox(before float8, unseen text[], at_most integer) RETURNS integer
@@ -46,8 +59,8 @@ BEGIN
   RETURN cardinality(entries);
 END $$;
 
--- Deletes topics of which nobody was told for a week, and destinations without unfinished
--- dispatches whose failures, circuit and pace are a day old.
+-- Deletes notices that were not logged for a week, and destinations without unfinished messages
+-- whose failures, circuit, pace and pause are a day old.
 CREATE FUNCTION outbox.forget_idle(now float8) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
   idle tid[];
@@ -59,7 +72,7 @@ BEGIN
   -- meanwhile gets another `ctid`, and stays.
   idle := ARRAY(
     SELECT ctid FROM outbox.dispatch_destinations
-    WHERE greatest(failed_at, open_until, paced_until, '-infinity') <= now - 86400
+    WHERE greatest(failed_at, open_until, paced_until, throttled_until, '-infinity') <= now - 86400
       AND (
         SELECT jsonb_object_agg(to_key, true) FROM (
           SELECT DISTINCT to_key FROM outbox.dispatch_outbox
@@ -86,7 +99,8 @@ BEGIN
   VALUES (now, 'dispatch.sweep', sums, 'retention') RETURNING id INTO audit_id;
 END $$;
 
--- Deletes one batch. It is one statement, so a frozen host keeps no row locked.
+-- Deletes one batch. It is one statement, so a frozen host keeps no row locked. Replaced messages
+-- follow the retention of delivered ones.
 --
 --   kept       a `RetentionTerms` of src/store/delivery.ts
 --   audit_id   the audit row of the sweep; null while it has deleted nothing
@@ -101,20 +115,23 @@ DECLARE
   now constant float8 := outbox.clock();
   counts jsonb := '{}';
   what text;
+  reason text;
   kept_s float8;
   deleted integer;
 BEGIN
   removed := 0;
-  FOR what, kept_s IN VALUES
-    ('delivered', kept ->> 'deliveredS'), ('acked', kept ->> 'deliveredS'),
-    ('dead_letter', kept ->> 'deadLetterS'), ('expired', kept ->> 'deadLetterS'),
-    ('inbox', kept ->> 'inboxS')
+  FOR what, reason, kept_s IN VALUES
+    ('delivered', NULL, kept ->> 'deliveredS'), ('acked', NULL, kept ->> 'deliveredS'),
+    ('dead_letter', NULL, kept ->> 'deadLetterS'), ('expired', 'deadline', kept ->> 'deadLetterS'),
+    ('expired', 'cancelled', kept ->> 'deadLetterS'), ('expired', 'replaced', kept ->> 'deliveredS'),
+    ('inbox', NULL, kept ->> 'inboxS')
   LOOP
     deleted := CASE
       WHEN kept_s = 0 THEN 0
       WHEN what = 'inbox' THEN outbox.sweep_inbox(now - kept_s, unseen, at_most - removed)
+      WHEN what = 'expired' THEN outbox.sweep_expired(reason, now - kept_s, at_most - removed)
       ELSE outbox.sweep_status(what, now - kept_s, at_most - removed) END;
-    counts := counts || jsonb_build_object(what, deleted);
+    counts := counts || jsonb_build_object(what, deleted + coalesce((counts -> what)::integer, 0));
     removed := removed + deleted;
   END LOOP;
   dead_letters := counts -> 'dead_letter';

@@ -1,30 +1,12 @@
 -- Settles, renews and releases claims. Only the lock token has to match: a claim whose lease is
 -- over still counts if nobody else has claimed the dispatch.
 
--- The outcome of an attempt, as src/core/move.ts has decided it.
---
---   wait_s       how long from now until it is due again
---   is_success   for the circuit; null if the outcome says nothing about the destination
-CREATE TYPE outbox.settlement AS (
-  seq bigint,
-  lock_token text,
-  deliver_to text,
-  status text,
-  reason_code text,
-  reason_summary text,
-  attempt integer,
-  unresolved integer,
-  wait_s float8,
-  last_error text,
-  metadata text,
-  is_success boolean
-);
-
--- Writes outcomes, and returns the lock tokens of those that it wrote. A dispatch whose command
--- never started stays due for a run that drains.
+-- Writes outcomes, and returns the lock tokens of those that it wrote. A message that was released,
+-- or has no `wait_s`, stays due for a run that drains.
 CREATE FUNCTION outbox.settle(t outbox.claim_terms, settlements outbox.settlement[]) RETURNS text[]
 LANGUAGE plpgsql AS $$
 DECLARE
+  setting text := outbox.batch_history(true);
   written text[];
 BEGIN
   WITH settled AS (
@@ -33,15 +15,29 @@ BEGIN
       attempt = s.attempt, unresolved = s.unresolved, last_error = s.last_error,
       next_attempt_at = CASE
         WHEN s.status <> 'pending' THEN t.now
-        WHEN s.reason_code = 'dispatch.pending.released' THEN least(t.now, t.due_by, o.expires_at)
+        WHEN s.wait_s IS NULL OR (s.wait_s = 0 AND s.reason_code = 'dispatch.pending.released')
+          THEN least(t.now, t.due_by, o.expires_at)
         ELSE least(t.now + s.wait_s, o.expires_at) END,
-      is_later = s.wait_s > 0, settled_token = o.lock_token, lock_token = NULL, holder = NULL,
+      is_later = coalesce(s.wait_s > 0, false),
+      settled_token = o.lock_token, lock_token = NULL, holder = NULL,
       updated_at = t.now, source = 'scheduler', actor = t.holder, metadata = s.metadata
     FROM unnest(settlements) s
     WHERE o.seq = s.seq AND o.lock_token = s.lock_token
       AND o.seq = ANY (ARRAY(SELECT seq FROM unnest(settlements)))
-    RETURNING s.lock_token)
+    RETURNING o.id, o.kind, o.status, o.reason_code, o.reason_summary, o.metadata, s.lock_token
+  ), history AS (
+    INSERT INTO outbox.status_transitions (
+      entity_id, previous_status, status, reason_code, reason_summary, source, actor, created_at,
+      metadata, settled_token)
+    SELECT id, 'delivering', status, reason_code, reason_summary, 'scheduler', t.holder, t.now,
+      metadata, lock_token
+    FROM settled
+  ), counted AS (
+    INSERT INTO outbox.dispatch_uncounted (at, kind, old_status, old_reason_code, status, reason_code)
+    SELECT t.now, kind, 'delivering', 'dispatch.delivering.attempt', status, reason_code
+    FROM settled)
   SELECT coalesce(array_agg(lock_token), '{}') INTO written FROM settled;
+  setting := outbox.batch_history(false);
   RETURN written;
 END $$;
 

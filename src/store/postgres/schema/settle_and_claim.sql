@@ -5,7 +5,7 @@
 -- each claim anew (65 ms of 70), or read a whole table for eight rows. The settings of the two
 -- functions prevent that, also in the functions that they call.
 
--- A dispatch as `Dispatch` in src/core/dispatch.ts has it.
+-- A message with the fields that every revision has.
 CREATE VIEW outbox.dispatch_whole AS
 SELECT seq, id, kind, deliver_to, payload, dedup_key, ordering_key, status, attempt, max_attempts,
   next_attempt_at, ack_required, ack_token, lock_token, holder, unresolved, session_id,
@@ -15,26 +15,38 @@ FROM outbox.dispatch_outbox;
 
 -- These dispatches as JSON; null if that is long. The server sends an answer before it commits. If
 -- the answer did not fit into the buffers of the connection, a frozen host would keep the lock.
+-- A message takes about 1 kB as JSON, so larger batches are not encoded only to be discarded.
 CREATE FUNCTION outbox.if_short(seqs bigint[]) RETURNS json LANGUAGE plpgsql STABLE AS $$
 DECLARE
   most_bytes constant integer := 32768;
   dispatches json;
 BEGIN
+  IF cardinality(seqs) NOT BETWEEN 1 AND most_bytes / 1024 THEN RETURN NULL; END IF;
   SELECT CASE WHEN sum(octet_length(payload)) <= most_bytes
     THEN json_agg(o) FILTER (WHERE octet_length(payload) <= most_bytes) END
-  INTO dispatches FROM outbox.dispatch_whole o WHERE seq = ANY (seqs);
+  INTO dispatches FROM (
+    SELECT seq, id, kind, deliver_to, payload, dedup_key, ordering_key, status, attempt,
+      max_attempts, next_attempt_at, ack_required, ack_token, lock_token, holder, unresolved,
+      session_id, schedule_run_id, tenant_id, user_id, user_roles, correlation_id, last_error,
+      created_at, expires_at, updated_at, reason_code, reason_summary, source, actor, metadata,
+      traceparent
+    FROM outbox.dispatch_outbox WHERE seq = ANY (seqs)) o;
   RETURN CASE WHEN octet_length(dispatches::text) <= most_bytes THEN dispatches END;
 END $$;
 
 -- Ends what is overdue, and claims what may be sent.
 --
---   dying       deaths that need an alert first; then nothing was ended or claimed
+--   dying       messages that need an alert first; then nothing was ended or claimed
 --   has_more    whether another call may find more at once
+--
+-- A call that waited for a migration holds the old shape of `claim_terms`, and PL/pgSQL passes that
+-- shape on to every callee. Copying `t` through a query gives it the current shape.
 CREATE FUNCTION outbox.take(
   t outbox.claim_terms, alerts jsonb,
   INOUT walked_to text, OUT taken bigint[], OUT dying json, OUT has_more boolean
 ) LANGUAGE plpgsql AS $$
 DECLARE
+  t constant outbox.claim_terms := (SELECT take.t);
   ended constant bigint[] := outbox.overdue(t);
   choice record;
 BEGIN
@@ -87,6 +99,9 @@ BEGIN
 
   IF cardinality(settlements) > 0 OR t.at_most IS NOT NULL THEN t := outbox.begin_claim(t); END IF;
   noted := outbox.note_outcomes(t, settlements, written);
+  IF noted.results IS NOT NULL THEN
+    PERFORM outbox.note_pauses(t, call -> 'settle', noted.results);
+  END IF;
   SELECT version > (call ->> 'version')::integer INTO is_outdated FROM outbox.dispatch_schema;
   IF alerts <> '{}' AND NOT is_outdated THEN
     PERFORM outbox.enter_alerts(
@@ -100,7 +115,8 @@ BEGIN
     SELECT * INTO walked_to, taken, dying, has_more FROM outbox.take(t, alerts, walked_to);
     IF NOT is_drain THEN
       has_more := outbox.note_sleep(t, cardinality(taken)) OR has_more;
-    ELSIF t.pace_s > 0 AND taken = '{}' THEN
+    ELSIF taken = '{}' THEN
+      t.look_ahead_s := coalesce((call ->> 'short_pause_s')::float8, 0);
       next_in_pace_s := outbox.next_in_pace_s(t);
     END IF;
   END IF;

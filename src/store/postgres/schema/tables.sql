@@ -1,21 +1,22 @@
--- The tables of an outbox on PostgreSQL 15 or later. Columns mean what they mean in
--- ../../sqlite/schema.sql; the comments here name only the differences.
+-- The tables and indexes of a new outbox on PostgreSQL 15 or later. Columns mean what they mean in
+-- ../../sqlite/schema/tables.sql; the comments here name only the differences.
 --
 -- Every name is qualified, because a trigger runs with the search_path of its caller. The installer
 -- replaces the schema name where an address asks for another one. Keys have the collation "C",
 -- which is faster and does not change with the C library.
 
-CREATE TABLE outbox.dispatch_schema (version integer NOT NULL);
+--   version          which programs may use the database; additive migrations do not raise it
+--   revision         the number of the latest migration; the installer sets it and its default
+--   max_body_bytes   the largest body that a role without INSERT on the table may enqueue
+CREATE TABLE outbox.dispatch_schema (
+  version integer NOT NULL,
+  revision integer NOT NULL DEFAULT 0,
+  max_body_bytes bigint NOT NULL DEFAULT 1048576
+);
 INSERT INTO outbox.dispatch_schema (version) VALUES (1);
 
--- The time of the server in epoch seconds, to the millisecond. It is the only clock that all hosts
--- share. now() would be the start of the transaction.
-CREATE FUNCTION outbox.clock() RETURNS float8 LANGUAGE sql VOLATILE AS $$
-  SELECT pg_catalog.floor(pg_catalog.date_part('epoch', pg_catalog.clock_timestamp()) * 1000) / 1000
-$$;
-
 -- Shortens a long text for an index, and keeps different texts apart. An index entry holds 2,704
--- bytes, and a destination may have 8,192.
+-- bytes, and a destination may have 8,192. A stored column uses it, so it is never replaced.
 CREATE FUNCTION outbox.short_key(whole text) RETURNS text LANGUAGE plpgsql IMMUTABLE STRICT AS $$
 BEGIN
   IF octet_length(whole) <= 256 THEN RETURN whole; END IF;
@@ -30,6 +31,7 @@ END $$;
 --   settled_token   the lock token of the latest settled claim
 --   moving_hold     the hold with which `outbox move` has set it aside
 --   moving_token    new each time it is set aside; the other database decides once for each token
+--   enqueued_by     the role that enqueued it
 --
 -- `ready` and `is_later` keep dispatches out of the way of the claim, which updates both and checks
 -- every condition again. So their defaults are always safe, and only cost time.
@@ -75,6 +77,10 @@ CREATE TABLE outbox.dispatch_outbox (
   last_error text,
   metadata text NOT NULL DEFAULT '{}',
   payload text NOT NULL,
+  dedup_released bigint NOT NULL DEFAULT 0,
+  replaced_by text,
+  enqueued_by text,
+  traceparent text,
 
   CONSTRAINT max_attempts_is_positive CHECK (max_attempts > 0),
   CONSTRAINT lock_token_if_and_only_if_delivering
@@ -86,12 +92,23 @@ CREATE TABLE outbox.dispatch_outbox (
     greatest(abs(next_attempt_at), abs(created_at), abs(updated_at), abs(expires_at)) <= '1e15')
 ) WITH (autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 20000);
 
--- No two dispatches have the same dedup key.
-CREATE UNIQUE INDEX dispatch_dedup ON outbox.dispatch_outbox (dedup_key)
+-- One message at a time holds a dedup key.
+CREATE UNIQUE INDEX dispatch_dedup ON outbox.dispatch_outbox (dedup_key, dedup_released)
   WHERE dedup_key IS NOT NULL;
+
+-- These find the unfinished messages that a new one may replace: by key, and by seat.
+CREATE INDEX dispatch_released ON outbox.dispatch_outbox (dedup_key)
+  WHERE dedup_released <> 0 AND status IN ('pending', 'delivering');
+CREATE INDEX dispatch_pings ON outbox.dispatch_outbox (to_key)
+  WHERE kind = 'revival_ping' AND status IN ('pending', 'delivering');
 
 -- The lanes of the claim. A lane is the due dispatches of one destination and one kind.
 CREATE INDEX dispatch_lane ON outbox.dispatch_outbox (to_key, kind, next_attempt_at, seq)
+  WHERE status IN ('pending', 'delivering') AND ready AND NOT is_later AND moving_hold IS NULL;
+
+-- Lets claims skip destinations that have only kinds without a route. The expression keeps the
+-- planner from choosing this index where dispatch_lane is meant.
+CREATE INDEX dispatch_lane_by_kind ON outbox.dispatch_outbox ((kind || ''), to_key)
   WHERE status IN ('pending', 'delivering') AND ready AND NOT is_later AND moving_hold IS NULL;
 
 -- This finds the dispatches that have come due and are not in their lanes yet.
@@ -110,9 +127,17 @@ CREATE INDEX dispatch_expiry ON outbox.dispatch_outbox (expires_at)
 CREATE INDEX dispatch_spent ON outbox.dispatch_outbox (next_attempt_at)
   WHERE status IN ('pending', 'delivering') AND attempt >= max_attempts;
 
--- These find the oldest finished dispatches, and those that are set aside.
+-- These let `status` find failing and blocked dispatches without reading a large backlog.
+CREATE INDEX dispatch_tried ON outbox.dispatch_outbox (reason_code, attempt, to_key)
+  WHERE status = 'pending' AND reason_code <> 'dispatch.pending.enqueued';
+CREATE INDEX dispatch_parked ON outbox.dispatch_outbox (kind, to_key, next_attempt_at)
+  WHERE status = 'pending' AND (is_later OR NOT ready);
+
+-- These find the oldest finished and expired messages, and those that are being moved.
 CREATE INDEX dispatch_finished ON outbox.dispatch_outbox (status, updated_at)
   WHERE status NOT IN ('pending', 'delivering');
+CREATE INDEX dispatch_expired ON outbox.dispatch_outbox (reason_code, updated_at)
+  WHERE status = 'expired';
 CREATE INDEX dispatch_moving ON outbox.dispatch_outbox (moving_hold, seq)
   WHERE moving_hold IS NOT NULL;
 
@@ -161,6 +186,10 @@ CREATE INDEX admin_events_of_target ON outbox.admin_events (target_id, id)
 -- claim sees exactly when it sees the change.
 CREATE TABLE outbox.dispatch_marks (ordering_key text COLLATE "C" NOT NULL);
 
+-- The keys that open transactions have locked. A second INSERT of a key waits for the transaction
+-- of the first. Advisory locks would not do: a server has room for only some thousands of them.
+CREATE UNLOGGED TABLE outbox.dispatch_key_locks (key text COLLATE "C" PRIMARY KEY);
+
 -- Holds. A hold changes no dispatch: the claim passes over the lanes that it matches. The filters
 -- of a hold with `moving_to` are empty texts, which match nothing.
 CREATE TABLE outbox.dispatch_holds (
@@ -178,7 +207,8 @@ CREATE TABLE outbox.dispatch_holds (
 -- Destinations that have failed or have a pace. An enqueue never writes here, so the open
 -- transaction of a program delays no claim.
 --
---   paced_at   the last start, if the settings have a pace
+--   paced_at          the last start, if the settings have a pace
+--   throttled_until   the end of the receiver's pause; it stays set until a probe succeeds
 CREATE TABLE outbox.dispatch_destinations (
   to_key text COLLATE "C" PRIMARY KEY,
   deliver_to text COLLATE "C" NOT NULL,
@@ -188,12 +218,30 @@ CREATE TABLE outbox.dispatch_destinations (
   opened_at float8,
   open_until float8,
   paced_at float8,
-  paced_until float8
+  paced_until float8,
+  throttled_until float8
 );
 CREATE INDEX dispatch_open ON outbox.dispatch_destinations (open_until)
   WHERE open_until IS NOT NULL;
 CREATE INDEX dispatch_paced ON outbox.dispatch_destinations (paced_until)
   WHERE paced_until IS NOT NULL;
+CREATE INDEX dispatch_throttled ON outbox.dispatch_destinations (throttled_until)
+  WHERE throttled_until IS NOT NULL;
+
+-- The latest start in each lane that is waiting for its route's own pace.
+CREATE TABLE outbox.dispatch_lanes (
+  to_key text COLLATE "C",
+  kind text COLLATE "C",
+  paced_at float8 NOT NULL,
+  paced_until float8 NOT NULL,
+  PRIMARY KEY (to_key, kind)
+);
+
+-- Kinds that belong to an application's handlers. Other runners do not claim them. A kind may
+-- appear twice: a unique index would make the applications' transactions wait for each other.
+CREATE TABLE outbox.dispatch_handler_kinds (
+  id uuid PRIMARY KEY DEFAULT gen_random_uuid(), kind text COLLATE "C" NOT NULL);
+CREATE INDEX dispatch_handler_kind ON outbox.dispatch_handler_kinds (kind);
 
 -- Moves that the figures do not have yet. A shared counter would make every enqueue wait for the
 -- commit of the one before. A new dispatch has no `old_status`, a deleted one no `status`.
@@ -210,6 +258,36 @@ CREATE TABLE outbox.dispatch_uncounted (
   status text COLLATE "C",
   reason_code text COLLATE "C"
 );
+
+-- The counters. All but `status` and `dead` have a kind.
+--
+--   status         the dispatches that there are now; `reason` is their status
+--   dead           the dead letters that there are now
+--   attempts       the attempts that have ended
+--   dead_letters   the dispatches that have died
+--   claims         `reason` is the bound in seconds that their lag has kept
+--   lag_s          the lag of all claims together
+CREATE TABLE outbox.dispatch_counters (
+  name text COLLATE "C",
+  kind text COLLATE "C",
+  reason text COLLATE "C",
+  n float8 NOT NULL,
+  PRIMARY KEY (name, kind, reason)
+);
+
+-- What happened in the minute that begins `at`; after a day, in the quarter of an hour. `what` is a
+-- field of `Happened` in src/store/view.ts, or `waiting`: by how many the pending dispatches rose.
+-- Unlike a total, a rise stays right when a move commits minutes after it was made.
+CREATE TABLE outbox.dispatch_samples (
+  at bigint,
+  what text COLLATE "C",
+  n bigint NOT NULL,
+  PRIMARY KEY (at, what)
+);
+
+-- Until when a person has seen the dead letters.
+CREATE TABLE outbox.dispatch_seen (one boolean PRIMARY KEY CHECK (one), seen_until float8);
+INSERT INTO outbox.dispatch_seen (one) VALUES (true);
 
 -- Runners that wait for new dispatches. A runner renews its row before `ends_at`.
 CREATE UNLOGGED TABLE outbox.dispatch_sleepers (holder text PRIMARY KEY, ends_at float8 NOT NULL);
@@ -236,6 +314,24 @@ CREATE TABLE outbox.dispatch_told (
   since float8 NOT NULL,
   told_at float8 NOT NULL
 );
+
+-- What each consumer has handled, or works on. The dispatch may belong to another database.
+CREATE TABLE outbox.dispatch_inbox (
+  consumer text COLLATE "C" NOT NULL,
+  dispatch_id text COLLATE "C" NOT NULL,
+  begun_at float8 NOT NULL,
+  holder text,
+  token text,
+  done_at float8,
+
+  CONSTRAINT dispatch_inbox_pkey PRIMARY KEY (consumer, dispatch_id),
+  CONSTRAINT token_if_and_only_if_not_done CHECK ((token IS NULL) = (done_at IS NOT NULL)),
+  CONSTRAINT holder_if_and_only_if_not_done CHECK ((holder IS NULL) = (done_at IS NOT NULL))
+);
+
+-- These find the oldest entries and the unfinished ones, for retention.
+CREATE INDEX dispatch_inbox_age ON outbox.dispatch_inbox (coalesce(done_at, begun_at));
+CREATE INDEX dispatch_inbox_begun ON outbox.dispatch_inbox (begun_at) WHERE holder IS NOT NULL;
 
 -- An application may publish all tables for logical replication. The server then refuses to change
 -- a table without a primary key, unless the whole row identifies it. Since version 18 it also

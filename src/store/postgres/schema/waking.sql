@@ -21,11 +21,21 @@ BEGIN
   RETURN false;
 END $$;
 
--- The channel has the name of the schema.
+-- Notifies the channel that has the name of the schema. A transaction that has notified cannot be
+-- prepared. So where two-phase commit is enabled, the notification is left to the deferred trigger
+-- of a key lock, which sees how the transaction ends.
 CREATE FUNCTION outbox.dispatch_wakes() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
-  IF EXISTS (SELECT FROM outbox.dispatch_sleepers WHERE ends_at > outbox.clock()) THEN
+  IF NOT EXISTS (SELECT FROM outbox.dispatch_sleepers WHERE ends_at > outbox.clock()) THEN
+    RETURN NULL;
+  END IF;
+  -- The name is split so that it stays the same in a schema with another name.
+  IF lower(current_setting('outbox' || '.notify', true)) IN ('off', 'false', 'no', '0') THEN
+    RETURN NULL;
+  ELSIF current_setting('max_prepared_transactions') = '0' THEN
     PERFORM pg_notify(TG_TABLE_SCHEMA, '');
+  ELSE
+    PERFORM outbox.lock_key('notify ' || pg_current_xact_id());
   END IF;
   RETURN NULL;
 END $$;

@@ -1,6 +1,3 @@
--- What a consumer has handled, so that a message that comes twice is handled once. An entry is begun by whoever works at it, and done
--- when its success is recorded; a failure removes it, and one whose process has ended may be taken over.
-
 CREATE TABLE main.dispatch_inbox (
   consumer TEXT NOT NULL,
   dispatch_id TEXT NOT NULL,                           -- of this database or of another one
@@ -18,6 +15,3 @@ CREATE TABLE main.dispatch_inbox (
   CONSTRAINT begun_at_is_finite CHECK (abs(begun_at) <= 1e15),
   CONSTRAINT done_at_is_finite CHECK (abs(done_at) <= 1e15)
 ) STRICT, WITHOUT ROWID;
-
--- By age, for retention.
-CREATE INDEX main.dispatch_inbox_age ON dispatch_inbox (coalesce(done_at, begun_at));

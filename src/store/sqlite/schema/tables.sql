@@ -1,13 +1,9 @@
--- The tables and indexes of a new database at revision 7. Views and triggers are defined only in
--- `migrations/`; `migrate.ts` adds them, and then runs the later migrations.
+-- The tables of a new database. These rules hold for every file in this directory:
 --
--- Running every migration gives the same schema (a test compares the two), but takes three times as
--- long and puts `payload` before columns that filters read, which slows scans of large messages.
---
--- Comments stand before a statement, never in it: SQLite stores the text of a statement with its
--- comments, and reads it again at every start. Names of new tables begin with `main.`: this text
--- may run on a program's own handle, where a TEMP table could hide ours. It must run on SQLite
--- 3.38, so it uses no later syntax.
+-- SQLite stores the text of a statement with its layout and comments, and outbox recognizes its own
+-- schema by that text. So any edit inside a statement needs a new revision; put comments before it.
+-- New names begin with `main.`, because this text may run on an application's own handle, where a
+-- TEMP table could hide ours. It must run on SQLite 3.38, so it uses no later syntax.
 --
 -- When a trigger refuses something, its message begins with `dispatch:`. OR IGNORE and OR REPLACE
 -- do not get round RAISE(ABORT).
@@ -15,42 +11,18 @@
 
 -- 1. The schema and the lifecycle
 
--- One row with the version of this schema.
-CREATE TABLE main.dispatch_schema (version INTEGER NOT NULL) STRICT;
+-- One row. `revision` counts the migrations that were applied. `version` says which programs may
+-- use the database, and rises only with a migration that older programs cannot work with.
+CREATE TABLE main.dispatch_schema (version INTEGER NOT NULL, revision INTEGER NOT NULL DEFAULT 8) STRICT;
 INSERT INTO main.dispatch_schema (version) VALUES (7);
 
--- All allowed moves from status to status, the same as `EDGES` in src/core/lifecycle.ts. A new
--- dispatch moves from the status ''.
+-- The allowed transitions. edges.sql fills this table.
 CREATE TABLE main.dispatch_edges (
   from_status TEXT NOT NULL,
   to_status TEXT NOT NULL,
   reason_code TEXT NOT NULL,
   PRIMARY KEY (from_status, to_status, reason_code)
 ) STRICT, WITHOUT ROWID;
-
-INSERT INTO main.dispatch_edges (from_status, to_status, reason_code) VALUES
-  ('', 'pending', 'dispatch.pending.enqueued'),
-  ('pending', 'delivering', 'dispatch.delivering.attempt'),
-  ('delivering', 'delivering', 'dispatch.delivering.attempt'),
-  ('delivering', 'delivered', 'dispatch.delivered.transport_ok'),
-  ('delivering', 'pending', 'dispatch.delivered.transport_ok'),
-  ('delivering', 'pending', 'dispatch.pending.retry_backoff'),
-  ('delivering', 'pending', 'dispatch.pending.released'),
-  ('delivering', 'pending', 'dispatch.pending.config_fault'),
-  ('delivering', 'dead_letter', 'dispatch.dead_letter.max_attempts'),
-  ('delivering', 'dead_letter', 'dispatch.dead_letter.unresolvable'),
-  ('delivering', 'dead_letter', 'dispatch.dead_letter.rejected'),
-  ('pending', 'dead_letter', 'dispatch.dead_letter.ack_timeout'),
-  ('pending', 'dead_letter', 'dispatch.dead_letter.max_attempts'),
-  ('pending', 'expired', 'dispatch.expired.deadline'),
-  ('delivering', 'expired', 'dispatch.expired.deadline'),
-  ('pending', 'expired', 'dispatch.expired.cancelled'),
-  ('delivering', 'expired', 'dispatch.expired.cancelled'),
-  ('pending', 'acked', 'dispatch.acked.consumer'),
-  ('delivering', 'acked', 'dispatch.acked.consumer'),
-  ('pending', 'pending', 'dispatch.pending.operator_retry'),
-  ('dead_letter', 'pending', 'dispatch.pending.operator_retry'),
-  ('expired', 'pending', 'dispatch.pending.operator_retry');
 
 
 -- 2. Dispatches, their history, and what operators did
@@ -67,9 +39,12 @@ INSERT INTO main.dispatch_edges (from_status, to_status, reason_code) VALUES
 --   unresolved        how often its kind had no route
 --   reason_code ...   `reason_code` to `updated_at`, and `metadata`, describe the last move; a
 --                     trigger copies them into the history
+--   dedup_released    0 while the message holds its dedup key; after that, its own `seq`
+--   replaced_by       the ID of the message that replaced it
+--   traceparent       the W3C trace context of the producer
 --
--- The envelope in `payload` is large, so it is the last column: SQLite reads a row only as far as
--- needed.
+-- The envelope in `payload` is large, so it follows the columns that filters read: SQLite reads a
+-- row only as far as needed.
 CREATE TABLE main.dispatch_outbox (
   seq INTEGER PRIMARY KEY AUTOINCREMENT,
   id TEXT NOT NULL UNIQUE,
@@ -104,7 +79,7 @@ CREATE TABLE main.dispatch_outbox (
   correlation_id TEXT,
   last_error TEXT,
   metadata TEXT NOT NULL DEFAULT '{}',
-  payload TEXT NOT NULL,
+  payload TEXT NOT NULL, dedup_released INTEGER NOT NULL DEFAULT 0, replaced_by TEXT, traceparent TEXT,
 
   CONSTRAINT seq_is_positive CHECK (seq > 0),
   CONSTRAINT id_is_32_hex_digits
@@ -168,42 +143,11 @@ CREATE TABLE main.admin_events (
   CONSTRAINT created_at_is_finite CHECK (abs(created_at) <= 1e15)
 ) STRICT;
 
--- These find the history and the audit of one dispatch.
-CREATE INDEX main.status_transitions_of_entity ON status_transitions (entity_id, id);
-CREATE INDEX main.admin_events_of_target ON admin_events (target_id, id)
-  WHERE target_id IS NOT NULL;
 
--- No two dispatches have the same dedup key.
-CREATE UNIQUE INDEX main.dispatch_dedup ON dispatch_outbox (dedup_key)
-  WHERE dedup_key IS NOT NULL;
+-- 3. Which messages may be claimed
 
--- These find dispatches that are due, that have expired, and that have no attempt left.
-CREATE INDEX main.dispatch_due ON dispatch_outbox (status, next_attempt_at)
-  WHERE status IN ('pending', 'delivering');
-CREATE INDEX main.dispatch_expiry ON dispatch_outbox (expires_at)
-  WHERE status IN ('pending', 'delivering') AND expires_at IS NOT NULL;
-CREATE INDEX main.dispatch_spent ON dispatch_outbox (next_attempt_at)
-  WHERE status IN ('pending', 'delivering') AND attempt >= max_attempts;
-
--- This finds the oldest finished dispatches, for retention.
-CREATE INDEX main.dispatch_finished ON dispatch_outbox (status, updated_at)
-  WHERE status NOT IN ('pending', 'delivering');
-
--- The first finds the newest dead letter of a reason. The second counts dead letters without
--- sorting them, and without reading the table, over which they lie scattered.
-CREATE INDEX main.dispatch_dead ON dispatch_outbox (reason_code, updated_at)
-  WHERE status = 'dead_letter';
-CREATE INDEX main.dispatch_dead_to
-  ON dispatch_outbox (reason_code, deliver_to, updated_at, expires_at, kind, ordering_key, status)
-  WHERE status = 'dead_letter';
-
-
--- 3. Which dispatches may be claimed: ordering and holds
---
--- The view dispatch_turn has the rule. Each dispatch caches the answer in `ready`, so that a claim
--- finds it by index. The claim then asks the view again. So a wrong cache can delay a dispatch, but
--- cannot break an order or a hold. SQLite does not promise an order of triggers, so each trigger
--- computes `ready` from the rows that it finds.
+-- Kinds that belong to an application's handlers. Other runners do not claim them.
+CREATE TABLE main.dispatch_handler_kinds (kind TEXT NOT NULL PRIMARY KEY) STRICT, WITHOUT ROWID;
 
 -- Holds: an operator stops dispatches. A hold stops those that match all of its filters; one
 -- without filters stops all. `ends_at` is null if it lasts until an operator resumes.
@@ -235,20 +179,6 @@ CREATE TABLE main.dispatch_moving (
   token TEXT NOT NULL
 ) STRICT;
 
--- This finds the holds that have ended.
-CREATE INDEX main.dispatch_hold_ends ON dispatch_holds (ends_at)
-  WHERE ends_at IS NOT NULL;
-
--- These find the unfinished dispatches of an ordering key, in their order, and the claimed ones.
-CREATE INDEX main.dispatch_line ON dispatch_outbox (ordering_key, seq)
-  WHERE ordering_key IS NOT NULL AND status IN ('pending', 'delivering');
-CREATE INDEX main.dispatch_key_flight ON dispatch_outbox (ordering_key, next_attempt_at)
-  WHERE status = 'delivering' AND ordering_key IS NOT NULL;
-
--- This finds what may be claimed for a destination, the longest due first.
-CREATE INDEX main.dispatch_ready ON dispatch_outbox (deliver_to, next_attempt_at, seq, kind)
-  WHERE status IN ('pending', 'delivering') AND ready = 1;
-
 
 -- 4. Destinations and their circuits
 
@@ -268,6 +198,8 @@ CREATE INDEX main.dispatch_ready ON dispatch_outbox (deliver_to, next_attempt_at
 --   paced_s        the last start on the machine's monotonic clock, which nobody can set
 --   paced_boot     the boot from which that clock counts
 --   next_at        the later of `wake_at` and `paced_until`: when a claim may find something
+--   throttled_at   when the receiver was last rate limiting. It gets nothing before
+--                  `throttled_until`, and then one attempt at a time, until one clears both
 CREATE TABLE main.dispatch_destinations (
   deliver_to TEXT NOT NULL PRIMARY KEY,
   due_at REAL,
@@ -281,37 +213,24 @@ CREATE TABLE main.dispatch_destinations (
   paced_until REAL,
   paced_boot TEXT,
   paced_s REAL,
-  next_at REAL AS (max(wake_at, coalesce(paced_until, wake_at))),
+  next_at REAL AS (max(wake_at, coalesce(paced_until, wake_at))), throttled_at REAL, throttled_until REAL,
 
   CONSTRAINT failures_is_not_negative CHECK (failures >= 0)
 ) STRICT, WITHOUT ROWID;
 
--- This counts the claims of a destination. Runners limit their number, so counting them is cheap.
-CREATE INDEX main.dispatch_flight ON dispatch_outbox (deliver_to, next_attempt_at)
-  WHERE status = 'delivering';
-
--- The order in which destinations get a free slot: the one with the fewest claims first, then the
--- one that has waited longest.
-CREATE INDEX main.dispatch_wake ON dispatch_destinations (flight, next_at);
-
--- These find open circuits by their end, by their beginning, and by the length of their cooldown.
--- The last one finds cooldowns that are longer than the settings now allow.
-CREATE INDEX main.dispatch_open ON dispatch_destinations (open_until)
-  WHERE open_until IS NOT NULL;
-CREATE INDEX main.dispatch_opened ON dispatch_destinations (opened_at, deliver_to)
-  WHERE open_until IS NOT NULL;
-CREATE INDEX main.dispatch_cooldown ON dispatch_destinations (open_until - failed_at)
-  WHERE open_until IS NOT NULL;
-
--- This finds the destinations with a pace.
-CREATE INDEX main.dispatch_paced ON dispatch_destinations (paced_until)
-  WHERE paced_until IS NOT NULL;
+-- The earliest next start for kinds whose route has its own pace: `paced_until` on the wall clock,
+-- and `paced_s` on the monotonic clock of the boot `paced_boot`.
+CREATE TABLE main.dispatch_lanes (
+  kind TEXT NOT NULL,
+  deliver_to TEXT NOT NULL,
+  paced_until REAL NOT NULL,
+  paced_boot TEXT,
+  paced_s REAL,
+  PRIMARY KEY (kind, deliver_to)
+) STRICT, WITHOUT ROWID;
 
 
--- 5. Figures that are cheap to read
---
--- Triggers update the counters, in the statement that makes the move. None of these triggers reads
--- what another one writes.
+-- 5. Metrics that are cheap to read
 
 -- One row of numbers.
 --
@@ -372,6 +291,15 @@ CREATE TABLE main.dispatch_counters (
 -- The first hundred kinds, which have counters of their own.
 CREATE TABLE main.dispatch_kinds (kind TEXT NOT NULL PRIMARY KEY) STRICT, WITHOUT ROWID;
 
+-- How late attempts started, by kind. A row counts the claims whose lag in seconds was above the
+-- previous bound and at most `le`. Kinds over the limit of dispatch_kinds share an empty name.
+CREATE TABLE main.dispatch_lag (
+  kind TEXT NOT NULL,
+  le REAL NOT NULL,
+  n INTEGER NOT NULL,
+  sum_s REAL NOT NULL,
+  PRIMARY KEY (kind, le)
+) STRICT, WITHOUT ROWID;
 
 -- The runners of this database: each `run` since its first commit, and the latest `run --once`.
 --
@@ -458,18 +386,3 @@ CREATE TABLE main.dispatch_inbox (
   CONSTRAINT begun_at_is_finite CHECK (abs(begun_at) <= 1e15),
   CONSTRAINT done_at_is_finite CHECK (abs(done_at) <= 1e15)
 ) STRICT, WITHOUT ROWID;
-
--- This finds the oldest entries, for retention.
-CREATE INDEX main.dispatch_inbox_age ON dispatch_inbox (coalesce(done_at, begun_at));
-
-
--- 7. Notes on the views and triggers of released migrations, which cannot be edited
---
--- dispatch_turn: `waits_for` is the first earlier unfinished message with the same ordering key,
--- and `held_by` is a matching hold. `may_go` is true if both are null.
---
--- dispatch_hold_is_written_once: if a hold's filters could change, the messages that it matched
--- before would stay on hold.
---
--- dispatch_utf8_checks: `i` is a position in the text. Each step skips a run of common ASCII, some
--- two- or three-byte letters, or a single character. An invalid character makes `i` null.

@@ -1,35 +1,5 @@
--- Figures that cost little to read. Triggers append each move to dispatch_uncounted, and runners
--- fold those into counters and samples. The views add what is not folded yet, so they are exact.
-
--- The counters. Only `attempts` and `dead_letters` have a kind.
---
---   status         the dispatches that there are now; `reason` is their status
---   dead           the dead letters that there are now
---   attempts       the attempts that have ended
---   dead_letters   the dispatches that have died
---   claims         `reason` is the bound in seconds that their lag has kept
---   lag_s          the lag of all claims together
-CREATE TABLE outbox.dispatch_counters (
-  name text COLLATE "C",
-  kind text COLLATE "C",
-  reason text COLLATE "C",
-  n float8 NOT NULL,
-  PRIMARY KEY (name, kind, reason)
-);
-
--- What happened in the minute that begins `at`; after a day, in the quarter of an hour. `what` is a
--- field of `Happened` in src/store/view.ts, or `waiting`: by how many the pending dispatches rose.
--- Unlike a total, a rise stays right when a move commits minutes after it was made.
-CREATE TABLE outbox.dispatch_samples (
-  at bigint,
-  what text COLLATE "C",
-  n bigint NOT NULL,
-  PRIMARY KEY (at, what)
-);
-
--- Until when a person has seen the dead letters.
-CREATE TABLE outbox.dispatch_seen (one boolean PRIMARY KEY CHECK (one), seen_until float8);
-INSERT INTO outbox.dispatch_seen (one) VALUES (true);
+-- Metrics that cost little to read. Triggers append each transition to dispatch_uncounted, and
+-- runners fold those into counters and samples. The views add the rest, so they are exact.
 
 CREATE FUNCTION outbox.lag_bounds() RETURNS float8[] LANGUAGE sql IMMUTABLE AS $$
   SELECT '{0.1, 0.5, 1, 5, 15, 60, 300, 900, 3600, 21600, 86400}'::float8[]
@@ -47,7 +17,7 @@ FROM (
   SELECT kind, '-infinity'::float8 AS at FROM outbox.dispatch_counters WHERE kind <> ''
   UNION ALL
   SELECT kind, at FROM outbox.dispatch_uncounted
-  WHERE old_status = 'delivering' OR status = 'dead_letter') counted
+  WHERE old_status = 'delivering' OR status IN ('delivering', 'dead_letter')) counted
 GROUP BY kind ORDER BY min(at), kind LIMIT 100;
 
 -- What these rows of dispatch_uncounted add to the counters; null means all rows. Under the name
@@ -56,7 +26,7 @@ CREATE FUNCTION outbox.rises(moves tid[])
 RETURNS TABLE (minute bigint, name text, kind text, reason text, n float8) LANGUAGE sql STABLE AS $$
   SELECT m.minute, r.name,
     CASE
-      WHEN r.name NOT IN ('attempts', 'dead_letters') THEN ''
+      WHEN r.name NOT IN ('attempts', 'dead_letters', 'claims', 'lag_s') THEN ''
       WHEN m.kind = ANY (ARRAY(SELECT kind FROM outbox.dispatch_kinds)) THEN m.kind
       ELSE '' END,
     r.reason, r.n
@@ -167,3 +137,39 @@ BEGIN
   PERFORM outbox.thin_samples(outbox.start_of(outbox.clock(), 60));
   RETURN cardinality(moves) = at_most;
 END $$;
+
+-- Corrects the counts of existing messages. The differences come from one snapshot, so they stay
+-- right while others write.
+CREATE FUNCTION outbox.recount() RETURNS boolean LANGUAGE plpgsql SET jit = off AS $$
+DECLARE
+  differences constant outbox.dispatch_counters[] := ARRAY(
+    WITH actual AS (
+      SELECT status, reason_code, count(*) AS n FROM outbox.dispatch_outbox GROUP BY 1, 2)
+    SELECT (name, '', reason, sum(n))::outbox.dispatch_counters
+    FROM (
+      SELECT name, reason, -n AS n FROM outbox.dispatch_totals WHERE name IN ('status', 'dead')
+      UNION ALL SELECT 'status', status, n FROM actual
+      UNION ALL SELECT 'dead', reason_code, n FROM actual WHERE status = 'dead_letter') parts
+    GROUP BY name, reason HAVING sum(n) <> 0);
+BEGIN
+  IF cardinality(differences) = 0 THEN RETURN false; END IF;
+  -- A concurrent fold would lock the same rows in another order.
+  LOCK outbox.dispatch_counters IN SHARE ROW EXCLUSIVE MODE;
+  INSERT INTO outbox.dispatch_counters AS c SELECT * FROM unnest(differences)
+  ON CONFLICT (name, kind, reason) DO UPDATE SET n = c.n + excluded.n;
+  INSERT INTO outbox.dispatch_samples AS s (at, what, n)
+  SELECT outbox.start_of(outbox.clock(), 60), 'waiting', n
+  FROM unnest(differences) WHERE reason = 'pending'
+  ON CONFLICT (at, what) DO UPDATE SET n = s.n + excluded.n;
+  RETURN true;
+END $$;
+
+CREATE FUNCTION outbox.dispatch_truncated() RETURNS trigger LANGUAGE plpgsql
+SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  DELETE FROM outbox.status_transitions WHERE entity_type = 'dispatch';
+  PERFORM outbox.recount();
+  RETURN NULL;
+END $$;
+CREATE TRIGGER dispatch_truncated AFTER TRUNCATE ON outbox.dispatch_outbox
+FOR EACH STATEMENT EXECUTE FUNCTION outbox.dispatch_truncated();

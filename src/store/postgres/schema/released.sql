@@ -1,0 +1,53 @@
+-- Functions that only earlier releases use. Their `outbox migrate` reports a database as corrupt if
+-- one of its names is missing, so no name is ever removed.
+
+-- How many live claims a destination may have, without pauses and per-route limits.
+CREATE FUNCTION outbox.limit_of(t outbox.claim_terms, open_until float8) RETURNS integer
+LANGUAGE sql IMMUTABLE AS $$
+  SELECT CASE
+    WHEN open_until IS NULL OR t.failures = 0 THEN t.per_destination
+    WHEN open_until <= t.due_by THEN 1
+    ELSE 0 END
+$$;
+
+CREATE FUNCTION outbox.insert_request(r outbox.request, due_by float8)
+RETURNS outbox.answer LANGUAGE sql AS $$ SELECT outbox.insert_or_find(r, due_by, NULL) $$;
+
+-- `enqueue` as revision 1 has it. Running calls and an application's own objects may depend on it.
+CREATE FUNCTION outbox.enqueue_v1(
+  kind text, deliver_to text, body anycompatible DEFAULT NULL::text, dedup_key text DEFAULT NULL,
+  ordering_key text DEFAULT NULL, ack_required boolean DEFAULT NULL,
+  max_attempts float8 DEFAULT NULL, expires_at float8 DEFAULT NULL, not_before float8 DEFAULT NULL,
+  session_id text DEFAULT NULL, schedule_run_id text DEFAULT NULL, emitter_role text DEFAULT NULL,
+  tenant_id text DEFAULT NULL, user_id text DEFAULT NULL, user_roles text DEFAULT NULL,
+  correlation_id text DEFAULT NULL, id text DEFAULT NULL)
+RETURNS outbox.enqueued LANGUAGE plpgsql
+SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
+DECLARE
+  -- The collation of the caller's columns must not reach the checks.
+  body_text text COLLATE "C";
+  wrong text;
+  r outbox.request;
+  answer outbox.answer;
+BEGIN
+  -- The cast of a caller's own type would run the caller's code with the owner's rights.
+  IF pg_typeof(body) <> ALL ('{text,varchar,json,jsonb}'::regtype[]) THEN
+    PERFORM outbox.refuse('body is not text, json or jsonb');
+  END IF;
+  body_text := body::text;
+  wrong := coalesce('id ' || outbox.id_problem(id), 'body ' || outbox.body_problem(body_text));
+  IF wrong IS NOT NULL THEN PERFORM outbox.refuse(wrong); END IF;
+  r := (
+    coalesce(id, outbox.new_id()), gen_random_uuid(),
+    CASE WHEN ack_required THEN outbox.new_token() END, kind, deliver_to,
+    coalesce(nullif(outbox.compact_json(body_text), 'null'), '{}'), dedup_key, ordering_key,
+    coalesce(max_attempts, 8), expires_at, not_before, session_id, schedule_run_id, emitter_role,
+    tenant_id, user_id, outbox.kept_roles(user_roles COLLATE "C"), correlation_id,
+    NULL, NULL, NULL)::outbox.request;
+  answer := outbox.insert_request(r, NULL);
+  IF answer.outcome = 'duplicate' AND answer.id = r.id THEN
+    PERFORM FROM outbox.dispatch_outbox o WHERE o.dedup_key = r.dedup_key;
+    IF NOT FOUND THEN PERFORM outbox.refuse('another dispatch has this id'); END IF;
+  END IF;
+  RETURN (answer.id, answer.seq, answer.outcome)::outbox.enqueued;
+END $$;

@@ -1,0 +1,69 @@
+-- The composite types of the functions. Like tables, they change only through migrations.
+
+-- A `CheckedRequest` of src/core/request.ts with its random values.
+CREATE TYPE outbox.request AS (
+  id text, signal_id text, ack_token text, kind text, deliver_to text, body text, dedup_key text,
+  ordering_key text, max_attempts float8, expires_at float8, not_before float8, session_id text,
+  schedule_run_id text, emitter_role text, tenant_id text, user_id text, user_roles text,
+  correlation_id text, delay_s float8, expires_in_s float8, asked text[]);
+
+-- An `Answer` of src/core/dispatch.ts.
+CREATE TYPE outbox.answer AS (
+  id text, seq bigint, outcome text, status text, attempt integer, next_attempt_at float8,
+  expires_at float8, ack_token text, differs text[]);
+
+-- The result of `enqueue`.
+CREATE TYPE outbox.enqueued AS (id text, seq bigint, outcome text);
+
+-- What a claim may take. Times are epoch seconds.
+--
+--   due_by         only messages that were due then; null means now
+--   leases         the lease in seconds for each kind; null means that the kind is not claimed
+--   fallback_s     the same for all other kinds
+--   failures       failures in a row that open a circuit; 0 means that there are no circuits
+--   in_hand        messages to leave out
+--   seed           24 random hex digits, with which all lock tokens of this claim begin
+--   now            set by `begin_claim`
+--   route_limits   `per_destination` by kind
+--   route_paces    `pace_s` by kind
+--   skip           the destinations to leave out, by kind
+--   for_handlers   whether the caller is a library worker; null for programs that predate this
+--   look_ahead_s   ignore paces, and pauses that end within this time
+CREATE TYPE outbox.claim_terms AS (
+  holder text,
+  due_by float8,
+  at_most integer,
+  per_destination integer,
+  pace_s float8,
+  leases jsonb,
+  fallback_s float8,
+  failures integer,
+  cooldown_s float8,
+  in_hand bigint[],
+  seed text,
+  now float8,
+  route_limits jsonb,
+  route_paces jsonb,
+  skip jsonb,
+  for_handlers boolean,
+  look_ahead_s float8
+);
+
+-- The outcome of an attempt, as src/core/transition.ts has decided it.
+--
+--   wait_s       how long from now until it is due again
+--   is_success   for the circuit; null if the outcome says nothing about the destination
+CREATE TYPE outbox.settlement AS (
+  seq bigint,
+  lock_token text,
+  deliver_to text,
+  status text,
+  reason_code text,
+  reason_summary text,
+  attempt integer,
+  unresolved integer,
+  wait_s float8,
+  last_error text,
+  metadata text,
+  is_success boolean
+);

@@ -1,0 +1,103 @@
+/** The current schema, and the migrations that lead to it from earlier revisions. */
+import migration2 from "./migrations/0002_ordering.sql" with { type: "text" };
+import migration3 from "./migrations/0003_counters.sql" with { type: "text" };
+import migration4 from "./migrations/0004_inbox.sql" with { type: "text" };
+import migration6 from "./migrations/0006_monotonic_clock.sql" with { type: "text" };
+import migration7 from "./migrations/0007_status.sql" with { type: "text" };
+import migration8 from "./migrations/0008_revision.sql" with { type: "text" };
+import migration9 from "./migrations/0009_dedup.sql" with { type: "text" };
+import migration10 from "./migrations/0010_delivery.sql" with { type: "text" };
+import migration11 from "./migrations/0011_handlers.sql" with { type: "text" };
+import migration13 from "./migrations/0013_lag.sql" with { type: "text" };
+import counters from "./schema/counters.sql" with { type: "text" };
+import dedup from "./schema/dedup.sql" with { type: "text" };
+import destinations from "./schema/destinations.sql" with { type: "text" };
+import edges from "./schema/edges.sql" with { type: "text" };
+import enqueue from "./schema/enqueue.sql" with { type: "text" };
+import guards from "./schema/guards.sql" with { type: "text" };
+import inbox from "./schema/inbox.sql" with { type: "text" };
+import indexes from "./schema/indexes.sql" with { type: "text" };
+import lag from "./schema/lag.sql" with { type: "text" };
+import lifecycle from "./schema/lifecycle.sql" with { type: "text" };
+import ordering from "./schema/ordering.sql" with { type: "text" };
+import tables from "./schema/tables.sql" with { type: "text" };
+import views from "./schema/views.sql" with { type: "text" };
+
+/** A table, index, view or trigger. */
+export interface Part {
+  readonly type: string;
+  readonly name: string;
+  /** The table or view that it belongs to; for a table or view, its own name. */
+  readonly owner: string;
+  readonly sql: string;
+}
+
+/**
+ * The migration at index n leads from revision n to n + 1. It is empty if only definitions changed.
+ * The first is never run, because a new database gets the current tables.
+ */
+export const MIGRATIONS: readonly string[] = [
+  "",
+  migration2,
+  migration3,
+  migration4,
+  "",
+  migration6,
+  migration7,
+  migration8,
+  migration9,
+  migration10,
+  migration11,
+  "",
+  migration13,
+];
+
+/** The order in which triggers are created decides the order in which they fire. */
+const TRIGGERS = [lifecycle, ordering, destinations, counters, guards, enqueue, dedup, inbox, lag];
+
+/** Every index, view and trigger. They hold no data, so an upgrade or a repair can replace them. */
+export const DEFINITIONS: readonly Part[] = [indexes, views, ...TRIGGERS].flatMap(partsIn);
+
+/** What a new database gets. */
+export const SCHEMA: string = [tables, edges, ...DEFINITIONS.map(({ sql }) => sql)].join("\n");
+
+/** Lists what an SQL text creates. Each statement must begin on a line of its own. */
+export function partsIn(text: string): Part[] {
+  const statements = text.replace(/^--.*\n/gm, "").split(/^(?=CREATE )/m);
+  return statements.flatMap((sql) => {
+    const [, type, name] = /^CREATE (?:UNIQUE )?(\w+) main\.(\w+)/.exec(sql) ?? [];
+    if (type === undefined || name === undefined) return [];
+    const on = type === "INDEX" || type === "TRIGGER" ? /\sON (\w+)/.exec(sql)?.[1] : undefined;
+    const stored = type === "VIEW" ? sql.trim().replace(/\n\s*/g, " ") : sql.trim();
+    return { type: type.toLowerCase(), name, owner: on ?? name, sql: stored };
+  });
+}
+
+/**
+ * Selects the definitions to create again. A replaced view loses its triggers, and a replaced
+ * trigger takes the later ones of its table along, so that their order stays.
+ */
+export function toReplace(isOutdated: (part: Part) => boolean): Part[] {
+  const owners = new Set<string>();
+  return DEFINITIONS.filter((part) => {
+    if (!isOutdated(part)) return part.type === "trigger" && owners.has(part.owner);
+    if (part.type !== "index") owners.add(part.owner);
+    return true;
+  });
+}
+
+/** What an upgrade does to tables and their rows, and the definitions that it then creates. */
+export function upgradePlan(
+  migrations: readonly string[],
+  isOutdated: (part: Part) => boolean,
+): { readonly changes: readonly string[]; readonly replaced: readonly Part[] } {
+  return {
+    changes: [...migrations.filter((sql) => sql !== ""), edges],
+    // The triggers of this table refuse every change to its rows.
+    replaced: toReplace((part) => part.owner === "dispatch_edges" || isOutdated(part)),
+  };
+}
+
+export function dropSql({ type, name }: Part): string {
+  return `DROP ${type.toUpperCase()} IF EXISTS main."${name.replaceAll('"', '""')}";`;
+}

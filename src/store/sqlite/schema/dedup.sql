@@ -1,0 +1,74 @@
+-- Lets a newer message take over a dedup key and replace older ones.
+
+-- Replaces message `seq`. A pending message ends at once. A running attempt may finish, but its
+-- message expires now, so that no runner of any release starts another attempt.
+CREATE TRIGGER main.dispatch_replace_ends INSTEAD OF INSERT ON dispatch_replace
+BEGIN
+  UPDATE dispatch_outbox
+  SET replaced_by = NEW.replaced_by, dedup_released = seq,
+    expires_at = min(coalesce(expires_at, NEW.at), NEW.at)
+  WHERE seq = NEW.seq AND status = 'delivering';
+  UPDATE dispatch_outbox
+  SET replaced_by = NEW.replaced_by, dedup_released = seq, status = 'expired',
+    reason_code = 'dispatch.expired.replaced', reason_summary = 'replaced by ' || NEW.replaced_by,
+    next_attempt_at = NEW.at, updated_at = NEW.at, source = 'system', actor = 'enqueue_dispatch',
+    metadata = json_object('attempt', attempt)
+  WHERE seq = NEW.seq AND status = 'pending';
+END;
+
+-- An operator's retry undoes the replacement. Every retry sets `expires_at`, and no claim does.
+CREATE TRIGGER main.dispatch_replace_undone AFTER UPDATE OF expires_at ON dispatch_outbox
+WHEN NEW.replaced_by IS NOT NULL AND NEW.reason_code = 'dispatch.pending.operator_retry'
+BEGIN
+  UPDATE dispatch_outbox SET replaced_by = NULL WHERE seq = NEW.seq;
+END;
+
+-- A trigger cannot see whether its INSERT was skipped. So that a duplicate gives no trace context
+-- to the holder of its key, a holder without one has '' until the trigger ends.
+CREATE TRIGGER main.dispatch_enqueue_dedup_enters INSTEAD OF INSERT ON dispatch_enqueue_dedup
+BEGIN
+  SELECT CASE
+    WHEN NEW.on_duplicate NOT IN ('keep', 'replace')
+      THEN RAISE(ABORT, 'dispatch: on_duplicate must be keep or replace')
+    WHEN typeof(NEW.dedup_window_seconds) NOT IN ('null', 'integer', 'real')
+      OR NOT (NEW.dedup_window_seconds > 0 AND NEW.dedup_window_seconds <= 253402300799)
+      THEN RAISE(ABORT, 'dispatch: dedup_window_seconds must be a positive number of seconds')
+    WHEN NEW.dedup_key IS NULL AND NEW.on_duplicate = 'replace'
+      THEN RAISE(ABORT, 'dispatch: on_duplicate needs a dedup_key')
+    WHEN NEW.dedup_key IS NULL AND NEW.dedup_window_seconds IS NOT NULL
+      THEN RAISE(ABORT, 'dispatch: dedup_window_seconds needs a dedup_key')
+  END;
+  UPDATE dispatch_outbox SET dedup_released = seq
+  WHERE dedup_key = NEW.dedup_key AND dedup_released = 0 AND id IS NOT NEW.id AND (
+    NEW.on_duplicate = 'replace'
+    OR created_at <= (julianday('now') - 2440587.5) * 86400 - NEW.dedup_window_seconds);
+  UPDATE dispatch_outbox SET traceparent = '' WHERE NEW.traceparent IS NOT NULL
+    AND dedup_key = NEW.dedup_key AND dedup_released = 0 AND traceparent IS NULL;
+  INSERT INTO dispatch_enqueue (
+    id, kind, deliver_to, body, dedup_key, ack_required, max_attempts, expires_at, not_before,
+    ordering_key, session_id, schedule_run_id, emitter_role, tenant_id, user_id, user_roles,
+    correlation_id)
+  VALUES (
+    NEW.id, NEW.kind, NEW.deliver_to, NEW.body, NEW.dedup_key, NEW.ack_required, NEW.max_attempts,
+    NEW.expires_at, NEW.not_before, NEW.ordering_key, NEW.session_id, NEW.schedule_run_id,
+    NEW.emitter_role, NEW.tenant_id, NEW.user_id, NEW.user_roles, NEW.correlation_id);
+  UPDATE dispatch_outbox SET traceparent = substr(NEW.traceparent, 1, 55)
+  WHERE typeof(NEW.traceparent) = 'text' AND seq = (SELECT max(seq) FROM dispatch_outbox)
+    AND dedup_key IS NEW.dedup_key AND traceparent IS NULL
+    AND NEW.traceparent || '-' GLOB
+      replace(printf('00-%032d-%016d-00-*', 0, 0), '0', '[0-9a-f]')
+    AND NEW.traceparent NOT GLOB 'ff*'
+    AND (length(NEW.traceparent) = 55 OR NEW.traceparent NOT GLOB '00*')
+    AND trim(substr(NEW.traceparent, 4, 32), '0') <> ''
+    AND trim(substr(NEW.traceparent, 37, 16), '0') <> '';
+  UPDATE dispatch_outbox SET traceparent = NULL
+  WHERE dedup_key = NEW.dedup_key AND dedup_released = 0 AND traceparent = '';
+  INSERT INTO dispatch_replace (seq, replaced_by, at)
+  SELECT older.seq, newer.id, newer.created_at
+  FROM dispatch_outbox newer CROSS JOIN dispatch_outbox older INDEXED BY dispatch_released
+  WHERE NEW.on_duplicate = 'replace'
+    AND newer.dedup_key = NEW.dedup_key AND newer.dedup_released = 0
+    AND older.dedup_key = NEW.dedup_key AND older.dedup_released <> 0
+    AND older.status IN ('pending', 'delivering') AND older.replaced_by IS NULL
+    AND older.created_at > newer.created_at - coalesce(NEW.dedup_window_seconds, 1e15);
+END;

@@ -1,0 +1,134 @@
+/** However a PostgreSQL database began, a migration gives it the schema of a new one. */
+import { expect, test } from "bun:test";
+import { postgresChecksum } from "../../scripts/revision.ts";
+import { installSql } from "../../src/store/install_sql.ts";
+import { prepare } from "../../src/store/postgres/migrate.ts";
+import { MIGRATIONS, SCHEMA } from "../../src/store/postgres/schema.ts";
+import { inProcess } from "../cli/in_process.ts";
+import { Workstation } from "../cli/running.ts";
+import { asUser, clientAt } from "../fixtures/postgres/connecting.ts";
+import { type Fresh, freshDatabase, freshSchema } from "../fixtures/postgres/database.ts";
+import { POSTGRES_STEPS, postgresRevision } from "../fixtures/revisions.ts";
+import checksums from "../fixtures/revisions/postgres.json";
+import { freshRoles, installWithGrants, restorePostgres } from "./postgres_dump.ts";
+import { COMPATIBLE, succeed } from "./releases.ts";
+import { SETTINGS } from "./scenario.ts";
+
+/** The order of columns counts only in types and views, whose values are read by position. */
+const CATALOG = `
+  SELECT concat_ws(' ', relname, relkind, relpersistence, relreplident, reloptions, relrowsecurity,
+    relowner::regrole, pg_get_indexdef(oid), CASE relkind WHEN 'v' THEN pg_get_viewdef(oid) END)
+  FROM relations
+  UNION ALL SELECT concat_ws(' ', relname, attname, CASE WHEN relkind <> 'r' THEN attnum END,
+    format_type(atttypid, atttypmod), attnotnull, attidentity, attgenerated,
+    attcollation::regcollation, pg_get_expr(adbin, adrelid))
+  FROM relations r JOIN pg_attribute ON attrelid = r.oid AND attnum > 0 AND NOT attisdropped
+    LEFT JOIN pg_attrdef ON (adrelid, adnum) = (attrelid, attnum)
+  UNION ALL SELECT concat_ws(' ', relname, conname, pg_get_constraintdef(c.oid))
+  FROM relations r JOIN pg_constraint c ON conrelid = r.oid
+  UNION ALL SELECT concat_ws(' ', pg_get_triggerdef(t.oid), tgenabled)
+  FROM relations r JOIN pg_trigger t ON tgrelid = r.oid AND NOT tgisinternal
+  UNION ALL SELECT concat_ws(' ', pg_get_functiondef(oid), proowner::regrole) FROM functions
+  UNION ALL SELECT to_jsonb(s)::text FROM outbox.dispatch_schema s`;
+
+const GRANTS = `
+  SELECT concat_ws(' ', name, grantee::regrole, privilege_type, is_grantable)
+  FROM (
+    SELECT relname, relacl FROM relations
+    UNION ALL SELECT proname, coalesce(proacl, acldefault('f', proowner)) FROM functions
+    UNION ALL SELECT nspname, nspacl FROM pg_namespace WHERE nspname = $schema
+    UNION ALL SELECT defaclobjtype::text, defaclacl FROM pg_default_acl) o (name, acl), aclexplode(acl)`;
+
+const NAMES = `SELECT relname::text FROM relations UNION SELECT proname FROM functions
+  UNION SELECT tgname FROM relations r JOIN pg_trigger ON tgrelid = r.oid`;
+
+/** Runs a query of one column, and leaves out the name of the schema. */
+async function describeWith({ db }: Fresh, query: string): Promise<string[]> {
+  const rows = await db.all<{ line: string }>(
+    `WITH relations AS (SELECT * FROM pg_class WHERE relnamespace = $schema::regnamespace),
+       functions AS (SELECT * FROM pg_proc WHERE pronamespace = $schema::regnamespace)
+     SELECT line FROM (${query}) lines (line)`,
+    { schema: db.schema },
+  );
+  return rows.map(({ line }) => line.replaceAll(db.schema, "outbox")).toSorted();
+}
+
+/** Returns a query for all rows, with the columns that the tables have now. */
+function rowQuery({ db }: Fresh): Promise<string> {
+  return db.value(`
+    SELECT string_agg(format('SELECT (%L, %s)::text FROM %s', name, columns, name), ' UNION ALL ')
+    FROM (
+      SELECT attrelid::regclass::text AS name, string_agg(quote_ident(attname), ', ') AS columns
+      FROM pg_attribute JOIN pg_class c ON c.oid = attrelid
+      WHERE relnamespace = 'outbox'::regnamespace AND relkind IN ('r', 'S') AND attnum > 0
+        AND relname <> 'dispatch_schema'
+      GROUP BY 1) tables`);
+}
+
+test.each([...COMPATIBLE])(
+  "release %s has the new catalog, and every row and grant, after migrate",
+  async (release) => {
+    using place = new Workstation().settings(SETTINGS);
+    const run = (line: string): Promise<string> =>
+      succeed((args) => inProcess(args, { cwd: place.home, env: place.env() }), line);
+    const roles = await freshRoles();
+    await using fresh = await freshDatabase();
+    await installWithGrants(run, fresh, roles);
+    await using old = await restorePostgres(release, roles);
+    const rows = await rowQuery(old);
+    const [rowsBefore, grantsBefore, namesBefore] = [
+      await describeWith(old, rows),
+      await describeWith(old, GRANTS),
+      await describeWith(old, NAMES),
+    ];
+    expect(rowsBefore.filter((row) => /\.dispatch_outbox\b/.test(row))).toHaveLength(11);
+
+    expect(await run(`migrate --db ${asUser(roles.owner, old.address)}`)).not.toContain("repaired");
+
+    expect(await describeWith(old, CATALOG)).toEqual(await describeWith(fresh, CATALOG));
+    expect(await describeWith(old, rows)).toEqual(rowsBefore);
+    const wanted = new Set([...grantsBefore, ...(await describeWith(fresh, GRANTS))]);
+    const granted = new Set(await describeWith(old, GRANTS));
+    expect([...wanted.difference(granted)]).toEqual([]);
+    // The renamed function keeps the grants of `enqueue`.
+    expect(
+      [...granted.difference(wanted)].filter((line) => !line.startsWith("enqueue_v1 ")),
+    ).toEqual([]);
+    // A release calls a database corrupt if one of its names is missing.
+    expect(await describeWith(fresh, NAMES)).toEqual(expect.arrayContaining(namesBefore));
+    await run(`run --once --db ${asUser(roles.run, old.address)}`);
+  },
+);
+
+test.each(POSTGRES_STEPS.map((_, at) => at + 1))(
+  "revision %d has the new catalog after the script of migrate --sql",
+  async (from) => {
+    await using fresh = await freshSchema();
+    await using old = await freshSchema(postgresRevision(from));
+    await old.db.run(`${installSql("postgres", { from, schema: old.name })} SELECT`);
+    expect(await describeWith(old, CATALOG)).toEqual(await describeWith(fresh, CATALOG));
+  },
+);
+
+test("definitions are applied again only when the revision rises, and dependent views stay", async () => {
+  await using schema = await freshSchema(`${SCHEMA}
+    CREATE VIEW outbox.mine AS
+    SELECT outbox.enqueue('k', 'd'), outbox.clock(), (SELECT max(seq) FROM outbox.dispatch_whole),
+      (SELECT count(*) FROM outbox.dispatch_totals);`);
+  await using client = clientAt(schema.address);
+  const handled = `SELECT pg_get_functiondef(oid) FROM functions WHERE proname = 'handled'`;
+  const original = await describeWith(schema, handled);
+  await schema.db.run(`ALTER FUNCTION outbox.handled SECURITY INVOKER`);
+  await prepare(client, "refuse");
+  expect(await describeWith(schema, handled)).not.toEqual(original);
+  await prepare(client, "refuse", [...MIGRATIONS, ""]);
+  expect(await describeWith(schema, handled)).toEqual(original);
+  expect(await schema.db.all(`SELECT (enqueue).outcome FROM outbox.mine`)).toEqual([
+    { outcome: "created" },
+  ]);
+});
+
+test("the schema changes only with a new revision, which `npm run revision` has recorded", () => {
+  expect(Object.entries(checksums).at(-1)).toEqual([String(MIGRATIONS.length), postgresChecksum()]);
+  expect(postgresChecksum(SCHEMA.replace("SKIP LOCKED", ""))).not.toBe(postgresChecksum());
+});

@@ -3,8 +3,8 @@ import { expect, test } from "bun:test";
 import { SCHEMA } from "../../src/store/postgres/schema.ts";
 import { Claimant } from "../../src/store/postgres/settle_and_claim.ts";
 import { PostgresWorld } from "../fixtures/postgres/world.ts";
-import { claiming } from "../fixtures/store/world.ts";
-import { INTERLEAVINGS } from "./interleavings.ts";
+import { claiming, only, passTerms } from "../fixtures/store/world.ts";
+import { INTERLEAVINGS, waitsFor } from "./interleavings.ts";
 
 test.each(Object.entries(INTERLEAVINGS))("side by side: %s", async (_, play) => {
   await using world = await PostgresWorld.open();
@@ -18,6 +18,34 @@ test("a claim that would not see the one before it is refused", async () => {
   await session.run("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ");
   const claim = new Claimant(session, world.deps.entropy).settleAndClaim(claiming());
   expect(await claim.catch(String)).toContain("a claim needs READ COMMITTED");
+});
+
+/** A claim stops between choosing its messages and locking them, while `outbox.gate` is locked. */
+const GATED = `${SCHEMA}
+  CREATE TABLE outbox.gate ();
+  ALTER FUNCTION outbox.choose_quickly RENAME TO choose_ungated;
+  CREATE FUNCTION outbox.choose_quickly(
+    t outbox.claim_terms, INOUT walked_to text, OUT chosen bigint[]
+  ) LANGUAGE plpgsql AS $$
+  BEGIN
+    SELECT * INTO walked_to, chosen FROM outbox.choose_ungated(t, walked_to);
+    LOCK outbox.gate IN SHARE MODE;
+  END $$`;
+
+test("a claim leaves a message whose lease is renewed just after it was chosen", async () => {
+  await using world = await PostgresWorld.open(GATED);
+  await world.enter();
+  const renew = [{ seq: 1, lockToken: only(await world.claim()).lock_token ?? "", leaseS: 15 }];
+  await world.pass(15);
+  await world.claim({ atMost: 0 }); // puts the message back into its lane
+  const gate = await world.begin();
+  await gate.run(`LOCK outbox.gate`);
+  const takeover = world.claimSeqs().catch(String);
+  expect(await waitsFor(world, gate, takeover)).toBe(true);
+  await (await world.connect()).settleAndClaim(passTerms({ renew }));
+  await gate.run("COMMIT");
+  expect(await takeover).toEqual([]);
+  expect(await world.row(1)).toMatchObject({ attempt: 1, next_attempt_at: world.now + 15 });
 });
 
 /** Returns the schema in which this statement runs before each mark is left. */

@@ -191,7 +191,7 @@ async function beside<T>(world: PostgresWorld, open: Session, call: Promise<T>):
 }
 
 /** Goes on when a call has ended, or waits for an open transaction. Returns whether it waits. */
-async function waitsFor(world: PostgresWorld, open: Session, call: Promise<unknown>) {
+export async function waitsFor(world: PostgresWorld, open: Session, call: Promise<unknown>) {
   const ended = Promise.allSettled([call]).then(() => true);
   const pid = await open.value<number>(`SELECT pg_backend_pid()`);
   const waiters = `pg_locks WHERE NOT granted AND ${pid} = ANY (pg_blocking_pids(pid))`;

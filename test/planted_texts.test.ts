@@ -1,0 +1,14 @@
+/** Every planted fault still applies to the code. `npm run test:slow` checks that each is found. */
+import { expect, test } from "bun:test";
+import { SCHEMA } from "../src/store/postgres/schema.ts";
+import * as postgres from "./postgres/planted/faults.ts";
+import { FAULTS } from "./sim/story/faults.ts";
+import { editedFiles } from "./sim/story/plant.ts";
+
+test.each(FAULTS)("the simulation can plant that $name", ({ edits }) => {
+  expect(editedFiles(edits).size).toBeGreaterThan(0);
+});
+
+test.each(postgres.FAULTS)("PostgreSQL can be given the fault that $name", (fault) => {
+  expect(postgres.withFault(SCHEMA, fault)).not.toBe(SCHEMA);
+});

@@ -1,8 +1,8 @@
 /**
  * Checks everything that must hold before a commit: `bun run check`, or `npm test`, which installs
- * first. Checks types, lint, format and documents, builds the binary, and runs every test but
- * those of test/system, test/release, test/cluster and test/browser. Only a failed build stops
- * later steps; a failed step shows its output. The last line is `N passed, N failed`.
+ * first. Checks types, lint, format and documents, builds the binary, and runs the quick tests.
+ * With `--slow`, it builds the binary and runs only the slow tests. Only a failed build stops later
+ * steps; a failed step shows its output. The last line is `N passed, N failed`.
  */
 import {
   closeSync,
@@ -13,21 +13,21 @@ import {
   readFileSync,
   rmSync,
 } from "node:fs";
-import { availableParallelism, tmpdir } from "node:os";
+import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { type Server, startServer } from "../test/fixtures/postgres/server.ts";
+import { scratchRoot } from "./scratch_root.ts";
+import { type Group, groupOf } from "./test_groups.ts";
 import { sum, type Tally, tally } from "./tally.ts";
 
 const root = join(import.meta.dir, "..");
 const bun = process.execPath;
-const OXLINT = "node_modules/oxlint/bin/oxlint";
+const group: Group = process.argv.includes("--slow") ? "slow" : "quick";
+const OXLINT = [bun, "node_modules/oxlint/bin/oxlint", "--type-aware", "--deny-warnings"];
 const SOURCES = ["src/**/*.ts", "src/**/*.tsx", "src/**/*.css", "test/**/*.ts", "scripts/**/*.ts"];
 /** A test that takes longer is ended as hanging. */
 const TEST_TIMEOUT_MS = 60_000;
-/**
- * A step that takes longer is ended as hanging. All steps together should take less than five
- * minutes.
- */
+/** A step that takes longer is ended as hanging. */
 const STEP_TIMEOUT_MS = 900_000;
 
 /**
@@ -42,9 +42,6 @@ const SHORT_LIVED = {
   MIMALLOC_PURGE_DELAY: "-1",
   GOGC: "400",
 };
-
-/** These directories need root, browsers or a release. Each has its own `npm run test:*`. */
-const SEPARATE_SUITES = /^test\/(?:system|release|cluster|browser|integrations)\//;
 
 const PARALLEL: readonly string[] = [
   // One more worker than cores, because many tests wait for child processes.
@@ -68,7 +65,7 @@ interface Result {
   readonly tally: Tally;
 }
 
-const scratch = mkdtempSync(join(tmpdir(), "outbox-check-"));
+const scratch = mkdtempSync(join(scratchRoot(), "outbox-check-"));
 /** The directory for temporary files of the steps. */
 const temporary = join(scratch, "tmp");
 mkdirSync(temporary);
@@ -105,22 +102,17 @@ async function sharedServer(): Promise<Server | null> {
 }
 
 /** Returns the steps without tests. The tools run in this Bun, so Node is not needed. */
-function looks(): Step[] {
+function staticSteps(): Step[] {
   return [
-    // The linter contains the compiler and reports type errors too, so the program is parsed only
-    // once.
+    // The linter contains the compiler, and reports the type errors of the source.
+    { name: "types, lint", command: [...OXLINT, "--type-check", "src"] },
     {
-      name: "types, lint",
+      name: "lint of tests",
       command: [
-        bun,
-        OXLINT,
-        "--type-check",
-        "--type-aware",
-        "--deny-warnings",
+        ...OXLINT,
         // Their own suites install the packages that these files import, and check them.
         "--ignore-pattern=test/browser",
         "--ignore-pattern=test/integrations/app",
-        "src",
         "test",
         "scripts",
       ],
@@ -133,7 +125,7 @@ function looks(): Step[] {
 
 async function staticChecks(): Promise<Result[]> {
   const results: Result[] = [];
-  for (const step of looks()) results.push(await runStep(step));
+  for (const step of group === "quick" ? staticSteps() : []) results.push(await runStep(step));
   return results;
 }
 
@@ -142,12 +134,13 @@ async function buildAndTest(): Promise<Result[]> {
   if (!built.ok) return [built];
   const files = [...new Bun.Glob("test/**/*.test.ts").scanSync({ cwd: root })]
     .toSorted()
-    .filter((file) => !SEPARATE_SUITES.test(file) && !file.includes("/node_modules/"));
+    .filter((file) => groupOf(file) === group);
   // These measure memory, so they need a small process: a child's peak starts at its parent's size.
   const hostile = files.filter((file) => /^test\/(?:hostile\/|unit\/transport\/spawn)/.test(file));
   const others = files.filter((file) => !hostile.includes(file));
   await server;
-  const steps = [testStep("tests", others, PARALLEL), testStep("hostile input", hostile)];
+  const steps = [testStep("tests", others, PARALLEL)];
+  if (hostile.length > 0) steps.push(testStep("hostile input", hostile));
   return [built, ...(await Promise.all(steps.map(runStep)))];
 }
 

@@ -50,11 +50,12 @@ function refused(): string | null {
     return "the tree differs from its commit; commit or remove what `git status` shows";
   if (entry === null)
     return `CHANGELOG.md has no dated entry for ${version}; write one: ## [${version}] - YYYY-MM-DD`;
-  const check = Bun.spawnSync([process.execPath, "scripts/check.ts"], {
-    cwd: root,
-    stdio: ["ignore", "inherit", "inherit"],
-  });
-  return check.exitCode === 0 ? null : "the check fails; mend what it says";
+  const passes = (...flags: string[]): boolean =>
+    Bun.spawnSync([process.execPath, "scripts/check.ts", ...flags], {
+      cwd: root,
+      stdio: ["ignore", "inherit", "inherit"],
+    }).success;
+  return passes() && passes("--slow") ? null : "the checks fail; fix what they report";
 }
 
 /**

@@ -7,6 +7,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
       - run: npm test
+      - run: npm run test:slow
   # The program is built there, and a message goes its way.
   other-machines:
     strategy: { fail-fast: false, matrix: { machine: [macos-latest, ubuntu-24.04-arm] } }

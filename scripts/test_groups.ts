@@ -1,0 +1,42 @@
+/** Decides which script runs a test file. Every file belongs to exactly one group. */
+
+/** `quick` is `npm test`, `slow` is `npm run test:slow`, and the others have their own scripts. */
+export type Group = "quick" | "slow" | "separate";
+
+/** These need root, browsers, packages or a release. */
+const SEPARATE = /^test\/(?:system|release|cluster|browser|integrations)\/|\/node_modules\//;
+
+/** Directories and files under test/. They start many processes, or wait for real time to pass. */
+export const SLOW: readonly string[] = [
+  // Planted faults
+  "sim/planted.test.ts",
+  "postgres/planted/found.test.ts",
+  // Upgrades and crashes
+  "cli/upgrade.test.ts",
+  "store/upgrade.test.ts",
+  "compatibility/sqlite.test.ts",
+  "crash/",
+  // Packaging and the manual
+  "install/",
+  "cli/install.test.ts",
+  "types.test.ts",
+  "docs.test.ts",
+  "postgres/docs.test.ts",
+  // Every command, or every kind of bad input, in turn
+  "hostile/",
+  "postgres/hidden_passwords.test.ts",
+  "cli/settings.test.ts",
+  "cli/suggestions.test.ts",
+  // Runners and locks in real time
+  "cli/backup.test.ts",
+  "cli/unopenable.test.ts",
+  "cli/waking.test.ts",
+  "cli/watching.test.ts",
+  "postgres/out_of_reach.test.ts",
+];
+
+/** @param file a path from the root of the repository */
+export function groupOf(file: string): Group {
+  if (SEPARATE.test(file)) return "separate";
+  return SLOW.some((path) => file.startsWith(`test/${path}`)) ? "slow" : "quick";
+}

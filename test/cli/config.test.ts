@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { chmodSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { settingsSchema } from "../../src/settings/json_schema.ts";
 import { type Expected, Place } from "./outbox.ts";
 
 /** Writes a settings file that outbox trusts, and returns its path. */
@@ -273,9 +274,5 @@ test("config path says no where there is no file, and stops at a named one that 
 test("config schema prints the JSON Schema", async () => {
   using place = new Place();
   const text = await place.run(["config", "schema"], { stdout: /^\{\n/ });
-  expect(JSON.parse(text)).toEqual(
-    JSON.parse(
-      readFileSync(join(import.meta.dir, "../../src/settings/schema.json"), "utf8"),
-    ) as unknown,
-  );
+  expect(text).toBe(settingsSchema().trimEnd());
 });

@@ -42,6 +42,11 @@ const LAYERS: readonly Layer[] = [
     may: [...SETTINGS, /^yaml$/],
     why: "only this file pays for loading the yaml package",
   },
+  {
+    files: /^src\/settings\/json_schema\.ts$/,
+    may: [...SETTINGS, /^@valibot\/to-json-schema$/],
+    why: "only this file pays for loading the JSON Schema converter",
+  },
   { files: folders("settings"), may: SETTINGS, why: "settings turn a file into values" },
   {
     files: folders("store/sqlite/drivers"),

@@ -21,7 +21,6 @@ import { table } from "../screens/text_table.ts";
 import { printNotes } from "../screens/trouble_text.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
-import schema from "../../settings/schema.json";
 
 export default defineCommand<Arguments>({
   meta: {
@@ -77,7 +76,7 @@ async function run(args: Args, io: Io): Promise<number> {
     case "path":
       return path(args, io);
     case "schema":
-      io.out(`${JSON.stringify(schema, null, 2)}\n`);
+      io.out((await import("../../settings/json_schema.ts")).settingsSchema());
       return OK;
     default:
       return question satisfies never;

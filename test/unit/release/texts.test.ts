@@ -28,7 +28,14 @@ test("the manual has every command with its flags, and no line of text that man 
 
 test("the licences name every package of which something is in the program, and JavaScriptCore's", async () => {
   const text = await licences();
-  expect(await bundledPackages()).toEqual(["citty", "consola", "preact", "valibot", "yaml"]);
+  expect(await bundledPackages()).toEqual([
+    "@valibot/to-json-schema",
+    "citty",
+    "consola",
+    "preact",
+    "valibot",
+    "yaml",
+  ]);
   for (const name of ["citty\n", "yaml\n", "GNU LIBRARY GENERAL PUBLIC LICENSE", "WebKit"])
     expect(text).toContain(name);
 });

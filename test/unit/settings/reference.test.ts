@@ -1,11 +1,9 @@
 import { describe, expect, test } from "bun:test";
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { advice } from "../../../src/settings/advice.ts";
 import { effectiveSettings } from "../../../src/settings/effective.ts";
+import { settingsSchema } from "../../../src/settings/json_schema.ts";
 import { SETTINGS } from "../../../src/settings/reference.ts";
 import { skeleton } from "../../../src/settings/skeleton.ts";
-import { settingsSchema } from "../../../scripts/schema.ts";
 import { careful, quick } from "./scratch.ts";
 
 function advise(text: string): string[] {
@@ -66,10 +64,37 @@ describe("the file that init writes", () => {
 });
 
 describe("the JSON Schema", () => {
-  test("is what the settings say; else run scripts/schema.ts", () => {
-    expect(readFileSync(join(import.meta.dir, "../../../src/settings/schema.json"), "utf8")).toBe(
-      settingsSchema(),
+  interface Node {
+    readonly description?: string;
+    readonly properties?: Readonly<Record<string, Node>>;
+    readonly additionalProperties?: Node;
+  }
+  const schema = JSON.parse(settingsSchema()) as Node;
+  const nodeAt = (path: readonly string[]): Node | undefined =>
+    path.reduce<Node | undefined>(
+      (node, key) => (key === "*" ? node?.additionalProperties : node?.properties?.[key]),
+      schema,
     );
+
+  test("describes every setting as the reference does", () => {
+    const named = SETTINGS.filter(({ path }) => path.at(-1) !== "*");
+    expect(named.map(({ path }) => [path, nodeAt(path)?.description])).toEqual(
+      named.map(({ path, about }) => [path, about]),
+    );
+  });
+
+  test("gives types, limits and defaults, and rejects unknown settings", () => {
+    expect(schema).toMatchObject({
+      $schema: "http://json-schema.org/draft-07/schema#",
+      type: ["object", "null"],
+      additionalProperties: false,
+    });
+    expect(nodeAt(["dispatch", "timeout"])).toMatchObject({ type: ["string", "integer"] });
+    expect(nodeAt(["dispatch", "max_attempts"])).toMatchObject({ type: "integer", minimum: 1 });
+    expect(nodeAt(["dispatch", "on_config_error"])).toMatchObject({
+      enum: ["wait", "fail"],
+      default: "wait",
+    });
   });
 });
 

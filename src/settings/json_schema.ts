@@ -1,17 +1,11 @@
 /**
- * Writes src/settings/schema.json, the JSON Schema that `outbox config schema` prints. Run `bun
- * scripts/schema.ts` after a change of the settings. With `--check`, it writes nothing and fails if
- * the file is stale.
+ * The JSON Schema of the settings file, which `outbox config schema` prints. Load this module with
+ * `import()`, so that other commands do not pay for the converter.
  */
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { parseArgs } from "node:util";
 import { type ConversionConfig, toJsonSchema } from "@valibot/to-json-schema";
 import * as v from "valibot";
-import { metadataOf } from "../src/settings/reference.ts";
-import { FILE } from "../src/settings/schema.ts";
-
-const path = join(import.meta.dir, "../src/settings/schema.json");
+import { metadataOf } from "./reference.ts";
+import { FILE } from "./schema.ts";
 
 /** Checks that JSON Schema cannot express are left out, and so is our own metadata. */
 const config: ConversionConfig = {
@@ -58,17 +52,8 @@ function typeOf(schema: v.GenericSchema): object {
   return anyOf === undefined ? rest : { type: ["string", "integer"], ...rest };
 }
 
+/** Returns the schema as indented JSON text. */
 export function settingsSchema(): string {
   const about = { $schema: "http://json-schema.org/draft-07/schema#", title: "outbox settings" };
   return `${JSON.stringify({ ...about, ...convert(FILE) }, null, 2)}\n`;
-}
-
-if (import.meta.main) {
-  const fresh = settingsSchema();
-  if (!parseArgs({ options: { check: { type: "boolean" } } }).values.check)
-    writeFileSync(path, fresh);
-  else if (readFileSync(path, "utf8") !== fresh) {
-    console.error("schema: src/settings/schema.json is stale; run `bun scripts/schema.ts`");
-    process.exitCode = 1;
-  }
 }

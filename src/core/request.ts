@@ -110,7 +110,8 @@ type TextField = keyof typeof TEXT_LIMITS;
 /** The fields that name something, and so must not be blank. */
 const NAMES: readonly TextField[] = ["kind", "deliver_to", "dedup_key", "ordering_key"];
 
-const FIELDS: readonly string[] = [
+/** The fields of an `EnqueueRequest`. The views for enqueuing in SQL have them as columns. */
+export const REQUEST_FIELDS: readonly string[] = [
   ...Object.keys(TEXT_LIMITS),
   ...ORIGIN_FIELDS,
   "body",
@@ -143,8 +144,8 @@ export function checkRequest(
     ([, value]) => value !== undefined && value !== null,
   );
   for (const [name] of given)
-    if (!FIELDS.includes(name))
-      throw bad(`unknown field "${name}"`, `valid fields: ${FIELDS.join(", ")}`);
+    if (!REQUEST_FIELDS.includes(name))
+      throw bad(`unknown field "${name}"`, `valid fields: ${REQUEST_FIELDS.join(", ")}`);
   const notBefore = timeField(request.not_before, "not_before");
   const expiresAt = timeField(request.expires_at, "expires_at");
   if (notBefore !== null && expiresAt !== null && expiresAt <= notBefore)

@@ -1,11 +1,9 @@
 /** The columns that readers get. They have the same names in every engine. */
+import { fieldsWithout } from "../core/fields.ts";
 import { REASONS, shortReason } from "../core/lifecycle.ts";
 
 /** Of a `Listed`. */
-export const LISTED = `seq, id, kind, deliver_to, dedup_key, ordering_key, status, attempt,
-  max_attempts, next_attempt_at, ack_required, holder, unresolved, session_id, schedule_run_id,
-  tenant_id, user_id, user_roles, correlation_id, last_error, created_at, expires_at, updated_at,
-  reason_code, reason_summary, source, actor, metadata`;
+export const LISTED: string = fieldsWithout("unlisted").join(", ");
 
 /** Of an `Explainable`, without its situation. */
 export const EXPLAINABLE = `seq, kind, deliver_to, status, attempt, max_attempts, next_attempt_at,

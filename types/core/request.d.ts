@@ -74,6 +74,8 @@ export interface RequestLimits {
     readonly maxAttempts: number;
 }
 export declare const DEFAULT_LIMITS: RequestLimits;
+/** The fields of an `EnqueueRequest`. The views for enqueuing in SQL have them as columns. */
+export declare const REQUEST_FIELDS: readonly string[];
 /**
  * Checks a request. A body that is already JSON text comes as `bodyJson`.
  * @throws OutboxError `data`, naming the field

@@ -6,38 +6,21 @@ import { compactJson } from "../../core/json.ts";
 import type { Ending } from "../entry.ts";
 import type { Answer, Dispatch } from "../../core/dispatch.ts";
 import { envelope, hasBody } from "../../core/envelope.ts";
-import type { Origin } from "../../core/origin.ts";
+import { fieldsWith, type FieldWith } from "../../core/fields.ts";
 import type { CheckedRequest } from "../../core/request.ts";
 import { invariant } from "../../core/errors.ts";
 import type { Entropy } from "../../core/clock.ts";
 import { releaseKey, replaceOthers } from "./dedup.ts";
+import { insertMessage } from "./insert.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
-export type Entered = Pick<
-  Dispatch,
-  | "seq"
-  | "id"
-  | "status"
-  | "attempt"
-  | "max_attempts"
-  | "next_attempt_at"
-  | "expires_at"
-  | "ack_token"
-  | "kind"
-  | "deliver_to"
-  | "ordering_key"
-  | "ack_required"
-  | "payload"
-  | "session_id"
-  | "schedule_run_id"
-  | keyof Origin
-  | "created_at"
-  | "reason_code"
->;
+const STATE = ["seq", "status", "attempt", "reason_code"] as const;
 
-export const ENTERED_COLUMNS = `seq, id, status, attempt, max_attempts, next_attempt_at, expires_at,
-  ack_token, kind, deliver_to, ordering_key, ack_required, payload, session_id, schedule_run_id,
-  tenant_id, user_id, user_roles, correlation_id, created_at, reason_code`;
+/** The part of an existing message with which a duplicate request is compared and answered. */
+export type Entered = Pick<Dispatch, FieldWith<"given"> | (typeof STATE)[number]>;
+
+export const ENTERED_FIELDS: readonly string[] = [...STATE, ...fieldsWith("given")];
+const ENTERED_COLUMNS = ENTERED_FIELDS.join(", ");
 
 /**
  * Enqueues one dispatch in the caller's transaction. If its dedup key exists, returns the dispatch
@@ -92,7 +75,7 @@ function insert(
   const ackToken = request.ack_required ? entropy.token() : null;
   const createdAt = Math.round(now * 1_000) / 1_000; // as in the envelope
   const dueAt = Math.min(firstDue(request.not_before, createdAt, request.expires_at), dueBy);
-  const row = {
+  const seq = insertMessage(db, {
     id,
     kind: request.kind,
     deliver_to: request.deliver_to,
@@ -111,7 +94,9 @@ function insert(
     traceparent: request.traceparent ?? null,
     created_at: createdAt,
     expires_at: request.expires_at,
+    updated_at: createdAt,
     reason_summary: `enqueued kind=${request.kind}`,
+    actor: "enqueue_dispatch",
     payload: envelope({
       signalId: entropy.signalId(),
       createdAt,
@@ -122,25 +107,11 @@ function insert(
       ackToken,
       body: request.body,
     }),
-  };
-  const entered = statement<{ seq: number }>(
-    db,
-    `INSERT INTO main.dispatch_outbox (
-       id, kind, deliver_to, payload, dedup_key, ordering_key, max_attempts,
-       next_attempt_at, ack_required, ack_token, session_id, schedule_run_id,
-       tenant_id, user_id, user_roles, correlation_id, created_at, expires_at, updated_at,
-       reason_code, reason_summary, source, actor, traceparent)
-     VALUES (
-       $id, $kind, $deliver_to, $payload, $dedup_key, $ordering_key, $max_attempts,
-       $next_attempt_at, $ack_required, $ack_token, $session_id, $schedule_run_id,
-       $tenant_id, $user_id, $user_roles, $correlation_id, $created_at, $expires_at, $created_at,
-       'dispatch.pending.enqueued', $reason_summary, 'system', 'enqueue_dispatch', $traceparent)
-     RETURNING seq`,
-  ).get(row);
-  invariant(entered !== null, "an INSERT that succeeds returns its row");
+  });
+  invariant(seq !== null, "an INSERT that succeeds returns its row");
   return {
     id,
-    seq: entered.seq,
+    seq,
     outcome: "created",
     status: "pending",
     attempt: 0,

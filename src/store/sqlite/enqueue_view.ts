@@ -1,22 +1,20 @@
 /** Enqueues over an asynchronous SQLite client. One INSERT does all the writing, so it is atomic. */
 import type { Answer } from "../../core/dispatch.ts";
 import { OutboxError } from "../../core/errors.ts";
-import { ORIGIN_FIELDS } from "../../core/origin.ts";
-import type { CheckedRequest } from "../../core/request.ts";
+import { type CheckedRequest, REQUEST_FIELDS } from "../../core/request.ts";
 import { hostEntropy } from "../../platform/host.ts";
-import { answer, differences, type Entered, ENTERED_COLUMNS } from "./enqueue.ts";
+import { answer, differences, type Entered, ENTERED_FIELDS } from "./enqueue.ts";
 
 type Query = (sql: string, values: (string | null)[]) => Promise<{ readonly rows: object[] }>;
 
-const FIELDS: readonly string[] = `id kind deliver_to body dedup_key on_duplicate
-  dedup_window_seconds ordering_key ack_required max_attempts expires_at not_before session_id
-  schedule_run_id emitter_role traceparent ${ORIGIN_FIELDS.join(" ")}`.split(/\s+/);
+const FIELDS = ["id", ...REQUEST_FIELDS];
 
 // Both directions use JSON, because ORMs convert numbers and date-like strings in their own ways.
 const INSERT = `INSERT INTO main.dispatch_enqueue_dedup (${FIELDS.join()})
   SELECT ${FIELDS.map((field) => `request ->> '${field}'`).join()} FROM (SELECT ? AS request)`;
 
-const SELECT = `SELECT json_object(${ENTERED_COLUMNS.replace(/\w+/g, "'$&', $&")}) AS entered
+const PAIRS = ENTERED_FIELDS.map((field) => `'${field}', ${field}`);
+const SELECT = `SELECT json_object(${PAIRS.join()}) AS entered
   FROM (SELECT ? AS request) CROSS JOIN main.dispatch_outbox
   WHERE id = request ->> 'id' OR (dedup_key = request ->> 'dedup_key' AND dedup_released = 0)
   ORDER BY id = request ->> 'id' DESC`;

@@ -25,6 +25,7 @@ import type { Selection } from "../view.ts";
 import { record } from "./audit.ts";
 import { putBack, removeDispatch } from "./change.ts";
 import { whereOf } from "./read.ts";
+import { insertMessage } from "./insert.ts";
 import { COLUMNS, type Handle, sqliteCode, statement } from "./sqlite.ts";
 import type { Operation } from "../operations.ts";
 import { ack } from "./acknowledge.ts";
@@ -326,47 +327,16 @@ function enter(
     putBack(db, twin, { now, actor }, "keep the error");
     return "entered";
   }
-  const insert = statement<{ seq: number }>(
-    db,
-    `INSERT INTO main.dispatch_outbox (
-       id, kind, deliver_to, payload, dedup_key, ordering_key, max_attempts, next_attempt_at,
-       ack_required, ack_token, session_id, schedule_run_id, tenant_id, user_id, user_roles,
-       correlation_id, created_at, expires_at, updated_at, reason_code, reason_summary, source,
-       actor, traceparent)
-     VALUES (
-       $id, $kind, $deliver_to, $payload, $dedup_key, $ordering_key, $max_attempts, $due_at,
-       $ack_required, $ack_token, $session_id, $schedule_run_id, $tenant_id, $user_id, $user_roles,
-       $correlation_id, $created_at, $expires_at, $now, 'dispatch.pending.enqueued',
-       'moved from ' || $from, 'system', $actor, $traceparent)
-     RETURNING seq`,
-  );
-  const params = {
-    id: row.id,
-    kind: row.kind,
-    deliver_to: row.deliver_to,
-    payload: row.payload,
-    dedup_key: row.dedup_key,
-    ordering_key: row.ordering_key,
-    max_attempts: row.max_attempts,
-    due_at: dueOnArrival(moving, now),
-    ack_required: row.ack_required,
-    ack_token: row.ack_token,
-    session_id: row.session_id,
-    schedule_run_id: row.schedule_run_id,
-    tenant_id: row.tenant_id,
-    user_id: row.user_id,
-    user_roles: row.user_roles,
-    correlation_id: row.correlation_id,
-    traceparent: row.traceparent ?? null,
-    created_at: row.created_at,
-    expires_at: row.expires_at,
-    now,
-    from: route.from,
-    actor,
-  };
   try {
-    // A trigger of the program that owns the database may also ignore the row without an error.
-    return insert.get(params) === null ? "refused" : "entered";
+    const seq = insertMessage(db, {
+      ...row,
+      traceparent: row.traceparent ?? null,
+      next_attempt_at: dueOnArrival(moving, now),
+      updated_at: now,
+      reason_summary: `moved from ${route.from}`,
+      actor,
+    });
+    return seq === null ? "refused" : "entered";
   } catch (error) {
     // The statement is undone, and the transaction goes on.
     if (sqliteCode(error) === CONSTRAINT && db.inTransaction) return "refused";

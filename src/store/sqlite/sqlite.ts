@@ -2,6 +2,7 @@
  * Prepares statements, runs transactions, and reads the codes of SQLite's errors. Each SQL text
  * stands beside the function that runs it.
  */
+import { fieldsWithout, MESSAGE_FIELDS } from "../../core/fields.ts";
 import type { Driver, DriverOption, Handle, Statement } from "./driver.ts";
 import { bunDriver } from "./drivers/bun.ts";
 
@@ -98,14 +99,10 @@ export function extendedCode(error: unknown): number | null {
 }
 
 /** The columns of a dispatch that every released schema has. */
-export const BASELINE_COLUMNS = `seq, id, kind, deliver_to, payload, dedup_key, ordering_key,
-  status, attempt, max_attempts, next_attempt_at, ack_required, ack_token, lock_token, holder,
-  unresolved, session_id, schedule_run_id, tenant_id, user_id, user_roles, correlation_id,
-  last_error, created_at, expires_at, updated_at, reason_code, reason_summary, source, actor,
-  metadata`;
+export const BASELINE_COLUMNS: string = fieldsWithout("added").join(", ");
 
 /**
  * The columns of a dispatch that code outside of this directory gets. `ready` is not among them: it
  * is a cache for claims.
  */
-export const COLUMNS: string = `${BASELINE_COLUMNS}, traceparent`;
+export const COLUMNS: string = MESSAGE_FIELDS.join(", ");

@@ -1,0 +1,70 @@
+/**
+ * The fields of a message, from which both engines derive their column lists. To add a field, add
+ * it here, to `Dispatch`, and to the table of each engine in a migration.
+ */
+import type { Dispatch } from "./dispatch.ts";
+
+/**
+ * - `given`: the producer supplies the value, and `outbox move` carries it to the other database.
+ * - `unlisted`: lists omit the field.
+ * - `added`: the field is missing from a database that has not been migrated.
+ */
+type Trait = "given" | "unlisted" | "added";
+
+/** The order is public: JSON output has its keys in this order. */
+const FIELDS = {
+  seq: [],
+  id: ["given"],
+  kind: ["given"],
+  deliver_to: ["given"],
+  payload: ["given", "unlisted"],
+  dedup_key: ["given"],
+  ordering_key: ["given"],
+  status: [],
+  attempt: [],
+  max_attempts: ["given"],
+  next_attempt_at: ["given"],
+  ack_required: ["given"],
+  ack_token: ["given", "unlisted"],
+  lock_token: ["unlisted"],
+  holder: [],
+  unresolved: [],
+  session_id: ["given"],
+  schedule_run_id: ["given"],
+  tenant_id: ["given"],
+  user_id: ["given"],
+  user_roles: ["given"],
+  correlation_id: ["given"],
+  last_error: [],
+  created_at: ["given"],
+  expires_at: ["given"],
+  updated_at: [],
+  reason_code: [],
+  reason_summary: [],
+  source: [],
+  actor: [],
+  metadata: [],
+  traceparent: ["given", "unlisted", "added"],
+} as const satisfies Record<keyof Dispatch, readonly Trait[]>;
+
+type Field = keyof Dispatch;
+
+/** The names of the fields that have a trait. */
+export type FieldWith<T extends Trait> = {
+  [F in Field]-?: T extends (typeof FIELDS)[F][number] ? F : never;
+}[Field];
+
+export const MESSAGE_FIELDS = Object.keys(FIELDS) as readonly Field[];
+
+export function fieldsWith(trait: Trait): Field[] {
+  return MESSAGE_FIELDS.filter((field) => has(field, trait));
+}
+
+export function fieldsWithout(trait: Trait): Field[] {
+  return MESSAGE_FIELDS.filter((field) => !has(field, trait));
+}
+
+function has(field: Field, trait: Trait): boolean {
+  const traits: readonly Trait[] = FIELDS[field];
+  return traits.includes(trait);
+}

@@ -1,0 +1,47 @@
+/** The list of message fields agrees with the tables and with what readers get. */
+import { expect, expectTypeOf, test } from "bun:test";
+import type { Dispatch } from "../../../src/core/dispatch.ts";
+import { fieldsWithout, type FieldWith, MESSAGE_FIELDS } from "../../../src/core/fields.ts";
+import type { Listed } from "../../../src/store/view.ts";
+import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { only } from "../../fixtures/store/world.ts";
+
+/** Columns that only the engine itself uses. */
+const INTERNAL = {
+  sqlite: ["dedup_released", "lease_boot", "lease_ends_s", "ready", "replaced_by"],
+  postgres: [
+    "dedup_released",
+    "enqueued_by",
+    "is_later",
+    "moving_hold",
+    "moving_token",
+    "ready",
+    "replaced_by",
+    "settled_token",
+    "to_key",
+  ],
+};
+
+test("lists have the released keys in the released order", () => {
+  expectTypeOf<keyof Listed>().toEqualTypeOf<Exclude<keyof Dispatch, FieldWith<"unlisted">>>();
+  const released = `seq id kind deliver_to dedup_key ordering_key status attempt max_attempts
+    next_attempt_at ack_required holder unresolved session_id schedule_run_id tenant_id user_id
+    user_roles correlation_id last_error created_at expires_at updated_at reason_code
+    reason_summary source actor metadata`;
+  expect<string[]>(fieldsWithout("unlisted")).toEqual(released.split(/\s+/));
+});
+
+forEachEngine((open, engine) => {
+  test("every column of the table is a field or internal, and every field is a column", async () => {
+    await using world = await open();
+    await world.enter();
+    const columns = Object.keys(only(await world.sql("SELECT * FROM dispatch_outbox")));
+    expect(columns.toSorted()).toEqual([...MESSAGE_FIELDS, ...INTERNAL[engine]].toSorted());
+  });
+
+  test("a claimed message has every field", async () => {
+    await using world = await open();
+    await world.enter({ traceparent: `00-${"1".repeat(32)}-${"2".repeat(16)}-01` });
+    expect(Object.keys(only(await world.claim()))).toContainValues([...MESSAGE_FIELDS]);
+  });
+});

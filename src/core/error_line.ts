@@ -1,13 +1,16 @@
 /** Finds the line that names the error in a command's output, which may be a stack trace. */
 import { firstLine } from "./text.ts";
 
-/** Stands between the start of a truncated output and its error line. */
+/**
+ * Stands between the start of a truncated output and its error line. It is stored in `last_error`,
+ * where released programs look for it, so it must not change.
+ */
 const TRUNCATED = "\n[truncated]\n";
 
 /** In order of precedence. The first group of each pattern is the error. */
 const PATTERNS: readonly RegExp[] = [
   // The output of `truncateError`.
-  /\n\[truncated\]\n(.+)$/,
+  new RegExp(`${TRUNCATED.replace(/\W/g, "\\$&")}(.+)$`),
   // Python: after the last frame of the last traceback.
   /^(?:[^]*\n)? *File ".*", line \d+.*\n(?: .*\n)*(\S.*)/,
   // Python's exception groups, whose lines have a margin.

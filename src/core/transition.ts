@@ -3,6 +3,7 @@ import { type Backoff, backoffMs } from "./backoff.ts";
 import type { Outcome, Report } from "./dispatch.ts";
 import { formatDuration, shortDuration } from "./duration.ts";
 import type { Reason, Status } from "./lifecycle.ts";
+import { isTimeout, timeoutSummary, withNextStep } from "./stored_text.ts";
 
 /** The fields of a claimed row that decide the move. Times are epoch seconds. */
 export interface Claim {
@@ -42,6 +43,8 @@ export interface MoveTerms {
   readonly now: number;
   /** Uniform in [0, 1). */
   readonly random: number;
+  /** Whether the application delivered the message itself. The history says so. */
+  readonly inApplication?: boolean;
 }
 
 /** Longest error that a row keeps, in characters (docs/transports.md#command-results). */
@@ -69,7 +72,8 @@ export function moveAfter(outcome: Outcome, terms: MoveTerms): Move {
   }
 }
 
-function afterSuccess(report: Report, { claim, policy, now, random }: MoveTerms): Move {
+function afterSuccess(report: Report, terms: MoveTerms): Move {
+  const { claim, policy, now, random, inApplication = false } = terms;
   const settled = {
     reason: "dispatch.delivered.transport_ok",
     attempt: claim.attempt,
@@ -77,14 +81,14 @@ function afterSuccess(report: Report, { claim, policy, now, random }: MoveTerms)
     unresolved: 0,
     report,
   } as const;
-  const summary = `attempt ${claim.attempt} succeeded`;
+  const summary = `attempt ${claim.attempt} succeeded${inApplication ? " in the application" : ""}`;
   if (claim.ack_required === 0) return { ...settled, to: "delivered", summary, nextAttemptAt: now };
   // The last send gets its waiting time too, so that the receiver can still acknowledge it.
   const waitMs = backoffMs(claim.attempt, policy.backoff, random);
   return {
     ...settled,
     to: "pending",
-    summary: `${summary}; waiting ${shortDuration(waitMs)} for acknowledgement`,
+    summary: withNextStep(summary, `waiting ${shortDuration(waitMs)} for acknowledgement`),
     nextAttemptAt: dueBy(now, waitMs, claim),
   };
 }
@@ -100,8 +104,9 @@ interface Failure {
 function afterFailure(failure: Failure, terms: MoveTerms): Move {
   const { claim, policy, now, random } = terms;
   const { error, report, retryAfterMs } = failure;
-  const how = isTimeout(error) ? "timed out" : "failed";
-  const failed = `attempt ${claim.attempt} of ${claim.max_attempts} ${how}`;
+  const failed = isTimeout(error)
+    ? timeoutSummary(claim.attempt, claim.max_attempts)
+    : `attempt ${claim.attempt} of ${claim.max_attempts} failed`;
   if (claim.attempt >= claim.max_attempts)
     return dead("dispatch.dead_letter.max_attempts", failed, failure, terms);
   const waitMs =
@@ -113,7 +118,13 @@ function afterFailure(failure: Failure, terms: MoveTerms): Move {
   return {
     to: "pending",
     reason: "dispatch.pending.retry_backoff",
-    summary: `${failed}; retrying in ${wait}`,
+    summary:
+      terms.inApplication === true
+        ? withNextStep(
+            `attempt ${claim.attempt} failed in the application`,
+            "a runner may retry immediately",
+          )
+        : withNextStep(failed, `retrying in ${wait}`),
     attempt: claim.attempt,
     nextAttemptAt: dueBy(now, waitMs, claim),
     lastError: cutError(error),
@@ -130,7 +141,10 @@ function afterThrottle(failure: Failure, terms: MoveTerms): Move {
   const pauseS = (retryAfterMs ?? backoffMs(claim.attempt, policy.backoff, random)) / 1_000;
   if (retryAfterMs === null || usesAttempt(askedMs, terms))
     return { ...afterFailure({ ...failure, retryAfterMs }, terms), pauseS };
-  const summary = `attempt ${claim.attempt} was rate limited and is not counted; retrying in ${shortDuration(askedMs)}`;
+  const summary = withNextStep(
+    `attempt ${claim.attempt} was rate limited and is not counted`,
+    `retrying in ${shortDuration(askedMs)}`,
+  );
   const move = givenBack("dispatch.pending.released", summary, failure.error, askedMs, terms);
   return { ...move, unresolved: 0, report: failure.report, pauseS };
 }
@@ -152,11 +166,6 @@ function usesAttempt(waitMs: number, { claim, policy, now }: MoveTerms): boolean
 /** The move to report for a message that was replaced during its attempt, and is not sent again. */
 export function asReplaced(move: Move): Move {
   return { ...move, to: "expired", reason: "dispatch.expired.replaced", summary: "replaced" };
-}
-
-/** Whether this is the error of a command that ran longer than its timeout. */
-export function isTimeout(error: string | null): boolean {
-  return error?.startsWith("timed out after ") === true;
 }
 
 function dead(

@@ -2,6 +2,19 @@
 import type { Transition } from "../core/dispatch.ts";
 import { parseOrText } from "../core/json.ts";
 import { shortReason } from "../core/lifecycle.ts";
+import { isTimeoutSummary } from "../core/stored_text.ts";
+
+/** How an attempt ended. */
+export interface Result {
+  /** Which fact the text reports. */
+  readonly is: "running" | "unknown" | "http" | "timeout" | "signal" | "exit" | "handler";
+  readonly isSuccess: boolean;
+  /** For people: "exit 1", "HTTP 503", "SIGKILL", "timed out". */
+  readonly text: string;
+}
+
+const RUNNING: Result = { is: "running", isSuccess: false, text: "running" };
+const UNKNOWN: Result = { is: "unknown", isSuccess: false, text: "unknown" };
 
 /** One delivery attempt. */
 export interface Attempt {
@@ -10,7 +23,7 @@ export interface Attempt {
   readonly startedAt: number;
   /** Null if it is still running, or if unknown. */
   readonly tookMs: number | null;
-  readonly result: string;
+  readonly result: Result;
   /** The beginning of its output, and the end. `tail` is empty if `head` has all of it. */
   readonly head: string;
   readonly tail: string;
@@ -28,14 +41,13 @@ export function attemptsOf(history: readonly Transition[], isRunning: boolean): 
       head: "",
       tail: "",
     };
-    if (end === undefined)
-      return { ...begun, tookMs: null, result: isRunning ? "running" : "unknown" };
+    if (end === undefined) return { ...begun, tookMs: null, result: isRunning ? RUNNING : UNKNOWN };
     const report = reportOf(end);
     if (typeof report.duration_ms !== "number")
       // A claim that was given back without a report never started.
       return ["released", "config_fault"].includes(shortReason(end.reason_code))
         ? []
-        : { ...begun, tookMs: null, result: "unknown" };
+        : { ...begun, tookMs: null, result: UNKNOWN };
     return {
       ...begun,
       tookMs: report.duration_ms,
@@ -62,22 +74,18 @@ export function reportOf({ metadata }: Transition): Report {
   return typeof report === "object" && report !== null ? report : {};
 }
 
-/** @example "exit 1", "HTTP 503", "SIGKILL", "timed out" */
 export function resultOf(
   { status, signal, exit }: Report,
   { reason_code, reason_summary }: Transition,
-): string {
-  if (typeof status === "number") return `HTTP ${status}`;
-  if (/^attempt \d+ of \d+ timed out/.test(reason_summary)) return "timed out";
-  if (typeof signal === "string") return signal;
-  if (typeof exit === "number") return `exit ${exit}`;
+): Result {
+  if (typeof status === "number")
+    return { is: "http", isSuccess: status >= 200 && status < 300, text: `HTTP ${status}` };
+  if (isTimeoutSummary(reason_summary))
+    return { is: "timeout", isSuccess: false, text: "timed out" };
+  if (typeof signal === "string") return { is: "signal", isSuccess: false, text: signal };
+  if (typeof exit === "number") return { is: "exit", isSuccess: exit === 0, text: `exit ${exit}` };
   const hasFailed = ["retry_backoff", "max_attempts", "rejected"].includes(
     shortReason(reason_code),
   );
-  return hasFailed ? "failed" : "finished";
-}
-
-/** Whether a result from `resultOf` is a success. */
-export function isSuccess(result: string): boolean {
-  return /^(?:exit 0|HTTP 2\d\d|finished)$/.test(result);
+  return { is: "handler", isSuccess: !hasFailed, text: hasFailed ? "failed" : "finished" };
 }

@@ -28,7 +28,7 @@ import {
 import { CRON_TICK_S, type Deliverer, patienceS } from "./deliverer.ts";
 import { inShell, NEW_EXPIRY, onMessage, type Remedy, sendAgain } from "./fixes.ts";
 import { count } from "../core/format.ts";
-import { isTimeout } from "../core/transition.ts";
+import { isTimeout } from "../core/stored_text.ts";
 
 /**
  * The obstacles that keep a row from being claimed, apart from its due time. Null: no such

@@ -1,7 +1,7 @@
 /** A transport that calls a function in this process. */
 import type { Clock } from "../core/clock.ts";
 import { type Dispatch, type Outcome, plainReport, type Report } from "../core/dispatch.ts";
-import { formatDuration } from "../core/duration.ts";
+import { timeoutError } from "../core/stored_text.ts";
 import { OutboxError } from "../core/errors.ts";
 import { Permanent, RetryAfter } from "./handler_errors.ts";
 import type { Transport } from "./transport.ts";
@@ -42,7 +42,7 @@ export function handlerTransport(
       if (abort.aborted) abortAll();
       let timeout: string | null = null;
       const onTimeout = (): void => {
-        timeout = `timed out after ${formatDuration(timeoutMs)}`;
+        timeout = timeoutError(timeoutMs);
         controller.abort(new DOMException(timeout, "TimeoutError"));
       };
       const timer = timeoutMs > MAX_TIMER_MS ? undefined : setTimeout(onTimeout, timeoutMs);

@@ -37,13 +37,13 @@ export interface MoveTerms {
     readonly now: number;
     /** Uniform in [0, 1). */
     readonly random: number;
+    /** Whether the application delivered the message itself. The history says so. */
+    readonly inApplication?: boolean;
 }
 /** Longest error that a row keeps, in characters (docs/transports.md#command-results). */
 export declare const LAST_ERROR_LIMIT = 2000;
 export declare function moveAfter(outcome: Outcome, terms: MoveTerms): Move;
 /** The move to report for a message that was replaced during its attempt, and is not sent again. */
 export declare function asReplaced(move: Move): Move;
-/** Whether this is the error of a command that ran longer than its timeout. */
-export declare function isTimeout(error: string | null): boolean;
 /** Cuts an error to LAST_ERROR_LIMIT characters, but never within a surrogate pair. */
 export declare function cutError(error: string): string;

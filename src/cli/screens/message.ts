@@ -111,8 +111,8 @@ function attemptLines(attempts: readonly Attempt[], view: PageView): string[] {
     number,
     isToday ? inLocalTime(startedAt, view) : whenText(startedAt, view),
     tookMs === null ? "-" : shortDuration(tookMs),
-    result,
-    result.startsWith("HTTP ")
+    result.text,
+    result.is === "http"
       ? output.head.replace(/\s+/g, " ").trim()
       : firstLine(findError(output.head + output.tail) ?? linesOf(output).at(-1) ?? ""),
   ]);

@@ -9,6 +9,7 @@ import type { AdminEvent, Transition } from "../../core/dispatch.ts";
 import { shortDuration } from "../../core/duration.ts";
 import { shortReason } from "../../core/lifecycle.ts";
 import { type Naming, refOf } from "../../core/ref.ts";
+import { vanishedAttemptIn } from "../../core/stored_text.ts";
 import { escapeControls } from "../../core/text.ts";
 import { formatTime } from "../../core/time.ts";
 import { type Report, reportOf, resultOf } from "../../diagnostics/attempt_report.ts";
@@ -67,9 +68,9 @@ function attemptLines(transition: Transition, view: PageView): readonly string[]
     const attempt = vanishedAttempt(transition, report);
     return attempt === null ? [] : [`attempt ${attempt}: runner lost, ${time}`];
   }
-  const { attempt, signal, duration_ms, head, tail } = report;
+  const { attempt, duration_ms, head, tail } = report;
   const result = resultOf(report, transition);
-  const end = result === signal ? `signal ${result}` : result;
+  const end = result.is === "signal" ? `signal ${result.text}` : result.text;
   const hasTail = typeof tail === "string" && tail !== "";
   return [
     escapeControls(
@@ -86,9 +87,8 @@ function vanishedAttempt(
   report: Report,
 ): string | null {
   if (previous_status !== "delivering") return null;
-  const [, attempt] =
-    /\bthe runner of attempt (\d+)( of \d+)? vanished$/.exec(reason_summary) ?? [];
-  if (attempt !== undefined) return attempt;
+  const attempt = vanishedAttemptIn(reason_summary);
+  if (attempt !== null) return attempt;
   // A message that was `delivering` can only be cancelled if its runner had vanished.
   const isCancelled = shortReason(reason_code) === "cancelled";
   return isCancelled && typeof report.attempt === "number" ? String(report.attempt) : null;

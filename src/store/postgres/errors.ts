@@ -5,6 +5,7 @@ import {
   refusedCode,
   type Trouble,
 } from "../../core/errors.ts";
+import { RAISED } from "../raised_errors.ts";
 import { ServerError } from "./driver.ts";
 
 interface Meaning {
@@ -159,13 +160,12 @@ function codeOf(error: unknown): string {
   if (!(error instanceof ServerError))
     return /_ALERT_\w+/.exec(String(error))?.[0] ?? refusedCode(error);
   const { sqlState: state, message } = error;
-  if (
-    /because its seq|(?:dispatch_(?:outbox|holds|runners)|admin_events)_pkey/.test(message) &&
-    ["OX001", "23505"].includes(state)
-  )
-    return "SEQUENCE_BEHIND";
-  if (state === "OX001" && message.includes("max_body_bytes")) return "BODY_LIMIT";
-  if (state === "42501" && message.includes("another role enqueued")) return "OTHER_ROLE";
+  const isSeqTaken =
+    message.includes(RAISED.sequenceBehind) ||
+    /(?:dispatch_(?:outbox|holds|runners)|admin_events)_pkey/.test(message);
+  if (isSeqTaken && ["OX001", "23505"].includes(state)) return "SEQUENCE_BEHIND";
+  if (state === "OX001" && message.includes(RAISED.bodyLimit)) return "BODY_LIMIT";
+  if (state === "42501" && message.includes(RAISED.otherRole)) return "OTHER_ROLE";
   if (state !== "08P01" && state !== "28000") return state;
   if (/no encryption|SSL (?:off|required|connection is required)|is insecure/.test(message))
     return "TLS_REQUIRED";

@@ -11,10 +11,15 @@
 import { type ClaimLimits, type Refusal, type RouteLimits, SHORT_PAUSE_S } from "../delivery.ts";
 import type { MachineTime } from "../../core/clock.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
+import { vanishedSummary } from "../../core/stored_text.ts";
 import { READY_BY_KIND } from "./kinds.ts";
 import { ALONE, ITS_TURN } from "./ordering.ts";
 import { IN_PACE, nextLaneStart, nextStart, paceParams } from "./pace.ts";
 import { COLUMNS, type Handle, type Params, statement } from "./sqlite.ts";
+
+/** The contents of SQL string literals, into which the row's attempt counts are concatenated. */
+const VANISHED = vanishedSummary("' || attempt || '");
+const VANISHED_IN_LAST = vanishedSummary("' || attempt || '", "' || max_attempts || '");
 
 /** What a claim may take. Times are epoch seconds. */
 export interface ClaimTerms extends Pick<ClaimLimits, "routeLimits" | "skip"> {
@@ -169,10 +174,10 @@ export function endNext(db: Handle, terms: ClaimTerms): Dispatch | null {
        reason_summary = CASE
          WHEN replaced_by IS NOT NULL THEN 'replaced by ' || replaced_by
          WHEN expires_at <= $now THEN 'expiry time reached' || CASE
-           WHEN status = 'delivering' THEN '; the runner of attempt ' || attempt || ' vanished'
+           WHEN status = 'delivering' THEN '; ${VANISHED}'
            ELSE '' END
          WHEN status = 'delivering'
-           THEN 'the runner of attempt ' || attempt || ' of ' || max_attempts || ' vanished'
+           THEN '${VANISHED_IN_LAST}'
          WHEN ack_required = 1
            THEN 'sent, ' || attempt || ' of ' || max_attempts
              || ' attempts used, no acknowledgement received'
@@ -214,7 +219,7 @@ export const claimWith = (token: string): string => `UPDATE main.dispatch_outbox
   SET status = 'delivering', reason_code = 'dispatch.delivering.attempt', attempt = attempt + 1,
     lock_token = ${token}, holder = $holder,
     reason_summary = 'attempt ' || (attempt + 1) || ' of ' || max_attempts || CASE
-      WHEN status = 'delivering' THEN '; the runner of attempt ' || attempt || ' vanished'
+      WHEN status = 'delivering' THEN '; ${VANISHED}'
       ELSE '' END,
     next_attempt_at = $now + ${LEASE}, lease_boot = $boot, lease_ends_s = $machine_s + ${LEASE},
     metadata = json_object('attempt', attempt + 1), updated_at = $now, source = 'scheduler',

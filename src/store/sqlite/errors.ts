@@ -9,6 +9,7 @@ import { fileSizeLimit } from "../../platform/linux.ts";
 import { irregular, NAME_A_FILE } from "./file/file.ts";
 import { DEFINITIONS, SCHEMA } from "./schema.ts";
 import { repairable } from "./repair.ts";
+import { RAISED } from "../raised_errors.ts";
 import { notWhole } from "../schema_errors.ts";
 import { companionsOf } from "./file/site.ts";
 import { extendedCode, sqliteCode } from "./sqlite.ts";
@@ -80,7 +81,8 @@ function isOfTheProgram({ message }: Error, code: number): boolean {
   if (code !== CONSTRAINT) return false;
   const check = /^CHECK constraint failed: (.+)$/.exec(message)?.[1];
   if (check !== undefined) return !SCHEMA.includes(`CONSTRAINT ${check} CHECK`);
-  return !/^dispatch: |\b(?:dispatch_\w+|status_transitions|admin_events)\.\w+/.test(message);
+  if (message.startsWith(RAISED.prefix)) return false;
+  return !/\b(?:dispatch_\w+|status_transitions|admin_events)\.\w+/.test(message);
 }
 
 /**

@@ -1,6 +1,7 @@
 /** The statements behind `createOutbox` on SQLite. */
 import type { Clock } from "../../core/clock.ts";
 import type { ForHandlers } from "../handler_kinds.ts";
+import { RAISED } from "../raised_errors.ts";
 import { type Handle, statement } from "./sqlite.ts";
 import type { Transactions } from "./transactions.ts";
 
@@ -52,7 +53,7 @@ export async function recordThrough(query: Query, consumer: string, id: string):
     await query(`INSERT INTO main.dispatch_handled (id, consumer) VALUES (?, ?)`, [id, consumer]);
     return true;
   } catch (error) {
-    if (String(error).includes("this message is handled already")) return false;
+    if (String(error).includes(RAISED.alreadyHandled)) return false;
     throw error;
   }
 }

@@ -4,6 +4,7 @@
  */
 import { attemptMetadata, type Settled } from "../delivery.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
+import { withoutNextStep } from "../../core/stored_text.ts";
 import { asReplaced, type Move } from "../../core/transition.ts";
 import { endReplaced, replacedBy } from "./dedup.ts";
 import { machineParams, type Moment } from "./lease_clock.ts";
@@ -26,7 +27,7 @@ export function settle(db: Handle, claim: Held, move: Move, now: number, holder:
   if (successor === null) return write(db, claim, move, now, holder);
   // History and counters record the attempt first. A replaced message is never dead-lettered.
   const reason = move.to === "pending" ? move.reason : "dispatch.pending.retry_backoff";
-  const summary = move.summary.replace(/; .*/, "");
+  const summary = withoutNextStep(move.summary);
   const result = write(db, claim, { ...move, to: "pending", reason, summary }, now, holder);
   if (result === "applied") endReplaced(db, claim.seq, successor, now);
   return result;

@@ -1,7 +1,7 @@
 /**
  * Turns the end of a command into an outcome for its dispatch, from exit code, signal and output.
  */
-import { formatDuration } from "../../core/duration.ts";
+import { timeoutError } from "../../core/stored_text.ts";
 import { truncateError } from "../../core/error_line.ts";
 import { LAST_ERROR_LIMIT } from "../../core/transition.ts";
 import { parseRetryAfter } from "../../core/retry_after.ts";
@@ -50,7 +50,7 @@ export function verdict(ending: Ending, terms: Terms): Outcome {
   // keeps the output.
   switch (ending.stopped) {
     case "timeout":
-      return failed(`timed out after ${formatDuration(terms.timeoutMs)}`);
+      return failed(timeoutError(terms.timeoutMs));
     case "kill":
       return failed("stopped by the runner before it finished");
     case null:

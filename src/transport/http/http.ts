@@ -2,7 +2,7 @@
 import type { Clock } from "../../core/clock.ts";
 import { shownDestination } from "../../core/destination.ts";
 import { type Outcome, plainReport, type Report } from "../../core/dispatch.ts";
-import { formatDuration } from "../../core/duration.ts";
+import { timeoutError } from "../../core/stored_text.ts";
 import {
   describeUrl,
   describeValue,
@@ -92,7 +92,7 @@ export class HttpTransport implements Transport {
       return { kind: "released", error: "the runner is stopping", exhausted: false };
     const request = new AbortController();
     const stop = (): void => request.abort("stopped by the runner before it finished");
-    const timeOut = (): void => request.abort(`timed out after ${formatDuration(timeoutMs)}`);
+    const timeOut = (): void => request.abort(timeoutError(timeoutMs));
     const timer = setTimeout(timeOut, timeoutMs);
     abort.addEventListener("abort", stop);
     try {

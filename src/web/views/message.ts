@@ -20,7 +20,7 @@ import { OutboxError } from "../../core/errors.ts";
 import { shortened } from "../../core/format.ts";
 import { commandFor, type GivenRef, readRef, refOf } from "../../core/ref.ts";
 import { escapeControls } from "../../core/text.ts";
-import { attemptsOf, isSuccess } from "../../diagnostics/attempt_report.ts";
+import { attemptsOf, type Result } from "../../diagnostics/attempt_report.ts";
 import type { View } from "../../diagnostics/causes.ts";
 import type { Explained } from "../../diagnostics/explain.ts";
 import { inShell, onMessage } from "../../diagnostics/fixes.ts";
@@ -62,9 +62,9 @@ function mayHave({ name, naming, isOneOfSeveral }: Source, { source, ref }: Give
   return isOneOfSeveral !== true || name === "default" || (ref !== null && "id" in ref);
 }
 
-function toneOf(result: string): Tone {
-  if (result === "running") return "waits";
-  return isSuccess(result) ? "over" : "blocked";
+function toneOf({ is, isSuccess }: Result): Tone {
+  if (is === "running") return "waits";
+  return isSuccess ? "over" : "blocked";
 }
 
 async function messageOf(
@@ -96,7 +96,7 @@ async function messageOf(
       ...attempt,
       startedAt: attempt.startedAt - aheadS,
       tone: toneOf(attempt.result),
-      result: shown(attempt.result),
+      result: shown(attempt.result.text),
       head: shownLines(attempt.head),
       tail: shownLines(attempt.tail),
     })),

@@ -1,0 +1,53 @@
+/**
+ * The stored texts that carry a fact for which the schema has no column. They are data formats, not
+ * wording: existing rows contain them, and released programs and SQL functions read and write them.
+ * Never change a marker in this file. The text around a marker can be reworded freely.
+ */
+import { formatDuration } from "./duration.ts";
+
+/** Begins the `last_error` of an attempt that exceeded its timeout. */
+const TIMEOUT = "timed out after ";
+
+export function timeoutError(timeoutMs: number): string {
+  return TIMEOUT + formatDuration(timeoutMs);
+}
+
+export function isTimeout(error: string | null): boolean {
+  return error?.startsWith(TIMEOUT) === true;
+}
+
+/** Begins the `reason_summary` of an attempt that exceeded its timeout. */
+export function timeoutSummary(attempt: number | string, maxAttempts: number | string): string {
+  return `attempt ${attempt} of ${maxAttempts} timed out`;
+}
+
+export function isTimeoutSummary(summary: string): boolean {
+  return new RegExp(`^${timeoutSummary("\\d+", "\\d+")}`).test(summary);
+}
+
+/**
+ * Separates the result of an attempt from the next step in a `reason_summary`. A replaced message
+ * has no next step, so SQLite's `settle` and a PostgreSQL trigger cut the summary here.
+ */
+const NEXT_STEP = "; ";
+
+export function withNextStep(result: string, nextStep: string): string {
+  return result + NEXT_STEP + nextStep;
+}
+
+export function withoutNextStep(summary: string): string {
+  return summary.split(NEXT_STEP)[0] ?? summary;
+}
+
+/** Ends the `reason_summary` of the transition that follows an attempt whose runner vanished. */
+export function vanishedSummary(attempt: string, maxAttempts?: string): string {
+  const limit = maxAttempts === undefined ? "" : ` of ${maxAttempts}`;
+  return `the runner of attempt ${attempt}${limit} vanished`;
+}
+
+/** Returns the number of the attempt whose runner vanished, or null if the summary names none. */
+export function vanishedAttemptIn(summary: string): string | null {
+  const forms = [vanishedSummary("(\\d+)"), vanishedSummary("(\\d+)", "\\d+")];
+  const [, short, long] = new RegExp(`\\b(?:${forms.join("|")})$`).exec(summary) ?? [];
+  return short ?? long ?? null;
+}

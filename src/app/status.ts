@@ -33,6 +33,7 @@ import {
   type Totals,
   withClaimed,
 } from "../diagnostics/overview.ts";
+import { SettingsFileError } from "../settings/file_error.ts";
 import { SettingsError } from "../settings/mistakes.ts";
 import type { Runners } from "../store/runners.ts";
 import type { Store } from "../store/store.ts";
@@ -159,10 +160,10 @@ export function wrongSettings(
 ): Trouble {
   if (wrong instanceof SettingsError) return settingsTrouble(wrong.first, runner, view);
   const { message, hint } = wrong;
+  const { mistake, command } = wrong instanceof SettingsFileError ? wrong : {};
   // `config edit` opens a file that is no valid text too.
-  const [, line, mistake] = /:(\d+):\d+: (.+)$/.exec(message) ?? [];
-  if (mistake !== undefined) return settingsTrouble(`${mistake} (line ${line})`, runner, view);
-  const [, command] = /^((?:sudo |chmod ).*?)(?:, or run .*)?$/.exec(hint) ?? [];
+  if (mistake !== undefined)
+    return settingsTrouble(`${mistake.message} (line ${mistake.line})`, runner, view);
   return trouble({
     weight: runner === "none" ? "stops" : "all",
     tone: runner === "at work" ? "blocked" : "lost",

@@ -35,11 +35,12 @@ export function backoffMs(attempt: number, backoff: Backoff, random: number): nu
 /**
  * Returns the smallest number of attempts whose waits, without jitter, add up to at least
  * `retryForMs`.
+ * @param subject how an error refers to the duration
  * @example attemptsFor(3 * 86_400_000, DEFAULT_BACKOFF) === 149
  * @throws OutboxError `settings` when the waits are 0, or when more than MAX_ATTEMPTS_LIMIT
  *   attempts are needed
  */
-export function attemptsFor(retryForMs: number, backoff: Backoff): number {
+export function attemptsFor(retryForMs: number, backoff: Backoff, subject = "retry_for"): number {
   const still = { ...backoff, jitter: 0 };
   let waited = 0;
   let waits = 0;
@@ -48,7 +49,7 @@ export function attemptsFor(retryForMs: number, backoff: Backoff): number {
     if (wait === 0)
       throw new OutboxError(
         "settings",
-        "retry_for requires a non-zero backoff",
+        `${subject} requires a non-zero backoff`,
         "set backoff.base and backoff.max above 0, or use max_attempts",
       );
     if (wait === backoff.maxMs) {
@@ -61,7 +62,7 @@ export function attemptsFor(retryForMs: number, backoff: Backoff): number {
   if (waits >= MAX_ATTEMPTS_LIMIT)
     throw new OutboxError(
       "settings",
-      `retry_for would take ${waits + 1} attempts`,
+      `${subject} would take ${waits + 1} attempts`,
       `raise backoff.base or backoff.max; at most ${MAX_ATTEMPTS_LIMIT} attempts are allowed`,
     );
   return waits + 1;

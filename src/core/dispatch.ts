@@ -164,4 +164,10 @@ export type Outcome =
    * The command never started, because of a shutdown or because the machine is out of resources.
    * The latter sets `exhausted`.
    */
-  | { readonly kind: "released"; readonly error: string; readonly exhausted: boolean };
+  | {
+      readonly kind: "released";
+      readonly error: string;
+      readonly exhausted: boolean;
+      /** The runner or the database was briefly too busy to start the attempt. */
+      readonly busy?: boolean;
+    };

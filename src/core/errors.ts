@@ -40,6 +40,8 @@ export interface OutboxErrorOptions extends ErrorOptions {
    * the error lasts until somebody mends its cause.
    */
   readonly limitedTo?: "this write" | "this moment" | undefined;
+  /** The message without the server's own words, which may differ each time the error occurs. */
+  readonly gist?: string | undefined;
 }
 
 /** A situation that a person can mend. The message says what was attempted and with what. */
@@ -51,12 +53,15 @@ export class OutboxError extends Error {
   /** See `OutboxErrorOptions`. */
   readonly limitedTo: OutboxErrorOptions["limitedTo"];
   readonly about: About | undefined;
+  /** See `OutboxErrorOptions`. */
+  readonly gist?: string | undefined;
   constructor(kind: Trouble, message: string, hint = "", options: OutboxErrorOptions = {}) {
     super(message, options);
     this.kind = kind;
     this.hint = hint;
     this.limitedTo = options.limitedTo;
     this.about = options.about;
+    this.gist = options.gist;
   }
 }
 

@@ -31,6 +31,13 @@ interface Lease {
 /** A renewal that met a locked dispatch is tried again after this time. */
 const LOCKED_AGAIN_MS = 1_000;
 
+/** Why a claim is given back. */
+interface Release {
+  readonly reason: string;
+  /** Whether the runner or the database was only briefly too busy, so the attempt may start again. */
+  readonly busy: boolean;
+}
+
 export class InFlight {
   /** Outcomes to write, oldest first. A pass takes them out when it writes them. */
   readonly finished: Settlement[] = [];
@@ -72,9 +79,9 @@ export class InFlight {
   }
 
   /** Gives a claimed dispatch back without starting its attempt. */
-  release(dispatch: Dispatch, plan: Routing, reason: string): void {
+  release(dispatch: Dispatch, plan: Routing, { reason, busy }: Release): void {
     const error = `${reason} before delivery started`;
-    this.finish(dispatch, plan, { kind: "released", error, exhausted: false });
+    this.finish(dispatch, plan, { kind: "released", error, exhausted: false, busy });
   }
 
   /** Returns the renewals that are due. After a jump of the wall clock, all of them are. */

@@ -83,11 +83,6 @@ export class ServerSource extends RunnerSource {
     return this.drain === null && this.unwritten.length === 0 ? "done" : error;
   }
 
-  /** Leaves out the words of the server, which name another statement or file at each try. */
-  protected override gistOf({ message }: OutboxError): string {
-    return message.split(" (")[0] ?? message;
-  }
-
   protected override get silentMs(): number {
     return this.nowMs - this.beganMs;
   }

@@ -1,6 +1,7 @@
 /** Reads the text of a settings file after `trust.ts` has checked its path. */
 import { OutboxError, refusedCode, refusedWords } from "../core/errors.ts";
 import { escapeControls, quoted } from "../core/text.ts";
+import { SettingsFileError } from "./file_error.ts";
 
 /**
  * Largest settings file, in bytes. The one that `init` writes has 4 KB, so a file above this limit
@@ -53,28 +54,37 @@ export function decode(bytes: Uint8Array, file: string): string {
   } catch (error) {
     // The first character that a lenient decoder replaces shows where the wrong bytes begin.
     const lenient = new TextDecoder("utf-8").decode(bytes);
-    throw new OutboxError(
-      "settings",
-      `${at(file, lenient, lenient.indexOf("\ufffd"))} invalid UTF-8`,
-      "save the file as UTF-8",
-      { cause: error },
-    );
+    const before = lenient.slice(0, Math.max(0, lenient.indexOf("\ufffd")));
+    throw mistakeAfter(before, file, "invalid UTF-8", "save the file as UTF-8", { cause: error });
   }
   // Only one of the two YAML parsers ends a line at a carriage return without a line feed.
   const control = text.search(/[\u0000-\u0008\u000b\u000c\u000e-\u001f]|\r(?!\n)/);
   // Bun's parser (1.4.5) folds quoted text wrongly if its lines end with CR LF.
   if (control === -1) return text.replaceAll("\r\n", "\n");
   const code = text.charCodeAt(control).toString(16).toUpperCase().padStart(4, "0");
-  throw new OutboxError(
-    "settings",
-    `${at(file, text, control)} unexpected control character (U+${code})`,
+  throw mistakeAfter(
+    text.slice(0, control),
+    file,
+    `unexpected control character (U+${code})`,
     "remove it, or escape it in a double-quoted string",
   );
 }
 
-function at(file: string, text: string, index: number): string {
-  const before = text.slice(0, Math.max(0, index)).split("\n");
-  return `${escapeControls(file)}:${before.length}:${(before.at(-1) ?? "").length + 1}:`;
+/** Returns the error for the character that follows the text `before`. */
+function mistakeAfter(
+  before: string,
+  file: string,
+  message: string,
+  hint: string,
+  options: ErrorOptions = {},
+): SettingsFileError {
+  const lines = before.split("\n");
+  const position = `${escapeControls(file)}:${lines.length}:${(lines.at(-1) ?? "").length + 1}`;
+  const mistake = { message, line: lines.length };
+  return new SettingsFileError("settings", `${position}: ${message}`, hint, {
+    ...options,
+    mistake,
+  });
 }
 
 /** Runs `act`, and turns an error of the system into one that names the settings file. */
@@ -84,12 +94,13 @@ export function attempt<T>(path: string, act: () => T): T {
   } catch (error) {
     if (error instanceof OutboxError) throw error;
     const name = escapeControls(path);
+    const command = `chmod u+r ${quoted(name)}`;
     if (["EACCES", "EPERM"].includes(refusedCode(error)))
-      throw new OutboxError(
+      throw new SettingsFileError(
         "permission",
         `the settings file ${name} is not readable: ${refusedWords(error)}`,
-        `chmod u+r ${quoted(name)}, or run as its owner`,
-        { cause: error },
+        `${command}, or run as its owner`,
+        { cause: error, command },
       );
     throw new OutboxError(
       "io",

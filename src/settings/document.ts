@@ -25,6 +25,8 @@ import { excerpt } from "./validators.ts";
 export interface Mistake {
   readonly position: Position;
   readonly message: string;
+  /** Set if the mistake is a misspelled or misplaced key. */
+  readonly typo?: { readonly written: string; readonly meant: string } | undefined;
 }
 
 export interface ReadDocument {

@@ -11,6 +11,7 @@ import { absolute, type Place } from "./file.ts";
 import { httpRouteOf } from "./http.ts";
 import { FILE, type File, type RouteSettings } from "./schema.ts";
 import type { DatabaseSetting, Problem, Reading, RoutePolicy, Settings } from "./settings.ts";
+import { isUnknownKey } from "./validators.ts";
 import { expandDatabase } from "./variables.ts";
 import { isMapping } from "./yaml.ts";
 
@@ -31,9 +32,11 @@ export function interpret(raw: unknown, place: Place): Interpreted {
     : { settings: settingsOf(result.output, policies, place), databases };
 }
 
-function problemOf({ path, message }: v.BaseIssue<unknown>): Problem {
+function problemOf(issue: v.BaseIssue<unknown>): Problem {
+  const { path, message, expected } = issue;
   const keys = (path ?? []).map(({ key }) => (typeof key === "number" ? key : String(key)));
-  return { path: keys, of: path?.at(-1)?.origin ?? "value", message };
+  const problem = { path: keys, of: path?.at(-1)?.origin ?? "value", message };
+  return isUnknownKey(issue) ? { ...problem, unknown: { meant: expected } } : problem;
 }
 
 /** Expands `database` and `sources` first, so that the schema validates the values in effect. */

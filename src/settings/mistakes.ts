@@ -10,7 +10,7 @@ import { openSource, type SettingsFile } from "./file.ts";
 import { recover } from "./recovery.ts";
 import { elsewhere } from "./reference.ts";
 import type { Choice, Key, Problem, Reading } from "./settings.ts";
-import { settingName, UNKNOWN_SETTING } from "./validators.ts";
+import { settingName } from "./validators.ts";
 
 /** Settings with the line of each. */
 export interface Explained extends Reading {
@@ -40,7 +40,7 @@ export function explain({ file, origin, text, place }: SettingsFile): Explained 
     ...mistakes,
     ...problems.map((problem) => ({
       position: positionOf(problem.path, problem.of),
-      message: sentence(problem),
+      ...describe(problem),
     })),
   ];
   const wrong = all.length === 0 ? null : new SettingsError(file ?? "settings", all);
@@ -48,14 +48,23 @@ export function explain({ file, origin, text, place }: SettingsFile): Explained 
 }
 
 /** Returns the name of the setting and what is wrong with it. */
-function sentence({ path, message }: Problem): string {
-  const meant = message === UNKNOWN_SETTING ? elsewhere(path) : null;
-  const name = path.length === 0 ? "the file " : `${settingName(path)} `;
-  if (meant === null) return `${name}${message}`;
-  const hint = meant.includes(".")
-    ? `did you mean ${meant}?`
-    : `move ${meant} to the top level, without indentation`;
-  return `${name}${message}; ${hint}`;
+function describe({ path, message, unknown }: Problem): Omit<Mistake, "position"> {
+  const sentence = `${path.length === 0 ? "the file" : settingName(path)} ${message}`;
+  if (unknown === undefined) return { message: sentence };
+  if (unknown.meant !== null) return { message: sentence, typo: typoOf(path, unknown.meant) };
+  const meant = elsewhere(path);
+  if (meant === null) return { message: sentence };
+  return meant.includes(".")
+    ? { message: `${sentence}; did you mean ${meant}?`, typo: typoOf(path, meant) }
+    : { message: `${sentence}; move ${meant} to the top level, without indentation` };
+}
+
+/** A key with a space or a dot is more than a typo, and needs the whole message. */
+function typoOf(path: readonly Key[], meant: string): Mistake["typo"] {
+  const written = settingName(path)
+    .slice(settingName(path.slice(0, -1)).length)
+    .replace(/^\./, "");
+  return /[. ]/.test(written) ? undefined : { written, meant };
 }
 
 /** Number of mistakes that are listed for one file. */
@@ -96,10 +105,8 @@ export class SettingsError extends OutboxError {
   }
 }
 
-function inWords({ position, message }: Mistake): string {
-  const [, name, meant] =
-    /^(?:.*\.)?([^. ]+) is not a known setting; did you mean (.+)\?$/.exec(message) ?? [];
-  return name === undefined
+function inWords({ position, message, typo }: Mistake): string {
+  return typo === undefined
     ? `${message} (line ${position.line})`
-    : `line ${position.line} has ${name}, not ${meant}`;
+    : `line ${position.line} has ${typo.written}, not ${typo.meant}`;
 }

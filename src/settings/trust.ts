@@ -8,6 +8,7 @@ import { type Exposure, exposureOf, type FileFacts, follow } from "../platform/t
 import { sudoName } from "../platform/users.ts";
 import { filesBy, isPlainWay, plainFacts, users, specialKind } from "../platform/files.ts";
 import { attempt, readText } from "./contents.ts";
+import { SettingsFileError } from "./file_error.ts";
 
 /**
  * Reads the settings file at `path`.
@@ -88,12 +89,15 @@ function refusal(exposure: Exposure, file: string, uid: number): OutboxError {
           ? `run it as that user: sudo -u ${sudoName(exposure.facts.uid, users())} outbox`
           : "pass a settings file that you own with --config",
       );
-    case "mode":
-      return new OutboxError(
+    case "mode": {
+      const { hint, command } = remedyFor(exposure.facts, quoted(name), uid);
+      return new SettingsFileError(
         "permission",
         `${what} is writable by other users, who could make outbox run their commands: ${name}`,
-        remedyFor(exposure.facts, quoted(name), uid),
+        hint,
+        { command },
       );
+    }
     default:
       return exposure satisfies never;
   }
@@ -105,10 +109,16 @@ function whatIs(path: string, file: string): string {
   return `${isItsOwn ? "the directory of" : "a directory above"} the settings file`;
 }
 
-function remedyFor({ kind, uid: owner, gid, mode }: FileFacts, name: string, uid: number): string {
-  if (kind === "file") return `${owner === uid ? "" : "sudo "}chmod go-w ${name}`;
+function remedyFor(
+  { kind, uid: owner, gid, mode }: FileFacts,
+  name: string,
+  uid: number,
+): { hint: string; command?: string } {
+  const command = `${owner === uid ? "" : "sudo "}chmod go-w ${name}`;
+  if (kind === "file") return { hint: command, command };
   // Other users may need the mode of some directories: a sticky one (/tmp), one that is not the
   // caller's, and one that was given to a group.
   const canClose = owner === uid && gid === process.getgid?.() && (mode & 0o1000) === 0;
-  return `move the file to a directory that only you can write${canClose ? `, or chmod go-w ${name}` : ""}`;
+  const or = canClose ? `, or ${command}` : "";
+  return { hint: `move the file to a directory that only you can write${or}` };
 }

@@ -122,19 +122,34 @@ export function dictionary<Value extends v.GenericSchema>(
   );
 }
 
-export const UNKNOWN_SETTING = "is not a known setting";
+/** Reports a key that is not among `names`. The issue's `expected` is the nearest name, or null. */
+function knownKey(names: readonly string[]): v.GenericSchema<string> {
+  return v.pipe(
+    v.string(),
+    v.rawCheck(({ dataset: { value }, addIssue }) => {
+      const key = String(value);
+      if (names.includes(key)) return;
+      const expected = nearest(key, names);
+      const message = `is not a known setting${suggest(key, names)}`;
+      addIssue(expected === null ? { message } : { message, expected });
+    }),
+  );
+}
+
+/** Whether the issue is about a key that its section does not have. */
+export function isUnknownKey({ type, path }: v.BaseIssue<unknown>): boolean {
+  return type === "raw_check" && path?.at(-1)?.origin === "key";
+}
 
 /** A mapping with fixed keys. `v.strictObject` would report only the first unknown key. */
 export function section<const Entries extends v.ObjectEntries>(entries: Entries) {
   const names = Object.keys(entries);
   const object = v.object(entries);
-  const knownKeys = () => {
-    const key = v.picklist(names, ({ input }) => UNKNOWN_SETTING + suggest(input, names));
-    return v.pipe(
-      dictionary(key, v.unknown()),
+  const knownKeys = () =>
+    v.pipe(
+      dictionary(knownKey(names), v.unknown()),
       v.transform(() => ({})),
     );
-  };
   return v.pipe(
     mapping as v.GenericSchema,
     // Building the schema of the keys for valid files too would slow every start.

@@ -44,7 +44,9 @@ export class Link {
     this.isSilent ||= name === this.breaksAt;
     if (this.isSilent) {
       await this.clock.sleep(DEADLINE_MS);
-      throw new OutboxError("busy", `the server is silent (call ${this.calls.length})`, "");
+      // As with a real server, the words differ at each call, and only the gist stays.
+      const gist = "the server is silent";
+      throw new OutboxError("busy", `${gist} at call ${this.calls.length}`, "", { gist });
     }
     await this.clock.sleep(this.ms / 2);
     const answer = await work();

@@ -22,8 +22,9 @@ export declare function backoffMs(attempt: number, backoff: Backoff, random: num
 /**
  * Returns the smallest number of attempts whose waits, without jitter, add up to at least
  * `retryForMs`.
+ * @param subject how an error refers to the duration
  * @example attemptsFor(3 * 86_400_000, DEFAULT_BACKOFF) === 149
  * @throws OutboxError `settings` when the waits are 0, or when more than MAX_ATTEMPTS_LIMIT
  *   attempts are needed
  */
-export declare function attemptsFor(retryForMs: number, backoff: Backoff): number;
+export declare function attemptsFor(retryForMs: number, backoff: Backoff, subject?: string): number;

@@ -165,4 +165,6 @@ export type Outcome =
     readonly kind: "released";
     readonly error: string;
     readonly exhausted: boolean;
+    /** The runner or the database was briefly too busy to start the attempt. */
+    readonly busy?: boolean;
 };

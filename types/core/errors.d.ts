@@ -37,6 +37,8 @@ export interface OutboxErrorOptions extends ErrorOptions {
      * the error lasts until somebody mends its cause.
      */
     readonly limitedTo?: "this write" | "this moment" | undefined;
+    /** The message without the server's own words, which may differ each time the error occurs. */
+    readonly gist?: string | undefined;
 }
 /** A situation that a person can mend. The message says what was attempted and with what. */
 export declare class OutboxError extends Error {
@@ -47,6 +49,8 @@ export declare class OutboxError extends Error {
     /** See `OutboxErrorOptions`. */
     readonly limitedTo: OutboxErrorOptions["limitedTo"];
     readonly about: About | undefined;
+    /** See `OutboxErrorOptions`. */
+    readonly gist?: string | undefined;
     constructor(kind: Trouble, message: string, hint?: string, options?: OutboxErrorOptions);
 }
 /**

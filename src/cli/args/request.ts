@@ -243,13 +243,12 @@ function requestOf(
  */
 function attemptsWithin(retryForMs: number, policy: RoutePolicy): number {
   try {
-    return attemptsFor(retryForMs, policy.backoff);
+    return attemptsFor(retryForMs, policy.backoff, "it");
   } catch (error) {
     if (!(error instanceof OutboxError)) throw error;
     throw new OutboxError(
       "usage",
-      `cannot use --retry-for ${formatDuration(retryForMs)}: ` +
-        error.message.replace("retry_for", "it"),
+      `cannot use --retry-for ${formatDuration(retryForMs)}: ${error.message}`,
       "use a shorter duration or --max-attempts",
     );
   }

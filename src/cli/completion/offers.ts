@@ -1,7 +1,8 @@
 /** Finds what a shell can offer at the cursor. It all comes from the command definitions. */
-import { REASONS, shortReason } from "../../core/lifecycle.ts";
+import { REASONS, shortReason, STATUSES } from "../../core/lifecycle.ts";
+import { WITHDRAWN } from "../../store/operations.ts";
 import { TOPICS } from "../screens/help_topics.ts";
-import { COMMON, FILTERS } from "../args/flags.ts";
+import { COMMON } from "../args/flags.ts";
 import type { Command, Flag } from "../args/command.ts";
 
 /** Known values, names of files, names of sources in the settings, or nothing (null). */
@@ -29,7 +30,7 @@ export function families(
 const BY_PLACEHOLDER: Readonly<Record<string, Offer>> = {
   FILE: "files",
   PATH: "files",
-  STATUS: FILTERS.status.description.split(", "),
+  STATUS: [...STATUSES, ...WITHDRAWN],
   REASON: [...new Set(REASONS.map(shortReason))].toSorted(),
 };
 

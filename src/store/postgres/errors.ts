@@ -150,8 +150,8 @@ export function asTrouble(error: unknown, address: string): OutboxError {
   const code = codeOf(error);
   const { kind, what, hint, limitedTo } =
     MEANINGS.find(({ codes }) => codes.test(code)) ?? (state === null ? AWAY : REFUSED);
-  const message = `database ${address} ${what} (${said})`;
-  return new OutboxError(kind, message, hint, { cause: error, limitedTo });
+  const gist = `database ${address} ${what}`;
+  return new OutboxError(kind, `${gist} (${said})`, hint, { cause: error, limitedTo, gist });
 }
 
 /** PgBouncer has one SQLSTATE for all errors, and a server one for most rejected logins. */

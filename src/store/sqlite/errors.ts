@@ -22,7 +22,7 @@ export function asTrouble(error: unknown, path: string): unknown {
   const code = sqliteCode(error);
   if (code === null || !(error instanceof Error)) return error;
   const lost = code === ERROR ? lostPart(error.message) : null;
-  if (lost !== null) return (isViewOrIndex(lost) ? repairable : notWhole)(path, lost, error);
+  if (lost !== null) return (lost.isRepairable ? repairable : notWhole)(path, lost.why, error);
   const options = { cause: error, limitedTo: limitOf(code) };
   const found = causeIn(extendedCode(error) ?? code, path);
   if (found !== null)
@@ -89,23 +89,26 @@ function isOfTheProgram({ message }: Error, code: number): boolean {
  * Says which part of our schema is missing, or does not belong to it. Null if the message is about
  * something else.
  */
-function lostPart(message: string): string | null {
+function lostPart(message: string): { why: string; isRepairable: boolean } | null {
   const missing = /^no such (?:table|column|index): (?:main\.)?(.+)$/.exec(message)?.[1];
   // A trigger that others wrote may refer to a table of theirs that is gone.
-  if (missing !== undefined) return isOfOurs(missing) ? `${missing} is missing` : null;
+  if (missing !== undefined)
+    return isOfOurs(missing)
+      ? { why: `${missing} is missing`, isRepairable: isViewOrIndex(missing) }
+      : null;
   const column = /^table (\S+) has no column named (\S+)$/.exec(message);
-  if (column !== null) return `${column[1]}.${column[2]} is missing`;
+  if (column !== null) return { why: `${column[1]}.${column[2]} is missing`, isRepairable: false };
   // A migration found something that its schema version should not have yet.
   const extra =
     /^(?:table|index|trigger|view|there is already an? \w+ named) (\S+)(?: already exists)?$/.exec(
       message,
     )?.[1];
-  return extra === undefined ? null : `${extra} is unexpected in this schema version`;
+  if (extra === undefined) return null;
+  return { why: `${extra} is unexpected in this schema version`, isRepairable: false };
 }
 
-/** Whether the result of `lostPart` names something that holds no data. */
-function isViewOrIndex(lost: string): boolean {
-  const name = lost.replace(" is missing", "");
+/** Whether this part of the schema holds no data. */
+function isViewOrIndex(name: string): boolean {
   return DEFINITIONS.some((part) => part.name === name && part.type !== "trigger");
 }
 

@@ -112,8 +112,9 @@ export class Connection {
     this.session = session;
     await session.ready.catch((error: Error) => {
       if (!/^(?:22023|42601|42704|55P02)/.test(sqlState(error) ?? "")) throw error;
+      const gist = `database ${this.address} rejected a startup option`;
       const hint = "check options in the connection URL";
-      throw this.unsupported(`rejected a startup option (${error.message})`, hint);
+      throw new OutboxError("settings", `${gist} (${error.message})`, hint, { gist });
     });
     this.isOpen = this.session === session;
     const [server = {}] = (await this.send(GREETING)).rows;

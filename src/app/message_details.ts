@@ -19,41 +19,51 @@ export async function explainMessage(
   return { ...around, explained: explain(found.row, around) };
 }
 
+interface Field {
+  readonly label: string;
+  readonly value: string;
+  /** The filter of `ls` that finds messages with the same value. */
+  readonly filter?: string | undefined;
+  /** Whether the value begins with a time. */
+  readonly isTime?: boolean;
+}
+
 /** Returns the fields of a message that have a value. */
 export function fieldsOf(
   row: Found["row"],
   hold: Hold | null,
   view: Pick<View, "now" | "zone">,
-): readonly (readonly [label: string, value: string])[] {
+): readonly Field[] {
   const at = (epochS: number): string =>
     `${formatTime(epochS, view.zone)}, ${relative(epochS, view.now)}`;
   const isOpen = row.status === "pending" || row.status === "delivering";
-  const fields: Readonly<Record<string, string | null>> = {
-    kind: row.kind,
-    to: row.deliver_to,
-    attempt: `${row.attempt}/${row.max_attempts}`,
-    "on hold": hold === null ? null : holdText(hold, at),
+  const text = (label: string, value: string | null, filter?: string): Field[] =>
+    value === null ? [] : [{ label, value, filter }];
+  const time = (label: string, epochS: number | null): Field[] =>
+    epochS === null ? [] : [{ label, value: at(epochS), isTime: true }];
+  return [
+    text("kind", row.kind, "kind"),
+    text("to", row.deliver_to, "to"),
+    text("attempt", `${row.attempt}/${row.max_attempts}`),
+    text("on hold", hold === null ? null : holdText(hold, at)),
     // The attempt shows every line.
-    "last error": row.last_error?.includes("\n") ? errorLine(row.last_error) : row.last_error,
-    created: at(row.created_at),
-    updated: at(row.updated_at),
-    [row.status === "delivering" ? "lease ends" : "due"]: isOpen ? at(row.next_attempt_at) : null,
-    expires: row.expires_at === null ? null : at(row.expires_at),
-    "dedup key": row.dedup_key,
-    "ordering key": row.ordering_key,
-    session: row.session_id,
-    "schedule run": row.schedule_run_id,
-    tenant: row.tenant_id,
-    user: row.user_id,
-    roles: row.user_roles,
-    correlation: row.correlation_id,
-    traceparent: row.traceparent ?? null,
-    "ack token": row.ack_token,
-    holder: row.holder,
-  };
-  return Object.entries(fields).flatMap(([label, value]) =>
-    value === null ? [] : [[label, value] as const],
-  );
+    text("last error", row.last_error?.includes("\n") ? errorLine(row.last_error) : row.last_error),
+    time("created", row.created_at),
+    time("updated", row.updated_at),
+    time(row.status === "delivering" ? "lease ends" : "due", isOpen ? row.next_attempt_at : null),
+    time("expires", row.expires_at),
+    text("dedup key", row.dedup_key, "dedup-key"),
+    text("ordering key", row.ordering_key, "ordering-key"),
+    text("session", row.session_id),
+    text("schedule run", row.schedule_run_id),
+    text("tenant", row.tenant_id, "tenant-id"),
+    text("user", row.user_id),
+    text("roles", row.user_roles),
+    text("correlation", row.correlation_id, "correlation-id"),
+    text("traceparent", row.traceparent ?? null),
+    text("ack token", row.ack_token),
+    text("holder", row.holder),
+  ].flat();
 }
 
 function holdText(

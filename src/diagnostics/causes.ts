@@ -125,7 +125,7 @@ export function noCommand(fault: CommandFault, view: View): Cause {
 
 /** Returns the command that opens the settings at the wrong line. */
 export function editSettings({ configFlag }: Pick<View, "configFlag">): Remedy {
-  return inShell("Edit settings", `outbox config edit${configFlag}`);
+  return inShell("Edit settings", `outbox config edit${configFlag}`, "runner");
 }
 
 export interface Held {
@@ -224,6 +224,7 @@ export function cutOff(
 ): Cause {
   const { deliver_to, failing_since, last_error } = destination;
   const when = openUntil > view.now ? `in ${ahead(openUntil, view)}` : "now";
+  const retryOne = ["Retry one now", (message: string) => `Retry ${message} now`] as const;
   const since = failing_since === null ? "" : `Failing for ${lasting(failing_since, view)}. `;
   return cause({
     is: "destination",
@@ -233,7 +234,7 @@ export function cutOff(
     named: `circuit breaker is open for ${view.shown(deliver_to)}`,
     said: last_error,
     then: `${since}Retrying one message ${when}; the rest follow on success.`,
-    remedies: [onMessage("Retry one now", "retry", next, view.naming)],
+    remedies: [onMessage(retryOne, "retry", next, view.naming)],
   });
 }
 
@@ -249,7 +250,7 @@ export function noRunner(then: string, view: View & { readonly deliverer?: Deliv
     remedies: usedCron
       ? [runOnce(view), printCronLine(view)]
       : [
-          inShell("Start a runner", `outbox run${flags}`),
+          inShell("Start a runner", `outbox run${flags}`, "runner"),
           inShell("Set up a service", `outbox service ${view.service}${flags}`),
         ],
   });
@@ -265,7 +266,7 @@ export function noWorker(kind: string): Cause {
 }
 
 export function runOnce(view: View): Remedy {
-  return inShell("Deliver now", `outbox run --once${runnerFlags(view)}`);
+  return inShell("Deliver now", `outbox run --once${runnerFlags(view)}`, "runner");
 }
 
 export function printCronLine(view: View): Remedy {

@@ -111,6 +111,8 @@ export interface Explained {
   readonly status: string;
   /** For a table: `attempt 6/8 failed; retrying in 9m23s`. */
   readonly brief: string;
+  /** `brief` without the time since the message ended, for a table with a column for that. */
+  readonly undated: string;
   /** The last error. Null if there is none, or if `then` has it. */
   readonly said: string | null;
   /** `Message 2871 is waiting: circuit breaker is open for its destination`. */
@@ -136,7 +138,7 @@ export function explain(row: Explainable, around: Around): Explained {
 }
 
 /** The part of an explanation that a table shows. */
-export type Summary = Pick<Explained, "tone" | "status" | "brief" | "said">;
+export type Summary = Pick<Explained, "tone" | "status" | "brief" | "undated" | "said">;
 
 export function summarize(row: Explainable, around: Around): Summary {
   if (row.status !== "pending" && row.status !== "delivering") return ended(row, around);
@@ -144,7 +146,8 @@ export function summarize(row: Explainable, around: Around): Summary {
 }
 
 function summaryOf({ status }: Explainable, found: Cause): Summary {
-  return { tone: found.tone, status, brief: found.brief, said: hasNote(found) ? null : found.said };
+  const { tone, brief, said } = found;
+  return { tone, status, brief, undated: brief, said: hasNote(found) ? null : said };
 }
 
 /** Whether `said` is the note of a hold or the error of another message, not its own error. */
@@ -193,9 +196,11 @@ function ended(row: Explainable, around: Around): Explained {
     tone: "over",
     status: row.status,
     brief: ago,
+    undated: "",
     said: null,
     remedies: [],
   } as const;
+  const briefly = (undated: string) => ({ brief: `${undated}, ${ago}`, undated });
   const again = {
     then: ["It will not be retried automatically."],
     remedies: [sendAgain(row, around)],
@@ -215,25 +220,30 @@ function ended(row: Explainable, around: Around): Explained {
     };
   if (row.status === "dead_letter") {
     const why = death(reason);
-    const brief = `${why}, ${ago}`;
     const said = row.last_error;
     return {
       ...over,
       ...again,
       tone: "lost",
-      brief,
+      ...briefly(why),
       said,
       why: `${name} was dead-lettered ${ago}: ${why}`,
     };
   }
   if (reason === "replaced") {
-    const by = `by a newer message, ${ago}`;
-    return { ...over, status: "replaced", brief: by, why: `${name} was replaced ${by}`, then: [] };
+    const by = briefly("by a newer message");
+    return {
+      ...over,
+      ...by,
+      status: "replaced",
+      why: `${name} was replaced ${by.brief}`,
+      then: [],
+    };
   }
   if (reason === "cancelled") {
     const by = `by ${around.personOf(row.actor)}`;
     const why = `${name} was cancelled ${by}, ${ago}`;
-    return { ...over, ...again, status: "cancelled", brief: `${by}, ${ago}`, why };
+    return { ...over, ...again, ...briefly(by), status: "cancelled", why };
   }
   const why = "not delivered in time";
   const missed = isMissed(row) ? ({ tone: "lost", said: row.last_error } as const) : {};
@@ -241,7 +251,7 @@ function ended(row: Explainable, around: Around): Explained {
     ...over,
     ...again,
     ...missed,
-    brief: `${why}, ${ago}`,
+    ...briefly(why),
     why: `${name} expired ${ago}: ${why}`,
   };
 }
@@ -253,7 +263,7 @@ export function causeOf(row: Explainable, around: Around): Cause {
   const found = findCause(row, around);
   if (around.workers?.has(row.kind) !== true || found.is === "key") return found;
   // Neither a runner nor its settings can help a handler.
-  const remedies = found.remedies.filter(({ command }) => !/^outbox (run|config) /.test(command));
+  const remedies = found.remedies.filter(({ purpose }) => purpose !== "runner");
   return { ...found, remedies };
 }
 
@@ -271,8 +281,9 @@ function findCause(row: Explainable, around: Around): Cause {
   const block = blocked(row, around);
   if (block !== null) return block;
   const dueIn = ahead(row.next_attempt_at, around);
+  const action = row.attempt === 0 ? "Deliver" : "Retry";
   const sendNow = onMessage(
-    row.attempt === 0 ? "Deliver now" : "Retry now",
+    [`${action} now`, (message) => `${action} ${message} now`],
     "retry",
     row.seq,
     naming,
@@ -330,11 +341,11 @@ function runUnlessRunning(around: Around): readonly Remedy[] {
 /** Offers the settings if the error says that the command in them cannot succeed. */
 function changeCommand(error: string | null, { configFlag }: View): readonly Remedy[] {
   const edit = `outbox config edit${configFlag}`;
-  if (isTimeout(error)) return [inShell("Increase dispatch.timeout", edit)];
+  if (isTimeout(error)) return [inShell("Increase dispatch.timeout", edit, "runner")];
   // As shells and `env` say it: `sh: 1: /opt/notify: not found`.
   const isMissing =
     /^\S*(?:sh|env): .*: (?:command not found|not found|No such file or directory)$/;
-  return isMissing.test(errorLine(error ?? "")) ? [inShell("Fix the command", edit)] : [];
+  return isMissing.test(errorLine(error ?? "")) ? [inShell("Fix the command", edit, "runner")] : [];
 }
 
 /** Whether a message expires before it can be sent again. Its due time is then its expiry. */

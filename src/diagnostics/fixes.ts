@@ -13,18 +13,31 @@ export interface Remedy {
    * The arguments of the operation: `id`, or filters by flag name. A flag without a value has "".
    */
   readonly terms: Readonly<Record<string, string>>;
+  /** `runner`: starts or configures a runner. `list`: lists messages. `seen`: marks them as seen. */
+  readonly purpose?: "runner" | "list" | "seen" | undefined;
+  /** The label with the message's ID, for places where the message is not evident. */
+  readonly namedLabel?: string;
 }
 
-/** @example onMessage("Retry now", "retry", 417, naming).command === "outbox retry 417" */
+/** A label, and its form that names the message: `Retry now` and `Retry message 417 now`. */
+type Labels = readonly [plain: string, named: (message: string) => string];
+
+/**
+ * @param labels a plain label, if the name of the message can simply follow it
+ * @example onMessage("Retry", "retry", 417, naming).command === "outbox retry 417"
+ */
 export function onMessage(
-  label: string,
+  labels: string | Labels,
   verb: "retry" | "cancel",
   seq: number,
   naming: Naming,
   flags: Remedy["terms"] = {},
 ): Remedy {
   const command = commandFor(verb, seq, naming) + flagsOf(flags);
-  return { label, command, verb, terms: { id: refOf(seq, naming), ...flags } };
+  const id = refOf(seq, naming);
+  const [label, named]: Labels =
+    typeof labels === "string" ? [labels, (message) => `${labels} ${message}`] : labels;
+  return { label, command, verb, terms: { id, ...flags }, namedLabel: named(`message ${id}`) };
 }
 
 /** @example byFilter("Resume", "resume", { to: "me" }, naming).command === "outbox resume --to me" */
@@ -37,8 +50,8 @@ export function byFilter(
   return { label, command: commandIn(`${verb}${flagsOf(terms)}`, naming), verb, terms };
 }
 
-export function inShell(label: string, command: string): Remedy {
-  return { label, command, verb: null, terms: {} };
+export function inShell(label: string, command: string, purpose?: Remedy["purpose"]): Remedy {
+  return { label, command, verb: null, terms: {}, purpose };
 }
 
 /** @example flagsOf({ to: "my seat", all: "" }) === " --to 'my seat' --all" */

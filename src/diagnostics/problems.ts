@@ -283,8 +283,8 @@ export function diedTrouble(
     why: `${count} ${count === 1 ? "dead letter" : "dead letters"} ${when}: ${reasonsOf(deaths, view)}`,
     remedies: [
       byFilter(count === 1 ? "Retry" : "Retry all", "retry", retry, view.naming),
-      inShell("List", look),
-      inShell("Mark as seen", `outbox status --seen${which}`),
+      inShell("List", look, "list"),
+      inShell("Mark as seen", `outbox status --seen${which}`, "seen"),
     ],
     count,
   });
@@ -332,7 +332,7 @@ export function settingsTrouble(
     tone: "lost",
     why,
     then: "Runners cannot start until this is fixed. New messages are still stored.",
-    remedies: [correct, inShell("Start a runner", `outbox run${runnerFlags(view)}`)],
+    remedies: [correct, inShell("Start a runner", `outbox run${runnerFlags(view)}`, "runner")],
   });
 }
 
@@ -381,7 +381,7 @@ export const MAX_LISTED = 10;
 /** @param isOnly whether there is no other source */
 export function missedTroubles(groups: readonly Missed[], isOnly: boolean, view: View): Trouble[] {
   const source = sourceFlags(view.naming, isOnly);
-  const seen = inShell("Mark as seen", `outbox status --seen${source}`);
+  const seen = inShell("Mark as seen", `outbox status --seen${source}`, "seen");
   const listed = groups
     .slice(0, MAX_LISTED)
     .map((group) => groupTrouble(group, view))
@@ -393,7 +393,7 @@ export function missedTroubles(groups: readonly Missed[], isOnly: boolean, view:
     weight: "lost",
     tone: "lost",
     why: `${rest} more ${rest === 1 ? "message" : "messages"} expired`,
-    remedies: [inShell("List", `outbox ls${filter}${source}`), seen],
+    remedies: [inShell("List", `outbox ls${filter}${source}`, "list"), seen],
   });
   return [...listed, others];
 }
@@ -406,7 +406,7 @@ function groupTrouble(group: Missed, view: View): Trouble {
   const filter = { status: "expired", reason: "deadline", kind, to, since, ...NEW_EXPIRY };
   // One ping is enough to wake a seat.
   const offersAll = count > 1 && kind !== "revival_ping";
-  const label = count === 1 ? "Retry" : "Retry the newest";
+  const retryNewest = ["Retry the newest", (message: string) => `Retry ${message}`] as const;
   return trouble({
     weight: "lost",
     tone: "lost",
@@ -417,7 +417,7 @@ function groupTrouble(group: Missed, view: View): Trouble {
     said: group.last_error,
     remedies: [
       ...(offersAll ? [byFilter("Retry all", "retry", filter, view.naming)] : []),
-      onMessage(label, "retry", seq, view.naming, NEW_EXPIRY),
+      onMessage(count === 1 ? "Retry" : retryNewest, "retry", seq, view.naming, NEW_EXPIRY),
     ],
     count,
   });

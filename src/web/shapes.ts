@@ -27,6 +27,8 @@ export interface Remedy {
   /** Null if only a person at a shell can do it. */
   readonly verb: Verb | null;
   readonly terms: Terms;
+  /** The label with the ID of the message that it acts on, if there is one. */
+  readonly namedLabel: string;
 }
 
 export interface Trouble {
@@ -137,6 +139,8 @@ export interface Row {
   readonly brief: string;
   /** The first line of the last error. */
   readonly said: string | null;
+  /** `brief` without the time since the message ended. */
+  readonly undated: string;
 }
 
 export interface ListRow extends Row {
@@ -195,6 +199,8 @@ export interface Field {
   readonly value: string;
   /** The message that it names, or the filter for messages with the same value. */
   readonly look: Terms | null;
+  /** Whether the value begins with a time, which the page converts to the reader's zone. */
+  readonly isTime?: boolean | undefined;
 }
 
 export interface Message extends Frame, Row {

@@ -64,6 +64,7 @@ test("programs get 0 and are told in the answer that a person is needed", async 
       remedies: [{ label: expect.any(String), command: "outbox run" }, {}],
     },
   ]);
+  expect(JSON.stringify(answer)).toContain('"command":"outbox run","verb":null,"terms":{}}');
   await workstation.run(["stats"], { stdout: /^Delivery has stopped\. / });
 });
 

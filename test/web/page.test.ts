@@ -1,5 +1,6 @@
 /** The parts of the page that need no browser. */
 import { describe, expect, test } from "bun:test";
+import { onMessage } from "../../src/diagnostics/fixes.ts";
 import fc from "fast-check";
 import { formatTime } from "../../src/core/time.ts";
 import {
@@ -15,6 +16,7 @@ import { inPlace } from "../../src/web/page/parts/in_place.ts";
 import type { Ask } from "../../src/web/page/server/answer.ts";
 import { oneAtATime } from "../../src/web/page/server/one_at_a_time.ts";
 import { isNumberOf, labelOn, stepsFor } from "../../src/web/page/steps.ts";
+import { shownRemedy } from "../../src/web/views/troubles.ts";
 import { age, cappedFigure, inOwnZone, momentOf, totalOf } from "../../src/web/page/words.ts";
 import type { Bucket, Messages, ListRow } from "../../src/web/shapes.ts";
 
@@ -64,12 +66,19 @@ describe("stepping in", () => {
   });
 
   test.each([
-    ["Cancel", "Cancel message shop:7"],
-    ["Retry one now", "Retry message shop:7 now"],
-  ])("%s names its message unless that is the one on the screen", (label, named) => {
-    const remedy = { label, terms: { id: "shop:7" } };
-    expect([labelOn("shop:7", remedy), labelOn("shop:9", remedy)]).toEqual([label, named]);
-  });
+    ["Cancel", "Cancel message shop:7", "Cancel"],
+    [
+      "Any words",
+      "Have message shop:7 go",
+      ["Any words", (message: string) => `Have ${message} go`],
+    ],
+  ] as const)(
+    "%s names its message unless that is the one on the screen",
+    (label, named, labels) => {
+      const remedy = shownRemedy(onMessage(labels, "cancel", 7, { source: "shop", flags: "" }));
+      expect([labelOn("shop:7", remedy), labelOn("shop:9", remedy)]).toEqual([label, named]);
+    },
+  );
 
   test("only the number itself confirms", () => {
     const right = ["1200", "1 200", "1\u202f200", "1,200"];

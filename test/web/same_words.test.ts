@@ -1,6 +1,5 @@
 /** The page says what `status`, `ls` and `show` say, in the states of their screens. */
 import { expect, test } from "bun:test";
-import { withoutAge } from "../../src/web/page/words.ts";
 import type { Remedy } from "../../src/web/shapes.ts";
 import { inProcess } from "../cli/in_process.ts";
 import type { Place } from "../cli/outbox.ts";
@@ -136,7 +135,7 @@ test("what waits is seen to grow since the last runner ended", async () => {
 
 test("a row leaves its age to the last column, and keeps its reason", async () => {
   using place = await build(STATES["ls-mix"], NOW);
-  const briefs = (await new Looking(place, STOPPED).rows()).map(withoutAge);
+  const briefs = (await new Looking(place, STOPPED).rows()).map(({ undated }) => undated);
   expect(briefs.filter((brief) => brief.endsWith(" ago"))).toEqual([]);
   expect(briefs).toContain("not delivered in time");
 });

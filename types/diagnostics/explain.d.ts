@@ -56,6 +56,8 @@ export interface Explained {
     readonly status: string;
     /** For a table: `attempt 6/8 failed; retrying in 9m23s`. */
     readonly brief: string;
+    /** `brief` without the time since the message ended, for a table with a column for that. */
+    readonly undated: string;
     /** The last error. Null if there is none, or if `then` has it. */
     readonly said: string | null;
     /** `Message 2871 is waiting: circuit breaker is open for its destination`. */
@@ -66,7 +68,7 @@ export interface Explained {
 }
 export declare function explain(row: Explainable, around: Around): Explained;
 /** The part of an explanation that a table shows. */
-export type Summary = Pick<Explained, "tone" | "status" | "brief" | "said">;
+export type Summary = Pick<Explained, "tone" | "status" | "brief" | "undated" | "said">;
 export declare function summarize(row: Explainable, around: Around): Summary;
 /** Returns why the message waits, or that its command is running. */
 export declare function causeOf(row: Explainable, around: Around): Cause;

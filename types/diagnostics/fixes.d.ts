@@ -11,12 +11,21 @@ export interface Remedy {
      * The arguments of the operation: `id`, or filters by flag name. A flag without a value has "".
      */
     readonly terms: Readonly<Record<string, string>>;
+    /** `runner`: starts or configures a runner. `list`: lists messages. `seen`: marks them as seen. */
+    readonly purpose?: "runner" | "list" | "seen" | undefined;
+    /** The label with the message's ID, for places where the message is not evident. */
+    readonly namedLabel?: string;
 }
-/** @example onMessage("Retry now", "retry", 417, naming).command === "outbox retry 417" */
-export declare function onMessage(label: string, verb: "retry" | "cancel", seq: number, naming: Naming, flags?: Remedy["terms"]): Remedy;
+/** A label, and its form that names the message: `Retry now` and `Retry message 417 now`. */
+type Labels = readonly [plain: string, named: (message: string) => string];
+/**
+ * @param labels a plain label, if the name of the message can simply follow it
+ * @example onMessage("Retry", "retry", 417, naming).command === "outbox retry 417"
+ */
+export declare function onMessage(labels: string | Labels, verb: "retry" | "cancel", seq: number, naming: Naming, flags?: Remedy["terms"]): Remedy;
 /** @example byFilter("Resume", "resume", { to: "me" }, naming).command === "outbox resume --to me" */
 export declare function byFilter(label: string, verb: "retry" | "cancel" | "resume", terms: Remedy["terms"], naming: Naming): Remedy;
-export declare function inShell(label: string, command: string): Remedy;
+export declare function inShell(label: string, command: string, purpose?: Remedy["purpose"]): Remedy;
 /** @example flagsOf({ to: "my seat", all: "" }) === " --to 'my seat' --all" */
 export declare function flagsOf(terms: Remedy["terms"]): string;
 /**
@@ -52,3 +61,4 @@ export interface Note {
 }
 /** Formats a hint and its first command as one line, like an error. */
 export declare function noteLine({ why, remedies: [first] }: Note): string;
+export {};

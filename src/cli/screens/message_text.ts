@@ -56,7 +56,7 @@ function section(title: string, lines: readonly string[], { terminal }: PageView
 
 function rowLines(row: Found["row"], hold: Hold | null, view: PageView): readonly string[] {
   return fieldsOf(row, hold, view).map(
-    ([label, value]) => `${INDENT}${label.padEnd(13)}${escapeControls(value)}`,
+    ({ label, value }) => `${INDENT}${label.padEnd(13)}${escapeControls(value)}`,
   );
 }
 

@@ -121,7 +121,9 @@ function statusJson({ common }: StatusReport, source: SourceStatus | undefined):
       tone,
       why,
       then,
-      remedies: remedies.filter(({ terms: { to = "" } }) => shownDestination(to) === to),
+      remedies: remedies
+        .filter(({ terms: { to = "" } }) => shownDestination(to) === to)
+        .map(({ label, command, verb, terms }) => ({ label, command, verb, terms })),
     })),
     runner: source?.content?.deliverer ?? null,
     happened: source?.content?.happened ?? null,

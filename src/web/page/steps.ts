@@ -75,12 +75,10 @@ function holdOf(filter: Filter): readonly Step[] {
 /** A remedy may act on the message that goes first. "Cancel it" would then mislead. */
 export function labelOn(
   ref: string | null,
-  { label, terms }: Pick<Remedy, "label" | "terms">,
+  { label, namedLabel, terms }: Pick<Remedy, "label" | "namedLabel" | "terms">,
 ): string {
   const target = terms["id"];
-  return target === undefined || target === ref
-    ? label
-    : label.replace(/^(\w+)(?: one| the newest)?/, `$1 message ${target}`);
+  return target === undefined || target === ref ? label : namedLabel;
 }
 
 /** Whoever deletes several messages types their number, and so has read it. */

@@ -1,6 +1,6 @@
 /** Writes figures and times. Times are epoch seconds, and show in the reader's own zone. */
 import { shortDuration } from "../../core/duration.ts";
-import type { Count, Row } from "../shapes.ts";
+import type { Count } from "../shapes.ts";
 
 /** Formats a count with thousands separators. */
 export function figure(count: number): string {
@@ -34,11 +34,6 @@ export function capitalized(text: string): string {
 export function age(seconds: number): string {
   if (seconds < 1) return "0s";
   return shortDuration((seconds - (seconds % (seconds < 60 ? 1 : 60))) * 1_000);
-}
-
-/** `ls` says when a message ended. The list has a column for that. */
-export function withoutAge({ status, brief }: Row): string {
-  return isUnderWay(status) ? brief : brief.replace(/(^|, )\S+ ago$/, "");
 }
 
 export function isUnderWay(status: string): boolean {

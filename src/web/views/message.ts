@@ -149,21 +149,12 @@ function remediesOf(
   ].map((remedy) => shownRemedy(remedy, scopeOf(source)));
 }
 
-/** The filters of `ls`, by field. */
-const FILTERS: Readonly<Record<string, string>> = {
-  kind: "kind",
-  to: "to",
-  "dedup key": "dedup-key",
-  "ordering key": "ordering-key",
-  correlation: "correlation-id",
-  tenant: "tenant-id",
-};
-
 function linkedFields({ row, hold }: Found, source: Source, view: View): readonly Field[] {
-  const fields = fieldsOf(row, hold, view).map(([label, value]) => ({
+  const fields = fieldsOf(row, hold, view).map(({ label, value, filter, isTime }) => ({
     label,
     value: escapeControls(value),
-    look: FILTERS[label] ? { [FILTERS[label]]: value, ...scopeOf(source) } : null,
+    look: filter === undefined ? null : { [filter]: value, ...scopeOf(source) },
+    isTime,
   }));
   const first = row.waits_for === null ? null : refOf(row.waits_for, source.naming);
   return [

@@ -20,5 +20,6 @@ export function rowOf(row: Listed, summary: Summary, { naming, aheadS }: OpenSou
     updatedAt: row.updated_at - aheadS,
     brief: escapeControls(summary.brief),
     said: shownError(summary.said, row.id),
+    undated: escapeControls(summary.undated),
   };
 }

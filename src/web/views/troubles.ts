@@ -42,23 +42,31 @@ export function shownTrouble(
     look: null,
     remedies: remedies
       // A trouble that counts its messages is itself the link to that list.
-      .filter(({ command }) => count === 0 || !command.startsWith("outbox ls "))
+      .filter(({ purpose }) => count === 0 || purpose !== "list")
       .map((remedy) => shownRemedy(remedy, scope)),
   };
 }
 
 export function shownRemedy(
-  { label, command, verb, terms }: Omit<Remedy, "verb"> & Pick<Shape.Remedy, "verb">,
+  {
+    label,
+    namedLabel = label,
+    command,
+    verb,
+    terms,
+    purpose,
+  }: Omit<Remedy, "verb"> & Pick<Shape.Remedy, "verb">,
   scope: Shape.Terms = {},
 ): Shape.Remedy {
   const shown = copyable(command);
-  const offered = command.startsWith("outbox status --seen") ? "seen" : verb;
+  const offered = purpose === "seen" ? "seen" : verb;
   return {
     label: escapeControls(label),
     command: shown,
     isCopyable: shown === command,
     verb: offered,
     terms: offered === null ? {} : within(scope, terms),
+    namedLabel: escapeControls(namedLabel),
   };
 }
 

@@ -3,11 +3,14 @@ import { expect, test } from "bun:test";
 import { wrongSettings } from "../../../src/app/status.ts";
 import { OutboxError } from "../../../src/core/errors.ts";
 import type { View } from "../../../src/diagnostics/causes.ts";
+import { inShell } from "../../../src/diagnostics/fixes.ts";
+import { trouble as problem } from "../../../src/diagnostics/problems.ts";
 import { decode } from "../../../src/settings/contents.ts";
 import { SettingsFileError } from "../../../src/settings/file_error.ts";
 import { SettingsError } from "../../../src/settings/mistakes.ts";
 import { ServerError } from "../../../src/store/postgres/driver.ts";
 import { asTrouble } from "../../../src/store/postgres/errors.ts";
+import { shownTrouble } from "../../../src/web/views/troubles.ts";
 import { explained, trouble } from "../settings/scratch.ts";
 
 const VIEW: View = {
@@ -64,4 +67,17 @@ test("an outage keeps its identity when the server's words change", () => {
     asTrouble(new ServerError("53100", new Error(said)), "postgres://h/shop (old)").gist;
   expect(gistOf("file 1")).toStartWith("database postgres://h/shop (old) ");
   expect(gistOf("file 1")).toBe(gistOf("file 2"));
+});
+
+test("the dashboard treats a fix by its purpose, whatever its command", () => {
+  const remedies = [
+    inShell("A", "a", "list"),
+    inShell("B", "b", "seen"),
+    inShell("C", "outbox ls c"),
+  ];
+  const shown = shownTrouble(problem({ weight: "lost", why: "", count: 2, remedies }));
+  expect(shown.remedies).toMatchObject([
+    { label: "B", verb: "seen" },
+    { label: "C", verb: null },
+  ]);
 });

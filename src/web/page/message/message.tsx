@@ -96,20 +96,15 @@ function Content({ message }: Props) {
   );
 }
 
-const TIMES = ["created", "updated", "due", "lease ends", "expires"];
-
 function Particulars({ message }: Props) {
   return (
     <Section title="Details">
       <dl class="particulars">
-        {message.fields.map(({ label, value, look }) => (
+        {message.fields.map(({ label, value, look, isTime }) => (
           <div key={label}>
             <dt class="soft">{capitalized(label)}</dt>
             <dd>
-              <Linked
-                text={TIMES.includes(label) ? inOwnZone(value, message.now) : value}
-                look={look}
-              />
+              <Linked text={isTime === true ? inOwnZone(value, message.now) : value} look={look} />
             </dd>
           </div>
         ))}

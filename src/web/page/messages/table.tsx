@@ -6,7 +6,7 @@ import type { Placed } from "../parts/in_place.ts";
 import { useSteadyRows } from "../parts/steady_rows.ts";
 import { Clipped, Stored, Time } from "../parts/text.tsx";
 import { shortUrls } from "../short_urls.ts";
-import { age, statusWord, withoutAge } from "../words.ts";
+import { age, statusWord } from "../words.ts";
 import type { RowSelection } from "./selection.ts";
 
 const KEY_STEPS: Readonly<Record<string, number>> = { ArrowDown: 1, j: 1, ArrowUp: -1, k: -1 };
@@ -121,7 +121,7 @@ function MessageRow({ row, isGone, now, url, selection }: RowProps) {
         <span class="soft">/{row.maxAttempts}</span>
       </td>
       <td class="brief" title={`${row.brief}\n${row.said ?? ""}`.trim()}>
-        <Stored text={isGone ? "no longer in this list" : withoutAge(row)} />
+        <Stored text={isGone ? "no longer in this list" : row.undated} />
         {!isGone && row.said !== null && (
           <span class="output soft">
             {" "}

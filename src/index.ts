@@ -22,6 +22,7 @@ import {
   type Changed,
   type ChangeFilter,
   type Filter,
+  listBy,
   type ListFilter,
   pageOf,
 } from "./library/filter.ts";
@@ -42,7 +43,7 @@ import { installOn, onOurs, reading } from "./library/handle.ts";
 import { enqueue as enter } from "./store/sqlite/enqueue.ts";
 import { countPending as depth } from "./store/sqlite/stats.ts";
 import type { AckOutcome, OperatorOutcome } from "./store/operations.ts";
-import { byRef, list as page } from "./store/sqlite/read.ts";
+import { byRef } from "./store/sqlite/read.ts";
 import { type Listed } from "./store/view.ts";
 import { acknowledge } from "./store/sqlite/sync.ts";
 
@@ -224,7 +225,7 @@ export function get(db: Database, id: Id): Dispatch | null {
  */
 export function list(db: Database, filter: ListFilter = {}): Listed[] {
   const wanted = pageOf(filter);
-  return reading(db, (handle) => page(handle, wanted));
+  return reading(db, (handle) => listBy(handle, wanted));
 }
 
 /**

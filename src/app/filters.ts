@@ -1,64 +1,69 @@
 /** Parses the filters of lists and bulk changes. */
 import { OutboxError } from "../core/errors.ts";
+import { FILTER_LIST, type FilterDefinition, isRepeatable } from "../core/filters.ts";
 import { REASONS, shortReason, STATUSES } from "../core/lifecycle.ts";
 import { nearest } from "../core/text.ts";
 import { isAgo } from "../core/time.ts";
 import { WITHDRAWN } from "../store/operations.ts";
 import type { Selection } from "../store/view.ts";
+import { searchProblem } from "./search.ts";
 import { notUtf8, readTime, type TimeReader } from "./values.ts";
-
-const LISTS = ["status", "kind", "to", "dedup-key", "ordering-key", "reason"] as const;
-const TIMES = ["since", "before"] as const;
-
-/** A filter as users write it. Flags and query parameters have these names. */
-export type FilterInput = {
-  readonly [K in (typeof LISTS)[number]]?: readonly string[] | undefined;
-} & {
-  readonly [K in (typeof TIMES)[number]]?: string | undefined;
-};
-
-/** Collects a filter from named values, such as flags or query parameters. */
-export function filterInput(values: {
-  list(name: string): readonly string[];
-  text(name: string): string | undefined;
-}): FilterInput {
-  return Object.fromEntries([
-    ...LISTS.map((name) => [name, values.list(name)]),
-    ...TIMES.map((name) => [name, values.text(name)]),
-  ]) as FilterInput;
-}
 
 /** A selection as the flags give it. `selectionIn` makes it fit for one database. */
 export interface Filter extends Selection {
   /** The times that were given as durations. They are by the clock of this machine. */
-  readonly ago?: readonly (typeof TIMES)[number][];
+  readonly ago?: readonly (keyof Selection)[];
 }
 
 /** @param aheadS how far the clock of the database is ahead */
 export function selectionIn({ ago = [], ...selection }: Filter, aheadS: number): Selection {
-  const times = ago.map((name) => [name, (selection[name] ?? 0) + aheadS] as const);
+  const times = ago.map((name) => [name, Number(selection[name]) + aheadS] as const);
   return { ...selection, ...Object.fromEntries(times) };
 }
 
-/** @throws OutboxError `usage`; `data` for text that was not UTF-8 */
-export function parseFilter(input: FilterInput, reader: TimeReader): Filter {
-  const time = (name: (typeof TIMES)[number], after?: number): number | undefined =>
-    readTime(input[name], { name: `--${name}`, reader, past: true, after });
-  const since = time("since");
-  const times = { since, before: time("before", since) };
-  const lists = {
-    status: statuses(input.status),
-    kind: exactTexts(input, "kind"),
-    to: exactTexts(input, "to"),
-    dedupKey: exactTexts(input, "dedup-key"),
-    orderingKey: exactTexts(input, "ordering-key"),
-    reason: reasons(input.reason),
-    ago: TIMES.filter((name) => isAgo(input[name] ?? "")),
-  };
-  return Object.fromEntries([
-    ...Object.entries(lists).filter(([, values]) => values.length > 0),
-    ...Object.entries(times).filter(([, time]) => time !== undefined),
-  ]) as Filter;
+/**
+ * @param input flags or query parameters with their values; those that are no filters are skipped
+ * @throws OutboxError `usage`; `data` for text that was not UTF-8
+ */
+export function parseFilter(
+  input: readonly (readonly [flag: string, value: string])[],
+  reader: TimeReader,
+): Filter {
+  const filter: { -readonly [K in keyof Filter]: Filter[K] } = {};
+  for (const definition of FILTER_LIST) {
+    const { flag, field, type } = definition;
+    const texts = input.filter(([name]) => name === flag).map(([, text]) => text);
+    if (texts.length === 0) continue;
+    Object.assign(filter, { [field]: parseValue(definition, texts, reader, filter.since) });
+    if (type === "time" && isAgo(texts[0] ?? "")) filter.ago = [...(filter.ago ?? []), field];
+  }
+  return filter;
+}
+
+/** @param after the start of the range that a time ends */
+function parseValue(
+  { flag, type }: FilterDefinition,
+  texts: readonly string[],
+  reader: TimeReader,
+  after: number | undefined,
+): unknown {
+  const [name, first = ""] = [`--${flag}`, texts[0]];
+  // PostgreSQL rejects NUL, and no command line can contain it.
+  if (texts.some((text) => text.includes("\0")))
+    throw new OutboxError("usage", "filters cannot contain NUL characters");
+  if (type === "statuses") return statuses(texts);
+  if (type === "reasons") return reasons(texts);
+  if (type === "time") return readTime(first, { name, reader, past: true, after });
+  if (texts.some((text) => text.includes("\ufffd")))
+    throw notUtf8(name, "convert it to UTF-8, or select messages by ID");
+  if (isRepeatable(type)) return texts;
+  if (type === "switch") {
+    if (texts.every((text) => text === "")) return true;
+    throw new OutboxError("usage", `${name} does not take a value`, `use just ${name}`);
+  }
+  const problem = searchProblem(first);
+  if (problem === null) return first;
+  throw new OutboxError("usage", `search ${problem}`, "search for a part of it");
 }
 
 /** The statuses as lists print them. */
@@ -79,7 +84,7 @@ const MEANT: Readonly<Record<string, string>> = {
   canceled: "cancelled",
 };
 
-function statuses(texts: readonly string[] = []): NonNullable<Selection["status"]> {
+function statuses(texts: readonly string[]): NonNullable<Selection["status"]> {
   return texts.map((text) => {
     const status = SHOWN.find((each) => each === text);
     if (status !== undefined) return status;
@@ -93,7 +98,7 @@ function statuses(texts: readonly string[] = []): NonNullable<Selection["status"
 }
 
 /** Reads `--reason`. Its value is the last word of a reason, as in lists. */
-function reasons(texts: readonly string[] = []): readonly string[] {
+function reasons(texts: readonly string[]): readonly string[] {
   const known = [...new Set(REASONS.map(shortReason))];
   return texts.map((text) => {
     if (known.includes(text)) return text;
@@ -106,11 +111,4 @@ function reasons(texts: readonly string[] = []): readonly string[] {
       isWhole ? `use the short form: ${shortReason(text)}` : hint,
     );
   });
-}
-
-function exactTexts(input: FilterInput, flag: (typeof LISTS)[number]): readonly string[] {
-  const texts = input[flag] ?? [];
-  if (texts.some((text) => text.includes("\ufffd")))
-    throw notUtf8(`--${flag}`, "convert it to UTF-8, or select messages by ID");
-  return texts;
 }

@@ -11,7 +11,7 @@ import type { Store } from "../store/store.ts";
 import type { Page } from "../store/view.ts";
 import { type Filter, selectionIn } from "./filters.ts";
 import type { OpenSource } from "./open.ts";
-import { type Search, searchMessages } from "./search.ts";
+import { searchMessages } from "./search.ts";
 import { inspectSource, type Inspector, surroundingsOf } from "./surroundings.ts";
 
 type Row = Awaited<ReturnType<Store["list"]>>[number];
@@ -32,7 +32,6 @@ export interface ExplainedListing extends Listing {
 
 export interface ListOptions extends Pick<Page, "limit" | "oldestFirst"> {
   readonly selection: Filter;
-  readonly search?: Search | null;
   /** The message after which the page begins. Requires a single source. */
   readonly after: DispatchRef | null;
 }
@@ -92,7 +91,7 @@ async function* chunksOf(
   for (let left = page.limit === 0 ? Number.POSITIVE_INFINITY : page.limit; left > 0;) {
     const limit = Math.min(left, CHUNK);
     const chunk = { ...page, selection, after, limit };
-    const found = page.search ? await searchMessages(store, page.search, chunk) : null;
+    const found = selection.search === undefined ? null : await searchMessages(store, chunk);
     const rows = found?.rows ?? (await store.list(chunk));
     if (rows.length > 0)
       yield rows.map((row) => ({

@@ -52,6 +52,13 @@ export function checkSelection(
     );
   if (hasFilter && all)
     throw new OutboxError("usage", "--all cannot be combined with a filter", "remove one");
+  // Nearly every body has a space, so this is more likely an unset variable than a search.
+  if (filter.search?.trim() === "")
+    throw new OutboxError(
+      "usage",
+      "--search cannot be blank",
+      "give the text to find, or use --all",
+    );
   // Without a selection, `move` continues an interrupted move.
   if (command === "move") return;
   if (!hasIds && !hasFilter && !all)

@@ -8,6 +8,7 @@ import type { HoldScope } from "../store/view.ts";
 import { type Filter, selectionIn } from "./filters.ts";
 import { type PlannedHold, plannedHold, plannedResume } from "./holds.ts";
 import { clockAheadS } from "./database_clock.ts";
+import { beginChange } from "./search.ts";
 
 export type MessageChange = ManyTerms["change"];
 export type ChangeByIds = MessageChange & { readonly refs: readonly DispatchRef[] };
@@ -164,14 +165,10 @@ async function applyToFilter(
 ): Promise<Step> {
   const { actor, clock, dryRun = false, signal } = options;
   const aheadS = await clockAheadS(store, options);
-  const batches = store.changeMany({
-    change,
-    actor,
-    dryRun,
-    selection: selectionIn(filter, aheadS),
-  });
+  const request = { change, actor, dryRun, selection: selectionIn(filter, aheadS) };
   let step = NO_CHANGES;
   try {
+    const batches = await whenUnlocked(options, () => beginChange(store, request, options));
     while (!step.done && options.signal?.aborted !== true) {
       step = await whenUnlocked(options, () => batches.next());
       options.onProgress?.(step.changed);

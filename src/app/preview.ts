@@ -1,7 +1,6 @@
 /** Finds what an operation would do, so that a user can confirm it before it is applied. */
-import { OutboxError } from "../core/errors.ts";
 import type { Missed } from "../diagnostics/problems.ts";
-import type { OperatorOutcome, Resumed, Step } from "../store/operations.ts";
+import type { ManyTerms, OperatorOutcome, Resumed, Step } from "../store/operations.ts";
 import type { Foreseen, ForeseeTerms } from "../store/search/search.ts";
 import type { Store } from "../store/store.ts";
 import type { HoldScope, Selection } from "../store/view.ts";
@@ -19,6 +18,7 @@ import {
   type ResumeOperation,
   whenUnlocked,
 } from "./operations.ts";
+import { beginChange, pause } from "./search.ts";
 import { NEW_DEATH_S, unseenMissed } from "./unseen.ts";
 
 export interface Effect {
@@ -183,28 +183,24 @@ async function countMatches(
   options: ApplyOptions,
 ): Promise<Foreseen> {
   const { change, selection } = query;
-  // Other requests get their turn.
-  const pause = async (): Promise<void> => {
-    await options.clock.sleep(0);
-    if (options.signal?.aborted === true)
-      throw new OutboxError("busy", "interrupted while counting; nothing was changed");
-  };
-  if (gapOf(change) === 0) {
+  if (gapOf(change) === 0 && selection.search === undefined) {
     const survey = await store.survey();
-    return whenUnlocked(options, () => survey.foresee(query, pause));
+    return whenUnlocked(options, () => survey.foresee(query, () => pause(options)));
   }
-  // With a rate, each message is due at its own time, and may expire before that.
+  // With a rate, each message is due at its own time, and may expire before that. A search
+  // also decides message by message.
   const counts = new Map<string, number>();
-  const batches = store.changeMany({
+  const request: ManyTerms = {
     selection,
     change,
     actor: options.actor,
     dryRun: true,
     onWouldChange: (to) => counts.set(to, (counts.get(to) ?? 0) + 1),
-  });
+  };
+  const batches = await whenUnlocked(options, () => beginChange(store, request, options));
   for (;;) {
     const step = await whenUnlocked(options, () => batches.next());
     if (step.done) return { refused: step.refused, changed: counts, unread: 0 };
-    await pause();
+    await pause(options);
   }
 }

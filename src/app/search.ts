@@ -2,54 +2,39 @@
  * Finds messages by their content. The database only narrows down the candidates. Matching happens
  * here, so that both engines agree on case and escapes, and hidden text never matches.
  */
+import type { Clock } from "../core/clock.ts";
 import { OutboxError } from "../core/errors.ts";
 import { escapeControls } from "../core/text.ts";
+import { type Many, type ManyTerms, targeted } from "../store/operations.ts";
 import type { Content, ScanOptions, Searched } from "../store/search/search.ts";
 import type { Store } from "../store/store.ts";
-import type { Listed, Page } from "../store/view.ts";
+import type { Listed, Page, Selection } from "../store/view.ts";
 import { bodyTexts, excerpt, previewOf } from "./content.ts";
-import { notUtf8 } from "./values.ts";
 
 const MAX_SEARCH_LENGTH = 1_000;
 
-export interface Search extends Pick<ScanOptions, "words" | "correlationId" | "tenantId"> {
-  readonly pattern: RegExp | null;
+export function searchProblem(text: string): string | null {
+  const { length } = text.normalize();
+  if (length <= MAX_SEARCH_LENGTH) return null;
+  return `text has ${length} characters; the limit is ${MAX_SEARCH_LENGTH}`;
 }
 
-/** Flags and query parameters have these names. */
-export interface SearchInput {
-  readonly search?: string | undefined;
-  readonly "correlation-id": readonly string[];
-  readonly "tenant-id": readonly string[];
+/** A selection in two parts: what the database can check, and the pattern for its candidates. */
+interface Search extends Pick<ScanOptions, "selection" | "words"> {
+  readonly pattern: RegExp;
 }
 
-/**
- * Returns null if the input has no search criteria.
- * @throws OutboxError `usage`; `data` for text that was not UTF-8
- */
-export function parseSearch(input: SearchInput): Search | null {
-  for (const name of ["search", "correlation-id", "tenant-id"] as const)
-    if (String(input[name]).includes("\ufffd")) throw notUtf8(`--${name}`, "convert it to UTF-8");
-  const { "correlation-id": correlationId, "tenant-id": tenantId } = input;
-  const text = input.search?.normalize() ?? "";
-  if (text.length + correlationId.length + tenantId.length === 0) return null;
-  if (text.length > MAX_SEARCH_LENGTH)
-    throw new OutboxError(
-      "usage",
-      `search text has ${text.length} characters; the limit is ${MAX_SEARCH_LENGTH}`,
-      "search for a part of it",
-    );
+export function splitSearch({ search = "", ...selection }: Selection): Search {
+  const text = search.normalize();
   return {
-    correlationId,
-    tenantId,
+    selection,
     words: (text.match(/[a-zA-Z\d]+/g) ?? []).map((word) => word.toLowerCase()),
-    pattern: text === "" ? null : new RegExp(text.replace(/[$()*+.?[\\\]^{|}]/g, "\\$&"), "iu"),
+    pattern: new RegExp(text.replace(/[$()*+.?[\\\]^{|}]/g, "\\$&"), "iu"),
   };
 }
 
 /** Returns a preview that shows the match, or null if the message does not match. */
-function matchOf(content: Content, { pattern }: Search): string | null {
-  if (pattern === null) return previewOf(content);
+export function matchOf(content: Content, { pattern }: Search): string | null {
   for (const each of bodyTexts(content)) {
     const text = each.normalize();
     const index = text.search(pattern);
@@ -73,33 +58,91 @@ export interface Matches extends Searched {
 }
 
 /**
- * Scans until it has `page.limit` matches, which must be at least 1, or has read all messages.
+ * Scans until it has `page.limit` matches, where 0 means all, or has read all messages.
  * @param shouldStop checked after each step; `stoppedAt` then says where to continue
  */
 export async function searchMessages(
   store: Store,
-  search: Search,
   page: Page,
   shouldStop: () => boolean = () => false,
 ): Promise<Matches> {
   const survey = await store.survey();
+  const search = splitSearch(page.selection);
+  const limit = page.limit || Number.POSITIVE_INFINITY;
   const previews = new Map<number, string>();
   let { after } = page;
   do {
-    const { candidates, next } = await survey.scan({ ...search, ...page, after });
+    const { candidates, next } = await survey.scan({ ...page, ...search, after });
     after = next;
     for (const content of candidates) {
       const preview = matchOf(content, search);
       if (preview !== null) previews.set(content.seq, preview);
-      if (previews.size < page.limit) continue;
+      if (previews.size < limit) continue;
       after = content.seq;
       break;
     }
-  } while (after !== null && previews.size < page.limit && !shouldStop());
+  } while (after !== null && previews.size < limit && !shouldStop());
   // A match may have been purged since it was scanned.
   const rows = previews.size === 0 ? [] : await survey.listed([...previews.keys()]);
-  const stoppedAt = rows.length === page.limit ? null : after;
+  const stoppedAt = rows.length === limit ? null : after;
   return { rows: page.oldestFirst ? rows : rows.toReversed(), previews, stoppedAt };
+}
+
+/** Lists a page like `store.list`, but also accepts a search text. */
+export async function listPage(store: Store, page: Page): Promise<Searched["rows"]> {
+  if (page.selection.search === undefined) return store.list(page);
+  const { rows, stoppedAt: after } = await searchMessages(store, page);
+  if (after === null) return rows;
+  return [...rows, ...(await listPage(store, { ...page, after, limit: page.limit - rows.length }))];
+}
+
+interface ScanControl {
+  readonly clock: Clock;
+  readonly signal?: AbortSignal;
+}
+
+/**
+ * Gives signals and other requests their turn between two steps of a long read.
+ * @throws OutboxError `busy` if it was interrupted
+ */
+export async function pause({ clock, signal }: ScanControl): Promise<void> {
+  await clock.sleep(0);
+  if (signal?.aborted === true)
+    throw new OutboxError("busy", "interrupted while counting; nothing was changed");
+}
+
+/**
+ * Returns the `seq` of every match, oldest first. It has no time limit, so that no change acts on a
+ * part of the matches. Messages that arrive meanwhile are left out.
+ */
+export async function allMatches(
+  store: Store,
+  selection: Selection,
+  control: ScanControl,
+): Promise<number[]> {
+  const survey = await store.survey();
+  const search = splitSearch(selection);
+  const seqs: number[] = [];
+  let after: number | null = null;
+  do {
+    await pause(control);
+    const { candidates, next } = await survey.scan({ ...search, after, oldestFirst: false });
+    for (const content of candidates) if (matchOf(content, search) !== null) seqs.push(content.seq);
+    after = next;
+  } while (after !== null);
+  return seqs.toReversed();
+}
+
+/** Begins a change like `store.changeMany`, but also accepts a search text. */
+export async function beginChange(
+  store: Store,
+  change: ManyTerms,
+  control: ScanControl,
+): Promise<Many> {
+  const { search: text, ...selection } = change.selection;
+  if (text === undefined) return store.changeMany(change);
+  const seqs = await allMatches(store, targeted(change), control);
+  return store.changeMany({ ...change, selection, search: { text, seqs } });
 }
 
 /** Keeps the rows that match. Payloads can be large, so it reads one at a time. */
@@ -108,13 +151,9 @@ export async function keepMatches<Row extends Listed>(
   search: Search,
   rows: readonly Row[],
 ): Promise<Row[]> {
-  const allows = (wanted: readonly string[], value: string | null): boolean =>
-    wanted.length === 0 || (value !== null && wanted.includes(value));
   const survey = await store.survey();
   const kept: Row[] = [];
   for (const row of rows) {
-    if (!allows(search.correlationId, row.correlation_id)) continue;
-    if (!allows(search.tenantId, row.tenant_id)) continue;
     const [content] = await survey.contents([row.seq], "whole");
     if (content !== undefined && matchOf(content, search) !== null) kept.push(row);
   }

@@ -9,7 +9,7 @@ import { type Filter, selectionIn } from "./filters.ts";
 import { findMessage, type MessageId } from "./message_ids.ts";
 import type { Listing } from "./messages.ts";
 import type { OpenSource } from "./open.ts";
-import { keepMatches, type Search } from "./search.ts";
+import { keepMatches, splitSearch } from "./search.ts";
 
 /** The longest wait. The file system may miss a change, and messages come due without one. */
 const POLL_MS = 1_000;
@@ -86,22 +86,22 @@ export async function* wakeups(
 export async function* watchMessages(
   sources: readonly OpenSource[],
   filter: Filter,
-  options: WatchOptions & { readonly search?: Search | null },
+  options: WatchOptions,
 ): AsyncGenerator<readonly Pick<Listing, "row" | "naming">[]> {
   const marks = new Map<Store, Mark>();
   const outages = new Outages(options);
   for await (const _ of wakeups(sources, options))
     for (const { store, naming, aheadS } of sources) {
-      const selection = selectionIn(filter, aheadS);
+      const search = splitSearch(selectionIn(filter, aheadS));
       for (let hasMore = true; hasMore;) {
         const page = await outages.tolerate(
           store,
-          store.moved(selection, marks.get(store) ?? null),
+          store.moved(search.selection, marks.get(store) ?? null),
         );
         if (page === undefined) break;
         const { mark, more } = page;
-        const rows = options.search
-          ? await outages.tolerate(store, keepMatches(store, options.search, page.rows))
+        const rows = filter.search
+          ? await outages.tolerate(store, keepMatches(store, search, page.rows))
           : page.rows;
         if (rows === undefined) break;
         marks.set(store, mark);

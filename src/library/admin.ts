@@ -1,6 +1,7 @@
 /** The operator's commands as library calls, on either engine. */
 import { currentHolds, isEverything } from "../app/holds.ts";
 import { apply, type MessageChange, whenUnlocked } from "../app/operations.ts";
+import { listPage } from "../app/search.ts";
 import { countRefused, type OperatorOutcome } from "../store/operations.ts";
 import type { Store } from "../store/store.ts";
 import type { HoldScope } from "../store/view.ts";
@@ -39,7 +40,7 @@ export function createAdmin(backend: Backend): Admin {
       const found = ref && (await use((store) => store.find(ref)));
       return found && { ...found.row, history: found.history };
     },
-    list: (filter = {}) => use((store) => store.list(pageOf(withoutDates(filter)))),
+    list: (filter = {}) => use((store) => listPage(store, pageOf(withoutDates(filter)))),
     stats: () => use((store) => store.figures()),
     retry: changer("retry"),
     cancel: changer("cancel"),

@@ -1,36 +1,39 @@
 /** Filters as programs write them: named like the columns, each with one value or several. */
 import type { Database } from "./database.ts";
-import { OutboxError } from "../core/errors.ts";
-import { REASONS, shortReason, STATUSES, type Status } from "../core/lifecycle.ts";
+import { matchOf, searchProblem, splitSearch } from "../app/search.ts";
+import {
+  FILTER_LIST,
+  type Filters,
+  type FilterType,
+  type FilterValues,
+  isRepeatable,
+} from "../core/filters.ts";
+import { REASONS, shortReason, STATUSES } from "../core/lifecycle.ts";
 import { hostClock } from "../platform/host.ts";
 import {
   type Change,
   CHANGEABLE,
+  type ChangeTerms,
   countRefused,
   storedStatus,
-  type Withdrawn,
+  targeted,
 } from "../store/operations.ts";
 import { changeAll } from "../store/sqlite/change.ts";
+import { list } from "../store/sqlite/read.ts";
+import type { Handle } from "../store/sqlite/sqlite.ts";
 import { asOperator } from "../store/sqlite/sync.ts";
-import type { Page, Selection } from "../store/view.ts";
-import { bad, boolean, checkOptions, number, texts, wholeNumber } from "./arguments.ts";
+import { listMatching } from "../store/sqlite/text_search.ts";
+import type { Listed, Page, Selection } from "../store/view.ts";
+import { bad, boolean, type Check, checkOptions, number, texts, wholeNumber } from "./arguments.ts";
 import { onOurs } from "./handle.ts";
 
+type OneOrMany<T> = T extends readonly (infer Each)[] ? Each | T : T;
+type FilterKeys = {
+  readonly [K in keyof Filters]?: OneOrMany<FilterValues[Filters[K]["type"]]> | undefined;
+};
+
 /** Selects dispatches. All given filters must match; for a list, any of its values. */
-export interface Filter {
-  /** `cancelled` and `replaced` select the expired dispatches with that reason. */
-  readonly status?: Status | Withdrawn | readonly (Status | Withdrawn)[] | undefined;
-  readonly kind?: string | readonly string[] | undefined;
-  readonly deliver_to?: string | readonly string[] | undefined;
-  readonly dedup_key?: string | readonly string[] | undefined;
-  readonly ordering_key?: string | readonly string[] | undefined;
-  /** Last word of the latest reason, such as `max_attempts`. */
-  readonly reason?: string | readonly string[] | undefined;
-  /** Its latest transition was at this time or later, epoch seconds. */
-  readonly since?: number | undefined;
-  /** Its latest transition was before this time, epoch seconds. */
-  readonly before?: number | undefined;
-}
+export interface Filter extends FilterKeys {}
 
 /** Selects the dispatches to change. An empty filter is refused; `{ all: true }` selects all. */
 export type ChangeFilter = (Filter & { readonly all?: undefined }) | { readonly all: true };
@@ -44,16 +47,19 @@ export interface Changed {
   readonly refused: number;
 }
 
-const FILTERS = {
-  status: texts,
-  kind: texts,
-  deliver_to: texts,
-  dedup_key: texts,
-  ordering_key: texts,
-  reason: texts,
-  since: number,
-  before: number,
+const CHECK_BY_TYPE: Readonly<Record<FilterType, Check>> = {
+  column: texts,
+  strings: texts,
+  statuses: texts,
+  reasons: texts,
+  time: number,
+  text(value) {
+    if (typeof value !== "string") return "must be a string";
+    return value.trim() === "" ? "must not be blank" : searchProblem(value);
+  },
+  switch: (value) => (value === true ? null : "must be true, or omitted"),
 };
+const FILTERS = Object.fromEntries(FILTER_LIST.map(({ key, type }) => [key, CHECK_BY_TYPE[type]]));
 
 /**
  * Checks a filter. Refuses an empty list: if it counted as no filter, a change would hit too much.
@@ -63,38 +69,27 @@ function selectionOf(filter: Filter): Selection {
   for (const [name, value] of Object.entries(filter))
     if (Array.isArray(value) && value.length === 0)
       throw bad(`${name} must not be empty`, "pass at least one value, or omit it");
-  const {
-    status,
-    kind,
-    deliver_to: to,
-    dedup_key: dedupKey,
-    ordering_key: orderingKey,
-    reason,
-    since,
-    before,
-  } = filter;
-  const statuses = several(status);
-  for (const given of statuses)
+  const selection: Selection = Object.fromEntries(
+    FILTER_LIST.filter(({ key }) => filter[key] !== undefined).map(({ key, field, type }) => [
+      field,
+      isRepeatable(type) ? [filter[key]].flat() : filter[key],
+    ]),
+  );
+  for (const given of selection.status ?? [])
     if (!STATUSES.includes(storedStatus(given)))
-      throw new OutboxError(
-        "data",
-        `invalid status "${given}"`,
-        `valid statuses: ${STATUSES.join(", ")}`,
-      );
+      throw bad(`invalid status "${given}"`, `valid statuses: ${STATUSES.join(", ")}`);
   const words = [...new Set(REASONS.map(shortReason))];
-  for (const given of several(reason))
+  for (const given of selection.reason ?? [])
     if (!words.includes(given))
       throw bad(`invalid reason "${given}"`, `valid reasons: ${words.join(", ")}`);
-  return {
-    status: statuses,
-    kind: several(kind),
-    to: several(to),
-    dedupKey: several(dedupKey),
-    orderingKey: several(orderingKey),
-    reason: several(reason),
-    ...(since === undefined ? {} : { since }),
-    ...(before === undefined ? {} : { before }),
-  };
+  return selection;
+}
+
+/** @internal Lists a page in the caller's transaction, with or without a search text. */
+export function listBy(db: Handle, page: Page): Listed[] {
+  if (page.selection.search === undefined) return list(db, page);
+  const search = splitSearch(page.selection);
+  return listMatching(db, { ...page, ...search }, (content) => matchOf(content, search) !== null);
 }
 
 export interface ChangeOptions {
@@ -112,10 +107,15 @@ export function changeBy(
   change: Change,
   options: ChangeOptions,
 ): Changed {
-  const selection = selectionToChange(filter, change.verb);
+  const { search: text, ...selection } = selectionToChange(filter, change.verb);
   const { actor = "library", dry_run: dryRun = false } = options;
   return onOurs(db, (db) => {
-    const terms = { change, selection, actor, dryRun };
+    let terms: ChangeTerms = { change, selection, actor, dryRun };
+    if (text !== undefined) {
+      const wanted = { ...targeted(terms), search: text };
+      const rows = listBy(db, { selection: wanted, limit: 0, oldestFirst: true, after: null });
+      terms = { ...terms, search: { text, seqs: rows.map(({ seq }) => seq) } };
+    }
     const { changed, refused } = asOperator(
       db,
       hostClock,
@@ -124,11 +124,6 @@ export function changeBy(
     );
     return { changed, refused: countRefused(refused) };
   });
-}
-
-function several<T>(value: T | readonly T[] | undefined): readonly T[] {
-  if (value === undefined) return [];
-  return Array.isArray(value) ? (value as readonly T[]) : [value as T];
 }
 
 /** @throws OutboxError `data` if the filter is empty, invalid or unsuitable for the change */

@@ -1,6 +1,7 @@
 /** What the audit says about each change by an operator. */
 import { shownDestination } from "../core/destination.ts";
 import type { Dispatch } from "../core/dispatch.ts";
+import { filtersIn } from "../core/filters.ts";
 import {
   type Change,
   type ChangeTerms,
@@ -71,27 +72,24 @@ function namesOf(scope: HoldScope | "all"): object {
 
 /** The one entry of a change by filter, with the totals so far. */
 export function manyEntry(
-  { change, selection }: ChangeTerms,
+  { change, selection, search }: ChangeTerms,
   { changed, refused }: Tally,
   now: number,
 ): AuditEntry {
   const totals = { changed, refused: countRefused(refused), ended_at: now };
-  const details = { ...filterOf(selection), ...how(change), ...forcedMark(change), ...totals };
+  const filter = filterOf({ ...selection, ...(search && { search: search.text }) });
+  const details = { ...filter, ...how(change), ...forcedMark(change), ...totals };
   return { action: `dispatch.${change.verb}`, target: null, details };
 }
 
-/** The filter as the audit row shows it, with names of columns. */
+/** The filter by the library's names. The keys that a `Selection` spells differently come last. */
 function filterOf(selection: Selection): object {
-  const { to, dedupKey, orderingKey, ...rest } = selection;
-  const all = {
-    ...rest,
-    deliver_to: to?.map(shownDestination),
-    dedup_key: dedupKey,
-    ordering_key: orderingKey,
-  };
-  const filter = Object.entries(all).filter(
-    ([, value]) => value !== undefined && !(Array.isArray(value) && value.length === 0),
-  );
+  const filter = filtersIn(selection)
+    .toSorted((one, other) => Number(one.key !== one.field) - Number(other.key !== other.field))
+    .map(({ key, field }) => [
+      key,
+      field === "to" ? selection.to?.map(shownDestination) : selection[field],
+    ]);
   return filter.length === 0 ? { all: true } : { filter: Object.fromEntries(filter) };
 }
 

@@ -107,6 +107,8 @@ export function countRefused(refused: Tally["refused"]): number {
  */
 export interface ManyTerms {
   readonly selection: Selection;
+  /** Limits the change to the matches of a text search, oldest first. The text is audited. */
+  readonly search?: { readonly text: string; readonly seqs: readonly number[] };
   readonly change:
     | Exclude<Change, { verb: "retry" }>
     | {
@@ -290,7 +292,7 @@ export function changeAt(now: number, { change, ...terms }: ManyTerms): ChangeTe
 export type Targeted = Selection & { readonly status: NonNullable<Selection["status"]> };
 
 /** Applies the defaults of a verb. A retry skips withdrawn messages unless the filter names them. */
-export function targeted({ change, selection }: ChangeTerms): Targeted {
+export function targeted({ change, selection }: ChangeTerms | ManyTerms): Targeted {
   const { allowed, byDefault } = CHANGEABLE[change.verb];
   const named = selection.status ?? [];
   invariant(

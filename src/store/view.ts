@@ -1,5 +1,6 @@
 /** What a store shows of its content. Times are epoch seconds, by the clock of the database. */
 import type { AdminEvent, Dispatch, Transition } from "../core/dispatch.ts";
+import type { FilterFields } from "../core/filters.ts";
 import type { FailingDestination } from "../diagnostics/causes.ts";
 import type { Explainable, Situation } from "../diagnostics/explain.ts";
 import type { Status } from "../core/lifecycle.ts";
@@ -7,25 +8,10 @@ import type { Status } from "../core/lifecycle.ts";
 /** A dispatch as lists show it: without payload and tokens. */
 export type Listed = Omit<Dispatch, "payload" | "ack_token" | "lock_token" | "traceparent">;
 
-/**
- * A filter. A dispatch matches if it matches every given field. It matches a field with several
- * values if it has one of them.
- */
-export interface Selection {
-  /** `expired` includes `cancelled` and `replaced` dispatches, which can also be selected alone. */
-  readonly status?: readonly (Status | "cancelled" | "replaced")[];
-  readonly kind?: readonly string[];
-  readonly to?: readonly string[];
-  readonly dedupKey?: readonly string[];
-  readonly orderingKey?: readonly string[];
-  /** The last word of the latest reason, such as `max_attempts`. */
-  readonly reason?: readonly string[];
+/** A filter. A store refuses `search`, which `app/search.ts` matches against the content. */
+export interface Selection extends FilterFields {
   /** Leaves out dispatches whose latest reason ends in one of these words. */
   readonly exceptReason?: readonly string[];
-  /** The latest transition was at this time or later, epoch seconds. */
-  readonly since?: number;
-  /** The latest transition was before this time, epoch seconds. */
-  readonly before?: number;
 }
 
 /** One page of a list. Dispatches are in the order in which they were committed. */

@@ -13,6 +13,7 @@ import {
 import type { Operation } from "../app/operations.ts";
 import type { DispatchRef } from "../core/dispatch.ts";
 import { OutboxError } from "../core/errors.ts";
+import { FILTER_LIST, isRepeatable } from "../core/filters.ts";
 import { commandIn, readRef, refOf } from "../core/ref.ts";
 import { copyable } from "../core/text.ts";
 import { flagsOf } from "../diagnostics/fixes.ts";
@@ -35,18 +36,10 @@ const SWITCH = v.pipe(
 );
 
 const SCOPE = { all: SWITCH, to: ONE, kind: ONE, "ordering-key": ONE };
-const MESSAGES = {
-  id: LIST,
-  all: SWITCH,
-  status: LIST,
-  kind: LIST,
-  to: LIST,
-  "dedup-key": LIST,
-  "ordering-key": LIST,
-  reason: LIST,
-  since: ONE,
-  before: ONE,
-};
+const FILTERS = FILTER_LIST.map(
+  ({ flag, type }) => [flag, type === "switch" ? SWITCH : isRepeatable(type) ? LIST : ONE] as const,
+);
+const MESSAGES = { id: LIST, all: SWITCH, ...Object.fromEntries(FILTERS) };
 
 /** Strict, because a request with `db` or `config` must not seem to reach another file. */
 const REQUEST = v.variant("verb", [
@@ -109,13 +102,14 @@ export function readChangeRequest(
   // A number without a source means the first one. A long id may be in any, or in two.
   if (refs.some((ref) => "id" in ref) && sources.length > 1)
     throw new OutboxError("usage", `ID ${ids.join(" ")} requires a source`, "use SOURCE:NUMBER");
-  const operation = operationOf(input, refs, context);
+  const operation = operationOf(input, refs, query, context);
   return { operation, sources: id ? sources.slice(0, 1) : sources };
 }
 
 function operationOf(
   input: v.InferOutput<typeof REQUEST>,
   refs: readonly DispatchRef[],
+  query: URLSearchParams,
   context: Context,
 ): Operation {
   if (input.verb === "seen") return input;
@@ -127,7 +121,7 @@ function operationOf(
       : { verb: "resume", scope: input.all ? "all" : scope };
   }
   const change = parseChange(input.verb, { force: false, ...input });
-  const filter = parseFilter(input, context);
+  const filter = parseFilter([...query], context);
   checkSelection(input.verb, filter, { hasIds: refs.length > 0, all: input.all });
   return refs.length === 0 ? { ...change, filter } : { ...change, refs };
 }

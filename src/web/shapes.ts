@@ -5,8 +5,7 @@
  *     GET api/messages?FILTER&after=CURSOR&upto=CURSOR  Messages
  *     GET api/message?id=shop:12                        Message; 404 if there is none
  *
- * FILTER is the flags of `ls` by name, and they repeat as there: status, kind, to, reason,
- * dedup-key, ordering-key, since, before, source, search, correlation-id, tenant-id.
+ * FILTER is `source` and the flags in `core/filters.ts`, by name. They repeat as they do in `ls`.
  *
  * Times are epoch seconds by the clock of the server's machine. In all text, control characters
  * are written out. Only terms and choices have exact values, because they go back to the server.

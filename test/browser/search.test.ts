@@ -34,12 +34,12 @@ test("the search box finds text and keys, even if they look like IDs", async () 
   await tab.shows("No messages match");
 });
 
-test("a searched list changes only the rows that were checked", async () => {
+test("a searched list has bulk buttons, and with checked rows changes only those", async () => {
   await using shown = await scene(browser);
   const { tab, home, served } = shown;
   await home.enqueue(ORDER, ORDER);
   await tab.go(served.address(`${LIST}&status=pending&search=order`));
-  expect(await tab.text("main [aria-haspopup]")).toBe("");
+  expect(await tab.text("main [aria-haspopup]")).toMatch(/Retry now.*Cancel/s);
   await tab.page.click("thead input");
   await home.enqueue(ORDER);
   await tab.shows("1 newer");

@@ -5,7 +5,9 @@ import { expect, test } from "bun:test";
 import { quoted } from "../../src/core/text.ts";
 import { MEANINGS, offerOf } from "../../src/cli/completion/offers.ts";
 import { COMMANDS } from "../fixtures/cli/commands.ts";
-import { COMMON, FILTERS } from "../../src/cli/args/flags.ts";
+import type { Flag } from "../../src/cli/args/command.ts";
+import { FILTER_FLAGS } from "../../src/cli/args/filters.ts";
+import { COMMON } from "../../src/cli/args/flags.ts";
 import { inProcess } from "./in_process.ts";
 import { BINARY, Place } from "./outbox.ts";
 import { Workstation } from "./running.ts";
@@ -45,7 +47,7 @@ test("every status and reason that is offered is one that ls takes", async () =>
   using place = new Workstation();
   await place.enqueue({});
   for (const name of ["status", "reason"] as const) {
-    const offered = offerOf(name, FILTERS[name]);
+    const offered = offerOf(name, FILTER_FLAGS[name] as Flag);
     expect(offered).toContain(name === "status" ? "dead_letter" : "max_attempts");
     for (const value of offered ?? [])
       await place.here(["ls", `--${name}`, value], {
@@ -56,7 +58,7 @@ test("every status and reason that is offered is one that ls takes", async () =>
 });
 
 test("every status that is offered has a description of its own", () => {
-  expect(offerOf("status", FILTERS.status)).toEqual(Object.keys(MEANINGS));
+  expect(offerOf("status", FILTER_FLAGS["status"] as Flag)).toEqual(Object.keys(MEANINGS));
 });
 
 test("sources are offered in silence, whatever is wrong in the settings", async () => {

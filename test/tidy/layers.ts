@@ -83,7 +83,11 @@ const LAYERS: readonly Layer[] = [
   },
   {
     files: folders("web/page"),
-    may: [folders("web/page"), /^src\/core\/(duration|error_line|text)\.ts$/, /^preact(\/hooks)?$/],
+    may: [
+      folders("web/page"),
+      /^src\/core\/(duration|error_line|filters|text)\.ts$/,
+      /^preact(\/hooks)?$/,
+    ],
     types: [/^src\/web\/\w*shapes\.ts$/],
     why: "the browser only renders what the server computed",
   },

@@ -58,6 +58,9 @@ describe("stepping in", () => {
     ["status=expired", ["retry status=expired&expires-in=1d", "purge status=expired"]],
     ["status=pending", ["retry status=pending", "hold all=", "cancel status=pending"]],
     ["to=a&source=shop", ["hold to=a&source=shop"]],
+    ["status=acked&search=a", ["purge status=acked&search=a"]],
+    ["to=a&search=a", []],
+    ["to=a&tenant-id=a", []],
     ["to=a&to=b", []],
     ["to=a&since=1h", []],
   ])("the list of %j offers %j", (query, offered) => {

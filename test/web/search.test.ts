@@ -161,7 +161,7 @@ test("a change by IDs spans sources and leaves other messages alone", async () =
   await host.type("cancel 3");
   await using server = await Serving.start(host);
   for (const name of ["search", "correlation-id", "tenant-id"])
-    expect(await server.status(`api/preview?verb=cancel&status=pending&${name}=x`)).toBe(400);
+    expect((await server.preview(`verb=cancel&status=pending&${name}=x`)).count).toBe(0);
   const preview = await server.preview("verb=cancel&id=99&id=1&id=1&id=3&id=shop:2");
   expect(preview).toMatchObject({
     count: 2,

@@ -1,22 +1,14 @@
 /** Filters as programs write them: named like the columns, each with one value or several. */
 import type { Database } from "./database.js";
-import { type Status } from "../core/lifecycle.js";
-import { type Change, type Withdrawn } from "../store/operations.js";
+import { type Filters, type FilterValues } from "../core/filters.js";
+import { type Change } from "../store/operations.js";
 import type { Page, Selection } from "../store/view.js";
+type OneOrMany<T> = T extends readonly (infer Each)[] ? Each | T : T;
+type FilterKeys = {
+    readonly [K in keyof Filters]?: OneOrMany<FilterValues[Filters[K]["type"]]> | undefined;
+};
 /** Selects dispatches. All given filters must match; for a list, any of its values. */
-export interface Filter {
-    /** `cancelled` and `replaced` select the expired dispatches with that reason. */
-    readonly status?: Status | Withdrawn | readonly (Status | Withdrawn)[] | undefined;
-    readonly kind?: string | readonly string[] | undefined;
-    readonly deliver_to?: string | readonly string[] | undefined;
-    readonly dedup_key?: string | readonly string[] | undefined;
-    readonly ordering_key?: string | readonly string[] | undefined;
-    /** Last word of the latest reason, such as `max_attempts`. */
-    readonly reason?: string | readonly string[] | undefined;
-    /** Its latest transition was at this time or later, epoch seconds. */
-    readonly since?: number | undefined;
-    /** Its latest transition was before this time, epoch seconds. */
-    readonly before?: number | undefined;
+export interface Filter extends FilterKeys {
 }
 /** Selects the dispatches to change. An empty filter is refused; `{ all: true }` selects all. */
 export type ChangeFilter = (Filter & {
@@ -52,3 +44,4 @@ export interface ListFilter extends Filter {
     readonly after?: number | undefined;
 }
 export declare function pageOf(filter: ListFilter): Page;
+export {};

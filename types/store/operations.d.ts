@@ -91,6 +91,11 @@ export declare function countRefused(refused: Tally["refused"]): number;
  */
 export interface ManyTerms {
     readonly selection: Selection;
+    /** Limits the change to the matches of a text search, oldest first. The text is audited. */
+    readonly search?: {
+        readonly text: string;
+        readonly seqs: readonly number[];
+    };
     readonly change: Exclude<Change, {
         verb: "retry";
     }> | {
@@ -187,7 +192,7 @@ export type Targeted = Selection & {
     readonly status: NonNullable<Selection["status"]>;
 };
 /** Applies the defaults of a verb. A retry skips withdrawn messages unless the filter names them. */
-export declare function targeted({ change, selection }: ChangeTerms): Targeted;
+export declare function targeted({ change, selection }: ChangeTerms | ManyTerms): Targeted;
 export declare function noProgress(candidates: readonly number[], startedAt: number): Progress;
 /** Returns the terms for the next dispatch that changes. */
 export declare function nextTerms({ change, actor }: ChangeTerms, { changed, startedAt }: Progress, now: number): RetryTerms;

@@ -4,9 +4,9 @@ import type { Args } from "../args/args.ts";
 import { changeMessages } from "../screens/change.ts";
 import type { Io } from "../terminal/io.ts";
 import { type Arguments, handler } from "../args/command.ts";
+import { FILTERS_OR_ALL } from "../args/filters.ts";
 import {
   DRY_RUN,
-  FILTERS_OR_ALL,
   FILTER_HELP,
   FORCE,
   IDS_OR_FILTER,

@@ -1,7 +1,7 @@
 /** `outbox ls`: lists messages, without payload and token. */
 import { defineCommand } from "citty";
 import { sourceOfId, sourcesToLookAt } from "../../app/databases.ts";
-import { filterInput, parseFilter } from "../../app/filters.ts";
+import { parseFilter } from "../../app/filters.ts";
 import {
   getBacklog,
   type Listing,
@@ -10,7 +10,6 @@ import {
   streamMessages,
 } from "../../app/messages.ts";
 import type { OpenSource } from "../../app/open.ts";
-import { parseSearch } from "../../app/search.ts";
 import { lenientSettings } from "../../app/settings.ts";
 import { type Inspector, createInspector } from "../../app/surroundings.ts";
 import type { DispatchRef } from "../../core/dispatch.ts";
@@ -20,7 +19,8 @@ import { type GivenRef, readRef } from "../../core/ref.ts";
 import type { Args } from "../args/args.ts";
 import { type Arguments, handler } from "../args/command.ts";
 import { contextOf } from "../args/context.ts";
-import { FILTERS, JSON_FLAG } from "../args/flags.ts";
+import { FILTER_FLAGS, filterInput } from "../args/filters.ts";
+import { JSON_FLAG } from "../args/flags.ts";
 import { wholeNumber } from "../args/values.ts";
 import { interruptedCode, OK } from "../exit.ts";
 import { listedJson } from "../screens/dispatch_json.ts";
@@ -58,27 +58,7 @@ export default defineCommand<Arguments>({
     exits: [1, 65, 74, 75, 77, 78, 130, 143],
   },
   args: {
-    ...FILTERS,
-    "correlation-id": {
-      type: "string",
-      multiple: true,
-      valueHint: "ID",
-      description: "Filter by correlation ID",
-      group: "Filters",
-    },
-    "tenant-id": {
-      type: "string",
-      multiple: true,
-      valueHint: "ID",
-      description: "Filter by tenant ID",
-      group: "Filters",
-    },
-    search: {
-      type: "string",
-      valueHint: "TEXT",
-      description: "Filter by text in the body or keys",
-      group: "Filters",
-    },
+    ...FILTER_FLAGS,
     limit: {
       type: "string",
       valueHint: "N",
@@ -104,11 +84,6 @@ const DEFAULT_LIMIT = 50;
 async function run(args: Args, io: Io): Promise<number> {
   const context = contextOf(args, io);
   const selection = parseFilter(filterInput(args), context);
-  const search = parseSearch({
-    search: args.text("search"),
-    "correlation-id": args.list("correlation-id"),
-    "tenant-id": args.list("tenant-id"),
-  });
   const limit = wholeNumber(args, "limit", 0) ?? DEFAULT_LIMIT;
   const after = afterOf(args);
   if (args.on("watch")) checkWatch(args, io);
@@ -124,13 +99,7 @@ async function run(args: Args, io: Io): Promise<number> {
       "--after requires --source when there are several sources",
       `use one of ${sources.map(({ name }) => name).join(", ")}`,
     );
-  const options = {
-    selection,
-    search,
-    limit,
-    oldestFirst: args.on("oldest"),
-    after: after?.ref ?? null,
-  };
+  const options = { selection, limit, oldestFirst: args.on("oldest"), after: after?.ref ?? null };
   const inspector = createInspector(context, reading);
   const told = args.on("watch") ? "before" : "after";
   return withSources(sources, context, io, { command: "ls", told }, async (opened) => {
@@ -152,7 +121,6 @@ async function run(args: Args, io: Io): Promise<number> {
       : await printTable(opened, options, inspector, io);
     if (printed > 0) return OK;
     if (after !== null) printNoMore(io);
-    else if (search !== null) await printNoMatch({}, opened, io);
     else if (Object.keys(selection).length > 0) await printNoMatch(selection, opened, io);
     else printNoMessage(opened, io);
     return OK;
@@ -170,7 +138,7 @@ async function printTable(
   if (listings.length === 0) return 0;
   const terminal = io.terminal();
   io.out(listTable(listings, io.clock.now(), terminal));
-  const isUnfiltered = Object.keys(options.selection).length === 0 && !options.search;
+  const isUnfiltered = Object.keys(options.selection).length === 0;
   if (isUnfiltered && terminal.stdout && terminal.stderr)
     printRest(await getBacklog(listings, opened, inspector), opened, io);
   return listings.length;

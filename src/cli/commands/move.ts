@@ -10,7 +10,7 @@ import {
   type Source,
   sourceNamed,
 } from "../../app/databases.ts";
-import { filterInput, parseFilter, selectionIn } from "../../app/filters.ts";
+import { parseFilter, selectionIn } from "../../app/filters.ts";
 import { holdsLostByMove } from "../../app/holds.ts";
 import type { MessageId } from "../../app/message_ids.ts";
 import { moveMessages } from "../../app/move.ts";
@@ -19,6 +19,7 @@ import { openOptions, withStore } from "../../app/open.ts";
 import { checkSelection } from "../../app/operation_input.ts";
 import { scopeText } from "../../app/operation_text.ts";
 import { SHORT_BUSY_MS } from "../../app/operations.ts";
+import { allMatches } from "../../app/search.ts";
 import { lenientSettings } from "../../app/settings.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { count, jsonLine } from "../../core/format.ts";
@@ -35,7 +36,8 @@ import { printNotes } from "../screens/trouble_text.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
 import { type Arguments, handler } from "../args/command.ts";
-import { DRY_RUN, FILTERS_OR_ALL, IDS_OR_FILTER, JSON_FLAG } from "../args/flags.ts";
+import { filterInput, FILTERS_OR_ALL } from "../args/filters.ts";
+import { DRY_RUN, IDS_OR_FILTER, JSON_FLAG } from "../args/flags.ts";
 
 export default defineCommand<Arguments>({
   meta: {
@@ -106,7 +108,10 @@ async function run(given: Args, io: Io): Promise<number> {
     const naming = namingOf(context, settings, database.path);
     return open(database, async (from) => {
       const hasFilter = all || Object.keys(filter).length > 0;
-      const which = hasFilter ? selectionIn(filter, await clockAheadS(from, io)) : null;
+      const selection = hasFilter ? selectionIn(filter, await clockAheadS(from, io)) : null;
+      const which = selection?.search
+        ? await allMatches(from, { status: ["pending", "delivering"], ...selection }, io)
+        : selection;
       return moveAll(
         args,
         io,

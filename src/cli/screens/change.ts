@@ -2,7 +2,7 @@
 import { changeDatabase } from "../../app/bulk_change.ts";
 import type { Context } from "../../app/context.ts";
 import { databaseOf, type Source, sourcesToLookAt } from "../../app/databases.ts";
-import { filterInput, parseFilter } from "../../app/filters.ts";
+import { parseFilter } from "../../app/filters.ts";
 import type { MessageId } from "../../app/message_ids.ts";
 import { obstacleNotes } from "../../app/obstacles.ts";
 import { checkSelection } from "../../app/operation_input.ts";
@@ -32,6 +32,7 @@ import { quoted } from "../../core/text.ts";
 import { countRefused, type OperatorOutcome, type Step } from "../../store/operations.ts";
 import { type Args, withSource } from "../args/args.ts";
 import { contextOf } from "../args/context.ts";
+import { filterInput } from "../args/filters.ts";
 import { withMessageIds } from "../args/message_ids.ts";
 import { exitCode, interruptedCode, OK } from "../exit.ts";
 import type { Io } from "../terminal/io.ts";

@@ -21,9 +21,7 @@ export async function watchTable(
 ): Promise<void> {
   const { stop } = io.interrupts();
   const empty =
-    Object.keys(options.selection).length > 0 || options.search
-      ? "No messages match.\n"
-      : "No messages yet.\n";
+    Object.keys(options.selection).length > 0 ? "No messages match.\n" : "No messages yet.\n";
   let before = "";
   let width = 0;
   let drawnAtMs = Number.NEGATIVE_INFINITY;
@@ -86,11 +84,11 @@ function redrawn(before: string, text: string): string {
 
 export async function watchJson(
   opened: readonly OpenSource[],
-  { selection, search = null }: ListOptions,
+  { selection }: ListOptions,
   io: Io,
 ): Promise<void> {
   const { stop } = io.interrupts();
   const options = { clock: io.clock, stop, warn: (text: string) => warn(io, text) };
-  for await (const batch of watchMessages(opened, selection, { ...options, search }))
+  for await (const batch of watchMessages(opened, selection, options))
     await io.outAsync(batch.map(({ row, naming }) => jsonLine(listedJson(row, naming))).join(""));
 }

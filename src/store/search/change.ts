@@ -1,4 +1,5 @@
 /** Counts what a change by filter would do. A dry run decides row by row; this decides by groups. */
+import { filtersIn } from "../../core/filters.ts";
 import type { Status } from "../../core/lifecycle.ts";
 import { against, changeAt, nextTerms, noProgress, targeted } from "../operations.ts";
 import type { Foreseen, ForeseeTerms } from "./search.ts";
@@ -131,8 +132,8 @@ async function sampleOfPurge(
   reach: Reach,
 ): Promise<Sample | null> {
   if (status !== "delivered" && status !== "acked") return null;
-  const lists = Object.values({ ...selection, status: [] }).filter((each) => Array.isArray(each));
-  if (lists.some((values) => values.length > 0)) return null;
+  if (filtersIn(selection).some(({ key, type }) => key !== "status" && type !== "time"))
+    return null;
   const part = await measured(tables, status, selection, { ...reach, lookedUp: reach.walked });
   if (part.isInReach) return null;
   const count = `SELECT count(*) FROM ${tables.by("dispatch_finished")}

@@ -1,5 +1,6 @@
 /** Reads the content of messages. It has no index, so a search scans the table in small steps. */
 import { LISTED } from "../columns.ts";
+import type { Where } from "../selection.ts";
 import type { Content, ScanStep, ScanOptions, Searched } from "./search.ts";
 import { BETWEEN } from "./messages.ts";
 import { filterOf, type Reach, type Tables } from "./tables.ts";
@@ -13,7 +14,8 @@ const HEAD_LENGTH = 20_000;
 
 export async function scan(tables: Tables, options: ScanOptions, reach: Reach): Promise<ScanStep> {
   const { after, oldestFirst, words } = options;
-  const { where, params } = conditionOf(tables, options);
+  const { where, params } = filterOf(tables, options.selection);
+  const text = mayContain(words, (column) => tables.caseless(column));
   const order = `ORDER BY seq ${oldestFirst ? "ASC" : "DESC"}`;
   const size = await tables.payloadBytes();
   for (let limit = reach.near; ;) {
@@ -36,33 +38,22 @@ export async function scan(tables: Tables, options: ScanOptions, reach: Reach): 
     if (bytes === 0) return { candidates: [], next };
     const candidates = await tables.all<Content>(
       `SELECT ${COLUMNS}, payload FROM ${tables.by(null)}
-       WHERE ${BETWEEN} AND CASE WHEN ${where} THEN ${mayContain(tables)} END ${order}`,
-      { ...params, low, high, pattern: `%${words.join("%")}%`, escape: "%\\u00" },
+       WHERE ${BETWEEN} AND CASE WHEN ${where} THEN ${text.where} END ${order}`,
+      { ...params, ...text.params, low, high },
     );
     return { candidates, next };
   }
 }
 
-function conditionOf(tables: Tables, options: ScanOptions): ReturnType<typeof filterOf> {
-  const filter = filterOf(tables, options.selection);
-  const [terms, params] = [[filter.where], { ...filter.params }];
-  const exact = { correlation_id: options.correlationId, tenant_id: options.tenantId };
-  for (const [column, values] of Object.entries(exact)) {
-    if (values.length === 0) continue;
-    terms.push(`${column} IN (${values.map((_, at) => `$${column}${at}`).join(", ")})`);
-    for (const [at, value] of values.entries()) params[`${column}${at}`] = value;
-  }
-  return { where: terms.join(" AND "), params };
-}
-
 /** JSON may spell letters and digits as escapes from `\u0030` up, so such rows always qualify. */
-function mayContain(tables: Tables): string {
+export function mayContain(words: readonly string[], caseless: Tables["caseless"]): Where {
   // Without the token, not even the duration of a search depends on it.
   const payload = `CASE WHEN ack_token IS NULL THEN payload ELSE replace(payload, ack_token, '') END`;
-  const matches = [...KEYS, payload].map((text) => `${tables.caseless(text)} LIKE $pattern`);
+  const matches = [...KEYS, payload].map((text) => `${caseless(text)} LIKE $pattern`);
   const escapes = (digit: string): string => `payload LIKE ($escape || '${digit}%') ESCAPE '!'`;
-  return `${matches.join(" OR ")}
+  const where = `${matches.join(" OR ")}
     OR (${escapes("")} AND (${["3", "4", "5", "6", "7"].map(escapes).join(" OR ")}))`;
+  return { where, params: { pattern: `%${words.join("%")}%`, escape: "%\\u00" } };
 }
 
 export function contents(

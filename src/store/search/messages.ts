@@ -1,5 +1,6 @@
 /** Finds and counts the dispatches of a selection, and reads a limited number of rows for it. */
 import { isWithdrawn } from "../operations.ts";
+import { filtersIn } from "../../core/filters.ts";
 import { type Status, STATUSES } from "../../core/lifecycle.ts";
 import { LISTED } from "../columns.ts";
 import type { Count, Searched, SearchTerms } from "./search.ts";
@@ -76,11 +77,8 @@ export async function counts(
   selection: Selection,
   reach: Reach,
 ): Promise<Record<Status, Count>> {
-  const { status: named = [], since, before, ...lists } = selection;
-  const isNarrowed =
-    named.some(isWithdrawn) ||
-    (since ?? before) !== undefined ||
-    Object.values(lists).some((values) => values.length > 0);
+  const { status: named = [], ...others } = selection;
+  const isNarrowed = named.some(isWithdrawn) || filtersIn(others).length > 0;
   const totals = await tables.totals();
   const found = new Map<Status, Count>();
   for (const status of STATUSES) {

@@ -78,8 +78,6 @@ export interface Searched {
 export interface ScanOptions extends Omit<Page, "limit"> {
   /** Runs of lowercase ASCII letters and digits that every match contains, in this order. */
   readonly words: readonly string[];
-  readonly correlationId: readonly string[];
-  readonly tenantId: readonly string[];
 }
 
 export interface ScanStep {

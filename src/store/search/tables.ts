@@ -1,8 +1,10 @@
 /** The ways in which a survey reaches its rows. Both engines understand this SQL. */
+import { filtersIn } from "../../core/filters.ts";
 import { EDGES, shortReason, type Status, STATUSES } from "../../core/lifecycle.ts";
 import { reasonCodes } from "../columns.ts";
 import { matchesDedupKey } from "../fanout.ts";
 import { storedStatus } from "../operations.ts";
+import type { Where } from "../selection.ts";
 import type { Searched } from "./search.ts";
 import type { Selection } from "../view.ts";
 
@@ -23,7 +25,7 @@ export interface Tables {
   payloadBytes(): Promise<string>;
   /** Wraps a text expression so that LIKE with a lowercase pattern ignores ASCII case. */
   caseless(text: string): string;
-  whereOf(selection: Selection): { readonly where: string; readonly params: Params };
+  whereOf(selection: Selection): Where;
   all<Row>(sql: string, params?: Params): Promise<Row[]>;
   /** Like `all`, for dispatches as lists show them. */
   listed(sql: string, params: Params): Promise<Searched["rows"]>;
@@ -68,6 +70,9 @@ export function statusesOf({ status = [], reason = [] }: Selection): readonly St
   return STATUSES.filter((each) => named.includes(each) && edges.some(({ to }) => to === each));
 }
 
+/** The filters whose columns are in the index of dead letters. */
+const IN_DEAD_INDEX = new Set(["status", "kind", "to", "orderingKey", "reason", "since", "before"]);
+
 /** Chooses the index that leads to the fewest rows of the table. */
 function partOf(tables: Tables, status: Status, selection: Selection): Part {
   const { dedupKey = [] } = selection;
@@ -79,11 +84,12 @@ function partOf(tables: Tables, status: Status, selection: Selection): Part {
         AND (status = '${status}') IS TRUE`;
     return { status, from, params, isCovered: false, order: "dedup_key" };
   }
-  if (status !== "dead_letter") return byTime(tables, status, selection);
+  const isCovered = filtersIn(selection).every(({ field }) => IN_DEAD_INDEX.has(field));
+  if (status !== "dead_letter" || !isCovered) return byTime(tables, status, selection);
   const codes = reasonCodes(selection.reason);
   const from = `${tables.by("dispatch_dead_to")} WHERE status = 'dead_letter'
     ${codes.length === 0 ? "" : `AND reason_code IN ('${codes.join("', '")}')`}`;
-  return { status, from, params: {}, isCovered: true, order: "reason_code DESC" };
+  return { status, from, params: {}, isCovered, order: "reason_code DESC" };
 }
 
 /** A time beyond all that a row can have. */
@@ -121,7 +127,7 @@ export async function measured(
 }
 
 /** Returns a condition for which no planner leaves the chosen index. */
-export function filterOf(tables: Tables, selection: Selection): ReturnType<Tables["whereOf"]> {
+export function filterOf(tables: Tables, selection: Selection): Where {
   const { where, params } = tables.whereOf(selection);
   return { where: `(${where}) IS TRUE`, params };
 }

@@ -32,7 +32,8 @@ import {
 } from "../operations.ts";
 import type { Dispatch, DispatchRef } from "../../core/dispatch.ts";
 import { amend, record } from "./audit.ts";
-import { byRef, whereOf } from "./read.ts";
+import { byRef } from "./read.ts";
+import { whereOf } from "./selection.ts";
 import { type Handle, type Params, statement } from "./sqlite.ts";
 import type { Clock } from "../../core/clock.ts";
 import type { Status } from "../../core/lifecycle.ts";
@@ -342,7 +343,7 @@ const PAGE = 64;
 
 /** Finds the candidates. Only reads. */
 function begin(db: Handle, terms: ChangeTerms, now: number): Progress {
-  return noProgress(candidates(db, targeted(terms)), now);
+  return noProgress(terms.search?.seqs ?? candidates(db, targeted(terms)), now);
 }
 
 /**

@@ -24,7 +24,7 @@ import {
 import type { Selection } from "../view.ts";
 import { record } from "./audit.ts";
 import { putBack, removeDispatch } from "./change.ts";
-import { whereOf } from "./read.ts";
+import { whereOf } from "./selection.ts";
 import { insertMessage } from "./insert.ts";
 import { COLUMNS, type Handle, sqliteCode, statement } from "./sqlite.ts";
 import type { Operation } from "../operations.ts";

@@ -4,12 +4,11 @@
 import type { Claimed, Listed, Page, Selection, Waiting } from "../view.ts";
 import type { AdminEvent, Dispatch, DispatchRef, Transition } from "../../core/dispatch.ts";
 import { FREE, type Situation } from "../../diagnostics/explain.ts";
-import { LISTED, reasonCodes } from "../columns.ts";
-import { matchesDedupKey } from "../fanout.ts";
+import { LISTED } from "../columns.ts";
 import { dueCount, EXACT_BACKLOG } from "../obstacles.ts";
-import { isWithdrawn } from "../operations.ts";
 import { LIMIT_ENDS, nextStart, paceParams, type PaceTerms } from "./pace.ts";
-import { BASELINE_COLUMNS, COLUMNS, type Handle, type Params, statement } from "./sqlite.ts";
+import { whereOf } from "./selection.ts";
+import { BASELINE_COLUMNS, COLUMNS, type Handle, statement } from "./sqlite.ts";
 
 /** Also reads a released schema, because a read-only database cannot be migrated. */
 export function byRef(db: Handle, ref: DispatchRef): Dispatch | null {
@@ -51,8 +50,11 @@ export function audit(db: Handle, id: string): AdminEvent[] {
 }
 
 /** A page of dispatches in the order of `seq`, in which they were committed. */
-export function list(db: Handle, page: Page): Listed[] {
-  const { where, params } = whereOf(page.selection);
+export function list(
+  db: Handle,
+  page: Page,
+  { where, params } = whereOf(page.selection),
+): Listed[] {
   const order = page.oldestFirst ? "ASC" : "DESC";
   const after = page.after === null ? "" : `AND seq ${page.oldestFirst ? ">" : "<"} $after`;
   return statement<Listed>(
@@ -242,49 +244,4 @@ export function situated<Row extends Placed>(
   ).all({ seqs: JSON.stringify(waiting), now });
   const bySeq = new Map(found.map(({ seq, ...situation }) => [seq, situation]));
   return rows.map((row) => ({ ...row, ...(bySeq.get(row.seq) ?? FREE) }));
-}
-
-/** Makes the condition of a WHERE clause from the filters. */
-export function whereOf(selection: Selection): { readonly where: string; readonly params: Params } {
-  const terms: string[] = [];
-  const params: Params = {};
-  const anyOf = (expression: string, name: string, values: readonly string[] | undefined): void => {
-    if (values === undefined || values.length === 0) return;
-    terms.push(`${expression} IN (SELECT value FROM json_each($${name}))`);
-    params[name] = JSON.stringify(values);
-  };
-  const { status = [] } = selection;
-  const withdrawn = reasonCodes(status.filter(isWithdrawn));
-  if (withdrawn.length > 0) {
-    terms.push(
-      `(
-        status IN (SELECT value FROM json_each($status))
-        OR (status = 'expired' AND reason_code IN ('${withdrawn.join("', '")}')))`,
-    );
-    params["status"] = JSON.stringify(status);
-  } else anyOf("status", "status", status);
-  anyOf("kind", "kind", selection.kind);
-  anyOf("deliver_to", "deliver_to", selection.to);
-  if (selection.dedupKey !== undefined && selection.dedupKey.length > 0) {
-    terms.push(`dedup_key IN (SELECT keyed.dedup_key FROM json_each($dedup_key) wanted
-      CROSS JOIN main.dispatch_outbox keyed INDEXED BY dispatch_dedup
-      WHERE ${matchesDedupKey("keyed.dedup_key", "wanted.value")})`);
-    params["dedup_key"] = JSON.stringify(selection.dedupKey);
-  }
-  anyOf("ordering_key", "ordering_key", selection.orderingKey);
-  anyOf("reason_code", "reason", reasonCodes(selection.reason));
-  anyOf("reason_code NOT", "except_reason", reasonCodes(selection.exceptReason));
-  // A message that was replaced while running does not have that reason yet. Other statuses skip
-  // the check, which would keep SQLite from using a covering index.
-  if (status.includes("delivering") && selection.exceptReason?.includes("replaced"))
-    terms.push("replaced_by IS NULL");
-  if (selection.since !== undefined) {
-    terms.push("updated_at >= $since");
-    params["since"] = selection.since;
-  }
-  if (selection.before !== undefined) {
-    terms.push("updated_at < $before");
-    params["before"] = selection.before;
-  }
-  return { where: terms.length === 0 ? "TRUE" : terms.join(" AND "), params };
 }

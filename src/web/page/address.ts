@@ -2,6 +2,7 @@
  * Reads and writes the addresses of the views. They differ only in the query, so a proxy may serve
  * the page under any path.
  */
+import { setsFilter } from "../../core/filters.ts";
 import type { Range, Terms } from "../shapes.ts";
 
 /** Flags of `ls` with their values. A flag may repeat. */
@@ -14,30 +15,14 @@ export type Place =
 
 export const RANGES: readonly Range[] = ["hour", "day", "week"];
 
-/** Only lists accept these. A change cannot select messages by them. */
-const SEARCH_NAMES = ["search", "correlation-id", "tenant-id"];
-
-/** Only these pass from an address to a change, so a link cannot smuggle in another flag. */
-const FILTER_NAMES = [
-  "status",
-  "source",
-  "kind",
-  "to",
-  "reason",
-  "dedup-key",
-  "ordering-key",
-  "since",
-  "before",
-  ...SEARCH_NAMES,
-];
-
 export function placeOf(search: string): Place {
   const query = new URLSearchParams(search);
   const id = query.get("id");
   if (id) return { view: "message", id, orSearch: query.get("or") === "search" };
   if (query.get("view") === "messages") {
+    // Only these pass from the URL to a change, so a link cannot smuggle in another flag.
     const filter = [...query].filter(
-      ([name, value]) => FILTER_NAMES.includes(name) && value !== "",
+      ([name, value]) => setsFilter([name, value]) || (name === "source" && value !== ""),
     );
     return { view: "messages", filter, after: query.get("after") || null };
   }
@@ -49,7 +34,7 @@ export function listAddress(filter: Filter): string {
 }
 
 export function isSearch(filter: Filter): boolean {
-  return filter.some(([name]) => SEARCH_NAMES.includes(name));
+  return filter.some(([name]) => name === "search");
 }
 
 /** Text that could be a message ID opens that message if it exists. */

@@ -1,7 +1,7 @@
 /** The changes that the page proposes. The server decides what each of them would do. */
 import type { Preview, Verb } from "../change_shapes.ts";
 import type { Remedy, Row } from "../shapes.ts";
-import { type Filter, isSearch, onlyValue } from "./address.ts";
+import { type Filter, onlyValue } from "./address.ts";
 
 export interface Step {
   readonly label: string;
@@ -13,7 +13,6 @@ const HOLD_SCOPES = ["to", "kind", "ordering-key"];
 
 /** Returns the buttons above a list. Each acts on the whole filter, not on the rows that show. */
 export function stepsFor(filter: Filter): readonly Step[] {
-  if (isSearch(filter)) return [];
   const step = (label: string, verb: Verb, terms = filter): Step => ({ label, verb, terms });
   const purge = step("Delete", "purge");
   switch (onlyValue(filter, "status")) {

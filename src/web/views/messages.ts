@@ -1,19 +1,14 @@
 /** The list of messages: what `ls` prints, page by page, with counts. */
 import * as v from "valibot";
 import { namingByPath, type Source } from "../../app/databases.ts";
-import { type Filter, type FilterInput, parseFilter, selectionIn } from "../../app/filters.ts";
+import { type Filter, parseFilter, selectionIn } from "../../app/filters.ts";
 import type { OpenSource, Unopened } from "../../app/open.ts";
-import {
-  type Matches,
-  parseSearch,
-  type Search,
-  searchMessages,
-  withPreviews,
-} from "../../app/search.ts";
+import { type Matches, searchMessages, withPreviews } from "../../app/search.ts";
 import { knownSources, wrongSettings } from "../../app/status.ts";
 import { type Inspector, createInspector, surroundingsOf } from "../../app/surroundings.ts";
 import type { Clock } from "../../core/clock.ts";
 import { OutboxError } from "../../core/errors.ts";
+import { setsFilter } from "../../core/filters.ts";
 import { shortened } from "../../core/format.ts";
 import { death, REASONS, shortReason, type Status, STATUSES } from "../../core/lifecycle.ts";
 import { escapeControls, isAddress } from "../../core/text.ts";
@@ -36,7 +31,6 @@ const SEARCH_MS = 50;
 const NEWER_MS = 20;
 
 interface Asked {
-  readonly search: Search | null;
   readonly mayChange: boolean;
   readonly filter: Filter;
   readonly after: Cursor;
@@ -55,29 +49,19 @@ interface Part {
   readonly destinations: readonly string[];
 }
 
-/** An empty form field is no filter. PostgreSQL rejects NUL, and no command line can contain it. */
-const list = v.pipe(
-  v.array(v.pipe(v.string(), v.excludes("\0", "filters cannot contain NUL characters"))),
-  v.filterItems((text) => text !== ""),
-);
-const one = v.pipe(list, single);
 const QUERY = v.object({
-  ...v.entriesFromList(["status", "kind", "to", "dedup-key", "ordering-key", "reason"], list),
-  since: one,
-  before: one,
-  search: one,
-  "correlation-id": list,
-  "tenant-id": list,
-  source: list,
+  source: v.pipe(
+    v.array(v.string()),
+    v.filterItems((text) => text !== ""),
+  ),
   after: single,
   upto: single,
-} satisfies Record<keyof FilterInput, unknown> & v.ObjectEntries);
+});
 
 /** @throws OutboxError `usage` for a filter that `ls` refuses too */
 export async function messagesView(reader: Reader, query: URLSearchParams): Promise<Messages> {
   const input = parseQuery(QUERY, query);
-  const filter = parseFilter(input, reader.context);
-  const search = parseSearch(input);
+  const filter = parseFilter([...query].filter(setsFilter), reader.context);
   const [after, upto] = [new Cursor(input.after ?? null), new Cursor(input.upto ?? null)];
   const inspector = createInspector(reader.context);
   const sources = await knownSources(inspector);
@@ -85,7 +69,7 @@ export async function messagesView(reader: Reader, query: URLSearchParams): Prom
     chosen(sources, input.source),
     (source) => {
       const mayChange = !reader.frame([source]).isReadOnly;
-      return partOf(source, { filter, search, after, upto, mayChange }, inspector);
+      return partOf(source, { filter, after, upto, mayChange }, inspector);
     },
   );
   for (const { source, top } of parts) upto.set(source, top);
@@ -128,9 +112,9 @@ async function partOf(source: OpenSource, asked: Asked, inspector: Inspector): P
   const top = asked.upto.get(source) ?? (await survey.top());
   const after = asked.after.get(source) ?? top + 1;
   const page = { selection, limit: PAGE_ROWS + 1, after, oldestFirst: false };
-  const { matches, ...numbers } = await (asked.search === null
+  const { matches, ...numbers } = await (selection.search === undefined
     ? byFilter(store, page, top)
-    : byContent(store, { ...page, top }, asked.search, inspector.context.clock));
+    : byContent(store, { ...page, top }, inspector.context.clock));
   return {
     source,
     top,
@@ -162,12 +146,11 @@ async function byFilter(store: Store, page: Page, top: number): Promise<Results>
 async function byContent(
   store: Store,
   { top, ...page }: Page & { readonly top: number },
-  search: Search,
   clock: Clock,
 ): Promise<Results> {
   const startMs = clock.monotonicMs();
   const within = (limitMs: number, range: Page): Promise<Matches> =>
-    searchMessages(store, search, range, () => clock.monotonicMs() - startMs >= limitMs);
+    searchMessages(store, range, () => clock.monotonicMs() - startMs >= limitMs);
   const isPartial = ({ rows, stoppedAt }: Matches): boolean =>
     stoppedAt !== null || rows.length === page.limit;
   const newer = await within(NEWER_MS, { ...page, after: top, oldestFirst: true });

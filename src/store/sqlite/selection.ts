@@ -1,0 +1,34 @@
+/** Turns the filters of a selection into SQL. A list is one parameter, so statements are reused. */
+import { reasonCodes } from "../columns.ts";
+import { matchesDedupKey } from "../fanout.ts";
+import { isWithdrawn } from "../operations.ts";
+import { type Dialect, type Where, whereIn } from "../selection.ts";
+import type { Selection } from "../view.ts";
+
+const anyOf: Dialect["anyOf"] = (expression, values, bind) =>
+  `${expression} IN (SELECT value FROM json_each(${bind(JSON.stringify(values))}))`;
+
+const SQLITE: Dialect = {
+  anyOf,
+  notReplaced: "replaced_by IS NULL",
+  conditions: {
+    status(statuses, bind) {
+      const stored = anyOf("status", statuses, bind);
+      const withdrawn = reasonCodes(statuses.filter(isWithdrawn));
+      if (withdrawn.length === 0) return stored;
+      return `(${stored} OR (status = 'expired' AND reason_code IN ('${withdrawn.join("', '")}')))`;
+    },
+    to: (destinations, bind) => anyOf("deliver_to", destinations, bind),
+    dedupKey: (keys, bind) =>
+      `dedup_key IN (SELECT keyed.dedup_key FROM json_each(${bind(JSON.stringify(keys))}) wanted
+        CROSS JOIN main.dispatch_outbox keyed INDEXED BY dispatch_dedup
+        WHERE ${matchesDedupKey("keyed.dedup_key", "wanted.value")})`,
+    reason: (words, bind) => anyOf("reason_code", reasonCodes(words), bind),
+    since: (time, bind) => `updated_at >= ${bind(time)}`,
+    before: (time, bind) => `updated_at < ${bind(time)}`,
+  },
+};
+
+export function whereOf(selection: Selection): Where {
+  return whereIn(SQLITE, selection);
+}

@@ -1,0 +1,33 @@
+/** Searches text synchronously, because the library may be in the caller's transaction. */
+import { mayContain } from "../search/content.ts";
+import type { Content, ScanOptions } from "../search/search.ts";
+import type { Listed, Page } from "../view.ts";
+import { byRef, list } from "./read.ts";
+import { whereOf } from "./selection.ts";
+import type { Handle } from "./sqlite.ts";
+
+const CHUNK = 500;
+
+/** Lists the messages of a page that match. Payloads can be large, so it reads one at a time. */
+export function listMatching(
+  db: Handle,
+  page: Page & ScanOptions,
+  isMatch: (content: Content) => boolean,
+): Listed[] {
+  const filter = whereOf(page.selection);
+  // The caller's connection may have made LIKE case-sensitive.
+  const text = mayContain(page.words, (column) => `lower(${column})`);
+  const where = `${filter.where} AND (${text.where})`;
+  const params = { ...filter.params, ...text.params };
+  const rows: Listed[] = [];
+  for (let { after } = page; ;) {
+    const candidates = list(db, { ...page, after, limit: CHUNK }, { where, params });
+    for (const row of candidates) {
+      const content = byRef(db, { seq: row.seq });
+      if (content !== null && isMatch(content)) rows.push(row);
+      if (page.limit > 0 && rows.length === page.limit) return rows;
+      after = row.seq;
+    }
+    if (candidates.length < CHUNK) return rows;
+  }
+}

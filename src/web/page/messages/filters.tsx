@@ -98,6 +98,7 @@ function canShow({ name, choices }: Control, filter: Filter): boolean {
 }
 
 function termText([name, value]: Filter[number], { now }: Messages): string {
+  if (value === "") return name.replace("-", " ");
   const isEpoch = ["since", "before"].includes(name) && /^\d{9,11}(\.\d{1,9})?$/.test(value);
   return `${name.replace("-", " ")}: ${isEpoch ? momentOf(Number(value), now) : escapeControls(value)}`;
 }

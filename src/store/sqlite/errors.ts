@@ -80,7 +80,7 @@ const OF_THE_PROGRAM = [
 function isOfTheProgram({ message }: Error, code: number): boolean {
   if (code !== CONSTRAINT) return false;
   const check = /^CHECK constraint failed: (.+)$/.exec(message)?.[1];
-  if (check !== undefined) return !SCHEMA.includes(`CONSTRAINT ${check} CHECK`);
+  if (check !== undefined) return !SCHEMA.match(/(?<=CONSTRAINT )\w+/g)?.includes(check);
   if (message.startsWith(RAISED.prefix)) return false;
   return !/\b(?:dispatch_\w+|status_transitions|admin_events)\.\w+/.test(message);
 }

@@ -3,6 +3,7 @@
  */
 import type { Claimed, Listed, Page, Selection, Waiting } from "../view.ts";
 import type { AdminEvent, Dispatch, DispatchRef, Transition } from "../../core/dispatch.ts";
+import { fieldsWith } from "../../core/fields.ts";
 import { FREE, type Situation } from "../../diagnostics/explain.ts";
 import { LISTED } from "../columns.ts";
 import { dueCount, EXACT_BACKLOG } from "../obstacles.ts";
@@ -21,8 +22,9 @@ export function byRef(db: Handle, ref: DispatchRef): Dispatch | null {
   try {
     return select(COLUMNS);
   } catch (error) {
-    if (!String(error).includes("no such column: traceparent")) throw error;
-    return select(`${BASELINE_COLUMNS}, NULL AS traceparent`);
+    const added = fieldsWith("added");
+    if (!added.some((field) => String(error).includes(`no such column: ${field}`))) throw error;
+    return select(`${BASELINE_COLUMNS}, NULL AS ${added.join(", NULL AS ")}`);
   }
 }
 

@@ -25,6 +25,7 @@ export const SLOW: readonly string[] = [
   // Every command, or every kind of bad input, in turn
   "hostile/",
   "postgres/hidden_passwords.test.ts",
+  "cli/filters.test.ts",
   "cli/settings.test.ts",
   "cli/suggestions.test.ts",
   // Runners and locks in real time

@@ -141,8 +141,8 @@ export async function beginChange(
 ): Promise<Many> {
   const { search: text, ...selection } = change.selection;
   if (text === undefined) return store.changeMany(change);
-  const seqs = await allMatches(store, targeted(change), control);
-  return store.changeMany({ ...change, selection, search: { text, seqs } });
+  const matches = await allMatches(store, targeted(change), control);
+  return store.changeMany({ ...change, selection, matches });
 }
 
 /** Keeps the rows that match. Payloads can be large, so it reads one at a time. */

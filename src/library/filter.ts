@@ -114,7 +114,7 @@ export function changeBy(
     if (text !== undefined) {
       const wanted = { ...targeted(terms), search: text };
       const rows = listBy(db, { selection: wanted, limit: 0, oldestFirst: true, after: null });
-      terms = { ...terms, search: { text, seqs: rows.map(({ seq }) => seq) } };
+      terms = { ...terms, matches: rows.map(({ seq }) => seq) };
     }
     const { changed, refused } = asOperator(
       db,

@@ -72,12 +72,13 @@ function namesOf(scope: HoldScope | "all"): object {
 
 /** The one entry of a change by filter, with the totals so far. */
 export function manyEntry(
-  { change, selection, search }: ChangeTerms,
+  { change, selection, matches }: ChangeTerms,
   { changed, refused }: Tally,
   now: number,
 ): AuditEntry {
   const totals = { changed, refused: countRefused(refused), ended_at: now };
-  const filter = filterOf({ ...selection, ...(search && { search: search.text }) });
+  // A search text is a part of the bodies, which a purge must erase.
+  const filter = filterOf({ ...selection, ...(matches && { search: "[hidden]" }) });
   const details = { ...filter, ...how(change), ...forcedMark(change), ...totals };
   return { action: `dispatch.${change.verb}`, target: null, details };
 }

@@ -107,8 +107,8 @@ export function countRefused(refused: Tally["refused"]): number {
  */
 export interface ManyTerms {
   readonly selection: Selection;
-  /** Limits the change to the matches of a text search, oldest first. The text is audited. */
-  readonly search?: { readonly text: string; readonly seqs: readonly number[] };
+  /** Limits the change to the matches of a text search, by `seq`, oldest first. */
+  readonly matches?: readonly number[];
   readonly change:
     | Exclude<Change, { verb: "retry" }>
     | {

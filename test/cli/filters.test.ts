@@ -217,7 +217,7 @@ describe.each(["SQLite", "PostgreSQL", "PostgreSQL at revision 1"])("%s", (engin
         changed: [match],
       });
       expect(await site.auditedFilter()).toMatchObject({
-        [key]: isRepeatable(type) ? [value] : value,
+        [key]: type === "text" ? "[hidden]" : isRepeatable(type) ? [value] : value,
       });
     }
   });
@@ -353,4 +353,12 @@ test("a change by search counts the other sources, and move takes the same filte
   expect(await host.type("cancel --search needle")).toMatch(/^1 message cancelled\n.*1 in shop/);
   expect(await host.type("move --search needle --into shop")).toContain("0 messages");
   expect(await host.listed("seq", "--status pending --source default")).toEqual([3]);
+});
+
+test("a secret that is purged by searching for it stays nowhere in the database", async () => {
+  using host = new Host();
+  await host.type("enqueue --kind k --to me --text password=xyzzy");
+  await host.type("cancel --search xyzzy");
+  expect(await host.type("purge --status cancelled --search xyzzy")).toContain("1 message");
+  expect(await Bun.file(host.database).text()).not.toContain("xyzzy");
 });

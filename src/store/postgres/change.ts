@@ -171,7 +171,7 @@ export class ChangeByFilter implements Many {
 /** Reads the candidates once, so that the change ends even if new dispatches keep coming. */
 async function begin(db: Queries, asked: ManyTerms): Promise<Progress> {
   const now = await db.now();
-  if (asked.search !== undefined) return noProgress(asked.search.seqs, now);
+  if (asked.matches !== undefined) return noProgress(asked.matches, now);
   const { where, params } = whereOf(targeted(asked));
   const candidates = await db.value<number[] | null>(
     `SELECT json_agg(seq ORDER BY seq) FROM outbox.dispatch_outbox o WHERE ${where}`,

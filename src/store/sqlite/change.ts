@@ -343,7 +343,7 @@ const PAGE = 64;
 
 /** Finds the candidates. Only reads. */
 function begin(db: Handle, terms: ChangeTerms, now: number): Progress {
-  return noProgress(terms.search?.seqs ?? candidates(db, targeted(terms)), now);
+  return noProgress(terms.matches ?? candidates(db, targeted(terms)), now);
 }
 
 /**

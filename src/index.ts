@@ -52,7 +52,7 @@ export { type AsyncTransaction, SQLITE_TABLES, type SyncTransaction } from "./li
 export { createOutbox } from "./library/outbox.ts";
 export { installSql, type InstallSqlOptions } from "./store/install_sql.ts";
 export { Permanent, RetryAfter } from "./transport/handler_errors.ts";
-export { OutboxError, type Trouble } from "./core/errors.ts";
+export { type ErrorKind, type ErrorKind as Trouble, OutboxError } from "./core/errors.ts";
 export {
   deliver,
   type DeliverOptions,

@@ -5,12 +5,13 @@ import { Reader } from "./docs/reader.ts";
 /** Takes every public name, and knows what each gives. */
 const PROGRAM = `
 import { Database } from "bun:sqlite";
-import { ack, type AckOutcome, type Answer, type Begun, cancel, type Changed, type ChangeFilter, type Claim, type ClaimedAnswer, type ClaimOptions, countPending, deliver, type DeliverOptions, type Delivery, type Dispatch, enqueue, type EnqueueRequest, type Filter, get, type Handler, type HandlerInput, type Id, inbox, type InboxClaim, install, list, type Listed, type ListFilter, type OperatorOptions, type OperatorOutcome, OutboxError, purge, type PurgeOptions, retry, type RetryOptions, type RevivalOptions, revive, type Status, type Trouble } from "outbox";
+import { ack, type AckOutcome, type Answer, type Begun, cancel, type Changed, type ChangeFilter, type Claim, type ClaimedAnswer, type ClaimOptions, countPending, deliver, type DeliverOptions, type Delivery, type Dispatch, enqueue, type EnqueueRequest, type Filter, get, type Handler, type HandlerInput, type Id, inbox, type InboxClaim, install, list, type Listed, type ListFilter, type OperatorOptions, type OperatorOutcome, OutboxError, purge, type PurgeOptions, retry, type RetryOptions, type RevivalOptions, revive, type Status, type Trouble, type ErrorKind } from "outbox";
 
 export type All = [
   AckOutcome, Answer, Begun, Changed, ChangeFilter, Claim, ClaimedAnswer, ClaimOptions, DeliverOptions, Delivery, Dispatch, EnqueueRequest, Filter, Handler, HandlerInput, Id,
   InboxClaim, Listed, ListFilter, OperatorOptions, OperatorOutcome, PurgeOptions, RetryOptions, RevivalOptions, Status, Trouble,
 ];
+export const kinds = (kind: Trouble, other: ErrorKind): [ErrorKind, Trouble] => [kind, other];
 const db = new Database("shop.db", { strict: true });
 install(db);
 const { id, status }: { id: string; status: Status } = enqueue(db, { kind: "k", deliver_to: "d", body: { n: 1 } });

@@ -20,7 +20,7 @@ export { type AsyncTransaction, SQLITE_TABLES, type SyncTransaction } from "./li
 export { createOutbox } from "./library/outbox.js";
 export { installSql, type InstallSqlOptions } from "./store/install_sql.js";
 export { Permanent, RetryAfter } from "./transport/handler_errors.js";
-export { OutboxError, type Trouble } from "./core/errors.js";
+export { type ErrorKind, type ErrorKind as Trouble, OutboxError } from "./core/errors.js";
 export { deliver, type DeliverOptions, type Delivery, type Handler, type HandlerInput, } from "./library/deliver.js";
 export { cancel, type OperatorOptions, purge, type PurgeOptions, retry, type RetryOptions, } from "./library/change.js";
 export * as inbox from "./library/inbox.js";

@@ -2,7 +2,7 @@
 import { OutboxError } from "../core/errors.ts";
 import type { Cause } from "../diagnostics/causes.ts";
 import { withClaimed } from "../diagnostics/overview.ts";
-import { inOrder, merged, type Trouble, waitingTroubles } from "../diagnostics/problems.ts";
+import { inOrder, merged, type Problem, waitingProblems } from "../diagnostics/problems.ts";
 import { standingOf } from "../platform/host.ts";
 import type { Store } from "../store/store.ts";
 import type { Context } from "./context.ts";
@@ -52,7 +52,7 @@ export async function readBacklog(
 /** The backlog after a drain. */
 export interface Remaining extends Backlog {
   /** Why due messages are still waiting. */
-  readonly problems: readonly Trouble[];
+  readonly problems: readonly Problem[];
   /** Returns why a route cannot send. The default route has an empty name. */
   readonly faultOf: (route: string) => Cause | null;
 }
@@ -68,7 +68,7 @@ export async function readRemaining(
   // This process has just delivered, so no runner is missing. Newer messages wait for the next run.
   const cron = { is: "cron", gapS: NEXT_RUN_S, path: context.env["PATH"] ?? "" } as const;
   const inspector = createInspector(context);
-  const problems: Trouble[] = [];
+  const problems: Problem[] = [];
   let faultOf: Remaining["faultOf"] = () => null;
   const backlog = await readBacklog(context, sources, allowNetworkFs, async (store, { naming }) => {
     const found = await inspectSource(store, naming, inspector, {
@@ -78,7 +78,7 @@ export async function readRemaining(
     const groups = await store.waitingGroups(found.faults.groups);
     // The claims of a killed runner are due soon, and nothing else reports them.
     const due = groups.filter(({ due: n, first }) => n > 0 || first.status === "delivering");
-    problems.push(...waitingTroubles(due, await found.around(due.map(({ first }) => first))));
+    problems.push(...waitingProblems(due, await found.around(due.map(({ first }) => first))));
     faultOf = found.faults.faultOf;
   });
   return { ...backlog, problems: inOrder(merged(problems)), faultOf };

@@ -8,7 +8,7 @@ import { DEFAULT_LIMITS } from "../core/request.ts";
 import { isAddress, quoted } from "../core/text.ts";
 import { postgresClient } from "../store/open.ts";
 import type { Right } from "../store/postgres/grants.ts";
-import { openAny, troubleOf } from "../store/sqlite/connection.ts";
+import { openAny, errorOf } from "../store/sqlite/connection.ts";
 import { ownership, refuseImpostor, refuseNewer } from "../store/sqlite/file/ownership.ts";
 import { backUp } from "../store/sqlite/file/backup_file.ts";
 import { companionsOf } from "../store/sqlite/file/site.ts";
@@ -130,7 +130,7 @@ async function fileRevision(options: OpenOptions): Promise<number> {
     refuseNewer(owner.version, options.path);
     return Math.min(owner.revision, SCHEMA_REVISION);
   } catch (error) {
-    throw await troubleOf(error, options.path, options);
+    throw await errorOf(error, options.path, options);
   }
 }
 

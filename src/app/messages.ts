@@ -6,7 +6,7 @@ import type { DispatchRef } from "../core/dispatch.ts";
 import { OutboxError } from "../core/errors.ts";
 import type { Naming } from "../core/ref.ts";
 import { type Around, summarize, type Summary } from "../diagnostics/explain.ts";
-import { merged, needsPerson, type Trouble, waitingTroubles } from "../diagnostics/problems.ts";
+import { merged, needsAttention, type Problem, waitingProblems } from "../diagnostics/problems.ts";
 import type { Store } from "../store/store.ts";
 import type { Page } from "../store/view.ts";
 import { type Filter, selectionIn } from "./filters.ts";
@@ -147,7 +147,7 @@ async function seqOf(store: Store, ref: DispatchRef): Promise<number> {
 
 export interface Backlog {
   /** The problem that blocks every waiting message, if they all share one. */
-  readonly problem: Trouble | null;
+  readonly problem: Problem | null;
   readonly counts: { readonly pending: number; readonly dead_letter: number };
 }
 
@@ -157,18 +157,18 @@ export async function getBacklog(
   sources: readonly OpenSource[],
   inspector: Inspector,
 ): Promise<Backlog> {
-  const problems: Trouble[] = [];
+  const problems: Problem[] = [];
   const counts = { pending: 0, dead_letter: 0 };
   for (const { store, naming } of sources) {
     const { faults, around } = await inspectSource(store, naming, inspector);
     const groups = await store.waitingGroups(faults.groups);
-    problems.push(...waitingTroubles(groups, await around(groups.map(({ first }) => first))));
+    problems.push(...waitingProblems(groups, await around(groups.map(({ first }) => first))));
     const { status } = await store.figures();
     counts.pending += status.pending;
     counts.dead_letter += status.dead_letter;
   }
   const [first, ...others] = merged(problems);
-  const blocksAll = others.length === 0 && first?.count === counts.pending && needsPerson(first);
+  const blocksAll = others.length === 0 && first?.count === counts.pending && needsAttention(first);
   for (const { row } of listings)
     if (row.status === "pending" || row.status === "dead_letter") counts[row.status] -= 1;
   return { problem: blocksAll ? first : null, counts };

@@ -3,7 +3,7 @@ import { shownDestination } from "../core/destination.ts";
 import { formatDuration, shortDuration } from "../core/duration.ts";
 import { OutboxError } from "../core/errors.ts";
 import { count } from "../core/format.ts";
-import { needsPerson } from "../diagnostics/problems.ts";
+import { needsAttention } from "../diagnostics/problems.ts";
 import { histogramOf, type LagCounter } from "../store/lag.ts";
 import type { OpenOptions } from "../store/options.ts";
 import type { Circuit, Figures, Lag } from "../store/view.ts";
@@ -100,9 +100,9 @@ async function figuresOf(
 }
 
 /** Returns the verdict of `status` by source name. */
-export function needsAttention({ common, sources }: StatusReport): ReadonlyMap<string, boolean> {
+export function attentionBySource({ common, sources }: StatusReport): ReadonlyMap<string, boolean> {
   return new Map(
-    sources.map((each) => [each.source.name, [...common, ...each.troubles].some(needsPerson)]),
+    sources.map((each) => [each.source.name, [...common, ...each.problems].some(needsAttention)]),
   );
 }
 

@@ -1,7 +1,7 @@
 /** Opens and closes the databases that an operation works on. */
 import { OutboxError } from "../core/errors.ts";
 import { escapeControls, isAddress } from "../core/text.ts";
-import { openStore, troubleOf } from "../store/open.ts";
+import { openStore, errorOf } from "../store/open.ts";
 import type { Store } from "../store/store.ts";
 import type { OpenOptions } from "../store/options.ts";
 import { Aborted, type Context } from "./context.ts";
@@ -18,7 +18,7 @@ export async function withStore<T>(
   try {
     return await work(store);
   } catch (error) {
-    throw error instanceof Aborted ? error : await troubleOf(error, terms.path);
+    throw error instanceof Aborted ? error : await errorOf(error, terms.path);
   } finally {
     await store.close();
   }
@@ -111,11 +111,11 @@ export interface Unopened {
 }
 
 /** An error that looks like our bug may come from a damaged database: then says so. */
-export async function troubleIn(opened: readonly OpenSource[], error: unknown): Promise<unknown> {
+export async function errorIn(opened: readonly OpenSource[], error: unknown): Promise<unknown> {
   if (error instanceof OutboxError && error.kind !== "bug") return error;
   for (const { path } of opened) {
-    const trouble = await troubleOf(error, path);
-    if (trouble instanceof OutboxError && trouble.kind !== "bug") return trouble;
+    const problem = await errorOf(error, path);
+    if (problem instanceof OutboxError && problem.kind !== "bug") return problem;
   }
   return error;
 }

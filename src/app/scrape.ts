@@ -1,8 +1,8 @@
 /** Builds the Prometheus page of a runner. */
-import { needsPerson } from "../diagnostics/problems.ts";
+import { needsAttention } from "../diagnostics/problems.ts";
 import type { Context } from "./context.ts";
 import type { Source } from "./databases.ts";
-import { needsAttention, readMetrics } from "./metrics.ts";
+import { attentionBySource, readMetrics } from "./metrics.ts";
 import { readOnlyOptions, withStore } from "./open.ts";
 import { prometheus } from "./prometheus.ts";
 import { getStatus } from "./status.ts";
@@ -33,9 +33,9 @@ export async function scrape(
       read: (source, work) => withStore(optionsOf(source), context, work),
     }),
   ]);
-  const known = needsAttention(status);
+  const known = attentionBySource(status);
   const verdicts = sources.map(
-    ({ name }) => [name, known.get(name) ?? status.common.some(needsPerson)] as const,
+    ({ name }) => [name, known.get(name) ?? status.common.some(needsAttention)] as const,
   );
   return prometheus(all, unread, new Map(verdicts));
 }

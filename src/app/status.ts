@@ -1,4 +1,4 @@
-/** Collects what `status` shows about all sources: troubles, who delivers, what happened. */
+/** Collects what `status` shows about all sources: problems, who delivers, what happened. */
 import { existsSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { OutboxError } from "../core/errors.ts";
@@ -6,25 +6,25 @@ import { escapeControls, isAddress } from "../core/text.ts";
 import { lasting, type View } from "../diagnostics/causes.ts";
 import {
   type Disk,
-  diskTrouble,
+  diskProblem,
   sentence,
-  serverTroubles,
-  unopenedTrouble,
+  serverProblems,
+  unopenedProblem,
 } from "../diagnostics/database_problems.ts";
 import { type Deliverer, hostsAtWork } from "../diagnostics/deliverer.ts";
 import { inShell, type Remedy, runnerFlags } from "../diagnostics/fixes.ts";
 import {
-  clockTrouble,
-  diedTrouble,
+  clockProblem,
+  diedProblem,
   idleHold,
   inOrder,
   merged,
-  missedTroubles,
-  settingsTrouble,
-  stoppedCronTrouble,
-  type Trouble,
-  trouble,
-  waitingTroubles,
+  missedProblems,
+  settingsProblem,
+  stoppedCronProblem,
+  type Problem,
+  problem,
+  waitingProblems,
 } from "../diagnostics/problems.ts";
 import {
   delivererText,
@@ -53,9 +53,9 @@ import { parseHolder, standingOf } from "../platform/host.ts";
 export interface StatusReport {
   readonly view: View;
   /** The most important first. */
-  readonly troubles: readonly Trouble[];
-  /** The troubles of the settings, which concern all sources. */
-  readonly common: readonly Trouble[];
+  readonly problems: readonly Problem[];
+  /** The problems of the settings, which concern all sources. */
+  readonly common: readonly Problem[];
   readonly sources: readonly SourceStatus[];
   /** Whether there is no database yet, because nothing was ever enqueued. */
   readonly isFresh: boolean;
@@ -68,8 +68,8 @@ export interface SourceStatus {
   readonly content: Content | null;
   /** Why the database could not be read; null if it could. */
   readonly error: OutboxError | null;
-  /** The troubles of this source alone. */
-  readonly troubles: readonly Trouble[];
+  /** The problems of this source alone. */
+  readonly problems: readonly Problem[];
 }
 
 export interface Content {
@@ -100,7 +100,7 @@ export interface StatusOptions {
 /** What a source that answers adds to the facts. */
 interface Read {
   readonly content: Content;
-  readonly troubles: readonly Trouble[];
+  readonly problems: readonly Problem[];
 }
 
 export async function getStatus(context: Context, options: StatusOptions): Promise<StatusReport> {
@@ -129,14 +129,14 @@ export async function getStatus(context: Context, options: StatusOptions): Promi
   const common = reading.wrong === null ? [] : [wrongSettings(reading.wrong, runner, view)];
   const isUnborn = sources.length > 0 && sources.every(isMissing);
   const isFresh = common.length === 0 && isUnborn;
-  // With wrong settings no runner can start, so a missing runner is no separate trouble. The first
+  // With wrong settings no runner can start, so a missing runner is no separate problem. The first
   // message makes a missing file.
   const found = sources
-    .flatMap(({ troubles }) => troubles)
+    .flatMap(({ problems }) => problems)
     .filter(({ cause }) => common.length === 0 || (cause?.is !== "no runner" && !isUnborn));
   return {
     view,
-    troubles: isFresh ? [] : inOrder(merged([...common, ...found])),
+    problems: isFresh ? [] : inOrder(merged([...common, ...found])),
     common,
     sources,
     isFresh,
@@ -157,14 +157,14 @@ export function wrongSettings(
   wrong: OutboxError,
   runner: "at work" | "none" | "unknown",
   view: View,
-): Trouble {
-  if (wrong instanceof SettingsError) return settingsTrouble(wrong.first, runner, view);
+): Problem {
+  if (wrong instanceof SettingsError) return settingsProblem(wrong.first, runner, view);
   const { message, hint } = wrong;
   const { mistake, command } = wrong instanceof SettingsFileError ? wrong : {};
   // `config edit` opens a file that is no valid text too.
   if (mistake !== undefined)
-    return settingsTrouble(`${mistake.message} (line ${mistake.line})`, runner, view);
-  return trouble({
+    return settingsProblem(`${mistake.message} (line ${mistake.line})`, runner, view);
+  return problem({
     weight: runner === "none" ? "stops" : "all",
     tone: runner === "at work" ? "blocked" : "lost",
     why: `Cannot load settings: ${message}`,
@@ -187,8 +187,8 @@ async function factsOf(
   const { context } = inspector;
   const { path, naming } = source;
   const view = { ...inspector.view, naming, now: context.clock.now() };
-  const disk = diskTroubleAt(path, allowNetworkFs);
-  const diskTroubles = disk === null ? [] : [diskTrouble(disk, view)];
+  const disk = diskProblemAt(path, allowNetworkFs);
+  const diskProblems = disk === null ? [] : [diskProblem(disk, view)];
   // The database is opened read-only, so that a full or read-only disk does not prevent it.
   const usual = openOptions(source, context);
   const terms = {
@@ -198,16 +198,16 @@ async function factsOf(
   } as const;
   const work = (store: Store): Promise<Read> => contentOf(store, source, inspector, isOnly);
   try {
-    const { content, troubles } = await (read?.(source, work) ?? withStore(terms, context, work));
-    return { source, content, error: null, troubles: [...diskTroubles, ...troubles] };
+    const { content, problems } = await (read?.(source, work) ?? withStore(terms, context, work));
+    return { source, content, error: null, problems: [...diskProblems, ...problems] };
   } catch (caught) {
     if (!(caught instanceof OutboxError)) throw caught;
     const error = unmounted(caught, source) ?? caught;
-    // SQLite cannot even read on a full disk. Then the disk is the only trouble.
+    // SQLite cannot even read on a full disk. Then the disk is the only problem.
     if (disk !== null && disk.is !== "network" && error.kind === "io")
-      return { source, content: null, error, troubles: diskTroubles };
-    const own = unopenedTrouble(error, { ...view, path, source: isOnly ? null : source.name });
-    return { source, content: null, error, troubles: [...diskTroubles, own] };
+      return { source, content: null, error, problems: diskProblems };
+    const own = unopenedProblem(error, { ...view, path, source: isOnly ? null : source.name });
+    return { source, content: null, error, problems: [...diskProblems, own] };
   }
 }
 
@@ -238,7 +238,7 @@ async function contentOf(
   const setBackS = groups.some(({ ahead }) => ahead > 0) ? await store.setBackS() : 0;
   const seen = await store.deathsSeenAt();
   const seenAt = seen !== null && seen > view.now - NEW_DEATH_S ? seen : null;
-  const died = diedTrouble(await store.newDeaths(NEW_DEATH_S), seenAt, isOnly, view);
+  const died = diedProblem(await store.newDeaths(NEW_DEATH_S), seenAt, isOnly, view);
   const figures = await store.figures();
   const { series, ...happened } = await store.samples();
   const coming = withClaimed(await store.waiting(), surroundings);
@@ -247,20 +247,20 @@ async function contentOf(
     .filter(([id, { moving_to }]) => !keeping.has(id) && moving_to === null)
     .map(([, hold]) => hold)
     .filter(({ ends_at }) => ends_at === null || ends_at > view.now);
-  const delays = waitingTroubles(groups, surroundings);
+  const delays = waitingProblems(groups, surroundings);
   const usedCron = deliverer.is === "none" && deliverer.last?.how === "run --once";
   const isUnnoticed = coming.waiting > 0 && delays.every(({ cause }) => cause?.is !== "no runner");
   const stoppedGapS = usedCron && isUnnoticed ? runners.once?.gap_s : null;
-  const troubles = [
-    ...(stoppedGapS == null ? [] : [stoppedCronTrouble(stoppedGapS, view)]),
-    ...(setBackS > MOST_SKEW_S ? [clockTrouble(setBackS, timeCommand())] : []),
+  const problems = [
+    ...(stoppedGapS == null ? [] : [stoppedCronProblem(stoppedGapS, view)]),
+    ...(setBackS > MOST_SKEW_S ? [clockProblem(setBackS, timeCommand())] : []),
     ...(died === null ? [] : [died]),
-    ...(figures.status.expired > 0 ? missedTroubles(await unseenMissed(store), isOnly, view) : []),
+    ...(figures.status.expired > 0 ? missedProblems(await unseenMissed(store), isOnly, view) : []),
     ...delays,
     ...idle.map((hold) => idleHold(hold, surroundings)),
   ];
   const held = groups.filter(({ first }) => surroundings.holds.has(first.held_by ?? 0));
-  const isLater = troubles.every(({ count, weight }) => weight === "lost" || count === 0);
+  const isLater = problems.every(({ count, weight }) => weight === "lost" || count === 0);
   const totals = {
     ...coming,
     held: held.reduce((sum, { count }) => sum + count, 0),
@@ -274,7 +274,7 @@ async function contentOf(
   const deadLetters = await store.deadLetters();
   const health = await store.health();
   const server =
-    health === null ? [] : serverTroubles(health, { path, source: isOnly ? null : name });
+    health === null ? [] : serverProblems(health, { path, source: isOnly ? null : name });
   return {
     content: {
       figures,
@@ -287,7 +287,7 @@ async function contentOf(
       now: view.now,
       totals,
     },
-    troubles: [...troubles, ...server],
+    problems: [...problems, ...server],
   };
 }
 
@@ -313,7 +313,7 @@ export function sumOf(all: readonly Happened[]): Happened {
 // Checks the disk of a database: whether it is full, read-only or on the network.
 
 /** Returns null if nothing is wrong, or if the disk cannot be checked. */
-export function diskTroubleAt(path: string, allowNetworkFs: boolean): Disk | null {
+export function diskProblemAt(path: string, allowNetworkFs: boolean): Disk | null {
   if (isAddress(path)) return null;
   const directory = dirname(path);
   try {
@@ -339,7 +339,7 @@ function mountOf(directory: string): string {
 export function headlineOf(facts: StatusReport): readonly [first: string, rest: string] {
   if (facts.isFresh) return ["No messages yet.", "To get started:"];
   const read = facts.sources.flatMap(({ content }) => content ?? []);
-  return headline(facts.troubles, read.length === 0 ? null : totalsOf(read), facts.view);
+  return headline(facts.problems, read.length === 0 ? null : totalsOf(read), facts.view);
 }
 
 /** Returns the commands that lead to a first delivery. For an outbox without any message. */

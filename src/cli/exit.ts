@@ -1,5 +1,5 @@
 /** The meaning of each exit code, for commands, help, documents and tests. */
-import type { Trouble } from "../core/errors.ts";
+import type { ErrorKind } from "../core/errors.ts";
 
 interface Meaning {
   readonly code: number;
@@ -10,7 +10,7 @@ interface Meaning {
 export const OK = 0;
 
 /** The exit code of each kind of error. A new kind does not compile until it has one. */
-const TROUBLE = {
+const BY_ERROR_KIND = {
   no: { code: 1, sentence: "Not found, operation refused or check failed" },
   usage: { code: 2, sentence: "Invalid usage: flag, number, duration or time" },
   data: { code: 65, sentence: "Invalid data: body, batch line, key, kind, destination or path" },
@@ -22,11 +22,11 @@ const TROUBLE = {
   busy: { code: 75, sentence: "Busy or timed out; the only code that scripts should retry" },
   permission: { code: 77, sentence: "Permission denied, or unsafe file owner or mode" },
   settings: { code: 78, sentence: "Invalid settings, or the database requires a newer outbox" },
-} as const satisfies Record<Trouble, Meaning>;
+} as const satisfies Record<ErrorKind, Meaning>;
 
 /** @example exitCode("busy") === 75 */
-export function exitCode(kind: Trouble): number {
-  return TROUBLE[kind].code;
+export function exitCode(kind: ErrorKind): number {
+  return BY_ERROR_KIND[kind].code;
 }
 
 /** The exit codes after a signal, as in a shell: 128 plus the number of the signal. */
@@ -40,7 +40,7 @@ export function interruptedCode({ reason }: AbortSignal): number {
 /** Every exit code of outbox, in ascending order. */
 export const EXIT_CODES: readonly Meaning[] = [
   { code: OK, sentence: "Success" },
-  ...Object.values(TROUBLE),
+  ...Object.values(BY_ERROR_KIND),
   { code: SIGNALLED.SIGINT, sentence: "Interrupted by SIGINT" },
   { code: SIGNALLED.SIGTERM, sentence: "Terminated by SIGTERM" },
 ];

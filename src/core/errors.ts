@@ -4,7 +4,7 @@
  * code.
  */
 
-export type Trouble =
+export type ErrorKind =
   | "no" // the answer is no: not found, no database, refused by status
   | "usage" // a flag, a number, a duration or a time that cannot be read
   | "data" // a body, batch line, key, kind, destination or path that cannot be accepted
@@ -47,7 +47,7 @@ export interface OutboxErrorOptions extends ErrorOptions {
 /** A situation that a person can mend. The message says what was attempted and with what. */
 export class OutboxError extends Error {
   override readonly name = "OutboxError";
-  readonly kind: Trouble;
+  readonly kind: ErrorKind;
   /** What to do next, in the imperative. Empty when the message already says it. */
   readonly hint: string;
   /** See `OutboxErrorOptions`. */
@@ -55,7 +55,7 @@ export class OutboxError extends Error {
   readonly about: About | undefined;
   /** See `OutboxErrorOptions`. */
   readonly gist?: string | undefined;
-  constructor(kind: Trouble, message: string, hint = "", options: OutboxErrorOptions = {}) {
+  constructor(kind: ErrorKind, message: string, hint = "", options: OutboxErrorOptions = {}) {
     super(message, options);
     this.kind = kind;
     this.hint = hint;

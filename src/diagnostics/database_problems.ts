@@ -1,12 +1,12 @@
 /**
- * The troubles of a database that cannot be read or written: because of an error, or of its disk.
+ * The problems of a database that cannot be read or written: because of an error, or of its disk.
  * Pure.
  */
 import { editSettings, type View } from "./causes.ts";
 import type { OutboxError } from "../core/errors.ts";
 import { inShell, type Remedy } from "./fixes.ts";
 import { quoted } from "../core/text.ts";
-import { type Trouble, trouble } from "./problems.ts";
+import { type Problem, problem } from "./problems.ts";
 import { withoutSchema } from "../core/address.ts";
 import { shortDuration } from "../core/duration.ts";
 
@@ -16,17 +16,17 @@ export interface DatabaseView extends View {
   readonly source: string | null;
 }
 
-/** The trouble for a database that could not be opened. */
-export function unopenedTrouble(error: OutboxError, view: DatabaseView): Trouble {
+/** The problem for a database that could not be opened. */
+export function unopenedProblem(error: OutboxError, view: DatabaseView): Problem {
   const why = whyUnopened(error, view.path);
   const { isStopped, ...how } = reasonOf(error, view);
   if (view.source !== null) {
     const then = how.then ?? "Delivery of its messages resumes when it is available again.";
     const remedies = how.remedies ?? [askAgain(view)];
     const what = `Source ${view.source} is unavailable: ${why}`;
-    return trouble({ ...how, weight: "source", why: what, then, remedies });
+    return problem({ ...how, weight: "source", why: what, then, remedies });
   }
-  return trouble({
+  return problem({
     remedies: [askAgain(view)],
     ...how,
     weight: isStopped === undefined ? "all" : "stops",
@@ -35,7 +35,7 @@ export function unopenedTrouble(error: OutboxError, view: DatabaseView): Trouble
   });
 }
 
-interface Consequence extends Partial<Pick<Trouble, "then" | "remedies">> {
+interface Consequence extends Partial<Pick<Problem, "then" | "remedies">> {
   /** The operation that fails, if it fails for all messages. */
   readonly isStopped?: "deliver" | "store";
 }
@@ -126,11 +126,11 @@ export function sentence(hint: string): string {
 /** What is wrong with the disk of a database. `mount` is its mount point. */
 export type Disk = { readonly is: "full" | "read-only" | "network"; readonly mount: string };
 
-export function diskTrouble({ is, mount }: Disk, view: View): Trouble {
+export function diskProblem({ is, mount }: Disk, view: View): Problem {
   const at = quoted(mount);
   switch (is) {
     case "full":
-      return trouble({
+      return problem({
         weight: "stops",
         tone: "lost",
         why: `Cannot store messages: the disk is full at ${mount}`,
@@ -138,7 +138,7 @@ export function diskTrouble({ is, mount }: Disk, view: View): Trouble {
         remedies: [inShell("Check disk usage", `du -xh ${at} | sort -h | tail`)],
       });
     case "read-only":
-      return trouble({
+      return problem({
         weight: "stops",
         tone: "lost",
         why: `Cannot store messages: the disk is read-only at ${mount}`,
@@ -146,7 +146,7 @@ export function diskTrouble({ is, mount }: Disk, view: View): Trouble {
         remedies: [inShell("Check the kernel log", "sudo dmesg | tail")],
       });
     case "network":
-      return trouble({
+      return problem({
         weight: "all",
         why: "Messages may be lost: the database is on a network file system",
         then: "File locking is unreliable there. Move the database to a local disk.",
@@ -176,7 +176,7 @@ export interface ServerHealth {
   readonly advice: Advice;
 }
 
-/** The statements that a person can run to look into a trouble, or to end it. */
+/** The statements that a person can run to look into a problem, or to end it. */
 export interface Advice {
   readonly commitDurably: string;
   readonly readCommitted: string;
@@ -202,35 +202,35 @@ type Where = Pick<DatabaseView, "path" | "source">;
 /** Somebody may have chosen this on purpose, so it is shown and needs no person. */
 const NOTE = { weight: "kept", tone: "waits" } as const;
 
-export function serverTroubles(health: ServerHealth, where: Where): readonly Trouble[] {
+export function serverProblems(health: ServerHealth, where: Where): readonly Problem[] {
   const server = serverOf(where);
   const { advice } = health;
   return [
-    health.isReadOnly && readOnlyTrouble(health, where),
-    health.oldSnapshot !== null && snapshotTrouble(health.oldSnapshot, advice, where),
+    health.isReadOnly && readOnlyProblem(health, where),
+    health.oldSnapshot !== null && snapshotProblem(health.oldSnapshot, advice, where),
     health.commitsEarly &&
-      trouble({
+      problem({
         ...NOTE,
         why: `A crash may lose messages: ${server} has synchronous_commit off`,
         then: "Only enqueues through SQL are affected; outbox enables it for its own.",
         remedies: [inPsql("Enable it", advice.commitDurably, where)],
       }),
     health.hasAsynchronousStandby &&
-      trouble({
+      problem({
         ...NOTE,
         why: `A failover may lose messages: ${server} replicates asynchronously`,
         then: "To prevent this, set synchronous_standby_names and synchronous_commit.",
         remedies: [inPsql("List standbys", advice.standbys, where)],
       }),
     !health.isolation.startsWith("read ") &&
-      trouble({
+      problem({
         ...NOTE,
         why: `SQL enqueues may need a retry: ${server} uses ${health.isolation.toUpperCase()}`,
         then: "Concurrent enqueues with the same dedup key can cause a serialization error.",
         remedies: [inPsql("Use READ COMMITTED", advice.readCommitted, where)],
       }),
     health.isPooled &&
-      trouble({
+      problem({
         ...NOTE,
         why: `Delivery may start 250ms late: ${server} is behind a connection pooler`,
         then: "For lower latency, connect runners directly to the server.",
@@ -238,8 +238,8 @@ export function serverTroubles(health: ServerHealth, where: Where): readonly Tro
   ].filter((each) => each !== false);
 }
 
-function readOnlyTrouble({ isStandby, advice }: ServerHealth, where: Where): Trouble {
-  return trouble({
+function readOnlyProblem({ isStandby, advice }: ServerHealth, where: Where): Problem {
+  return problem({
     // Runners with another address may well send from the primary of a standby.
     weight: where.source !== null ? "source" : isStandby ? "all" : "stops",
     tone: "lost",
@@ -255,14 +255,14 @@ function readOnlyTrouble({ isStandby, advice }: ServerHealth, where: Where): Tro
   });
 }
 
-function snapshotTrouble(
+function snapshotProblem(
   { pid, role, program, openS }: OldSnapshot,
   advice: Advice,
   where: Where,
-): Trouble {
+): Problem {
   const who = program === "" ? role : `${program} (${role})`;
   const age = openS === null ? "a long time" : shortDuration(openS * 1_000);
-  return trouble({
+  return problem({
     ...NOTE,
     why: `Delivery is slow: ${serverOf(where)} is keeping an old snapshot for ${who}`,
     then: `The transaction has been open for ${age}. Throughput recovers when it ends.`,

@@ -2,7 +2,7 @@
 import { ahead, lasting, type View } from "./causes.ts";
 import type { Standing } from "../core/clock.ts";
 import type { Deliverer } from "./deliverer.ts";
-import { needsPerson, type Trouble, waiting } from "./problems.ts";
+import { needsAttention, type Problem, waiting } from "./problems.ts";
 
 /** Counts of messages. */
 export interface Totals {
@@ -57,18 +57,18 @@ export function withClaimed(
  * @param totals null if no database could be read
  */
 export function headline(
-  troubles: readonly Trouble[],
+  problems: readonly Problem[],
   totals: Totals | null,
   view: Pick<View, "now">,
 ): readonly [first: string, rest: string] {
-  const count = troubles.filter(needsPerson).length;
-  const isStopped = troubles.some(({ weight }) => weight === "stops");
+  const count = problems.filter(needsAttention).length;
+  const isStopped = problems.some(({ weight }) => weight === "stops");
   const needed = `${count} ${count === 1 ? "problem needs" : "problems need"} attention.`;
   const first = isStopped
     ? "Delivery has stopped."
     : count > 0
       ? needed
-      : calmHeadline(troubles, view.now);
+      : calmHeadline(problems, view.now);
   const rest = [
     isStopped && count > 1 ? needed : "",
     totals === null ? "" : totalsText(totals, { isStopped, isWell: count === 0 }, view),
@@ -77,16 +77,16 @@ export function headline(
 }
 
 /** The headline when nothing needs attention yet. */
-function calmHeadline(troubles: readonly Trouble[], now: number): string {
-  if (troubles.some(({ cause }) => cause?.is === "failing")) return "Some attempts are failing.";
-  const isDelayed = troubles.some(({ cause }) => cause?.tone === "blocked");
+function calmHeadline(problems: readonly Problem[], now: number): string {
+  if (problems.some(({ cause }) => cause?.is === "failing")) return "Some attempts are failing.";
+  const isDelayed = problems.some(({ cause }) => cause?.tone === "blocked");
   if (isDelayed) return "Some messages are delayed.";
-  const isDelegated = troubles.some(
+  const isDelegated = problems.some(
     ({ cause, first }) =>
       cause?.is === "no command" && first !== null && first.next_attempt_at <= now,
   );
   if (isDelegated) return "Some messages need another runner.";
-  const isHeld = troubles.some(({ cause, count }) => cause?.is === "held" && count > 0);
+  const isHeld = problems.some(({ cause, count }) => cause?.is === "held" && count > 0);
   return isHeld ? "Some messages are on hold." : "All is well.";
 }
 

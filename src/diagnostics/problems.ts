@@ -1,5 +1,5 @@
 /**
- * Lists everything that a person should know about an outbox. Each trouble has a reason, what
+ * Lists everything that a person should know about an outbox. Each problem has a reason, what
  * happens without any action, and the commands that help. `status`, `ls` and `run --once` use the
  * same words. Pure.
  */
@@ -33,10 +33,10 @@ import {
 } from "./fixes.ts";
 import type { Dispatch } from "../core/dispatch.ts";
 
-/** What a trouble affects, the most important first. */
+/** What a problem affects, the most important first. */
 const WEIGHTS = ["stops", "all", "lost", "source", "messages", "kept"] as const;
 
-export interface Trouble {
+export interface Problem {
   readonly tone: Tone;
   /** `stops`: nothing can be sent. `kept`: messages wait as intended. */
   readonly weight: (typeof WEIGHTS)[number];
@@ -56,10 +56,10 @@ export interface Trouble {
   readonly first: Explainable | null;
 }
 
-/** The fields that `trouble` needs; it fills in the others. */
-type Told = Pick<Trouble, "weight" | "why"> & Partial<Trouble>;
+/** The fields that `problem` needs; it fills in the others. */
+type Told = Pick<Problem, "weight" | "why"> & Partial<Problem>;
 
-export function trouble(told: Told): Trouble {
+export function problem(told: Told): Problem {
   return {
     tone: "blocked",
     said: null,
@@ -73,13 +73,13 @@ export function trouble(told: Told): Trouble {
 }
 
 /** Whether a person has to do something. */
-export function needsPerson({ tone }: Pick<Trouble, "tone">): boolean {
+export function needsAttention({ tone }: Pick<Problem, "tone">): boolean {
   return tone === "lost" || tone === "blocked";
 }
 
-/** Sorts by what a trouble affects, then by the number of messages. */
-export function inOrder(troubles: readonly Trouble[]): readonly Trouble[] {
-  return troubles.toSorted(
+/** Sorts by what a problem affects, then by the number of messages. */
+export function inOrder(problems: readonly Problem[]): readonly Problem[] {
+  return problems.toSorted(
     (one, other) =>
       WEIGHTS.indexOf(one.weight) - WEIGHTS.indexOf(other.weight) ||
       // A disk or a setting before messages that wait.
@@ -102,14 +102,14 @@ export interface Group {
   readonly first: Explainable;
 }
 
-/** After so many failures a message needs a person. */
+/** After so many failures a message needs attention. */
 export const MANY_FAILURES = 4;
 
-/** Returns one trouble for each reason why messages wait. */
-export function waitingTroubles(groups: readonly Group[], around: Around): readonly Trouble[] {
-  const found = new Map<string, Trouble>();
+/** Returns one problem for each reason why messages wait. */
+export function waitingProblems(groups: readonly Group[], around: Around): readonly Problem[] {
+  const found = new Map<string, Problem>();
   for (const group of groups) {
-    const own = troubleOf(group, around);
+    const own = problemOf(group, around);
     if (own === null) continue;
     const name = own.cause?.named ?? "";
     const before = found.get(name);
@@ -121,15 +121,15 @@ export function waitingTroubles(groups: readonly Group[], around: Around): reado
     const why = `${waiting(count, isLowerBound)}: ${name}`;
     found.set(name, { ...own, ...oldest, said, count, isLowerBound, why });
   }
-  // The trouble of an ordering key includes its first message.
+  // The problem of an ordering key includes its first message.
   const heads = new Set(groups.map(({ first }) => first.waits_for));
-  const isTold = ({ cause, count, first }: Trouble): boolean =>
+  const isTold = ({ cause, count, first }: Problem): boolean =>
     cause?.is === "failing" && count === 1 && heads.has(first?.seq ?? null);
   return [...found.values()].filter((each) => !isTold(each));
 }
 
 /** Returns null if there is nothing to say about these messages. */
-function troubleOf({ count, first }: Group, around: Around): Trouble | null {
+function problemOf({ count, first }: Group, around: Around): Problem | null {
   const own = causeOf(first, around);
   if (own.is === "running") return retryInProgress({ count, first }, own, around);
   const hasWorker = [...(around.workers?.values() ?? [])].some(({ is }) => is === "running");
@@ -139,9 +139,9 @@ function troubleOf({ count, first }: Group, around: Around): Trouble | null {
   const cause = causeOfAll(isLeft ? noRunner("", around) : own, { count, first }, around);
   const { said, then, remedies, named } = cause;
   const told = { why: `${waiting(count)}: ${named}`, said, then, remedies, count, cause, first };
-  const stops = trouble({ ...told, weight: "stops", tone: "lost" });
-  const blocks = trouble({ ...told, weight: "messages" });
-  const keeps = trouble({ ...told, weight: "kept", tone: "waits" });
+  const stops = problem({ ...told, weight: "stops", tone: "lost" });
+  const blocks = problem({ ...told, weight: "messages" });
+  const keeps = problem({ ...told, weight: "kept", tone: "waits" });
   switch (cause.is) {
     case "no runner":
       return hasWorker ? blocks : stops;
@@ -177,13 +177,13 @@ function troubleOf({ count, first }: Group, around: Around): Trouble | null {
 }
 
 /** Keeps a failing message on the list while its next attempt is running. */
-function retryInProgress({ count, first }: Group, running: Cause, around: Around): Trouble | null {
+function retryInProgress({ count, first }: Group, running: Cause, around: Around): Problem | null {
   const isUrgent = first.attempt > MANY_FAILURES;
   if (!isUrgent && (first.attempt === 1 || first.last_error === null)) return null;
   const named = isUrgent
     ? `retrying ${around.shown(first.deliver_to)} after ${MANY_FAILURES} or more attempts`
     : "retrying after a failed attempt";
-  return trouble({
+  return problem({
     ...(isUrgent ? { weight: "messages" } : { weight: "kept", tone: "waits" }),
     why: `${waiting(count)}: ${named}`,
     said: first.last_error,
@@ -227,12 +227,12 @@ function causeOfAll(cause: Cause, { count, first }: Group, around: Around): Caus
   return { ...cause, named, then: `The next retry is in ${ahead(first.next_attempt_at, around)}.` };
 }
 
-/** Merges troubles that several databases share, such as a full disk or a missing command. */
-export function merged(troubles: readonly Trouble[]): readonly Trouble[] {
-  const found = new Map<string, Trouble>();
-  for (const each of troubles) {
+/** Merges problems that several databases share, such as a full disk or a missing command. */
+export function merged(problems: readonly Problem[]): readonly Problem[] {
+  const found = new Map<string, Problem>();
+  for (const each of problems) {
     const { cause } = each;
-    const name = troubleKey(each);
+    const name = problemKey(each);
     const before = found.get(name);
     const count = each.count + (before?.count ?? 0);
     const isLowerBound = each.isLowerBound === true || before?.isLowerBound === true;
@@ -242,8 +242,8 @@ export function merged(troubles: readonly Trouble[]): readonly Trouble[] {
   return [...found.values()];
 }
 
-/** Returns the same text for troubles that are merged. */
-export function troubleKey({ cause, why, remedies }: Trouble): string {
+/** Returns the same text for problems that are merged. */
+export function problemKey({ cause, why, remedies }: Problem): string {
   return JSON.stringify([cause?.named ?? why, remedies]);
 }
 
@@ -258,16 +258,16 @@ export interface Deaths {
 }
 
 /**
- * The trouble for messages that have died since `seenAt`, or in the last day.
+ * The problem for messages that have died since `seenAt`, or in the last day.
  * @param seenAt when a person last ran `status --seen`, epoch seconds; null if not in the last day
  * @param isOnly whether there is no other source
  */
-export function diedTrouble(
+export function diedProblem(
   deaths: readonly Deaths[],
   seenAt: number | null,
   isOnly: boolean,
   view: View,
-): Trouble | null {
+): Problem | null {
   const count = deaths.reduce((sum, each) => sum + each.count, 0);
   if (count === 0) return null;
   const since = seenAt === null ? "1d" : String(seenAt);
@@ -277,7 +277,7 @@ export function diedTrouble(
   const retry = deaths.some(({ expired = 0 }) => expired > 0) ? { ...terms, ...NEW_EXPIRY } : terms;
   const which = sourceFlags(view.naming, isOnly);
   const look = `outbox ls${flagsOf(terms)}${which}`;
-  return trouble({
+  return problem({
     weight: "lost",
     tone: "lost",
     why: `${count} ${count === 1 ? "dead letter" : "dead letters"} ${when}: ${reasonsOf(deaths, view)}`,
@@ -307,27 +307,27 @@ function reasonsOf(deaths: readonly Deaths[], { shown }: View): string {
 }
 
 /**
- * The trouble for wrong settings.
+ * The problem for wrong settings.
  * @param what the mistake: `line 7 has time_out, not timeout`
  * @param runner `at work`: it keeps the settings from before. `unknown`: the file does not tell for
  *   certain which database is meant
  */
-export function settingsTrouble(
+export function settingsProblem(
   what: string,
   runner: "at work" | "none" | "unknown",
   view: View,
-): Trouble {
+): Problem {
   const why = `Invalid settings: ${what}`;
   const correct = editSettings(view);
   if (runner === "unknown") {
     const then = "Until this is fixed, messages cannot be enqueued and runners cannot start.";
-    return trouble({ weight: "all", tone: "lost", why, then, remedies: [correct] });
+    return problem({ weight: "all", tone: "lost", why, then, remedies: [correct] });
   }
   if (runner === "at work") {
     const then = "The runner is still using the previous settings.";
-    return trouble({ weight: "all", why, then, remedies: [correct] });
+    return problem({ weight: "all", why, then, remedies: [correct] });
   }
-  return trouble({
+  return problem({
     weight: "stops",
     tone: "lost",
     why,
@@ -337,15 +337,15 @@ export function settingsTrouble(
 }
 
 /** For a hold that keeps no message yet. A person may have forgotten it. */
-export function idleHold(hold: Held, view: View): Trouble {
+export function idleHold(hold: Held, view: View): Problem {
   const { why, said, then, remedies } = heldBy(hold, view);
   const told = { why: `New messages will wait: ${why}`, said, then, remedies };
-  return trouble({ ...told, weight: "kept", tone: "waits" });
+  return problem({ ...told, weight: "kept", tone: "waits" });
 }
 
 /** For a cron job that has missed two runs while messages are scheduled, before any is due. */
-export function stoppedCronTrouble(gapS: number, view: View): Trouble {
-  return trouble({
+export function stoppedCronProblem(gapS: number, view: View): Problem {
+  return problem({
     weight: "stops",
     tone: "lost",
     why: "outbox run --once has stopped running",
@@ -354,10 +354,10 @@ export function stoppedCronTrouble(gapS: number, view: View): Trouble {
   });
 }
 
-/** The trouble for a clock that was set back. Due times from before are too late now. */
-export function clockTrouble(setBackS: number, timeCommand: string): Trouble {
+/** The problem for a clock that was set back. Due times from before are too late now. */
+export function clockProblem(setBackS: number, timeCommand: string): Problem {
   const by = shortDuration(setBackS * 1_000);
-  return trouble({
+  return problem({
     weight: "all",
     why: `Messages are late: the clock was set back by ${by}`,
     then: `Delivery may be delayed by up to ${by}.`,
@@ -379,17 +379,17 @@ export interface Missed extends Pick<Dispatch, "seq" | "kind" | "deliver_to" | "
 export const MAX_LISTED = 10;
 
 /** @param isOnly whether there is no other source */
-export function missedTroubles(groups: readonly Missed[], isOnly: boolean, view: View): Trouble[] {
+export function missedProblems(groups: readonly Missed[], isOnly: boolean, view: View): Problem[] {
   const source = sourceFlags(view.naming, isOnly);
   const seen = inShell("Mark as seen", `outbox status --seen${source}`, "seen");
   const listed = groups
     .slice(0, MAX_LISTED)
-    .map((group) => groupTrouble(group, view))
+    .map((group) => groupProblem(group, view))
     .map((each) => ({ ...each, remedies: [...each.remedies, seen] }));
   const rest = groups.slice(MAX_LISTED).reduce((sum, { count }) => sum + count, 0);
   if (rest === 0) return listed;
   const filter = flagsOf({ status: "expired", reason: "deadline", since: "1d" });
-  const others = trouble({
+  const others = problem({
     weight: "lost",
     tone: "lost",
     why: `${rest} more ${rest === 1 ? "message" : "messages"} expired`,
@@ -398,7 +398,7 @@ export function missedTroubles(groups: readonly Missed[], isOnly: boolean, view:
   return [...listed, others];
 }
 
-function groupTrouble(group: Missed, view: View): Trouble {
+function groupProblem(group: Missed, view: View): Problem {
   const { seq, kind, deliver_to: to, count } = group;
   const what = `(${kind} to ${view.shown(to)}) expired`;
   const ago = `${lasting(group.lastAt, view)} ago`;
@@ -407,7 +407,7 @@ function groupTrouble(group: Missed, view: View): Trouble {
   // One ping is enough to wake a seat.
   const offersAll = count > 1 && kind !== "revival_ping";
   const retryNewest = ["Retry the newest", (message: string) => `Retry ${message}`] as const;
-  return trouble({
+  return problem({
     weight: "lost",
     tone: "lost",
     why:

@@ -6,7 +6,7 @@ import type { Clock, Entropy } from "../core/clock.ts";
 import { type Handle, inSavepoint, inWriteTransaction } from "../store/sqlite/sqlite.ts";
 import { OutboxError } from "../core/errors.ts";
 import { readSchemaState, SCHEMA_REVISION } from "../store/sqlite/version.ts";
-import { asTrouble } from "../store/sqlite/errors.ts";
+import { asOutboxError } from "../store/sqlite/errors.ts";
 import { hostClock, hostEntropy, ownHolder } from "../platform/host.ts";
 import { ownership } from "../store/sqlite/file/ownership.ts";
 import { bringForward, install } from "../store/sqlite/migrate.ts";
@@ -97,7 +97,7 @@ function translated<T>(db: Handle, body: () => T): T {
   try {
     return body();
   } catch (error) {
-    throw asTrouble(error, db.filename);
+    throw asOutboxError(error, db.filename);
   }
 }
 

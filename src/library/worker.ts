@@ -104,7 +104,7 @@ class HandlerRunner {
     const naming = { source: null, flags: "" };
     const sources = [{ name: "default", path: backend.path, naming, open: () => this.open() }];
     if (isWorker) started += 1;
-    const { counters, trouble } = await (isWorker ? runForever : runOnce)({
+    const { counters, problem } = await (isWorker ? runForever : runOnce)({
       ...holders,
       holder: isWorker && started > 1 ? `${holders.own} #${started}` : holders.own,
       // A drain that registered itself would hide the schedule of `run --once`.
@@ -119,7 +119,7 @@ class HandlerRunner {
       settings: "library",
       isWatched: true,
     });
-    if (trouble !== null) throw trouble;
+    if (problem !== null) throw problem;
     return counters;
   }
 

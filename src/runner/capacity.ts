@@ -130,7 +130,7 @@ export class Capacity {
   }
 
   /** The error when the machine has no room for any attempt; null otherwise. */
-  get trouble(): OutboxError | null {
+  get problem(): OutboxError | null {
     if (this.shortage === null || this.deps.running() > 0 || this.slots(1) > 0) return null;
     return new OutboxError(
       "busy",
@@ -142,7 +142,7 @@ export class Capacity {
   /** Whether a runner that wants to end should wait for room first. */
   get isWorthWaiting(): boolean {
     const stuckMs = this.nowMs() - (this.shortage?.stuckSinceMs ?? 0);
-    return this.trouble !== null && stuckMs < PATIENCE_MS;
+    return this.problem !== null && stuckMs < PATIENCE_MS;
   }
 
   /** Ends a shortage that another runner reported, if this runner can start attempts. */

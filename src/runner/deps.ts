@@ -34,7 +34,7 @@ export interface RunnerDeps extends EntryDeps {
   readonly now: AbortSignal;
   /** The same for runners whose transports have the same configuration, and so the same faults. */
   readonly settings: string;
-  /** Whether a person reads along. Troubles are then reported at every start, not once an hour. */
+  /** Whether a person reads along. Problems are then reported at every start, not once an hour. */
   readonly isWatched: boolean;
   /** Sets a function to call when `plan` has changed. */
   readonly onPlanChange?: (listener: () => void) => void;

@@ -1,5 +1,5 @@
 /** The error for a settings file that cannot be read, with the parts that `status` shows. */
-import { OutboxError, type Trouble } from "../core/errors.ts";
+import { OutboxError, type ErrorKind } from "../core/errors.ts";
 
 interface SettingsFileErrorOptions extends ErrorOptions {
   /** What is wrong in the text of the file, and on which line. */
@@ -12,7 +12,7 @@ export class SettingsFileError extends OutboxError {
   readonly mistake: SettingsFileErrorOptions["mistake"];
   readonly command: string | undefined;
 
-  constructor(kind: Trouble, message: string, hint: string, options: SettingsFileErrorOptions) {
+  constructor(kind: ErrorKind, message: string, hint: string, options: SettingsFileErrorOptions) {
     super(kind, message, hint, options);
     this.mistake = options.mistake;
     this.command = options.command;

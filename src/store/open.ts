@@ -1,11 +1,13 @@
-/** Chooses the engine for a file path or a connection URL, and loads only the part that is needed. */
+/**
+ * Chooses the engine for a file path or a connection URL, and loads only the part that is needed.
+ */
 import { isAddress } from "../core/text.ts";
 import type { Entry, StoreDeps } from "./entry.ts";
 import type { Inbox } from "./inbox.ts";
 import type { Client } from "./postgres/connection/client.ts";
 import type { PostgresDriver } from "./postgres/driver.ts";
 import { openSqliteEntry } from "./sqlite/entry.ts";
-import { troubleOf as troubleOfFile } from "./sqlite/connection.ts";
+import { errorOf as errorOfFile } from "./sqlite/connection.ts";
 import { FileWatcher } from "./sqlite/watcher.ts";
 import type { Store } from "./store.ts";
 import type { OpenOptions, ServerOptions } from "./options.ts";
@@ -50,8 +52,8 @@ async function openServer(options: OpenOptions): Promise<Client> {
 }
 
 /** An error that looks like our bug may come from a damaged file. Returns one that says so then. */
-export async function troubleOf(error: unknown, path: string): Promise<unknown> {
-  return isAddress(path) ? error : troubleOfFile(error, path);
+export async function errorOf(error: unknown, path: string): Promise<unknown> {
+  return isAddress(path) ? error : errorOfFile(error, path);
 }
 
 /**

@@ -30,7 +30,7 @@ export interface Remedy {
   readonly namedLabel: string;
 }
 
-export interface Trouble {
+export interface Problem {
   readonly tone: Tone;
   /** `14 messages wait: nothing gets through to https://pager.example.com`. */
   readonly why: string;
@@ -54,13 +54,13 @@ export interface Frame {
 export interface Overview extends Frame {
   /** `fresh`: there is no database yet. `stopped`: nothing is being sent. */
   readonly state: "fresh" | "stopped" | "troubled" | "well";
-  /** `5 troubles need a person.` */
+  /** `5 problems need attention.` */
   readonly headline: string;
   /** What waits, and who delivers. */
   readonly line: string;
   /** The commands that lead to a first delivery. Empty unless the state is `fresh`. */
   readonly firstSteps: readonly Remedy[];
-  readonly troubles: readonly Trouble[];
+  readonly troubles: readonly Problem[];
   /** Null if no database could be read. */
   readonly figures: Figures | null;
   /** Those with the most waiting messages come first. */
@@ -177,7 +177,7 @@ export interface Messages extends Frame {
   readonly destinations: readonly Choice[] | null;
   readonly reasons: readonly Choice[];
   /** Why the list may be incomplete: sources that do not answer, wrong settings. */
-  readonly troubles: readonly Trouble[];
+  readonly troubles: readonly Problem[];
 }
 
 export interface Attempt {

@@ -87,6 +87,6 @@ test("a source on PostgreSQL is shown, changed and missed beside a file", async 
   expect(await home.json(["ls", "--source=team"])).toMatchObject([{ status: "pending" }]);
   await tab.click(/^Overview/, "header");
   relay[Symbol.dispose]();
-  await tab.shows("Source team is unavailable", ".troubles > li");
+  await tab.shows("Source team is unavailable", ".problems > li");
   await tab.shows("1 dead letter");
 });

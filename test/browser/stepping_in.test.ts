@@ -39,7 +39,7 @@ test("a hold begins in the list and ends in the overview", async () => {
   expect(holds()).toEqual([]);
 });
 
-test("dead letters that are left dead are no trouble any more", async () => {
+test("dead letters that are left dead are no problem any more", async () => {
   await using shown = await scene(browser);
   await shown.tab.ask(/^Mark as seen/);
   await shown.tab.confirm();

@@ -115,7 +115,7 @@ beforeAll(async () => {
   const startedAt = performance.now();
   await place.run(["run", "--once", "--json"], {
     stdout: '{"attempted":16,"delivered":5,"dead_letter":2,"expired":0,"retried":9}\n',
-    // Only messages that need a person are printed, one in each line.
+    // Only messages that need attention are printed, one in each line.
     stderr:
       /^(outbox: message \d+ \((fails for good|is too long for an argument) to .* dead-lettered \(rejected\): .*; see outbox show \d+\n){2}$/,
   });

@@ -364,7 +364,7 @@ describe("the exit code says what is wrong", () => {
     await place.run(["run"], { code: 78, stderr: /^outbox: .*dispach.*\n$/ });
   });
   test.concurrent(
-    "also when the counts cannot be written; a reader who has gone is no trouble",
+    "also when the counts cannot be written; a reader who has gone is no problem",
     async () => {
       using place = new Workstation().settings({ dispatch: { notify_template: TRUE } });
       expect(await place.sh("outbox run --once --json > /dev/full")).toEqual({

@@ -171,7 +171,7 @@ test.concurrent.each(WRONG)(
   },
 );
 
-test.concurrent("the end of a trouble is told once", async () => {
+test.concurrent("the end of a problem is told once", async () => {
   using place = withSources("bad");
   writeFileSync(place.file("bad.db"), "x".repeat(5_000), { mode: 0o600 });
   await place.run(ONCE, { code: 74, stderr: /not a database/ });
@@ -250,7 +250,7 @@ test.concurrent(
 );
 
 test.concurrent(
-  "run --once ends with the first trouble of a locked source after the rest was drained",
+  "run --once ends with the first problem of a locked source after the rest was drained",
   async () => {
     using place = withSources("good");
     await place.enqueue({});

@@ -98,7 +98,7 @@ test("the commands that deliver have the settings and the database that were giv
   const flags = given.join(" ");
   writeFileSync(config, "dispatch: { time_out: 3s }\n", { mode: 0o600 });
   const wrong = await workstation.here([...given, "status"], { code: 1, stdout: /./ });
-  // The first message makes the database, so it is no trouble that there is none.
+  // The first message makes the database, so it is no problem that there is none.
   expect(wrong).toStartWith("Delivery has stopped.\n\nInvalid settings: ");
   expect(wrong).toContain(`outbox run ${flags}`);
   writeFileSync(config, "dispatch: { notify_template: [/bin/true] }\n");

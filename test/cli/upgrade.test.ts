@@ -137,12 +137,12 @@ describe("a database that is newer", () => {
     expect(files(place)).toEqual(before);
   });
 
-  test.concurrent("is a trouble on the page, and stays untouched", async () => {
+  test.concurrent("is a problem on the page, and stays untouched", async () => {
     using place = workstation();
     place.sql(`UPDATE dispatch_schema SET version = ${SCHEMA_VERSION + 1}`);
     const before = files(place);
-    const { troubles } = await new Looking(place).overview();
-    expect(JSON.stringify(troubles)).toContain("newer");
+    const { troubles: problems } = await new Looking(place).overview();
+    expect(JSON.stringify(problems)).toContain("newer");
     expect(files(place)).toEqual(before);
   });
 

@@ -1,7 +1,7 @@
 /**
  * Hostile input for the built program, as tables of cases. Each case says which exit code it must
  * come to and what it may store; what no case may do, whatever its input, is looked at here:
- * trouble is one sentence, nothing hangs, nothing grows without bound, and no byte reaches a
+ * problem is one sentence, nothing hangs, nothing grows without bound, and no byte reaches a
  * terminal that could move its cursor.
  */
 import { Database } from "bun:sqlite";

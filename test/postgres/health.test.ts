@@ -1,6 +1,6 @@
 /** What `status` says about a server, and that its remedies help. */
 import { expect, test } from "bun:test";
-import { serverTroubles } from "../../src/diagnostics/database_problems.ts";
+import { serverProblems } from "../../src/diagnostics/database_problems.ts";
 import { serverHealth } from "../../src/store/postgres/health.ts";
 import { Place } from "../cli/outbox.ts";
 import { until } from "../cli/running.ts";
@@ -35,7 +35,7 @@ test("an old snapshot is named with the way to end it", async () => {
   await database.db.run(`SET application_name = pg_dump`);
   await database.db.run(`BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1`);
   expect((await serverHealth(client)).oldSnapshot).toBeNull();
-  const [old] = serverTroubles(await serverHealth(client, 0), {
+  const [old] = serverProblems(await serverHealth(client, 0), {
     path: client.address,
     source: "team",
   });

@@ -134,9 +134,9 @@ test("the dashboard offers no changes in a source that its role can only read", 
   const dashboard = new Looking(viewer);
   expect((await dashboard.overview()).isReadOnly).toBe(true);
   await viewer.enqueue({});
-  const { isReadOnly, troubles } = await dashboard.overview();
+  const { isReadOnly, troubles: problems } = await dashboard.overview();
   expect(isReadOnly).toBe(false);
-  const remedies = troubles.flatMap((trouble) => trouble.remedies);
+  const remedies = problems.flatMap((problem) => problem.remedies);
   expect(remedies.filter(({ command }) => command.includes("resume"))).toMatchObject([
     { verb: null },
   ]);

@@ -125,8 +125,8 @@ describe("a death", () => {
          BEGIN SELECT RAISE(${how}, 'none of these'); END`,
       );
       const runner = place.runner("once", ALERTS);
-      const { trouble } = await place.clock.until(runner.ran);
-      expect(trouble).toBeNull();
+      const { problem } = await place.clock.until(runner.ran);
+      expect(problem).toBeNull();
       expect(place.rows().map(({ status }) => status)).toEqual(Array(3).fill("dead_letter"));
       expect(place.commands).toHaveLength(3);
       expect(runner.events.map(({ kind }) => kind)).toEqual(Array(3).fill("settled"));
@@ -139,8 +139,8 @@ describe("a death", () => {
       place.db.query<{ page_count: number }, []>("PRAGMA page_count").get() ?? {};
     place.db.run(`PRAGMA max_page_count = ${pages + 2}`);
     const wordy = { alerts: { to: "x".repeat(8_000), maxAttempts: 3 } };
-    const { trouble } = await place.clock.until(place.runner("once", wordy).ran);
-    expect(trouble).toBeNull();
+    const { problem } = await place.clock.until(place.runner("once", wordy).ran);
+    expect(problem).toBeNull();
     expect(place.rows().map(({ status }) => status)).toEqual(Array(3).fill("dead_letter"));
   });
 });

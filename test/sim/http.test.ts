@@ -150,8 +150,8 @@ test("an unlisted destination waits alone, uses no attempts, and resumes once li
   const place = network(() => 200);
   place.fill(10, { deliver_to: "c", max_attempts: 1 });
   place.fill(10);
-  const { trouble } = await place.clock.until(place.runner("once", { fallback: place.http() }).ran);
-  expect(trouble?.kind).toBe("settings");
+  const { problem } = await place.clock.until(place.runner("once", { fallback: place.http() }).ran);
+  expect(problem?.kind).toBe("settings");
   expect(place.delivered()).toBe(10);
   const { events } = place.runner("forever", { fallback: place.http() });
   await place.pass(1);

@@ -79,7 +79,7 @@ describe("a server that falls silent", () => {
     const { ran } = place.runner("once", {}, { links: [link] });
     await place.pass(0.5);
     expect(place.fates()).toEqual(["delivered 1"]);
-    expect((await place.clock.until(ran)).trouble?.kind).toBe("busy");
+    expect((await place.clock.until(ran)).problem?.kind).toBe("busy");
     expect(place.clock.monotonicMs()).toBeLessThan(32_000);
   });
 
@@ -113,7 +113,7 @@ describe("a server that falls silent", () => {
     await place.pass(0.7);
     runner.stop();
     runner.now();
-    expect((await place.clock.until(runner.ran)).trouble?.kind).toBe("busy");
+    expect((await place.clock.until(runner.ran)).problem?.kind).toBe("busy");
     expect(place.clock.monotonicMs()).toBeLessThan(2_500);
     expect(runner.events.map(({ kind }) => kind)).toEqual(["outcome lost"]);
   });
@@ -136,7 +136,7 @@ describe.each([30, 100, 400, 3_000])("a server that answers after %d ms", (linkM
     const { ran } = place.runner("once", {}, { links: [link, new Link(place.clock, 1_300)] });
     expect(await place.clock.until(ran)).toMatchObject({
       counters: { delivered: 18 },
-      trouble: null,
+      problem: null,
     });
     expect(place.mostAtOnce()).toBeLessThanOrEqual(4);
   });
@@ -156,7 +156,7 @@ describe.each([30, 100, 400, 3_000])("a server that answers after %d ms", (linkM
     place.fill(SERVER, 2);
     const runner = place.runner("forever", {}, { links: [link] });
     runner.mishaps.push(() => runner.stop());
-    expect((await place.clock.until(runner.ran)).trouble).toBeNull();
+    expect((await place.clock.until(runner.ran)).problem).toBeNull();
     expect([place.fates(), place.history().length]).toEqual([["pending 0"], 6]);
   });
 });

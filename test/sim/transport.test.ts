@@ -22,7 +22,7 @@ test("each kind goes through the transport of its route, and only if its check p
     ["chat", route({ transport: transport("second", "the URL is missing") })],
   ]);
   for (const kind of ["hook", "chat", "other"]) enter(db, { kind }, clock.now());
-  const { trouble } = await clock.until(machine.runner("once", { routes }).ran);
+  const { problem } = await clock.until(machine.runner("once", { routes }).ran);
   expect(sent).toEqual(["first hook 700"]);
   expect(machine.commands.map(({ seq }) => seq)).toEqual([3]);
   expect(machine.rows()).toMatchObject([
@@ -30,7 +30,7 @@ test("each kind goes through the transport of its route, and only if its check p
     { status: "pending", attempt: 0 },
     { status: "delivered" },
   ]);
-  expect(trouble?.message).toContain("the URL is missing");
+  expect(problem?.message).toContain("the URL is missing");
 });
 
 test.each([

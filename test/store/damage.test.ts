@@ -8,7 +8,7 @@ import { createStore } from "../../src/store/sqlite/engine.ts";
 import type { Store } from "../../src/store/store.ts";
 import { install } from "../../src/store/sqlite/migrate.ts";
 import { TABLES } from "../../src/store/sqlite/version.ts";
-import { asTrouble } from "../../src/store/sqlite/errors.ts";
+import { asOutboxError } from "../../src/store/sqlite/errors.ts";
 import { checkRequest } from "../../src/core/request.ts";
 import { terms } from "../fixtures/store/terms.ts";
 import { entropy, handClock, scratch } from "../fixtures/world.ts";
@@ -238,10 +238,10 @@ test("shared memory for which there is no room is a full disk", async () => {
   const path = dir.file("a.db");
   const sqlite = (errno: number): Error =>
     Object.assign(new Error("disk I/O error"), { name: "SQLiteError", errno });
-  expect(await refusal(() => Promise.reject(asTrouble(sqlite(10 | (19 << 8)), path)))).toMatch(
+  expect(await refusal(() => Promise.reject(asOutboxError(sqlite(10 | (19 << 8)), path)))).toMatch(
     errorWith("io", path, "disk is full"),
   );
-  expect(await refusal(() => Promise.reject(asTrouble(sqlite(10 | (1 << 8)), path)))).toMatch(
+  expect(await refusal(() => Promise.reject(asOutboxError(sqlite(10 | (1 << 8)), path)))).toMatch(
     errorWith("io", `${path}: I/O error`),
   );
 });

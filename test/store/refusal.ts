@@ -1,5 +1,5 @@
 /** Assertions on storage errors that do not depend on their exact wording. */
-import { OutboxError, type Trouble } from "../../src/core/errors.ts";
+import { OutboxError, type ErrorKind } from "../../src/core/errors.ts";
 
 /** Returns "KIND: MESSAGE; HINT" for the error that `attempt` throws, or "accepted". */
 export async function refusal(attempt: () => unknown): Promise<string> {
@@ -13,6 +13,6 @@ export async function refusal(attempt: () => unknown): Promise<string> {
 }
 
 /** Matches a `refusal` of this kind that mentions all the facts, in order. */
-export function errorWith(kind: Trouble, ...facts: readonly string[]): RegExp {
+export function errorWith(kind: ErrorKind, ...facts: readonly string[]): RegExp {
   return new RegExp(`^${kind}: .*${facts.map((fact) => RegExp.escape(fact)).join(".*")}`);
 }

@@ -163,7 +163,7 @@ test.each(IDLE)("an idle run writes nothing in an hour: %s", async (_, prepare) 
   expect(said).toBe("");
 });
 
-test("what needs a person is noted once an hour, and nothing else is written", async () => {
+test("what needs attention is noted once an hour, and nothing else is written", async () => {
   using place = new Workstation().settings({});
   await place.enqueue({}, {});
   const { marks, calls, said } = await anHourOf(place);

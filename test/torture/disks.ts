@@ -168,7 +168,7 @@ async function census(model: Site, { args, stdin }: Work): Promise<Point[]> {
   }
 }
 
-/** Does the work under trouble, and then looks whether all is well without it. */
+/** Does the work under problem, and then looks whether all is well without it. */
 async function refused(
   site: Site,
   work: Work,
@@ -235,16 +235,16 @@ async function onFullDisk(
 ): Promise<string[]> {
   using disk = smallDisk(site);
   disk.fillUpTo(pages);
-  return await troubled(site, work, ids, disk, () => disk.empty());
+  return await faulty(site, work, ids, disk, () => disk.empty());
 }
 
 async function onReadOnly(site: Site, work: Work, ids: readonly string[]): Promise<string[]> {
   using disk = smallDisk(site);
   disk.readOnly(true);
-  return await troubled(site, work, ids, disk, () => disk.readOnly(false));
+  return await faulty(site, work, ids, disk, () => disk.readOnly(false));
 }
 
-async function troubled(
+async function faulty(
   site: Site,
   work: Work,
   ids: readonly string[],
@@ -286,7 +286,7 @@ async function goesOn(site: Site, pages: number): Promise<string[]> {
     if (!(await soon(() => site.rows().every(({ status }) => status === "delivered"))))
       found.push("it did not go on");
     if (site.rows().some(({ attempt }) => attempt !== 1))
-      found.push("the trouble was charged to a row");
+      found.push("the problem was charged to a row");
     runner.kill("SIGTERM");
     if ((await runner.exited) !== 0)
       found.push(`the runner ended with ${runner.exitCode}: ${await said}`);

@@ -16,7 +16,7 @@ import { inPlace } from "../../src/web/page/parts/in_place.ts";
 import type { Ask } from "../../src/web/page/server/answer.ts";
 import { oneAtATime } from "../../src/web/page/server/one_at_a_time.ts";
 import { isNumberOf, labelOn, stepsFor } from "../../src/web/page/steps.ts";
-import { shownRemedy } from "../../src/web/views/troubles.ts";
+import { shownRemedy } from "../../src/web/views/problems.ts";
 import { age, cappedFigure, inOwnZone, momentOf, totalOf } from "../../src/web/page/words.ts";
 import type { Bucket, Messages, ListRow } from "../../src/web/shapes.ts";
 

@@ -59,12 +59,12 @@ test.each([...statesOf("status"), "ls-mix", "show-killed"])("the overview of %s"
 });
 
 test.each(["status-no-command", "status-circuit", "status-held", "status-dead"])(
-  "the trouble of %s leads to as many messages as it names",
+  "the problem of %s leads to as many messages as it names",
   async (name) => {
     using place = await build(STATES[name], NOW);
     const page = new Looking(place, STOPPED);
-    const [trouble] = (await page.overview()).troubles;
-    expect(trouble?.why).toStartWith(`${(await page.rows(trouble?.look ?? {})).length} `);
+    const [problem] = (await page.overview()).troubles;
+    expect(problem?.why).toStartWith(`${(await page.rows(problem?.look ?? {})).length} `);
   },
 );
 

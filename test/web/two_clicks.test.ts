@@ -6,15 +6,15 @@ import { Looking, STOPPED } from "./looking.ts";
 
 /** Returns each explanation that a person finds, with its commands, as one line. */
 async function found(page: Looking): Promise<string> {
-  const { troubles, figures } = await page.overview();
+  const { troubles: problems, figures } = await page.overview();
   const totals = (["waiting", "expired"] as const).filter((key) => figures?.totals[key] !== 0);
-  const links = [...troubles.map(({ look }) => look), ...totals.map((key) => figures?.looks[key])];
+  const links = [...problems.map(({ look }) => look), ...totals.map((key) => figures?.looks[key])];
   const messages = [];
   for (const look of links.filter((each) => each != null)) {
     const id = look["id"] ?? (await page.messages(look)).rows[0]?.ref;
     if (id !== undefined) messages.push(await page.message(id));
   }
-  return [...troubles, ...messages]
+  return [...problems, ...messages]
     .map(({ why, said, remedies }) =>
       [why, said, ...remedies.map((each) => each.command)].join(" "),
     )

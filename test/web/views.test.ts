@@ -64,8 +64,8 @@ describe.each(["SQLite", "PostgreSQL"])("with a second source in %s", (engine) =
     const id = await enqueue(host, "shop", 1, { deliver_to: "bad" });
     await enqueue(host, "shop", 1);
     await host.type("run --once");
-    const { troubles, figures, dead } = await page.overview();
-    expect(troubles).toMatchObject(
+    const { troubles: problems, figures, dead } = await page.overview();
+    expect(problems).toMatchObject(
       ["default", "shop"].map((source) => ({
         look: { source, status: "dead_letter" },
         remedies: ["retry", "seen"].map((verb) => ({ verb, terms: { source } })),
@@ -147,8 +147,8 @@ test("the views follow the settings, from no database to a file that cannot be r
   await enqueue(host, "shop", 1);
   expect(await page.messages()).toMatchObject({ rows: [{ ref: "shop:1" }], troubles: [] });
   host.settingsText("database: [");
-  for (const { troubles } of [await page.overview(), await page.messages()])
-    expect(troubles[0]?.why).toStartWith("Invalid settings");
+  for (const { troubles: problems } of [await page.overview(), await page.messages()])
+    expect(problems[0]?.why).toStartWith("Invalid settings");
 });
 
 test.each([
@@ -161,7 +161,7 @@ test.each([
   expect(await refusal(new Looking(host).messages(query))).toContain(why);
 });
 
-test("a silent server is a trouble, is waited for only once, and comes back", async () => {
+test("a silent server is a problem, is waited for only once, and comes back", async () => {
   await using fresh = await freshSchema();
   using relay = await Relay.to(fresh.address);
   using host = new Host().settings({ sources: { shop: relay.address.replace("@", ":sesame@") } });

@@ -3,7 +3,7 @@
  * a hint. A bug is an `invariant` that does not hold. `cli/exit.ts` turns each kind into an exit
  * code.
  */
-export type Trouble = "no" | "usage" | "data" | "bug" | "io" | "busy" | "permission" | "settings";
+export type ErrorKind = "no" | "usage" | "data" | "bug" | "io" | "busy" | "permission" | "settings";
 /** Why a database cannot be opened, in parts from which `status` makes its own words. */
 export type About = 
 /**
@@ -43,7 +43,7 @@ export interface OutboxErrorOptions extends ErrorOptions {
 /** A situation that a person can mend. The message says what was attempted and with what. */
 export declare class OutboxError extends Error {
     readonly name = "OutboxError";
-    readonly kind: Trouble;
+    readonly kind: ErrorKind;
     /** What to do next, in the imperative. Empty when the message already says it. */
     readonly hint: string;
     /** See `OutboxErrorOptions`. */
@@ -51,7 +51,7 @@ export declare class OutboxError extends Error {
     readonly about: About | undefined;
     /** See `OutboxErrorOptions`. */
     readonly gist?: string | undefined;
-    constructor(kind: Trouble, message: string, hint?: string, options?: OutboxErrorOptions);
+    constructor(kind: ErrorKind, message: string, hint?: string, options?: OutboxErrorOptions);
 }
 /**
  * Whether a sound database refuses one write. The cause may be a row that somebody changed by hand,

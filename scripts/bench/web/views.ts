@@ -112,7 +112,7 @@ async function tookMs({ origin, hash }: URL, path: string): Promise<number> {
   const headers = { authorization: `Bearer ${hash.slice(1)}` };
   const response = await fetch(`${origin}/api/${path}`, { headers });
   const text = await response.text();
-  // A source that cannot be read is a trouble on the page, and would be a quick answer.
+  // A source that cannot be read is a problem on the page, and would be a quick answer.
   if (!response.ok || /"figures":null|"kinds":\[\]|"plan":null/.test(text))
     throw new Error(`${path}: ${text.slice(0, 500)}`);
   return performance.now() - began;

@@ -18,7 +18,7 @@ import { contextOf } from "../args/context.ts";
 import { JSON_FLAG } from "../args/flags.ts";
 import { exitCode, OK } from "../exit.ts";
 import { table } from "../screens/text_table.ts";
-import { printNotes } from "../screens/trouble_text.ts";
+import { printNotes } from "../screens/problem_text.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
 

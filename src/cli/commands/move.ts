@@ -32,7 +32,7 @@ import { contextOf } from "../args/context.ts";
 import { withMessageIds } from "../args/message_ids.ts";
 import { exitCode, interruptedCode, OK } from "../exit.ts";
 import { scopeCommand } from "../screens/holds.ts";
-import { printNotes } from "../screens/trouble_text.ts";
+import { printNotes } from "../screens/problem_text.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
 import { type Arguments, handler } from "../args/command.ts";

@@ -12,7 +12,7 @@ import { type StatusReport, getStatus } from "../../app/status.ts";
 import { shownDestination } from "../../core/destination.ts";
 import { escapeControls } from "../../core/text.ts";
 import { flagsOf } from "../../diagnostics/fixes.ts";
-import { needsPerson } from "../../diagnostics/problems.ts";
+import { needsAttention } from "../../diagnostics/problems.ts";
 import type { Args } from "../args/args.ts";
 import { type Arguments, handler } from "../args/command.ts";
 import { contextOf } from "../args/context.ts";
@@ -75,8 +75,8 @@ async function run(args: Args, io: Io): Promise<number> {
   return args.on("check") ? check(status, io) : printMetrics(args, io, status);
 }
 
-function verdictOf({ isFresh, troubles }: StatusReport): number {
-  return isFresh || troubles.some(needsPerson) ? exitCode("no") : OK;
+function verdictOf({ isFresh, problems }: StatusReport): number {
+  return isFresh || problems.some(needsAttention) ? exitCode("no") : OK;
 }
 
 /** Prints one line for each problem. A database that cannot be read has its own exit code. */
@@ -85,8 +85,8 @@ function check(facts: StatusReport, io: Io): number {
   if (error !== undefined && facts.sources.length === 1) throw unreadableError(error);
   const lines = [
     ...facts.common.map(({ why }) => why),
-    ...facts.sources.flatMap(({ source, troubles }) =>
-      troubles.filter(needsPerson).map(({ why }) => `${source.name}: ${why}`),
+    ...facts.sources.flatMap(({ source, problems }) =>
+      problems.filter(needsAttention).map(({ why }) => `${source.name}: ${why}`),
     ),
   ];
   printReport(lines.map((line) => `${escapeControls(line)}\n`).join(""), io);

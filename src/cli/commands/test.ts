@@ -14,7 +14,7 @@ import { JSON_FLAG } from "../args/flags.ts";
 import { exactText, freeText } from "../args/values.ts";
 import { exitCode, interruptedCode, OK } from "../exit.ts";
 import { testJson, testText } from "../screens/test_delivery.ts";
-import { printNotes } from "../screens/trouble_text.ts";
+import { printNotes } from "../screens/problem_text.ts";
 import { type Io, StdoutClosed } from "../terminal/io.ts";
 
 export default defineCommand<Arguments>({

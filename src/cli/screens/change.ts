@@ -37,7 +37,7 @@ import { withMessageIds } from "../args/message_ids.ts";
 import { exitCode, interruptedCode, OK } from "../exit.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
-import { printNotes } from "./trouble_text.ts";
+import { printNotes } from "./problem_text.ts";
 
 export async function changeMessages(args: Args, io: Io, change: MessageChange): Promise<number> {
   const [source, another] = args.list("source");

@@ -12,7 +12,7 @@ import type { Counters, Event } from "../../runner/events.ts";
 import type { Source } from "../../app/databases.ts";
 import type { Remaining } from "../../app/backlog.ts";
 import type { Io, Progress } from "../terminal/io.ts";
-import { printNotes, saidLine } from "./trouble_text.ts";
+import { printNotes, saidLine } from "./problem_text.ts";
 
 /** The most reasons to print. The messages of the others are counted in one line. */
 const MOST_REASONS = 5;

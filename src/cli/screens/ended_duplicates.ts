@@ -11,7 +11,7 @@ import { type CheckedRequest, lifetimeS } from "../../core/request.ts";
 import type { Note } from "../../diagnostics/fixes.ts";
 import type { Ending } from "../../store/entry.ts";
 import type { Io } from "../terminal/io.ts";
-import { printNotes } from "./trouble_text.ts";
+import { printNotes } from "./problem_text.ts";
 
 export interface EndedDuplicate {
   readonly request: CheckedRequest;

@@ -13,7 +13,7 @@ import type { Note } from "../../diagnostics/fixes.ts";
 import { waiting } from "../../diagnostics/problems.ts";
 import type { Store } from "../../store/store.ts";
 import type { Io } from "../terminal/io.ts";
-import { printNotes } from "./trouble_text.ts";
+import { printNotes } from "./problem_text.ts";
 
 export async function printEnqueueHint(
   answers: readonly Answer[],

@@ -1,5 +1,5 @@
 /**
- * Returns the log line for each event of a runner. Events that need a person are errors or
+ * Returns the log line for each event of a runner. Events that need attention are errors or
  * warnings. The others are for a complete log.
  */
 import { shownDestination } from "../../core/destination.ts";

@@ -11,7 +11,7 @@ import { readSettings } from "../../settings/load.ts";
 import type { Hold, HoldScope } from "../../store/view.ts";
 import type { Args } from "../args/args.ts";
 import type { Io } from "../terminal/io.ts";
-import { printNotes } from "./trouble_text.ts";
+import { printNotes } from "./problem_text.ts";
 
 export function scopeOf(args: Args): HoldScope | null {
   const [to, kind, key] = ["to", "kind", "ordering-key"].map((flag) => args.text(flag));

@@ -9,7 +9,7 @@ import { escapeControls } from "../../core/text.ts";
 import { lasting } from "../../diagnostics/causes.ts";
 import type { Terminal } from "../terminal/io.ts";
 import { type Column, cut, table } from "./text_table.ts";
-import { saidLine, toned } from "./trouble_text.ts";
+import { saidLine, toned } from "./problem_text.ts";
 
 /** A terminal of this width, the usual one, gets the short table. A wider one gets what fits. */
 const USUAL_WIDTH = 80;

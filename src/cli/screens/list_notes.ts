@@ -8,7 +8,7 @@ import { nearest } from "../../core/text.ts";
 import { flagsOf, inShell, type Remedy, sourceFlags } from "../../diagnostics/fixes.ts";
 import type { Selection } from "../../store/view.ts";
 import type { Io } from "../terminal/io.ts";
-import { printNotes } from "./trouble_text.ts";
+import { printNotes } from "./problem_text.ts";
 
 /** Prints how many waiting and dead messages the page does not show. */
 export function printRest(

@@ -18,7 +18,7 @@ import type { Found, Hold } from "../../store/view.ts";
 import type { Terminal } from "../terminal/io.ts";
 import { bold } from "../terminal/output.ts";
 import { type Column, table } from "./text_table.ts";
-import { explanationLines } from "./trouble_text.ts";
+import { explanationLines } from "./problem_text.ts";
 
 /** What the text depends on, besides the message. */
 export interface PageView {

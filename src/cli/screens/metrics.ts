@@ -3,7 +3,7 @@ import { pathFrom } from "../../app/context.ts";
 import {
   getMetrics,
   type Limits,
-  needsAttention,
+  attentionBySource,
   exceededLimits,
   type SourceMetrics,
 } from "../../app/metrics.ts";
@@ -13,7 +13,7 @@ import { shownDestination } from "../../core/destination.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { errorText, jsonLine } from "../../core/format.ts";
 import { escapeControls } from "../../core/text.ts";
-import { needsPerson } from "../../diagnostics/problems.ts";
+import { needsAttention } from "../../diagnostics/problems.ts";
 import { replaceFile } from "../../platform/write_file.ts";
 import type { Args } from "../args/args.ts";
 import { contextOf } from "../args/context.ts";
@@ -54,7 +54,7 @@ export async function printMetrics(args: Args, io: Io, status?: StatusReport): P
     ),
   );
   const text = args.on("prometheus")
-    ? prometheus(all, unread, status && needsAttention(status))
+    ? prometheus(all, unread, status && attentionBySource(status))
     : (limits === null ? all.map((each) => jsonOf(each, status)) : exceeded).join("");
   if (file === null) printReport(text, io);
   else replaceFile(file, text, io.entropy.id());
@@ -114,10 +114,10 @@ function jsonOf({ figures, circuits, source, path }: SourceMetrics, status?: Sta
 
 /** Returns the keys of a source for `--json`, besides its figures. */
 function statusJson({ common }: StatusReport, source: SourceStatus | undefined): object {
-  const troubles = [...common, ...(source?.troubles ?? [])];
+  const problems = [...common, ...(source?.problems ?? [])];
   return {
-    needs_person: troubles.some(needsPerson),
-    troubles: troubles.map(({ tone, why, then, remedies }) => ({
+    needs_person: problems.some(needsAttention),
+    troubles: problems.map(({ tone, why, then, remedies }) => ({
       tone,
       why,
       then,

@@ -16,7 +16,7 @@ import { createLog, type LogStyle } from "../terminal/log.ts";
 import { type Line, lineFor } from "./event_lines.ts";
 import type { Io } from "../terminal/io.ts";
 import { cut } from "./text_table.ts";
-import { toned } from "./trouble_text.ts";
+import { toned } from "./problem_text.ts";
 
 /** Returns what is waiting, and how to end the program. */
 export function startLine(backlog: Backlog, now: number): string {

@@ -1,14 +1,14 @@
 /** Runs a command on the databases that can be opened, and reports the others. */
 import type { Context } from "../../app/context.ts";
 import type { Source } from "../../app/databases.ts";
-import { type OpenSource, openSources, troubleIn } from "../../app/open.ts";
+import { type OpenSource, openSources, errorIn } from "../../app/open.ts";
 import type { OutboxError } from "../../core/errors.ts";
 import { quoted } from "../../core/text.ts";
 import { whyUnopened } from "../../diagnostics/database_problems.ts";
 import { inShell } from "../../diagnostics/fixes.ts";
 import { exitCode, OK } from "../exit.ts";
 import type { Io } from "../terminal/io.ts";
-import { printNotes } from "./trouble_text.ts";
+import { printNotes } from "./problem_text.ts";
 
 /**
  * Opens the databases, and closes them after the work.
@@ -36,7 +36,7 @@ export async function withSources(
     };
     if (told === "before") tell();
     const code = await work(opened).catch(async (error: unknown) => {
-      throw await troubleIn(opened, error);
+      throw await errorIn(opened, error);
     });
     if (told === "after") tell();
     return code === OK && left.length > 0 ? exitCode("io") : code;

@@ -12,11 +12,11 @@ import {
   sumOf,
   whoDelivers,
 } from "../../app/status.ts";
-import { needsPerson, type Trouble } from "../../diagnostics/problems.ts";
+import { needsAttention, type Problem } from "../../diagnostics/problems.ts";
 import type { Terminal } from "../terminal/io.ts";
 import { bold } from "../terminal/output.ts";
 import { type Column, table } from "./text_table.ts";
-import { remedyLines, troubleLines } from "./trouble_text.ts";
+import { remedyLines, problemLines } from "./problem_text.ts";
 
 /** Which parts are shown. */
 interface Parts {
@@ -24,8 +24,8 @@ interface Parts {
   readonly rest: boolean;
   readonly figures: boolean;
   readonly dead: boolean;
-  /** How many troubles are shown. */
-  readonly troubles: number;
+  /** How many problems are shown. */
+  readonly problems: number;
 }
 
 /** The parts in the order in which they are left out when there is no room, with their names. */
@@ -45,13 +45,13 @@ export function statusScreen(facts: StatusReport, terminal: Terminal, command: s
     rest: true,
     figures: true,
     dead: true,
-    troubles: facts.troubles.length,
+    problems: facts.problems.length,
   };
   const fits = (lines: readonly string[]): boolean =>
     terminal.rows === null || heightOf(lines, terminal) <= terminal.rows - 2;
   const draw = (): readonly string[] => screen(facts, parts, terminal, command);
   for (const [part] of CUTS) if (!fits(draw())) parts[part] = false;
-  while (parts.troubles > 1 && !fits(draw())) parts.troubles -= 1;
+  while (parts.problems > 1 && !fits(draw())) parts.problems -= 1;
   return draw()
     .map((line) => `${line}\n`)
     .join("");
@@ -72,7 +72,7 @@ function screen(
   command: string,
 ): readonly string[] {
   if (facts.isFresh) return [headlineOf(facts).join(" "), "", ...remedyLines(firstSteps(facts))];
-  const { troubles } = facts;
+  const { problems } = facts;
   const read = facts.sources.flatMap(({ content }) => content ?? []);
   const [first, rest] = headlineOf(facts);
   const style = { columns: terminal.columns, color: terminal.color };
@@ -81,7 +81,7 @@ function screen(
       `${terminal.color ? bold(first) : first}${rest === "" ? "" : ` ${rest}`}`,
       ...whoDelivers(read),
     ],
-    troubleLines(troubles.slice(0, parts.troubles), style, parts),
+    problemLines(problems.slice(0, parts.problems), style, parts),
     parts.figures ? figureLines(facts.sources, terminal) : [],
     parts.dead ? deadLines(read, terminal) : [],
     leftOut(facts, read, parts, command),
@@ -147,16 +147,16 @@ function deadLines(read: readonly Content[], terminal: Terminal): readonly strin
 }
 
 function leftOut(
-  { troubles }: StatusReport,
+  { problems }: StatusReport,
   read: readonly Content[],
   parts: Parts,
   command: string,
 ): readonly string[] {
-  const more = troubles.slice(parts.troubles);
+  const more = problems.slice(parts.problems);
   const there = {
     figures: read.length > 0,
     dead: read.some(({ deadLetters }) => deadLetters.length > 0),
-    said: troubles.some(({ said }) => said !== null),
+    said: problems.some(({ said }) => said !== null),
   };
   const names = new Map(CUTS);
   const left = [
@@ -170,9 +170,9 @@ function leftOut(
   ];
 }
 
-/** Held messages are no trouble, so they are named separately. */
-function moreTexts(more: readonly Trouble[]): readonly string[] {
-  const count = more.filter(needsPerson).length;
+/** Held messages are no problem, so they are named separately. */
+function moreTexts(more: readonly Problem[]): readonly string[] {
+  const count = more.filter(needsAttention).length;
   return [
     count === 0 ? "" : `${count} more ${count === 1 ? "problem" : "problems"}`,
     count === more.length ? "" : "notices",

@@ -3,7 +3,7 @@ import {
   OutboxError,
   type OutboxErrorOptions,
   refusedCode,
-  type Trouble,
+  type ErrorKind,
 } from "../../core/errors.ts";
 import { RAISED } from "../raised_errors.ts";
 import { ServerError } from "./driver.ts";
@@ -11,7 +11,7 @@ import { ServerError } from "./driver.ts";
 interface Meaning {
   /** Matches a SQLSTATE, or the code of an error that does not come from the server. */
   readonly codes: RegExp;
-  readonly kind: Trouble;
+  readonly kind: ErrorKind;
   readonly what: string;
   readonly hint: string;
   readonly limitedTo?: OutboxErrorOptions["limitedTo"];
@@ -143,7 +143,7 @@ const MEANINGS: readonly Meaning[] = [
 ];
 
 /** @param address has no password */
-export function asTrouble(error: unknown, address: string): OutboxError {
+export function asOutboxError(error: unknown, address: string): OutboxError {
   if (error instanceof OutboxError) return error;
   const state = sqlState(error);
   const said = error instanceof Error ? error.message : String(error);

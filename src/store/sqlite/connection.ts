@@ -18,7 +18,7 @@ export async function openAny(terms: OpenOptions): Promise<Handle> {
     return db;
   } catch (error) {
     db.close();
-    throw await troubleOf(error, terms.path, terms);
+    throw await errorOf(error, terms.path, terms);
   }
 }
 
@@ -102,7 +102,7 @@ async function openAs(terms: OpenOptions): Promise<Handle | null> {
     return driverOf(terms).open(path, "readwrite");
   } catch (error) {
     if (sqliteCode(error) === CANTOPEN) return null;
-    throw await troubleOf(error, path, terms);
+    throw await errorOf(error, path, terms);
   }
 }
 const [READONLY, CANTOPEN] = [8, 14];
@@ -147,7 +147,7 @@ async function attempt(
     const hasLog = isThere && existsSync(`${realpathSync(path)}-wal`);
     if (isThere && !hasLog && (code === CANTOPEN || code === READONLY)) return "no companions";
     if (!isThere && code === CANTOPEN) return null;
-    throw await troubleOf(error, path, source);
+    throw await errorOf(error, path, source);
   }
 }
 
@@ -168,16 +168,16 @@ function firstRead(db: Handle, lockTimeoutMs: number): Handle {
  * a damaged file, or from a trigger that others wrote. The modules for this load only after an
  * error.
  */
-export async function troubleOf(
+export async function errorOf(
   error: unknown,
   path: string,
   source: DriverOption = {},
 ): Promise<unknown> {
-  const { asTrouble } = await import("./errors.ts");
-  const trouble = asTrouble(error, path);
-  if (trouble instanceof OutboxError && trouble.kind !== "bug") return trouble;
+  const { asOutboxError } = await import("./errors.ts");
+  const problem = asOutboxError(error, path);
+  if (problem instanceof OutboxError && problem.kind !== "bug") return problem;
   const { faultOfFile } = await import("./file/damage.ts");
-  return faultOfFile(error, path, source) ?? trouble;
+  return faultOfFile(error, path, source) ?? problem;
 }
 
 /** Returns a function that runs its body in a write transaction and translates errors. */
@@ -186,7 +186,7 @@ export function writerOf(db: Handle, path: string): <T>(body: () => T) => Promis
     try {
       return inWriteTransaction(db, body);
     } catch (error) {
-      throw await troubleOf(error, path, db);
+      throw await errorOf(error, path, db);
     }
   };
 }

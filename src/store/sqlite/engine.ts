@@ -8,7 +8,7 @@ import { forHandlers, handlerKinds } from "./handlers.ts";
 import { createEntry } from "./entry.ts";
 import { checkedTransaction, type OpenOptions, openDatabase } from "./open.ts";
 import { type Handle, sqliteCode, statement } from "./sqlite.ts";
-import { troubleOf } from "./connection.ts";
+import { errorOf } from "./connection.ts";
 import { type Run, type Transactions, transactionsOf } from "./transactions.ts";
 import { keepLog } from "./file/write_ahead_log.ts";
 import { circuitTopic, type SettleAndClaimTerms, type SettledAndClaimed } from "../delivery.ts";
@@ -66,7 +66,7 @@ export async function openSqlite(terms: OpenOptions, deps: StoreDeps): Promise<S
     return createStore(db, terms.path, deps, { run, companions });
   } catch (error) {
     db.close();
-    throw await troubleOf(error, terms.path, terms);
+    throw await errorOf(error, terms.path, terms);
   }
 }
 
@@ -93,7 +93,7 @@ export function createStore(
       try {
         if (companions?.areLost() !== true) await cleanup.finish();
       } catch (error) {
-        throw await troubleOf(error, path, db);
+        throw await errorOf(error, path, db);
       } finally {
         await (companions ?? db).close();
       }

@@ -2,7 +2,7 @@
  * Turns errors of SQLite into errors that tell a person what to do. Nothing outside this directory
  * knows SQLite's codes. This module is loaded only after an error.
  */
-import { OutboxError, type OutboxErrorOptions, type Trouble } from "../../core/errors.ts";
+import { OutboxError, type OutboxErrorOptions, type ErrorKind } from "../../core/errors.ts";
 import { quoted } from "../../core/text.ts";
 import { isFull, isReadOnly } from "../../platform/files.ts";
 import { fileSizeLimit } from "../../platform/linux.ts";
@@ -17,7 +17,7 @@ import { accessSync, constants, realpathSync, type Stats, statSync } from "node:
 import { basename, dirname } from "node:path";
 
 /** Turns a SQLite error into an OutboxError. Returns all other errors as they are. */
-export function asTrouble(error: unknown, path: string): unknown {
+export function asOutboxError(error: unknown, path: string): unknown {
   if (error instanceof OutboxError) return error;
   const code = sqliteCode(error);
   if (code === null || !(error instanceof Error)) return error;
@@ -50,7 +50,7 @@ const [ERROR, PERM, READONLY, IOERR, CANTOPEN, CONSTRAINT, AUTH, NOTADB] = [
 
 const CHECK_PERMISSIONS = "check the owner and permissions of the file and its directory";
 
-const SITUATIONS: Readonly<Record<number, readonly [Trouble, string, string]>> = {
+const SITUATIONS: Readonly<Record<number, readonly [ErrorKind, string, string]>> = {
   3: ["permission", "permission denied", CHECK_PERMISSIONS],
   5: ["busy", "another process holds the write lock", "try again"],
   6: ["busy", "a table is locked", "try again"],
@@ -119,7 +119,7 @@ function isOfOurs(name: string): boolean {
 }
 
 /** The kind of the error, its cause and the remedy. `what` follows the words "database PATH". */
-type Cause = readonly [kind: Trouble, what: string, hint: string];
+type Cause = readonly [kind: ErrorKind, what: string, hint: string];
 
 /** SQLite cannot enlarge the memory that the handles of a database share. */
 const IOERR_SHMSIZE = IOERR | (19 << 8);

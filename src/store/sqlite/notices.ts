@@ -1,14 +1,14 @@
 /**
  * Remembers which notices people got, for all runners together. So a cron job that starts each
- * minute does not mail each minute. People are told when a trouble begins or changes, once an hour
+ * minute does not mail each minute. People are told when a problem begins or changes, once an hour
  * while it lasts, and when it ends.
  */
 import { NOTICE_AGAIN_S } from "../delivery.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
 /**
- * Notes that a trouble exists.
- * @param topic identifies the trouble: `source /srv/shop.db`
+ * Notes that a problem exists.
+ * @param topic identifies the problem: `source /srv/shop.db`
  * @param text the text of the notice
  * @param now epoch seconds
  * @returns whether to tell people now
@@ -30,7 +30,7 @@ export function beginNotice(
   return changes === 1 ? "tell" : "quiet";
 }
 
-/** Notes that a trouble is over. Returns whether it had begun, so that its end is told once. */
+/** Notes that a problem is over. Returns whether it had begun, so that its end is told once. */
 export function endNotice(db: Handle, topic: string): boolean {
   const { changes } = statement(db, `DELETE FROM main.dispatch_told WHERE topic = $topic`).run({
     topic,

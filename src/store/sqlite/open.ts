@@ -6,7 +6,7 @@
  * for all other cases load only when they are needed.
  */
 import type { CommonOptions } from "../options.ts";
-import { openAny, troubleOf } from "./connection.ts";
+import { openAny, errorOf } from "./connection.ts";
 import type { DriverOption } from "./driver.ts";
 import knownSums from "./schema/sums.json" with { type: "json" };
 import { column, type Handle, type inWriteTransaction, openAside, statement } from "./sqlite.ts";
@@ -60,7 +60,7 @@ export async function openDatabase(terms: OpenOptions, steps?: readonly string[]
     return db;
   } catch (error) {
     db.close();
-    throw await troubleOf(error, terms.path, terms);
+    throw await errorOf(error, terms.path, terms);
   }
 }
 

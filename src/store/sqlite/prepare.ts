@@ -2,7 +2,7 @@
 import { OutboxError } from "../../core/errors.ts";
 import { notWhole } from "../schema_errors.ts";
 import { openAny } from "./connection.ts";
-import { asTrouble } from "./errors.ts";
+import { asOutboxError } from "./errors.ts";
 import { verifyIntegrity } from "./file/damage.ts";
 import { refuseImpostor } from "./file/ownership.ts";
 import { keepLog } from "./file/write_ahead_log.ts";
@@ -32,7 +32,7 @@ export async function installInto(
       return "kept";
     }
   } catch (error) {
-    throw asTrouble(error, terms.path);
+    throw asOutboxError(error, terms.path);
   } finally {
     db.close();
   }
@@ -69,7 +69,7 @@ export async function migrate(
     verifyIntegrity(db);
     return keepLog(db);
   } catch (error) {
-    throw asTrouble(error, terms.path);
+    throw asOutboxError(error, terms.path);
   } finally {
     model.close();
     db.close();

@@ -3,7 +3,7 @@ import type { Clock } from "../../core/clock.ts";
 import { asOperator } from "./sync.ts";
 import { sampled } from "./stats.ts";
 import { inReadTransaction, type Handle, inWriteTransaction } from "./sqlite.ts";
-import { troubleOf } from "./connection.ts";
+import { errorOf } from "./connection.ts";
 
 /** Runs the body as one transaction. @throws OutboxError */
 export type Transaction = <T>(body: () => T) => Promise<T>;
@@ -31,7 +31,7 @@ export function transactionsOf(
     try {
       return await run(transaction, body);
     } catch (error) {
-      throw await troubleOf(error, path, db);
+      throw await errorOf(error, path, db);
     }
   };
   const end: Transaction = (body) =>

@@ -40,25 +40,25 @@ export function find(argv0: string, env: Readonly<Record<string, string | undefi
   if (argv0.includes("\0"))
     return missing(`the command ${JSON.stringify(argv0)} contains a NUL byte`);
   if (argv0.includes("/")) {
-    const trouble = troubleWith(argv0);
-    if (trouble === null) return { kind: "found", path: argv0 };
-    const error = `${argv0} ${trouble}`;
-    return trouble === MISSING
+    const problem = problemWith(argv0);
+    if (problem === null) return { kind: "found", path: argv0 };
+    const error = `${argv0} ${problem}`;
+    return problem === MISSING
       ? missing(error, `${argv0} does not exist`)
-      : refused(argv0, trouble, error);
+      : refused(argv0, problem, error);
   }
   const path = env["PATH"] || DEFAULT_PATH;
-  let near: { readonly path: string; readonly trouble: string } | null = null;
+  let near: { readonly path: string; readonly problem: string } | null = null;
   for (const directory of path.split(":")) {
     if (!directory.startsWith("/")) continue;
     const candidate = `${directory.replace(/(?<!\/)\/+$/, "")}/${argv0}`;
-    const trouble = troubleWith(candidate);
-    if (trouble === null) return { kind: "found", path: candidate };
-    if (trouble !== MISSING) near ??= { path: candidate, trouble };
+    const problem = problemWith(candidate);
+    if (problem === null) return { kind: "found", path: candidate };
+    if (problem !== MISSING) near ??= { path: candidate, problem };
   }
   const error = `command "${argv0}" not found in PATH (${path}${env["PATH"] ? "" : ", the default"})`;
   if (near === null) return missing(error, `command ${argv0} not found in PATH`);
-  return refused(near.path, near.trouble, `${error}; ${near.path} ${near.trouble}`);
+  return refused(near.path, near.problem, `${error}; ${near.path} ${near.problem}`);
 }
 
 const MISSING = "does not exist (ENOENT)";
@@ -68,23 +68,23 @@ function missing(error: string, reason = error): Found {
   return { kind: "missing", error, reason, locked: null };
 }
 
-function refused(path: string, trouble: string, error: string): Found {
-  const isLocked = trouble === LOCKED;
+function refused(path: string, problem: string, error: string): Found {
+  const isLocked = problem === LOCKED;
   return {
     kind: "refused",
     error,
-    reason: `${path} ${isLocked ? "is not executable" : trouble}`,
+    reason: `${path} ${isLocked ? "is not executable" : problem}`,
     locked: isLocked ? path : null,
   };
 }
 
 /** Says why this file cannot be executed; null if it can. */
-function troubleWith(path: string): string | null {
+function problemWith(path: string): string | null {
   const { accessSync, constants, statSync } = process.getBuiltinModule("node:fs");
   try {
     if (!statSync(path).isFile()) return "is not a file";
     accessSync(path, constants.X_OK);
-    return troubleWithText(beginning(path));
+    return problemWithText(beginning(path));
   } catch (error) {
     switch (refusedCode(error)) {
       case "ENOENT":
@@ -102,7 +102,7 @@ function troubleWith(path: string): string | null {
  * Says why a script cannot be started, judging by its first line. Null if the file is a binary, is
  * unreadable, or has a valid first line.
  */
-function troubleWithText(bytes: Uint8Array | null): string | null {
+function problemWithText(bytes: Uint8Array | null): string | null {
   // A file with a NUL is a binary: a program, or data for an interpreter that the system has
   // registered.
   if (bytes === null || bytes.indexOf(0) !== -1) return null;

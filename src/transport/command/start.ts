@@ -87,9 +87,9 @@ function unpassable(job: Job): Outcome | null {
       };
   }
   for (const [name, value] of Object.entries(job.env)) {
-    const trouble = troubleWithVariable(name, value);
-    if (trouble === null) continue;
-    const error = `environment variable ${name} ${trouble}`;
+    const problem = problemWithVariable(name, value);
+    if (problem === null) continue;
+    const error = `environment variable ${name} ${problem}`;
     return name.startsWith("OUTBOX_")
       ? { kind: "rejected", report: null, error }
       : { kind: "fault", error };
@@ -97,7 +97,7 @@ function unpassable(job: Job): Outcome | null {
   return null;
 }
 
-function troubleWithVariable(name: string, value: string): string | null {
+function problemWithVariable(name: string, value: string): string | null {
   if (value.includes("\0")) return "contains a NUL byte";
   const size = Buffer.byteLength(name) + 1 + Buffer.byteLength(value);
   return size > ELEMENT_LIMIT

@@ -10,7 +10,7 @@ import type { Traffic } from "../../store/search/search.ts";
 import type { Store } from "../../store/store.ts";
 import { age, figure } from "../page/words.ts";
 import type { Destination, Overview } from "../shapes.ts";
-import { scopeOf } from "./troubles.ts";
+import { scopeOf } from "./problems.ts";
 
 const MOST_DESTINATIONS = 20;
 const MOST_UNACKNOWLEDGED = 200;
@@ -87,7 +87,7 @@ async function statesIn(
   };
 }
 
-/** Returns who owes an acknowledgement. That is no trouble yet, so nothing else points to it. */
+/** Returns who owes an acknowledgement. That is no problem yet, so nothing else points to it. */
 async function unacknowledgedIn(store: Store, groups: Content["groups"]): Promise<Set<string>> {
   const reason = "transport_ok";
   if (!groups.some(({ first }) => shortReason(first.reason_code) === reason)) return new Set();

@@ -29,7 +29,7 @@ import type { Field, Frame, Message, Remedy, Tone } from "../shapes.ts";
 import { parseQuery, single } from "./query.ts";
 import type { Reader } from "./reader.ts";
 import { rowOf } from "./row.ts";
-import { scopeOf, shownRemedy } from "./troubles.ts";
+import { scopeOf, shownRemedy } from "./problems.ts";
 
 const QUERY = v.object({ id: v.pipe(single, v.optional(v.string(), ""), v.trim()) });
 

@@ -12,17 +12,17 @@ import { setsFilter } from "../../core/filters.ts";
 import { shortened } from "../../core/format.ts";
 import { death, REASONS, shortReason, type Status, STATUSES } from "../../core/lifecycle.ts";
 import { escapeControls, isAddress } from "../../core/text.ts";
-import { unopenedTrouble } from "../../diagnostics/database_problems.ts";
+import { unopenedProblem } from "../../diagnostics/database_problems.ts";
 import { summarize } from "../../diagnostics/explain.ts";
 import { isWithdrawn } from "../../store/operations.ts";
 import type { Store } from "../../store/store.ts";
 import type { Page } from "../../store/view.ts";
-import type { Choice, Count, Messages, Trouble } from "../shapes.ts";
+import type { Choice, Count, Messages, Problem } from "../shapes.ts";
 import { Cursor, type Entry, PAGE_ROWS, pageOf } from "./paging.ts";
 import { parseQuery, single } from "./query.ts";
 import type { Reader } from "./reader.ts";
 import { rowOf } from "./row.ts";
-import { shownTrouble } from "./troubles.ts";
+import { shownProblem } from "./problems.ts";
 
 /** Nobody finds a name among more than these. */
 const MOST_CHOICES = 200;
@@ -210,11 +210,11 @@ async function whyIncomplete(
   sources: readonly Source[],
   unopened: readonly Unopened[],
   inspector: Inspector,
-): Promise<readonly Trouble[]> {
+): Promise<readonly Problem[]> {
   const view = { ...inspector.view, naming: namingByPath(""), now: inspector.context.clock.now() };
   const { wrong } = await inspector.reading();
   if (sources.length === 0 && wrong !== null)
-    return [shownTrouble(wrongSettings(wrong, "unknown", view))];
+    return [shownProblem(wrongSettings(wrong, "unknown", view))];
   const isOnly = sources.length === 1;
   // The first message makes this file.
   const isUnused = ({ source, error }: Unopened): boolean =>
@@ -222,6 +222,6 @@ async function whyIncomplete(
   return unopened
     .filter((each) => !isUnused(each))
     .map(({ source: { name, naming, path }, error }) =>
-      shownTrouble(unopenedTrouble(error, { ...view, naming, path, source: isOnly ? null : name })),
+      shownProblem(unopenedProblem(error, { ...view, naming, path, source: isOnly ? null : name })),
     );
 }

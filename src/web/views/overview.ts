@@ -13,14 +13,14 @@ import {
 import { createInspector } from "../../app/surroundings.ts";
 import { shortened } from "../../core/format.ts";
 import { escapeControls } from "../../core/text.ts";
-import { needsPerson } from "../../diagnostics/problems.ts";
+import { needsAttention } from "../../diagnostics/problems.ts";
 import type { DeadExample } from "../../store/search/search.ts";
 import type { Dead, Destination, Overview } from "../shapes.ts";
 import { busiest, destinationsOf } from "./destinations.ts";
 import { figuresOf, RANGES, type Timed } from "./figures.ts";
 import { parseQuery, single } from "./query.ts";
 import type { Reader } from "./reader.ts";
-import { shownRemedy, troublesOf } from "./troubles.ts";
+import { shownRemedy, problemsOf } from "./problems.ts";
 
 /** What the page shows of a source, which is more than `status` has room for. */
 interface Detailed extends Timed {
@@ -43,7 +43,7 @@ export async function overviewView(reader: Reader, query: URLSearchParams): Prom
     allowNetworkFs: reader.options.allowNetworkFs,
     read: (source, work) =>
       reader.read(source, async (open) => {
-        const { content, troubles } = await work(open.store);
+        const { content, problems } = await work(open.store);
         const survey = await open.store.survey();
         details.set(content, {
           ...content,
@@ -53,7 +53,7 @@ export async function overviewView(reader: Reader, query: URLSearchParams): Prom
           destinations: await destinationsOf(open, content, RANGES[range].spanS, inspector),
           examples: await survey.deadExamples(),
         });
-        return { content, troubles };
+        return { content, problems };
       }),
   });
   const read = facts.sources.flatMap(({ content }) => details.get(content) ?? []);
@@ -65,17 +65,17 @@ export async function overviewView(reader: Reader, query: URLSearchParams): Prom
     headline,
     line: [rest, ...whoDelivers(read)].join(" "),
     firstSteps: facts.isFresh ? firstSteps(facts).map((step) => shownRemedy(step)) : [],
-    troubles: troublesOf(facts, (sources) => reader.isDenied(sources)),
+    troubles: problemsOf(facts, (sources) => reader.isDenied(sources)),
     figures: read.length === 0 ? null : figuresOf(read, range, frame.now),
     ...busiest(read.flatMap(({ destinations }) => destinations)),
     dead: deadOf(read),
   };
 }
 
-function stateOf({ isFresh, troubles }: StatusReport): Overview["state"] {
+function stateOf({ isFresh, problems }: StatusReport): Overview["state"] {
   if (isFresh) return "fresh";
-  if (troubles.some(({ weight }) => weight === "stops")) return "stopped";
-  return troubles.some(needsPerson) ? "troubled" : "well";
+  if (problems.some(({ weight }) => weight === "stops")) return "stopped";
+  return problems.some(needsAttention) ? "troubled" : "well";
 }
 
 function deadOf(read: readonly Detailed[]): readonly Dead[] {

@@ -7,7 +7,7 @@ import type { Rules } from "./words.ts";
 const KIND = "dead_letter";
 const HOUR_S = 3_600;
 /** If the disk was full this recently, an outcome may have been written without its alert. */
-const TROUBLE_MS = 2_000;
+const PROBLEM_MS = 2_000;
 
 /** Says what is wrong with the alerts of one transaction; null if nothing is. */
 export function wrongAlerts(
@@ -27,7 +27,7 @@ export function wrongAlerts(
   const keys = entered.map(({ dedup_key }) => dedup_key ?? "");
   if (!keys.every((key) => /^dead_letter:\d+(:more)?$/.test(key)))
     return `one has the dedup key "${keys.join()}"`;
-  const isExcused = alertsTo === "nobody" || clock.monotonicMs() - by.troubledAtMs() < TROUBLE_MS;
+  const isExcused = alertsTo === "nobody" || clock.monotonicMs() - by.faultAtMs() < PROBLEM_MS;
   if (isExcused || dead.length === 0) return null;
   return dead.every((row) => isTold(row, [...rows.values()])) ? null : "nobody is told of a death";
 }

@@ -32,7 +32,7 @@ function line(deed: Deed): string {
       return `process ${deed.who} stands still for ${deed.ms} ms`;
     case "stop":
       return `process ${deed.who} is told to stop${deed.twice ? ", and 500 ms later to stop at once" : ""}`;
-    case "trouble":
+    case "problem":
       return `process ${deed.who}, its next transactions: ${deed.mishaps.join(", ")}`;
     case "clock":
       return `the wall clock is set ${deed.seconds < 0 ? "back" : "forward"} by ${Math.abs(deed.seconds)} s`;

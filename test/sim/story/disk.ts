@@ -57,7 +57,7 @@ export function handleOf(shared: Shared, process: Process): Database {
   const begin = (): void => {
     lookBefore();
     const next = process.mishaps.shift() ?? "none";
-    if (next !== "none") process.troubled();
+    if (next !== "none") process.faulty();
     if (next === "busy") throw sqliteError(5);
     if (next === "lost") throw sqliteError(10);
     db.run("BEGIN IMMEDIATE");

@@ -27,7 +27,7 @@ export const KEPT: Readonly<Record<string, Story>> = {
     {
       runners: 1,
       steps: [
-        { afterMs: 1_000, deed: { do: "trouble", who: 0, mishaps: ["late"] } },
+        { afterMs: 1_000, deed: { do: "problem", who: 0, mishaps: ["late"] } },
         {
           afterMs: 0,
           deed: { do: "enqueue", letter: { kind: "ping", to: "seat", max: 2 }, mishap: "none" },
@@ -82,7 +82,7 @@ export const KEPT: Readonly<Record<string, Story>> = {
       {
         afterMs: 0,
         deed: {
-          do: "trouble",
+          do: "problem",
           who: 0,
           mishaps: ["lost", "lost", "lost", "lost", "lost", "lost", "lost"],
         },

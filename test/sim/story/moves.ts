@@ -55,7 +55,7 @@ const PASS_MS = 3_000;
 
 function mayClaim({ clock }: State, by: Process, kind: string): boolean {
   if (sends(by.house, kind)) return true;
-  const isLate = clock.monotonicMs() - Math.max(by.settingsAtMs, by.troubledAtMs()) > PASS_MS;
+  const isLate = clock.monotonicMs() - Math.max(by.settingsAtMs, by.faultAtMs()) > PASS_MS;
   return !isLate && [...by.formerHouses].some((house) => sends(house, kind));
 }
 

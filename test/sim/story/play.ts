@@ -107,7 +107,7 @@ function perform(place: Town, cast: Living[], deed: Deed): void {
       if (deed.twice) clock.at(clock.monotonicMs() + 500, () => process?.now.abort("SIGTERM"));
       return;
     }
-    case "trouble":
+    case "problem":
       return void one(deed.who)?.mishaps.push(...deed.mishaps);
     case "clock":
       return place.setClock(deed.seconds);

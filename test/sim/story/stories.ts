@@ -61,7 +61,7 @@ const MIXED: Theme = {
     kill: 2,
     crash: 3,
     freeze: 2,
-    trouble: 3,
+    problem: 3,
     clock: 2,
     ack: 2,
     retry: 2,
@@ -128,7 +128,7 @@ const STALE: Theme = {
     run: 4,
     freeze: 8,
     clock: 6,
-    trouble: 4,
+    problem: 4,
     crash: 2,
     now: 2,
     deliver: 2,
@@ -149,7 +149,7 @@ const DRIFT: Theme = {
     ...STALE.deeds,
     clock: 10,
     freeze: 1,
-    trouble: 1,
+    problem: 1,
     crash: 1,
     now: 3,
     deliver: 3,
@@ -163,7 +163,7 @@ const DRIFT: Theme = {
 const MOVING: Theme = {
   ...STALE,
   gapsMs: [0, 300, 1_000, 1_000, 2_500],
-  deeds: { ...STALE.deeds, unname: 8, settings: 12, freeze: 1, clock: 1, trouble: 3 },
+  deeds: { ...STALE.deeds, unname: 8, settings: 12, freeze: 1, clock: 1, problem: 3 },
 };
 /**
  * Wall clocks that jump by hours, and machines that sleep or restart, with runners that live, were
@@ -184,7 +184,7 @@ const HOURS: Theme = {
     freeze: 4,
     kill: 2,
     crash: 1,
-    trouble: 1,
+    problem: 1,
     hold: 1,
     handle: 1,
   },
@@ -263,8 +263,8 @@ const DEEDS = (theme: Theme): { [D in Deed["do"]]: fc.Arbitrary<Extract<Deed, { 
     crash: fc.record({ do: is("crash"), who, crossings: fc.integer({ min: 1, max: 12 }) }),
     freeze: fc.record({ do: is("freeze"), who, ms: among([500, 8_000, 14_500, 16_000, 20_000]) }),
     stop: fc.record({ do: is("stop"), who, twice: fc.boolean() }),
-    trouble: fc.record({
-      do: is("trouble"),
+    problem: fc.record({
+      do: is("problem"),
       who,
       mishaps: fc.oneof(fc.array(mishap, { minLength: 1, maxLength: 5 }), lasting),
     }),

@@ -8,7 +8,7 @@ import type { Process } from "./process.ts";
 import type { State } from "./state.ts";
 
 const MINUTE_S = 60;
-/** A runner must have entered itself this long after its start, and after trouble. */
+/** A runner must have entered itself this long after its start, and after problem. */
 const ENTERED_MS = 6_500;
 /**
  * A runner may make this many commits in a row that move no row. In them it enters itself, stores
@@ -52,7 +52,7 @@ export function wrongSamples(db: Database, entries: readonly Entry[]): string | 
 }
 
 /**
- * Every runner that lives and has no trouble must have its entry.
+ * Every runner that lives and has no problem must have its entry.
  * @returns what is wrong; null if nothing is
  */
 export function wrongRunners(db: Database, { clock, runners }: State): string | null {
@@ -65,7 +65,7 @@ export function wrongRunners(db: Database, { clock, runners }: State): string | 
       runner.isNamed &&
       !stop.signal.aborted &&
       runner.mishaps.length === 0 &&
-      [startedMs, settingsAtMs, runner.troubledAtMs()].every(isLongAgo);
+      [startedMs, settingsAtMs, runner.faultAtMs()].every(isLongAgo);
     if (isSettled && !there.has(runner.name))
       return `${runner.name} delivers, and is not among those who do`;
   }
@@ -73,12 +73,12 @@ export function wrongRunners(db: Database, { clock, runners }: State): string | 
 }
 
 /**
- * A runner that ended by itself, without trouble, must not have its entry any more.
+ * A runner that ended by itself, without problem, must not have its entry any more.
  * @returns what is wrong; null if nothing is
  */
 export function wrongEnd(db: Database, { clock }: State, process: Process): string | null {
-  const isTroubled = clock.monotonicMs() - process.troubledAtMs() <= ENTERED_MS;
-  return isTroubled || !entered(db).includes(process.name)
+  const hasProblem = clock.monotonicMs() - process.faultAtMs() <= ENTERED_MS;
+  return hasProblem || !entered(db).includes(process.name)
     ? null
     : `${process.name} ended, and is still among those who deliver`;
 }

@@ -74,7 +74,7 @@ export type Deed =
   | { readonly do: "freeze"; readonly who: number; readonly ms: number }
   | { readonly do: "stop"; readonly who: number; readonly twice: boolean }
   /** The next transactions of the process go wrong. */
-  | { readonly do: "trouble"; readonly who: number; readonly mishaps: readonly Mishap[] }
+  | { readonly do: "problem"; readonly who: number; readonly mishaps: readonly Mishap[] }
   /** The wall clock jumps, as it also does when the machine was asleep. */
   | { readonly do: "clock"; readonly seconds: number }
   /** The machine restarts after this many seconds. */

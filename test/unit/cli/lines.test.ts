@@ -83,7 +83,7 @@ test.each([
     },
   ],
   [
-    "forgets which kind its trouble is",
+    "forgets the kind of its error",
     (argv) => {
       try {
         return parse(argv);

@@ -12,16 +12,16 @@ import {
   cause,
   type Cause,
 } from "../../../src/diagnostics/causes.ts";
-import { diskTrouble, unopenedTrouble } from "../../../src/diagnostics/database_problems.ts";
+import { diskProblem, unopenedProblem } from "../../../src/diagnostics/database_problems.ts";
 import type { Deliverer } from "../../../src/diagnostics/deliverer.ts";
 import { OutboxError } from "../../../src/core/errors.ts";
 import { onMessage } from "../../../src/diagnostics/fixes.ts";
 import {
-  diedTrouble,
+  diedProblem,
   inOrder,
-  settingsTrouble,
-  type Trouble,
-  trouble,
+  settingsProblem,
+  type Problem,
+  problem,
   waiting,
 } from "../../../src/diagnostics/problems.ts";
 import type { Happened } from "../../../src/store/view.ts";
@@ -69,7 +69,7 @@ function source(name: string, content: Partial<Content> | null): SourceStatus {
       naming: VIEW.naming,
     },
     error: null,
-    troubles: [],
+    problems: [],
     content: content && {
       now: NOW,
       figures: {
@@ -100,13 +100,13 @@ function totals(count: number, nextDueAt: number | null = null): Content["totals
 }
 
 function screenOf(
-  troubles: readonly Trouble[],
+  problems: readonly Problem[],
   sources: readonly SourceStatus[],
   terminal: Partial<Terminal> = {},
 ): string {
   const facts: StatusReport = {
     view: VIEW,
-    troubles: inOrder(troubles),
+    problems: inOrder(problems),
     common: [],
     sources,
     isFresh: false,
@@ -115,9 +115,9 @@ function screenOf(
   return statusScreen(facts, { ...TERMINAL, ...terminal }, "outbox status");
 }
 
-const FULL = diskTrouble({ is: "full", mount: "/var" }, VIEW);
+const FULL = diskProblem({ is: "full", mount: "/var" }, VIEW);
 const REFUSED = new OutboxError("io", "db.example refused the connection");
-const AWAY = unopenedTrouble(REFUSED, { ...VIEW, path: "postgres://db.example", source: "team" });
+const AWAY = unopenedProblem(REFUSED, { ...VIEW, path: "postgres://db.example", source: "team" });
 
 test("a full disk", () => {
   const content = {
@@ -132,7 +132,7 @@ test("the database of another user", () => {
   const error = new OutboxError("permission", "database /srv/shop/outbox.db belongs to mira", "", {
     about,
   });
-  const own = unopenedTrouble(error, { ...VIEW, path: "/srv/shop/outbox.db", source: null });
+  const own = unopenedProblem(error, { ...VIEW, path: "/srv/shop/outbox.db", source: null });
   expectScreen("status-other-user.txt", screenOf([own], [source("default", null)]));
 });
 
@@ -151,8 +151,8 @@ test("a source that is away beside two others", () => {
   expectScreen("status-sources.txt", screenOf([AWAY], sources));
 });
 
-function messages(count: number, why: Cause, more: Partial<Trouble> = {}): Trouble {
-  return trouble({
+function messages(count: number, why: Cause, more: Partial<Problem> = {}): Problem {
+  return problem({
     weight: "messages",
     ...why,
     why: `${waiting(count)}: ${why.named}`,
@@ -163,7 +163,7 @@ function messages(count: number, why: Cause, more: Partial<Trouble> = {}): Troub
 }
 
 /** Everything at once: more than a window of 24 lines has room for. */
-function everything(): readonly Trouble[] {
+function everything(): readonly Problem[] {
   const pager = {
     deliver_to: "https://pager.example.com/v2/enqueue",
     failing_since: NOW - 34 * M,
@@ -195,7 +195,7 @@ function everything(): readonly Trouble[] {
     note: null,
     moving_to: null,
   };
-  const died = diedTrouble(
+  const died = diedProblem(
     [{ reason: "ack_timeout", deliver_to: "seat-5", count: 2 }],
     null,
     true,
@@ -211,7 +211,7 @@ function everything(): readonly Trouble[] {
     AWAY,
     ...(died === null ? [] : [died]),
     FULL,
-    settingsTrouble("line 7 has time_out, not timeout", "none", VIEW),
+    settingsProblem("line 7 has time_out, not timeout", "none", VIEW),
   ];
 }
 
@@ -231,8 +231,8 @@ test.each([
 test("what others wrote moves no cursor", () => {
   const evil = "\u001b[2J\r\u202e";
   const destination = { deliver_to: evil, failing_since: null, last_error: evil };
-  const troubles = [messages(2, cutOff(1, NOW, destination, VIEW))];
-  const text = screenOf(troubles, [source(evil, null), source("b", null)]);
+  const problems = [messages(2, cutOff(1, NOW, destination, VIEW))];
+  const text = screenOf(problems, [source(evil, null), source("b", null)]);
   expect(text).toContain("\\x1b[2J");
   expect(text).not.toMatch(/[\u0000-\u0009\u000b-\u001f\u202e]/);
 });

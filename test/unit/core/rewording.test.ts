@@ -4,14 +4,14 @@ import { wrongSettings } from "../../../src/app/status.ts";
 import { OutboxError } from "../../../src/core/errors.ts";
 import type { View } from "../../../src/diagnostics/causes.ts";
 import { inShell } from "../../../src/diagnostics/fixes.ts";
-import { trouble as problem } from "../../../src/diagnostics/problems.ts";
+import { problem } from "../../../src/diagnostics/problems.ts";
 import { decode } from "../../../src/settings/contents.ts";
 import { SettingsFileError } from "../../../src/settings/file_error.ts";
 import { SettingsError } from "../../../src/settings/mistakes.ts";
 import { ServerError } from "../../../src/store/postgres/driver.ts";
-import { asTrouble } from "../../../src/store/postgres/errors.ts";
-import { shownTrouble } from "../../../src/web/views/troubles.ts";
-import { explained, trouble } from "../settings/scratch.ts";
+import { asOutboxError } from "../../../src/store/postgres/errors.ts";
+import { shownProblem } from "../../../src/web/views/problems.ts";
+import { explained, problem as errorOf } from "../settings/scratch.ts";
 
 const VIEW: View = {
   now: 0,
@@ -25,7 +25,7 @@ const VIEW: View = {
 
 test("status takes the line of an unreadable character from the error's fields", async () => {
   const why = (error: OutboxError): string => wrongSettings(error, "none", VIEW).why;
-  const real = await trouble(() => decode(new Uint8Array([10, 10, 255]), "F"));
+  const real = await errorOf(() => decode(new Uint8Array([10, 10, 255]), "F"));
   expect(why(real)).toBe("Invalid settings: invalid UTF-8 (line 3)");
   const mistake = { message: "odd bytes", line: 3 };
   expect(why(new SettingsFileError("settings", "any words", "", { mistake }))).toEndWith(
@@ -64,7 +64,7 @@ test.each([
 
 test("an outage keeps its identity when the server's words change", () => {
   const gistOf = (said: string): string | undefined =>
-    asTrouble(new ServerError("53100", new Error(said)), "postgres://h/shop (old)").gist;
+    asOutboxError(new ServerError("53100", new Error(said)), "postgres://h/shop (old)").gist;
   expect(gistOf("file 1")).toStartWith("database postgres://h/shop (old) ");
   expect(gistOf("file 1")).toBe(gistOf("file 2"));
 });
@@ -75,7 +75,7 @@ test("the dashboard treats a fix by its purpose, whatever its command", () => {
     inShell("B", "b", "seen"),
     inShell("C", "outbox ls c"),
   ];
-  const shown = shownTrouble(problem({ weight: "lost", why: "", count: 2, remedies }));
+  const shown = shownProblem(problem({ weight: "lost", why: "", count: 2, remedies }));
   expect(shown.remedies).toMatchObject([
     { label: "B", verb: "seen" },
     { label: "C", verb: null },

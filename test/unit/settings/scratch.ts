@@ -77,8 +77,8 @@ export function problems(text: string): readonly string[] {
   return [];
 }
 
-/** The trouble that `act` ends in. */
-export async function trouble(act: () => unknown): Promise<OutboxError> {
+/** The problem that `act` ends in. */
+export async function problem(act: () => unknown): Promise<OutboxError> {
   try {
     await act();
   } catch (error) {

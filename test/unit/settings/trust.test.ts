@@ -2,7 +2,7 @@ import { afterAll, describe, expect, test } from "bun:test";
 import { chmodSync, chownSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readTrusted } from "../../../src/settings/trust.ts";
-import { directory, removeAll, trouble, UID, write } from "./scratch.ts";
+import { directory, removeAll, problem, UID, write } from "./scratch.ts";
 
 afterAll(removeAll);
 
@@ -41,7 +41,7 @@ describe("a settings file", () => {
     const [real, open] = [directory(), directory()];
     symlinkSync(write(join(real, "s.yaml"), ""), join(open, "link"));
     chmodSync(open, 0o777);
-    const refused = await trouble(() => readTrusted(join(open, "link"), UID));
+    const refused = await problem(() => readTrusted(join(open, "link"), UID));
     expect(refused).toMatchObject({
       kind: "permission",
       hint: expect.stringMatching(/read-only.*--config/),
@@ -54,7 +54,7 @@ describe("a settings file", () => {
   test.each([0o602, 0o666])("refuses a file of mode %o and says the chmod", async (mode) => {
     const file = write(join(directory(), "s.yaml"), "");
     chmodSync(file, mode);
-    expect(await trouble(() => readTrusted(file, UID))).toMatchObject({
+    expect(await problem(() => readTrusted(file, UID))).toMatchObject({
       kind: "permission",
       message: `the settings file is writable by other users, who could make outbox run their commands: ${file}`,
       hint: `chmod go-w ${file}`,
@@ -67,7 +67,7 @@ describe("a settings file", () => {
       const path = directory();
       const file = write(join(path, "s.yaml"), "");
       chmodSync(path, mode);
-      expect(await trouble(() => readTrusted(file, UID))).toMatchObject({
+      expect(await problem(() => readTrusted(file, UID))).toMatchObject({
         kind: "permission",
         hint: MOVE_OR_CLOSE(path),
       });
@@ -79,7 +79,7 @@ describe("a settings file", () => {
     mkdirSync(join(path, "above/own"), { recursive: true, mode: 0o700 });
     const file = write(join(path, "above/own/s.yaml"), "");
     chmodSync(join(path, "above"), 0o777);
-    expect(await trouble(() => readTrusted(file, UID))).toMatchObject({
+    expect(await problem(() => readTrusted(file, UID))).toMatchObject({
       kind: "permission",
       message: `a directory above the settings file is writable by other users, who could make outbox run their commands: ${join(path, "above")}`,
       hint: MOVE_OR_CLOSE(join(path, "above")),
@@ -100,7 +100,7 @@ describe("a settings file", () => {
     const file = write(join(path, "s.yaml"), "");
     chmodSync(path, 0o1777);
     const uid = giveAway(file);
-    const refused = await trouble(() => readTrusted(file, uid));
+    const refused = await problem(() => readTrusted(file, uid));
     expect(refused).toMatchObject({
       kind: "permission",
       hint: expect.not.stringContaining("chmod"),
@@ -111,7 +111,7 @@ describe("a settings file", () => {
     const [real, ours] = [directory(), directory()];
     symlinkSync(write(join(real, "s.yaml"), ""), join(ours, "s.yaml"));
     chmodSync(real, 0o777);
-    expect(await trouble(() => readTrusted(join(ours, "s.yaml"), UID))).toMatchObject({
+    expect(await problem(() => readTrusted(join(ours, "s.yaml"), UID))).toMatchObject({
       kind: "permission",
       hint: MOVE_OR_CLOSE(real),
     });
@@ -120,7 +120,7 @@ describe("a settings file", () => {
   test("refuses the file of another user, also when root asks", async () => {
     const file = write(join(directory(), "s.yaml"), "");
     const uid = giveAway(file);
-    const refused = await trouble(() => readTrusted(file, uid));
+    const refused = await problem(() => readTrusted(file, uid));
     expect(refused).toMatchObject({ kind: "permission", hint: AS_OTHERS });
     expect(refused.message).toContain("owned by another user");
   });
@@ -129,7 +129,7 @@ describe("a settings file", () => {
     const path = directory();
     const file = write(join(path, "s.yaml"), "");
     const uid = giveAway(path);
-    expect(await trouble(() => readTrusted(file, uid))).toMatchObject({
+    expect(await problem(() => readTrusted(file, uid))).toMatchObject({
       kind: "permission",
       hint: AS_OTHERS,
     });
@@ -138,7 +138,7 @@ describe("a settings file", () => {
   test("quotes a name in the hint so that a shell reads it back", async () => {
     const file = write(join(directory(), "it's mine.yaml"), "");
     chmodSync(file, 0o666);
-    expect((await trouble(() => readTrusted(file, UID))).hint).toBe(
+    expect((await problem(() => readTrusted(file, UID))).hint).toBe(
       `chmod go-w '${file.replace("'", "'\\''")}'`,
     );
   });
@@ -154,7 +154,7 @@ describe("a settings file", () => {
       ["pipe", "a pipe"],
       ["zero", "a device"],
     ] as const) {
-      const refused = await trouble(() => readTrusted(join(path, name), UID));
+      const refused = await problem(() => readTrusted(join(path, name), UID));
       expect(refused.kind).toBe("settings");
       expect(refused.message).toEndWith(`is ${what}`);
     }
@@ -164,10 +164,10 @@ describe("a settings file", () => {
     const path = directory();
     symlinkSync(join(path, "gone"), join(path, "dangling"));
     symlinkSync(join(path, "round"), join(path, "round"));
-    expect(await trouble(() => readTrusted(join(path, "dangling"), UID))).toMatchObject({
+    expect(await problem(() => readTrusted(join(path, "dangling"), UID))).toMatchObject({
       kind: "settings",
     });
-    expect(await trouble(() => readTrusted(join(path, "round"), UID))).toMatchObject({
+    expect(await problem(() => readTrusted(join(path, "round"), UID))).toMatchObject({
       kind: "settings",
     });
   });
@@ -177,7 +177,7 @@ describe("a settings file", () => {
     write(file, "#".repeat(262_144));
     expect(readTrusted(file, UID).text).toHaveLength(262_144);
     write(file, "#".repeat(262_145));
-    const refused = await trouble(() => readTrusted(file, UID));
+    const refused = await problem(() => readTrusted(file, UID));
     expect(refused).toMatchObject({
       kind: "settings",
       message: `the settings file ${file} is larger than 256 KiB`,
@@ -198,7 +198,7 @@ describe("a settings file", () => {
     ["a carriage return within a line", "a: b\rc: d", "1:5: unexpected control character (U+000D)"],
   ])("refuses %s with its place", async (_, content, told) => {
     const file = write(join(directory(), "s.yaml"), content);
-    expect(await trouble(() => readTrusted(file, UID))).toMatchObject({
+    expect(await problem(() => readTrusted(file, UID))).toMatchObject({
       kind: "settings",
       message: `${file}:${told}`,
     });

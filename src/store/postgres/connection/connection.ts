@@ -3,7 +3,7 @@
  * of a transaction outside of it, or on a server that has become a standby.
  */
 import { OutboxError, refusedCode } from "../../../core/errors.ts";
-import { asTrouble, endsConnection, rejectsEncryption, sqlState } from "../errors.ts";
+import { asOutboxError, endsConnection, rejectsEncryption, sqlState } from "../errors.ts";
 import { type Limits, within } from "./timeouts.ts";
 import type { PostgresDriver, QueryResult, Session, SessionConfig, TlsConfig } from "../driver.ts";
 
@@ -164,7 +164,7 @@ export class Connection {
       return await within(ms, answer, this.limits.isInterrupted);
     } catch (error) {
       if (endsConnection(error)) this.close();
-      throw asTrouble(error, this.address);
+      throw asOutboxError(error, this.address);
     }
   }
 
@@ -175,7 +175,7 @@ export class Connection {
   }
 
   private lost(): OutboxError {
-    return asTrouble(new Error("the connection was closed"), this.address);
+    return asOutboxError(new Error("the connection was closed"), this.address);
   }
 
   private unsupported(what: string, hint: string): OutboxError {

@@ -4,7 +4,7 @@ import { isLasting, OutboxError } from "../../../core/errors.ts";
 import type { Credentials, ServerOptions } from "../../options.ts";
 import type { PostgresDriver } from "../driver.ts";
 import { Connection, type LoginConfig } from "./connection.ts";
-import { asTrouble } from "../errors.ts";
+import { asOutboxError } from "../errors.ts";
 import { type Limits, limitsFor, within } from "./timeouts.ts";
 import { passwordFor } from "./password.ts";
 import { tlsChoices } from "./tls.ts";
@@ -53,7 +53,7 @@ export async function connect(options: ClientOptions, stop: AbortSignal): Promis
       tried.push(to);
       if (to.takesWrites) found.resolve();
     } catch (error) {
-      errors.push(asTrouble(error, options.url));
+      errors.push(asOutboxError(error, options.url));
     }
   };
 
@@ -71,7 +71,7 @@ export async function connect(options: ClientOptions, stop: AbortSignal): Promis
   const chosen = stop.aborted ? undefined : (writable() ?? tried[0]);
   for (const { to } of all) if (to !== chosen) to.close();
   if (chosen !== undefined) return chosen;
-  throw errors.find(isLasting) ?? errors[0] ?? asTrouble("the client was closed", options.url);
+  throw errors.find(isLasting) ?? errors[0] ?? asOutboxError("the client was closed", options.url);
 }
 
 function loginFor(

@@ -4,7 +4,7 @@
  * removed. `backup_file.ts` makes the backups that a person asks for.
  */
 import { isDenied, OutboxError, refusedCode, refusedWords } from "../../../core/errors.ts";
-import { asTrouble } from "../errors.ts";
+import { asOutboxError } from "../errors.ts";
 import { look } from "./file.ts";
 import { sync } from "./make_file.ts";
 import {
@@ -59,7 +59,7 @@ export function copyTo(db: Handle, terms: CopyTerms): void {
   try {
     write(db, terms);
   } catch (error) {
-    if (isOfCopy(error)) throw asTrouble(error, target);
+    if (isOfCopy(error)) throw asOutboxError(error, target);
     const code = refusedCode(error);
     if (code === "" || code.startsWith("SQLITE")) throw error;
     throw new OutboxError(

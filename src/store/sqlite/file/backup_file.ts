@@ -3,7 +3,7 @@ import { OutboxError, refusedCode } from "../../../core/errors.ts";
 import { copyTo, isMarkedAsCopy } from "./backup.ts";
 import { checkPlace, look } from "./file.ts";
 import { checkLength } from "./make_file.ts";
-import { missing, openAny, troubleOf } from "../connection.ts";
+import { missing, openAny, errorOf } from "../connection.ts";
 import type { OpenOptions } from "../open.ts";
 import { foreign, ownership, refuseImpostor } from "./ownership.ts";
 import { siteOf } from "./site.ts";
@@ -33,7 +33,7 @@ export async function backUp(terms: OpenOptions, target: string): Promise<number
     copyTo(db, { target: real, isShared: terms.allowSharedDir, partial, edit: forgetRunners });
     return statSync(real).size;
   } catch (error) {
-    throw await troubleOf(error, terms.path, terms);
+    throw await errorOf(error, terms.path, terms);
   } finally {
     db.close();
   }

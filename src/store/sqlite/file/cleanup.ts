@@ -5,7 +5,7 @@ import { holdersOf } from "../inbox.ts";
 import { momentOf } from "../lease_clock.ts";
 import { noteRemoved, oldEntries, shortest, sweep, type SweepProgress } from "../retention.ts";
 import type { Handle } from "../sqlite.ts";
-import { troubleOf } from "../connection.ts";
+import { errorOf } from "../connection.ts";
 import type { Transactions } from "../transactions.ts";
 import { emptyLog, keepLog, trimLog } from "./write_ahead_log.ts";
 
@@ -81,7 +81,7 @@ export class Cleanup {
       if (this.hasDeleted) this.hasDeleted = !emptyLog(this.db);
       else trimLog(this.db);
     } catch (error) {
-      throw await troubleOf(error, this.path, this.db);
+      throw await errorOf(error, this.path, this.db);
     }
   }
 

@@ -1,6 +1,6 @@
 /** Completes a purge on an application's connection. `Cleanup` does the same for a store. */
 import { removeCopiesSync } from "./backup.ts";
-import { asTrouble } from "../errors.ts";
+import { asOutboxError } from "../errors.ts";
 import { noteRemoved } from "../retention.ts";
 import { type Handle, sqliteCode } from "../sqlite.ts";
 import { emptyLog } from "./write_ahead_log.ts";
@@ -19,6 +19,6 @@ export function erasePurged(db: Handle, now: number): void {
     emptyLog(db);
   } catch (error) {
     // An open query on this connection prevents the checkpoint, like every other reader.
-    if (sqliteCode(error) !== LOCKED) throw asTrouble(error, db.filename);
+    if (sqliteCode(error) !== LOCKED) throw asOutboxError(error, db.filename);
   }
 }

@@ -348,7 +348,7 @@ CREATE TABLE main.dispatch_samples (
 
 -- 6. Memory that outlives a process
 
--- The notices that people got, for all runners together: when a trouble begins, hourly while it
+-- The notices that people got, for all runners together: when a problem begins, hourly while it
 -- lasts, and when it ends.
 CREATE TABLE main.dispatch_told (
   topic TEXT NOT NULL PRIMARY KEY,

@@ -3,7 +3,7 @@ import type { Messages } from "../../shapes.ts";
 import { type Filter, isSearch, listAddress, withValue } from "../address.ts";
 import { focusContent, go, Link } from "../navigation.tsx";
 import { StepButtons } from "../parts/remedies.tsx";
-import { Troubles } from "../parts/troubles.tsx";
+import { Problems } from "../parts/problems.tsx";
 import { View } from "../parts/view.tsx";
 import { useLive } from "../server/hooks.ts";
 import { stepsFor, stepsForRows } from "../steps.ts";
@@ -28,7 +28,7 @@ export function MessagesView({ filter, after }: { filter: Filter; after: string 
           <h1 class="spoken">Messages</h1>
           <StatusTabs filter={filter} counts={list.counts} />
           <Filters filter={filter} list={list} />
-          <Troubles of={list.troubles} />
+          <Problems of={list.troubles} />
           <Results key={live.path} filter={filter} list={list} onNewer={showNewer} />
           {list.total.count === 0 && !list.total.isMore && list.troubles.length === 0 && (
             <NoMatch isFiltered={filter.length > 0} />

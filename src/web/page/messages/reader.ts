@@ -95,6 +95,6 @@ class EmptyStretches {
   }
 }
 
-function findingsOf({ rows, total, next, troubles }: Messages): string {
-  return JSON.stringify([rows.map(({ ref }) => ref), total, next === null, troubles]);
+function findingsOf({ rows, total, next, troubles: problems }: Messages): string {
+  return JSON.stringify([rows.map(({ ref }) => ref), total, next === null, problems]);
 }

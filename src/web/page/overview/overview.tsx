@@ -4,7 +4,7 @@ import { RANGES } from "../address.ts";
 import { Link } from "../navigation.tsx";
 import { Command } from "../parts/command.tsx";
 import { Stored } from "../parts/text.tsx";
-import { Troubles } from "../parts/troubles.tsx";
+import { Problems } from "../parts/problems.tsx";
 import { Section, View } from "../parts/view.tsx";
 import { useLive } from "../server/hooks.ts";
 import { Chart } from "./chart.tsx";
@@ -20,7 +20,7 @@ export function OverviewView({ range }: { range: Range }) {
 }
 
 function Content(overview: Overview) {
-  const { state, headline, line, troubles, firstSteps, figures } = overview;
+  const { state, headline, line, troubles: problems, firstSteps, figures } = overview;
   return (
     <>
       <header class="lead">
@@ -31,7 +31,7 @@ function Content(overview: Overview) {
           <Stored text={line} />
         </p>
       </header>
-      <Troubles of={troubles} />
+      <Problems of={problems} />
       {state === "fresh" && <FirstSteps of={firstSteps} />}
       {state !== "fresh" && figures !== null && (
         <>

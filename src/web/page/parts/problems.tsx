@@ -1,30 +1,30 @@
 /** Lists what is in the way, each with its reason and its remedies. */
 import { useId } from "preact/hooks";
-import type { Trouble } from "../../shapes.ts";
+import type { Problem } from "../../shapes.ts";
 import { labelOn } from "../steps.ts";
 import { RemedyButtons, RemedyCommands } from "./remedies.tsx";
 import { Linked, Source, Stored } from "./text.tsx";
 
-export function Troubles({ of }: { of: readonly Trouble[] }) {
+export function Problems({ of }: { of: readonly Problem[] }) {
   if (of.length === 0) return null;
   return (
-    <ul class="troubles" aria-label="Problems">
-      {of.map((trouble) => (
-        <Item key={identityOf(trouble)} trouble={trouble} />
+    <ul class="problems" aria-label="Problems">
+      {of.map((problem) => (
+        <Item key={identityOf(problem)} problem={problem} />
       ))}
     </ul>
   );
 }
 
 /** The sentence changes with its figures. If it were the key, a button would lose the focus. */
-function identityOf({ look, why }: Trouble): string {
+function identityOf({ look, why }: Problem): string {
   return JSON.stringify([look, why.replaceAll(/\d[\w.]*/g, "")]);
 }
 
-function Item({ trouble }: { trouble: Trouble }) {
-  const { tone, why, then, said, look } = trouble;
+function Item({ problem }: { problem: Problem }) {
+  const { tone, why, then, said, look } = problem;
   // Beside "6 messages wait", "Cancel it" would not say which one.
-  const remedies = trouble.remedies.map((each) => ({ ...each, label: labelOn(null, each) }));
+  const remedies = problem.remedies.map((each) => ({ ...each, label: labelOn(null, each) }));
   const id = useId();
   return (
     <li class={tone}>

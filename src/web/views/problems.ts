@@ -1,28 +1,28 @@
-/** Gives the troubles of `status` what a page has and a terminal lacks: links and buttons. */
+/** Gives the problems of `status` what a page has and a terminal lacks: links and buttons. */
 import type { Source } from "../../app/databases.ts";
 import { shownError } from "../../app/secrets.ts";
 import type { StatusReport } from "../../app/status.ts";
 import { refOf } from "../../core/ref.ts";
 import { copyable, escapeControls } from "../../core/text.ts";
 import type { Remedy } from "../../diagnostics/fixes.ts";
-import { MANY_FAILURES, type Trouble, troubleKey } from "../../diagnostics/problems.ts";
+import { MANY_FAILURES, type Problem, problemKey } from "../../diagnostics/problems.ts";
 import type * as Shape from "../shapes.ts";
 
-export function troublesOf(
-  { troubles, sources }: StatusReport,
+export function problemsOf(
+  { problems, sources }: StatusReport,
   isDenied: (sources: readonly Source[]) => boolean,
-): readonly Shape.Trouble[] {
+): readonly Shape.Problem[] {
   const groups = sources.flatMap(({ content }) => content?.groups ?? []);
-  const keys = sources.map((each) => new Set(each.troubles.map(troubleKey)));
-  return troubles.map((trouble) => {
-    const [own, ...others] = sources.filter((_, at) => keys[at]?.has(troubleKey(trouble)) === true);
-    if (own === undefined) return shownTrouble(trouble);
+  const keys = sources.map((each) => new Set(each.problems.map(problemKey)));
+  return problems.map((problem) => {
+    const [own, ...others] = sources.filter((_, at) => keys[at]?.has(problemKey(problem)) === true);
+    if (own === undefined) return shownProblem(problem);
     const scope = others.length === 0 ? scopeOf(own.source) : {};
     const isOneGroup = groups.some(
-      ({ first, count }) => first === trouble.first && count === trouble.count,
+      ({ first, count }) => first === problem.first && count === problem.count,
     );
-    const look = lookOf(trouble, own.source, isOneGroup);
-    const shown = shownTrouble(trouble, scope);
+    const look = lookOf(problem, own.source, isOneGroup);
+    const shown = shownProblem(problem, scope);
     const remedies = isDenied([own, ...others].map(({ source }) => source))
       ? shown.remedies.map((remedy) => ({ ...remedy, verb: null, terms: {} }))
       : shown.remedies;
@@ -30,10 +30,10 @@ export function troublesOf(
   });
 }
 
-export function shownTrouble(
-  { tone, why, then, said, remedies, count }: Trouble,
+export function shownProblem(
+  { tone, why, then, said, remedies, count }: Problem,
   scope: Shape.Terms = {},
-): Shape.Trouble {
+): Shape.Problem {
   return {
     tone,
     why: escapeControls(why),
@@ -41,7 +41,7 @@ export function shownTrouble(
     said: shownError(said),
     look: null,
     remedies: remedies
-      // A trouble that counts its messages is itself the link to that list.
+      // A problem that counts its messages is itself the link to that list.
       .filter(({ purpose }) => count === 0 || purpose !== "list")
       .map((remedy) => shownRemedy(remedy, scope)),
   };
@@ -81,11 +81,11 @@ function within(scope: Shape.Terms, terms: Shape.Terms): Shape.Terms {
 }
 
 /**
- * Returns the message that explains a trouble, or the narrowest filter for its messages.
+ * Returns the message that explains a problem, or the narrowest filter for its messages.
  * @param isOneGroup whether all of them wait for the very same thing as the first one
  */
-function lookOf(trouble: Trouble, { naming }: Source, isOneGroup: boolean): Shape.Terms | null {
-  const { cause, first, count, remedies } = trouble;
+function lookOf(problem: Problem, { naming }: Source, isOneGroup: boolean): Shape.Terms | null {
+  const { cause, first, count, remedies } = problem;
   const flags = Object.entries(remedies[0]?.terms ?? {});
   const filter = Object.fromEntries(
     flags.filter(([flag]) => flag !== "all" && flag !== "expires-in"),

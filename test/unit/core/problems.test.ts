@@ -1,23 +1,23 @@
-/** Every trouble that there is, in its words: the reason, what happens next, what mends it. */
+/** Every problem that there is, in its words: the reason, what happens next, what mends it. */
 import { describe, expect, test } from "bun:test";
 import { type CommandFault, heldBy, noCommand } from "../../../src/diagnostics/causes.ts";
 import {
   type Disk,
-  diskTrouble,
-  unopenedTrouble,
+  diskProblem,
+  unopenedProblem,
 } from "../../../src/diagnostics/database_problems.ts";
 import type { Deliverer } from "../../../src/diagnostics/deliverer.ts";
 import { type About, OutboxError } from "../../../src/core/errors.ts";
 import { type Around, type Explainable, FREE } from "../../../src/diagnostics/explain.ts";
 import {
-  clockTrouble,
-  diedTrouble,
+  clockProblem,
+  diedProblem,
   inOrder,
   merged,
-  needsPerson,
-  settingsTrouble,
-  type Trouble,
-  waitingTroubles,
+  needsAttention,
+  settingsProblem,
+  type Problem,
+  waitingProblems,
 } from "../../../src/diagnostics/problems.ts";
 
 const NOW = 1_797_492_397;
@@ -71,7 +71,7 @@ const FAILED: Explainable = {
 /** The tone, the facts in the reason and in the outlook, and then the suggested commands. */
 type Expected = readonly (string | RegExp)[];
 
-function expectProblem(found: Trouble | null | undefined, expected: Expected): void {
+function expectProblem(found: Problem | null | undefined, expected: Expected): void {
   const parts = found
     ? [found.tone, found.why, found.then, ...found.remedies.map(({ command }) => command)]
     : [];
@@ -84,8 +84,8 @@ function waits(
   count: number,
   first: Explainable,
   around: Partial<Around> = {},
-): Trouble | undefined {
-  return waitingTroubles([{ count, first }], { ...AROUND, ...around })[0];
+): Problem | undefined {
+  return waitingProblems([{ count, first }], { ...AROUND, ...around })[0];
 }
 
 function withFault(fault: CommandFault): Partial<Around> {
@@ -93,7 +93,7 @@ function withFault(fault: CommandFault): Partial<Around> {
 }
 
 describe("messages wait", () => {
-  test.each<[string, Expected, Trouble | undefined]>([
+  test.each<[string, Expected, Problem | undefined]>([
     [
       "for a runner",
       ["lost", /^38 message.*no runner/, /due for 6h10m/, "outbox run", "outbox service systemd"],
@@ -259,8 +259,8 @@ describe("messages wait", () => {
       ["blocked", /^2 message.*runner exited/, /may have been delivered.*will retry/],
       waits(2, { ...ROW, status: "delivering", holder: "desk 1 1" }, { standingOf: () => "gone" }),
     ],
-  ])("%s", (_, words, trouble) => {
-    expectProblem(trouble, words);
+  ])("%s", (_, words, problem) => {
+    expectProblem(problem, words);
   });
 
   test("a message that keeps others of its key is told with them alone", () => {
@@ -270,7 +270,7 @@ describe("messages wait", () => {
       { count: 6, first: { ...ROW, waits_for: 2867 } },
       { count: 1, first: head },
     ];
-    expect(waitingTroubles(groups, around).map(({ count }) => count)).toEqual([6]);
+    expect(waitingProblems(groups, around).map(({ count }) => count)).toEqual([6]);
   });
 });
 
@@ -296,11 +296,11 @@ describe("messages died", () => {
   ])("%s", (why, deaths, seenAt) => {
     const since = seenAt === null ? "1d" : "1797488797.4";
     const words = ["lost", new RegExp(`^2 dead letters.*${why}`), "", ...commands(since)];
-    expectProblem(diedTrouble(deaths, seenAt, true, AROUND), words);
+    expectProblem(diedProblem(deaths, seenAt, true, AROUND), words);
   });
 
   test("and the commands take no other source", () => {
-    const died = diedTrouble(
+    const died = diedProblem(
       [{ reason: "rejected", deliver_to: "a", count: 1 }],
       null,
       false,
@@ -314,7 +314,7 @@ describe("messages died", () => {
   });
 
   test("and nobody is told of none", () => {
-    expect(diedTrouble([], null, true, AROUND)).toBeNull();
+    expect(diedProblem([], null, true, AROUND)).toBeNull();
   });
 });
 
@@ -330,7 +330,7 @@ test.each<["at work" | "none" | "unknown", Expected]>([
   ["at work", ["blocked", /settings: line 7/, /previous settings/, "outbox config edit"]],
 ])("wrong settings, and a runner is %s", (runner, words) => {
   const what = "line 7 has time_out, not timeout";
-  expectProblem(settingsTrouble(what, runner, AROUND), words);
+  expectProblem(settingsProblem(what, runner, AROUND), words);
 });
 
 const PATH = "/srv/shop/outbox.db";
@@ -353,13 +353,13 @@ test.each<[About, Expected]>([
 ])("a database that is %j", (about, words) => {
   const error = new OutboxError("permission", "", "", { about });
   const view = { ...AROUND, path: PATH, source: null };
-  expectProblem(unopenedTrouble(error, view), ["lost", ...words]);
+  expectProblem(unopenedProblem(error, view), ["lost", ...words]);
 });
 
 test("a directory that others need as it is: what else to do", () => {
   const about: About = { is: "open to others", path: "/tmp", remedy: null };
   const error = new OutboxError("permission", "", "name a database elsewhere", { about });
-  expectProblem(unopenedTrouble(error, { ...AROUND, path: PATH, source: null }), [
+  expectProblem(unopenedProblem(error, { ...AROUND, path: PATH, source: null }), [
     "lost",
     /store .*\/tmp is writable/,
     "Name a database elsewhere.",
@@ -370,7 +370,7 @@ test("a directory that others need as it is: what else to do", () => {
 test("a source that does not answer keeps its messages", () => {
   const error = new OutboxError("io", `database ${PATH}: it is corrupt`);
   const view = { ...AROUND, path: PATH, source: "shop" };
-  expectProblem(unopenedTrouble(error, view), [
+  expectProblem(unopenedProblem(error, view), [
     "blocked",
     /shop [^:]*: it is corrupt$/,
     /resumes/,
@@ -383,11 +383,11 @@ test.each<[Disk["is"], RegExp]>([
   ["read-only", /store .*the disk is read-only at \/var/],
   ["network", /lost.*network/],
 ])("a disk that is %s", (is, why) => {
-  expect(diskTrouble({ is, mount: "/var" }, AROUND).why).toMatch(why);
+  expect(diskProblem({ is, mount: "/var" }, AROUND).why).toMatch(why);
 });
 
 test("a clock that was set back", () => {
-  expectProblem(clockTrouble(2 * H, "timedatectl"), [
+  expectProblem(clockProblem(2 * H, "timedatectl"), [
     "blocked",
     /clock.*back by 2h/,
     /up to 2h/,
@@ -399,11 +399,11 @@ test("what stops everything comes first, then what was lost, then what most mess
   const all = [
     waits(1, ROW),
     waits(14, FAILED),
-    diedTrouble([died(1, "rejected", "a")], null, true, AROUND),
+    diedProblem([died(1, "rejected", "a")], null, true, AROUND),
     waits(2, ROW, { deliverer: NOBODY }),
   ].flatMap((each) => each ?? []);
   expect(inOrder(all).map(({ count }) => count)).toEqual([2, 1, 14, 1]);
-  expect(all.every(needsPerson)).toBeTrue();
+  expect(all.every(needsAttention)).toBeTrue();
 });
 
 test("what several databases have alike is told once", () => {

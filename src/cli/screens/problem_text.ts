@@ -1,5 +1,5 @@
 /**
- * Formats troubles: the reason, the last error, what happens next, and the commands that help. Each
+ * Formats problems: the reason, the last error, what happens next, and the commands that help. Each
  * command ends its line and is never cut, so that it can be copied.
  */
 import { errorLine } from "../../core/error_line.ts";
@@ -7,12 +7,12 @@ import { copyable, escapeControls } from "../../core/text.ts";
 import type { Tone } from "../../diagnostics/causes.ts";
 import type { Explained } from "../../diagnostics/explain.ts";
 import { type Note, noteLine, type Remedy } from "../../diagnostics/fixes.ts";
-import type { Trouble } from "../../diagnostics/problems.ts";
+import type { Problem } from "../../diagnostics/problems.ts";
 import type { Io } from "../terminal/io.ts";
 import { dim, red, warn, yellow } from "../terminal/output.ts";
 import { cut, type TableStyle } from "./text_table.ts";
 
-/** Which parts of each trouble are shown. */
+/** Which parts of each problem are shown. */
 export interface Parts {
   /** The last error, or the note of a hold. */
   readonly said: boolean;
@@ -24,14 +24,14 @@ export const INDENT = "    ";
 const WHOLE: Parts = { said: true, rest: true };
 
 /** @param style its width cuts only the last error */
-export function troubleLines(
-  troubles: readonly Pick<Trouble, "tone" | "why" | "said" | "then" | "remedies">[],
+export function problemLines(
+  problems: readonly Pick<Problem, "tone" | "why" | "said" | "then" | "remedies">[],
   style: TableStyle,
   parts: Parts = WHOLE,
 ): readonly string[] {
-  const shown = troubles.map((trouble) => ({
-    ...trouble,
-    remedies: parts.rest ? trouble.remedies : trouble.remedies.slice(0, 1),
+  const shown = problems.map((problem) => ({
+    ...problem,
+    remedies: parts.rest ? problem.remedies : problem.remedies.slice(0, 1),
   }));
   const width = labelWidth(shown.flatMap(({ remedies }) => remedies));
   return shown.flatMap(({ tone, why, said, then, remedies }) => [

@@ -56,9 +56,9 @@ export async function obstacleNotes(
       names.length === 1
         ? `Message ${name} is still waiting`
         : `${names.length} messages are still waiting`;
-    return { why: `${who}: ${cause.why}`, remedies: cause.remedies };
+    return { why: `${who}: ${cause.why}`, fixes: cause.fixes };
   });
-  const tries = [...failing].slice(0, MOST_REASONS).map((why) => ({ why, remedies: [] }));
+  const tries = [...failing].slice(0, MOST_REASONS).map((why) => ({ why, fixes: [] }));
   return [...notes, ...tries];
 }
 

@@ -12,7 +12,7 @@ import {
   unopenedProblem,
 } from "../diagnostics/database_problems.ts";
 import { type Deliverer, hostsAtWork } from "../diagnostics/deliverer.ts";
-import { inShell, type Remedy, runnerFlags } from "../diagnostics/fixes.ts";
+import { inShell, type Fix, runnerFlags } from "../diagnostics/fixes.ts";
 import {
   clockProblem,
   diedProblem,
@@ -174,7 +174,7 @@ export function wrongSettings(
     ]
       .filter((each) => each !== "")
       .join(" "),
-    remedies: command === undefined ? [] : [inShell("Fix permissions", command)],
+    fixes: command === undefined ? [] : [inShell("Fix permissions", command)],
   });
 }
 
@@ -343,7 +343,7 @@ export function headlineOf(facts: StatusReport): readonly [first: string, rest: 
 }
 
 /** Returns the commands that lead to a first delivery. For an outbox without any message. */
-export function firstSteps({ hasSettings, view }: StatusReport): readonly Remedy[] {
+export function firstSteps({ hasSettings, view }: StatusReport): readonly Fix[] {
   const { configFlag, naming } = view;
   return [
     ...(hasSettings ? [] : [inShell("Create settings", `outbox init${configFlag}`)]),

@@ -42,7 +42,7 @@ export async function testDelivery(
   context: Context,
   loaded: Loaded,
   options: TestOptions,
-): Promise<TestResult | Pick<Cause, "why" | "remedies">> {
+): Promise<TestResult | Pick<Cause, "why" | "fixes">> {
   const message = testMessage(context, loaded, options);
   const policy = policyFor(loaded.settings, message.kind);
   const transport = policy && transportFor(policy, loaded, context);
@@ -51,7 +51,7 @@ export async function testDelivery(
     const { reading, view } = createInspector(context);
     const whole = { ...view, naming: { source: null, flags: "" }, now: context.clock.now() };
     const cause = commandFaults(await reading(), null, context, whole).faultOf(message.kind);
-    return cause ?? { why: fault ?? NO_ROUTE, remedies: [] };
+    return cause ?? { why: fault ?? NO_ROUTE, fixes: [] };
   }
   const { path: database } = databaseOf(context, loaded.settings);
   const { stop, now } = options.interrupts();
@@ -60,7 +60,7 @@ export async function testDelivery(
     "job" in transport
       ? testCommand(transport.job(message, sending), policy)
       : transport.preview(message);
-  if (typeof input === "string") return { why: input, remedies: [] };
+  if (typeof input === "string") return { why: input, fixes: [] };
   const outcome = await transport.send(message, sending);
   if (
     outcome.kind === "ok" &&

@@ -7,7 +7,7 @@ import type { Zone } from "../core/clock.ts";
 import type { Deliverer } from "./deliverer.ts";
 import { shortDuration } from "../core/duration.ts";
 import { commandIn, type Naming, refOf } from "../core/ref.ts";
-import { byFilter, inShell, onMessage, type Remedy, runnerFlags } from "./fixes.ts";
+import { byFilter, inShell, onMessage, type Fix, runnerFlags } from "./fixes.ts";
 import { quoted } from "../core/text.ts";
 import { formatTime } from "../core/time.ts";
 
@@ -37,13 +37,15 @@ export interface Cause {
   readonly brief: string;
   /** For a sentence about one message: `circuit breaker is open for its destination`. */
   readonly why: string;
-  /** For a sentence about several messages: `circuit breaker is open for https://erp.example.com`. */
+  /**
+   * For a sentence about several messages: `circuit breaker is open for https://erp.example.com`.
+   */
   readonly named: string;
   /** The last error, or the note of a hold. Null if there is none. */
   readonly said: string | null;
   /** What happens without any action. Empty if there is nothing to add. */
   readonly then: string;
-  readonly remedies: readonly Remedy[];
+  readonly fixes: readonly Fix[];
   /** Whether the settings name no command yet. */
   readonly isUnset: boolean;
 }
@@ -73,7 +75,7 @@ export function cause(told: Told): Cause {
     named: told.why,
     said: null,
     then: "",
-    remedies: [],
+    fixes: [],
     isUnset: false,
     ...told,
   };
@@ -101,30 +103,30 @@ export function noCommand(fault: CommandFault, view: View): Cause {
     case "unset": {
       const why = `no command is configured${fault.kind === null ? "" : ` for kind ${fault.kind}`}`;
       const init = inShell("Create settings", `outbox init${view.configFlag}`);
-      return cause({ ...told, why, remedies: fault.hasFile ? correct : [init], isUnset: true });
+      return cause({ ...told, why, fixes: fault.hasFile ? correct : [init], isUnset: true });
     }
     case "missing": {
       const { reason: why, looked } = fault;
       const then = looked === null ? "" : `${looked.by}'s PATH is ${looked.path}.`;
-      return cause({ ...told, why, then, remedies: correct });
+      return cause({ ...told, why, then, fixes: correct });
     }
     case "locked": {
-      const remedies = [inShell("Make it executable", `chmod +x ${quoted(fault.file)}`)];
-      return cause({ ...told, why: fault.reason, remedies });
+      const fixes = [inShell("Make it executable", `chmod +x ${quoted(fault.file)}`)];
+      return cause({ ...told, why: fault.reason, fixes });
     }
     case "left to others": {
       const why = `kind ${fault.kind} is delegated to other runners`;
-      return cause({ ...told, tone: "waits", why, remedies: correct });
+      return cause({ ...told, tone: "waits", why, fixes: correct });
     }
     case "unstartable":
-      return cause({ ...told, why: fault.reason, remedies: correct });
+      return cause({ ...told, why: fault.reason, fixes: correct });
     default:
       return fault satisfies never;
   }
 }
 
 /** Returns the command that opens the settings at the wrong line. */
-export function editSettings({ configFlag }: Pick<View, "configFlag">): Remedy {
+export function editSettings({ configFlag }: Pick<View, "configFlag">): Fix {
   return inShell("Edit settings", `outbox config edit${configFlag}`, "runner");
 }
 
@@ -165,7 +167,7 @@ export function heldBy(hold: Held, view: View): Cause {
     why,
     said: hold.note,
     then: hold.ends_at === null ? "" : `The hold ends in ${ahead(hold.ends_at, view)}.`,
-    remedies: [byFilter("Resume", "resume", given.length === 0 ? { all: "" } : terms, view.naming)],
+    fixes: [byFilter("Resume", "resume", given.length === 0 ? { all: "" } : terms, view.naming)],
   });
 }
 
@@ -176,7 +178,7 @@ function onItsWay({ note, created_at }: Held, view: View): Cause {
     is: "moving",
     tone: "blocked",
     why: `unfinished move to source ${note}, started ${lasting(created_at, view)} ago`,
-    remedies: [inShell("Finish the move", goOn)],
+    fixes: [inShell("Finish the move", goOn)],
   });
 }
 
@@ -198,7 +200,7 @@ export function behind(seq: number, first: Cause | null, view: View): Cause {
     why,
     said: first.said,
     then: `${name}: ${first.brief}.`,
-    remedies: isItsOwn ? [...first.remedies, cancel] : first.remedies,
+    fixes: isItsOwn ? [...first.fixes, cancel] : first.fixes,
   });
 }
 
@@ -234,7 +236,7 @@ export function cutOff(
     named: `circuit breaker is open for ${view.shown(deliver_to)}`,
     said: last_error,
     then: `${since}Retrying one message ${when}; the rest follow on success.`,
-    remedies: [onMessage(retryOne, "retry", next, view.naming)],
+    fixes: [onMessage(retryOne, "retry", next, view.naming)],
   });
 }
 
@@ -247,7 +249,7 @@ export function noRunner(then: string, view: View & { readonly deliverer?: Deliv
     tone: "blocked",
     why: "no runner is active",
     then,
-    remedies: usedCron
+    fixes: usedCron
       ? [runOnce(view), printCronLine(view)]
       : [
           inShell("Start a runner", `outbox run${flags}`, "runner"),
@@ -265,11 +267,11 @@ export function noWorker(kind: string): Cause {
   });
 }
 
-export function runOnce(view: View): Remedy {
+export function runOnce(view: View): Fix {
   return inShell("Deliver now", `outbox run --once${runnerFlags(view)}`, "runner");
 }
 
-export function printCronLine(view: View): Remedy {
+export function printCronLine(view: View): Fix {
   return inShell("Print the cron line", `outbox service cron${runnerFlags(view)}`);
 }
 

@@ -4,7 +4,7 @@
  */
 import { editSettings, type View } from "./causes.ts";
 import type { OutboxError } from "../core/errors.ts";
-import { inShell, type Remedy } from "./fixes.ts";
+import { inShell, type Fix } from "./fixes.ts";
 import { quoted } from "../core/text.ts";
 import { type Problem, problem } from "./problems.ts";
 import { withoutSchema } from "../core/address.ts";
@@ -22,12 +22,12 @@ export function unopenedProblem(error: OutboxError, view: DatabaseView): Problem
   const { isStopped, ...how } = reasonOf(error, view);
   if (view.source !== null) {
     const then = how.then ?? "Delivery of its messages resumes when it is available again.";
-    const remedies = how.remedies ?? [askAgain(view)];
+    const fixes = how.fixes ?? [askAgain(view)];
     const what = `Source ${view.source} is unavailable: ${why}`;
-    return problem({ ...how, weight: "source", why: what, then, remedies });
+    return problem({ ...how, weight: "source", why: what, then, fixes });
   }
   return problem({
-    remedies: [askAgain(view)],
+    fixes: [askAgain(view)],
     ...how,
     weight: isStopped === undefined ? "all" : "stops",
     tone: "lost",
@@ -35,7 +35,7 @@ export function unopenedProblem(error: OutboxError, view: DatabaseView): Problem
   });
 }
 
-interface Consequence extends Partial<Pick<Problem, "then" | "remedies">> {
+interface Consequence extends Partial<Pick<Problem, "then" | "fixes">> {
   /** The operation that fails, if it fails for all messages. */
   readonly isStopped?: "deliver" | "store";
 }
@@ -47,32 +47,30 @@ function reasonOf(error: OutboxError, view: DatabaseView): Consequence {
   switch (about?.is) {
     case "of another user": {
       if (about.takeBack !== null)
-        return { then: path, remedies: [inShell("Restore ownership", about.takeBack)] };
+        return { then: path, fixes: [inShell("Restore ownership", about.takeBack)] };
       const ask = `sudo -u ${about.sudo} outbox status --db ${quoted(path)}`;
-      return { then: path, remedies: [inShell(`Run as ${about.name}`, ask)] };
+      return { then: path, fixes: [inShell(`Run as ${about.name}`, ask)] };
     }
     case "open to others": {
-      const { remedy } = about;
+      const { remedy: fix } = about;
       const how =
-        remedy === null
-          ? { then: sentence(hint) }
-          : { remedies: [inShell("Fix permissions", remedy)] };
+        fix === null ? { then: sentence(hint) } : { fixes: [inShell("Fix permissions", fix)] };
       return { isStopped: "store", ...how };
     }
     case "older": {
       const migrate = `outbox migrate --db ${quoted(path)}${sharedDirFlag(view)}`;
-      return { remedies: [inShell("Migrate", migrate)] };
+      return { fixes: [inShell("Migrate", migrate)] };
     }
     case "newer": {
-      const remedies = [inShell("Check the version", "outbox version")];
-      return { isStopped: "deliver", then: "Upgrade outbox to use this database.", remedies };
+      const fixes = [inShell("Check the version", "outbox version")];
+      return { isStopped: "deliver", then: "Upgrade outbox to use this database.", fixes };
     }
     case "not installed": {
       const install = `outbox migrate --install --db ${quoted(path)}${sharedDirFlag(view)}`;
-      return { then: "", remedies: [inShell("Install the schema", install)] };
+      return { then: "", fixes: [inShell("Install the schema", install)] };
     }
     case undefined:
-      if (error.kind === "no") return { then: "", remedies: [editSettings(view)] };
+      if (error.kind === "no") return { then: "", fixes: [editSettings(view)] };
       return hint === "" ? {} : { then: sentence(hint) };
     default:
       return about satisfies never;
@@ -112,7 +110,7 @@ function sharedDirFlag({ naming }: View): string {
   return / --allow-shared-dir$/.exec(naming.flags)?.[0] ?? "";
 }
 
-function askAgain(view: DatabaseView): Remedy {
+function askAgain(view: DatabaseView): Fix {
   const { source, path, configFlag } = view;
   const which = source === null ? `--db ${quoted(path)}` : `--source ${source}${configFlag}`;
   return inShell("Try again", `outbox status ${which}${sharedDirFlag(view)}`);
@@ -135,7 +133,7 @@ export function diskProblem({ is, mount }: Disk, view: View): Problem {
         tone: "lost",
         why: `Cannot store messages: the disk is full at ${mount}`,
         then: "New messages are rejected. Delivery resumes when space is available.",
-        remedies: [inShell("Check disk usage", `du -xh ${at} | sort -h | tail`)],
+        fixes: [inShell("Check disk usage", `du -xh ${at} | sort -h | tail`)],
       });
     case "read-only":
       return problem({
@@ -143,14 +141,14 @@ export function diskProblem({ is, mount }: Disk, view: View): Problem {
         tone: "lost",
         why: `Cannot store messages: the disk is read-only at ${mount}`,
         then: "New messages are rejected. Delivery resumes when the disk is writable.",
-        remedies: [inShell("Check the kernel log", "sudo dmesg | tail")],
+        fixes: [inShell("Check the kernel log", "sudo dmesg | tail")],
       });
     case "network":
       return problem({
         weight: "all",
         why: "Messages may be lost: the database is on a network file system",
         then: "File locking is unreliable there. Move the database to a local disk.",
-        remedies: [editSettings(view)],
+        fixes: [editSettings(view)],
       });
     default:
       return is satisfies never;
@@ -213,21 +211,21 @@ export function serverProblems(health: ServerHealth, where: Where): readonly Pro
         ...NOTE,
         why: `A crash may lose messages: ${server} has synchronous_commit off`,
         then: "Only enqueues through SQL are affected; outbox enables it for its own.",
-        remedies: [inPsql("Enable it", advice.commitDurably, where)],
+        fixes: [inPsql("Enable it", advice.commitDurably, where)],
       }),
     health.hasAsynchronousStandby &&
       problem({
         ...NOTE,
         why: `A failover may lose messages: ${server} replicates asynchronously`,
         then: "To prevent this, set synchronous_standby_names and synchronous_commit.",
-        remedies: [inPsql("List standbys", advice.standbys, where)],
+        fixes: [inPsql("List standbys", advice.standbys, where)],
       }),
     !health.isolation.startsWith("read ") &&
       problem({
         ...NOTE,
         why: `SQL enqueues may need a retry: ${server} uses ${health.isolation.toUpperCase()}`,
         then: "Concurrent enqueues with the same dedup key can cause a serialization error.",
-        remedies: [inPsql("Use READ COMMITTED", advice.readCommitted, where)],
+        fixes: [inPsql("Use READ COMMITTED", advice.readCommitted, where)],
       }),
     health.isPooled &&
       problem({
@@ -247,7 +245,7 @@ function readOnlyProblem({ isStandby, advice }: ServerHealth, where: Where): Pro
     then: isStandby
       ? "Its data may be stale. Promote it, or add the primary to the connection URL."
       : "New messages are rejected. Delivery resumes when the server is writable.",
-    remedies: [
+    fixes: [
       isStandby
         ? inPsql("Find the primary", advice.primary, where)
         : inPsql("Find the cause", advice.whyReadOnly, where),
@@ -266,7 +264,7 @@ function snapshotProblem(
     ...NOTE,
     why: `Delivery is slow: ${serverOf(where)} is keeping an old snapshot for ${who}`,
     then: `The transaction has been open for ${age}. Throughput recovers when it ends.`,
-    remedies: [
+    fixes: [
       inPsql("Inspect the session", advice.activityOf(pid), where),
       inPsql("Terminate the session", advice.terminate(pid), where),
     ],
@@ -277,6 +275,6 @@ function serverOf({ source }: Where): string {
   return source === null ? "the server" : `the server of ${source}`;
 }
 
-function inPsql(what: string, statement: string, { path }: Where): Remedy {
+function inPsql(what: string, statement: string, { path }: Where): Fix {
   return inShell(what, `psql ${quoted(withoutSchema(path))} -c ${quoted(statement)}`);
 }

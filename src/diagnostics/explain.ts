@@ -26,7 +26,7 @@ import {
   whenText,
 } from "./causes.ts";
 import { CRON_TICK_S, type Deliverer, patienceS } from "./deliverer.ts";
-import { inShell, NEW_EXPIRY, onMessage, type Remedy, sendAgain } from "./fixes.ts";
+import { inShell, NEW_EXPIRY, onMessage, type Fix, sendAgain } from "./fixes.ts";
 import { count } from "../core/format.ts";
 import { isTimeout } from "../core/stored_text.ts";
 
@@ -119,7 +119,7 @@ export interface Explained {
   readonly why: string;
   /** What happens next, as lines. */
   readonly then: readonly string[];
-  readonly remedies: readonly Remedy[];
+  readonly fixes: readonly Fix[];
 }
 
 export function explain(row: Explainable, around: Around): Explained {
@@ -133,7 +133,7 @@ export function explain(row: Explainable, around: Around): Explained {
     is: found.is,
     why: `Message ${refOf(row.seq, around.naming)} ${how}: ${found.why}`,
     then: [...then, outlook(row, found, around)].filter((line) => line !== ""),
-    remedies: withCancel(row, found, around),
+    fixes: withCancel(row, found, around),
   };
 }
 
@@ -177,15 +177,11 @@ function outlook(row: Explainable, { is }: Cause, around: Around): string {
 }
 
 /** Adds `cancel`, unless it is impossible now or the other commands concern another message. */
-function withCancel(
-  row: Explainable,
-  { is, remedies }: Cause,
-  { naming, now }: View,
-): Cause["remedies"] {
+function withCancel(row: Explainable, { is, fixes }: Cause, { naming, now }: View): Cause["fixes"] {
   // The command of a vanished runner may still be running, until its lease is over.
   const isClaimed = row.status === "delivering" && row.next_attempt_at > now;
   const cannot = isClaimed || ["ended", "no runner", "key", "moving"].includes(is);
-  return cannot ? remedies : [...remedies, onMessage("Cancel", "cancel", row.seq, naming)];
+  return cannot ? fixes : [...fixes, onMessage("Cancel", "cancel", row.seq, naming)];
 }
 
 function ended(row: Explainable, around: Around): Explained {
@@ -198,12 +194,12 @@ function ended(row: Explainable, around: Around): Explained {
     brief: ago,
     undated: "",
     said: null,
-    remedies: [],
+    fixes: [],
   } as const;
   const briefly = (undated: string) => ({ brief: `${undated}, ${ago}`, undated });
   const again = {
     then: ["It will not be retried automatically."],
-    remedies: [sendAgain(row, around)],
+    fixes: [sendAgain(row, around)],
   };
   const reason = shortReason(row.reason_code);
   if (row.status === "delivered")
@@ -263,8 +259,8 @@ export function causeOf(row: Explainable, around: Around): Cause {
   const found = findCause(row, around);
   if (around.workers?.has(row.kind) !== true || found.is === "key") return found;
   // Neither a runner nor its settings can help a handler.
-  const remedies = found.remedies.filter(({ purpose }) => purpose !== "runner");
-  return { ...found, remedies };
+  const fixes = found.fixes.filter(({ purpose }) => purpose !== "runner");
+  return { ...found, fixes };
 }
 
 function delivererFor({ kind }: Explainable, { workers, deliverer }: Around): Deliverer {
@@ -302,17 +298,17 @@ function findCause(row: Explainable, around: Around): Cause {
       brief: `awaiting ack; resending ${again}`,
       why: "sent but not acknowledged",
       then: `Resending ${again} unless it is acknowledged (${count(left, "attempt")} left).`,
-      remedies: [...acknowledge(row, around), sendNow],
+      fixes: [...acknowledge(row, around), sendNow],
     });
   }
   if (reason !== "retry_backoff") {
     const usual = ifDue ?? around.faultOf(row.kind, row.deliver_to);
     if (usual !== null) return usual;
     if (reason === "released" && row.last_error !== null && isPaced(row, now))
-      return { ...rateLimited(row, around), remedies: [sendNow] };
+      return { ...rateLimited(row, around), fixes: [sendNow] };
     const isFault = reason === "config_fault" && row.last_error !== null;
     const why = isFault ? errorLine(row.last_error) : `due in ${dueIn}`;
-    return cause({ is: "later", tone: isFault ? "blocked" : "waits", why, remedies: [sendNow] });
+    return cause({ is: "later", tone: isFault ? "blocked" : "waits", why, fixes: [sendNow] });
   }
   const failed = `attempt ${row.attempt}/${row.max_attempts} failed`;
   const when = isAhead
@@ -330,16 +326,16 @@ function findCause(row: Explainable, around: Around): Cause {
     named: `${failed} for ${around.shown(row.deliver_to)}`,
     said: row.last_error,
     then: `${expiresFirst(row) ? "It expires" : "Retrying"} ${when}.`,
-    remedies: [...changeCommand(row.last_error, around), ...send],
+    fixes: [...changeCommand(row.last_error, around), ...send],
   });
 }
 
-function runUnlessRunning(around: Around): readonly Remedy[] {
+function runUnlessRunning(around: Around): readonly Fix[] {
   return around.deliverer.is === "running" ? [] : [runOnce(around)];
 }
 
 /** Offers the settings if the error says that the command in them cannot succeed. */
-function changeCommand(error: string | null, { configFlag }: View): readonly Remedy[] {
+function changeCommand(error: string | null, { configFlag }: View): readonly Fix[] {
   const edit = `outbox config edit${configFlag}`;
   if (isTimeout(error)) return [inShell("Increase dispatch.timeout", edit, "runner")];
   // As shells and `env` say it: `sh: 1: /opt/notify: not found`.
@@ -377,7 +373,9 @@ function blocked(row: Explainable, around: Around): Cause | null {
   return cutOff(row.seq, row.open_until, destination, around);
 }
 
-/** For how many seconds after a pause that `dispatch.pace` asks for the next start counts as near. */
+/**
+ * For how many seconds after a pause that `dispatch.pace` asks for the next start counts as near.
+ */
 export const PACED_S = 60;
 
 /** For a due message without an obstacle. */
@@ -400,7 +398,7 @@ function due(row: Explainable, around: Around): Cause {
     tone: "blocked",
     brief: why,
     why: `${why}, but no runner has claimed it`,
-    remedies: [runOnce(around)],
+    fixes: [runOnce(around)],
   });
 }
 
@@ -426,7 +424,7 @@ function dueElsewhere(row: Explainable, delegated: Cause, around: Around): Cause
     tone: "blocked",
     why: `no runner is handling kind ${row.kind}`,
     then: `Due for ${lasting(row.next_attempt_at, around)}. Its route is null or empty, so another runner must deliver it.`,
-    remedies: delegated.remedies,
+    fixes: delegated.fixes,
   });
 }
 
@@ -461,7 +459,7 @@ function underWay(row: Explainable, around: Around): Cause {
     why: hasVanished ? "runner exited during delivery" : `runner unresponsive ${silence}`,
     ...(isAhead && { brief: `runner exited; ${leaseEnd}` }),
     then: `It may have been delivered. ${lease}${next}`,
-    remedies: isAhead ? [retry, cancel] : afterLease,
+    fixes: isAhead ? [retry, cancel] : afterLease,
   });
 }
 
@@ -487,18 +485,18 @@ function unacknowledged(row: Explainable, end: string, around: Around): Cause {
     brief: `awaiting ack; ${end}`,
     why: "sent but not acknowledged",
     then: `It ${end} unless it is acknowledged.`,
-    remedies: acknowledge(row, around),
+    fixes: acknowledge(row, around),
   });
 }
 
 /** For a message that the next runner ends instead of sending it. */
 function ending(row: Explainable, why: string, around: Around): Cause {
   const then = "It will not be retried automatically.";
-  const remedies = [sendAgain(row, around)];
-  return cause({ is: "ended", tone: "blocked", why, said: row.last_error, then, remedies });
+  const fixes = [sendAgain(row, around)];
+  return cause({ is: "ended", tone: "blocked", why, said: row.last_error, then, fixes });
 }
 
-function acknowledge({ seq, ack_token }: Explainable, { naming }: View): readonly Remedy[] {
+function acknowledge({ seq, ack_token }: Explainable, { naming }: View): readonly Fix[] {
   if (ack_token == null) return [];
   const command = `outbox ack ${refOf(seq, naming)} ${ack_token}${naming.flags}`;
   return [inShell("Acknowledge", command)];

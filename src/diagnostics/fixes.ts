@@ -2,7 +2,7 @@
 import { commandFor, commandIn, type Naming, refOf } from "../core/ref.ts";
 import { copyable, quoted } from "../core/text.ts";
 
-export interface Remedy {
+export interface Fix {
   /** What the command does, in the imperative. On a page it is the text of the button. */
   readonly label: string;
   /** The whole command line. */
@@ -13,7 +13,9 @@ export interface Remedy {
    * The arguments of the operation: `id`, or filters by flag name. A flag without a value has "".
    */
   readonly terms: Readonly<Record<string, string>>;
-  /** `runner`: starts or configures a runner. `list`: lists messages. `seen`: marks them as seen. */
+  /**
+   * `runner`: starts or configures a runner. `list`: lists messages. `seen`: marks them as seen.
+   */
   readonly purpose?: "runner" | "list" | "seen" | undefined;
   /** The label with the message's ID, for places where the message is not evident. */
   readonly namedLabel?: string;
@@ -31,8 +33,8 @@ export function onMessage(
   verb: "retry" | "cancel",
   seq: number,
   naming: Naming,
-  flags: Remedy["terms"] = {},
-): Remedy {
+  flags: Fix["terms"] = {},
+): Fix {
   const command = commandFor(verb, seq, naming) + flagsOf(flags);
   const id = refOf(seq, naming);
   const [label, named]: Labels =
@@ -40,22 +42,24 @@ export function onMessage(
   return { label, command, verb, terms: { id, ...flags }, namedLabel: named(`message ${id}`) };
 }
 
-/** @example byFilter("Resume", "resume", { to: "me" }, naming).command === "outbox resume --to me" */
+/**
+ * @example byFilter("Resume", "resume", { to: "me" }, naming).command === "outbox resume --to me"
+ */
 export function byFilter(
   label: string,
   verb: "retry" | "cancel" | "resume",
-  terms: Remedy["terms"],
+  terms: Fix["terms"],
   naming: Naming,
-): Remedy {
+): Fix {
   return { label, command: commandIn(`${verb}${flagsOf(terms)}`, naming), verb, terms };
 }
 
-export function inShell(label: string, command: string, purpose?: Remedy["purpose"]): Remedy {
+export function inShell(label: string, command: string, purpose?: Fix["purpose"]): Fix {
   return { label, command, verb: null, terms: {}, purpose };
 }
 
 /** @example flagsOf({ to: "my seat", all: "" }) === " --to 'my seat' --all" */
-export function flagsOf(terms: Remedy["terms"]): string {
+export function flagsOf(terms: Fix["terms"]): string {
   const flags = Object.entries(terms).map(([name, value]) => {
     if (value === "") return ` --${name}`;
     // After a blank, a value that begins with `-` would be the next flag.
@@ -95,7 +99,7 @@ export const NEW_EXPIRY = { "expires-in": "1d" };
 export function sendAgain(
   { seq, expires_at }: { readonly seq: number; readonly expires_at: number | null },
   { now, naming }: { readonly now: number; readonly naming: Naming },
-): Remedy {
+): Fix {
   const isExpired = expires_at !== null && expires_at <= now;
   return onMessage("Retry", "retry", seq, naming, isExpired ? NEW_EXPIRY : {});
 }
@@ -103,11 +107,11 @@ export function sendAgain(
 /** A hint beside the output of a command. */
 export interface Note {
   readonly why: string;
-  readonly remedies: readonly Pick<Remedy, "label" | "command">[];
+  readonly fixes: readonly Pick<Fix, "label" | "command">[];
 }
 
 /** Formats a hint and its first command as one line, like an error. */
-export function noteLine({ why, remedies: [first] }: Note): string {
+export function noteLine({ why, fixes: [first] }: Note): string {
   const parts = [
     why.replace(/\.$/, ""),
     ...(first ? [`${first.label}: ${copyable(first.command)}`] : []),

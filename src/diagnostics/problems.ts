@@ -27,7 +27,7 @@ import {
   inShell,
   NEW_EXPIRY,
   onMessage,
-  type Remedy,
+  type Fix,
   runnerFlags,
   sourceFlags,
 } from "./fixes.ts";
@@ -47,7 +47,7 @@ export interface Problem {
   /** What happens without any action. Empty if there is nothing to add. */
   readonly then: string;
   /** The first one never loses a message. */
-  readonly remedies: readonly Remedy[];
+  readonly fixes: readonly Fix[];
   /** How many messages it affects. */
   readonly count: number;
   readonly isLowerBound?: boolean;
@@ -64,7 +64,7 @@ export function problem(told: Told): Problem {
     tone: "blocked",
     said: null,
     then: "",
-    remedies: [],
+    fixes: [],
     count: 0,
     cause: null,
     first: null,
@@ -137,8 +137,8 @@ function problemOf({ count, first }: Group, around: Around): Problem | null {
   const isLeft =
     own.is === "ended" && !isMissed(first) && around.deliverer.is === "none" && !hasWorker;
   const cause = causeOfAll(isLeft ? noRunner("", around) : own, { count, first }, around);
-  const { said, then, remedies, named } = cause;
-  const told = { why: `${waiting(count)}: ${named}`, said, then, remedies, count, cause, first };
+  const { said, then, fixes, named } = cause;
+  const told = { why: `${waiting(count)}: ${named}`, said, then, fixes, count, cause, first };
   const stops = problem({ ...told, weight: "stops", tone: "lost" });
   const blocks = problem({ ...told, weight: "messages" });
   const keeps = problem({ ...told, weight: "kept", tone: "waits" });
@@ -187,14 +187,14 @@ function retryInProgress({ count, first }: Group, running: Cause, around: Around
     ...(isUrgent ? { weight: "messages" } : { weight: "kept", tone: "waits" }),
     why: `${waiting(count)}: ${named}`,
     said: first.last_error,
-    remedies: [showMessage(first, around)],
+    fixes: [showMessage(first, around)],
     count,
     cause: { ...running, tone: "blocked", named },
     first,
   });
 }
 
-function showMessage({ seq }: Explainable, { naming }: View): Remedy {
+function showMessage({ seq }: Explainable, { naming }: View): Fix {
   return inShell("Show attempts", commandFor("show", seq, naming));
 }
 
@@ -206,7 +206,7 @@ function causeOfAll(cause: Cause, { count, first }: Group, around: Around): Caus
       then: `The oldest has been due for ${lasting(first.next_attempt_at, around)}.`,
     };
   const to = around.shown(first.deliver_to);
-  const isShared = count > 1 && cause.remedies.some(({ verb }) => verb !== null);
+  const isShared = count > 1 && cause.fixes.some(({ verb }) => verb !== null);
   const then = isShared
     ? `The first is message ${refOf(first.seq, around.naming)}. ${cause.then}`
     : cause.then;
@@ -215,8 +215,8 @@ function causeOfAll(cause: Cause, { count, first }: Group, around: Around): Caus
   if (cause.is === "unacknowledged") {
     const after = first.attempt >= MANY_FAILURES ? ` after ${MANY_FAILURES} or more attempts` : "";
     const cancel = onMessage("Cancel", "cancel", first.seq, around.naming);
-    const remedies = [showMessage(first, around), cancel];
-    return { ...cause, then, named: `not acknowledged by ${to}${after}`, remedies };
+    const fixes = [showMessage(first, around), cancel];
+    return { ...cause, then, named: `not acknowledged by ${to}${after}`, fixes };
   }
   if (cause.is !== "failing" || count === 1) return cause;
   const named =
@@ -243,8 +243,8 @@ export function merged(problems: readonly Problem[]): readonly Problem[] {
 }
 
 /** Returns the same text for problems that are merged. */
-export function problemKey({ cause, why, remedies }: Problem): string {
-  return JSON.stringify([cause?.named ?? why, remedies]);
+export function problemKey({ cause, why, fixes }: Problem): string {
+  return JSON.stringify([cause?.named ?? why, fixes]);
 }
 
 /** Dead letters with the same reason and destination. */
@@ -281,7 +281,7 @@ export function diedProblem(
     weight: "lost",
     tone: "lost",
     why: `${count} ${count === 1 ? "dead letter" : "dead letters"} ${when}: ${reasonsOf(deaths, view)}`,
-    remedies: [
+    fixes: [
       byFilter(count === 1 ? "Retry" : "Retry all", "retry", retry, view.naming),
       inShell("List", look, "list"),
       inShell("Mark as seen", `outbox status --seen${which}`, "seen"),
@@ -321,25 +321,25 @@ export function settingsProblem(
   const correct = editSettings(view);
   if (runner === "unknown") {
     const then = "Until this is fixed, messages cannot be enqueued and runners cannot start.";
-    return problem({ weight: "all", tone: "lost", why, then, remedies: [correct] });
+    return problem({ weight: "all", tone: "lost", why, then, fixes: [correct] });
   }
   if (runner === "at work") {
     const then = "The runner is still using the previous settings.";
-    return problem({ weight: "all", why, then, remedies: [correct] });
+    return problem({ weight: "all", why, then, fixes: [correct] });
   }
   return problem({
     weight: "stops",
     tone: "lost",
     why,
     then: "Runners cannot start until this is fixed. New messages are still stored.",
-    remedies: [correct, inShell("Start a runner", `outbox run${runnerFlags(view)}`, "runner")],
+    fixes: [correct, inShell("Start a runner", `outbox run${runnerFlags(view)}`, "runner")],
   });
 }
 
 /** For a hold that keeps no message yet. A person may have forgotten it. */
 export function idleHold(hold: Held, view: View): Problem {
-  const { why, said, then, remedies } = heldBy(hold, view);
-  const told = { why: `New messages will wait: ${why}`, said, then, remedies };
+  const { why, said, then, fixes } = heldBy(hold, view);
+  const told = { why: `New messages will wait: ${why}`, said, then, fixes };
   return problem({ ...told, weight: "kept", tone: "waits" });
 }
 
@@ -350,7 +350,7 @@ export function stoppedCronProblem(gapS: number, view: View): Problem {
     tone: "lost",
     why: "outbox run --once has stopped running",
     then: `It ran about every ${shortDuration(Math.round(gapS / 60) * 60_000)}. Check your crontab or timer.`,
-    remedies: [printCronLine(view)],
+    fixes: [printCronLine(view)],
   });
 }
 
@@ -361,7 +361,7 @@ export function clockProblem(setBackS: number, timeCommand: string): Problem {
     weight: "all",
     why: `Messages are late: the clock was set back by ${by}`,
     then: `Delivery may be delayed by up to ${by}.`,
-    remedies: [inShell("Check the clock", timeCommand)],
+    fixes: [inShell("Check the clock", timeCommand)],
   });
 }
 
@@ -385,7 +385,7 @@ export function missedProblems(groups: readonly Missed[], isOnly: boolean, view:
   const listed = groups
     .slice(0, MAX_LISTED)
     .map((group) => groupProblem(group, view))
-    .map((each) => ({ ...each, remedies: [...each.remedies, seen] }));
+    .map((each) => ({ ...each, fixes: [...each.fixes, seen] }));
   const rest = groups.slice(MAX_LISTED).reduce((sum, { count }) => sum + count, 0);
   if (rest === 0) return listed;
   const filter = flagsOf({ status: "expired", reason: "deadline", since: "1d" });
@@ -393,7 +393,7 @@ export function missedProblems(groups: readonly Missed[], isOnly: boolean, view:
     weight: "lost",
     tone: "lost",
     why: `${rest} more ${rest === 1 ? "message" : "messages"} expired`,
-    remedies: [inShell("List", `outbox ls${filter}${source}`, "list"), seen],
+    fixes: [inShell("List", `outbox ls${filter}${source}`, "list"), seen],
   });
   return [...listed, others];
 }
@@ -415,7 +415,7 @@ function groupProblem(group: Missed, view: View): Problem {
         ? `Message ${refOf(seq, view.naming)} ${what} ${ago}`
         : `${count} messages ${what}, most recently ${ago}`,
     said: group.last_error,
-    remedies: [
+    fixes: [
       ...(offersAll ? [byFilter("Retry all", "retry", filter, view.naming)] : []),
       onMessage(count === 1 ? "Retry" : retryNewest, "retry", seq, view.naming, NEW_EXPIRY),
     ],

@@ -90,7 +90,7 @@ function refusal(exposure: Exposure, file: string, uid: number): OutboxError {
           : "pass a settings file that you own with --config",
       );
     case "mode": {
-      const { hint, command } = remedyFor(exposure.facts, quoted(name), uid);
+      const { hint, command } = fixFor(exposure.facts, quoted(name), uid);
       return new SettingsFileError(
         "permission",
         `${what} is writable by other users, who could make outbox run their commands: ${name}`,
@@ -109,7 +109,7 @@ function whatIs(path: string, file: string): string {
   return `${isItsOwn ? "the directory of" : "a directory above"} the settings file`;
 }
 
-function remedyFor(
+function fixFor(
   { kind, uid: owner, gid, mode }: FileFacts,
   name: string,
   uid: number,

@@ -18,7 +18,7 @@ export type Tone = "lost" | "blocked" | "waits" | "over";
 /** `id` for one message, or flags by name. A flag without a value has "". */
 export type Terms = Readonly<Record<string, string>>;
 
-export interface Remedy {
+export interface Fix {
   readonly label: string;
   readonly command: string;
   /** False if a character of the command was written out, so that a copy would differ. */
@@ -40,7 +40,7 @@ export interface Problem {
   readonly said: string | null;
   /** The message or the filter that shows it. Null if it concerns no messages. */
   readonly look: Terms | null;
-  readonly remedies: readonly Remedy[];
+  readonly remedies: readonly Fix[];
 }
 
 /** What every view has. */
@@ -59,7 +59,7 @@ export interface Overview extends Frame {
   /** What waits, and who delivers. */
   readonly line: string;
   /** The commands that lead to a first delivery. Empty unless the state is `fresh`. */
-  readonly firstSteps: readonly Remedy[];
+  readonly firstSteps: readonly Fix[];
   readonly troubles: readonly Problem[];
   /** Null if no database could be read. */
   readonly figures: Figures | null;
@@ -206,7 +206,7 @@ export interface Message extends Frame, Row {
   /** `Message 2871 waits: nothing gets through to its destination`. */
   readonly why: string;
   readonly then: readonly string[];
-  readonly remedies: readonly Remedy[];
+  readonly remedies: readonly Fix[];
   readonly fields: readonly Field[];
   readonly dueAt: number | null;
   readonly expiresAt: number | null;

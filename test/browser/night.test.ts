@@ -1,6 +1,6 @@
 /**
  * What goes wrong at three in the morning. Each cause is brought about with the real program. The
- * page must show its reason and its remedy within two clicks.
+ * page must show its reason and its fix within two clicks.
  */
 import { expect, test } from "bun:test";
 import { chownSync, existsSync } from "node:fs";
@@ -21,7 +21,7 @@ interface Cause {
   readonly server?: readonly string[];
   readonly clicks: readonly [RegExp?, RegExp?];
   readonly reason: RegExp;
-  readonly remedy: RegExp;
+  readonly fix: RegExp;
 }
 
 /** Enqueues messages, and starts a runner that stays. */
@@ -53,14 +53,14 @@ const CAUSES: readonly Cause[] = [
     bringAbout: (home) => run(home, {}),
     clicks: [],
     reason: /1 message.*\/usr\/bin\/notify-phone/,
-    remedy: /outbox config edit/,
+    fix: /outbox config edit/,
   },
   {
     name: "no runner",
     bringAbout: (home) => home.enqueue({}),
     clicks: [],
     reason: /no runner/i,
-    remedy: /outbox run/,
+    fix: /outbox run/,
   },
   {
     name: "a timeout",
@@ -68,7 +68,7 @@ const CAUSES: readonly Cause[] = [
     bringAbout: (home) => run(home, {}),
     clicks: [],
     reason: /timed out/,
-    remedy: /Retry message 1/,
+    fix: /Retry message 1/,
   },
   {
     name: "a key behind a failing message",
@@ -76,7 +76,7 @@ const CAUSES: readonly Cause[] = [
     bringAbout: (home) => run(home, { ordering_key: "a" }, { ordering_key: "a" }),
     clicks: [],
     reason: /behind message 1.*no such mailbox/i,
-    remedy: /Cancel message 1/,
+    fix: /Cancel message 1/,
   },
   {
     name: "a hold",
@@ -87,7 +87,7 @@ const CAUSES: readonly Cause[] = [
     },
     clicks: [],
     reason: /on hold.*bank holiday/i,
-    remedy: /Resume/,
+    fix: /Resume/,
   },
   {
     name: "an expiry",
@@ -98,7 +98,7 @@ const CAUSES: readonly Cause[] = [
     },
     clicks: [/Expired/, /^1$/],
     reason: /expired.*not delivered in time/,
-    remedy: /Retry/,
+    fix: /Retry/,
   },
   {
     name: "an acknowledgement that never comes",
@@ -106,7 +106,7 @@ const CAUSES: readonly Cause[] = [
     bringAbout: (home) => run(home, { ack_required: true, max_attempts: 2 }),
     clicks: [],
     reason: /dead letter.*never acknowledged/i,
-    remedy: /Retry/,
+    fix: /Retry/,
   },
   {
     name: "a killed runner",
@@ -114,7 +114,7 @@ const CAUSES: readonly Cause[] = [
     bringAbout: killDuringDelivery,
     clicks: [],
     reason: /was killed.*exited during delivery/,
-    remedy: /Retry message 1/,
+    fix: /Retry message 1/,
   },
   {
     name: "a full disk",
@@ -122,7 +122,7 @@ const CAUSES: readonly Cause[] = [
     server: ["unshare", "--mount", "sh", "-c", ON_FULL_DISK, BINARY],
     clicks: [],
     reason: /the disk is full at/i,
-    remedy: /du -xh/,
+    fix: /du -xh/,
   },
   {
     name: "a typo in the settings",
@@ -132,7 +132,7 @@ const CAUSES: readonly Cause[] = [
     },
     clicks: [],
     reason: /line 3.*time_out.*timeout/i,
-    remedy: /outbox config edit/,
+    fix: /outbox config edit/,
   },
   {
     name: "the database of somebody else",
@@ -142,7 +142,7 @@ const CAUSES: readonly Cause[] = [
     },
     clicks: [],
     reason: /database is owned by/i,
-    remedy: /sudo -u|chown/,
+    fix: /sudo -u|chown/,
   },
 ];
 
@@ -154,7 +154,7 @@ test.each([...CAUSES])("the page explains $name", async (cause) => {
   await using tab = await Tab.open(browser, served.address());
   for (const label of cause.clicks) if (label) await tab.click(label);
   await tab.shows(cause.reason);
-  await tab.shows(cause.remedy);
+  await tab.shows(cause.fix);
   expect(tab.complaints).toEqual([]);
 });
 

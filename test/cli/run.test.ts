@@ -295,7 +295,7 @@ describe("a kind without a route", () => {
       expect(place.rows().every(({ status }) => status === "delivered")).toBeTrue();
     },
   );
-  test.concurrent("is not called mended when it is left to other runners", async () => {
+  test.concurrent("is not called fixed when it is left to other runners", async () => {
     using place = new Workstation().settings({ dispatch: known });
     const enqueue = ["enqueue", "--kind", "ping", "--to", "seat-1"];
     await place.here(enqueue, { stdout: /./, stderr: /no command is set/ });

@@ -130,7 +130,7 @@ test("a clock that was set back makes messages late", async () => {
   });
 });
 
-describe("at three in the morning status names reason and remedy where", () => {
+describe("at three in the morning status names reason and fix where", () => {
   test.concurrent("the database stands where others may write", async () => {
     using workstation = new Workstation().settings(TAKES);
     await workstation.enqueue({});

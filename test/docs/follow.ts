@@ -208,10 +208,10 @@ function wrongRunner(reader: Reader, job: Job, pings: boolean): string | null {
   reader.write("~/fault.yaml", "dispatch: { notify_template: [/bin/true] }\n");
   // The end of the problem is also printed once, so that the following blocks find everything as
   // before.
-  const mended = job({ OUTBOX_CONFIG: reader.path("~/fault.yaml") });
-  return mended.code === 0 && mended.text !== "" && mended.text !== ill.text
+  const fixed = job({ OUTBOX_CONFIG: reader.path("~/fault.yaml") });
+  return fixed.code === 0 && fixed.text !== "" && fixed.text !== ill.text
     ? null
-    : `no end is told: exit ${mended.code}: ${mended.text}`;
+    : `no end is told: exit ${fixed.code}: ${fixed.text}`;
 }
 
 /**

@@ -1,4 +1,4 @@
-/** What `status` says about a server, and that its remedies help. */
+/** What `status` says about a server, and that its fixes help. */
 import { expect, test } from "bun:test";
 import { serverProblems } from "../../src/diagnostics/database_problems.ts";
 import { serverHealth } from "../../src/store/postgres/health.ts";

@@ -34,9 +34,9 @@ test("a role that may create no schema learns what to ask for", async () => {
   using place = new Place();
   const role = await freshRole();
   const install = ["migrate", "--install", "--db", asUser(role, database.address)];
-  const remedy = `CREATE SCHEMA outbox AUTHORIZATION ${role}`;
-  await place.here(install, { code: 77, stderr: new RegExp(`${remedy}\n$`) });
-  await database.db.run(remedy);
+  const fix = `CREATE SCHEMA outbox AUTHORIZATION ${role}`;
+  await place.here(install, { code: 77, stderr: new RegExp(`${fix}\n$`) });
+  await database.db.run(fix);
   await place.here(install, { stdout: /schema 1/ });
 });
 

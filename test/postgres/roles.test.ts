@@ -136,10 +136,8 @@ test("the dashboard offers no changes in a source that its role can only read", 
   await viewer.enqueue({});
   const { isReadOnly, troubles: problems } = await dashboard.overview();
   expect(isReadOnly).toBe(false);
-  const remedies = problems.flatMap((problem) => problem.remedies);
-  expect(remedies.filter(({ command }) => command.includes("resume"))).toMatchObject([
-    { verb: null },
-  ]);
+  const fixes = problems.flatMap((problem) => problem.remedies);
+  expect(fixes.filter(({ command }) => command.includes("resume"))).toMatchObject([{ verb: null }]);
   expect((await dashboard.messages({ source: "team" })).isReadOnly).toBe(true);
   expect((await dashboard.message(`team:${seq}`)).isReadOnly).toBe(true);
   expect((await dashboard.message("default:1")).isReadOnly).toBe(false);

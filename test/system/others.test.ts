@@ -205,7 +205,7 @@ describe("a database file that others may write", () => {
     expect(machine.outbox(ALICE, ["ls", "--db", db, "--allow-shared-dir"]).code).toBe(0);
   });
 
-  test("is mended by the command that is told, its log included", () => {
+  test("is fixed by the command that is told, its log included", () => {
     using machine = new Machine();
     const { directory } = alices(machine);
     const db = join(directory, "it's hers.db");

@@ -89,7 +89,7 @@ test("a settings file that its user may not read stops only who has no other way
   ]).toEqual([77, 0, 77]);
 });
 
-test("companions that kept the mode of a database which was read-only are named, with what mends them", async () => {
+test("companions that kept the mode of a database which was read-only are named, with what fixes them", async () => {
   using place = new Place();
   // The binary may lie where others cannot reach it.
   const binary = join(place.home, "binary");

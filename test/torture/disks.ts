@@ -249,14 +249,14 @@ async function faulty(
   work: Work,
   ids: readonly string[],
   _: SmallDisk,
-  mend: () => void,
+  fix: () => void,
 ): Promise<string[]> {
   const ended = await site.run(work.args, work.stdin === undefined ? {} : { stdin: work.stdin });
   const printed = work.args[0] === "enqueue" ? idsIn(ended.stdout) : [];
   const found = answered(work, ended);
   if (ended.code === 74 && !/full|no space|read-only|I\/O/i.test(ended.stderr))
     found.push(`the disk is not named: ${ended.stderr.trim()}`);
-  mend();
+  fix();
   return [...found, ...(await recovers(site, [...ids, ...printed]))];
 }
 

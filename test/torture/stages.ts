@@ -23,7 +23,7 @@ export interface Stage {
   /** What else must hold, right after the crash and at the end. */
   readonly holds?: (site: Site) => string[];
   /** What a person does before the rest can come to its end. */
-  readonly mend?: readonly string[];
+  readonly fix?: readonly string[];
 }
 
 export const ENQUEUE = ["enqueue", "--kind", "ping", "--to", "seat-1"];

@@ -120,7 +120,7 @@ test("--open without a browser says so, and the page is served", async () => {
   expect((await web.stop())?.stderr).toMatch(/^outbox: cannot open a browser: .*\n$/);
 });
 
-test("settings that name no database are a problem on the page, until they are mended", async () => {
+test("settings that name no database are a problem on the page, until they are fixed", async () => {
   using host = new Host();
   const file = host.file("own.yaml");
   writeFileSync(file, "database: [", { mode: 0o600 });

@@ -16,7 +16,7 @@ import { inPlace } from "../../src/web/page/parts/in_place.ts";
 import type { Ask } from "../../src/web/page/server/answer.ts";
 import { oneAtATime } from "../../src/web/page/server/one_at_a_time.ts";
 import { isNumberOf, labelOn, stepsFor } from "../../src/web/page/steps.ts";
-import { shownRemedy } from "../../src/web/views/problems.ts";
+import { shownFix } from "../../src/web/views/problems.ts";
 import { age, cappedFigure, inOwnZone, momentOf, totalOf } from "../../src/web/page/words.ts";
 import type { Bucket, Messages, ListRow } from "../../src/web/shapes.ts";
 
@@ -78,8 +78,8 @@ describe("stepping in", () => {
   ] as const)(
     "%s names its message unless that is the one on the screen",
     (label, named, labels) => {
-      const remedy = shownRemedy(onMessage(labels, "cancel", 7, { source: "shop", flags: "" }));
-      expect([labelOn("shop:7", remedy), labelOn("shop:9", remedy)]).toEqual([label, named]);
+      const fix = shownFix(onMessage(labels, "cancel", 7, { source: "shop", flags: "" }));
+      expect([labelOn("shop:7", fix), labelOn("shop:9", fix)]).toEqual([label, named]);
     },
   );
 

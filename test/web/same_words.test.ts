@@ -1,6 +1,6 @@
 /** The page says what `status`, `ls` and `show` say, in the states of their screens. */
 import { expect, test } from "bun:test";
-import type { Remedy } from "../../src/web/shapes.ts";
+import type { Fix } from "../../src/web/shapes.ts";
 import { inProcess } from "../cli/in_process.ts";
 import type { Place } from "../cli/outbox.ts";
 import { build, NOW, STATES } from "../cli/states.ts";
@@ -13,8 +13,8 @@ const statesOf = (command: string): string[] =>
 const words = (...texts: readonly unknown[]): string =>
   texts.flat(3).join(" ").replace(/\s+/g, " ").trim();
 
-const lines = (remedies: readonly Remedy[]): string[] =>
-  remedies.map(({ label, command }) => `${label}: ${command}`);
+const lines = (fixes: readonly Fix[]): string[] =>
+  fixes.map(({ label, command }) => `${label}: ${command}`);
 
 const total = (counts: readonly number[]): number => counts.reduce((sum, each) => sum + each, 0);
 
@@ -34,7 +34,7 @@ test.each([...statesOf("status"), "ls-mix", "show-killed"])("the overview of %s"
   expect(
     words(
       [day.headline, day.line, lines(day.firstSteps)],
-      day.troubles.map(({ why, said, then, remedies }) => [why, said, then, lines(remedies)]),
+      day.troubles.map(({ why, said, then, remedies: fixes }) => [why, said, then, lines(fixes)]),
       day.figures && [
         ["LAST HOUR LAST DAY LAST WEEK delivered", row("delivered")],
         ["failed attempts", row("failed"), "dead-lettered", row("died")],

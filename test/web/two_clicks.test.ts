@@ -1,4 +1,4 @@
-/** What goes wrong at night has its reason and its remedy within two clicks of the overview. */
+/** What goes wrong at night has its reason and its fix within two clicks of the overview. */
 import { expect, spyOn, test } from "bun:test";
 import fs from "node:fs";
 import { build, NOW, type State, STATES } from "../cli/states.ts";
@@ -15,8 +15,8 @@ async function found(page: Looking): Promise<string> {
     if (id !== undefined) messages.push(await page.message(id));
   }
   return [...problems, ...messages]
-    .map(({ why, said, remedies }) =>
-      [why, said, ...remedies.map((each) => each.command)].join(" "),
+    .map(({ why, said, remedies: fixes }) =>
+      [why, said, ...fixes.map((each) => each.command)].join(" "),
     )
     .join("\n");
 }

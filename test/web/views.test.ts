@@ -57,7 +57,7 @@ describe.each(["SQLite", "PostgreSQL"])("with a second source in %s", (engine) =
     expect([top, rows[0]?.ref, newer.count]).toEqual(["41,shop:65", "41", 3]);
   });
 
-  test("links and remedies keep to their source, and figures add up", async () => {
+  test("links and fixes keep to their source, and figures add up", async () => {
     await using world = await open();
     const { host, page } = world;
     await enqueue(host, "default", 2, { deliver_to: "bad" });

@@ -1,5 +1,5 @@
 /**
- * The errors of the program. A situation that a person can mend is an `OutboxError` with a kind and
+ * The errors of the program. A situation that a person can fix is an `OutboxError` with a kind and
  * a hint. A bug is an `invariant` that does not hold. `cli/exit.ts` turns each kind into an exit
  * code.
  */
@@ -34,13 +34,13 @@ export interface OutboxErrorOptions extends ErrorOptions {
     readonly about?: About | undefined;
     /**
      * `this write`: other writes may succeed. `this moment`: a later try may succeed. Without this,
-     * the error lasts until somebody mends its cause.
+     * the error lasts until somebody fixes its cause.
      */
     readonly limitedTo?: "this write" | "this moment" | undefined;
     /** The message without the server's own words, which may differ each time the error occurs. */
     readonly gist?: string | undefined;
 }
-/** A situation that a person can mend. The message says what was attempted and with what. */
+/** A situation that a person can fix. The message says what was attempted and with what. */
 export declare class OutboxError extends Error {
     readonly name = "OutboxError";
     readonly kind: ErrorKind;

@@ -6,7 +6,7 @@
 import type { Zone } from "../core/clock.js";
 import type { Deliverer } from "./deliverer.js";
 import { type Naming } from "../core/ref.js";
-import { type Remedy } from "./fixes.js";
+import { type Fix } from "./fixes.js";
 /**
  * `lost`: a message died, or nothing can be sent. `blocked`: an obstacle delays it. `waits`: it
  * waits as intended. `over`: it has ended.
@@ -19,13 +19,15 @@ export interface Cause {
     readonly brief: string;
     /** For a sentence about one message: `circuit breaker is open for its destination`. */
     readonly why: string;
-    /** For a sentence about several messages: `circuit breaker is open for https://erp.example.com`. */
+    /**
+     * For a sentence about several messages: `circuit breaker is open for https://erp.example.com`.
+     */
     readonly named: string;
     /** The last error, or the note of a hold. Null if there is none. */
     readonly said: string | null;
     /** What happens without any action. Empty if there is nothing to add. */
     readonly then: string;
-    readonly remedies: readonly Remedy[];
+    readonly fixes: readonly Fix[];
     /** Whether the settings name no command yet. */
     readonly isUnset: boolean;
 }
@@ -78,7 +80,7 @@ export type CommandFault = {
 };
 export declare function noCommand(fault: CommandFault, view: View): Cause;
 /** Returns the command that opens the settings at the wrong line. */
-export declare function editSettings({ configFlag }: Pick<View, "configFlag">): Remedy;
+export declare function editSettings({ configFlag }: Pick<View, "configFlag">): Fix;
 export interface Held {
     readonly deliver_to: string | null;
     readonly kind: string | null;
@@ -117,8 +119,8 @@ export declare function noRunner(then: string, view: View & {
     readonly deliverer?: Deliverer;
 }): Cause;
 export declare function noWorker(kind: string): Cause;
-export declare function runOnce(view: View): Remedy;
-export declare function printCronLine(view: View): Remedy;
+export declare function runOnce(view: View): Fix;
+export declare function printCronLine(view: View): Fix;
 /** Returns the time since a moment: `5m`. */
 export declare function lasting(sinceS: number, { now }: Pick<View, "now">): string;
 /** Returns the time until a moment: `5m`. */

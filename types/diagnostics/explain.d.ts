@@ -2,7 +2,7 @@ import type { Standing } from "../core/clock.js";
 import type { Dispatch } from "../core/dispatch.js";
 import { type Cause, type FailingDestination, type Held, type Tone, type View } from "./causes.js";
 import { type Deliverer } from "./deliverer.js";
-import { type Remedy } from "./fixes.js";
+import { type Fix } from "./fixes.js";
 /**
  * The obstacles that keep a row from being claimed, apart from its due time. Null: no such
  * obstacle.
@@ -64,7 +64,7 @@ export interface Explained {
     readonly why: string;
     /** What happens next, as lines. */
     readonly then: readonly string[];
-    readonly remedies: readonly Remedy[];
+    readonly fixes: readonly Fix[];
 }
 export declare function explain(row: Explainable, around: Around): Explained;
 /** The part of an explanation that a table shows. */
@@ -74,5 +74,7 @@ export declare function summarize(row: Explainable, around: Around): Summary;
 export declare function causeOf(row: Explainable, around: Around): Cause;
 /** Whether a message expires before it can be sent again. Its due time is then its expiry. */
 export declare function expiresFirst(row: Pick<Explainable, "expires_at" | "next_attempt_at">): boolean;
-/** For how many seconds after a pause that `dispatch.pace` asks for the next start counts as near. */
+/**
+ * For how many seconds after a pause that `dispatch.pace` asks for the next start counts as near.
+ */
 export declare const PACED_S = 60;

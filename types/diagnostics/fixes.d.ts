@@ -1,6 +1,6 @@
 /** Commands that help: as text to copy, and in parts for programs without a shell. */
 import { type Naming } from "../core/ref.js";
-export interface Remedy {
+export interface Fix {
     /** What the command does, in the imperative. On a page it is the text of the button. */
     readonly label: string;
     /** The whole command line. */
@@ -11,7 +11,9 @@ export interface Remedy {
      * The arguments of the operation: `id`, or filters by flag name. A flag without a value has "".
      */
     readonly terms: Readonly<Record<string, string>>;
-    /** `runner`: starts or configures a runner. `list`: lists messages. `seen`: marks them as seen. */
+    /**
+     * `runner`: starts or configures a runner. `list`: lists messages. `seen`: marks them as seen.
+     */
     readonly purpose?: "runner" | "list" | "seen" | undefined;
     /** The label with the message's ID, for places where the message is not evident. */
     readonly namedLabel?: string;
@@ -22,12 +24,14 @@ type Labels = readonly [plain: string, named: (message: string) => string];
  * @param labels a plain label, if the name of the message can simply follow it
  * @example onMessage("Retry", "retry", 417, naming).command === "outbox retry 417"
  */
-export declare function onMessage(labels: string | Labels, verb: "retry" | "cancel", seq: number, naming: Naming, flags?: Remedy["terms"]): Remedy;
-/** @example byFilter("Resume", "resume", { to: "me" }, naming).command === "outbox resume --to me" */
-export declare function byFilter(label: string, verb: "retry" | "cancel" | "resume", terms: Remedy["terms"], naming: Naming): Remedy;
-export declare function inShell(label: string, command: string, purpose?: Remedy["purpose"]): Remedy;
+export declare function onMessage(labels: string | Labels, verb: "retry" | "cancel", seq: number, naming: Naming, flags?: Fix["terms"]): Fix;
+/**
+ * @example byFilter("Resume", "resume", { to: "me" }, naming).command === "outbox resume --to me"
+ */
+export declare function byFilter(label: string, verb: "retry" | "cancel" | "resume", terms: Fix["terms"], naming: Naming): Fix;
+export declare function inShell(label: string, command: string, purpose?: Fix["purpose"]): Fix;
 /** @example flagsOf({ to: "my seat", all: "" }) === " --to 'my seat' --all" */
-export declare function flagsOf(terms: Remedy["terms"]): string;
+export declare function flagsOf(terms: Fix["terms"]): string;
 /**
  * Returns the flags for a runner of a database. It needs the settings even with `--db`.
  * @param terms `configFlag`: ` --config FILE`, or empty
@@ -53,12 +57,12 @@ export declare function sendAgain({ seq, expires_at }: {
 }, { now, naming }: {
     readonly now: number;
     readonly naming: Naming;
-}): Remedy;
+}): Fix;
 /** A hint beside the output of a command. */
 export interface Note {
     readonly why: string;
-    readonly remedies: readonly Pick<Remedy, "label" | "command">[];
+    readonly fixes: readonly Pick<Fix, "label" | "command">[];
 }
 /** Formats a hint and its first command as one line, like an error. */
-export declare function noteLine({ why, remedies: [first] }: Note): string;
+export declare function noteLine({ why, fixes: [first] }: Note): string;
 export {};

@@ -120,7 +120,7 @@ function show(args: Args, io: Io): number {
     );
     const whole = inShell("See all", `outbox config show${flags.join("")} | less`);
     io.err("");
-    printNotes([{ why: "Long values are truncated.", remedies: [whole] }], io);
+    printNotes([{ why: "Long values are truncated.", fixes: [whole] }], io);
   }
   return OK;
 }
@@ -163,14 +163,14 @@ function printRefusal(outrun: string | null, draft: string, args: Args, io: Io):
   const command = `outbox config edit${config === undefined ? "" : ` --config ${quoted(config)}`}`;
   const why =
     outrun === null ? "the draft has errors" : `${outrun} was modified while you were editing`;
-  const remedies = [
+  const fixes = [
     outrun === null
       ? inShell("Keep editing", command)
       : inShell("Compare them", `diff ${quoted(outrun)} ${quoted(draft)}`),
     inShell("Save anyway", `${command} --force`),
     inShell("Discard", `rm ${quoted(draft)}`),
   ];
-  printNotes([{ why: `Not saved: ${why}`, remedies }], io);
+  printNotes([{ why: `Not saved: ${why}`, fixes }], io);
 }
 
 /** Editors that accept `+LINE` before the file. */

@@ -81,7 +81,7 @@ function run(args: Args, io: Io): Promise<number> {
           ? null
           : {
               why: `Source ${name} has ${count(holds.length, "hold")}`,
-              remedies: [{ label: "List holds", command: commandIn("hold", naming) }],
+              fixes: [{ label: "List holds", command: commandIn("hold", naming) }],
             },
       );
       return OK;
@@ -94,7 +94,7 @@ function run(args: Args, io: Io): Promise<number> {
         ? null
         : {
             why: `Source ${name} has no hold on ${scopeText(scope)}`,
-            remedies: [{ label: "Add a hold", command: scopeCommand("hold", scope, naming, more) }],
+            fixes: [{ label: "Add a hold", command: scopeCommand("hold", scope, naming, more) }],
           },
     );
     return OK;

@@ -172,7 +172,7 @@ async function moveAll(
     const lost = which === null ? [] : await holdsLostByMove(from, into, which);
     const notes = lost.map((scope) => ({
       why: `The hold on ${scopeText(scope)} does not carry over to ${name}`,
-      remedies: [{ label: "Add a hold", command: scopeCommand("hold", scope, target.naming) }],
+      fixes: [{ label: "Add a hold", command: scopeCommand("hold", scope, target.naming) }],
     }));
     printNotes(notes, io);
     let soFar: string | undefined;

@@ -65,7 +65,7 @@ function run(args: Args, io: Io): Promise<number> {
         ? null
         : {
             why: `Source ${name} still has a hold on ${scope === "all" ? "messages" : scopeText(scope)}`,
-            remedies: [{ label: "Resume", command: scopeCommand("resume", named, naming) }],
+            fixes: [{ label: "Resume", command: scopeCommand("resume", named, naming) }],
           },
     );
     return changed === 0 ? exitCode("no") : OK;

@@ -61,7 +61,7 @@ async function run(args: Args, io: Io): Promise<number> {
     interrupts: () => io.interrupts(),
   });
   if ("why" in test) {
-    printNotes([{ why: `Nothing was run: ${test.why}`, remedies: test.remedies }], io);
+    printNotes([{ why: `Nothing was run: ${test.why}`, fixes: test.fixes }], io);
     return exitCode("no");
   }
   try {

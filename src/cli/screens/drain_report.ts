@@ -60,7 +60,7 @@ export class DrainReport {
     const isSampled = problems.some(({ isLowerBound }) => isLowerBound === true);
     const notes: Note[] = [
       ...problems.slice(0, MOST_REASONS),
-      ...(more > 0 ? [{ why: `${waiting(more, isSampled)} for other reasons`, remedies: [] }] : []),
+      ...(more > 0 ? [{ why: `${waiting(more, isSampled)} for other reasons`, fixes: [] }] : []),
       ...this.faultNotes(remaining),
     ];
     printNotes(notes, this.io);
@@ -74,10 +74,10 @@ export class DrainReport {
   private faultNotes({ problems, faultOf }: Remaining): readonly Note[] {
     const told = new Set(problems.map(({ cause }) => cause?.why));
     return [...this.faults.values()].flatMap(({ route, error, deliverTo }) => {
-      const { why, remedies } = faultOf(route ?? "") ?? { why: error, remedies: [] };
+      const { why, fixes } = faultOf(route ?? "") ?? { why: error, fixes: [] };
       const to = deliverTo == null ? "" : ` to ${shownDestination(deliverTo)}`;
       const which = `${route === null ? "" : ` of kind ${route}`}${to}`;
-      return told.has(why) ? [] : { why: `Messages${which} cannot be sent: ${why}`, remedies };
+      return told.has(why) ? [] : { why: `Messages${which} cannot be sent: ${why}`, fixes };
     });
   }
 

@@ -60,7 +60,7 @@ export function reasonsFor(duplicates: readonly EndedDuplicate[], view: View): r
     ...reasons.slice(0, MOST_REASONS),
     {
       why: `${count(more, "more duplicate")} not shown; use --json to see each status`,
-      remedies: [],
+      fixes: [],
     },
   ];
 }
@@ -74,20 +74,19 @@ function reasonFor(
   const end = endText(ending);
   const ago = `${shortDuration(Math.max(0, now - endedAt) * 1_000)} ago`;
   const why = `Not enqueued: message ${refOf(seq, naming)} has the same dedup key and ${end} ${ago}`;
-  if (status === "delivered" || status === "acked")
-    return isForPerson ? { why, remedies: [] } : null;
+  if (status === "delivered" || status === "acked") return isForPerson ? { why, fixes: [] } : null;
   const askedS = lifetimeS(request, now);
   const isRequestExpired = askedS !== null && askedS <= 0;
   // The new message has expired too, so it would not be sent either.
   if (end === "expired" && isRequestExpired) return null;
   const command = commandFor("retry", seq, naming);
   if (ending.expires_at === null || ending.expires_at > now)
-    return { why, remedies: [{ label: "Retry it", command: command }] };
+    return { why, fixes: [{ label: "Retry it", command: command }] };
   // The first message needs a new expiry: that of the request, otherwise a day from now.
   const leftS = askedS === null || isRequestExpired ? 86_400 : Math.ceil(askedS);
   return {
     why,
-    remedies: [
+    fixes: [
       {
         label: "Retry it",
         command: `${command} --expires-in ${formatDuration(leftS * 1_000)}`,

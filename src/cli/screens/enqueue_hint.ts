@@ -51,5 +51,5 @@ async function noteOf(
     created.length === 1
       ? `Message ${refOf(row.seq, view.naming)} is waiting`
       : waiting(created.length);
-  return { why: `${who}: ${cause.why}`, remedies: cause.remedies };
+  return { why: `${who}: ${cause.why}`, fixes: cause.fixes };
 }

@@ -5,7 +5,7 @@
 import type { Backlog } from "../../app/messages.ts";
 import type { OpenSource } from "../../app/open.ts";
 import { nearest } from "../../core/text.ts";
-import { flagsOf, inShell, type Remedy, sourceFlags } from "../../diagnostics/fixes.ts";
+import { flagsOf, inShell, type Fix, sourceFlags } from "../../diagnostics/fixes.ts";
 import type { Selection } from "../../store/view.ts";
 import type { Io } from "../terminal/io.ts";
 import { printNotes } from "./problem_text.ts";
@@ -16,7 +16,7 @@ export function printRest(
   opened: readonly OpenSource[],
   io: Io,
 ): void {
-  if (only !== null) printBelow(only.why, only.remedies, io);
+  if (only !== null) printBelow(only.why, only.fixes, io);
   const parts = [
     counts.pending > 0 ? `${counts.pending} pending` : "",
     counts.dead_letter > 0 ? `${counts.dead_letter} dead-lettered` : "",
@@ -24,9 +24,9 @@ export function printRest(
   if (parts.length === 0) return;
   const status = (["pending", "dead_letter"] as const).filter((each) => counts[each] > 0);
   const see = status.map((each) => flagsOf({ status: each })).join("");
-  const remedies = [inShell("List them", `outbox ls${see} --limit 0${scopeFlags(opened)}`)];
-  if (only === null) remedies.push(inShell("Diagnose", `outbox status${scopeFlags(opened)}`));
-  printBelow(`Not shown: ${parts.join(", ")}.`, remedies, io);
+  const fixes = [inShell("List them", `outbox ls${see} --limit 0${scopeFlags(opened)}`)];
+  if (only === null) fixes.push(inShell("Diagnose", `outbox status${scopeFlags(opened)}`));
+  printBelow(`Not shown: ${parts.join(", ")}.`, fixes, io);
 }
 
 /** Returns the flags with which another command uses the same databases. */
@@ -35,9 +35,9 @@ function scopeFlags([first, ...others]: readonly OpenSource[]): string {
   return others.length === 0 ? sourceFlags(first.naming, true) : first.naming.flags;
 }
 
-function printBelow(why: string, remedies: readonly Remedy[], io: Io): void {
+function printBelow(why: string, fixes: readonly Fix[], io: Io): void {
   io.err("");
-  printNotes([{ why, remedies }], io);
+  printNotes([{ why, fixes }], io);
 }
 
 /** Prints that no message matches, and suggests a similar name. */
@@ -48,25 +48,25 @@ export async function printNoMatch(
 ): Promise<void> {
   const { to = [], kind = [], ...others } = selection;
   const isByName = Object.keys(others).length === 0 && to.length + kind.length === 1;
-  if (!isByName) return printNotes([{ why: "No messages match.", remedies: [] }], io);
+  if (!isByName) return printNotes([{ why: "No messages match.", fixes: [] }], io);
   const [flag, typed] = kind[0] === undefined ? ["to", to[0] ?? ""] : ["kind", kind[0]];
   const known: string[] = [];
   for (const { store } of opened)
     known.push(...(await store.names(flag === "to" ? "deliver_to" : "kind")));
   const meant = nearest(typed, known);
-  const remedies =
+  const fixes =
     meant === null
       ? []
       : [inShell("Did you mean", `outbox ls${flagsOf({ [flag]: meant })}${scopeFlags(opened)}`)];
-  printNotes([{ why: `No messages match${flagsOf({ [flag]: typed })}.`, remedies }], io);
+  printNotes([{ why: `No messages match${flagsOf({ [flag]: typed })}.`, fixes }], io);
 }
 
 /** Prints that the page after a message is empty. */
 export function printNoMore(io: Io): void {
-  printNotes([{ why: "No more messages.", remedies: [] }], io);
+  printNotes([{ why: "No more messages.", fixes: [] }], io);
 }
 
 export function printNoMessage(opened: readonly OpenSource[], io: Io): void {
   const enqueue = `outbox enqueue --kind test --to me --text hello${scopeFlags(opened)}`;
-  printNotes([{ why: "No messages yet.", remedies: [inShell("Enqueue one", enqueue)] }], io);
+  printNotes([{ why: "No messages yet.", fixes: [inShell("Enqueue one", enqueue)] }], io);
 }

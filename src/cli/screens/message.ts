@@ -14,7 +14,7 @@ import { ahead, inLocalTime, lasting, whenText } from "../../diagnostics/causes.
 import type { Found } from "../../store/view.ts";
 import type { PageView } from "./message_text.ts";
 import { type Column, cut, table } from "./text_table.ts";
-import { explanationLines, remedyLines, saidLine } from "./problem_text.ts";
+import { explanationLines, fixLines, saidLine } from "./problem_text.ts";
 
 /** How many lines of the last output are shown. */
 const OUTPUT_LINES = 3;
@@ -58,7 +58,7 @@ export function messageScreen({ row, history }: Found, view: PageView): string {
       "envelope",
       "history",
     ].join(", ")}.`,
-    ...remedyLines([
+    ...fixLines([
       { label: "Show all", command: `${commandFor("show", row.seq, view.naming)} | less` },
     ]),
   ]);

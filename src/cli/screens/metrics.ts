@@ -117,11 +117,11 @@ function statusJson({ common }: StatusReport, source: SourceStatus | undefined):
   const problems = [...common, ...(source?.problems ?? [])];
   return {
     needs_person: problems.some(needsAttention),
-    troubles: problems.map(({ tone, why, then, remedies }) => ({
+    troubles: problems.map(({ tone, why, then, fixes }) => ({
       tone,
       why,
       then,
-      remedies: remedies
+      remedies: fixes
         .filter(({ terms: { to = "" } }) => shownDestination(to) === to)
         .map(({ label, command, verb, terms }) => ({ label, command, verb, terms })),
     })),

@@ -6,7 +6,7 @@ import { errorLine } from "../../core/error_line.ts";
 import { copyable, escapeControls } from "../../core/text.ts";
 import type { Tone } from "../../diagnostics/causes.ts";
 import type { Explained } from "../../diagnostics/explain.ts";
-import { type Note, noteLine, type Remedy } from "../../diagnostics/fixes.ts";
+import { type Note, noteLine, type Fix } from "../../diagnostics/fixes.ts";
 import type { Problem } from "../../diagnostics/problems.ts";
 import type { Io } from "../terminal/io.ts";
 import { dim, red, warn, yellow } from "../terminal/output.ts";
@@ -25,26 +25,26 @@ const WHOLE: Parts = { said: true, rest: true };
 
 /** @param style its width cuts only the last error */
 export function problemLines(
-  problems: readonly Pick<Problem, "tone" | "why" | "said" | "then" | "remedies">[],
+  problems: readonly Pick<Problem, "tone" | "why" | "said" | "then" | "fixes">[],
   style: TableStyle,
   parts: Parts = WHOLE,
 ): readonly string[] {
   const shown = problems.map((problem) => ({
     ...problem,
-    remedies: parts.rest ? problem.remedies : problem.remedies.slice(0, 1),
+    fixes: parts.rest ? problem.fixes : problem.fixes.slice(0, 1),
   }));
-  const width = labelWidth(shown.flatMap(({ remedies }) => remedies));
-  return shown.flatMap(({ tone, why, said, then, remedies }) => [
+  const width = labelWidth(shown.flatMap(({ fixes }) => fixes));
+  return shown.flatMap(({ tone, why, said, then, fixes }) => [
     toned(escapeControls(why), tone, style),
     ...(parts.said && said !== null ? [saidLine(said, style)] : []),
     ...(parts.rest && then !== "" ? [escapeControls(INDENT + then)] : []),
-    ...remedyLines(remedies, width),
+    ...fixLines(fixes, width),
   ]);
 }
 
 /** Returns the lines that explain a message. */
 export function explanationLines(
-  { tone, why, then, remedies }: Explained,
+  { tone, why, then, fixes }: Explained,
   style: Pick<TableStyle, "color">,
 ): readonly string[] {
   const isToned = tone !== "over" && tone !== "waits";
@@ -52,7 +52,7 @@ export function explanationLines(
   return [
     isToned ? toned(heading, tone, style) : heading,
     ...then.map(escapeControls),
-    ...remedyLines(remedies),
+    ...fixLines(fixes),
   ];
 }
 
@@ -64,17 +64,17 @@ export function saidLine(said: string, style: TableStyle): string {
 }
 
 /** Returns a line for each command. All commands begin in the same column. */
-export function remedyLines(
-  remedies: readonly Pick<Remedy, "label" | "command">[],
-  width = labelWidth(remedies),
+export function fixLines(
+  fixes: readonly Pick<Fix, "label" | "command">[],
+  width = labelWidth(fixes),
 ): readonly string[] {
-  return remedies.map(
+  return fixes.map(
     ({ label, command }) => `${INDENT}${`${label}:`.padEnd(width)}  ${copyable(command)}`,
   );
 }
 
-function labelWidth(remedies: readonly Pick<Remedy, "label">[]): number {
-  return Math.max(0, ...remedies.map(({ label }) => label.length + 1));
+function labelWidth(fixes: readonly Pick<Fix, "label">[]): number {
+  return Math.max(0, ...fixes.map(({ label }) => label.length + 1));
 }
 
 export function toned(text: string, tone: Tone, { color }: Pick<TableStyle, "color">): string {
@@ -98,9 +98,9 @@ export function toned(text: string, tone: Tone, { color }: Pick<TableStyle, "col
  * is one line, like an error.
  */
 export function printNotes(notes: readonly Note[], io: Io): void {
-  const width = labelWidth(notes.flatMap(({ remedies }) => remedies));
-  for (const { why, remedies } of notes) {
-    if (!io.terminal().stderr) warn(io, noteLine({ why, remedies }));
-    else for (const line of [escapeControls(why), ...remedyLines(remedies, width)]) io.err(line);
+  const width = labelWidth(notes.flatMap(({ fixes }) => fixes));
+  for (const { why, fixes } of notes) {
+    if (!io.terminal().stderr) warn(io, noteLine({ why, fixes }));
+    else for (const line of [escapeControls(why), ...fixLines(fixes, width)]) io.err(line);
   }
 }

@@ -51,5 +51,5 @@ function printUnopened(source: Source, error: OutboxError, command: string, io: 
   if (stdout && stderr) io.err(""); // a list stands above it
   const why = `Source ${source.name} is unavailable: ${whyUnopened(error, source.path)}`;
   const ask = `outbox ${command} --source ${quoted(source.name)}`;
-  printNotes([{ why, remedies: [inShell("Try again", ask)] }], io);
+  printNotes([{ why, fixes: [inShell("Try again", ask)] }], io);
 }

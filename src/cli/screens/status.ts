@@ -16,7 +16,7 @@ import { needsAttention, type Problem } from "../../diagnostics/problems.ts";
 import type { Terminal } from "../terminal/io.ts";
 import { bold } from "../terminal/output.ts";
 import { type Column, table } from "./text_table.ts";
-import { remedyLines, problemLines } from "./problem_text.ts";
+import { fixLines, problemLines } from "./problem_text.ts";
 
 /** Which parts are shown. */
 interface Parts {
@@ -71,7 +71,7 @@ function screen(
   terminal: Terminal,
   command: string,
 ): readonly string[] {
-  if (facts.isFresh) return [headlineOf(facts).join(" "), "", ...remedyLines(firstSteps(facts))];
+  if (facts.isFresh) return [headlineOf(facts).join(" "), "", ...fixLines(firstSteps(facts))];
   const { problems } = facts;
   const read = facts.sources.flatMap(({ content }) => content ?? []);
   const [first, rest] = headlineOf(facts);
@@ -166,7 +166,7 @@ function leftOut(
   if (left.length === 0) return [];
   return [
     `Not shown: ${left.join(", ")}.`,
-    ...remedyLines([{ label: "Show all", command: `${command} | less` }]),
+    ...fixLines([{ label: "Show all", command: `${command} | less` }]),
   ];
 }
 

@@ -139,8 +139,8 @@ async function checkInstall(db: Queries, address: string, missing: IfMissing): P
 }
 
 async function checkMayCreate(db: Queries, address: string): Promise<void> {
-  const refused = await db.get<{ remedy: string }>(
-    `SELECT format('CREATE SCHEMA %I AUTHORIZATION %I', $schema, current_user) AS remedy
+  const refused = await db.get<{ fix: string }>(
+    `SELECT format('CREATE SCHEMA %I AUTHORIZATION %I', $schema, current_user) AS fix
      WHERE NOT has_database_privilege(current_database(), 'CREATE')`,
     { schema: db.schema },
   );
@@ -149,7 +149,7 @@ async function checkMayCreate(db: Queries, address: string): Promise<void> {
   throw new OutboxError(
     "permission",
     message,
-    `ask a database administrator to run: ${refused.remedy}`,
+    `ask a database administrator to run: ${refused.fix}`,
   );
 }
 

@@ -118,7 +118,7 @@ function isOfOurs(name: string): boolean {
   return new Set<string>(SCHEMA.replace(/--.*/g, "").match(/\w+/g)).has(last);
 }
 
-/** The kind of the error, its cause and the remedy. `what` follows the words "database PATH". */
+/** The kind of the error, its cause and the fix. `what` follows the words "database PATH". */
 type Cause = readonly [kind: ErrorKind, what: string, hint: string];
 
 /** SQLite cannot enlarge the memory that the handles of a database share. */
@@ -179,13 +179,13 @@ function companionsDenied(path: string): Cause | null {
   const user = process.getuid?.();
   const names = denied.map(quoted).join(" ");
   // Files that are not this user's belong to root. Those of other users are refused earlier.
-  const remedy = denied.every((each) => look(each)?.uid === user)
+  const fix = denied.every((each) => look(each)?.uid === user)
     ? `chmod 600 ${names}`
     : `sudo chown ${user} ${names}`;
   return [
     "permission",
     `: cannot write to ${denied.map((each) => basename(each)).join(" and ")}`,
-    remedy,
+    fix,
   ];
 }
 

@@ -7,7 +7,7 @@ import { MessageView } from "./message/message.tsx";
 import { MessagesView } from "./messages/messages.tsx";
 import { focusContent, useSearch } from "./navigation.tsx";
 import { OverviewView } from "./overview/overview.tsx";
-import { Steering } from "./parts/remedies.tsx";
+import { Steering } from "./parts/fixes.tsx";
 import { useConnection } from "./server/hooks.ts";
 import { DoneBanner, NeedsToken, StoppedBanner } from "./states.tsx";
 import type { Step } from "./steps.ts";

@@ -1,6 +1,6 @@
 /** The changes that the page proposes. The server decides what each of them would do. */
 import type { Preview, Verb } from "../change_shapes.ts";
-import type { Remedy, Row } from "../shapes.ts";
+import type { Fix, Row } from "../shapes.ts";
 import { type Filter, onlyValue } from "./address.ts";
 
 export interface Step {
@@ -71,10 +71,10 @@ function holdOf(filter: Filter): readonly Step[] {
   ];
 }
 
-/** A remedy may act on the message that goes first. "Cancel it" would then mislead. */
+/** A fix may act on the message that goes first. "Cancel it" would then mislead. */
 export function labelOn(
   ref: string | null,
-  { label, namedLabel, terms }: Pick<Remedy, "label" | "namedLabel" | "terms">,
+  { label, namedLabel, terms }: Pick<Fix, "label" | "namedLabel" | "terms">,
 ): string {
   const target = terms["id"];
   return target === undefined || target === ref ? label : namedLabel;

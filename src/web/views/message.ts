@@ -25,11 +25,11 @@ import type { View } from "../../diagnostics/causes.ts";
 import type { Explained } from "../../diagnostics/explain.ts";
 import { inShell, onMessage } from "../../diagnostics/fixes.ts";
 import type { Found } from "../../store/view.ts";
-import type { Field, Frame, Message, Remedy, Tone } from "../shapes.ts";
+import type { Field, Frame, Message, Fix, Tone } from "../shapes.ts";
 import { parseQuery, single } from "./query.ts";
 import type { Reader } from "./reader.ts";
 import { rowOf } from "./row.ts";
-import { scopeOf, shownRemedy } from "./problems.ts";
+import { scopeOf, shownFix } from "./problems.ts";
 
 const QUERY = v.object({ id: v.pipe(single, v.optional(v.string(), ""), v.trim()) });
 
@@ -88,7 +88,7 @@ async function messageOf(
     why: escapeControls(explained.why),
     // These sentences may be about another message.
     then: explained.then.map((text) => escapeControls(withoutSecrets(text, row.id))),
-    remedies: remediesOf(row, explained, source),
+    remedies: fixesOf(row, explained, source),
     fields: linkedFields({ ...found, row: { ...row, last_error } }, source, around),
     dueAt: row.status === "pending" ? row.next_attempt_at - aheadS : null,
     expiresAt: row.expires_at === null ? null : row.expires_at - aheadS,
@@ -123,11 +123,11 @@ function knowsToken({ ack_token, kind, payload }: Found["row"]): boolean {
   return ack_token !== null || kind === ALERT_KIND || withoutToken(payload) !== payload;
 }
 
-function remediesOf(
+function fixesOf(
   { seq, status }: Found["row"],
-  { is, remedies }: Explained,
+  { is, fixes }: Explained,
   source: Source,
-): readonly Remedy[] {
+): readonly Fix[] {
   const { naming } = source;
   // The command that acknowledges has the token in it, so only a terminal shows it.
   const show = inShell("Show the ack command", commandFor("show", seq, naming));
@@ -137,16 +137,16 @@ function remediesOf(
     verb: "purge",
     terms: { id: refOf(seq, naming) },
   } as const;
-  // Behind another message, the remedies act on that one. A page has no shell to cancel this one.
+  // Behind another message, the fixes act on that one. A page has no shell to cancel this one.
   const cancel = onMessage("Cancel this message", "cancel", seq, naming);
   const lacksCancel =
-    status === "pending" && remedies.every(({ command }) => command !== cancel.command);
+    status === "pending" && fixes.every(({ command }) => command !== cancel.command);
   return [
     ...(is === "unacknowledged" ? [show] : []),
-    ...remedies,
+    ...fixes,
     ...(lacksCancel ? [cancel] : []),
     ...(is === null ? [purge] : []),
-  ].map((remedy) => shownRemedy(remedy, scopeOf(source)));
+  ].map((fix) => shownFix(fix, scopeOf(source)));
 }
 
 function linkedFields({ row, hold }: Found, source: Source, view: View): readonly Field[] {

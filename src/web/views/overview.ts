@@ -20,7 +20,7 @@ import { busiest, destinationsOf } from "./destinations.ts";
 import { figuresOf, RANGES, type Timed } from "./figures.ts";
 import { parseQuery, single } from "./query.ts";
 import type { Reader } from "./reader.ts";
-import { shownRemedy, problemsOf } from "./problems.ts";
+import { shownFix, problemsOf } from "./problems.ts";
 
 /** What the page shows of a source, which is more than `status` has room for. */
 interface Detailed extends Timed {
@@ -64,7 +64,7 @@ export async function overviewView(reader: Reader, query: URLSearchParams): Prom
     state: stateOf(facts),
     headline,
     line: [rest, ...whoDelivers(read)].join(" "),
-    firstSteps: facts.isFresh ? firstSteps(facts).map((step) => shownRemedy(step)) : [],
+    firstSteps: facts.isFresh ? firstSteps(facts).map((step) => shownFix(step)) : [],
     troubles: problemsOf(facts, (sources) => reader.isDenied(sources)),
     figures: read.length === 0 ? null : figuresOf(read, range, frame.now),
     ...busiest(read.flatMap(({ destinations }) => destinations)),

@@ -4,7 +4,7 @@ import { shownError } from "../../app/secrets.ts";
 import type { StatusReport } from "../../app/status.ts";
 import { refOf } from "../../core/ref.ts";
 import { copyable, escapeControls } from "../../core/text.ts";
-import type { Remedy } from "../../diagnostics/fixes.ts";
+import type { Fix } from "../../diagnostics/fixes.ts";
 import { MANY_FAILURES, type Problem, problemKey } from "../../diagnostics/problems.ts";
 import type * as Shape from "../shapes.ts";
 
@@ -23,15 +23,15 @@ export function problemsOf(
     );
     const look = lookOf(problem, own.source, isOneGroup);
     const shown = shownProblem(problem, scope);
-    const remedies = isDenied([own, ...others].map(({ source }) => source))
-      ? shown.remedies.map((remedy) => ({ ...remedy, verb: null, terms: {} }))
+    const fixes = isDenied([own, ...others].map(({ source }) => source))
+      ? shown.remedies.map((fix) => ({ ...fix, verb: null, terms: {} }))
       : shown.remedies;
-    return { ...shown, remedies, look: look === null ? null : within(scope, look) };
+    return { ...shown, remedies: fixes, look: look === null ? null : within(scope, look) };
   });
 }
 
 export function shownProblem(
-  { tone, why, then, said, remedies, count }: Problem,
+  { tone, why, then, said, fixes, count }: Problem,
   scope: Shape.Terms = {},
 ): Shape.Problem {
   return {
@@ -40,14 +40,14 @@ export function shownProblem(
     then: escapeControls(then),
     said: shownError(said),
     look: null,
-    remedies: remedies
+    remedies: fixes
       // A problem that counts its messages is itself the link to that list.
       .filter(({ purpose }) => count === 0 || purpose !== "list")
-      .map((remedy) => shownRemedy(remedy, scope)),
+      .map((fix) => shownFix(fix, scope)),
   };
 }
 
-export function shownRemedy(
+export function shownFix(
   {
     label,
     namedLabel = label,
@@ -55,9 +55,9 @@ export function shownRemedy(
     verb,
     terms,
     purpose,
-  }: Omit<Remedy, "verb"> & Pick<Shape.Remedy, "verb">,
+  }: Omit<Fix, "verb"> & Pick<Shape.Fix, "verb">,
   scope: Shape.Terms = {},
-): Shape.Remedy {
+): Shape.Fix {
   const shown = copyable(command);
   const offered = purpose === "seen" ? "seen" : verb;
   return {
@@ -85,8 +85,8 @@ function within(scope: Shape.Terms, terms: Shape.Terms): Shape.Terms {
  * @param isOneGroup whether all of them wait for the very same thing as the first one
  */
 function lookOf(problem: Problem, { naming }: Source, isOneGroup: boolean): Shape.Terms | null {
-  const { cause, first, count, remedies } = problem;
-  const flags = Object.entries(remedies[0]?.terms ?? {});
+  const { cause, first, count, fixes } = problem;
+  const flags = Object.entries(fixes[0]?.terms ?? {});
   const filter = Object.fromEntries(
     flags.filter(([flag]) => flag !== "all" && flag !== "expires-in"),
   );

@@ -62,7 +62,7 @@ test.each<[string, Partial<Ending>, number | null, string, string]>([
     expect(reasonsFor([duplicate(ending, expiresAt)], view)).toEqual([
       {
         why: expect.stringMatching(new RegExp(`message 7 .*${end} 16h ago`)),
-        remedies: [{ label: expect.any(String), command }],
+        fixes: [{ label: expect.any(String), command }],
       },
     ]);
   },
@@ -81,7 +81,7 @@ test("that a message was delivered is news to a person, and to no program", () =
   expect(reasonsFor([delivered], { ...view, isForPerson: true })).toEqual([
     {
       why: expect.stringMatching(/message 7 .*delivered 16h ago/),
-      remedies: [],
+      fixes: [],
     },
   ]);
 });

@@ -183,7 +183,7 @@ function everything(): readonly Problem[] {
     is: "failing",
     tone: "blocked",
     why: "attempt 6/8 failed",
-    remedies: [onMessage("Retry now", "retry", 2867, VIEW.naming)],
+    fixes: [onMessage("Retry now", "retry", 2867, VIEW.naming)],
   });
   const hold = {
     deliver_to: "bank.example.com",

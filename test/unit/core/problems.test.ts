@@ -1,4 +1,4 @@
-/** Every problem that there is, in its words: the reason, what happens next, what mends it. */
+/** Every problem that there is, in its words: the reason, what happens next, what fixes it. */
 import { describe, expect, test } from "bun:test";
 import { type CommandFault, heldBy, noCommand } from "../../../src/diagnostics/causes.ts";
 import {
@@ -73,7 +73,7 @@ type Expected = readonly (string | RegExp)[];
 
 function expectProblem(found: Problem | null | undefined, expected: Expected): void {
   const parts = found
-    ? [found.tone, found.why, found.then, ...found.remedies.map(({ command }) => command)]
+    ? [found.tone, found.why, found.then, ...found.fixes.map(({ command }) => command)]
     : [];
   expect(parts).toEqual(
     expected.map((each) => (each instanceof RegExp ? expect.stringMatching(each) : each)),
@@ -306,7 +306,7 @@ describe("messages died", () => {
       false,
       AROUND,
     );
-    expect(died?.remedies.map(({ command }) => command)).toEqual([
+    expect(died?.fixes.map(({ command }) => command)).toEqual([
       "outbox retry --status dead_letter --since 1d",
       "outbox ls --status dead_letter --since 1d --source default",
       "outbox status --seen --source default",
@@ -419,6 +419,6 @@ test("what is on its way to another source is ended by the move alone", () => {
   const view = { ...AROUND, now: 60, naming: { source: "blog", flags: "" } };
   expect(heldBy(hold, view)).toMatchObject({
     why: expect.stringMatching(/move.*shop.*1m/),
-    remedies: [{ command: "outbox move --into shop --source blog" }],
+    fixes: [{ command: "outbox move --into shop --source blog" }],
   });
 });

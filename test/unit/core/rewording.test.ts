@@ -38,10 +38,10 @@ test("status offers the command of a permission error, whatever its hint says", 
   const error = new SettingsFileError("permission", "no", "any words", { command: "chmod u+r F" });
   expect(wrongSettings(error, "none", VIEW)).toMatchObject({
     then: "",
-    remedies: [{ command: "chmod u+r F" }],
+    fixes: [{ command: "chmod u+r F" }],
   });
   const plain = new OutboxError("permission", "no", "chmod will not help");
-  expect(wrongSettings(plain, "none", VIEW).remedies).toEqual([]);
+  expect(wrongSettings(plain, "none", VIEW).fixes).toEqual([]);
 });
 
 test("a typo in the settings is summarized from its fields", () => {
@@ -70,12 +70,8 @@ test("an outage keeps its identity when the server's words change", () => {
 });
 
 test("the dashboard treats a fix by its purpose, whatever its command", () => {
-  const remedies = [
-    inShell("A", "a", "list"),
-    inShell("B", "b", "seen"),
-    inShell("C", "outbox ls c"),
-  ];
-  const shown = shownProblem(problem({ weight: "lost", why: "", count: 2, remedies }));
+  const fixes = [inShell("A", "a", "list"), inShell("B", "b", "seen"), inShell("C", "outbox ls c")];
+  const shown = shownProblem(problem({ weight: "lost", why: "", count: 2, fixes }));
   expect(shown.remedies).toMatchObject([
     { label: "B", verb: "seen" },
     { label: "C", verb: null },

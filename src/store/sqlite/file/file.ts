@@ -174,8 +174,8 @@ function ownedBy(uid: number): Extract<About, { is: "of another user" }> {
   return { is: "of another user", name: whose(uid), sudo: sudoName(uid, users()), takeBack: null };
 }
 
-function openAt(path: string, remedy: string | null): About {
-  return { is: "open to others", path, remedy };
+function openAt(path: string, fix: string | null): About {
+  return { is: "open to others", path, remedy: fix };
 }
 
 function asOwner(uid: number): string {
@@ -263,5 +263,5 @@ export function irregular(stats: Stats | null): string | null {
   return `is not a regular file (it is ${specialKind(stats)})`;
 }
 
-/** The remedy for a path that is not a regular file. */
+/** The fix for a path that is not a regular file. */
 export const NAME_A_FILE = "specify the path of a database file";

@@ -4,7 +4,7 @@ import { escapeControls } from "../../../core/text.ts";
 import type { Message } from "../../shapes.ts";
 import { addressOf, queryOf } from "../address.ts";
 import { Link, redirect } from "../navigation.tsx";
-import { RemedyButtons, RemedyCommands } from "../parts/remedies.tsx";
+import { FixButtons, FixCommands } from "../parts/fixes.tsx";
 import { Lines, Linked, Stored, Time } from "../parts/text.tsx";
 import { Section, View } from "../parts/view.tsx";
 import { useLive } from "../server/hooks.ts";
@@ -48,7 +48,7 @@ export function MessageView({ id, orSearch }: { id: string; orSearch: boolean })
 
 function Reason({ message }: Props) {
   const { status, tone, kind, to, why, then, said } = message;
-  const remedies = message.remedies.map((each) => ({ ...each, label: labelOn(message.ref, each) }));
+  const fixes = message.remedies.map((each) => ({ ...each, label: labelOn(message.ref, each) }));
   return (
     <header class="lead">
       <p class="soft clipped">
@@ -64,8 +64,8 @@ function Reason({ message }: Props) {
           <Stored text={said} />
         </p>
       )}
-      <RemedyCommands of={remedies} />
-      <RemedyButtons of={remedies} subject="why" />
+      <FixCommands of={fixes} />
+      <FixButtons of={fixes} subject="why" />
     </header>
   );
 }

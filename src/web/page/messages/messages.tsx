@@ -2,7 +2,7 @@
 import type { Messages } from "../../shapes.ts";
 import { type Filter, isSearch, listAddress, withValue } from "../address.ts";
 import { focusContent, go, Link } from "../navigation.tsx";
-import { StepButtons } from "../parts/remedies.tsx";
+import { StepButtons } from "../parts/fixes.tsx";
 import { Problems } from "../parts/problems.tsx";
 import { View } from "../parts/view.tsx";
 import { useLive } from "../server/hooks.ts";

@@ -1,5 +1,5 @@
 /** The first view. It says whether a person is needed, and what for. */
-import type { Figures, Overview, Range, Remedy } from "../../shapes.ts";
+import type { Figures, Overview, Range, Fix } from "../../shapes.ts";
 import { RANGES } from "../address.ts";
 import { Link } from "../navigation.tsx";
 import { Command } from "../parts/command.tsx";
@@ -63,7 +63,7 @@ function FiguresByTime({ figures }: { figures: Figures }) {
   );
 }
 
-function FirstSteps({ of }: { of: readonly Remedy[] }) {
+function FirstSteps({ of }: { of: readonly Fix[] }) {
   return (
     <ol class="first-steps">
       {of.map(({ label, command, isCopyable }) => (

@@ -1,8 +1,8 @@
-/** Lists what is in the way, each with its reason and its remedies. */
+/** Lists what is in the way, each with its reason and its fixes. */
 import { useId } from "preact/hooks";
 import type { Problem } from "../../shapes.ts";
 import { labelOn } from "../steps.ts";
-import { RemedyButtons, RemedyCommands } from "./remedies.tsx";
+import { FixButtons, FixCommands } from "./fixes.tsx";
 import { Linked, Source, Stored } from "./text.tsx";
 
 export function Problems({ of }: { of: readonly Problem[] }) {
@@ -24,7 +24,7 @@ function identityOf({ look, why }: Problem): string {
 function Item({ problem }: { problem: Problem }) {
   const { tone, why, then, said, look } = problem;
   // Beside "6 messages wait", "Cancel it" would not say which one.
-  const remedies = problem.remedies.map((each) => ({ ...each, label: labelOn(null, each) }));
+  const fixes = problem.remedies.map((each) => ({ ...each, label: labelOn(null, each) }));
   const id = useId();
   return (
     <li class={tone}>
@@ -43,9 +43,9 @@ function Item({ problem }: { problem: Problem }) {
             <Stored text={said} />
           </p>
         )}
-        <RemedyCommands of={remedies} />
+        <FixCommands of={fixes} />
       </div>
-      <RemedyButtons of={remedies} subject={id} />
+      <FixButtons of={fixes} subject={id} />
     </li>
   );
 }

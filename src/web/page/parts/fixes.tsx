@@ -1,7 +1,7 @@
-/** Shows a remedy as a button if the page can apply it, and else as a command. */
+/** Shows a fix as a button if the page can apply it, and else as a command. */
 import { createContext } from "preact";
 import { useContext } from "preact/hooks";
-import type { Remedy } from "../../shapes.ts";
+import type { Fix } from "../../shapes.ts";
 import type { Step } from "../steps.ts";
 import { Command } from "./command.tsx";
 import { Stored } from "./text.tsx";
@@ -34,20 +34,20 @@ export function StepButtons({ of, subject }: { of: readonly Step[]; subject: str
   );
 }
 
-export function RemedyButtons({ of, subject }: { of: readonly Remedy[]; subject: string }) {
+export function FixButtons({ of, subject }: { of: readonly Fix[]; subject: string }) {
   const steps = of.flatMap(({ label, verb, terms }) =>
     verb === null ? [] : [{ label, verb, terms: Object.entries(terms) }],
   );
   return <StepButtons of={steps} subject={subject} />;
 }
 
-export function RemedyCommands({ of }: { of: readonly Remedy[] }) {
+export function FixCommands({ of }: { of: readonly Fix[] }) {
   const { isReadOnly } = useContext(Steering);
-  const remedies = of.filter(({ verb }) => isReadOnly || verb === null);
-  if (remedies.length === 0) return null;
+  const fixes = of.filter(({ verb }) => isReadOnly || verb === null);
+  if (fixes.length === 0) return null;
   return (
     <ul class="commands">
-      {remedies.map(({ label, command, isCopyable }) => (
+      {fixes.map(({ label, command, isCopyable }) => (
         <li key={command}>
           <span class="soft">
             <Stored text={label} />

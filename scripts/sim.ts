@@ -7,7 +7,7 @@ import { parseArgs } from "node:util";
 import { resolve } from "node:path";
 import { production } from "../test/sim/production.ts";
 import { SPECIAL } from "../test/sim/story/stories.ts";
-import { type WorldsTerms, worlds } from "../test/sim/story/worlds.ts";
+import { type WorldsOptions, worlds } from "../test/sim/story/worlds.ts";
 
 const { values } = parseArgs({
   options: { worlds: { type: "string" }, seed: { type: "string" }, src: { type: "string" } },
@@ -22,7 +22,7 @@ if (!Number.isSafeInteger(wanted) || wanted < 1 || !Number.isSafeInteger(first))
 /** How many stories share a seed. To repeat a failed story, at most this many are played again. */
 const AT_ONCE = 250;
 /** The sorts of stories. Each seed plays the next sort. */
-const SORTS: readonly WorldsTerms["special"][] = [
+const SORTS: readonly WorldsOptions["special"][] = [
   undefined,
   ...(Object.keys(SPECIAL) as (keyof typeof SPECIAL)[]),
 ];

@@ -184,8 +184,8 @@ export function revive(db: Database, seats: readonly string[], options: RevivalO
     max_attempts: maxAttempts,
     not_before: notBefore,
   } = options;
-  const terms = { resetEpoch, ttlS, text, ackRequired, maxAttempts, notBefore };
-  const checked = revivalRequests(seats, terms).map((request) => requestOf(request));
+  const revival = { resetEpoch, ttlS, text, ackRequired, maxAttempts, notBefore };
+  const checked = revivalRequests(seats, revival).map((request) => requestOf(request));
   const replaces = options.replace === true ? "seat" : undefined;
   return onOurs(db, (db) =>
     checked.map((request) => enter(db, { ...request, replaces }, hostClock.now(), hostEntropy)),

@@ -3,7 +3,7 @@
  * run bench -- --growth`. Commits are not synced: a sync costs the same at every size and would
  * hide the growth. The result is also drawn as an SVG, cost against size.
  */
-import { claimNext, type ClaimTerms, countLive } from "../../src/store/sqlite/claim.ts";
+import { claimNext, type ClaimNextOptions, countLive } from "../../src/store/sqlite/claim.ts";
 import { Database } from "bun:sqlite";
 import { checkRequest } from "../../src/core/request.ts";
 import { hostEntropy } from "../../src/platform/host.ts";
@@ -11,7 +11,7 @@ import { enqueue } from "../../src/store/sqlite/enqueue.ts";
 import { countPending } from "../../src/store/sqlite/stats.ts";
 import { install } from "../../src/store/sqlite/migrate.ts";
 import { byRef, list, nextMoment } from "../../src/store/sqlite/read.ts";
-import { TERMS } from "./claim.ts";
+import { OPTIONS } from "./claim.ts";
 import type { Place } from "./place.ts";
 import type { Line } from "./report.ts";
 import { median, shuffled } from "./rounds.ts";
@@ -30,8 +30,8 @@ interface Operation {
   readonly act: (db: Database, turn: number) => unknown;
 }
 
-/** Terms of a claim that no limit of a destination stops. */
-const UNLIMITED: ClaimTerms = { ...TERMS, perDestination: 1_000 };
+/** Options of a claim that no limit of a destination stops. */
+const UNLIMITED: ClaimNextOptions = { ...OPTIONS, perDestination: 1_000 };
 
 const OPERATIONS: readonly Operation[] = [
   { name: "enqueue", atMost: 1.5, act: (db) => enter(db, null) },

@@ -70,7 +70,7 @@ async function load(...path: readonly string[]): Promise<Record<string, unknown>
 async function plainjob(place: Place): Promise<Omit<Peer, "name">> {
   const { bun, defineQueue } = (await load("plainjob", "dist", "plainjob.js")) as {
     readonly bun: (db: Database) => unknown;
-    readonly defineQueue: (terms: object) => {
+    readonly defineQueue: (options: object) => {
       add(type: string, data: object): unknown;
       close(): void;
     };
@@ -86,7 +86,7 @@ async function plainjob(place: Place): Promise<Omit<Peer, "name">> {
 async function bunqueue(place: Place): Promise<Omit<Peer, "name">> {
   neverNormal();
   const { Queue, shutdownManager } = (await load("bunqueue", "dist", "client", "index.js")) as {
-    readonly Queue: new (name: string, terms: object) => Bunqueue;
+    readonly Queue: new (name: string, options: object) => Bunqueue;
     readonly shutdownManager?: () => void;
   };
   const queue = new Queue("bench", { embedded: true, dataPath: place.file("bunqueue.db") });
@@ -101,7 +101,7 @@ async function bunqueue(place: Place): Promise<Omit<Peer, "name">> {
 }
 
 interface Bunqueue {
-  add(name: string, data: object, terms: object): Promise<unknown>;
+  add(name: string, data: object, options: object): Promise<unknown>;
   close(): Promise<void>;
 }
 

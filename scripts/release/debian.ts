@@ -4,7 +4,7 @@
 import { ar, gzip, type Member, tar } from "./archive.ts";
 import { DESCRIPTION } from "./texts.ts";
 
-export interface DebianTerms {
+export interface DebianOptions {
   readonly version: string;
   /** The processor by Debian's name, for example amd64. */
   readonly architecture: string;
@@ -16,15 +16,15 @@ export interface DebianTerms {
   readonly epochS: number;
 }
 
-export function debianPackage(terms: DebianTerms): Uint8Array {
-  const { program, manual, copyright, epochS } = terms;
+export function debianPackage(options: DebianOptions): Uint8Array {
+  const { program, manual, copyright, epochS } = options;
   const members: readonly Member[] = [
     ...directories("usr/bin", "usr/share/man/man1", "usr/share/doc/outbox"),
     { name: "usr/bin/outbox", content: program, executable: true },
     { name: "usr/share/man/man1/outbox.1.gz", content: gzip(Buffer.from(manual)) },
     { name: "usr/share/doc/outbox/copyright", content: copyright },
   ];
-  const about = tar([{ name: "control", content: control(terms) }], epochS);
+  const about = tar([{ name: "control", content: control(options) }], epochS);
   return ar(
     [
       { name: "debian-binary", content: "2.0\n" },
@@ -35,7 +35,7 @@ export function debianPackage(terms: DebianTerms): Uint8Array {
   );
 }
 
-function control({ version, architecture, program }: DebianTerms): string {
+function control({ version, architecture, program }: DebianOptions): string {
   return `Package: outbox
 Version: ${version}
 Architecture: ${architecture}

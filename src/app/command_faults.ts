@@ -7,7 +7,7 @@ import { laneKey } from "../runner/plan.ts";
 import { namedFile, userFile } from "../settings/file.ts";
 import { endpointsOf, policyFor, type Reading } from "../settings/settings.ts";
 import type { Store } from "../store/store.ts";
-import type { GroupTerms } from "../store/view.ts";
+import type { GroupOptions } from "../store/view.ts";
 import { find } from "../transport/command/look_up.ts";
 import type { Context } from "./context.ts";
 
@@ -15,7 +15,7 @@ export interface CommandFaults {
   /** Returns why no command can start for a kind; null if one can. */
   readonly faultOf: (kind: string, deliverTo?: string) => Cause | null;
   /** The same for all kinds, as the store needs it. */
-  readonly groups: GroupTerms;
+  readonly groups: GroupOptions;
 }
 
 export const NO_FAULTS: CommandFaults = {

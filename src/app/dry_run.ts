@@ -1,6 +1,6 @@
 /** Predicts what a drain would do now, assuming that every attempt that can start succeeds. */
 import { type Dispatch, type Outcome, plainReport } from "../core/dispatch.ts";
-import type { DryMove, DryRun, DryRunTerms } from "../store/dry_run.ts";
+import type { DryMove, DryRun, DryRunOptions } from "../store/dry_run.ts";
 import type { Settlement } from "../store/delivery.ts";
 import {
   lacksRoute,
@@ -37,14 +37,14 @@ export async function* dryRun(
   allowNetworkFs: boolean,
 ): AsyncGenerator<DryRunResult> {
   const plan = runnerPlan(loaded, context);
-  const { terms, faults } = dryRunOf(plan);
+  const { options: planned, faults } = dryRunOf(plan);
   for (const { route, error } of faults) yield { kind: "fault", route, error };
   const unrouted = new Set<string>();
   for (const source of sources) {
     try {
       const options = readOnlyOptions(source, context, allowNetworkFs);
       const { found, reserved } = await withStore(options, context, async (store) => ({
-        found: await store.dryRun(terms),
+        found: await store.dryRun(planned),
         reserved: new Set(await store.handlerKinds()),
       }));
       for (const left of found.left)
@@ -88,11 +88,11 @@ function* checkDestinations(found: DryRun, plan: Plan): Generator<DryRunResult, 
 const SUCCESS: Outcome = { kind: "ok", report: plainReport(0) };
 
 /**
- * @returns the terms for the store, and the faults of routes whose messages wait. The default route
- *   has the name null.
+ * @returns the options for the store, and the faults of routes whose messages wait. The default
+ *   route has the name null.
  */
 export function dryRunOf(plan: Plan): {
-  readonly terms: DryRunTerms;
+  readonly options: DryRunOptions;
   readonly faults: readonly { readonly route: string | null; readonly error: string }[];
 } {
   const found = [[null, plan.fallback] as const, ...plan.routes].flatMap(([route, how]) => {
@@ -116,5 +116,5 @@ export function dryRunOf(plan: Plan): {
   const kindsDiffer =
     errors.size > 0 || plan.fallback === null || [...plan.routes.values()].includes(null);
   const limits = { circuit, perDestination, routeLimits: routeLimitsOf(plan) };
-  return { terms: { ...leases, ...limits, kindsDiffer, settlementOf }, faults };
+  return { options: { ...leases, ...limits, kindsDiffer, settlementOf }, faults };
 }

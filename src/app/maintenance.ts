@@ -49,15 +49,15 @@ export async function migrateDatabase(
   const { settings } = await lenientSettings(context);
   const database = databaseOf(context, settings);
   const { path } = database;
-  const terms = openOptions(database, { ...context, inform: context.warn });
-  if (isAddress(path)) return migrateServer(context, terms, options, settings.limits.payloadBytes);
+  const toOpen = openOptions(database, { ...context, inform: context.warn });
+  if (isAddress(path)) return migrateServer(context, toOpen, options, settings.limits.payloadBytes);
   if (granted !== undefined || revoked !== undefined)
     throw new OutboxError(
       "usage",
       `${granted ? "--grant" : "--revoke"} requires PostgreSQL, but ${path} is a SQLite database`,
       "use --db postgres://USER@HOST/DATABASE",
     );
-  const log = await (install ? installInto(terms, context.warn) : migrate(terms));
+  const log = await (install ? installInto(toOpen, context.warn) : migrate(toOpen));
   if (log === "in use") {
     const again = commandIn("migrate", namingOf(context, settings, path));
     context.warn(
@@ -73,13 +73,13 @@ const MIGRATION_MS = 600_000;
 
 async function migrateServer(
   context: Context,
-  terms: OpenOptions,
+  options: OpenOptions,
   { install, granted, revoked }: MigrateOptions,
   payloadBytes: number,
 ): Promise<MigrateResult> {
   const { grant, revoke } = await import("../store/postgres/grants.ts");
   const server = await import("../store/postgres/migrate.ts");
-  const client = await postgresClient({ ...terms, lockTimeoutMs: MIGRATION_MS });
+  const client = await postgresClient({ ...options, lockTimeoutMs: MIGRATION_MS });
   try {
     const { version, revision, repaired } = await server.migrate(
       client,
@@ -97,7 +97,7 @@ async function migrateServer(
         "the outbox functions were open to every role; grant access again with outbox migrate --grant",
       );
     return {
-      path: terms.path,
+      path: options.path,
       schema: version,
       revision,
       ...(repaired.length > 0 && { repaired }),

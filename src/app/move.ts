@@ -3,12 +3,12 @@ import { realpathSync } from "node:fs";
 import { OutboxError } from "../core/errors.ts";
 import { isAddress } from "../core/text.ts";
 import { hostName } from "../platform/host.ts";
-import { Transfer, type Moved, type MoveTerms, routeBetween } from "../store/move.ts";
+import { Transfer, type Moved, type MoveOptions, routeBetween } from "../store/move.ts";
 import type { Store } from "../store/store.ts";
 import { identityOf } from "./databases.ts";
 import { type ApplyOptions, isBusy, PAUSE_MS, whenUnlocked } from "./operations.ts";
 
-export interface MoveOperation extends Pick<MoveTerms, "which"> {
+export interface MoveOperation extends Pick<MoveOptions, "which"> {
   readonly into: Store;
   /** The source name of `into`. */
   readonly name: string;

@@ -10,15 +10,15 @@ import type { Database, Source } from "./databases.ts";
 
 /** Opens a database, and closes it after the work. */
 export async function withStore<T>(
-  terms: OpenOptions,
+  options: OpenOptions,
   context: Pick<Context, "clock" | "entropy">,
   work: (store: Store) => Promise<T>,
 ): Promise<T> {
-  const store = await openStore(terms, context);
+  const store = await openStore(options, context);
   try {
     return await work(store);
   } catch (error) {
-    throw error instanceof Aborted ? error : await errorOf(error, terms.path);
+    throw error instanceof Aborted ? error : await errorOf(error, options.path);
   } finally {
     await store.close();
   }
@@ -29,7 +29,7 @@ const BUSY_MS = 30_000;
 /** How long a silent server may keep a command from showing the other sources. */
 const BRIEF_CONNECT_MS = 3_000;
 
-/** Returns the terms to open an existing database. They never create one. */
+/** Returns the options to open an existing database. They never create one. */
 export function openOptions(database: Database, context: Context): OpenOptions {
   return {
     path: database.path,
@@ -49,7 +49,7 @@ export function openOptions(database: Database, context: Context): OpenOptions {
   };
 }
 
-/** Returns the terms to open a database read-only, if a runner would accept its file system. */
+/** Returns the options to open a database read-only, if a runner would accept its file system. */
 export function readOnlyOptions(
   database: Database,
   context: Context,
@@ -63,7 +63,7 @@ export function readOnlyOptions(
   };
 }
 
-/** Returns the terms to open a database for submitting. A missing one is created. */
+/** Returns the options to open a database for submitting. A missing one is created. */
 export function createOptions(
   database: Database,
   context: Context,

@@ -2,7 +2,7 @@
 import type { Clock } from "../core/clock.ts";
 import type { DispatchRef } from "../core/dispatch.ts";
 import { OutboxError } from "../core/errors.ts";
-import type { ManyTerms, OperatorOutcome, Resumed, Step } from "../store/operations.ts";
+import type { ChangeManyOptions, OperatorOutcome, Resumed, Step } from "../store/operations.ts";
 import type { Store } from "../store/store.ts";
 import type { HoldScope } from "../store/view.ts";
 import { type Filter, selectionIn } from "./filters.ts";
@@ -10,7 +10,7 @@ import { type PlannedHold, plannedHold, plannedResume } from "./holds.ts";
 import { clockAheadS } from "./database_clock.ts";
 import { beginChange } from "./search.ts";
 
-export type MessageChange = ManyTerms["change"];
+export type MessageChange = ChangeManyOptions["change"];
 export type ChangeByIds = MessageChange & { readonly refs: readonly DispatchRef[] };
 export type ChangeByFilter = MessageChange & { readonly filter: Filter };
 

@@ -1,7 +1,7 @@
 /** Finds what an operation would do, so that a user can confirm it before it is applied. */
 import type { Missed } from "../diagnostics/problems.ts";
-import type { ManyTerms, OperatorOutcome, Resumed, Step } from "../store/operations.ts";
-import type { Foreseen, ForeseeTerms } from "../store/search/search.ts";
+import type { ChangeManyOptions, OperatorOutcome, Resumed, Step } from "../store/operations.ts";
+import type { Foreseen, ForeseeOptions } from "../store/search/search.ts";
 import type { Store } from "../store/store.ts";
 import type { HoldScope, Selection } from "../store/view.ts";
 import { selectionIn } from "./filters.ts";
@@ -179,7 +179,7 @@ async function previewSeen(store: Store): Promise<Effect> {
 
 async function countMatches(
   store: Store,
-  query: ForeseeTerms,
+  query: ForeseeOptions,
   options: ApplyOptions,
 ): Promise<Foreseen> {
   const { change, selection } = query;
@@ -190,7 +190,7 @@ async function countMatches(
   // With a rate, each message is due at its own time, and may expire before that. A search
   // also decides message by message.
   const counts = new Map<string, number>();
-  const request: ManyTerms = {
+  const request: ChangeManyOptions = {
     selection,
     change,
     actor: options.actor,

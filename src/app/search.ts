@@ -5,7 +5,7 @@
 import type { Clock } from "../core/clock.ts";
 import { OutboxError } from "../core/errors.ts";
 import { escapeControls } from "../core/text.ts";
-import { type Many, type ManyTerms, targeted } from "../store/operations.ts";
+import { type Many, type ChangeManyOptions, targeted } from "../store/operations.ts";
 import type { Content, ScanOptions, Searched } from "../store/search/search.ts";
 import type { Store } from "../store/store.ts";
 import type { Listed, Page, Selection } from "../store/view.ts";
@@ -136,7 +136,7 @@ export async function allMatches(
 /** Begins a change like `store.changeMany`, but also accepts a search text. */
 export async function beginChange(
   store: Store,
-  change: ManyTerms,
+  change: ChangeManyOptions,
   control: ScanControl,
 ): Promise<Many> {
   const { search: text, ...selection } = change.selection;

@@ -191,14 +191,14 @@ async function factsOf(
   const diskProblems = disk === null ? [] : [diskProblem(disk, view)];
   // The database is opened read-only, so that a full or read-only disk does not prevent it.
   const usual = openOptions(source, context);
-  const terms = {
+  const options = {
     ...usual,
     readOnly: true,
     lockTimeoutMs: lockTimeoutMs ?? usual.lockTimeoutMs,
   } as const;
   const work = (store: Store): Promise<Read> => contentOf(store, source, inspector, isOnly);
   try {
-    const { content, problems } = await (read?.(source, work) ?? withStore(terms, context, work));
+    const { content, problems } = await (read?.(source, work) ?? withStore(options, context, work));
     return { source, content, error: null, problems: [...diskProblems, ...problems] };
   } catch (caught) {
     if (!(caught instanceof OutboxError)) throw caught;

@@ -13,7 +13,7 @@ export const ALERT_KIND = "dead_letter";
 export const ALERT_EVENTS = ["dead_letter", "expired"] as const;
 export type AlertEvent = (typeof ALERT_EVENTS)[number];
 
-export interface AlertTerms {
+export interface AlertOptions {
   /** The destination of alerts. */
   readonly to: string;
   /** Only dead letters by default. */
@@ -43,7 +43,7 @@ export function isMissed(row: Pick<Dispatch, "kind" | "attempt" | "last_error">)
 }
 
 /** An expiry counts only for a revival ping or after an attempt. Alerts never cause alerts. */
-export function needsAlert(ended: Dead, { on = ["dead_letter"] }: AlertTerms): boolean {
+export function needsAlert(ended: Dead, { on = ["dead_letter"] }: AlertOptions): boolean {
   const event = alertEventOf(ended);
   if (event === null || !on.includes(event) || ended.kind === ALERT_KIND) return false;
   return event === "dead_letter" || isMissed(ended);
@@ -59,7 +59,7 @@ export function needsAlert(ended: Dead, { on = ["dead_letter"] }: AlertTerms): b
 export function alertsOf(
   dead: Dead,
   now: number,
-  { to, maxAttempts, naming }: AlertTerms,
+  { to, maxAttempts, naming }: AlertOptions,
 ): { readonly first: CheckedRequest; readonly more: CheckedRequest } {
   const hour = Math.floor(now / HOUR_S) * HOUR_S;
   const ref = refOf(dead.seq, naming);

@@ -13,7 +13,7 @@ import { MAX_TIME } from "./time.ts";
  */
 export const DEFAULT_REVIVAL_TTL_S = 3_600;
 
-export interface RevivalTerms {
+export interface RevivalRequestOptions {
   /**
    * When the seats may work again, in epoch seconds. 0: nobody knows, so the heartbeats never
    * expire.
@@ -42,10 +42,13 @@ const SEAT_LIMIT = 960;
  * the same dedup key, so they become one dispatch. A reset that is long past is no error, because
  * cron jobs may run late. Such a heartbeat expires.
  * @throws OutboxError `data`
- * @example revivalRequests(["seat-1"], terms)[0]?.dedup_key === "revival:seat-1:1767225600"
+ * @example revivalRequests(["seat-1"], options)[0]?.dedup_key === "revival:seat-1:1767225600"
  */
-export function revivalRequests(seats: readonly string[], terms: RevivalTerms): EnqueueRequest[] {
-  const { resetEpoch, ttlS, text, ackRequired, maxAttempts, notBefore } = terms;
+export function revivalRequests(
+  seats: readonly string[],
+  options: RevivalRequestOptions,
+): EnqueueRequest[] {
+  const { resetEpoch, ttlS, text, ackRequired, maxAttempts, notBefore } = options;
   if (typeof resetEpoch !== "number" || !(resetEpoch >= 0 && resetEpoch <= MAX_TIME))
     throw new OutboxError(
       "data",

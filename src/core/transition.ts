@@ -36,7 +36,7 @@ export interface Move {
 }
 
 /** The values that decide a move, besides the outcome. */
-export interface MoveTerms {
+export interface TransitionOptions {
   readonly claim: Claim;
   readonly policy: Policy;
   /** Epoch seconds. */
@@ -53,27 +53,27 @@ export const LAST_ERROR_LIMIT = 2_000;
 /** Longest wait that a command may ask for with `retry-after`. */
 const RETRY_AFTER_LIMIT_MS = 86_400_000;
 
-export function moveAfter(outcome: Outcome, terms: MoveTerms): Move {
+export function moveAfter(outcome: Outcome, options: TransitionOptions): Move {
   switch (outcome.kind) {
     case "ok":
-      return afterSuccess(outcome.report, terms);
+      return afterSuccess(outcome.report, options);
     case "failed":
-      return (outcome.throttled === true ? afterThrottle : afterFailure)(outcome, terms);
+      return (outcome.throttled === true ? afterThrottle : afterFailure)(outcome, options);
     case "rejected":
-      return dead("dispatch.dead_letter.rejected", "permanently rejected", outcome, terms);
+      return dead("dispatch.dead_letter.rejected", "permanently rejected", outcome, options);
     case "fault":
-      return afterFault(outcome.error, terms, outcome.destinationOnly);
+      return afterFault(outcome.error, options, outcome.destinationOnly);
     case "released":
-      return givenBack("dispatch.pending.released", outcome.error, null, 0, terms);
+      return givenBack("dispatch.pending.released", outcome.error, null, 0, options);
     case "unresolvable":
-      return afterNoRoute(outcome.error, terms);
+      return afterNoRoute(outcome.error, options);
     default:
       return outcome satisfies never;
   }
 }
 
-function afterSuccess(report: Report, terms: MoveTerms): Move {
-  const { claim, policy, now, random, inApplication = false } = terms;
+function afterSuccess(report: Report, options: TransitionOptions): Move {
+  const { claim, policy, now, random, inApplication = false } = options;
   const settled = {
     reason: "dispatch.delivered.transport_ok",
     attempt: claim.attempt,
@@ -101,14 +101,14 @@ interface Failure {
   readonly retryAfterMs: number | null;
 }
 
-function afterFailure(failure: Failure, terms: MoveTerms): Move {
-  const { claim, policy, now, random } = terms;
+function afterFailure(failure: Failure, options: TransitionOptions): Move {
+  const { claim, policy, now, random } = options;
   const { error, report, retryAfterMs } = failure;
   const failed = isTimeout(error)
     ? timeoutSummary(claim.attempt, claim.max_attempts)
     : `attempt ${claim.attempt} of ${claim.max_attempts} failed`;
   if (claim.attempt >= claim.max_attempts)
-    return dead("dispatch.dead_letter.max_attempts", failed, failure, terms);
+    return dead("dispatch.dead_letter.max_attempts", failed, failure, options);
   const waitMs =
     retryAfterMs === null
       ? backoffMs(claim.attempt, policy.backoff, random)
@@ -119,7 +119,7 @@ function afterFailure(failure: Failure, terms: MoveTerms): Move {
     to: "pending",
     reason: "dispatch.pending.retry_backoff",
     summary:
-      terms.inApplication === true
+      options.inApplication === true
         ? withNextStep(
             `attempt ${claim.attempt} failed in the application`,
             "a runner may retry immediately",
@@ -134,18 +134,18 @@ function afterFailure(failure: Failure, terms: MoveTerms): Move {
 }
 
 /** The receiver is rate limiting. Without a usable Retry-After, the backoff sets the pause. */
-function afterThrottle(failure: Failure, terms: MoveTerms): Move {
-  const { claim, policy, random } = terms;
+function afterThrottle(failure: Failure, options: TransitionOptions): Move {
+  const { claim, policy, random } = options;
   const askedMs = Math.min(failure.retryAfterMs ?? 0, RETRY_AFTER_LIMIT_MS);
   const retryAfterMs = askedMs > 0 ? askedMs : null;
   const pauseS = (retryAfterMs ?? backoffMs(claim.attempt, policy.backoff, random)) / 1_000;
-  if (retryAfterMs === null || usesAttempt(askedMs, terms))
-    return { ...afterFailure({ ...failure, retryAfterMs }, terms), pauseS };
+  if (retryAfterMs === null || usesAttempt(askedMs, options))
+    return { ...afterFailure({ ...failure, retryAfterMs }, options), pauseS };
   const summary = withNextStep(
     `attempt ${claim.attempt} was rate limited and is not counted`,
     `retrying in ${shortDuration(askedMs)}`,
   );
-  const move = givenBack("dispatch.pending.released", summary, failure.error, askedMs, terms);
+  const move = givenBack("dispatch.pending.released", summary, failure.error, askedMs, options);
   return { ...move, unresolved: 0, report: failure.report, pauseS };
 }
 
@@ -153,7 +153,7 @@ function afterThrottle(failure: Failure, terms: MoveTerms): Move {
  * Short waits use one attempt per backoff period, and never sooner than ordinary failures would.
  * So they do not shorten `retry_for`, yet a receiver that never relents still ends the message.
  */
-function usesAttempt(waitMs: number, { claim, policy, now }: MoveTerms): boolean {
+function usesAttempt(waitMs: number, { claim, policy, now }: TransitionOptions): boolean {
   const backoff = { ...policy.backoff, jitter: 0 };
   const periodMs = backoffMs(claim.attempt, backoff, 0);
   if (waitMs >= periodMs) return true;
@@ -172,7 +172,7 @@ function dead(
   reason: Reason,
   summary: string,
   { error, report }: Pick<Failure, "error" | "report">,
-  { claim, now }: MoveTerms,
+  { claim, now }: TransitionOptions,
 ): Move {
   return {
     to: "dead_letter",
@@ -187,16 +187,16 @@ function dead(
 }
 
 /** The attempt could not start. The runner skips a faulty destination, so its message stays due. */
-function afterFault(error: string, terms: MoveTerms, destinationOnly = false): Move {
-  const { policy } = terms;
+function afterFault(error: string, options: TransitionOptions, destinationOnly = false): Move {
+  const { policy } = options;
   if (policy.onConfigError === "fail")
-    return afterFailure({ error, report: null, retryAfterMs: null }, terms);
+    return afterFailure({ error, report: null, retryAfterMs: null }, options);
   return givenBack(
     "dispatch.pending.config_fault",
     `configuration error: ${error}`,
     error,
     destinationOnly ? 0 : policy.backoff.baseMs,
-    terms,
+    options,
   );
 }
 
@@ -204,14 +204,14 @@ function afterFault(error: string, terms: MoveTerms, destinationOnly = false): M
  * The settings name no command for the kind. With `on_config_error: fail`, the second such attempt
  * in a row is the last.
  */
-function afterNoRoute(error: string, terms: MoveTerms): Move {
-  const { claim, policy } = terms;
-  if (policy.onConfigError === "wait") return afterFault(error, terms);
+function afterNoRoute(error: string, options: TransitionOptions): Move {
+  const { claim, policy } = options;
+  if (policy.onConfigError === "wait") return afterFault(error, options);
   const failure = { error, report: null, retryAfterMs: null };
   const isLast = claim.unresolved >= 1 || claim.attempt >= claim.max_attempts;
   const move = isLast
-    ? dead("dispatch.dead_letter.unresolvable", "no route for this kind", failure, terms)
-    : afterFailure(failure, terms);
+    ? dead("dispatch.dead_letter.unresolvable", "no route for this kind", failure, options)
+    : afterFailure(failure, options);
   return { ...move, unresolved: claim.unresolved + 1 };
 }
 
@@ -224,7 +224,7 @@ function givenBack(
   summary: string,
   lastError: string | null,
   waitMs: number,
-  { claim, now }: MoveTerms,
+  { claim, now }: TransitionOptions,
 ): Move {
   return {
     to: "pending",

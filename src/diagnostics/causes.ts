@@ -159,7 +159,7 @@ export function heldBy(hold: Held, view: View): Cause {
     [words, flag === "to" ? view.shown(value) : value].join(" "),
   );
   const why = [brief, ...names].join(", ");
-  const terms = Object.fromEntries(given.map(({ flag, value }) => [flag, value]));
+  const params = Object.fromEntries(given.map(({ flag, value }) => [flag, value]));
   return cause({
     is: "held",
     tone: "waits",
@@ -167,7 +167,7 @@ export function heldBy(hold: Held, view: View): Cause {
     why,
     said: hold.note,
     then: hold.ends_at === null ? "" : `The hold ends in ${ahead(hold.ends_at, view)}.`,
-    fixes: [byFilter("Resume", "resume", given.length === 0 ? { all: "" } : terms, view.naming)],
+    fixes: [byFilter("Resume", "resume", given.length === 0 ? { all: "" } : params, view.naming)],
   });
 }
 

@@ -12,7 +12,7 @@ export interface Fix {
   /**
    * The arguments of the operation: `id`, or filters by flag name. A flag without a value has "".
    */
-  readonly terms: Readonly<Record<string, string>>;
+  readonly params: Readonly<Record<string, string>>;
   /**
    * `runner`: starts or configures a runner. `list`: lists messages. `seen`: marks them as seen.
    */
@@ -33,13 +33,13 @@ export function onMessage(
   verb: "retry" | "cancel",
   seq: number,
   naming: Naming,
-  flags: Fix["terms"] = {},
+  flags: Fix["params"] = {},
 ): Fix {
   const command = commandFor(verb, seq, naming) + flagsOf(flags);
   const id = refOf(seq, naming);
   const [label, named]: Labels =
     typeof labels === "string" ? [labels, (message) => `${labels} ${message}`] : labels;
-  return { label, command, verb, terms: { id, ...flags }, namedLabel: named(`message ${id}`) };
+  return { label, command, verb, params: { id, ...flags }, namedLabel: named(`message ${id}`) };
 }
 
 /**
@@ -48,19 +48,19 @@ export function onMessage(
 export function byFilter(
   label: string,
   verb: "retry" | "cancel" | "resume",
-  terms: Fix["terms"],
+  params: Fix["params"],
   naming: Naming,
 ): Fix {
-  return { label, command: commandIn(`${verb}${flagsOf(terms)}`, naming), verb, terms };
+  return { label, command: commandIn(`${verb}${flagsOf(params)}`, naming), verb, params };
 }
 
 export function inShell(label: string, command: string, purpose?: Fix["purpose"]): Fix {
-  return { label, command, verb: null, terms: {}, purpose };
+  return { label, command, verb: null, params: {}, purpose };
 }
 
 /** @example flagsOf({ to: "my seat", all: "" }) === " --to 'my seat' --all" */
-export function flagsOf(terms: Fix["terms"]): string {
-  const flags = Object.entries(terms).map(([name, value]) => {
+export function flagsOf(params: Fix["params"]): string {
+  const flags = Object.entries(params).map(([name, value]) => {
     if (value === "") return ` --${name}`;
     // After a blank, a value that begins with `-` would be the next flag.
     return ` --${name}${value.startsWith("-") ? "=" : " "}${quoted(value)}`;
@@ -70,7 +70,7 @@ export function flagsOf(terms: Fix["terms"]): string {
 
 /**
  * Returns the flags for a runner of a database. It needs the settings even with `--db`.
- * @param terms `configFlag`: ` --config FILE`, or empty
+ * @param options `configFlag`: ` --config FILE`, or empty
  */
 export function runnerFlags({
   naming,

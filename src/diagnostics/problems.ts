@@ -273,10 +273,12 @@ export function diedProblem(
   const since = seenAt === null ? "1d" : String(seenAt);
   const when =
     seenAt === null ? "in the last day" : `since ${inLocalTime(Math.ceil(seenAt), view)}`;
-  const terms = { status: "dead_letter", since };
-  const retry = deaths.some(({ expired = 0 }) => expired > 0) ? { ...terms, ...NEW_EXPIRY } : terms;
+  const params = { status: "dead_letter", since };
+  const retry = deaths.some(({ expired = 0 }) => expired > 0)
+    ? { ...params, ...NEW_EXPIRY }
+    : params;
   const which = sourceFlags(view.naming, isOnly);
-  const look = `outbox ls${flagsOf(terms)}${which}`;
+  const look = `outbox ls${flagsOf(params)}${which}`;
   return problem({
     weight: "lost",
     tone: "lost",

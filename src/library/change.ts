@@ -3,7 +3,7 @@ import type { Database } from "./database.ts";
 import { hostClock } from "../platform/host.ts";
 import { changeOne } from "../store/sqlite/sync.ts";
 import { erasePurged } from "../store/sqlite/file/erase.ts";
-import type { Change, OperatorOutcome, RetryTerms } from "../store/operations.ts";
+import type { Change, OperatorOutcome, RetryRowOptions } from "../store/operations.ts";
 import { boolean, checkOptions, type Id, refOf, text, time } from "./arguments.ts";
 import { handleOf, onOurs } from "./handle.ts";
 import { changeBy, type Changed, type ChangeFilter } from "./filter.ts";
@@ -124,7 +124,7 @@ function operate(
   verb: Change["verb"],
   id: Id,
   options: OperatorOptions,
-  times: Pick<RetryTerms, "dueAt" | "expiresAt"> = {},
+  times: Pick<RetryRowOptions, "dueAt" | "expiresAt"> = {},
 ): OperatorOutcome {
   const ref = refOf(id);
   const { actor = "library", dry_run: dryRun = false, force = false } = options;

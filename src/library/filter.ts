@@ -13,7 +13,7 @@ import { hostClock } from "../platform/host.ts";
 import {
   type Change,
   CHANGEABLE,
-  type ChangeTerms,
+  type ChangeBatchOptions,
   countRefused,
   storedStatus,
   targeted,
@@ -110,16 +110,16 @@ export function changeBy(
   const { search: text, ...selection } = selectionToChange(filter, change.verb);
   const { actor = "library", dry_run: dryRun = false } = options;
   return onOurs(db, (db) => {
-    let terms: ChangeTerms = { change, selection, actor, dryRun };
+    let options: ChangeBatchOptions = { change, selection, actor, dryRun };
     if (text !== undefined) {
-      const wanted = { ...targeted(terms), search: text };
+      const wanted = { ...targeted(options), search: text };
       const rows = listBy(db, { selection: wanted, limit: 0, oldestFirst: true, after: null });
-      terms = { ...terms, matches: rows.map(({ seq }) => seq) };
+      options = { ...options, matches: rows.map(({ seq }) => seq) };
     }
     const { changed, refused } = asOperator(
       db,
       hostClock,
-      () => changeAll(db, terms, hostClock.now()),
+      () => changeAll(db, options, hostClock.now()),
       dryRun,
     );
     return { changed, refused: countRefused(refused) };

@@ -152,10 +152,10 @@ class HandlerRunner {
         const isLeftToOthers = this.options.retention === undefined && (await isShared(store));
         return store.sweep(isLeftToOthers ? KEEP_FOREVER : retention, isAlive);
       },
-      settleAndClaim: async (terms) => {
-        const claim = terms.claim && { ...terms.claim, forHandlers: true };
-        const result = await store.settleAndClaim({ ...terms, claim });
-        for (const [index, { lockToken }] of terms.renew.entries())
+      settleAndClaim: async (options) => {
+        const claim = options.claim && { ...options.claim, forHandlers: true };
+        const result = await store.settleAndClaim({ ...options, claim });
+        for (const [index, { lockToken }] of options.renew.entries())
           if (result.renewed[index] === false) this.transport.leaseLost(lockToken);
         return result;
       },

@@ -4,7 +4,7 @@ import type { Dispatch } from "../core/dispatch.ts";
 import { filtersIn } from "../core/filters.ts";
 import {
   type Change,
-  type ChangeTerms,
+  type ChangeBatchOptions,
   countRefused,
   type Resumed,
   type Tally,
@@ -27,20 +27,20 @@ function forcedMark({ force }: Forcible): object {
 
 export function retryEntry(
   { id, status, attempt, last_error }: Dispatch,
-  terms: Forcible,
+  options: Forcible,
 ): AuditEntry {
   return {
     action: "dispatch.retry",
     target: id,
-    details: { status, attempt, last_error, ...forcedMark(terms) },
+    details: { status, attempt, last_error, ...forcedMark(options) },
   };
 }
 
-export function cancelEntry({ id, status, attempt }: Dispatch, terms: Forcible): AuditEntry {
+export function cancelEntry({ id, status, attempt }: Dispatch, options: Forcible): AuditEntry {
   return {
     action: "dispatch.cancel",
     target: id,
-    details: { status, attempt, ...forcedMark(terms) },
+    details: { status, attempt, ...forcedMark(options) },
   };
 }
 
@@ -72,7 +72,7 @@ function namesOf(scope: HoldScope | "all"): object {
 
 /** The one entry of a change by filter, with the totals so far. */
 export function manyEntry(
-  { change, selection, matches }: ChangeTerms,
+  { change, selection, matches }: ChangeBatchOptions,
   { changed, refused }: Tally,
   now: number,
 ): AuditEntry {

@@ -1,17 +1,17 @@
 /**
  * What a runner passes to a store, and what the store returns: claims, leases, outcomes, retention.
  */
-import type { AlertTerms } from "../core/alert.ts";
+import type { AlertOptions } from "../core/alert.ts";
 import type { Answer, Dispatch, Outcome, Report } from "../core/dispatch.ts";
 import type { Move, Policy } from "../core/transition.ts";
 
 /** The work of one transaction of a runner. Each part may be empty. */
-export interface SettleAndClaimTerms {
+export interface SettleAndClaimOptions {
   /** The runner's host, PID namespace, process ID and start time. */
   readonly holder: string;
-  readonly circuit: CircuitTerms;
+  readonly circuit: CircuitOptions;
   /** How to report deaths; null or missing means not at all. */
-  readonly alerts?: AlertTerms | null;
+  readonly alerts?: AlertOptions | null;
   /**
    * Considers only dispatches that were due at this time of the database; null means now. A run
    * that drains passes the time of its start.
@@ -138,7 +138,7 @@ export type Settled = "applied" | "acked" | "lost";
 /**
  * When the circuit of a destination opens, and for how long. With `failures` 0, circuits are off.
  */
-export interface CircuitTerms {
+export interface CircuitOptions {
   readonly failures: number;
   /** Seconds from the opening to the next attempt. */
   readonly cooldownS: number;
@@ -147,7 +147,7 @@ export interface CircuitTerms {
 export type CircuitChange = "opened" | "closed" | "still open" | null;
 
 /** How many seconds to keep things after they ended. 0 means for ever. */
-export interface RetentionTerms {
+export interface RetentionOptions {
   /** For dispatches that are `delivered` or `acked`. */
   readonly deliveredS: number;
   /** For dispatches that are `dead_letter` or `expired`. */
@@ -179,7 +179,7 @@ export type Refusal =
   | "taken";
 
 /** How to claim a dispatch in the transaction that enqueues it. */
-export interface EnqueueClaimedTerms {
+export interface EnqueueClaimedOptions {
   /** The host, PID namespace, process ID and start time of this process. */
   readonly holder: string;
   readonly leaseS: number;
@@ -189,7 +189,7 @@ export interface EnqueueClaimedTerms {
   readonly paceS?: number;
   /** By kind. */
   readonly routeLimits?: ReadonlyMap<string, RouteLimits>;
-  readonly circuit: CircuitTerms;
+  readonly circuit: CircuitOptions;
 }
 
 /** The result of an enqueue with a claim. */

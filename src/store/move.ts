@@ -61,7 +61,7 @@ export interface TransferRoute {
   readonly name: string;
 }
 
-export interface MoveTerms {
+export interface MoveOptions {
   readonly route: TransferRoute;
   /**
    * The dispatches to move: a list of `seq`, or a filter. Null moves only those that are set aside
@@ -89,7 +89,7 @@ const BATCH = 256;
 export class Transfer {
   private readonly from: Store;
   private readonly into: Store;
-  private readonly terms: MoveTerms;
+  private readonly options: MoveOptions;
   /** The batches that are still to be set aside; null until they have been read. */
   private batches: (readonly number[])[] | null = null;
   /**
@@ -101,33 +101,33 @@ export class Transfer {
   private readonly refused = new Map<number, StaysBecause>();
   private moved = 0;
 
-  constructor(from: Store, into: Store, terms: MoveTerms) {
+  constructor(from: Store, into: Store, options: MoveOptions) {
     this.from = from;
     this.into = into;
-    this.terms = terms;
+    this.options = options;
   }
 
   /**
    * Does the next step. If it throws, that step changed nothing, and `next` can be called again.
    */
   async next(): Promise<Moved> {
-    const isDone = this.terms.dryRun ? await this.pretend() : await this.step();
+    const isDone = this.options.dryRun ? await this.pretend() : await this.step();
     return { moved: this.moved, refused: this.refused, done: isDone };
   }
 
   /** Whether nothing is set aside at the moment, so that the caller can stop here. */
   get isBetween(): boolean {
-    return this.terms.dryRun || this.page?.length === 0;
+    return this.options.dryRun || this.page?.length === 0;
   }
 
   private async step(): Promise<boolean> {
-    const { route, actor } = this.terms;
+    const { route, actor } = this.options;
     if (this.page === null) {
       this.page = await this.from.setAsideFor(route);
       return false;
     }
     if (this.page.length > 0 && this.decided === null) {
-      this.decided = await this.into.takeIn(this.page, { ...this.terms, dryRun: false });
+      this.decided = await this.into.takeIn(this.page, { ...this.options, dryRun: false });
       return false;
     }
     if (this.decided !== null) {
@@ -141,7 +141,7 @@ export class Transfer {
     }
     const [batch, ...others] = (this.batches ??= await this.plan());
     if (batch === undefined) return true;
-    const { refused } = await this.from.setAside(batch, this.terms);
+    const { refused } = await this.from.setAside(batch, this.options);
     for (const [seq, why] of refused) this.refused.set(seq, why);
     this.batches = others;
     this.page = null;
@@ -152,9 +152,9 @@ export class Transfer {
   private async pretend(): Promise<boolean> {
     const [batch, ...others] = (this.batches ??= await this.plan());
     if (batch === undefined) return true;
-    const { refused, moving } = await this.from.setAside(batch, this.terms);
+    const { refused, moving } = await this.from.setAside(batch, this.options);
     for (const [seq, why] of refused) this.refused.set(seq, why);
-    for (const { seq, verdict } of await this.into.takeIn(moving, this.terms)) {
+    for (const { seq, verdict } of await this.into.takeIn(moving, this.options)) {
       if (verdict === "entered") this.moved += 1;
       else this.refused.set(seq, verdict === "ended" ? "wrong_status" : verdict);
     }
@@ -163,7 +163,7 @@ export class Transfer {
   }
 
   private async plan(): Promise<(readonly number[])[]> {
-    const { which } = this.terms;
+    const { which } = this.options;
     return which === null ? [] : batchesOf(await this.from.movable(which));
   }
 }

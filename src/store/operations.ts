@@ -5,7 +5,7 @@ import type { HoldScope, Selection } from "./view.ts";
 import { invariant, OutboxError } from "../core/errors.ts";
 
 /** Who makes a change, and whether to change nothing and only return what would happen. */
-export interface OperatorTerms {
+export interface OperationOptions {
   readonly actor: string;
   readonly dryRun: boolean;
   /** Also changes a leased dispatch, whose command may still be running. */
@@ -105,7 +105,7 @@ export function countRefused(refused: Tally["refused"]): number {
  * A change by filter. For a retry, `gapS` is the time between two due times. `expiresInS` counts
  * from the start of the change; null keeps the old expiries.
  */
-export interface ManyTerms {
+export interface ChangeManyOptions {
   readonly selection: Selection;
   /** Limits the change to the matches of a text search, by `seq`, oldest first. */
   readonly matches?: readonly number[];
@@ -162,7 +162,7 @@ export interface Operation {
   readonly force?: boolean;
 }
 
-export interface RetryTerms extends Operation {
+export interface RetryRowOptions extends Operation {
   /**
    * When it is due again, epoch seconds; at once by default. By default, a dispatch that is due
    * already keeps its due time, and so its place before later ones.
@@ -172,7 +172,7 @@ export interface RetryTerms extends Operation {
   readonly expiresAt?: number | null;
 }
 
-export interface PurgeTerms extends Operation {
+export interface PurgeRowOptions extends Operation {
   /** Deletes it even if its command is running or it is on its way to another database. */
   readonly force?: boolean;
 }
@@ -189,20 +189,20 @@ export function retryAt(
   {
     dueInS,
     expiresInS,
-    ...terms
-  }: OperatorTerms & { readonly dueInS: number; readonly expiresInS: number | null },
-): RetryTerms {
+    ...options
+  }: OperationOptions & { readonly dueInS: number; readonly expiresInS: number | null },
+): RetryRowOptions {
   const due = dueInS === 0 ? {} : { dueAt: now + dueInS };
-  return { ...terms, ...due, now, expiresAt: expiresInS === null ? null : now + expiresInS };
+  return { ...options, ...due, now, expiresAt: expiresInS === null ? null : now + expiresInS };
 }
 
-export function againstRetry(row: Operable, terms: RetryTerms): Objection | null {
-  if (isLive(row, terms.now) && terms.force !== true) return "live";
+export function againstRetry(row: Operable, options: RetryRowOptions): Objection | null {
+  if (isLive(row, options.now) && options.force !== true) return "live";
   if (row.status === "delivered" || row.status === "acked") return "wrong_status";
-  const expiresAt = terms.expiresAt ?? row.expires_at;
+  const expiresAt = options.expiresAt ?? row.expires_at;
   if (expiresAt === null) return null;
-  if (expiresAt <= terms.now) return "past_expiry";
-  return expiresAt <= (terms.dueAt ?? terms.now) ? "expires_first" : null;
+  if (expiresAt <= options.now) return "past_expiry";
+  return expiresAt <= (options.dueAt ?? options.now) ? "expires_first" : null;
 }
 
 /**
@@ -221,7 +221,7 @@ export function againstCancel(
 
 export function againstPurge(
   row: Operable,
-  { now, force }: PurgeTerms,
+  { now, force }: PurgeRowOptions,
   isMoving: boolean,
 ): Objection | null {
   if (force === true) return null;
@@ -264,7 +264,7 @@ export function keptByTrigger(seq: number): OutboxError {
 
 // Decides about each dispatch of a change by filter, and keeps the counts.
 
-export interface ChangeTerms extends Omit<ManyTerms, "change"> {
+export interface ChangeBatchOptions extends Omit<ChangeManyOptions, "change"> {
   readonly change: Change;
 }
 
@@ -281,18 +281,23 @@ export interface Progress extends Tally {
 }
 
 /** Turns the durations of a change into times. */
-export function changeAt(now: number, { change, ...terms }: ManyTerms): ChangeTerms {
-  if (change.verb !== "retry") return { ...terms, change };
+export function changeAt(
+  now: number,
+  { change, ...options }: ChangeManyOptions,
+): ChangeBatchOptions {
+  if (change.verb !== "retry") return { ...options, change };
   const { expiresInS, ...rest } = change;
   const expiresAt = expiresInS === null ? null : now + expiresInS;
-  return { ...terms, change: { ...rest, dueAt: null, expiresAt } };
+  return { ...options, change: { ...rest, dueAt: null, expiresAt } };
 }
 
 /** A selection that names its statuses. */
 export type Targeted = Selection & { readonly status: NonNullable<Selection["status"]> };
 
-/** Applies the defaults of a verb. A retry skips withdrawn messages unless the filter names them. */
-export function targeted({ change, selection }: ChangeTerms | ManyTerms): Targeted {
+/**
+ * Applies the defaults of a verb. A retry skips withdrawn messages unless the filter names them.
+ */
+export function targeted({ change, selection }: ChangeBatchOptions | ChangeManyOptions): Targeted {
   const { allowed, byDefault } = CHANGEABLE[change.verb];
   const named = selection.status ?? [];
   invariant(
@@ -309,12 +314,12 @@ export function noProgress(candidates: readonly number[], startedAt: number): Pr
   return { candidates, seen: 0, changed: 0, statuses: {}, refused, startedAt, auditId: null };
 }
 
-/** Returns the terms for the next dispatch that changes. */
-export function nextTerms(
-  { change, actor }: ChangeTerms,
+/** Returns the options for the next dispatch that changes. */
+export function nextOptions(
+  { change, actor }: ChangeBatchOptions,
   { changed, startedAt }: Progress,
   now: number,
-): RetryTerms {
+): RetryRowOptions {
   const by = { now, actor, force: change.force === true };
   if (change.verb !== "retry") return by;
   const isSpread = change.gapS > 0 || change.dueAt !== null;
@@ -325,16 +330,16 @@ export function nextTerms(
 export function against(
   change: Change,
   row: Operable,
-  terms: RetryTerms,
+  options: RetryRowOptions,
   isMoving: boolean,
 ): Objection | null {
   switch (change.verb) {
     case "retry":
-      return againstRetry(row, terms);
+      return againstRetry(row, options);
     case "cancel":
-      return againstCancel(row, terms, isMoving);
+      return againstCancel(row, options, isMoving);
     case "purge":
-      return againstPurge(row, terms, isMoving);
+      return againstPurge(row, options, isMoving);
     default:
       return change satisfies never;
   }
@@ -361,7 +366,7 @@ export function needsAudit(before: Progress, after: Progress): boolean {
   );
 }
 
-export function stepOf({ change }: ChangeTerms, progress: Progress): Step {
+export function stepOf({ change }: ChangeBatchOptions, progress: Progress): Step {
   const { changed, statuses, refused, seen, candidates } = progress;
   const done = seen >= candidates.length;
   return { changed, statuses, refused, done, lastDueAt: lastDueAt(change, progress) };

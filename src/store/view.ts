@@ -58,7 +58,7 @@ export interface Claimed {
 }
 
 /** The kinds for which no command can start. */
-export interface GroupTerms {
+export interface GroupOptions {
   readonly faultyKinds: readonly string[];
   /** The destinations that a route cannot serve, such as for a missing secret. */
   readonly faultyDestinations?: readonly string[];

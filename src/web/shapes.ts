@@ -8,7 +8,7 @@
  * FILTER is `source` and the flags in `core/filters.ts`, by name. They repeat as they do in `ls`.
  *
  * Times are epoch seconds by the clock of the server's machine. In all text, control characters
- * are written out. Only terms and choices have exact values, because they go back to the server.
+ * are written out. Only parameters and choices have exact values, because they go back to the server.
  */
 import type { Verb } from "./change_shapes.ts";
 
@@ -16,7 +16,7 @@ export type Range = "hour" | "day" | "week";
 /** `lost` is red and `blocked` is amber. `waits` is as intended, and `over` has ended. */
 export type Tone = "lost" | "blocked" | "waits" | "over";
 /** `id` for one message, or flags by name. A flag without a value has "". */
-export type Terms = Readonly<Record<string, string>>;
+export type Params = Readonly<Record<string, string>>;
 
 export interface Fix {
   readonly label: string;
@@ -25,7 +25,7 @@ export interface Fix {
   readonly isCopyable: boolean;
   /** Null if only a person at a shell can do it. */
   readonly verb: Verb | null;
-  readonly terms: Terms;
+  readonly terms: Params;
   /** The label with the ID of the message that it acts on, if there is one. */
   readonly namedLabel: string;
 }
@@ -39,7 +39,7 @@ export interface Problem {
   /** The last error, or the note of a hold. */
   readonly said: string | null;
   /** The message or the filter that shows it. Null if it concerns no messages. */
-  readonly look: Terms | null;
+  readonly look: Params | null;
   readonly remedies: readonly Fix[];
 }
 
@@ -90,14 +90,14 @@ export interface Figures {
   /** What `status` prints for this range, and how many wait now. */
   readonly totals: Bucket & { readonly waiting: number };
   /** The filter that shows the messages behind each total. */
-  readonly looks: Readonly<Record<keyof Bucket, Terms>>;
+  readonly looks: Readonly<Record<keyof Bucket, Params>>;
 }
 
 export interface Destination {
   readonly to: string;
   /** Null if there is only one source. */
   readonly source: string | null;
-  readonly look: Terms;
+  readonly look: Params;
   readonly waiting: number;
   readonly running: number;
   /** Among its latest messages in the range. */
@@ -119,7 +119,7 @@ export interface Dead {
   readonly newest: string;
   /** The destination and the last error of one of them. */
   readonly example: string | null;
-  readonly look: Terms;
+  readonly look: Params;
 }
 
 export interface Row {
@@ -197,7 +197,7 @@ export interface Field {
   readonly label: string;
   readonly value: string;
   /** The message that it names, or the filter for messages with the same value. */
-  readonly look: Terms | null;
+  readonly look: Params | null;
   /** Whether the value begins with a time, which the page converts to the reader's zone. */
   readonly isTime?: boolean | undefined;
 }

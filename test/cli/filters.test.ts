@@ -97,7 +97,7 @@ interface Interface {
   change(verb: Verb, filter: Given, isDryRun: boolean): Promise<number>;
 }
 
-function termsOf(filter: Given): [name: string, value: string][] {
+function paramsOf(filter: Given): [name: string, value: string][] {
   return Object.entries(filter).map(([key, value]) => [
     FILTERS[key as keyof typeof FILTERS].flag,
     value === true ? "" : String(value),
@@ -107,8 +107,8 @@ function termsOf(filter: Given): [name: string, value: string][] {
 function interfacesOf(site: Site): Readonly<Record<string, Interface>> {
   const { host, flag, outbox, web, sqlite } = site;
   const flagsOf = (filter: Given): string[] =>
-    termsOf(filter).map(([name, value]) => (value === "" ? `--${name}` : `--${name}=${value}`));
-  const queryOf = (filter: Given): string => new URLSearchParams(termsOf(filter)).toString();
+    paramsOf(filter).map(([name, value]) => (value === "" ? `--${name}` : `--${name}=${value}`));
+  const queryOf = (filter: Given): string => new URLSearchParams(paramsOf(filter)).toString();
   const seqsOf = (rows: readonly { readonly seq?: unknown }[]): number[] =>
     rows.map(({ seq }) => Number(seq));
   return {
@@ -130,7 +130,7 @@ function interfacesOf(site: Site): Readonly<Record<string, Interface>> {
       async change(verb, filter, isDryRun) {
         await nextMillisecond();
         const preview = await web.preview(`verb=${verb}&${queryOf(filter)}`);
-        for (const [name] of termsOf(filter)) expect(preview.command).toContain(` --${name}`);
+        for (const [name] of paramsOf(filter)) expect(preview.command).toContain(` --${name}`);
         if (!isDryRun && preview.plan !== null)
           expect(await web.change(preview)).toMatchObject({ isDone: true });
         return preview.count;
@@ -226,12 +226,12 @@ describe.each(["SQLite", "PostgreSQL", "PostgreSQL at revision 1"])("%s", (engin
     const { key, flag, type } = definition;
     await site.clear();
     const { value, match } = await scenarioOf(definition)(site);
-    const term = value === true ? `--${flag}` : `--${flag}=${value}`;
-    const parameter = new URLSearchParams(termsOf({ [key]: value })).toString();
-    const lines = [`--${flag}=`, `${term} --all`, `${term} ${match}`];
+    const argument = value === true ? `--${flag}` : `--${flag}=${value}`;
+    const parameter = new URLSearchParams(paramsOf({ [key]: value })).toString();
+    const lines = [`--${flag}=`, `${argument} --all`, `${argument} ${match}`];
     const queries = [`${flag}=${value === true ? "no" : ""}`, `${parameter}&all`];
     if (!isRepeatable(type)) {
-      lines.push(`${term} ${term}`);
+      lines.push(`${argument} ${argument}`);
       queries.push(`${parameter}&${parameter}`);
     }
     const filters = [[], null, false].map((wrong) => ({ kind: "k", [key]: wrong }));

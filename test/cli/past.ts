@@ -48,7 +48,7 @@ export class Past implements Disposable {
   }
 
   static async at(path: string, now: number): Promise<Past> {
-    const terms = {
+    const options = {
       path,
       missing: "make",
       createDirectory: true,
@@ -58,7 +58,7 @@ export class Past implements Disposable {
       lockTimeoutMs: 1_000,
       uid: process.getuid?.() ?? 0,
     } as const;
-    await (await openStore(terms, { clock: hostClock, entropy: hostEntropy })).close();
+    await (await openStore(options, { clock: hostClock, entropy: hostEntropy })).close();
     return new Past(path, now);
   }
 

@@ -37,9 +37,9 @@ class Desk extends Workstation {
   /** Acts as one `run --once` that has ended. With a null outcome it is killed after its claim. */
   async tick(afterS: number, outcome: Outcome | null = OK): Promise<void> {
     await this.world.pass(afterS);
-    const terms = { holder: `${ownHolder()}${++this.runs}`, enter: ONCE };
+    const options = { holder: `${ownHolder()}${++this.runs}`, enter: ONCE };
     const claim = { kinds: new Map([["theirs", null]]), fallbackLeaseS: 600 };
-    for (const row of await this.world.claim(claim, terms))
+    for (const row of await this.world.claim(claim, options))
       if (row.status === "delivering" && outcome !== null) await this.world.settle(row, outcome);
   }
 

@@ -9,7 +9,7 @@ import { join } from "node:path";
 const NAMESPACES = ["--net", "--uts", "--mount", "--ipc"];
 const PATIENCE_MS = 60_000;
 
-export interface SpawnTerms {
+export interface SpawnOptions {
   readonly env?: Readonly<Record<string, string>>;
   readonly asNobody?: boolean;
 }
@@ -81,24 +81,24 @@ export class Host {
     return readFileSync(this.logFile, "utf8");
   }
 
-  start(command: readonly string[], terms: SpawnTerms = {}): Subprocess {
+  start(command: readonly string[], options: SpawnOptions = {}): Subprocess {
     const log = openSync(this.logFile, "a");
-    const child = Bun.spawn({ ...this.entering(command, terms), stdio: ["ignore", log, log] });
+    const child = Bun.spawn({ ...this.entering(command, options), stdio: ["ignore", log, log] });
     closeSync(log);
     this.network.processes.push(child);
     return child;
   }
 
-  async run(command: readonly string[], terms: SpawnTerms = {}) {
-    const child = Bun.spawn({ ...this.entering(command, terms), stderr: "pipe" });
+  async run(command: readonly string[], options: SpawnOptions = {}) {
+    const child = Bun.spawn({ ...this.entering(command, options), stderr: "pipe" });
     this.network.processes.push(child);
     const [out, err] = await Promise.all([child.stdout.text(), child.stderr.text()]);
     return { code: await child.exited, out, err };
   }
 
   /** Runs a script, and throws if it fails. */
-  async sh(script: string, terms: SpawnTerms = {}): Promise<void> {
-    const { code, err } = await this.run(["sh", "-ec", script], terms);
+  async sh(script: string, options: SpawnOptions = {}): Promise<void> {
+    const { code, err } = await this.run(["sh", "-ec", script], options);
     if (code !== 0) throw new Error(`${this.name}: ${script}: ${err}`);
   }
 
@@ -106,7 +106,7 @@ export class Host {
     return join(this.network.directory, `${this.name}.log`);
   }
 
-  private entering(command: readonly string[], { env, asNobody }: SpawnTerms) {
+  private entering(command: readonly string[], { env, asNobody }: SpawnOptions) {
     const enter = ["nsenter", `--target=${this.pid}`, ...NAMESPACES];
     const user = asNobody === true ? ["--reuid=65534", "--regid=65534", "--clear-groups"] : [];
     return {

@@ -49,8 +49,8 @@ export class Traffic implements Answers, AsyncDisposable {
       const beforeS = Date.now() / 1_000;
       const isHeld = (await outbox(`hold --to ${to} --for 3s`)) !== null;
       const fromS = Date.now() / 1_000;
-      for (const terms of ["plain --delay 1s", "plain --now", "unwanted"]) {
-        const id = await outbox(`enqueue --to ${pick([to, "desk"])} --kind ${terms}`);
+      for (const options of ["plain --delay 1s", "plain --now", "unwanted"]) {
+        const id = await outbox(`enqueue --to ${pick([to, "desk"])} --kind ${options}`);
         if (id !== null) this.ids.push(id.trim());
       }
       await outbox("cancel --kind unwanted");

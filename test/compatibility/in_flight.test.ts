@@ -32,8 +32,8 @@ const CALLS: Record<string, (store: Store, claim: Dispatch) => Promise<void>> = 
     expect(passed).toMatchObject({ settled: [{ result: "applied" }], taken: [{ seq: 2 }] });
   },
   "a paced drain that finds nothing": async (store) => {
-    const terms = claiming({ paceS: 1, perDestination: 1 });
-    expect((await store.settleAndClaim({ ...terms, dueBy: 4e9 })).taken).toEqual([]);
+    const options = claiming({ paceS: 1, perDestination: 1 });
+    expect((await store.settleAndClaim({ ...options, dueBy: 4e9 })).taken).toEqual([]);
   },
   "an enqueue that claims": async (store) => {
     expect((await store.enqueueClaimed(request(), SENDER)).claim).toMatchObject({ seq: 3 });

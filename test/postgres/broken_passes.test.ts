@@ -1,11 +1,18 @@
 /** The pass of a runner whose link is cut or frozen in the middle. */
 import { expect, test } from "bun:test";
-import type { SettleAndClaimTerms } from "../../src/store/delivery.ts";
+import type { SettleAndClaimOptions } from "../../src/store/delivery.ts";
 import type { Store } from "../../src/store/store.ts";
 import { type Mishap, Relay } from "../fixtures/postgres/relay.ts";
 import { PostgresWorld } from "../fixtures/postgres/world.ts";
 import { times } from "../fixtures/store/guards.ts";
-import { claiming, FAILED, HOLDER, only, passTerms, settlement } from "../fixtures/store/world.ts";
+import {
+  claiming,
+  FAILED,
+  HOLDER,
+  only,
+  passOptions,
+  settlement,
+} from "../fixtures/store/world.ts";
 
 const CUTS: Mishap[] = ["cut request", "cut answer"];
 const OTHER = { holder: "shop 2 2" };
@@ -13,15 +20,22 @@ const OTHER = { holder: "shop 2 2" };
 /** Connects, and makes an empty pass. The first answer to the next one is then its result. */
 async function behind(world: PostgresWorld, relay: Relay): Promise<Store> {
   const store = await world.connect(relay.address);
-  await store.settleAndClaim(passTerms());
+  await store.settleAndClaim(passOptions());
   return store;
 }
 
 /** Makes a pass that fails, and returns the store that a runner opens after that. */
-async function broken(world: PostgresWorld, relay: Relay, cut: Mishap, terms: SettleAndClaimTerms) {
+async function broken(
+  world: PostgresWorld,
+  relay: Relay,
+  cut: Mishap,
+  options: SettleAndClaimOptions,
+) {
   const store = await behind(world, relay);
   const sprung = relay.at(HOLDER, cut);
-  expect(await store.settleAndClaim(terms).catch((error: unknown) => error)).toBeInstanceOf(Error);
+  expect(await store.settleAndClaim(options).catch((error: unknown) => error)).toBeInstanceOf(
+    Error,
+  );
   await sprung;
   // The server answers just before it commits. Another claim waits for that commit.
   await world.claim({ atMost: 0 }, OTHER);
@@ -34,10 +48,10 @@ test.each(CUTS)("an outcome is written once when it is sent again after a %s", a
   using relay = await Relay.to(world.path);
   await world.enter({ max_attempts: 1 });
   const alerts = { to: "anna", maxAttempts: 3, naming: { source: null, flags: "" } };
-  const terms = passTerms({ alerts, settle: [settlement(only(await world.claim()), FAILED)] });
-  const store = await broken(world, relay, cut, terms);
+  const options = passOptions({ alerts, settle: [settlement(only(await world.claim()), FAILED)] });
+  const store = await broken(world, relay, cut, options);
   expect((await world.row(1)).status).toBe(cut === "cut answer" ? "dead_letter" : "delivering");
-  expect(only((await store.settleAndClaim(terms)).settled).result).toBe("applied");
+  expect(only((await store.settleAndClaim(options)).settled).result).toBe("applied");
   expect(await world.count("status_transitions WHERE status = 'dead_letter'")).toBe(1);
   expect(await world.count("dispatch_outbox WHERE deliver_to = 'anna'")).toBe(1);
   expect(await world.sql("SELECT failures FROM dispatch_destinations")).toEqual([{ failures: 1 }]);
@@ -82,7 +96,7 @@ test.each([1, 1_000_000])(
     const takenOver = only(await world.claim({ atMost: 1 }, OTHER));
     relay.thaw();
     const settle = (await pass).taken.map((claim) => settlement(claim));
-    const { settled } = await store.settleAndClaim(passTerms({ settle }));
+    const { settled } = await store.settleAndClaim(passOptions({ settle }));
     expect(settled.filter(({ result }) => result === "applied")).toHaveLength(11);
     expect(await world.row(takenOver.seq)).toEqual(takenOver);
   },

@@ -45,8 +45,8 @@ test("a pass reads few rows beside unrouted messages to many destinations", asyn
   await db.run("BEGIN; ALTER TABLE outbox.dispatch_outbox DISABLE TRIGGER dispatch_enters");
   await db.run(`${load({ kind: "'other'", deliver_to: "'seat-' || n" })} ${load({}, 1)}`);
   const before = await readSoFar(db);
-  const terms = claiming({ kinds: new Map([["other", null]]) });
-  expect((await new Claimant(db, hostEntropy).settleAndClaim(terms)).taken).toHaveLength(1);
+  const options = claiming({ kinds: new Map([["other", null]]) });
+  expect((await new Claimant(db, hostEntropy).settleAndClaim(options)).taken).toHaveLength(1);
   expect(await db.value<string[]>("SELECT outbox.due_kinds('{ping}', NULL)")).toEqual(["other"]);
   expect((await readSoFar(db)) - before).toBeLessThan(50);
 });
@@ -61,8 +61,8 @@ test.each([
   const { db } = schema;
   const pass = async (done: readonly Dispatch[]): Promise<readonly Dispatch[]> => {
     const settle = done.map((claim) => settlement(claim));
-    const terms = { ...claiming({ atMost: 8, perDestination: 4 }), settle };
-    return (await new Claimant(db, hostEntropy).settleAndClaim(terms)).taken;
+    const options = { ...claiming({ atMost: 8, perDestination: 4 }), settle };
+    return (await new Claimant(db, hostEntropy).settleAndClaim(options)).taken;
   };
   await db.run(
     `BEGIN; ALTER TABLE outbox.dispatch_outbox DISABLE TRIGGER dispatch_enters;

@@ -2,12 +2,12 @@
 import { expect, test } from "bun:test";
 import type { Dispatch, Outcome } from "../../src/core/dispatch.ts";
 import { hostEntropy } from "../../src/platform/host.ts";
-import type { ClaimLimits, SettleAndClaimTerms } from "../../src/store/delivery.ts";
+import type { ClaimLimits, SettleAndClaimOptions } from "../../src/store/delivery.ts";
 import type { Queries } from "../../src/store/postgres/queries.ts";
 import { migrationSql } from "../../src/store/postgres/schema.ts";
 import { Claimant } from "../../src/store/postgres/settle_and_claim.ts";
 import { admin, freshSchema, Session } from "../fixtures/postgres/database.ts";
-import { claiming, passTerms, settlement } from "../fixtures/store/world.ts";
+import { claiming, passOptions, settlement } from "../fixtures/store/world.ts";
 import { BASELINE } from "../fixtures/revisions.ts";
 
 const THROTTLED: Outcome = {
@@ -18,8 +18,8 @@ const THROTTLED: Outcome = {
   report: { exit: null, signal: null, status: 429, durationMs: 1, head: "", tail: "" },
 };
 
-function pass(db: Queries, terms: SettleAndClaimTerms) {
-  return new Claimant(db, hostEntropy).settleAndClaim(terms);
+function pass(db: Queries, options: SettleAndClaimOptions) {
+  return new Claimant(db, hostEntropy).settleAndClaim(options);
 }
 
 async function claim(db: Queries, limits: Partial<ClaimLimits> = {}): Promise<readonly Dispatch[]> {
@@ -74,7 +74,7 @@ test("a 429 delays only its message until the schema is migrated under the runne
   await using db = new Session(schema.address);
   const throttleOne = async () => {
     const settle = (await claim(db, { atMost: 1 })).map((each) => settlement(each, THROTTLED));
-    return pass(db, passTerms({ settle, circuit: { failures: 1, cooldownS: 60 } }));
+    return pass(db, passOptions({ settle, circuit: { failures: 1, cooldownS: 60 } }));
   };
   await enqueue(db, "a", "b", "c");
   expect(await throttleOne()).toMatchObject({
@@ -99,7 +99,7 @@ test("batched history and counters equal those that the trigger of revision 1 wr
     await claim(db, { atMost: 2 });
     await db.run("UPDATE outbox.dispatch_outbox SET next_attempt_at = 1 WHERE seq <= 2");
     const takenOver = await claim(db, { atMost: 2 });
-    await pass(db, passTerms({ settle: takenOver.map((each) => settlement(each)) }));
+    await pass(db, passOptions({ settle: takenOver.map((each) => settlement(each)) }));
     await db.run(`UPDATE outbox.dispatch_outbox
       SET status = 'expired', reason_code = 'dispatch.expired.cancelled' WHERE seq = 3`);
     return [

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { SCHEMA } from "../../src/store/postgres/schema.ts";
 import { Claimant } from "../../src/store/postgres/settle_and_claim.ts";
 import { PostgresWorld } from "../fixtures/postgres/world.ts";
-import { claiming, only, passTerms } from "../fixtures/store/world.ts";
+import { claiming, only, passOptions } from "../fixtures/store/world.ts";
 import { INTERLEAVINGS, waitsFor } from "./interleavings.ts";
 
 test.each(Object.entries(INTERLEAVINGS))("side by side: %s", async (_, play) => {
@@ -42,7 +42,7 @@ test("a claim leaves a message whose lease is renewed just after it was chosen",
   await gate.run(`LOCK outbox.gate`);
   const takeover = world.claimSeqs().catch(String);
   expect(await waitsFor(world, gate, takeover)).toBe(true);
-  await (await world.connect()).settleAndClaim(passTerms({ renew }));
+  await (await world.connect()).settleAndClaim(passOptions({ renew }));
   await gate.run("COMMIT");
   expect(await takeover).toEqual([]);
   expect(await world.row(1)).toMatchObject({ attempt: 1, next_attempt_at: world.now + 15 });

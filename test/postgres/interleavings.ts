@@ -3,7 +3,7 @@
  * is a function, so that it can also be played on a schema with a planted fault.
  */
 import { expect } from "bun:test";
-import type { SettleAndClaimTerms } from "../../src/store/delivery.ts";
+import type { SettleAndClaimOptions } from "../../src/store/delivery.ts";
 import { Claimant } from "../../src/store/postgres/settle_and_claim.ts";
 import type { Session } from "../fixtures/postgres/database.ts";
 import type { PostgresWorld } from "../fixtures/postgres/world.ts";
@@ -13,7 +13,7 @@ import {
   type Claim,
   claiming,
   only,
-  passTerms,
+  passOptions,
   request,
   settlement,
 } from "../fixtures/store/world.ts";
@@ -44,8 +44,8 @@ export const INTERLEAVINGS = {
   "an enqueue that claims counts a claim that is not committed": async (world) => {
     await world.enter();
     const first = await uncommitted(world, claiming());
-    const terms = { holder: "shop 7 7", leaseS: 15, perDestination: 1, circuit: CIRCUIT };
-    const second = world.store.enqueueClaimed(request(), terms);
+    const options = { holder: "shop 7 7", leaseS: 15, perDestination: 1, circuit: CIRCUIT };
+    const second = world.store.enqueueClaimed(request(), options);
     await waitsFor(world, first, second);
     await first.run("COMMIT");
     expect((await second).refusal).toBe("destination full");
@@ -150,7 +150,7 @@ export const INTERLEAVINGS = {
     await world.enter();
     const renew = [{ seq: 1, lockToken: only(await world.claim()).lock_token ?? "", leaseS: 15 }];
     await world.pass(14);
-    const renewing = await uncommitted(world, passTerms({ renew }));
+    const renewing = await uncommitted(world, passOptions({ renew }));
     await world.pass(1);
     expect(await beside(world, renewing, world.claim())).toEqual([]);
     await renewing.run("COMMIT");
@@ -169,9 +169,9 @@ export const INTERLEAVINGS = {
 } satisfies Record<string, (world: PostgresWorld) => Promise<void>>;
 
 /** Makes the pass of a runner, and stops before its commit. */
-async function uncommitted(world: PostgresWorld, terms: SettleAndClaimTerms): Promise<Session> {
+async function uncommitted(world: PostgresWorld, options: SettleAndClaimOptions): Promise<Session> {
   const session = await world.begin();
-  await new Claimant(session, world.deps.entropy).settleAndClaim({ ...terms, holder: "far 2 2" });
+  await new Claimant(session, world.deps.entropy).settleAndClaim({ ...options, holder: "far 2 2" });
   return session;
 }
 

@@ -13,10 +13,10 @@ import {
   finish,
   FIRST,
   move,
-  moveTerms,
+  moveOptions,
   STEPS,
 } from "../fixtures/store/changes.ts";
-import { CLAIM, passTerms, request } from "../fixtures/store/world.ts";
+import { CLAIM, passOptions, request } from "../fixtures/store/world.ts";
 
 const KEYED = { ordering_key: "k" };
 
@@ -37,7 +37,7 @@ function between(
 
 between("a key stays whole if its first dispatch is being claimed", async (here, there) => {
   const runner = await uncommitted(here);
-  await runner.store.settleAndClaim(passTerms({ claim: CLAIM }));
+  await runner.store.settleAndClaim(passOptions({ claim: CLAIM }));
   const { refused } = await runner.commitDuring(finish(move(here, there)));
   expect([...refused.values()]).toEqual(["live", "live"]);
 });
@@ -45,7 +45,7 @@ between("a key stays whole if its first dispatch is being claimed", async (here,
 between("what is being set aside is neither claimed nor cancelled", async (here, there) => {
   await here.enterAll([KEYED, {}]);
   const mover = await uncommitted(here);
-  await mover.store.setAside([1, 2], moveTerms(here, there));
+  await mover.store.setAside([1, 2], moveOptions(here, there));
   expect(await claimed(here)).toEqual([4]);
   expect((await mover.commitDuring(here.store.cancel(FIRST, BY))).outcome).toBe("moving");
   expect(await claimed(here)).toEqual([]);
@@ -54,21 +54,21 @@ between("what is being set aside is neither claimed nor cancelled", async (here,
 between("two moves at once share one hold", async (here, there) => {
   await here.enter();
   const other = await uncommitted(here);
-  await other.store.setAside([1, 2], moveTerms(here, there));
-  await other.commitDuring(here.store.setAside([3], moveTerms(here, there)));
+  await other.store.setAside([1, 2], moveOptions(here, there));
+  await other.commitDuring(here.store.setAside([3], moveOptions(here, there)));
   expect(await here.store.holds()).toHaveLength(1);
 });
 
 between("two moves at once get one verdict, and one of them lets go", async (here, there) => {
   const { seq } = await here.enter();
-  const terms = moveTerms(here, there);
-  await here.store.setAside([seq], terms);
-  const page = await here.store.setAsideFor(terms.route);
+  const options = moveOptions(here, there);
+  await here.store.setAside([seq], options);
+  const page = await here.store.setAsideFor(options.route);
   const [entering, leaving] = [await uncommitted(there), await uncommitted(here)];
-  const decided = await entering.store.takeIn(page, terms);
-  expect(await entering.commitDuring(there.store.takeIn(page, terms))).toEqual(decided);
-  expect(await leaving.store.letGo(decided, terms)).toMatchObject([{ verdict: "entered" }]);
-  expect(await leaving.commitDuring(here.store.letGo(decided, terms))).toEqual([]);
+  const decided = await entering.store.takeIn(page, options);
+  expect(await entering.commitDuring(there.store.takeIn(page, options))).toEqual(decided);
+  expect(await leaving.store.letGo(decided, options)).toMatchObject([{ verdict: "entered" }]);
+  expect(await leaving.commitDuring(here.store.letGo(decided, options))).toEqual([]);
 });
 
 between("a move lines up behind a program that is adding to the key", async (here, there) => {
@@ -142,8 +142,8 @@ between("the same path on another machine gets nothing, and move says why", asyn
   using place = new Workstation();
   await place.enqueue({});
   place.settings({ database: here.path, sources: { there: place.database } });
-  const terms = moveTerms(here, { path: place.database, store: here.store }, "elsewhere");
-  await here.store.setAside([1, 2], terms);
+  const options = moveOptions(here, { path: place.database, store: here.store }, "elsewhere");
+  await here.store.setAside([1, 2], options);
   await place.here(["move", "--into", "there", "--db", here.path], {
     code: 1,
     stdout: /^0 messages moved to there\n$/,

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { sh, until } from "../cli/running.ts";
 import { freshDatabase, freshSchema, Session } from "../fixtures/postgres/database.ts";
 import { PostgresWorld } from "../fixtures/postgres/world.ts";
-import { passTerms } from "../fixtures/store/world.ts";
+import { passOptions } from "../fixtures/store/world.ts";
 import { DISPATCH, Host } from "./team.ts";
 
 const LOCK_FIRST = `SELECT FROM outbox.dispatch_outbox WHERE seq = 1 FOR UPDATE`;
@@ -36,9 +36,9 @@ test("a locked row neither delays the renewal of others nor loses its claim", as
   });
   const person = await world.begin();
   await person.run(LOCK_FIRST);
-  expect((await world.store.settleAndClaim(passTerms({ renew }))).renewed).toEqual([null, true]);
+  expect((await world.store.settleAndClaim(passOptions({ renew }))).renewed).toEqual([null, true]);
   await person.run("ROLLBACK");
-  expect((await world.store.settleAndClaim(passTerms({ renew }))).renewed).toEqual([true, true]);
+  expect((await world.store.settleAndClaim(passOptions({ renew }))).renewed).toEqual([true, true]);
 });
 
 test("every table can be changed in a database that publishes all tables", async () => {

@@ -17,7 +17,7 @@ import {
   RETRY_ALL,
   SEAT,
 } from "../fixtures/store/changes.ts";
-import { CLAIM, FAILED, only, passTerms, request, settlement } from "../fixtures/store/world.ts";
+import { CLAIM, FAILED, only, passOptions, request, settlement } from "../fixtures/store/world.ts";
 
 test.each(["retry", "cancel", "purge"] as const)(
   "%s during a claim finds it live",
@@ -25,7 +25,7 @@ test.each(["retry", "cancel", "purge"] as const)(
     await using world = await PostgresWorld.open();
     await world.enter();
     const runner = await uncommitted(world);
-    await runner.store.settleAndClaim(passTerms({ claim: CLAIM }));
+    await runner.store.settleAndClaim(passOptions({ claim: CLAIM }));
     const { outcome } = await runner.commitDuring(world.store[verb](FIRST, { ...RETRY, ...PURGE }));
     expect(outcome).toBe("live");
   },
@@ -47,7 +47,9 @@ test("an acknowledgement counts during a settle, and only once during another", 
   await using world = await PostgresWorld.open();
   const token = (await world.enter({ ack_required: true })).ack_token ?? "";
   const [runner, consumer] = [await uncommitted(world), await uncommitted(world)];
-  await runner.store.settleAndClaim(passTerms({ settle: [settlement(only(await world.claim()))] }));
+  await runner.store.settleAndClaim(
+    passOptions({ settle: [settlement(only(await world.claim()))] }),
+  );
   expect(await runner.commitDuring(consumer.store.ack(FIRST, token))).toBe("acked");
   expect(await consumer.commitDuring(world.store.ack(FIRST, token))).toBe("already_acked");
 });
@@ -90,9 +92,9 @@ test("a batch does not deadlock with a runner that settles in the other order", 
   await world.enterAll([{}, {}]);
   const outcomes = (await world.claim()).map((claim) => settlement(claim, FAILED));
   const runner = await uncommitted(world);
-  await runner.store.settleAndClaim(passTerms({ settle: outcomes.slice(1) }));
+  await runner.store.settleAndClaim(passOptions({ settle: outcomes.slice(1) }));
   const step = await runner.commitDuring(finish(world.store.changeMany(CANCEL_ALL)), () =>
-    runner.store.settleAndClaim(passTerms({ settle: outcomes.slice(0, 1) })),
+    runner.store.settleAndClaim(passOptions({ settle: outcomes.slice(0, 1) })),
   );
   expect(step.statuses).toEqual({ pending: 2 });
 });

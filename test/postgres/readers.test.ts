@@ -84,8 +84,8 @@ test("a runner that never sweeps folds too, a batch with each pass", async () =>
 test("where messages are only sent at once, one of many senders folds", async () => {
   await using world = await PostgresWorld.open();
   await world.sql(`SELECT setval('dispatch_outbox_seq_seq', ${FOLD_EVERY}, false)`);
-  const terms = { holder: HOLDER, leaseS: 15, perDestination: 1, ...TOUCHY };
-  await world.store.enqueueClaimed(request(), terms);
+  const options = { holder: HOLDER, leaseS: 15, perDestination: 1, ...TOUCHY };
+  await world.store.enqueueClaimed(request(), options);
   await world.settle(await world.row(FOLD_EVERY));
   expect(await world.count("dispatch_uncounted")).toBe(1);
 });
@@ -134,8 +134,8 @@ test("a runner of another host is at work until it has been silent for 90 second
 test("a dry run stops after a thousand dispatches, and says so", async () => {
   await using world = await PostgresWorld.open();
   await world.enterAll(many(1_001));
-  const terms = { ...CLAIM, ...TOUCHY, kindsDiffer: false };
-  const dry = await world.store.dryRun({ ...terms, settlementOf: (claim) => settlement(claim) });
+  const options = { ...CLAIM, ...TOUCHY, kindsDiffer: false };
+  const dry = await world.store.dryRun({ ...options, settlementOf: (claim) => settlement(claim) });
   expect(dry.moves).toHaveLength(1_000);
   expect(dry.rolledBack).toEqual({ atMost: 1_000, isCut: true });
 });

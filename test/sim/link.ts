@@ -33,8 +33,8 @@ export class Link {
       get: (_, name: string) => {
         const member: unknown = Reflect.get(store, name);
         if (typeof member !== "function" || name === "isOverwritten") return member;
-        return (...terms: unknown[]) =>
-          this.call(name, () => Reflect.apply(member, store, terms) as Promise<unknown>);
+        return (...options: unknown[]) =>
+          this.call(name, () => Reflect.apply(member, store, options) as Promise<unknown>);
       },
     });
   }

@@ -152,7 +152,7 @@ describe("a pace", () => {
       entropy: countedEntropy(),
     });
     const request = checkRequest({ kind: "ping", deliver_to: "seat-1" });
-    const terms = {
+    const options = {
       holder: "desk 9 9",
       leaseS: 15,
       perDestination: 4,
@@ -162,7 +162,7 @@ describe("a pace", () => {
     const refusals: unknown[] = [];
     for (const gapS of [0, 1, 1.5, 1.5]) {
       place.clock.pass(gapS * 1_000);
-      refusals.push((await store.enqueueClaimed(request, terms)).refusal);
+      refusals.push((await store.enqueueClaimed(request, options)).refusal);
     }
     expect(refusals).toEqual([null, "too soon", null, "too soon"]);
     expect(place.clock.now()).toBe(T0 + 4);

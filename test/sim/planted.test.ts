@@ -13,8 +13,8 @@ const WORLDS = 400;
 describe("the simulation finds that", () => {
   test.each(FAULTS)("$name", async ({ edits, story, special }) => {
     using copy = plant(edits);
-    const terms = { count: WORLDS, seed: SEED, from: story, special, shorten: false };
-    const { failure } = await worlds(await production(copy.src), terms);
+    const options = { count: WORLDS, seed: SEED, from: story, special, shorten: false };
+    const { failure } = await worlds(await production(copy.src), options);
     expect(failure?.found ?? "nothing went wrong").toMatch(/^\d+\.\d{3} s: /);
   });
 });

@@ -27,12 +27,12 @@ test.each(["the pace ends", "the first message expires"])(
     let elapsedMs = 0;
     spyOn(place.deps.clock, "monotonicMs").mockImplementation(() => (elapsedMs += 2));
     for (let leftMs = 1; leftMs < 30; leftMs += 2) {
-      const terms = { ...PACED, dueBy: place.now };
+      const options = { ...PACED, dueBy: place.now };
       const at = place.now + leftMs / 1_000;
       await place.enterAll([event === "the pace ends" ? {} : { expires_at: at }, {}]);
       if (event === "the pace ends")
         await place.sql(`UPDATE dispatch_destinations SET paced_until = ${at}`);
-      const { taken, nextInPaceMs } = await place.store.settleAndClaim(terms);
+      const { taken, nextInPaceMs } = await place.store.settleAndClaim(options);
       expect(taken.length > 0 || nextInPaceMs !== null, `${leftMs} ms before`).toBe(true);
       await place.sql("DELETE FROM dispatch_outbox");
       await place.sql("DELETE FROM dispatch_destinations");

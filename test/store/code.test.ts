@@ -7,7 +7,7 @@ import {
 } from "../../src/store/sqlite/file/foreign_code.ts";
 import { bringForward, install } from "../../src/store/sqlite/migrate.ts";
 import { openStore } from "../../src/store/open.ts";
-import { terms } from "../fixtures/store/terms.ts";
+import { openOptions } from "../fixtures/store/open_options.ts";
 import { count, entropy, handClock, scratch } from "../fixtures/world.ts";
 import { schemaOf, SCHEMA_REVISION } from "../../src/store/sqlite/version.ts";
 import knownSums from "../../src/store/sqlite/schema/sums.json";
@@ -143,7 +143,10 @@ test("code that comes while a store is open is told before a statement runs with
     told.push([name, count(other, "runs")]);
     return Promise.resolve(() => undefined);
   };
-  const store = await openStore(terms(path, { onForeignCode }), { clock: handClock(), entropy });
+  const store = await openStore(openOptions(path, { onForeignCode }), {
+    clock: handClock(),
+    entropy,
+  });
   const hold = (deliverTo: string): Promise<unknown> =>
     store.hold(
       { deliverTo, kind: null, orderingKey: null },

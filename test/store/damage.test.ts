@@ -10,7 +10,7 @@ import { install } from "../../src/store/sqlite/migrate.ts";
 import { TABLES } from "../../src/store/sqlite/version.ts";
 import { asOutboxError } from "../../src/store/sqlite/errors.ts";
 import { checkRequest } from "../../src/core/request.ts";
-import { terms } from "../fixtures/store/terms.ts";
+import { openOptions } from "../fixtures/store/open_options.ts";
 import { entropy, handClock, scratch } from "../fixtures/world.ts";
 import { errorWith, refusal } from "./refusal.ts";
 
@@ -19,7 +19,7 @@ const REQUEST = checkRequest({ kind: "ping", deliver_to: "seat-1" });
 
 /** Makes a database and damages it with this SQL. */
 async function damaged(path: string, sql: string): Promise<string> {
-  (await openDatabase(terms(path))).close();
+  (await openDatabase(openOptions(path))).close();
   using db = new Database(path);
   db.run(sql);
   return path;
@@ -27,7 +27,7 @@ async function damaged(path: string, sql: string): Promise<string> {
 
 async function used(path: string, work: (store: Store) => Promise<unknown>): Promise<string> {
   return refusal(async () => {
-    const store = await openStore(terms(path), seams);
+    const store = await openStore(openOptions(path), seams);
     try {
       await work(store);
     } finally {
@@ -96,7 +96,7 @@ describe("a file of ours of which a part is gone", () => {
       using db = new Database(path);
       db.run(`CREATE TABLE dispatch_schema ${columns}`);
     }
-    for (const attempt of [() => openDatabase(terms(path)), () => migrate(terms(path))])
+    for (const attempt of [() => openDatabase(openOptions(path)), () => migrate(openOptions(path))])
       expect(await refusal(attempt)).toMatch(whole(path, lost));
   });
 
@@ -106,7 +106,7 @@ describe("a file of ours of which a part is gone", () => {
       dir.file("a.db"),
       "UPDATE dispatch_schema SET version = version - 1",
     );
-    expect(await refusal(() => openDatabase(terms(path)))).toMatch(
+    expect(await refusal(() => openDatabase(openOptions(path)))).toMatch(
       /^io: .* invalid outbox schema: .*(unexpected|does not match).*; restore/,
     );
   });
@@ -124,7 +124,7 @@ describe("a file of ours of which a part is gone", () => {
   ])("is not sound for migrate: %s", async (sql, lost, more) => {
     using dir = scratch();
     const path = await damaged(dir.file("a.db"), sql);
-    const said = await refusal(() => migrate(terms(path)));
+    const said = await refusal(() => migrate(openOptions(path)));
     expect(said).toMatch(whole(path, lost));
     expect(said).toMatch(more);
   });
@@ -134,7 +134,7 @@ describe("a file of ours of which a part is gone", () => {
     const more =
       "CREATE TABLE orders (id); ALTER TABLE dispatch_outbox ADD COLUMN shop TEXT; CREATE INDEX by_shop ON dispatch_outbox (shop)";
     const path = await damaged(dir.file("a.db"), more);
-    expect(await refusal(() => migrate(terms(path)))).toBe("accepted");
+    expect(await refusal(() => migrate(openOptions(path)))).toBe("accepted");
   });
 
   test("shows also in a program's own handle", async () => {
@@ -158,9 +158,9 @@ describe("a view in the place of a table, which may compute for ever", () => {
     );
     const said = whole(path, `${table.toUpperCase()} is not a table`);
     for (const attempt of [
-      () => openStore(terms(path), seams),
-      () => migrate(terms(path)),
-      () => installInto(terms(path)),
+      () => openStore(openOptions(path), seams),
+      () => migrate(openOptions(path)),
+      () => installInto(openOptions(path)),
     ])
       expect(await refusal(attempt)).toMatch(said);
   });
@@ -171,7 +171,7 @@ describe("a view in the place of a table, which may compute for ever", () => {
       dir.file("a.db"),
       `DROP TABLE dispatch_schema; CREATE VIEW dispatch_schema AS ${forever}`,
     );
-    expect(await refusal(() => openEntry(terms(path), seams))).toMatch(
+    expect(await refusal(() => openEntry(openOptions(path), seams))).toMatch(
       whole(path, "dispatch_schema is not a table"),
     );
   });
@@ -183,7 +183,7 @@ describe("a view in the place of a table, which may compute for ever", () => {
       using db = new Database(path);
       db.run(`CREATE TABLE orders (id); CREATE VIEW dispatch_told AS ${forever}`);
     }
-    expect(await refusal(() => installInto(terms(path)))).toMatch(
+    expect(await refusal(() => installInto(openOptions(path)))).toMatch(
       errorWith("no", "conflict", "dispatch_told"),
     );
   });
@@ -212,7 +212,7 @@ describe("what is no regular file", () => {
       ] as const)
         for (const checkFileSystem of [false, true])
           expect(
-            await refusal(() => openDatabase(terms(path, { missing, checkFileSystem }))),
+            await refusal(() => openDatabase(openOptions(path, { missing, checkFileSystem }))),
           ).toMatch(errorWith("io", path, "not a regular file", what));
     },
   );
@@ -222,11 +222,11 @@ describe("what is no regular file", () => {
     async (missing) => {
       using dir = scratch();
       await Bun.write(dir.file("file"), "");
-      expect(await refusal(() => openDatabase(terms(dir.file("file/a.db"), { missing })))).toMatch(
-        errorWith("io", dir.file("file/a.db"), "not a directory"),
-      );
+      expect(
+        await refusal(() => openDatabase(openOptions(dir.file("file/a.db"), { missing }))),
+      ).toMatch(errorWith("io", dir.file("file/a.db"), "not a directory"));
       const long = dir.file("n".repeat(300));
-      expect(await refusal(() => openDatabase(terms(long, { missing })))).toMatch(
+      expect(await refusal(() => openDatabase(openOptions(long, { missing })))).toMatch(
         errorWith("io", long, "too long"),
       );
     },

@@ -12,7 +12,7 @@ function world() {
   const db = memory();
   const clock = handClock();
   const store = createStore(db, "memory", { clock, entropy: countedEntropy() });
-  const terms = {
+  const options = {
     holder: "desk 1 1",
     renew: [],
     circuit: { failures: 0, cooldownS: 60 },
@@ -23,12 +23,12 @@ function world() {
     enter(db, { deliver_to, max_attempts: 1 }, clock.now());
     const claim = { atMost: 1, fallbackLeaseS: 15, kinds: new Map(), perDestination: 4 };
     const { taken } = await store.settleAndClaim({
-      ...terms,
+      ...options,
       settle: [],
       claim: { ...claim, inHand: [] },
     });
     const settle = taken.map((each) => ({ claim: each, outcome, policy: POLICY }));
-    await store.settleAndClaim({ ...terms, settle, claim: null });
+    await store.settleAndClaim({ ...options, settle, claim: null });
   }
   return { clock, store, dies };
 }

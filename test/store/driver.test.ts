@@ -8,7 +8,7 @@ import type { Driver } from "../../src/store/sqlite/driver.ts";
 import { bunDriver } from "../../src/store/sqlite/drivers/bun.ts";
 import { openDatabase } from "../../src/store/sqlite/open.ts";
 import { BY, finish, RETRY_ALL } from "../fixtures/store/changes.ts";
-import { terms } from "../fixtures/store/terms.ts";
+import { openOptions } from "../fixtures/store/open_options.ts";
 import { scratch, T0 } from "../fixtures/world.ts";
 import { writeDatabase } from "../fixtures/store/stages.ts";
 
@@ -47,7 +47,7 @@ const driver: Driver = {
 test("an injected driver creates, migrates and runs a store without Bun's driver", async () => {
   using dir = scratch();
   using bunOpen = spyOn(bunDriver, "open");
-  const options = terms(dir.file("a.db"), { driver, checkFileSystem: true });
+  const options = openOptions(dir.file("a.db"), { driver, checkFileSystem: true });
   (await openDatabase({ ...options, path: dir.file("new.db") })).close();
   writeDatabase(options.path, T0, 7, 0);
   const store = await openStore(options, { clock: hostClock, entropy: hostEntropy });

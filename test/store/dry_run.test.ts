@@ -15,7 +15,15 @@ import { noteFailure } from "../../src/store/sqlite/circuits.ts";
 import { refusalOf } from "../../src/store/sqlite/claim.ts";
 import { createStore } from "../../src/store/sqlite/engine.ts";
 import { type DryMove, type DryRun } from "../../src/store/dry_run.ts";
-import { countedEntropy, enter, handClock, memory, T0, take, terms } from "../fixtures/world.ts";
+import {
+  countedEntropy,
+  enter,
+  handClock,
+  memory,
+  T0,
+  take,
+  claimOptions,
+} from "../fixtures/world.ts";
 import { PLAN, POLICY, route, world } from "../sim/world.ts";
 
 const BEFORE = T0 - 100;
@@ -110,7 +118,7 @@ function dryRun(
   clock: Clock = handClock(),
 ): Promise<DryRun> {
   const store = createStore(db, ":memory:", { clock, entropy: countedEntropy() });
-  return store.dryRun(dryRunOf({ ...PLAN, ...plan }).terms);
+  return store.dryRun(dryRunOf({ ...PLAN, ...plan }).options);
 }
 
 const ACTIONS: Readonly<Record<string, DryMove["action"]>> = {
@@ -140,7 +148,11 @@ interface Kept {
 /** Returns why the claim refuses each row that a run has left. */
 function refused(db: Database, plan: Plan, clock: Clock): readonly Kept[] {
   const leases = leasesOf(plan, (name) => name === "stopped");
-  const all = terms(clock.now(), { ...leases, perDestination: plan.perDestination, dueBy: T0 });
+  const all = claimOptions(clock.now(), {
+    ...leases,
+    perDestination: plan.perDestination,
+    dueBy: T0,
+  });
   return db
     .query<{ seq: number }, [number]>(
       `SELECT seq FROM dispatch_outbox WHERE status = 'delivering' OR (status = 'pending' AND next_attempt_at <= ?)`,
@@ -275,7 +287,7 @@ describe("a dry run", () => {
         enter(db, { deliver_to: `seat-${n % 2}`, ordering_key: n < 300 ? null : `key-${n % 2}` });
     })();
     const store = createStore(db, ":memory:", { clock: handClock(), entropy: countedEntropy() });
-    const { terms: asked } = dryRunOf(PLAN);
+    const { options: asked } = dryRunOf(PLAN);
     const played: number[] = [];
     const settlementOf: typeof asked.settlementOf = (claim) => {
       played.push(claim.seq);

@@ -17,7 +17,7 @@ import { breaches } from "./invariants.ts";
 import { cancel, purge, retry } from "../../src/store/sqlite/change.ts";
 import { ack } from "../../src/store/sqlite/acknowledge.ts";
 import { settle } from "../../src/store/sqlite/settle.ts";
-import { enter, entropy, memory, POLICY, row, T0, take, terms } from "../fixtures/world.ts";
+import { enter, entropy, memory, POLICY, row, T0, take, claimOptions } from "../fixtures/world.ts";
 
 const MODES = ["", "OR ABORT", "OR FAIL", "OR IGNORE", "OR REPLACE", "OR ROLLBACK"] as const;
 const LATER = T0 + 1e6;
@@ -204,7 +204,7 @@ describe("the counters", () => {
       T0,
       "desk 1 1",
     );
-    endNext(db, terms(T0 + 60, { holder: "desk 2 2" }));
+    endNext(db, claimOptions(T0 + 60, { holder: "desk 2 2" }));
     expect(figures(db, T0)).toMatchObject({
       attempts: [
         { kind: "failed", result: "max_attempts", count: 1 },
@@ -282,14 +282,15 @@ describe("the counters", () => {
     const db = memory();
     for (const lateS of [0, 0.1, 0.5, 4, 100_000])
       enter(db, { not_before: T0 - lateS }, T0 - lateS);
-    for (let n = 0; n < 5; n++) claimNext(db, terms(T0, { perDestination: 100 }), entropy.token());
+    for (let n = 0; n < 5; n++)
+      claimNext(db, claimOptions(T0, { perDestination: 100 }), entropy.token());
     const lag = figures(db, T0).lag;
     expect([lag.count, lag.buckets.map(({ count }) => count)]).toEqual([
       5,
       [2, 3, 3, 4, 4, 4, 4, 4, 4, 4, 4],
     ]);
     expect(lag.sum).toBeCloseTo(100_004.6, 3);
-    claimNext(db, terms(T0 + 15 + 30), entropy.token());
+    claimNext(db, claimOptions(T0 + 15 + 30), entropy.token());
     expect(figures(db, T0).lag.buckets.map(({ count }) => count)).toEqual([
       2, 3, 3, 4, 4, 5, 5, 5, 5, 5, 5,
     ]);

@@ -94,7 +94,7 @@ describe("a hold", () => {
       actor: "anna",
       moving_to: null,
     });
-    const terms = {
+    const options = {
       holder: "h",
       circuit: { failures: 5, cooldownS: 60 },
       dueBy: null,
@@ -110,10 +110,10 @@ describe("a hold", () => {
     };
     expect(await store.nextInMs()).toBe(60_000);
     clock.pass(59.999);
-    expect((await store.settleAndClaim(terms)).taken).toEqual([]);
+    expect((await store.settleAndClaim(options)).taken).toEqual([]);
     expect((await store.figures()).holds).toBe(1);
     clock.pass(0.001);
-    expect((await store.settleAndClaim(terms)).taken).toHaveLength(8);
+    expect((await store.settleAndClaim(options)).taken).toHaveLength(8);
     expect(await store.holds()).toEqual([]);
   });
 

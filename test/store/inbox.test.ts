@@ -12,7 +12,7 @@ import {
 import { openInbox } from "../../src/store/open.ts";
 import type { Begun, InboxClaim } from "../../src/store/inbox.ts";
 import { openDatabase } from "../fixtures/store/open.ts";
-import { terms } from "../fixtures/store/terms.ts";
+import { openOptions } from "../fixtures/store/open_options.ts";
 import { count, countedEntropy, enter, handClock, memory, scratch, T0 } from "../fixtures/world.ts";
 
 const ID = "0a".repeat(16);
@@ -194,9 +194,9 @@ describe("an inbox", () => {
   test("over two connections: one begins, and a rollback leaves it to the other", async () => {
     using dir = scratch();
     const path = dir.file("a.db");
-    const first = await openDatabase(terms(path));
+    const first = await openDatabase(openOptions(path));
     const second = await openInbox(
-      { ...terms(path), lockTimeoutMs: 0 },
+      { ...openOptions(path), lockTimeoutMs: 0 },
       { clock: handClock(), entropy },
     );
     const asked = { holder: "desk 2 2", standing: () => "alive" as const };

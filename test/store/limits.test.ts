@@ -21,7 +21,7 @@ test("a free slot goes to a stale claim that an end in the same transaction lets
     perDestination: 4,
     inHand: [],
   };
-  const terms = {
+  const options = {
     holder: "desk 1 1",
     circuit: { failures: 5, cooldownS: 60 },
     dueBy: null,
@@ -29,7 +29,7 @@ test("a free slot goes to a stale claim that an end in the same transaction lets
     renew: [],
     claim,
   };
-  const { taken } = settleAndClaim(db, terms, {
+  const { taken } = settleAndClaim(db, options, {
     clock: handClock(T0 + 20),
     entropy: countedEntropy(),
   });

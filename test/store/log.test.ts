@@ -8,7 +8,7 @@ import { TABLES } from "../../src/store/sqlite/version.ts";
 import { migrate } from "../../src/store/sqlite/prepare.ts";
 import { openStore } from "../../src/store/open.ts";
 import type { Store } from "../../src/store/store.ts";
-import { terms } from "../fixtures/store/terms.ts";
+import { openOptions } from "../fixtures/store/open_options.ts";
 import { countedEntropy, handClock, memory, scratch } from "../fixtures/world.ts";
 
 const FOR_EVER = { deliveredS: 0, deadLetterS: 0, inboxS: 0 };
@@ -26,7 +26,7 @@ async function fill(store: Store): Promise<void> {
 test("LOG_LIMIT is the journal_size_limit of a handle that we opened", async () => {
   using dir = scratch();
   const { openDatabase } = await import("../fixtures/store/open.ts");
-  using db = await openDatabase(terms(dir.file("a.db")));
+  using db = await openDatabase(openOptions(dir.file("a.db")));
   expect(db.query<Record<string, number>, []>("PRAGMA journal_size_limit").get()).toEqual({
     journal_size_limit: LOG_LIMIT,
   });
@@ -39,7 +39,7 @@ test.each(["a.db", "link.db"])(
     const path = dir.file("a.db");
     symlinkSync(path, dir.file("link.db"));
     new Database(path, { create: true }).close();
-    const store = await openStore(terms(dir.file(opened), { lockTimeoutMs: 10 }), {
+    const store = await openStore(openOptions(dir.file(opened), { lockTimeoutMs: 10 }), {
       clock: handClock(),
       entropy: countedEntropy(),
     });
@@ -54,7 +54,10 @@ test.each(["a.db", "link.db"])(
 test("a log within its limit is left as it is: a sweep that removes nothing writes nothing", async () => {
   using dir = scratch();
   const path = dir.file("a.db");
-  const store = await openStore(terms(path), { clock: handClock(), entropy: countedEntropy() });
+  const store = await openStore(openOptions(path), {
+    clock: handClock(),
+    entropy: countedEntropy(),
+  });
   await store.enqueue([checkRequest({ kind: "ping", deliver_to: "seat-1" })]);
   const bytes = async (): Promise<unknown[]> =>
     Promise.all([path, `${path}-wal`].map(async (file) => Bun.hash(await Bun.file(file).bytes())));
@@ -67,7 +70,7 @@ test("a log within its limit is left as it is: a sweep that removes nothing writ
 test("a reader in its way is waited out until another time, and costs no sweep", async () => {
   using dir = scratch();
   const path = dir.file("a.db");
-  const store = await openStore(terms(path, { lockTimeoutMs: 10 }), {
+  const store = await openStore(openOptions(path, { lockTimeoutMs: 10 }), {
     clock: handClock(),
     entropy: countedEntropy(),
   });
@@ -87,7 +90,7 @@ test("what a sweep deleted is gone from the file and its log with the next sweep
   using dir = scratch();
   const path = dir.file("a.db");
   const clock = handClock();
-  const store = await openStore(terms(path, { lockTimeoutMs: 10 }), {
+  const store = await openStore(openOptions(path, { lockTimeoutMs: 10 }), {
     clock,
     entropy: countedEntropy(),
   });
@@ -120,15 +123,15 @@ describe("a file that lost its write-ahead log", () => {
   };
   /** Makes a database of outbox, and changes its journal mode as another tool may. */
   async function changed(path: string, sql = ""): Promise<string> {
-    await (await openStore(terms(path), seams())).close();
+    await (await openStore(openOptions(path), seams())).close();
     using db = new Database(path, { readwrite: true });
     db.run(`PRAGMA journal_mode = DELETE; ${sql}`);
     return path;
   }
   const opened = {
     run: async (path: string): Promise<unknown> =>
-      (await openStore(terms(path, { checkFileSystem: true }), seams())).close(),
-    migrate: async (path: string): Promise<unknown> => migrate(terms(path)),
+      (await openStore(openOptions(path, { checkFileSystem: true }), seams())).close(),
+    migrate: async (path: string): Promise<unknown> => migrate(openOptions(path)),
   };
 
   test.each(Object.entries(opened))("gets it again from %s", async (_, open) => {
@@ -154,13 +157,13 @@ describe("a file that lost its write-ahead log", () => {
   test("is opened to hand in, or to look, as it is", async () => {
     using dir = scratch();
     const path = await changed(dir.file("a.db"));
-    await (await openStore(terms(path), seams())).close();
+    await (await openStore(openOptions(path), seams())).close();
     const looks = {
       missing: "refuse",
       checkFileSystem: true,
       readOnly: true,
     } as const;
-    await (await openStore(terms(path, looks), seams())).close();
+    await (await openStore(openOptions(path, looks), seams())).close();
     expect(modeOf(path)).toBe("delete");
   });
 
@@ -172,10 +175,10 @@ describe("a file that lost its write-ahead log", () => {
     reader.query("SELECT count(*) FROM dispatch_outbox").get();
     // The test would time out if this waited for the reader.
     const store = await openStore(
-      terms(path, { checkFileSystem: true, lockTimeoutMs: 600_000 }),
+      openOptions(path, { checkFileSystem: true, lockTimeoutMs: 600_000 }),
       seams(),
     );
-    expect(await migrate(terms(path, { lockTimeoutMs: 600_000 }))).toBe("in use");
+    expect(await migrate(openOptions(path, { lockTimeoutMs: 600_000 }))).toBe("in use");
     reader.run("COMMIT");
     expect(modeOf(path)).toBe("delete");
     await sweep(store);

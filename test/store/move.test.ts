@@ -7,7 +7,7 @@ import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import fc from "fast-check";
 import type { Dispatch } from "../../src/core/dispatch.ts";
 import type { EnqueueRequest } from "../../src/core/request.ts";
-import { batchesOf, Transfer, type MoveTerms } from "../../src/store/move.ts";
+import { batchesOf, Transfer, type MoveOptions } from "../../src/store/move.ts";
 import type { Store } from "../../src/store/store.ts";
 import { createStore } from "../../src/store/sqlite/engine.ts";
 import { finish } from "../fixtures/store/changes.ts";
@@ -66,7 +66,7 @@ class World {
     return { db, path, store: createStore(db, path, { clock: this.clock, entropy: this.entropy }) };
   }
 
-  move(from: Place, into: Place, which: MoveTerms["which"] = {}, dryRun = false): Transfer {
+  move(from: Place, into: Place, which: MoveOptions["which"] = {}, dryRun = false): Transfer {
     const route = { from: from.path, into: into.path, name: into.path.slice(1, -".db".length) };
     return new Transfer(from.store, into.store, { route, which, actor: "anna", dryRun });
   }

@@ -49,7 +49,7 @@ async function crowd(path: string, seed: number): Promise<void> {
 }
 
 async function open(path: string): Promise<Store> {
-  const terms = {
+  const options = {
     path,
     missing: "refuse",
     createDirectory: false,
@@ -59,7 +59,7 @@ async function open(path: string): Promise<Store> {
     lockTimeoutMs: 1_000,
     uid: process.getuid?.() ?? 0,
   } as const;
-  return openStore(terms, { clock: { ...hostClock, now: () => NOW }, entropy: hostEntropy });
+  return openStore(options, { clock: { ...hostClock, now: () => NOW }, entropy: hostEntropy });
 }
 
 async function aroundOf(store: Store, rows: readonly Explainable[]): Promise<Around> {

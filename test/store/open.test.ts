@@ -21,7 +21,7 @@ import type { OpenOptions } from "../../src/store/sqlite/open.ts";
 import { installInto } from "../../src/store/sqlite/prepare.ts";
 import { SCHEMA_REVISION, SCHEMA_VERSION, TABLES } from "../../src/store/sqlite/version.ts";
 import { checkFileSystem } from "../../src/store/sqlite/file/file.ts";
-import { terms } from "../fixtures/store/terms.ts";
+import { openOptions } from "../fixtures/store/open_options.ts";
 import { count, enter, scratch, take, T0 } from "../fixtures/world.ts";
 import { errorWith, refusal } from "./refusal.ts";
 import { MIGRATIONS, SCHEMA } from "../../src/store/sqlite/schema.ts";
@@ -36,7 +36,7 @@ const open = (
   path: string,
   otherwise: Partial<OpenOptions> = {},
   steps?: readonly string[],
-): Promise<Database> => openDatabase(terms(path, otherwise), steps);
+): Promise<Database> => openDatabase(openOptions(path, otherwise), steps);
 
 /** Makes a file of another program. */
 function foreign(path: string, more = ""): string {
@@ -625,9 +625,9 @@ describe("install() in a program's own database", () => {
         db.run(sql === "" ? "DROP TABLE orders" : sql);
         const said = errorWith("no", encoding, "UTF-8");
         expect(await refusal(() => install(db))).toMatch(said);
-        expect(await refusal(() => installInto(terms(path)))).toMatch(said);
+        expect(await refusal(() => installInto(openOptions(path)))).toMatch(said);
       }
-      expect(await refusal(() => openDatabase(terms(path)))).toContain("requires UTF-8");
+      expect(await refusal(() => openDatabase(openOptions(path)))).toContain("requires UTF-8");
     },
   );
 
@@ -703,7 +703,7 @@ describe("installInto()", () => {
   test("adds the tables to a program's file, which the program and we can then use", async () => {
     using dir = scratch();
     const path = foreign(dir.file("shop.db"));
-    await installInto(terms(path, { missing: "refuse" }));
+    await installInto(openOptions(path, { missing: "refuse" }));
     const db = await open(path, { missing: "refuse" });
     enter(db);
     expect(db.query("PRAGMA journal_mode").values()).toEqual([["delete"]]);
@@ -716,7 +716,7 @@ describe("installInto()", () => {
     using db = new Database(path);
     installRevision(db, 1);
     for (const _ of ["older", "up to date"]) {
-      await installInto(terms(path));
+      await installInto(openOptions(path));
       expect(ownership(db)).toEqual({
         whose: "ours",
         version: SCHEMA_VERSION,
@@ -729,9 +729,11 @@ describe("installInto()", () => {
   test("refuses what is newer or missing", async () => {
     using dir = scratch();
     await ours(dir.file("b.db"), (db) => db.run("UPDATE dispatch_schema SET version = 99"));
-    expect(await refusal(() => installInto(terms(dir.file("b.db"))))).toStartWith("settings: ");
+    expect(await refusal(() => installInto(openOptions(dir.file("b.db"))))).toStartWith(
+      "settings: ",
+    );
     expect(
-      await refusal(() => installInto(terms(dir.file("c.db"), { missing: "refuse" }))),
+      await refusal(() => installInto(openOptions(dir.file("c.db"), { missing: "refuse" }))),
     ).toStartWith("no: no database at");
   });
 });
@@ -867,7 +869,7 @@ describe("an older or newer schema", () => {
   test("no copy is made of a program's file, which is its affair", async () => {
     using dir = scratch();
     const path = foreign(dir.file("shop.db"));
-    await installInto(terms(path));
+    await installInto(openOptions(path));
     await ours(path, undefined, steps);
     expect(readdirSync(dir.path)).toEqual(["shop.db"]);
   });

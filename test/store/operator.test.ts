@@ -245,13 +245,13 @@ describe("retry()", () => {
     const db = memory();
     MAKE.dead_letter(db);
     db.query("UPDATE dispatch_outbox SET expires_at = ?").run(expiry);
-    const terms = {
+    const options = {
       ...BY,
       ...(expiresAt === undefined ? {} : { expiresAt }),
       ...(dueAt === undefined ? {} : { dueAt }),
     };
-    expect(retry(db, { seq: 1 }, { ...terms, dryRun: true }).outcome).toBe(outcome);
-    expect(retry(db, { seq: 1 }, terms).outcome).toBe(outcome);
+    expect(retry(db, { seq: 1 }, { ...options, dryRun: true }).outcome).toBe(outcome);
+    expect(retry(db, { seq: 1 }, options).outcome).toBe(outcome);
     expect(row(db, 1)).toMatchObject({
       expires_at: after,
       status: outcome === "changed" ? "pending" : "dead_letter",

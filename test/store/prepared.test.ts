@@ -11,9 +11,9 @@ import type { Handle } from "../../src/store/sqlite/driver.ts";
 import { enqueue } from "../../src/store/sqlite/enqueue.ts";
 import { kindsToSearch } from "../../src/store/sqlite/kinds.ts";
 import { install } from "../../src/store/sqlite/migrate.ts";
-import { T0, terms } from "../fixtures/world.ts";
+import { T0, claimOptions } from "../fixtures/world.ts";
 
-const limits = terms(T0, { routeLimits: new Map([["ping", { perDestination: 9 }]]) });
+const limits = claimOptions(T0, { routeLimits: new Map([["ping", { perDestination: 9 }]]) });
 const CLAIMS: Record<string, (db: Handle, seq: number) => unknown> = {
   claimNext: (db) => claimNext(db, limits, hostEntropy.token()),
   claimThis: (db, seq) => claimThis(db, seq, limits, hostEntropy.token()),

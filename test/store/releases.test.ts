@@ -15,7 +15,7 @@ import { ownership } from "../../src/store/sqlite/file/ownership.ts";
 import { openDatabase } from "../fixtures/store/open.ts";
 import { schemaOf, SCHEMA_REVISION, SCHEMA_VERSION } from "../../src/store/sqlite/version.ts";
 import { settle } from "../../src/store/sqlite/settle.ts";
-import { terms as openTerms } from "../fixtures/store/terms.ts";
+import { openOptions as openOptions } from "../fixtures/store/open_options.ts";
 import { POLICY, row, scratch, T0, take } from "../fixtures/world.ts";
 import knownSums from "../../src/store/sqlite/schema/sums.json";
 import { installRevision } from "../fixtures/revisions.ts";
@@ -35,7 +35,7 @@ function rows(db: Database): unknown[] {
 describe.each(readdirSync(RELEASES))("the file of release %s", (release) => {
   async function forward(dir: { file(name: string): string }): Promise<Database> {
     copyFileSync(join(RELEASES, release, "outbox.db"), dir.file("outbox.db"));
-    return openDatabase(openTerms(dir.file("outbox.db")));
+    return openDatabase(openOptions(dir.file("outbox.db")));
   }
 
   test("is brought forward with every row as it was, and with caches that hold", async () => {
@@ -70,14 +70,14 @@ describe("the file of release 0.1.0", () => {
   test("is copied before it is changed", async () => {
     using dir = scratch();
     copyFileSync(join(RELEASES, "0.1.0", "outbox.db"), dir.file("outbox.db"));
-    (await openDatabase(openTerms(dir.file("outbox.db")))).close();
+    (await openDatabase(openOptions(dir.file("outbox.db")))).close();
     expect(existsSync(`${dir.file("outbox.db")}.schema-1.backup`)).toBe(true);
   });
 
   test("has a claim in flight, which its token settles; then its key goes on in order", async () => {
     using dir = scratch();
     copyFileSync(join(RELEASES, "0.1.0", "outbox.db"), dir.file("outbox.db"));
-    const db = await openDatabase(openTerms(dir.file("outbox.db")));
+    const db = await openDatabase(openOptions(dir.file("outbox.db")));
     const claim = row(db, 8);
     expect(claim).toMatchObject({
       status: "delivering",

@@ -4,15 +4,15 @@ import { statSync } from "node:fs";
 import type { Status } from "../../src/core/lifecycle.ts";
 import { breaches } from "./invariants.ts";
 import { openDatabase } from "../fixtures/store/open.ts";
-import { type RetentionTerms } from "../../src/store/delivery.ts";
-import { sweep, type SweepTerms } from "../../src/store/sqlite/retention.ts";
+import { type RetentionOptions } from "../../src/store/delivery.ts";
+import { sweep, type SweepOptions } from "../../src/store/sqlite/retention.ts";
 import { createStore } from "../../src/store/sqlite/engine.ts";
 import { beginNotice, noticeTopics } from "../../src/store/sqlite/notices.ts";
-import { terms } from "../fixtures/store/terms.ts";
+import { openOptions } from "../fixtures/store/open_options.ts";
 import { count, countedEntropy, enter, handClock, memory, scratch, T0 } from "../fixtures/world.ts";
 
 const DAY = 86_400;
-const WINDOWS: RetentionTerms = { deliveredS: 7 * DAY, deadLetterS: 30 * DAY, inboxS: 30 * DAY };
+const WINDOWS: RetentionOptions = { deliveredS: 7 * DAY, deadLetterS: 30 * DAY, inboxS: 30 * DAY };
 const isAlive = (holder: string): boolean => holder === "alive";
 /** Returns the holders of inbox entries that are no longer alive. */
 function unseenIn(db: Database): ReadonlySet<string> {
@@ -60,7 +60,7 @@ function ended(
  * @returns the number of batches
  */
 function whole(db: Database, windows = WINDOWS, now = T0): number {
-  let progress: SweepTerms["progress"] = null;
+  let progress: SweepOptions["progress"] = null;
   for (let batches = 1; ; batches++) {
     const swept = sweep(db, {
       windows,
@@ -250,7 +250,7 @@ describe("a sweep", () => {
   test("leaves a file that stops growing: later rows get the freed pages", async () => {
     using dir = scratch();
     const path = dir.file("a.db");
-    const db = await openDatabase(terms(path));
+    const db = await openDatabase(openOptions(path));
     db.run("PRAGMA synchronous = OFF");
     const clock = handClock();
     const store = createStore(db, path, { clock, entropy: countedEntropy() });

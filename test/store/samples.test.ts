@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import type { Outcome } from "../../src/core/dispatch.ts";
 import { checkRequest } from "../../src/core/request.ts";
-import type { SettleAndClaimTerms } from "../../src/store/delivery.ts";
+import type { SettleAndClaimOptions } from "../../src/store/delivery.ts";
 import { createStore } from "../../src/store/sqlite/engine.ts";
 import { sampled } from "../../src/store/sqlite/stats.ts";
 import type { Happened } from "../../src/store/view.ts";
@@ -30,7 +30,7 @@ function world() {
   /** Enqueues a message, and lets a runner send it with this outcome. */
   async function send(outcome: Outcome, who: 0 | 1 = 0): Promise<void> {
     const store = runners[who];
-    const terms: SettleAndClaimTerms = {
+    const options: SettleAndClaimOptions = {
       ...base,
       holder: `desk ${who} 1`,
       settle: [],
@@ -46,11 +46,11 @@ function world() {
     await store.enqueue([
       checkRequest({ kind: "ping", deliver_to: "seat-1", max_attempts: 1_000_000 }),
     ]);
-    const [claim] = (await store.settleAndClaim(terms)).taken;
+    const [claim] = (await store.settleAndClaim(options)).taken;
     if (claim === undefined) throw new Error("nothing was claimed");
     const policy = { ...POLICY, backoff: { baseMs: 1e12, maxMs: 1e12, jitter: 0 } };
     const settle = [{ claim, outcome, policy }];
-    await store.settleAndClaim({ ...terms, settle, claim: null });
+    await store.settleAndClaim({ ...options, settle, claim: null });
   }
   /** Lets a message expire. */
   async function expire(who: 0 | 1 = 0): Promise<void> {

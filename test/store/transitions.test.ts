@@ -5,7 +5,7 @@ import { type Move, moveAfter } from "../../src/core/transition.ts";
 import { claimNext } from "../../src/store/sqlite/claim.ts";
 import { ack } from "../../src/store/sqlite/acknowledge.ts";
 import { settle } from "../../src/store/sqlite/settle.ts";
-import { count, enter, memory, POLICY, row, T0, take, terms } from "../fixtures/world.ts";
+import { count, enter, memory, POLICY, row, T0, take, claimOptions } from "../fixtures/world.ts";
 
 const REPORT: Report = { exit: 0, signal: null, durationMs: 12, head: "said", tail: "" };
 const OK: Outcome = { kind: "ok", report: REPORT };
@@ -210,10 +210,10 @@ describe("the claim", () => {
     const db = memory();
     enter(db, { kind: "faulty", expires_at: T0 + 10 });
     enter(db, { kind: "fine" });
-    const terms = { kinds: new Map([["faulty", null]]) };
-    expect(take(db, T0, terms)).toMatchObject({ kind: "fine", status: "delivering" });
-    expect(take(db, T0, terms)).toBeNull();
-    expect(take(db, T0 + 10, terms)).toMatchObject({
+    const options = { kinds: new Map([["faulty", null]]) };
+    expect(take(db, T0, options)).toMatchObject({ kind: "fine", status: "delivering" });
+    expect(take(db, T0, options)).toBeNull();
+    expect(take(db, T0 + 10, options)).toMatchObject({
       kind: "faulty",
       status: "expired",
       attempt: 0,
@@ -225,8 +225,8 @@ describe("the claim", () => {
     enter(db, { kind: "unknown" });
     enter(db, { kind: "known" });
     enter(db, { kind: "unknown", expires_at: T0 - 1 });
-    const terms = { kinds: new Map([["known", 15]]), fallbackLeaseS: null };
-    expect([1, 2, 3].map(() => take(db, T0, terms)?.status ?? null)).toEqual([
+    const options = { kinds: new Map([["known", 15]]), fallbackLeaseS: null };
+    expect([1, 2, 3].map(() => take(db, T0, options)?.status ?? null)).toEqual([
       "expired",
       "delivering",
       null,
@@ -281,7 +281,7 @@ describe("the claim", () => {
     const db = memory();
     enter(db);
     const { lock_token } = claimed(db, T0);
-    expect(() => claimNext(db, terms(T0 + 15), lock_token ?? "")).toThrow(
+    expect(() => claimNext(db, claimOptions(T0 + 15), lock_token ?? "")).toThrow(
       "a claim needs a new lock token",
     );
   });

@@ -14,7 +14,7 @@ import { migrate } from "../../src/store/sqlite/prepare.ts";
 import { SCHEMA_REVISION, SCHEMA_VERSION } from "../../src/store/sqlite/version.ts";
 import { settle } from "../../src/store/sqlite/settle.ts";
 import { seqOf, STAGES, writeDatabase } from "../fixtures/store/stages.ts";
-import { terms } from "../fixtures/store/terms.ts";
+import { openOptions } from "../fixtures/store/open_options.ts";
 import { enter, POLICY, row, scratch, take, T0 } from "../fixtures/world.ts";
 import { MIGRATIONS } from "../../src/store/sqlite/schema.ts";
 import { SQLITE_REVISIONS } from "../fixtures/revisions.ts";
@@ -85,7 +85,7 @@ describe.each(OLDER)("a database of schema %d", (version) => {
     const columns = columnsOf(before);
     const rows = contents(before, columns);
     before.close();
-    const db = await openDatabase(terms(path));
+    const db = await openDatabase(openOptions(path));
     expect(ownership(db)).toEqual({
       whose: "ours",
       version: SCHEMA_VERSION,
@@ -101,7 +101,7 @@ describe.each(OLDER)("a database of schema %d", (version) => {
       `outbox.db.schema-${version}.backup`,
     ]);
     // `migrate` then finds nothing missing.
-    await migrate(terms(path));
+    await migrate(openOptions(path));
   });
 
   test("has the counters that it would have had from the beginning", () => {
@@ -123,7 +123,7 @@ describe.each(OLDER)("a database of schema %d", (version) => {
     const path = dir.file("outbox.db");
     writeFileSync(path, imageOf(version), { mode: 0o600 });
     copyFileSync(path, dir.file("kept.db"));
-    (await openDatabase(terms(path))).close();
+    (await openDatabase(openOptions(path))).close();
     const [copy, kept] = [`${path}.schema-${version}.backup`, dir.file("kept.db")].map(
       (name) => new Database(name, { readwrite: true }),
     );
@@ -189,7 +189,7 @@ test("a step that fails leaves the file as it was, with its copy beside it", asy
     "INSERT INTO main.dispatch_outbox (id) VALUES (1);",
   ]) {
     expect(
-      await openDatabase(terms(path), [...MIGRATIONS, step]).then(() => "opened", String),
+      await openDatabase(openOptions(path), [...MIGRATIONS, step]).then(() => "opened", String),
     ).toContain("Error");
     const db = new Database(path, { readwrite: true });
     expect(ownership(db)).toEqual({

@@ -11,7 +11,7 @@ import { ID } from "../cli/outbox.ts";
 import { sh, until, Workstation } from "../cli/running.ts";
 import { type DoorRow, MODES } from "../fixtures/store/door.ts";
 import { BODIES, REFUSED } from "../fixtures/store/door_cases.ts";
-import { terms } from "../fixtures/store/terms.ts";
+import { openOptions } from "../fixtures/store/open_options.ts";
 import { count, row, scratch } from "../fixtures/world.ts";
 
 setDefaultTimeout(60_000);
@@ -55,7 +55,7 @@ function answers(
 test("an older library refuses the same by the same names, in every conflict mode", async () => {
   using dir = scratch();
   const path = dir.file("a.db");
-  const db = await openDatabase(terms(path));
+  const db = await openDatabase(openOptions(path));
   const least = { kind: "ping", deliver_to: "seat-1" };
   const rows = MODES.flatMap((mode) =>
     REFUSED.map(([given]) => [mode, { ...least, ...given }] as const),
@@ -69,7 +69,7 @@ test("an older library refuses the same by the same names, in every conflict mod
 test("an older library takes and refuses the same bodies, and makes the same envelope", async () => {
   using dir = scratch();
   const path = dir.file("a.db");
-  const db = await openDatabase(terms(path));
+  const db = await openDatabase(openOptions(path));
   const kind = 'k"\\\u0001\u001f\u007f\n\u2028é😀/';
   const said = answers(
     path,

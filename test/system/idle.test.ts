@@ -35,10 +35,10 @@ function mark(line: string): string | null {
   const call = /^\d+ +(\w+)\((.*)/.exec(line);
   // ends of threads, ends of calls that were cut in two
   if (call === null || LOOKS.split(",").includes(call[1] ?? "")) return null;
-  const [, name = "", terms = ""] = call;
+  const [, name = "", options = ""] = call;
   if (/^(?:open|openat|openat2)$/.test(name))
-    return /O_(?:WRONLY|RDWR|CREAT|TRUNC)/.test(terms) ? line : null;
-  return /^\d+<(?:anon_inode|pipe|socket|UNIX)/.test(terms) ? null : line;
+    return /O_(?:WRONLY|RDWR|CREAT|TRUNC)/.test(options) ? line : null;
+  return /^\d+<(?:anon_inode|pipe|socket|UNIX)/.test(options) ? null : line;
 }
 
 /** Everything in the database's directory, shared memory included. */

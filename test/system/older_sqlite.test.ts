@@ -2,13 +2,13 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { openDatabase } from "../fixtures/store/open.ts";
 import { history, list } from "../../src/store/sqlite/read.ts";
-import { terms } from "../fixtures/store/terms.ts";
+import { openOptions } from "../fixtures/store/open_options.ts";
 import { enter, scratch } from "../fixtures/world.ts";
 
 test("Python's older SQLite opens, inserts into and updates an outbox file, and is held to the lifecycle", async () => {
   using dir = scratch();
   const path = dir.file("a.db");
-  const db = await openDatabase(terms(path));
+  const db = await openDatabase(openOptions(path));
   enter(db);
   const python = Bun.spawnSync([
     "python3",

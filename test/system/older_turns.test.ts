@@ -7,13 +7,13 @@ import { join } from "node:path";
 import { figures } from "../../src/store/sqlite/stats.ts";
 import { breaches } from "../store/invariants.ts";
 import { openDatabase } from "../fixtures/store/open.ts";
-import { terms } from "../fixtures/store/terms.ts";
+import { openOptions } from "../fixtures/store/open_options.ts";
 import { scratch } from "../fixtures/world.ts";
 
 test("Python's older SQLite enters keyed rows, holds, claims and deletes, and every cache and counter holds", async () => {
   using dir = scratch();
   const path = dir.file("a.db");
-  const db = await openDatabase(terms(path));
+  const db = await openDatabase(openOptions(path));
   const python = Bun.spawnSync([
     "python3",
     join(import.meta.dir, "../fixtures/system/older_turns.py"),

@@ -3,7 +3,7 @@
  * command and what must come of it.
  */
 import { clockAt } from "./clock.ts";
-import { BINARY, idsIn, type Site, type Terms } from "./site.ts";
+import { BINARY, idsIn, type Site, type Options } from "./site.ts";
 import {
   audited,
   count,
@@ -24,7 +24,7 @@ import {
 
 export interface Scenario {
   readonly name: string;
-  readonly terms?: Terms;
+  readonly options?: Options;
   prepare(site: Site): Promise<Stage>;
 }
 
@@ -126,7 +126,7 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   ...Object.entries({ 200: 0, 410: 78, 429: 75, 500: 1 }).map(([status, code]) => ({
     name: `run: the HTTP receiver answers ${status}`,
-    terms: { http: true, dispatch: { backoff: { base: "1m" } } },
+    options: { http: true, dispatch: { backoff: { base: "1m" } } },
     async prepare(site: Site) {
       const ids = await enqueued(site, 3);
       site.commandsEnd(code);
@@ -135,7 +135,7 @@ export const SCENARIOS: readonly Scenario[] = [
   })),
   {
     name: "run: what a killed runner left",
-    terms: { seconds: 30 },
+    options: { seconds: 30 },
     async prepare(site) {
       const ids = await enqueued(site, 2);
       const runner = Bun.spawn([BINARY, "run", "--once"], {

@@ -45,7 +45,7 @@ const LIMIT_MS = 60_000;
 const COMMAND =
   'echo "start $1 $2 $$" >> "$HOME/log"; [ "$3" = 0 ] || sleep "$3"; read -r how < "$HOME/how"; echo "end $1 $2 $$ $how" >> "$HOME/log"; exit "$how"';
 
-export interface Terms {
+export interface Options {
   /** Delivers over HTTP instead of through a command. */
   readonly http?: boolean;
   readonly seconds?: number;
@@ -73,9 +73,9 @@ export class Site {
    * A new one under a directory, with settings: base 0 makes failures due at once, circuits stay
    * out of the way.
    */
-  static make(under: string, terms: Terms = {}): Site {
+  static make(under: string, options: Options = {}): Site {
     const site = new Site(mkdtempSync(join(under, "site-")));
-    site.settings(terms);
+    site.settings(options);
     site.commandsEnd(0);
     return site;
   }
@@ -86,7 +86,7 @@ export class Site {
     maxAttempts = 3,
     settings = {},
     dispatch = {},
-  }: Terms): void {
+  }: Options): void {
     const directory = join(this.home, ".config/outbox");
     mkdirSync(directory, { recursive: true, mode: 0o700 });
     const notify_template = ["/bin/sh", "-c", COMMAND, "sh", "{id}", "{attempt}", String(seconds)];

@@ -9,7 +9,7 @@ import { clockAt } from "./clock.ts";
 import type { Change, Image } from "./disk.ts";
 import { type Move, movesOf, notesOf, type Promised, type Row, rowsOf, type Told } from "./laws.ts";
 import { type Event, eventsOf, recorded } from "./recording.ts";
-import { BINARY, idsIn, KEEPS, Site, type Terms } from "./site.ts";
+import { BINARY, idsIn, KEEPS, Site, type Options } from "./site.ts";
 
 /** One recorded command: arguments of outbox, or a line of sh that calls `outbox`. */
 export interface Step {
@@ -24,7 +24,7 @@ export interface Step {
 
 export interface Workload {
   readonly name: string;
-  readonly terms?: Terms;
+  readonly options?: Options;
   /** Its part of the images. */
   readonly share: number;
   /** Done before, unrecorded. */
@@ -110,7 +110,7 @@ export const WORKLOADS: readonly Workload[] = [
   {
     name: "acknowledged, and by operators",
     share: 2,
-    terms: { maxAttempts: 1 },
+    options: { maxAttempts: 1 },
     async before(site) {
       for (let at = 0; at < 3; at += 1) await site.done(ENQUEUE);
       site.commandsEnd(1);
@@ -146,7 +146,7 @@ export const WORKLOADS: readonly Workload[] = [
   {
     name: "a log that is copied into its database while it grows",
     share: 1,
-    terms: { dispatch: { concurrency: 2 } },
+    options: { dispatch: { concurrency: 2 } },
     before: async (site) =>
       void (await site.done(["enqueue", "--batch", "-"], { stdin: lines(90, 10) })),
     steps: () => [
@@ -161,7 +161,7 @@ export const WORKLOADS: readonly Workload[] = [
     name: "an older schema brought forward",
     share: 1,
     migrates: true,
-    terms: { settings: KEEPS },
+    options: { settings: KEEPS },
     async before(site) {
       mkdirSync(dirname(site.database), { recursive: true, mode: 0o700 });
       copyFileSync(join(import.meta.dir, "../fixtures/releases/0.1.0/outbox.db"), site.database);
@@ -172,7 +172,7 @@ export const WORKLOADS: readonly Workload[] = [
 
 /** Runs a workload and writes down what happened. @throws Error when the recording has a gap */
 export async function record(workload: Workload, scratch: string): Promise<Recording> {
-  const site = Site.make(scratch, workload.terms);
+  const site = Site.make(scratch, workload.options);
   try {
     await workload.before?.(site);
     const given = filesOf(site);

@@ -2,7 +2,7 @@
 import { parseArgs } from "node:util";
 import type { Io } from "../../src/cli/terminal/io.ts";
 import { hostClock } from "../../src/platform/host.ts";
-import type { Message, Messages, Overview, Terms } from "../../src/web/shapes.ts";
+import type { Message, Messages, Overview, Params } from "../../src/web/shapes.ts";
 import { messageView } from "../../src/web/views/message.ts";
 import { messagesView } from "../../src/web/views/messages.ts";
 import { overviewView } from "../../src/web/views/overview.ts";
@@ -41,7 +41,7 @@ export class Looking {
     return overviewView(this.reader, new URLSearchParams({ range }));
   }
 
-  messages(query: Terms | string = {}): Promise<Messages> {
+  messages(query: Params | string = {}): Promise<Messages> {
     return messagesView(this.reader, new URLSearchParams(query));
   }
 
@@ -50,7 +50,7 @@ export class Looking {
   }
 
   /** Returns the rows of all pages. */
-  async rows(query: Terms | string = {}): Promise<Messages["rows"]> {
+  async rows(query: Params | string = {}): Promise<Messages["rows"]> {
     const { rows, next, top } = await this.messages(query);
     if (next === null) return rows;
     const further = new URLSearchParams(query);

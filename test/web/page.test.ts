@@ -65,7 +65,7 @@ describe("stepping in", () => {
     ["to=a&since=1h", []],
   ])("the list of %j offers %j", (query, offered) => {
     const steps = stepsFor([...new URLSearchParams(query)]);
-    expect(steps.map(({ verb, terms }) => `${verb} ${queryOf(terms)}`)).toEqual(offered);
+    expect(steps.map(({ verb, params }) => `${verb} ${queryOf(params)}`)).toEqual(offered);
   });
 
   test.each([

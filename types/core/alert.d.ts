@@ -6,7 +6,7 @@ export declare const ALERT_KIND = "dead_letter";
 /** The final statuses that can cause an alert. */
 export declare const ALERT_EVENTS: readonly ["dead_letter", "expired"];
 export type AlertEvent = (typeof ALERT_EVENTS)[number];
-export interface AlertTerms {
+export interface AlertOptions {
     /** The destination of alerts. */
     readonly to: string;
     /** Only dead letters by default. */
@@ -22,7 +22,7 @@ export declare function alertEventOf({ reason_code: reason }: Dead): AlertEvent 
 /** Whether the expiry of this message needs attention: it is a revival ping, or it was tried. */
 export declare function isMissed(row: Pick<Dispatch, "kind" | "attempt" | "last_error">): boolean;
 /** An expiry counts only for a revival ping or after an attempt. Alerts never cause alerts. */
-export declare function needsAlert(ended: Dead, { on }: AlertTerms): boolean;
+export declare function needsAlert(ended: Dead, { on }: AlertOptions): boolean;
 /**
  * Makes both alerts of the hour in which a dispatch died. `first` is due at once and tells of this
  * death. `more` is due when the hour is over and says that others died, too. The caller enqueues
@@ -30,7 +30,7 @@ export declare function needsAlert(ended: Dead, { on }: AlertTerms): boolean;
  * alerts at most. Expiries have their own two, so that they cannot hide a dead letter.
  * @param now epoch seconds
  */
-export declare function alertsOf(dead: Dead, now: number, { to, maxAttempts, naming }: AlertTerms): {
+export declare function alertsOf(dead: Dead, now: number, { to, maxAttempts, naming }: AlertOptions): {
     readonly first: CheckedRequest;
     readonly more: CheckedRequest;
 };

@@ -30,7 +30,7 @@ export interface Move {
     readonly pauseS?: number;
 }
 /** The values that decide a move, besides the outcome. */
-export interface MoveTerms {
+export interface TransitionOptions {
     readonly claim: Claim;
     readonly policy: Policy;
     /** Epoch seconds. */
@@ -42,7 +42,7 @@ export interface MoveTerms {
 }
 /** Longest error that a row keeps, in characters (docs/transports.md#command-results). */
 export declare const LAST_ERROR_LIMIT = 2000;
-export declare function moveAfter(outcome: Outcome, terms: MoveTerms): Move;
+export declare function moveAfter(outcome: Outcome, options: TransitionOptions): Move;
 /** The move to report for a message that was replaced during its attempt, and is not sent again. */
 export declare function asReplaced(move: Move): Move;
 /** Cuts an error to LAST_ERROR_LIMIT characters, but never within a surrogate pair. */

@@ -10,7 +10,7 @@ export interface Fix {
     /**
      * The arguments of the operation: `id`, or filters by flag name. A flag without a value has "".
      */
-    readonly terms: Readonly<Record<string, string>>;
+    readonly params: Readonly<Record<string, string>>;
     /**
      * `runner`: starts or configures a runner. `list`: lists messages. `seen`: marks them as seen.
      */
@@ -24,17 +24,17 @@ type Labels = readonly [plain: string, named: (message: string) => string];
  * @param labels a plain label, if the name of the message can simply follow it
  * @example onMessage("Retry", "retry", 417, naming).command === "outbox retry 417"
  */
-export declare function onMessage(labels: string | Labels, verb: "retry" | "cancel", seq: number, naming: Naming, flags?: Fix["terms"]): Fix;
+export declare function onMessage(labels: string | Labels, verb: "retry" | "cancel", seq: number, naming: Naming, flags?: Fix["params"]): Fix;
 /**
  * @example byFilter("Resume", "resume", { to: "me" }, naming).command === "outbox resume --to me"
  */
-export declare function byFilter(label: string, verb: "retry" | "cancel" | "resume", terms: Fix["terms"], naming: Naming): Fix;
+export declare function byFilter(label: string, verb: "retry" | "cancel" | "resume", params: Fix["params"], naming: Naming): Fix;
 export declare function inShell(label: string, command: string, purpose?: Fix["purpose"]): Fix;
 /** @example flagsOf({ to: "my seat", all: "" }) === " --to 'my seat' --all" */
-export declare function flagsOf(terms: Fix["terms"]): string;
+export declare function flagsOf(params: Fix["params"]): string;
 /**
  * Returns the flags for a runner of a database. It needs the settings even with `--db`.
- * @param terms `configFlag`: ` --config FILE`, or empty
+ * @param options `configFlag`: ` --config FILE`, or empty
  */
 export declare function runnerFlags({ naming, configFlag, }: {
     readonly naming: Naming;

@@ -4,7 +4,7 @@ import type { Status } from "../core/lifecycle.js";
 import type { HoldScope, Selection } from "./view.js";
 import { OutboxError } from "../core/errors.js";
 /** Who makes a change, and whether to change nothing and only return what would happen. */
-export interface OperatorTerms {
+export interface OperationOptions {
     readonly actor: string;
     readonly dryRun: boolean;
     /** Also changes a leased dispatch, whose command may still be running. */
@@ -89,7 +89,7 @@ export declare function countRefused(refused: Tally["refused"]): number;
  * A change by filter. For a retry, `gapS` is the time between two due times. `expiresInS` counts
  * from the start of the change; null keeps the old expiries.
  */
-export interface ManyTerms {
+export interface ChangeManyOptions {
     readonly selection: Selection;
     /** Limits the change to the matches of a text search, by `seq`, oldest first. */
     readonly matches?: readonly number[];
@@ -136,7 +136,7 @@ export interface Operation {
     /** Also changes a leased dispatch. The outcome of its running attempt is then discarded. */
     readonly force?: boolean;
 }
-export interface RetryTerms extends Operation {
+export interface RetryRowOptions extends Operation {
     /**
      * When it is due again, epoch seconds; at once by default. By default, a dispatch that is due
      * already keeps its due time, and so its place before later ones.
@@ -145,30 +145,30 @@ export interface RetryTerms extends Operation {
     /** The new expiry, epoch seconds; null or absent keeps the old one. */
     readonly expiresAt?: number | null;
 }
-export interface PurgeTerms extends Operation {
+export interface PurgeRowOptions extends Operation {
     /** Deletes it even if its command is running or it is on its way to another database. */
     readonly force?: boolean;
 }
 /** The columns that decide whether a change is possible. */
 export type Operable = Pick<Dispatch, "seq" | "id" | "status" | "attempt" | "next_attempt_at" | "expires_at">;
 /** Turns the durations of a retry into times. */
-export declare function retryAt(now: number, { dueInS, expiresInS, ...terms }: OperatorTerms & {
+export declare function retryAt(now: number, { dueInS, expiresInS, ...options }: OperationOptions & {
     readonly dueInS: number;
     readonly expiresInS: number | null;
-}): RetryTerms;
-export declare function againstRetry(row: Operable, terms: RetryTerms): Objection | null;
+}): RetryRowOptions;
+export declare function againstRetry(row: Operable, options: RetryRowOptions): Objection | null;
 /**
  * @param isMoving whether it is on its way to another database. It may be there already, and would
  *   be sent from there.
  */
 export declare function againstCancel(row: Operable, { now, force }: Operation, isMoving: boolean): Objection | null;
-export declare function againstPurge(row: Operable, { now, force }: PurgeTerms, isMoving: boolean): Objection | null;
+export declare function againstPurge(row: Operable, { now, force }: PurgeRowOptions, isMoving: boolean): Objection | null;
 /** Whether it is claimed and its lease is not over, so that its command may be running. */
 export declare function isLive(row: Operable, now: number): boolean;
 export declare function againstAck(row: Pick<Dispatch, "status" | "ack_token">, token: string): AckOutcome | null;
 /** The error for a dispatch that a DELETE has left in its place. */
 export declare function keptByTrigger(seq: number): OutboxError;
-export interface ChangeTerms extends Omit<ManyTerms, "change"> {
+export interface ChangeBatchOptions extends Omit<ChangeManyOptions, "change"> {
     readonly change: Change;
 }
 /**
@@ -183,19 +183,21 @@ export interface Progress extends Tally {
     readonly auditId: number | null;
 }
 /** Turns the durations of a change into times. */
-export declare function changeAt(now: number, { change, ...terms }: ManyTerms): ChangeTerms;
+export declare function changeAt(now: number, { change, ...options }: ChangeManyOptions): ChangeBatchOptions;
 /** A selection that names its statuses. */
 export type Targeted = Selection & {
     readonly status: NonNullable<Selection["status"]>;
 };
-/** Applies the defaults of a verb. A retry skips withdrawn messages unless the filter names them. */
-export declare function targeted({ change, selection }: ChangeTerms | ManyTerms): Targeted;
+/**
+ * Applies the defaults of a verb. A retry skips withdrawn messages unless the filter names them.
+ */
+export declare function targeted({ change, selection }: ChangeBatchOptions | ChangeManyOptions): Targeted;
 export declare function noProgress(candidates: readonly number[], startedAt: number): Progress;
-/** Returns the terms for the next dispatch that changes. */
-export declare function nextTerms({ change, actor }: ChangeTerms, { changed, startedAt }: Progress, now: number): RetryTerms;
-export declare function against(change: Change, row: Operable, terms: RetryTerms, isMoving: boolean): Objection | null;
+/** Returns the options for the next dispatch that changes. */
+export declare function nextOptions({ change, actor }: ChangeBatchOptions, { changed, startedAt }: Progress, now: number): RetryRowOptions;
+export declare function against(change: Change, row: Operable, options: RetryRowOptions, isMoving: boolean): Objection | null;
 /** Counts a dispatch as refused, or without an objection as changed. */
 export declare function counted(progress: Progress, { status }: Operable, objection: Objection | null): Progress;
 /** Whether a batch has to write the audit row. A change that only refuses has none. */
 export declare function needsAudit(before: Progress, after: Progress): boolean;
-export declare function stepOf({ change }: ChangeTerms, progress: Progress): Step;
+export declare function stepOf({ change }: ChangeBatchOptions, progress: Progress): Step;

@@ -6,7 +6,7 @@ import { postgresClient } from "../../../src/store/open.ts";
 import { openClient } from "../../../src/store/postgres/open.ts";
 import { createStore } from "../../../src/store/postgres/engine.ts";
 import type { Store } from "../../../src/store/store.ts";
-import { passTerms, settlement } from "../../../test/fixtures/store/world.ts";
+import { passOptions, settlement } from "../../../test/fixtures/store/world.ts";
 import type { Lab } from "./lab.ts";
 
 export const BATCH = 8;
@@ -29,8 +29,8 @@ export class Ours implements Queue, AsyncDisposable {
 
   static async start(lab: Lab): Promise<Ours> {
     const path = await lab.database();
-    const terms = { path, missing: "make", lockTimeoutMs: 60_000 } as const;
-    const client = await openClient(await postgresClient(terms), terms.missing);
+    const options = { path, missing: "make", lockTimeoutMs: 60_000 } as const;
+    const client = await openClient(await postgresClient(options), options.missing);
     const store = createStore(client, { clock: hostClock, entropy: hostEntropy });
     return lab.keep(new Ours(store));
   }
@@ -57,14 +57,16 @@ export class Ours implements Queue, AsyncDisposable {
       inHand = await this.turn(inHand);
     }
     const rate = perSecond(done, began);
-    await this.store.settleAndClaim(passTerms({ settle: inHand.map((each) => settlement(each)) }));
+    await this.store.settleAndClaim(
+      passOptions({ settle: inHand.map((each) => settlement(each)) }),
+    );
     return rate;
   }
 
   /** Settles these as delivered, and claims the next ones. */
   async turn(delivered: readonly Dispatch[]): Promise<readonly Dispatch[]> {
     const { taken } = await this.store.settleAndClaim(
-      passTerms({
+      passOptions({
         circuit: { failures: 5, cooldownS: HOUR_S },
         settle: delivered.map((each) => settlement(each)),
         claim: {

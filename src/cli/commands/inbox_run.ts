@@ -11,7 +11,7 @@ import { readRef } from "../../core/ref.ts";
 import { consumerProblem, DEFAULT_CONSUMER } from "../../core/request.ts";
 import { inheritedEnv } from "../../core/template.ts";
 import {
-  type ForegroundTerms,
+  type ForegroundOptions,
   runForeground,
   type Signal,
 } from "../../transport/command/foreground.ts";
@@ -117,8 +117,8 @@ function consumerOf(args: Args): string {
 }
 
 /** Runs the user's command. Returns its exit code, or another one if it did not start. */
-async function runCommand(terms: ForegroundTerms, io: Io): Promise<number> {
-  const ran = await runForeground(terms);
+async function runCommand(options: ForegroundOptions, io: Io): Promise<number> {
+  const ran = await runForeground(options);
   switch (ran.kind) {
     case "ended":
       return ran.code;

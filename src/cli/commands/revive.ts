@@ -9,7 +9,11 @@ import { notUtf8 } from "../../app/values.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { inheritedOrigin } from "../../core/origin.ts";
 import { type CheckedRequest, checkRequest } from "../../core/request.ts";
-import { DEFAULT_REVIVAL_TTL_S, revivalRequests, type RevivalTerms } from "../../core/revival.ts";
+import {
+  DEFAULT_REVIVAL_TTL_S,
+  revivalRequests,
+  type RevivalRequestOptions,
+} from "../../core/revival.ts";
 import { policyFor } from "../../settings/settings.ts";
 import type { Args } from "../args/args.ts";
 import { type Arguments, handler } from "../args/command.ts";
@@ -112,7 +116,7 @@ export default defineCommand<Arguments>({
 async function run(args: Args, io: Io): Promise<number> {
   if (args.words.some((seat) => seat.includes("\ufffd")))
     throw notUtf8("a seat", "convert it to UTF-8");
-  const terms = {
+  const options = {
     resetEpoch: resetEpoch(args, io),
     ttlS: ttlS(args),
     text: freeText(args, "text", io),
@@ -120,9 +124,9 @@ async function run(args: Args, io: Io): Promise<number> {
     maxAttempts: maxAttempts(args),
     notBefore: startTime(args, io),
   };
-  checkExpiry(args, terms);
+  checkExpiry(args, options);
   const origin = inheritedOrigin(io.env);
-  const heartbeats = revivalRequests(args.words, terms);
+  const heartbeats = revivalRequests(args.words, options);
   const context = contextOf(args, io);
   const { settings } = await lenientSettings(context);
   const requests = heartbeats.map((heartbeat): CheckedRequest => {
@@ -133,7 +137,7 @@ async function run(args: Args, io: Io): Promise<number> {
     );
     return {
       ...checked,
-      ...relativeTimes(args, terms),
+      ...relativeTimes(args, options),
       replaces: args.on("replace") ? "seat" : undefined,
     };
   });
@@ -142,16 +146,19 @@ async function run(args: Args, io: Io): Promise<number> {
 }
 
 /** The times that were given as durations. A database server adds them to its own clock. */
-function relativeTimes(args: Args, terms: RevivalTerms): Partial<CheckedRequest> {
+function relativeTimes(args: Args, options: RevivalRequestOptions): Partial<CheckedRequest> {
   const resetInS = durationS(args, "reset-in");
   return {
-    delay_s: terms.notBefore === undefined ? resetInS : delayS(args),
-    expires_in_s: resetInS === undefined ? undefined : resetInS + terms.ttlS,
+    delay_s: options.notBefore === undefined ? resetInS : delayS(args),
+    expires_in_s: resetInS === undefined ? undefined : resetInS + options.ttlS,
   };
 }
 
 /** @throws OutboxError `usage` if the heartbeats would expire before their first attempt */
-function checkExpiry(args: Args, { resetEpoch: reset, ttlS, notBefore }: RevivalTerms): void {
+function checkExpiry(
+  args: Args,
+  { resetEpoch: reset, ttlS, notBefore }: RevivalRequestOptions,
+): void {
   if (notBefore === undefined || reset === 0 || reset + ttlS > notBefore) return;
   const start = args.text("delay") === undefined ? "not-before" : "delay";
   const flag = args.text("reset-in") === undefined ? "reset-epoch" : "reset-in";

@@ -122,8 +122,13 @@ function statusJson({ common }: StatusReport, source: SourceStatus | undefined):
       why,
       then,
       remedies: fixes
-        .filter(({ terms: { to = "" } }) => shownDestination(to) === to)
-        .map(({ label, command, verb, terms }) => ({ label, command, verb, terms })),
+        .filter(({ params: { to = "" } }) => shownDestination(to) === to)
+        .map(({ label, command, verb, params }) => ({
+          label,
+          command,
+          verb,
+          terms: params,
+        })),
     })),
     runner: source?.content?.deliverer ?? null,
     happened: source?.content?.happened ?? null,

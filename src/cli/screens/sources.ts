@@ -12,8 +12,8 @@ import { printNotes } from "./problem_text.ts";
 
 /**
  * Opens the databases, and closes them after the work.
- * @param terms `command`: the command that a hint repeats for a database that did not open. `told`:
- *   whether these errors are printed before the work or after it
+ * @param options `command`: the command that a hint repeats for a database that did not open.
+ *   `told`: whether these errors are printed before the work or after it
  * @returns the exit code of the work, or that of an I/O error if a source did not open
  * @throws OutboxError if no database can be opened
  */

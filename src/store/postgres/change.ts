@@ -14,21 +14,21 @@ import {
   against,
   againstAck,
   changeAt,
-  type ChangeTerms,
+  type ChangeBatchOptions,
   counted,
   destinationOf,
   keptByTrigger,
   type Many,
-  type ManyTerms,
+  type ChangeManyOptions,
   needsAudit,
-  nextTerms,
+  nextOptions,
   noProgress,
   type Operable,
   type Operation,
   type Progress,
-  type PurgeTerms,
+  type PurgeRowOptions,
   type Resumed,
-  type RetryTerms,
+  type RetryRowOptions,
   type Step,
   stepOf,
   targeted,
@@ -70,22 +70,22 @@ export async function targetOf(
 }
 
 /** Without `dueAt`, a cooldown of its destination ends, and the dispatch is the probe. */
-export async function retry(db: Queries, row: Dispatch, terms: RetryTerms): Promise<void> {
-  const first = terms.dueAt === undefined ? await dueAsProbe(db, row, terms.now) : null;
-  const times = first === null ? terms : { ...terms, dueAt: first };
-  await putBack(db, [{ ...row, ...times }], terms, "clear the error");
-  await record(db, [retryEntry(row, terms)], terms);
-  if (first !== null) await endCooldown(db, row.deliver_to, terms.now);
+export async function retry(db: Queries, row: Dispatch, options: RetryRowOptions): Promise<void> {
+  const first = options.dueAt === undefined ? await dueAsProbe(db, row, options.now) : null;
+  const times = first === null ? options : { ...options, dueAt: first };
+  await putBack(db, [{ ...row, ...times }], options, "clear the error");
+  await record(db, [retryEntry(row, options)], options);
+  if (first !== null) await endCooldown(db, row.deliver_to, options.now);
 }
 
-export async function cancel(db: Queries, row: Dispatch, terms: Operation): Promise<void> {
-  await cancelAll(db, [row.seq], terms);
-  await record(db, [cancelEntry(row, terms)], terms);
+export async function cancel(db: Queries, row: Dispatch, options: Operation): Promise<void> {
+  await cancelAll(db, [row.seq], options);
+  await record(db, [cancelEntry(row, options)], options);
 }
 
-export async function purge(db: Queries, row: Dispatch, terms: PurgeTerms): Promise<void> {
+export async function purge(db: Queries, row: Dispatch, options: PurgeRowOptions): Promise<void> {
   await remove(db, [row.seq]);
-  await record(db, [purgeEntry(row, terms.force === true)], terms);
+  await record(db, [purgeEntry(row, options.force === true)], options);
   await forgetDestinations(db, [row]);
 }
 
@@ -120,7 +120,7 @@ const BATCH = 1_000;
 
 export class ChangeByFilter implements Many {
   private readonly client: Client;
-  private readonly asked: ManyTerms;
+  private readonly asked: ChangeManyOptions;
   /** What is known to be committed; null until the candidates have been read. */
   private progress: Progress | null = null;
   /**
@@ -129,36 +129,40 @@ export class ChangeByFilter implements Many {
    */
   private inDoubt: { readonly progress: Progress; readonly entry: AuditEntry } | null = null;
 
-  constructor(client: Client, asked: ManyTerms) {
+  constructor(client: Client, asked: ChangeManyOptions) {
     this.client = client;
     this.asked = asked;
   }
 
   async next(): Promise<Step> {
     const before = (this.progress ??= await begin(this.client, this.asked));
-    const terms = changeAt(before.startedAt, this.asked);
-    this.progress = terms.dryRun
-      ? (await decide(this.client, terms, before, await this.client.now())).after
-      : await this.client.write((db) => this.changeBatch(db, terms, before));
+    const options = changeAt(before.startedAt, this.asked);
+    this.progress = options.dryRun
+      ? (await decide(this.client, options, before, await this.client.now())).after
+      : await this.client.write((db) => this.changeBatch(db, options, before));
     this.inDoubt = null;
-    return stepOf(terms, this.progress);
+    return stepOf(options, this.progress);
   }
 
-  private async changeBatch(db: Queries, terms: ChangeTerms, before: Progress): Promise<Progress> {
+  private async changeBatch(
+    db: Queries,
+    options: ChangeBatchOptions,
+    before: Progress,
+  ): Promise<Progress> {
     // A commit that is still on its way holds these locks, so the doubt ends here.
     const now = await lockDispatches(db, batchOf(before));
     const { inDoubt } = this;
     if (inDoubt !== null && (await isRecorded(db, inDoubt.progress.auditId, inDoubt.entry)))
       return inDoubt.progress;
 
-    const { after, rows } = await decide(db, terms, before, now);
+    const { after, rows } = await decide(db, options, before, now);
     if (!needsAudit(before, after)) return after;
-    const by = { now, actor: terms.actor, force: terms.change.force === true };
-    const entry = manyEntry(terms, after, now);
+    const by = { now, actor: options.actor, force: options.change.force === true };
+    const entry = manyEntry(options, after, now);
     if (after.auditId !== null) await amend(db, after.auditId, entry);
     const progress = { ...after, auditId: after.auditId ?? (await record(db, [entry], by)) };
-    if (terms.change.verb === "retry") await putBack(db, rows, by, "keep the error");
-    else if (terms.change.verb === "cancel") await cancelAll(db, seqsOf(rows), by);
+    if (options.change.verb === "retry") await putBack(db, rows, by, "keep the error");
+    else if (options.change.verb === "cancel") await cancelAll(db, seqsOf(rows), by);
     else {
       await remove(db, seqsOf(rows));
       await forgetDestinations(db, rows);
@@ -169,7 +173,7 @@ export class ChangeByFilter implements Many {
 }
 
 /** Reads the candidates once, so that the change ends even if new dispatches keep coming. */
-async function begin(db: Queries, asked: ManyTerms): Promise<Progress> {
+async function begin(db: Queries, asked: ChangeManyOptions): Promise<Progress> {
   const now = await db.now();
   if (asked.matches !== undefined) return noProgress(asked.matches, now);
   const { where, params } = whereOf(targeted(asked));
@@ -189,12 +193,12 @@ type Candidate = Operable & { readonly deliver_to: string; readonly is_moving: b
 /** Counts the candidates of the next batch that still match, and returns those to change. */
 async function decide(
   db: Queries,
-  terms: ChangeTerms,
+  options: ChangeBatchOptions,
   before: Progress,
   now: number,
 ): Promise<{ after: Progress; rows: (Candidate & Retried)[] }> {
   const seqs = batchOf(before);
-  const { where, params } = whereOf(targeted(terms));
+  const { where, params } = whereOf(targeted(options));
   // With IS TRUE, the planner cannot use the filter's index and read all matches for each batch.
   const matching = await db.all<Candidate>(
     `SELECT seq, id, deliver_to, status, attempt, next_attempt_at, expires_at,
@@ -205,11 +209,11 @@ async function decide(
   let after = { ...before, seen: before.seen + seqs.length };
   const rows = [];
   for (const row of matching) {
-    const own = nextTerms(terms, after, now);
-    const objection = against(terms.change, row, own, row.is_moving);
+    const own = nextOptions(options, after, now);
+    const objection = against(options.change, row, own, row.is_moving);
     after = counted(after, row, objection);
     if (objection !== null) continue;
-    if (terms.dryRun) terms.onWouldChange?.(row.deliver_to);
+    if (options.dryRun) options.onWouldChange?.(row.deliver_to);
     else rows.push({ ...row, ...own });
   }
   return { after, rows };
@@ -231,7 +235,7 @@ export function seqsOf(rows: readonly { readonly seq: number }[]): number[] {
 }
 
 /** A dispatch to put back, with its own times. */
-type Retried = Pick<Operable, "seq" | "status"> & Pick<RetryTerms, "dueAt" | "expiresAt">;
+type Retried = Pick<Operable, "seq" | "status"> & Pick<RetryRowOptions, "dueAt" | "expiresAt">;
 
 /**
  * Makes dispatches pending again, with all their attempts. They keep their places in their ordering
@@ -416,7 +420,7 @@ const OF_SCOPE = `(deliver_to, kind, ordering_key)
 export async function hold(
   db: Queries,
   scope: HoldScope,
-  terms: { readonly actor: string; readonly forS: number | null; readonly note: string | null },
+  options: { readonly actor: string; readonly forS: number | null; readonly note: string | null },
 ): Promise<Hold> {
   const now = await db.value<number>(`SELECT outbox.lock_holds()`);
   const begun = await db.get<Hold>(
@@ -434,10 +438,10 @@ export async function hold(
        WHERE NOT EXISTS (SELECT FROM changed)
        RETURNING *)
      SELECT * FROM changed UNION ALL SELECT * FROM added`,
-    { ...scope, ...terms, now },
+    { ...scope, ...options, now },
   );
   invariant(begun !== null, "a hold is either changed or added");
-  await record(db, [holdEntry(scope, begun)], { ...terms, now });
+  await record(db, [holdEntry(scope, begun)], { ...options, now });
   return begun;
 }
 

@@ -1,7 +1,7 @@
 /** What every call that claims sends to the server, and how it gets the dispatches. */
 import type { Entropy } from "../../core/clock.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
-import { claimGapS, type ClaimLimits, type SettleAndClaimTerms } from "../delivery.ts";
+import { claimGapS, type ClaimLimits, type SettleAndClaimOptions } from "../delivery.ts";
 import type { Queries } from "./queries.ts";
 import { WHOLE } from "./whole.ts";
 
@@ -11,11 +11,11 @@ export function newSeed(entropy: Entropy): string {
 }
 
 /** Returns an `outbox.claim_terms`. Without `at_most`, nothing is claimed. */
-export function claimTerms(
-  terms: Pick<SettleAndClaimTerms, "holder" | "circuit" | "dueBy" | "claim">,
+export function claimOptions(
+  options: Pick<SettleAndClaimOptions, "holder" | "circuit" | "dueBy" | "claim">,
   seed: string,
 ): object {
-  const { holder, circuit, dueBy, claim } = terms;
+  const { holder, circuit, dueBy, claim } = options;
   return {
     holder,
     seed,
@@ -30,12 +30,12 @@ export function claimTerms(
       fallback_s: claim.fallbackLeaseS,
       in_hand: claim.inHand,
       for_handlers: claim.forHandlers === true,
-      ...laneTerms(claim),
+      ...laneOptions(claim),
     }),
   };
 }
 
-function laneTerms({ routeLimits, skip = [] }: ClaimLimits): object {
+function laneOptions({ routeLimits, skip = [] }: ClaimLimits): object {
   const routes = [...(routeLimits ?? [])];
   const skipped = [...Map.groupBy(skip, ({ kind }) => kind)];
   return {

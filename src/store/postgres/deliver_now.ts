@@ -2,9 +2,9 @@
 import type { Entropy } from "../../core/clock.ts";
 import type { Answer } from "../../core/dispatch.ts";
 import type { CheckedRequest } from "../../core/request.ts";
-import type { EnqueueClaimedTerms, EnqueuedClaimed } from "../delivery.ts";
+import type { EnqueueClaimedOptions, EnqueuedClaimed } from "../delivery.ts";
 import { isCut, mayBeStored } from "./connection/ask_again.ts";
-import { claimTerms, dispatchesOf, newSeed, type Taken } from "./claim.ts";
+import { claimOptions, dispatchesOf, newSeed, type Taken } from "./claim.ts";
 import type { Client } from "./connection/client.ts";
 import { checkDedupSupport } from "./dedup.ts";
 import { toEnter } from "./enqueue.ts";
@@ -16,7 +16,7 @@ type Reply = Omit<EnqueuedClaimed, "claim"> & Pick<Taken, "dispatches">;
 export async function enqueueClaimed(
   db: Client,
   request: CheckedRequest | Answer,
-  { holder, circuit, leaseS, ...limits }: EnqueueClaimedTerms,
+  { holder, circuit, leaseS, ...limits }: EnqueueClaimedOptions,
   entropy: Entropy,
 ): Promise<EnqueuedClaimed> {
   const isStored = "seq" in request;
@@ -24,12 +24,12 @@ export async function enqueueClaimed(
   const entering = isStored ? null : jsonOf(toEnter(request, entropy));
   const seed = newSeed(entropy);
   const one = { ...limits, atMost: 1, kinds: new Map(), fallbackLeaseS: leaseS, inHand: [] };
-  const terms = jsonOf(claimTerms({ holder, circuit, dueBy: null, claim: one }, seed));
+  const options = jsonOf(claimOptions({ holder, circuit, dueBy: null, claim: one }, seed));
   const reply = isStored
-    ? claimStored(db, request, terms)
-    : db.value<Reply>(`SELECT outbox.enqueue_claimed($entering::jsonb, $terms::jsonb)`, {
+    ? claimStored(db, request, options)
+    : db.value<Reply>(`SELECT outbox.enqueue_claimed($entering::jsonb, $options::jsonb)`, {
         entering,
-        terms,
+        options,
       });
   const { answer, refusal, dispatches } = await reply.catch((error: unknown) => {
     throw isCut(error) ? mayBeStored(error) : error;

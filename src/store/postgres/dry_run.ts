@@ -4,8 +4,8 @@
  */
 import type { Entropy } from "../../core/clock.ts";
 import type { Settlement } from "../delivery.ts";
-import type { DryMove, DryRun, DryRunTerms, Left } from "../dry_run.ts";
-import { claimTerms } from "./claim.ts";
+import type { DryMove, DryRun, DryRunOptions, Left } from "../dry_run.ts";
+import { claimOptions } from "./claim.ts";
 import type { Client } from "./connection/client.ts";
 import { jsonOf, type Queries } from "./queries.ts";
 import { Claimant } from "./settle_and_claim.ts";
@@ -15,14 +15,14 @@ const AT_MOST = 1_000;
 
 type Result = Pick<DryMove, "seq" | "action" | "reason_code" | "error">;
 
-export function dryRun(client: Client, terms: DryRunTerms, entropy: Entropy): Promise<DryRun> {
+export function dryRun(client: Client, options: DryRunOptions, entropy: Entropy): Promise<DryRun> {
   return client.write(async (db) => {
     const dueBy = await db.now();
     await db.run(`SAVEPOINT dry_run`);
-    const moved = await play(db, terms, dueBy, entropy);
+    const moved = await play(db, options, dueBy, entropy);
     const isCut = moved.length > AT_MOST;
     const results = await resultsOf(db, moved.slice(0, AT_MOST));
-    const stays = isCut ? [] : await left(db, terms, dueBy);
+    const stays = isCut ? [] : await left(db, options, dueBy);
     await db.run(`ROLLBACK TO dry_run`);
     return { moves: await moves(db, results), left: stays, rolledBack: { atMost: AT_MOST, isCut } };
   });
@@ -31,31 +31,31 @@ export function dryRun(client: Client, terms: DryRunTerms, entropy: Entropy): Pr
 /** Claims and settles until nothing moves, or too much has. Returns the `seq` of what moved. */
 async function play(
   db: Queries,
-  terms: DryRunTerms,
+  options: DryRunOptions,
   dueBy: number,
   entropy: Entropy,
 ): Promise<readonly number[]> {
   const claimant = new Claimant(db, entropy);
-  const pass = { holder: HOLDER, circuit: terms.circuit, dueBy, renew: [] };
+  const pass = { holder: HOLDER, circuit: options.circuit, dueBy, renew: [] };
   const moved: number[] = [];
   let settle: readonly Settlement[] = [];
   for (;;) {
     const atMost = AT_MOST + 1 - moved.length;
-    const claim = atMost > 0 ? { ...withoutPaces(terms), atMost, inHand: moved } : null;
+    const claim = atMost > 0 ? { ...withoutPaces(options), atMost, inHand: moved } : null;
     const { taken } = await claimant.settleAndClaim({ ...pass, settle, claim });
     if (claim === null || (taken.length === 0 && !claimant.hasMore)) return moved;
     moved.push(...taken.map(({ seq }) => seq));
-    settle = taken.filter(({ status }) => status === "delivering").map(terms.settlementOf);
+    settle = taken.filter(({ status }) => status === "delivering").map(options.settlementOf);
   }
 }
 
 /** A drain waits for paces, so they do not change what it sends. */
-function withoutPaces(terms: DryRunTerms): DryRunTerms & { readonly paceS: 0 } {
-  const routes = [...(terms.routeLimits ?? [])];
+function withoutPaces(options: DryRunOptions): DryRunOptions & { readonly paceS: 0 } {
+  const routes = [...(options.routeLimits ?? [])];
   const routeLimits = new Map(
     routes.map(([kind, { perDestination }]) => [kind, { perDestination }]),
   );
-  return { ...terms, paceS: 0, routeLimits };
+  return { ...options, paceS: 0, routeLimits };
 }
 
 function resultsOf(
@@ -92,9 +92,9 @@ function moves(db: Queries, results: readonly Result[]): Promise<DryMove[]> {
 }
 
 /** Counts what stays, by cause. It asks once for each group that must share its cause. */
-async function left(db: Queries, terms: DryRunTerms, dueBy: number): Promise<readonly Left[]> {
-  const claim = { ...withoutPaces(terms), atMost: 1, inHand: [] };
-  const asked = claimTerms({ holder: HOLDER, circuit: terms.circuit, dueBy, claim }, "");
+async function left(db: Queries, options: DryRunOptions, dueBy: number): Promise<readonly Left[]> {
+  const claim = { ...withoutPaces(options), atMost: 1, inHand: [] };
+  const asked = claimOptions({ holder: HOLDER, circuit: options.circuit, dueBy, claim }, "");
   return db.all(
     `WITH open AS (
        SELECT seq, to_key, kind, ordering_key, moving_hold, status, actor,
@@ -112,7 +112,7 @@ async function left(db: Queries, terms: DryRunTerms, dueBy: number): Promise<rea
            THEN nullif(outbox.obstacle(t, o), 'expired') END AS why
        FROM alike a
        JOIN outbox.dispatch_outbox o USING (seq)
-       CROSS JOIN jsonb_populate_record(NULL::outbox.claim_terms, $terms::jsonb) t
+       CROSS JOIN jsonb_populate_record(NULL::outbox.claim_terms, $options::jsonb) t
      )
      SELECT why, sum(count)::bigint AS count,
        CASE WHEN why = 'no route' THEN kind END AS kind,
@@ -128,6 +128,6 @@ async function left(db: Queries, terms: DryRunTerms, dueBy: number): Promise<rea
      FROM stays s
      GROUP BY 1, 3, 4, 5, 6
      ORDER BY 1 NULLS FIRST, 3, 4, 5, 6`,
-    { dueBy, terms: jsonOf({ ...asked, now: await db.now() }) },
+    { dueBy, options: jsonOf({ ...asked, now: await db.now() }) },
   );
 }

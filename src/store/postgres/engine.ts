@@ -35,7 +35,7 @@ import {
   againstRetry,
   type Objection,
   type OperatorOutcome,
-  type OperatorTerms,
+  type OperationOptions,
   retryAt,
 } from "../operations.ts";
 import { ack, cancel, ChangeByFilter, hold, purge, resume, retry, targetOf } from "./change.ts";
@@ -72,17 +72,17 @@ function forRunners(db: Client, { clock, entropy }: StoreDeps): ForRunners {
   let passedMs: number | null = null;
   let snapshot: string | null = null;
   return {
-    settleAndClaim: async (terms) => {
+    settleAndClaim: async (options) => {
       await retention.foldIfDue();
       passedMs = clock.monotonicMs();
-      const passed = await unlessLocked(db, terms.settle, () => claimant.settleAndClaim(terms));
+      const passed = await unlessLocked(db, options.settle, () => claimant.settleAndClaim(options));
       retention.noteTaken(passed.taken.length);
-      if (terms.enter?.once === true && passed.taken.length === 0 && !passed.outdated)
-        await recordIdleRun(db, terms.holder, terms.enter);
+      if (options.enter?.once === true && passed.taken.length === 0 && !passed.outdated)
+        await recordIdleRun(db, options.holder, options.enter);
       return passed;
     },
-    enqueueClaimed: async (request, terms) => {
-      const enqueued = await enqueueClaimed(db, request, terms, entropy);
+    enqueueClaimed: async (request, options) => {
+      const enqueued = await enqueueClaimed(db, request, options, entropy);
       // Where no runner works, one of many such processes folds for all of them.
       if (enqueued.answer.seq % FOLD_EVERY === 0) retention.noteTaken(FOLD_EVERY);
       return enqueued;
@@ -123,9 +123,9 @@ function forReaders(client: Client, { entropy }: StoreDeps): ForReaders {
     moved: (selection, mark) => read((db) => moved(db, selection, mark)),
     waiting: () => read(waiting),
     names: (of) => read((db) => names(db, of)),
-    waitingGroups: async (terms) => {
+    waitingGroups: async (options) => {
       await foldBacklog(client);
-      return read((db) => waitingGroups(db, terms));
+      return read((db) => waitingGroups(db, options));
     },
     setBackS: () => read(setBackS),
     obstacles: (rows) => read((db) => obstacles(db, rows)),
@@ -136,8 +136,8 @@ function forReaders(client: Client, { entropy }: StoreDeps): ForReaders {
     lagCounters: () => read(lagCounters),
     samples: () => read(samples),
     runners: () => runners(client),
-    dryRun: async (terms) =>
-      dryRun(client, withoutKinds(terms, await handlerKinds(client)), entropy),
+    dryRun: async (options) =>
+      dryRun(client, withoutKinds(options, await handlerKinds(client)), entropy),
     holds: () => holds(client),
     circuits: (atMost) => openCircuits(client, atMost),
     failing: () => failing(client),
@@ -149,50 +149,50 @@ function forOperators(client: Client): ForOperators {
   return {
     seeDeaths: () => seeDeaths(client),
     ack: (ref, token) => client.write((db) => ack(db, ref, token)),
-    retry: (ref, terms) =>
-      changeOne(client, ref, terms, {
-        at: (now) => retryAt(now, terms),
+    retry: (ref, options) =>
+      changeOne(client, ref, options, {
+        at: (now) => retryAt(now, options),
         against: againstRetry,
         apply: retry,
       }),
-    cancel: (ref, terms) =>
-      changeOne(client, ref, terms, {
-        at: (now) => ({ ...terms, now }),
+    cancel: (ref, options) =>
+      changeOne(client, ref, options, {
+        at: (now) => ({ ...options, now }),
         against: againstCancel,
         apply: cancel,
       }),
-    purge: (ref, terms) =>
-      changeOne(client, ref, terms, {
-        at: (now) => ({ ...terms, now }),
+    purge: (ref, options) =>
+      changeOne(client, ref, options, {
+        at: (now) => ({ ...options, now }),
         against: againstPurge,
         apply: purge,
       }),
-    changeMany: (terms) => new ChangeByFilter(client, terms),
-    hold: (scope, terms) => client.write((db) => hold(db, scope, terms)),
+    changeMany: (options) => new ChangeByFilter(client, options),
+    hold: (scope, options) => client.write((db) => hold(db, scope, options)),
     resume: (scope, { actor }) => client.write((db) => resume(db, scope, actor)),
   };
 }
 
-interface Verb<Terms> {
-  /** Returns the terms at this time of the server. */
-  readonly at: (now: number) => Terms;
-  readonly against: (row: Dispatch, terms: Terms, isMoving: boolean) => Objection | null;
-  readonly apply: (db: Queries, row: Dispatch, terms: Terms) => Promise<void>;
+interface Verb<Options> {
+  /** Returns the options at this time of the server. */
+  readonly at: (now: number) => Options;
+  readonly against: (row: Dispatch, options: Options, isMoving: boolean) => Objection | null;
+  readonly apply: (db: Queries, row: Dispatch, options: Options) => Promise<void>;
 }
 
-function changeOne<Terms>(
+function changeOne<Options>(
   client: Client,
   ref: DispatchRef,
-  { dryRun }: OperatorTerms,
-  verb: Verb<Terms>,
+  { dryRun }: OperationOptions,
+  verb: Verb<Options>,
 ): Promise<OperatorOutcome> {
   const change = async (db: Queries): Promise<OperatorOutcome> => {
     const target = await targetOf(db, ref, { dryRun });
     if (target === null) return { outcome: "not_found" };
     const { row, isMoving, now } = target;
-    const terms = verb.at(now);
-    const objection = verb.against(row, terms, isMoving);
-    if (objection === null && !dryRun) await verb.apply(db, row, terms);
+    const options = verb.at(now);
+    const objection = verb.against(row, options, isMoving);
+    if (objection === null && !dryRun) await verb.apply(db, row, options);
     return { outcome: objection ?? "changed", row };
   };
   return dryRun ? change(client) : client.write(change);
@@ -210,19 +210,19 @@ function forMoves(client: Client, { entropy }: StoreDeps): ForMoves {
   let inDoubt: readonly Decided[] = [];
   return {
     movable: (which) => movable(client, which),
-    setAside: (seqs, terms) =>
-      (terms.dryRun ? read : write)(async (db) => {
-        const refused = await setAside(db, seqs, terms, entropy);
+    setAside: (seqs, options) =>
+      (options.dryRun ? read : write)(async (db) => {
+        const refused = await setAside(db, seqs, options, entropy);
         const leaving = seqs.filter((seq) => !refused.has(seq));
-        return { refused, moving: terms.dryRun ? await bySeqs(db, leaving) : [] };
+        return { refused, moving: options.dryRun ? await bySeqs(db, leaving) : [] };
       }),
     setAsideFor: (route) => read((db) => setAsideFor(db, route)),
-    takeIn: (moving, terms) =>
-      terms.dryRun
-        ? read((db) => foresee(db, moving, terms.route))
-        : write((db) => takeIn(db, moving, terms)),
-    letGo: async (decided, terms) => {
-      const own = await write(async (db) => (inDoubt = await letGo(db, decided, terms, inDoubt)));
+    takeIn: (moving, options) =>
+      options.dryRun
+        ? read((db) => foresee(db, moving, options.route))
+        : write((db) => takeIn(db, moving, options)),
+    letGo: async (decided, options) => {
+      const own = await write(async (db) => (inDoubt = await letGo(db, decided, options, inDoubt)));
       inDoubt = [];
       return own;
     },

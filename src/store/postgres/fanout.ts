@@ -18,7 +18,7 @@ export async function keyHolders(db: Queries, keys: readonly string[]): Promise<
   );
 }
 
-const TERMS = `jsonb_populate_record(NULL::outbox.claim_terms, $terms::jsonb)`;
+const OPTIONS = `jsonb_populate_record(NULL::outbox.claim_terms, $options::jsonb)`;
 
 /**
  * The claim of `outbox.enqueue_claimed`, for a message that is already stored.
@@ -30,20 +30,20 @@ export function claimStored(
   given: string,
 ): Promise<Omit<EnqueuedClaimed, "claim"> & Pick<Taken, "dispatches">> {
   return client.write(async (db) => {
-    const begin = `SELECT to_json(outbox.begin_claim(${TERMS}))::text`;
-    const terms = await db.value<string>(begin, { terms: given });
-    await db.run(`SELECT outbox.end_holds(t.now), outbox.apply_terms(t) FROM ${TERMS} t`, {
-      terms,
+    const begin = `SELECT to_json(outbox.begin_claim(${OPTIONS}))::text`;
+    const options = await db.value<string>(begin, { options: given });
+    await db.run(`SELECT outbox.end_holds(t.now), outbox.apply_terms(t) FROM ${OPTIONS} t`, {
+      options,
     });
-    const params = { terms, seq: answer.seq };
+    const params = { options, seq: answer.seq };
     const row = await db.get<Pick<EnqueuedClaimed, "refusal">>(
-      `SELECT outbox.obstacle(${TERMS}, o) AS refusal FROM outbox.dispatch_outbox o
+      `SELECT outbox.obstacle(${OPTIONS}, o) AS refusal FROM outbox.dispatch_outbox o
        WHERE seq = $seq::bigint AND status = 'pending' AND attempt = 0 FOR UPDATE SKIP LOCKED`,
       params,
     );
     const refusal = row === null ? "taken" : row.refusal;
     if (refusal === null)
-      await db.run(`SELECT outbox.claim(${TERMS}, ARRAY[$seq::bigint])`, params);
+      await db.run(`SELECT outbox.claim(${OPTIONS}, ARRAY[$seq::bigint])`, params);
     return { answer, refusal, dispatches: null };
   });
 }

@@ -27,7 +27,7 @@ export function createInbox(client: Client, { entropy }: StoreDeps): Inbox {
   };
 }
 
-interface BeginTerms {
+interface BeginOptions {
   readonly holder: string;
   /** The holder that the first try found, and whether its process lives. */
   readonly other: string | null;
@@ -38,7 +38,7 @@ interface BeginTerms {
  * Begins the work, or takes it over from `other`. The INSERT locks an entry that is in its way, so
  * the SELECT finds that entry unchanged.
  */
-function begin(client: Client, claim: InboxClaim, terms: BeginTerms): Promise<Begun> {
+function begin(client: Client, claim: InboxClaim, options: BeginOptions): Promise<Begun> {
   return client.write<Begun>(async (db) => {
     const written = await db.run(
       `INSERT INTO outbox.dispatch_inbox AS i (consumer, dispatch_id, begun_at, holder, token)
@@ -47,7 +47,7 @@ function begin(client: Client, claim: InboxClaim, terms: BeginTerms): Promise<Be
        SET begun_at = excluded.begun_at, holder = excluded.holder, token = excluded.token
        WHERE i.token = $token OR (i.holder = $other
          AND ($standing = 'gone' OR ($standing = 'unknown' AND outbox.may_take_over(i.begun_at))))`,
-      { ...claim, ...terms },
+      { ...claim, ...options },
     );
     if (written === 1) return { outcome: "begun", claim };
     return db.value(

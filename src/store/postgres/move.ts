@@ -11,7 +11,7 @@ import {
   dueOnArrival,
   fitting,
   isList,
-  type MoveTerms,
+  type MoveOptions,
   type Moving,
   type TransferRoute,
   sortOut,
@@ -50,7 +50,7 @@ export function movable(db: Queries, which: readonly number[] | Selection): Prom
 export async function setAside(
   db: Queries,
   seqs: readonly number[],
-  { route, actor, dryRun }: MoveTerms,
+  { route, actor, dryRun }: MoveOptions,
   entropy: Entropy,
 ): Promise<ReadonlyMap<number, StaysBecause>> {
   const now = await (dryRun ? db.now() : lockDispatches(db, seqs));
@@ -163,7 +163,7 @@ export async function bySeqs(db: Queries, seqs: readonly number[]): Promise<Movi
 export async function letGo(
   db: Queries,
   decided: readonly Decided[],
-  { route, actor }: Pick<MoveTerms, "route" | "actor">,
+  { route, actor }: Pick<MoveOptions, "route" | "actor">,
   inDoubt: readonly Decided[],
 ): Promise<Decided[]> {
   const seqs = seqsOf(decided);
@@ -206,7 +206,7 @@ async function release(db: Queries, seqs: readonly number[]): Promise<void> {
 export async function takeIn(
   db: Queries,
   moving: readonly Moving[],
-  { route, actor }: MoveTerms,
+  { route, actor }: MoveOptions,
 ): Promise<Decided[]> {
   const keys = moving.flatMap(({ row }) => row.ordering_key ?? []);
   await db.run(`SELECT outbox.lock_keys($keys::text[])`, { keys });

@@ -18,7 +18,7 @@ import {
   withFirsts,
   withOpenCircuit,
 } from "../obstacles.ts";
-import type { GroupTerms, Obstacles, WaitingGroup } from "../view.ts";
+import type { GroupOptions, Obstacles, WaitingGroup } from "../view.ts";
 import type { Queries } from "./queries.ts";
 import { holds, situated } from "./read.ts";
 import { countPending } from "./stats.ts";
@@ -124,7 +124,7 @@ const SHARED = `SELECT seq, next_attempt_at, updated_at, false AS follows, 0 AS 
   FROM named WHERE ordering_key IS NOT NULL
   WINDOW line AS (PARTITION BY ordering_key ORDER BY seq ROWS UNBOUNDED PRECEDING)`;
 
-export async function waitingGroups(db: Queries, terms: GroupTerms): Promise<WaitingGroup[]> {
+export async function waitingGroups(db: Queries, options: GroupOptions): Promise<WaitingGroup[]> {
   const isSampled = await isLarge(db);
   const rows = isSampled
     ? `seq = ANY (ARRAY(${sampleSql(DIALECT)}))`
@@ -146,7 +146,7 @@ export async function waitingGroups(db: Queries, terms: GroupTerms): Promise<Wai
      ORDER BY name LIKE 'key %' AND max(first_attempt) >= ${MANY_FAILURES} DESC,
        split_part(name, ' ', 1) IN ('key', 'paced'), count DESC, name
      LIMIT ${MOST_GROUPS}`,
-    { delegatedKinds: [], faultyDestinations: [], ...terms, now: await db.now() },
+    { delegatedKinds: [], faultyDestinations: [], ...options, now: await db.now() },
   );
   const seqs = groups.map(({ seq }) => seq);
   return withFirsts(groups, await rowsOf(db, seqs), isSampled);

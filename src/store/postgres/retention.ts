@@ -1,5 +1,5 @@
 /** Keeps the tables small: deletes what is old enough, and folds moves into the figures. */
-import type { RetentionTerms, Swept } from "../delivery.ts";
+import type { RetentionOptions, Swept } from "../delivery.ts";
 import type { Queries } from "./queries.ts";
 
 /** A runner folds after this many dispatches. Each has made about three moves. */
@@ -17,7 +17,7 @@ export class Retention {
   }
 
   /** @see ForRunners.sweep */
-  async sweep(kept: RetentionTerms, isAlive: (holder: string) => boolean): Promise<Swept> {
+  async sweep(kept: RetentionOptions, isAlive: (holder: string) => boolean): Promise<Swept> {
     // This comes first, so that an error in it loses no count.
     const hasMoreMoves = await this.fold();
     const holders = kept.inboxS === 0 ? [] : await this.oldHolders(kept.inboxS);

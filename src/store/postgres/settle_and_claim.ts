@@ -2,14 +2,14 @@
  * The pass of a runner. `outbox.settle_and_claim` does the work, so that hosts with different
  * programs claim by one rule. Waits travel as durations, because only the server's clock counts.
  */
-import { alertsOf, type AlertTerms, type Dead, needsAlert } from "../../core/alert.ts";
+import { alertsOf, type AlertOptions, type Dead, needsAlert } from "../../core/alert.ts";
 import type { Entropy } from "../../core/clock.ts";
 import { type Move, moveAfter } from "../../core/transition.ts";
 import {
   attemptMetadata,
   type CircuitChange,
   type Entering,
-  type SettleAndClaimTerms,
+  type SettleAndClaimOptions,
   type Settled,
   type SettledAndClaimed,
   type Settlement,
@@ -17,7 +17,7 @@ import {
   staysDue,
 } from "../delivery.ts";
 import { missingVersion } from "../schema_errors.ts";
-import { claimTerms, dispatchesOf, newSeed, type Taken } from "./claim.ts";
+import { claimOptions, dispatchesOf, newSeed, type Taken } from "./claim.ts";
 import { withFinalMoves } from "./dedup.ts";
 import { toEnter } from "./enqueue.ts";
 import { jsonOf, type Queries } from "./queries.ts";
@@ -90,37 +90,38 @@ export class Claimant {
   }
 
   /** If this throws, the outcomes may be written. Asking again is safe. */
-  async settleAndClaim(terms: SettleAndClaimTerms): Promise<SettledAndClaimed> {
+  async settleAndClaim(options: SettleAndClaimOptions): Promise<SettledAndClaimed> {
     const seed = newSeed(this.entropy);
     try {
-      return await this.pass(terms, seed);
+      return await this.pass(options, seed);
     } catch (error) {
-      if (terms.claim !== null && this.unanswered.size < MOST_UNANSWERED) this.unanswered.add(seed);
+      if (options.claim !== null && this.unanswered.size < MOST_UNANSWERED)
+        this.unanswered.add(seed);
       throw error;
     }
   }
 
-  private async pass(terms: SettleAndClaimTerms, seed: string): Promise<SettledAndClaimed> {
-    const feature = featureNeedingMigration(terms);
+  private async pass(options: SettleAndClaimOptions, seed: string): Promise<SettledAndClaimed> {
+    const feature = featureNeedingMigration(options);
     const isSupported = feature === null || (await hasRevision(this.db, "delivery"));
-    const decided = terms.settle.map((each) => ({
+    const decided = options.settle.map((each) => ({
       ...each,
       move: moveOf(each, this.entropy.random(), isSupported),
       waitsInPause:
-        isSupported && terms.dueBy !== null && isThrottled(each) && staysDue(each.outcome),
+        isSupported && options.dueBy !== null && isThrottled(each) && staysDue(each.outcome),
     }));
-    const { alerts } = terms;
+    const { alerts } = options;
     const dead = decided
       .flatMap(deathOf)
       .filter((each) => alerts != null && needsAlert(each, alerts));
-    const first = await this.call(terms, { seed, decided, dead });
+    const first = await this.call(options, { seed, decided, dead });
     let last = first;
     for (let calls = 1; calls < CALLS && last.has_more && last.taken.length === 0; calls += 1)
       last = await this.call(
-        { ...terms, renew: [] },
+        { ...options, renew: [] },
         { seed, decided: [], dead: last.dying ?? [] },
       );
-    const nextInS = last.has_more && terms.dueBy !== null ? 0 : last.next_in_pace_s;
+    const nextInS = last.has_more && options.dueBy !== null ? 0 : last.next_in_pace_s;
     return {
       settled: await withFinalMoves(
         this.db,
@@ -128,12 +129,12 @@ export class Claimant {
         decided.map((each, index) => ({
           result: first.results?.[index] ?? "lost",
           circuit: first.circuits?.[index] ?? null,
-          move: { ...each.move, nextAttemptAt: dueAtOf(each, first.settled_at, terms.dueBy) },
+          move: { ...each.move, nextAttemptAt: dueAtOf(each, first.settled_at, options.dueBy) },
         })),
       ),
       ...(decided.length > 0 && { settledAt: first.settled_at }),
       renewed: first.renewed ?? [],
-      taken: await dispatchesOf(this.db, last, { seed, holder: terms.holder }),
+      taken: await dispatchesOf(this.db, last, { seed, holder: options.holder }),
       nextInPaceMs: nextInS === null ? null : nextInS * 1_000,
       outdated: last.is_outdated === true,
       ...(!isSupported && { unsupported: feature }),
@@ -141,20 +142,20 @@ export class Claimant {
   }
 
   private async call(
-    terms: SettleAndClaimTerms,
+    options: SettleAndClaimOptions,
     work: { seed: string; decided: readonly Decided[]; dead: readonly Dead[] },
   ): Promise<Reply> {
     const call: Call = {
       version: SCHEMA_VERSION,
-      terms: claimTerms(terms, work.seed),
+      terms: claimOptions(options, work.seed),
       settle: work.decided.map(toSettle),
-      renew: terms.renew.map(({ seq, lockToken, leaseS }) => ({
+      renew: options.renew.map(({ seq, lockToken, leaseS }) => ({
         seq,
         token: lockToken,
         lease_s: leaseS,
       })),
-      alerts: terms.alerts == null ? null : await this.alertsFor(work.dead, terms.alerts),
-      enter: terms.enter ?? null,
+      alerts: options.alerts == null ? null : await this.alertsFor(work.dead, options.alerts),
+      enter: options.enter ?? null,
       unanswered: [...this.unanswered],
       walked_to: this.walkedTo,
       short_pause_s: SHORT_PAUSE_S,
@@ -163,7 +164,7 @@ export class Claimant {
       call: jsonOf(call),
     });
     if (reply.is_outdated === null) throw missingVersion(this.db.address ?? this.db.schema);
-    if (terms.claim !== null) {
+    if (options.claim !== null) {
       // This call has had the lock of all claims, so the earlier ones have ended.
       for (const seed of call.unanswered) this.unanswered.delete(seed);
       this.claimedAt = reply.claimed_at;
@@ -173,14 +174,14 @@ export class Claimant {
     return reply;
   }
 
-  private async alertsFor(dead: readonly Dead[], terms: AlertTerms): Promise<object> {
+  private async alertsFor(dead: readonly Dead[], options: AlertOptions): Promise<object> {
     // With the default events, an empty object lets the server skip alerts altogether.
-    const events = terms.on?.join() === "dead_letter" ? {} : { on: terms.on };
+    const events = options.on?.join() === "dead_letter" ? {} : { on: options.on };
     if (dead.length === 0) return events;
     const now = await this.db.now();
     const bySeq: object = Object.fromEntries(
       dead.map((each) => {
-        const { first, more } = alertsOf(each, now, terms);
+        const { first, more } = alertsOf(each, now, options);
         return [
           each.seq,
           { first: toEnter(first, this.entropy), more: toEnter(more, this.entropy) },
@@ -192,7 +193,7 @@ export class Claimant {
 }
 
 /** Names a feature of this pass that schema revision 1 ignores; null if there is none. */
-function featureNeedingMigration({ alerts, claim, settle }: SettleAndClaimTerms): string | null {
+function featureNeedingMigration({ alerts, claim, settle }: SettleAndClaimOptions): string | null {
   if (alerts?.on?.includes("expired")) return "alerts.on: expired";
   if (claim?.routeLimits?.size) return "pace or per_destination in a route";
   return settle.some(isThrottled) ? "pausing a rate-limited destination" : null;
@@ -204,11 +205,11 @@ function isThrottled({ outcome }: Pick<Settlement, "outcome">): boolean {
 
 /** Without pauses, a rate-limited attempt counts like any failure, and only its message waits. */
 function moveOf({ claim, outcome, policy }: Settlement, random: number, canPause: boolean): Move {
-  const terms = { claim: { ...claim, expires_at: null }, policy, now: 0, random };
-  if (outcome.kind !== "failed" || outcome.throttled !== true) return moveAfter(outcome, terms);
-  terms.claim.created_at -= claim.updated_at + outcome.report.durationMs / 1_000;
+  const options = { claim: { ...claim, expires_at: null }, policy, now: 0, random };
+  if (outcome.kind !== "failed" || outcome.throttled !== true) return moveAfter(outcome, options);
+  options.claim.created_at -= claim.updated_at + outcome.report.durationMs / 1_000;
   const retryAfterMs = (outcome.retryAfterMs ?? 0) > 0 ? outcome.retryAfterMs : null;
-  return moveAfter({ ...outcome, retryAfterMs, throttled: canPause }, terms);
+  return moveAfter({ ...outcome, retryAfterMs, throttled: canPause }, options);
 }
 
 /** Returns the due time that `outbox.settle` has written at this time. */

@@ -1,8 +1,10 @@
-/** Counts what a change by filter would do. A dry run decides row by row; this decides by groups. */
+/**
+ * Counts what a change by filter would do. A dry run decides row by row; this decides by groups.
+ */
 import { filtersIn } from "../../core/filters.ts";
 import type { Status } from "../../core/lifecycle.ts";
-import { against, changeAt, nextTerms, noProgress, targeted } from "../operations.ts";
-import type { Foreseen, ForeseeTerms } from "./search.ts";
+import { against, changeAt, nextOptions, noProgress, targeted } from "../operations.ts";
+import type { Foreseen, ForeseeOptions } from "./search.ts";
 import { BETWEEN, topBelow } from "./messages.ts";
 import { filterOf, measured, type Part, type Reach, statusesOf, type Tables } from "./tables.ts";
 import type { Selection } from "../view.ts";
@@ -21,15 +23,15 @@ interface Group {
 
 export async function foresee(
   tables: Tables,
-  { maySample = false, ...asked }: ForeseeTerms,
+  { maySample = false, ...asked }: ForeseeOptions,
   reach: Reach,
   pause?: () => Promise<void>,
 ): Promise<Foreseen> {
   const now = await tables.now();
-  const terms = changeAt(now, { ...asked, actor: "", dryRun: true });
-  const selection = targeted(terms);
+  const options = changeAt(now, { ...asked, actor: "", dryRun: true });
+  const selection = targeted(options);
   const start = noProgress([], now);
-  const own = nextTerms(terms, start, now);
+  const own = nextOptions(options, start, now);
   const refused = { ...start.refused };
   const changed = new Map<string, number>();
   const add = (to: string, n: number): void => void changed.set(to, (changed.get(to) ?? 0) + n);
@@ -37,7 +39,7 @@ export async function foresee(
   let unread = 0;
   for (const status of statusesOf(selection)) {
     const sample =
-      maySample && terms.change.verb === "purge"
+      maySample && options.change.verb === "purge"
         ? await sampleOfPurge(tables, status, selection, reach)
         : null;
     if (sample === null) toRead.push(status);
@@ -50,7 +52,7 @@ export async function foresee(
     for (const { deliver_to, lease_ends_at, n, isLate, isMoving } of groups.flatMap(split)) {
       const times = { next_attempt_at: lease_ends_at, expires_at: isLate ? now : null };
       const typical = { seq: 0, id: "", attempt: 0, status: part.status, ...times };
-      const objection = against(terms.change, typical, own, isMoving);
+      const objection = against(options.change, typical, own, isMoving);
       if (objection === null) add(deliver_to, n);
       else refused[objection] += n;
     }

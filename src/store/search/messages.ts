@@ -3,7 +3,7 @@ import { isWithdrawn } from "../operations.ts";
 import { filtersIn } from "../../core/filters.ts";
 import { type Status, STATUSES } from "../../core/lifecycle.ts";
 import { LISTED } from "../columns.ts";
-import type { Count, Searched, SearchTerms } from "./search.ts";
+import type { Count, Searched, SearchOptions } from "./search.ts";
 import { filterOf, measured, type Reach, statusesOf, type Tables } from "./tables.ts";
 import type { Selection } from "../view.ts";
 
@@ -19,10 +19,14 @@ export async function topBelow(tables: Tables, seq: number | null): Promise<numb
 }
 
 /** Tries the newest rows, then the indexes. If those lead to too many rows, it walks on a while. */
-export async function search(tables: Tables, terms: SearchTerms, reach: Reach): Promise<Searched> {
-  const { selection, limit } = terms;
+export async function search(
+  tables: Tables,
+  options: SearchOptions,
+  reach: Reach,
+): Promise<Searched> {
+  const { selection, limit } = options;
   const { where, params } = filterOf(tables, selection);
-  const high = await topBelow(tables, terms.after);
+  const high = await topBelow(tables, options.after);
   const page = `ORDER BY seq DESC LIMIT CAST($limit AS bigint)`;
   const walk = async (length: number): Promise<Searched> => {
     const low = high - length + 1;

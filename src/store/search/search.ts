@@ -6,12 +6,12 @@
 import type { Missed } from "../../diagnostics/problems.ts";
 import type { Situation } from "../../diagnostics/explain.ts";
 import type { Status } from "../../core/lifecycle.ts";
-import type { ManyTerms, Tally } from "../operations.ts";
+import type { ChangeManyOptions, Tally } from "../operations.ts";
 import type { Listed, Page, Selection } from "../view.ts";
 
 export interface Survey {
   /** Returns the newest dispatches of a selection. */
-  search(terms: SearchTerms): Promise<Searched>;
+  search(options: SearchOptions): Promise<Searched>;
   /** Reads one step of a content search. */
   scan(options: ScanOptions): Promise<ScanStep>;
   /** With `head`, long payloads are cut off. */
@@ -25,7 +25,7 @@ export interface Survey {
   /** Counts the dispatches of a selection that have a higher `seq`. */
   newer(selection: Selection, than: number): Promise<Count>;
   /** Returns the destinations with unfinished or recent dispatches, the most waiting first. */
-  destinations(terms: {
+  destinations(options: {
     readonly withinS: number;
     readonly atMost: number;
   }): Promise<readonly Traffic[]>;
@@ -34,7 +34,7 @@ export interface Survey {
    * to be due at once.
    * @param pause called between its steps; it may throw to end the count
    */
-  foresee(terms: ForeseeTerms, pause?: () => Promise<void>): Promise<Foreseen>;
+  foresee(options: ForeseeOptions, pause?: () => Promise<void>): Promise<Foreseen>;
   /** Returns the dead letter that died last of each reason. */
   deadExamples(): Promise<readonly DeadExample[]>;
   /**
@@ -58,7 +58,7 @@ export interface Arrivals {
   readonly count: number;
 }
 
-export interface SearchTerms {
+export interface SearchOptions {
   readonly selection: Selection;
   /** The most rows; at least 1. */
   readonly limit: number;
@@ -116,7 +116,7 @@ export interface Traffic {
   readonly delay_s: number | null;
 }
 
-export interface ForeseeTerms extends Pick<ManyTerms, "selection" | "change"> {
+export interface ForeseeOptions extends Pick<ChangeManyOptions, "selection" | "change"> {
   /** Whether dispatches may stay unread if counters tell their number. */
   readonly maySample?: boolean;
 }

@@ -13,16 +13,16 @@ export type WithTables = <T>(body: (tables: Tables) => Promise<T>) => Promise<T>
 
 export function surveyOver(read: WithTables, reach = REACH): Survey {
   return {
-    search: (terms) => read((tables) => search(tables, terms, reach)),
+    search: (options) => read((tables) => search(tables, options, reach)),
     scan: (options) => read((tables) => scan(tables, options, reach)),
     contents: (seqs, extent) => read((tables) => contents(tables, seqs, extent)),
     listed: (seqs) => read((tables) => listed(tables, seqs)),
     counts: (selection) => read((tables) => counts(tables, selection, reach)),
     top: () => read((tables) => topBelow(tables, null)),
     newer: (selection, than) => read((tables) => newer(tables, selection, than, reach)),
-    destinations: (terms) => read((tables) => destinations(tables, terms, reach)),
+    destinations: (options) => read((tables) => destinations(tables, options, reach)),
     arrivals: (period) => read((tables) => arrivals(tables, period)),
-    foresee: (terms, pause) => read((tables) => foresee(tables, terms, reach, pause)),
+    foresee: (options, pause) => read((tables) => foresee(tables, options, reach, pause)),
     deadExamples: () => read(deadExamples),
     missed: (since) => read((tables) => missedSince(tables, since)),
     shifts: () =>

@@ -6,7 +6,7 @@ import {
   ALERT_EVENTS,
   alertEventOf,
   alertsOf,
-  type AlertTerms,
+  type AlertOptions,
   type Dead,
   needsAlert,
 } from "../../core/alert.ts";
@@ -35,19 +35,19 @@ export function diedOf(
 export function enterAlerts(
   db: Handle,
   dead: readonly Dead[],
-  { terms, dueBy }: { readonly terms: AlertTerms; readonly dueBy: number | null },
+  { options, dueBy }: { readonly options: AlertOptions; readonly dueBy: number | null },
   { clock, entropy }: SettleAndClaimDeps,
 ): void {
   // There are at most two alerts an hour for each event, so two dispatches are enough.
   const told = ALERT_EVENTS.flatMap((event) =>
-    dead.filter((each) => alertEventOf(each) === event && needsAlert(each, terms)).slice(0, 2),
+    dead.filter((each) => alertEventOf(each) === event && needsAlert(each, options)).slice(0, 2),
   );
   if (told.length === 0) return;
   db.run("SAVEPOINT dispatch_alert");
   try {
     for (const each of told) {
       const now = clock.now();
-      const { first, more } = alertsOf(each, now, terms);
+      const { first, more } = alertsOf(each, now, options);
       const { outcome } = enqueue(db, first, now, entropy, dueBy ?? now);
       if (outcome === "duplicate") enqueue(db, more, now, entropy);
     }

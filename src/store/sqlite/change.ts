@@ -10,21 +10,21 @@ import {
   againstPurge,
   againstRetry,
   changeAt,
-  type ChangeTerms,
+  type ChangeBatchOptions,
   counted,
   isLive,
   keptByTrigger,
   type Many,
-  type ManyTerms,
+  type ChangeManyOptions,
   needsAudit,
-  nextTerms,
+  nextOptions,
   noProgress,
   type Operable,
   type Operation,
   type OperatorOutcome,
   type Progress,
-  type PurgeTerms,
-  type RetryTerms,
+  type PurgeRowOptions,
+  type RetryRowOptions,
   stepOf,
   storedStatus,
   type Targeted,
@@ -43,15 +43,15 @@ import type { Status } from "../../core/lifecycle.ts";
  * (docs/operations.md). It keeps its place in its ordering key. If its destination
  * has a cooldown, this ends, and the dispatch is the probe. With `dueAt` the cooldown stays.
  */
-export function retry(db: Handle, ref: DispatchRef, terms: RetryTerms): OperatorOutcome {
+export function retry(db: Handle, ref: DispatchRef, options: RetryRowOptions): OperatorOutcome {
   const row = byRef(db, ref);
   if (row === null) return { outcome: "not_found" };
-  const objection = againstRetry(row, terms);
+  const objection = againstRetry(row, options);
   if (objection !== null) return { outcome: objection, row };
-  if (terms.dryRun === true) return { outcome: "changed", row };
-  const first = terms.dueAt === undefined ? becomeProbe(db, row, terms.now) : null;
-  putBack(db, row, first === null ? terms : { ...terms, dueAt: first }, "clear the error");
-  record(db, retryEntry(row, terms), terms);
+  if (options.dryRun === true) return { outcome: "changed", row };
+  const first = options.dueAt === undefined ? becomeProbe(db, row, options.now) : null;
+  putBack(db, row, first === null ? options : { ...options, dueAt: first }, "clear the error");
+  record(db, retryEntry(row, options), options);
   return { outcome: "changed", row };
 }
 
@@ -62,11 +62,11 @@ export function retry(db: Handle, ref: DispatchRef, terms: RetryTerms): Operator
 export function putBack(
   db: Handle,
   row: Operable,
-  terms: RetryTerms,
+  options: RetryRowOptions,
   error: "clear the error" | "keep the error",
 ): void {
   // The lifecycle cannot reset the attempts of a claimed dispatch. So it first expires.
-  if (row.status === "delivering") end(db, row, terms);
+  if (row.status === "delivering") end(db, row, options);
   statement(
     db,
     `UPDATE main.dispatch_outbox
@@ -84,11 +84,11 @@ export function putBack(
      WHERE seq = $seq AND status IN ('pending', 'dead_letter', 'expired')`,
   ).run({
     seq: row.seq,
-    due: terms.dueAt ?? null,
-    expires: terms.expiresAt ?? row.expires_at,
+    due: options.dueAt ?? null,
+    expires: options.expiresAt ?? row.expires_at,
     keep: error === "keep the error" ? 1 : 0,
-    now: terms.now,
-    actor: terms.actor,
+    now: options.now,
+    actor: options.actor,
   });
 }
 
@@ -118,23 +118,23 @@ function becomeProbe(db: Handle, { seq, deliver_to }: Dispatch, now: number): nu
 }
 
 /** Ends a pending dispatch, or one whose runner vanished, as expired. */
-export function cancel(db: Handle, ref: DispatchRef, terms: Operation): OperatorOutcome {
+export function cancel(db: Handle, ref: DispatchRef, options: Operation): OperatorOutcome {
   const row = byRef(db, ref);
   if (row === null) return { outcome: "not_found" };
-  const objection = againstCancel(row, terms, isMoving(db, row));
+  const objection = againstCancel(row, options, isMoving(db, row));
   if (objection !== null) return { outcome: objection, row };
-  if (terms.dryRun === true) return { outcome: "changed", row };
-  end(db, row, terms);
-  record(db, cancelEntry(row, terms), terms);
+  if (options.dryRun === true) return { outcome: "changed", row };
+  end(db, row, options);
+  record(db, cancelEntry(row, options), options);
   return { outcome: "changed", row };
 }
 
-function end(db: Handle, row: Operable, terms: Operation): void {
+function end(db: Handle, row: Operable, options: Operation): void {
   // The lifecycle trigger rejects the transition while the lease lasts.
-  if (terms.force === true && isLive(row, terms.now))
+  if (options.force === true && isLive(row, options.now))
     statement(db, `UPDATE main.dispatch_outbox SET next_attempt_at = $now WHERE seq = $seq`).run({
       seq: row.seq,
-      now: terms.now,
+      now: options.now,
     });
   statement(
     db,
@@ -145,22 +145,22 @@ function end(db: Handle, row: Operable, terms: Operation): void {
        metadata = json_object('attempt', attempt)
      WHERE seq = $seq
        AND (status = 'pending' OR (status = 'delivering' AND next_attempt_at <= $now))`,
-  ).run({ seq: row.seq, now: terms.now, actor: terms.actor });
+  ).run({ seq: row.seq, now: options.now, actor: options.actor });
 }
 
 /**
  * Deletes a dispatch and its history, so that its dedup key is free again. If nothing else waits
  * for its destination, that is forgotten too. The audit row stays.
  */
-export function purge(db: Handle, ref: DispatchRef, terms: PurgeTerms): OperatorOutcome {
+export function purge(db: Handle, ref: DispatchRef, options: PurgeRowOptions): OperatorOutcome {
   const row = byRef(db, ref);
   if (row === null) return { outcome: "not_found" };
-  const objection = againstPurge(row, terms, isMoving(db, row));
+  const objection = againstPurge(row, options, isMoving(db, row));
   if (objection !== null) return { outcome: objection, row };
-  if (terms.dryRun === true) return { outcome: "changed", row };
+  if (options.dryRun === true) return { outcome: "changed", row };
   removeDispatch(db, row);
   forgetDestinations(db, [row.deliver_to]);
-  record(db, purgeEntry(row, terms.force === true), terms);
+  record(db, purgeEntry(row, options.force === true), options);
   return { outcome: "changed", row };
 }
 
@@ -235,8 +235,8 @@ interface Seams {
 /** How long a batch may work. With its commit it keeps others from writing for some 50 ms. */
 const BATCH_MS = 30;
 
-export function many(db: Handle, asked: ManyTerms, { clock, read, write }: Seams): Many {
-  let terms: ChangeTerms | null = null;
+export function many(db: Handle, asked: ChangeManyOptions, { clock, read, write }: Seams): Many {
+  let options: ChangeBatchOptions | null = null;
   let progress: Progress | null = null;
   const moment = (): { now: number; isLate: () => boolean } => {
     const began = clock.monotonicMs();
@@ -244,7 +244,7 @@ export function many(db: Handle, asked: ManyTerms, { clock, read, write }: Seams
   };
   return {
     async next() {
-      const own = (terms ??= changeAt(clock.now(), asked));
+      const own = (options ??= changeAt(clock.now(), asked));
       let now = progress ?? (await read(() => begin(db, own, clock.now())));
       if (own.dryRun) now = await read(() => go(db, own, now, moment()));
       else {
@@ -342,8 +342,8 @@ interface Moment {
 const PAGE = 64;
 
 /** Finds the candidates. Only reads. */
-function begin(db: Handle, terms: ChangeTerms, now: number): Progress {
-  return noProgress(terms.matches ?? candidates(db, targeted(terms)), now);
+function begin(db: Handle, options: ChangeBatchOptions, now: number): Progress {
+  return noProgress(options.matches ?? candidates(db, targeted(options)), now);
 }
 
 /**
@@ -353,21 +353,26 @@ function begin(db: Handle, terms: ChangeTerms, now: number): Progress {
  */
 function skip(
   db: Handle,
-  terms: ChangeTerms,
+  options: ChangeBatchOptions,
   progress: Progress,
   { isLate }: Moment,
 ): { progress: Progress; found: boolean } {
   for (let { seen } = progress; ; seen += PAGE) {
     const page = progress.candidates.slice(seen, seen + PAGE);
-    const found = matching(db, terms, page).length > 0;
+    const found = matching(db, options, page).length > 0;
     if (found || page.length === 0 || isLate())
       return { progress: { ...progress, seen: found ? seen : seen + page.length }, found };
   }
 }
 
 /** Changes one batch in the caller's transaction. A dry run only counts what would change. */
-function go(db: Handle, terms: ChangeTerms, progress: Progress, { now, isLate }: Moment): Progress {
-  const { change, dryRun, actor } = terms;
+function go(
+  db: Handle,
+  options: ChangeBatchOptions,
+  progress: Progress,
+  { now, isLate }: Moment,
+): Progress {
+  const { change, dryRun, actor } = options;
   let next = progress;
   let { seen } = progress;
   /** The destinations of the deleted dispatches. */
@@ -376,16 +381,16 @@ function go(db: Handle, terms: ChangeTerms, progress: Progress, { now, isLate }:
   while (seen < progress.candidates.length && (seen === progress.seen || !isLate())) {
     const page = progress.candidates.slice(seen, seen + PAGE);
     let looked = page.length;
-    for (const { place, deliver_to: to, ...row } of matching(db, terms, page)) {
+    for (const { place, deliver_to: to, ...row } of matching(db, options, page)) {
       if (isLate() && seen + place > progress.seen) {
         looked = place;
         break;
       }
-      const own = nextTerms(terms, next, now);
+      const own = nextOptions(options, next, now);
       const objection = against(change, row, own, isMoving(db, row));
       next = counted(next, row, objection);
       if (objection !== null) continue;
-      if (dryRun) terms.onWouldChange?.(to);
+      if (dryRun) options.onWouldChange?.(to);
       else if (change.verb === "retry") putBack(db, row, own, "keep the error");
       else if (change.verb === "cancel") end(db, row, own);
       else {
@@ -397,21 +402,21 @@ function go(db: Handle, terms: ChangeTerms, progress: Progress, { now, isLate }:
   }
   if (gone.size > 0) forgetDestinations(db, [...gone]);
   if (dryRun || !needsAudit(progress, next)) return { ...next, seen };
-  const entry = manyEntry(terms, next, now);
+  const entry = manyEntry(options, next, now);
   if (next.auditId !== null) amend(db, next.auditId, entry);
   return { ...next, seen, auditId: next.auditId ?? record(db, entry, { now, actor }) };
 }
 
 /** Does the whole change in the caller's transaction. */
-export function changeAll(db: Handle, terms: ChangeTerms, now: number): Progress {
-  return go(db, terms, begin(db, terms, now), { now, isLate: () => false });
+export function changeAll(db: Handle, options: ChangeBatchOptions, now: number): Progress {
+  return go(db, options, begin(db, options, now), { now, isLate: () => false });
 }
 
 type Candidate = Operable & Pick<Dispatch, "deliver_to"> & { readonly place: number };
 
 /** Returns the candidates of a page that match. `place` is the index in the page. */
-function matching(db: Handle, terms: ChangeTerms, page: readonly number[]): Candidate[] {
-  const { where, params } = whereOf(targeted(terms));
+function matching(db: Handle, options: ChangeBatchOptions, page: readonly number[]): Candidate[] {
+  const { where, params } = whereOf(targeted(options));
   return statement<Candidate>(
     db,
     `SELECT page.key AS place, o.deliver_to, o.seq, o.id, o.status, o.attempt, o.next_attempt_at,

@@ -4,7 +4,7 @@
  * and a failure starts another cooldown.
  */
 import type { Circuit, Failing } from "../view.ts";
-import type { CircuitChange, CircuitTerms } from "../delivery.ts";
+import type { CircuitChange, CircuitOptions } from "../delivery.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
 /**
@@ -15,7 +15,7 @@ import { type Handle, statement } from "./sqlite.ts";
 export function noteFailure(
   db: Handle,
   deliverTo: string,
-  terms: CircuitTerms,
+  options: CircuitOptions,
   now: number,
 ): CircuitChange {
   // The new row has a closed circuit. The trigger that counts open circuits sees only updates.
@@ -24,7 +24,7 @@ export function noteFailure(
     `INSERT INTO main.dispatch_destinations (deliver_to, failing_since) VALUES ($to, $now)
      ON CONFLICT (deliver_to) DO UPDATE SET failing_since = $now WHERE failing_since IS NULL`,
   ).run({ to: deliverTo, now });
-  if (terms.failures === 0) return null;
+  if (options.failures === 0) return null;
   const before = circuitOf(db, deliverTo);
   const row = statement<{ open_until: number | null }>(
     db,
@@ -35,7 +35,7 @@ export function noteFailure(
          WHEN failures + 1 >= $limit OR open_until IS NOT NULL THEN $now + $cooldown END
      WHERE deliver_to = $to
      RETURNING open_until`,
-  ).get({ to: deliverTo, now, limit: terms.failures, cooldown: terms.cooldownS });
+  ).get({ to: deliverTo, now, limit: options.failures, cooldown: options.cooldownS });
   if (row?.open_until == null) return null;
   return before === null ? "opened" : "still open";
 }
@@ -60,8 +60,8 @@ export function noteSuccess(db: Handle, deliverTo: string): CircuitChange {
 const OPEN_UNTIL = `min(d.open_until, min(d.failed_at, $now) + $cooldown)`;
 
 /** Applies the current settings to circuits that are open already. Writes only what changes. */
-export function applyCircuitTerms(db: Handle, terms: CircuitTerms, now: number): void {
-  if (terms.failures === 0) return closeAll(db);
+export function applyCircuitOptions(db: Handle, options: CircuitOptions, now: number): void {
+  if (options.failures === 0) return closeAll(db);
   // A clock that went back by less than a second is ignored, because every write wakes all runners.
   statement(
     db,
@@ -73,7 +73,7 @@ export function applyCircuitTerms(db: Handle, terms: CircuitTerms, now: number):
        UNION ALL
        SELECT a.deliver_to FROM main.dispatch_destinations a INDEXED BY dispatch_open
        WHERE a.open_until IS NOT NULL AND a.open_until > $now + $cooldown + 1)`,
-  ).run({ now, cooldown: terms.cooldownS });
+  ).run({ now, cooldown: options.cooldownS });
 }
 
 /** Closes all circuits, for settings without circuits. */

@@ -22,7 +22,7 @@ const VANISHED = vanishedSummary("' || attempt || '");
 const VANISHED_IN_LAST = vanishedSummary("' || attempt || '", "' || max_attempts || '");
 
 /** What a claim may take. Times are epoch seconds. */
-export interface ClaimTerms extends Pick<ClaimLimits, "routeLimits" | "skip"> {
+export interface ClaimNextOptions extends Pick<ClaimLimits, "routeLimits" | "skip"> {
   readonly now: number;
   /** Claims only rows that were due at this time; `now` or earlier. */
   readonly dueBy: number;
@@ -116,50 +116,50 @@ export const LANE_OPEN = `($skip IS NULL OR (k.value, d.deliver_to) NOT IN (
     SELECT j.value ->> 'kind', j.value ->> 'deliverTo' FROM json_each($skip) j))
   AND ${roomFor("k.value")}`;
 
-type GateTerms = Pick<
-  ClaimTerms,
+type GateOptions = Pick<
+  ClaimNextOptions,
   "perDestination" | "paceS" | "circuits" | "machine" | "routeLimits" | "skip"
 >;
 
-function params(terms: Omit<ClaimTerms, keyof GateTerms>): Params {
+function params(options: Omit<ClaimNextOptions, keyof GateOptions>): Params {
   return {
-    now: terms.now,
-    due_by: Math.min(terms.dueBy, terms.now),
-    holder: terms.holder,
-    fallback: terms.fallbackLeaseS,
+    now: options.now,
+    due_by: Math.min(options.dueBy, options.now),
+    holder: options.holder,
+    fallback: options.fallbackLeaseS,
     // Null instead of an empty list: reading an empty list costs 2 µs for each claim.
-    kinds: terms.kinds.size === 0 ? null : JSON.stringify(Object.fromEntries(terms.kinds)),
-    in_hand: terms.inHand.length === 0 ? null : JSON.stringify(terms.inHand),
+    kinds: options.kinds.size === 0 ? null : JSON.stringify(Object.fromEntries(options.kinds)),
+    in_hand: options.inHand.length === 0 ? null : JSON.stringify(options.inHand),
   };
 }
 
-function gates(terms: GateTerms): Params {
+function gates(options: GateOptions): Params {
   return {
-    per_destination: terms.perDestination,
-    circuits: terms.circuits ? 1 : 0,
-    own_room: ownLimits(terms, "perDestination"),
-    own_pace: ownLimits(terms, "paceS"),
-    skip: terms.skip?.length ? JSON.stringify(terms.skip) : null,
-    ...paceParams(terms),
+    per_destination: options.perDestination,
+    circuits: options.circuits ? 1 : 0,
+    own_room: ownLimits(options, "perDestination"),
+    own_pace: ownLimits(options, "paceS"),
+    skip: options.skip?.length ? JSON.stringify(options.skip) : null,
+    ...paceParams(options),
   };
 }
 
 /** One limit by kind, as JSON; null if no route sets it. */
-function ownLimits({ routeLimits }: GateTerms, name: keyof RouteLimits): string | null {
+function ownLimits({ routeLimits }: GateOptions, name: keyof RouteLimits): string | null {
   const set = [...(routeLimits ?? [])].filter(([, limits]) => limits[name] !== undefined);
   if (set.length === 0) return null;
   return JSON.stringify(Object.fromEntries(set.map(([kind, limits]) => [kind, limits[name]])));
 }
 
-export function claimParams(terms: ClaimTerms): Params {
-  return { ...params(terms), ...gates(terms) };
+export function claimParams(options: ClaimNextOptions): Params {
+  return { ...params(options), ...gates(options) };
 }
 
 /**
  * Ends one due row that has expired or has no attempt left. It does so even if a hold, an earlier
  * dispatch of the key, or the destination keeps the row back. Call it until it returns null.
  */
-export function endNext(db: Handle, terms: ClaimTerms): Dispatch | null {
+export function endNext(db: Handle, options: ClaimNextOptions): Dispatch | null {
   return statement<Dispatch>(
     db,
     `UPDATE main.dispatch_outbox
@@ -202,7 +202,7 @@ export function endNext(db: Handle, terms: ClaimTerms): Dispatch | null {
            ORDER BY o.next_attempt_at LIMIT 1))
        LIMIT 1)
      RETURNING ${COLUMNS}`,
-  ).get(params(terms));
+  ).get(params(options));
 }
 
 /** Adds to the count of expired dispatches. Only `endNext` lets dispatches expire. */
@@ -237,9 +237,9 @@ export const CLAIM: string = claimWith("$token");
  * mean to read all rows that ended in the same way.
  * @param token a new lock token
  */
-export function claimNext(db: Handle, terms: ClaimTerms, token: string): Dispatch | null {
-  return statement<Dispatch>(db, terms.paceS > 0 ? NEXT_IN_PACE : NEXT).get({
-    ...claimParams(terms),
+export function claimNext(db: Handle, options: ClaimNextOptions, token: string): Dispatch | null {
+  return statement<Dispatch>(db, options.paceS > 0 ? NEXT_IN_PACE : NEXT).get({
+    ...claimParams(options),
     token,
   });
 }
@@ -289,7 +289,7 @@ const NEXT_IN_PACE = next(`d.next_at <= $now AND d.wake_at <= $due_by AND ${IN_P
  */
 export function nextInPaceMs(
   db: Handle,
-  terms: ClaimTerms,
+  options: ClaimNextOptions,
   kinds: readonly string[] | null,
 ): number | null {
   const [start, isOpen, first] =
@@ -315,17 +315,17 @@ export function nextInPaceMs(
     earliest(`main.dispatch_lanes lane CROSS JOIN ${d}`, "d.deliver_to = lane.deliver_to", "at"),
   ];
   const found = statement<{ at: number }>(db, `${waits.join(" UNION ALL ")} ORDER BY at`).get({
-    ...claimParams(terms),
+    ...claimParams(options),
     routed: JSON.stringify(kinds),
   });
-  return found === null ? null : Math.max(0, found.at - terms.now) * 1_000;
+  return found === null ? null : Math.max(0, found.at - options.now) * 1_000;
 }
 
 /** Claims this row if it meets the conditions of every claim. Otherwise returns null. */
 export function claimThis(
   db: Handle,
   seq: number,
-  terms: ClaimTerms,
+  options: ClaimNextOptions,
   token: string,
 ): Dispatch | null {
   return statement<Dispatch>(
@@ -338,7 +338,7 @@ export function claimThis(
          AND ${ALONE} AND ${NOT_IN_HAND} AND ${LET_THROUGH} AND ${UNPAUSED}
          AND ${roomFor("o.kind")} AND ${inPace("o.kind")})
      RETURNING ${COLUMNS}`,
-  ).get({ ...claimParams(terms), seq, token });
+  ).get({ ...claimParams(options), seq, token });
 }
 
 /** SQL for what keeps due row `o` from being claimed, except `LASTS`; null if nothing does. */
@@ -354,13 +354,13 @@ export const OBSTACLE: string = `CASE
     ELSE 'circuit open' END
   WHEN NOT ${inPace("o.kind")} THEN 'too soon' END`;
 
-export function obstacleParams(terms: ClaimTerms): Params {
-  const { now = null, due_by = null, kinds = null, fallback = null } = params(terms);
-  return { now, due_by, kinds, fallback, ...gates(terms) };
+export function obstacleParams(options: ClaimNextOptions): Params {
+  const { now = null, due_by = null, kinds = null, fallback = null } = params(options);
+  return { now, due_by, kinds, fallback, ...gates(options) };
 }
 
 /** Returns why `claimThis` did not claim a row. */
-export function refusalOf(db: Handle, seq: number, terms: ClaimTerms): Refusal {
+export function refusalOf(db: Handle, seq: number, options: ClaimNextOptions): Refusal {
   const found = statement<{ why: Refusal }>(
     db,
     `SELECT CASE
@@ -370,7 +370,7 @@ export function refusalOf(db: Handle, seq: number, terms: ClaimTerms): Refusal {
      FROM main.dispatch_outbox o
      CROSS JOIN main.dispatch_destinations d ON d.deliver_to = o.deliver_to
      WHERE o.seq = +$seq`,
-  ).get({ ...obstacleParams(terms), seq });
+  ).get({ ...obstacleParams(options), seq });
   return found?.why ?? "taken";
 }
 

@@ -7,7 +7,7 @@ import type { Dispatch } from "../../core/dispatch.ts";
 import {
   claimParams,
   claimWith,
-  type ClaimTerms,
+  type ClaimNextOptions,
   DUE_ROWS,
   HEALTHY,
   LASTS,
@@ -37,10 +37,10 @@ export function claimBatch(
   db: Handle,
   to: string,
   atMost: number,
-  terms: ClaimTerms,
+  options: ClaimNextOptions,
   entropy: Entropy,
 ): Dispatch[] | null {
-  const params = { ...claimParams(terms), to };
+  const params = { ...claimParams(options), to };
   const room = statement<{ room: number }>(db, ROOM_IF_ALONE).get(params)?.room;
   if (room === undefined) return null;
   if (room <= 0) return [];

@@ -7,7 +7,7 @@ import type { Dispatch } from "../../core/dispatch.ts";
 import {
   CLAIM,
   claimParams,
-  type ClaimTerms,
+  type ClaimNextOptions,
   DUE,
   FIRST_OF_KIND,
   inPace,
@@ -60,14 +60,14 @@ const CLAIM_BEST = `${CLAIM}
 export function claimerByKind(
   kinds: readonly string[],
   wanted: number,
-): (db: Handle, terms: ClaimTerms, token: string) => Dispatch | null {
+): (db: Handle, options: ClaimNextOptions, token: string) => Dispatch | null {
   const routed = JSON.stringify(kinds);
   let open: Candidate[] | undefined;
-  return (db, terms, token) => {
-    open ??= candidates(db, terms, kinds, wanted + SPARE_DESTINATIONS);
+  return (db, options, token) => {
+    open ??= candidates(db, options, kinds, wanted + SPARE_DESTINATIONS);
     while (open.length > 0) {
       const best = open.reduce((a, b) => (b.flight < a.flight ? b : a));
-      const params = { ...claimParams(terms), to: best.deliver_to, routed, token };
+      const params = { ...claimParams(options), to: best.deliver_to, routed, token };
       const row = statement<Dispatch>(db, CLAIM_BEST).get(params);
       best.flight += 1;
       if (row !== null) return row;
@@ -80,12 +80,12 @@ export function claimerByKind(
 /** Returns the next destinations that have a claimable row of these kinds, longest due first. */
 function candidates(
   db: Handle,
-  terms: ClaimTerms,
+  options: ClaimNextOptions,
   kinds: readonly string[],
   enough: number,
 ): Candidate[] {
   const search = (kind: string, after: string): Candidate[] =>
-    statement<Candidate>(db, CANDIDATES).all({ ...claimParams(terms), kind, after, enough });
+    statement<Candidate>(db, CANDIDATES).all({ ...claimParams(options), kind, after, enough });
   const next = new Map<string, string>();
   const all = kinds.flatMap((kind) => {
     const after = cursors.get(db)?.get(kind) ?? "";

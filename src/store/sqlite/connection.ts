@@ -6,19 +6,19 @@ import type { OpenOptions } from "./open.ts";
 import { driverOf, type Handle, inWriteTransaction, openAside, sqliteCode } from "./sqlite.ts";
 
 /** Opens or creates a file, whatever its tables are, and sets the pragmas. @throws OutboxError */
-export async function openAny(terms: OpenOptions): Promise<Handle> {
+export async function openAny(options: OpenOptions): Promise<Handle> {
   // SQLite does not get to open a missing file. When it cannot open a file for writing, it tries
   // again for reading. If another process creates the file between the two, the handle can never
   // write.
-  const bytes = await checkSite(terms);
+  const bytes = await checkSite(options);
   const db =
-    (bytes !== null && bytes > 0 ? await openAs(terms) : null) ?? (await make(terms, bytes));
+    (bytes !== null && bytes > 0 ? await openAs(options) : null) ?? (await make(options, bytes));
   try {
-    setUp(db, terms);
+    setUp(db, options);
     return db;
   } catch (error) {
     db.close();
-    throw await errorOf(error, terms.path, terms);
+    throw await errorOf(error, options.path, options);
   }
 }
 
@@ -27,17 +27,17 @@ export async function openAny(terms: OpenOptions): Promise<Handle> {
  * @returns the size of the file in bytes; null if it does not exist and may be created
  * @throws OutboxError
  */
-export async function checkSite(terms: OpenOptions): Promise<number | null> {
-  const size = terms.checkFileSystem ? null : plainSize(terms.path, terms.uid);
+export async function checkSite(options: OpenOptions): Promise<number | null> {
+  const size = options.checkFileSystem ? null : plainSize(options.path, options.uid);
   if (size !== null && size > 0) return size;
-  const site = siteOf(terms.path, terms.uid);
+  const site = siteOf(options.path, options.uid);
   const bytes = site.file?.size ?? null;
   const isNew = bytes === null || bytes === 0;
-  if (isSound(site, terms.uid) && !isNew && !terms.checkFileSystem) return bytes;
+  if (isSound(site, options.uid) && !isNew && !options.checkFileSystem) return bytes;
   const { checkFileSystem, checkPlace } = await import("./file/file.ts");
-  checkPlace(site, terms);
-  if (bytes === null && terms.missing === "refuse") throw missing(terms.path);
-  if ((isNew || terms.checkFileSystem) && !terms.allowNetworkFs) checkFileSystem(terms.path);
+  checkPlace(site, options);
+  if (bytes === null && options.missing === "refuse") throw missing(options.path);
+  if ((isNew || options.checkFileSystem) && !options.allowNetworkFs) checkFileSystem(options.path);
   return bytes;
 }
 
@@ -53,18 +53,18 @@ export function missing(path: string): OutboxError {
  * Creates the file if it is missing, and opens it.
  * @throws OutboxError with the reason if it cannot be opened
  */
-async function make(terms: OpenOptions, bytes: number | null): Promise<Handle> {
+async function make(options: OpenOptions, bytes: number | null): Promise<Handle> {
   const { checkLength, makeFile } = await import("./file/make_file.ts");
-  checkLength(terms.path);
+  checkLength(options.path);
   if (bytes === null) {
-    makeFile(terms.path, terms.createDirectory);
-    await checkSite(terms); // the directory may be new, or another process has created the file
+    makeFile(options.path, options.createDirectory);
+    await checkSite(options); // the directory may be new, or another process has created the file
   }
-  const opened = await openAs(terms);
+  const opened = await openAs(options);
   if (opened !== null) return opened;
   throw new OutboxError(
-    (await checkSite(terms)) === null ? "io" : "permission",
-    `database ${terms.path} cannot be opened`,
+    (await checkSite(options)) === null ? "io" : "permission",
+    `database ${options.path} cannot be opened`,
     "check that the path is a file and that you have permission to open it",
   );
 }
@@ -94,15 +94,15 @@ const PRAGMAS = [
   .map((pragma) => `PRAGMA ${pragma};`)
   .join("");
 
-/** Opens the file for the given terms. Null if SQLite cannot open it. */
-async function openAs(terms: OpenOptions): Promise<Handle | null> {
-  const { path, readOnly, lockTimeoutMs } = terms;
-  if (readOnly === true) return openReadOnly(path, lockTimeoutMs, terms);
+/** Opens the file for the given options. Null if SQLite cannot open it. */
+async function openAs(options: OpenOptions): Promise<Handle | null> {
+  const { path, readOnly, lockTimeoutMs } = options;
+  if (readOnly === true) return openReadOnly(path, lockTimeoutMs, options);
   try {
-    return driverOf(terms).open(path, "readwrite");
+    return driverOf(options).open(path, "readwrite");
   } catch (error) {
     if (sqliteCode(error) === CANTOPEN) return null;
-    throw await errorOf(error, path, terms);
+    throw await errorOf(error, path, options);
   }
 }
 const [READONLY, CANTOPEN] = [8, 14];

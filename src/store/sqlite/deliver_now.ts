@@ -6,7 +6,7 @@ import type { EnqueuedClaimed } from "../delivery.ts";
 import type { CheckedRequest } from "../../core/request.ts";
 import type { Answer } from "../../core/dispatch.ts";
 import type { Entropy } from "../../core/clock.ts";
-import { type ClaimTerms, claimThis, refusalOf } from "./claim.ts";
+import { type ClaimNextOptions, claimThis, refusalOf } from "./claim.ts";
 import { enqueue } from "./enqueue.ts";
 import { endHolds } from "./holds.ts";
 import { alignLeases } from "./lease_clock.ts";
@@ -22,22 +22,22 @@ import type { Handle } from "./sqlite.ts";
 export function enqueueClaimed(
   db: Handle,
   request: CheckedRequest | Answer,
-  terms: Omit<ClaimTerms, "dueBy" | "inHand">,
+  options: Omit<ClaimNextOptions, "dueBy" | "inHand">,
   entropy: Entropy,
 ): EnqueuedClaimed {
-  const answer = "seq" in request ? request : enqueue(db, request, terms.now, entropy);
+  const answer = "seq" in request ? request : enqueue(db, request, options.now, entropy);
   if (answer.outcome === "duplicate") return { answer, claim: null, refusal: "duplicate" };
   if ("seq" in request) {
     const row = byRef(db, { seq: answer.seq });
     if (row?.status !== "pending" || row.attempt > 0)
       return { answer, claim: null, refusal: "taken" };
   }
-  endHolds(db, terms.now);
-  applyPace(db, terms);
-  alignLeases(db, terms, terms.fallbackLeaseS ?? 0);
+  endHolds(db, options.now);
+  applyPace(db, options);
+  alignLeases(db, options, options.fallbackLeaseS ?? 0);
   // The due time is the creation time, rounded to milliseconds. It may lie a little after `now`.
-  const now = Math.max(terms.now, Math.round(terms.now * 1_000) / 1_000);
-  const all = { ...terms, now, dueBy: now, inHand: [] };
+  const now = Math.max(options.now, Math.round(options.now * 1_000) / 1_000);
+  const all = { ...options, now, dueBy: now, inHand: [] };
   const claim = claimThis(db, answer.seq, all, entropy.token());
   if (claim === null) return { answer, claim, refusal: refusalOf(db, answer.seq, all) };
   // A program that uses the library knows no pace. Runners that have one must still see this start.

@@ -3,7 +3,7 @@
  * database in memory, and runs the real claim there. The real database is only read, in one short
  * transaction.
  */
-import type { DryMove, DryRun, DryRunTerms, Left } from "../dry_run.ts";
+import type { DryMove, DryRun, DryRunOptions, Left } from "../dry_run.ts";
 import { settleAndClaim, type SettleAndClaimDeps } from "./settle_and_claim.ts";
 import { type Settlement, SHORT_PAUSE_S } from "../delivery.ts";
 import { BESIDE } from "./ordering.ts";
@@ -22,7 +22,7 @@ const MOMENT_S = 0.001;
 /** @param read runs its body in one transaction that only reads */
 export async function dryRun(
   db: Handle,
-  terms: DryRunTerms,
+  options: DryRunOptions,
   { clock, entropy }: SettleAndClaimDeps,
   read: <T>(body: () => T) => Promise<T>,
 ): Promise<DryRun> {
@@ -30,15 +30,15 @@ export async function dryRun(
   const machine = clock.machine();
   const now = dueBy + MOMENT_S;
   const still = { ...clock, now: () => now, monotonicMs: () => 0, machine: () => machine };
-  const kindsDiffer = terms.kindsDiffer || (terms.routeLimits?.size ?? 0) > 0;
+  const kindsDiffer = options.kindsDiffer || (options.routeLimits?.size ?? 0) > 0;
   const bytes = await read(() => whatIsOpen(db, kindsDiffer, dueBy, now));
   if (bytes === null) return { moves: [], left: [] };
   const copy = driverOf(db).deserialize(bytes);
   try {
     return inWriteTransaction(copy, () => {
       fill(copy);
-      play(copy, terms, dueBy, { clock: still, entropy });
-      return { moves: moves(copy), left: left(copy, terms, dueBy, now) };
+      play(copy, options, dueBy, { clock: still, entropy });
+      return { moves: moves(copy), left: left(copy, options, dueBy, now) };
     });
   } finally {
     copy.close();
@@ -140,11 +140,11 @@ function fill(copy: Handle): void {
   for (const { name, sql } of triggers) if (!/^dispatch_(moves|counts_)/.test(name)) copy.run(sql);
 }
 
-function play(copy: Handle, terms: DryRunTerms, dueBy: number, deps: SettleAndClaimDeps): void {
-  const { circuit, settlementOf, kinds, fallbackLeaseS, perDestination } = terms;
+function play(copy: Handle, options: DryRunOptions, dueBy: number, deps: SettleAndClaimDeps): void {
+  const { circuit, settlementOf, kinds, fallbackLeaseS, perDestination } = options;
   // A drain waits for paces and short pauses.
   const routeLimits = new Map(
-    [...(terms.routeLimits ?? [])].map(([kind, limits]) => [kind, { ...limits, paceS: 0 }]),
+    [...(options.routeLimits ?? [])].map(([kind, limits]) => [kind, { ...limits, paceS: 0 }]),
   );
   statement(
     copy,
@@ -187,10 +187,10 @@ function moves(copy: Handle): readonly DryMove[] {
 const FOLLOWS = `(f.ordering_key IS NOT NULL AND f.seq <> o.seq
   AND o.why IN ('moved', 'circuit open', 'rate limited', 'destination full'))`;
 
-function left(copy: Handle, terms: DryRunTerms, dueBy: number, now: number): readonly Left[] {
-  const circuits = terms.circuit.failures > 0;
+function left(copy: Handle, options: DryRunOptions, dueBy: number, now: number): readonly Left[] {
+  const circuits = options.circuit.failures > 0;
   const asked = {
-    ...terms,
+    ...options,
     circuits,
     now,
     dueBy,

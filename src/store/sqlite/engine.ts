@@ -11,8 +11,8 @@ import { type Handle, sqliteCode, statement } from "./sqlite.ts";
 import { errorOf } from "./connection.ts";
 import { type Run, type Transactions, transactionsOf } from "./transactions.ts";
 import { keepLog } from "./file/write_ahead_log.ts";
-import { circuitTopic, type SettleAndClaimTerms, type SettledAndClaimed } from "../delivery.ts";
-import { applyCircuitTerms, failing, openCircuits } from "./circuits.ts";
+import { circuitTopic, type SettleAndClaimOptions, type SettledAndClaimed } from "../delivery.ts";
+import { applyCircuitOptions, failing, openCircuits } from "./circuits.ts";
 import { enqueueClaimed } from "./deliver_now.ts";
 import { dueKinds } from "./kinds.ts";
 import { momentOf } from "./lease_clock.ts";
@@ -54,19 +54,19 @@ import {
  * Opens a database, and creates it if needed.
  * @throws OutboxError
  */
-export async function openSqlite(terms: OpenOptions, deps: StoreDeps): Promise<Store> {
-  const db = await openDatabase(terms);
+export async function openSqlite(options: OpenOptions, deps: StoreDeps): Promise<Store> {
+  const db = await openDatabase(options);
   try {
     // Restores a lost write-ahead log. Commands that do one thing leave this to a runner, which
     // does it with every sweep too.
-    const isRunner = terms.checkFileSystem && terms.readOnly !== true;
+    const isRunner = options.checkFileSystem && options.readOnly !== true;
     if (isRunner) keepLog(db);
     const companions = isRunner ? new (await import("./file/companions.ts")).Companions(db) : null;
-    const run: Run = (transaction, body) => checkedTransaction(db, terms, transaction, body);
-    return createStore(db, terms.path, deps, { run, companions });
+    const run: Run = (transaction, body) => checkedTransaction(db, options, transaction, body);
+    return createStore(db, options.path, deps, { run, companions });
   } catch (error) {
     db.close();
-    throw await errorOf(error, terms.path, terms);
+    throw await errorOf(error, options.path, options);
   }
 }
 
@@ -132,9 +132,9 @@ function forRunners(
     paceS = newPaceS;
   };
   return {
-    settleAndClaim: async (terms) => {
-      if (terms.claim !== null) claimedAt = clock.now();
-      const work = (given: SettleAndClaimTerms): Promise<SettledAndClaimed> =>
+    settleAndClaim: async (options) => {
+      if (options.claim !== null) claimedAt = clock.now();
+      const work = (given: SettleAndClaimOptions): Promise<SettledAndClaimed> =>
         end(() => {
           let { claim } = given;
           if (claim !== null && claim.forHandlers !== true) {
@@ -144,18 +144,18 @@ function forRunners(
           return settleAndClaim(db, { ...given, claim }, { clock, entropy });
         });
       try {
-        return await work(terms);
+        return await work(options);
       } catch (error) {
         paceS = null;
         // If the alerts do not fit or are refused, the outcomes must still be written.
-        if (terms.alerts == null || !mayTakeLess(error)) throw error;
-        return work({ ...terms, alerts: null });
+        if (options.alerts == null || !mayTakeLess(error)) throw error;
+        return work({ ...options, alerts: null });
       }
     },
-    enqueueClaimed: (request, { leaseS, circuit, paceS = 0, ...terms }) =>
+    enqueueClaimed: (request, { leaseS, circuit, paceS = 0, ...options }) =>
       write(() => {
         const moment = momentOf(clock);
-        applyCircuitTerms(db, circuit, moment.now);
+        applyCircuitOptions(db, circuit, moment.now);
         followPace(paceS);
         const claim = {
           fallbackLeaseS: leaseS,
@@ -163,7 +163,7 @@ function forRunners(
           kinds: new Map<string, number>(),
           circuits: circuit.failures > 0,
         };
-        return enqueueClaimed(db, request, { ...terms, ...moment, ...claim }, entropy);
+        return enqueueClaimed(db, request, { ...options, ...moment, ...claim }, entropy);
       }),
     leave: (holder) => write(() => leave(db, holder, clock.now())),
     nextInMs: () =>
@@ -225,15 +225,15 @@ function forReaders(db: Handle, { clock, entropy }: StoreDeps, { read }: Transac
     figures: () => read(() => figures(db, clock.now())),
     lagCounters: () => read(() => lagCounters(db)),
     names: (of) => read(() => names(db, of)),
-    waitingGroups: (terms) => read(() => waitingGroups(db, terms, clock.now())),
+    waitingGroups: (options) => read(() => waitingGroups(db, options, clock.now())),
     setBackS: () => read(() => setBackS(db, clock.now())),
     deadLetters: () => read(() => deadLetters(db)),
     deathsSeenAt: () => read(() => deathsSeenAt(db)),
     obstacles: (rows) => read(() => obstacles(db, rows, clock.now())),
-    dryRun: async (terms) => {
+    dryRun: async (options) => {
       const { dryRun } = await import("./dry_run.ts");
       const reserved = await read(() => handlerKinds(db));
-      return dryRun(db, withoutKinds(terms, reserved), { clock, entropy }, read);
+      return dryRun(db, withoutKinds(options, reserved), { clock, entropy }, read);
     },
     holds: () => read(() => holds(db)),
     circuits: (atMost) => read(() => openCircuits(db, atMost)),
@@ -255,19 +255,19 @@ function forOperators(
   return {
     seeDeaths: () => write(() => seeDeaths(db, clock.now())),
     ack: (ref, token) => write(() => acknowledge(db, clock, ref, token)),
-    retry: (ref, terms) =>
-      write(() => changeOne(db, clock, "retry", ref, retryAt(clock.now(), terms))),
-    cancel: (ref, terms) => write(() => changeOne(db, clock, "cancel", ref, terms)),
-    purge: async (ref, terms) => {
-      if (!terms.dryRun) cleanup.deleting();
-      const answer = await write(() => changeOne(db, clock, "purge", ref, terms));
-      if (answer.outcome === "changed" && !terms.dryRun) cleanup.purged();
+    retry: (ref, options) =>
+      write(() => changeOne(db, clock, "retry", ref, retryAt(clock.now(), options))),
+    cancel: (ref, options) => write(() => changeOne(db, clock, "cancel", ref, options)),
+    purge: async (ref, options) => {
+      if (!options.dryRun) cleanup.deleting();
+      const answer = await write(() => changeOne(db, clock, "purge", ref, options));
+      if (answer.outcome === "changed" && !options.dryRun) cleanup.purged();
       return answer;
     },
-    changeMany: (terms) => {
-      const isPurge = terms.change.verb === "purge" && !terms.dryRun;
+    changeMany: (options) => {
+      const isPurge = options.change.verb === "purge" && !options.dryRun;
       if (isPurge) cleanup.deleting();
-      const each = many(db, terms, { clock, read, write: change });
+      const each = many(db, options, { clock, read, write: change });
       return {
         next: async () => {
           const step = await each.next();
@@ -300,10 +300,10 @@ function forMoves(
 ): ForMoves {
   return {
     movable: (which) => read(() => movable(db, which)),
-    setAside: (seqs, terms) =>
-      terms.dryRun
+    setAside: (seqs, options) =>
+      options.dryRun
         ? read(() => {
-            const refused = setAside(db, seqs, terms, clock.now(), entropy);
+            const refused = setAside(db, seqs, options, clock.now(), entropy);
             return {
               refused,
               moving: bySeqs(
@@ -314,7 +314,7 @@ function forMoves(
             };
           })
         : change(() => ({
-            refused: setAside(db, seqs, terms, clock.now(), entropy),
+            refused: setAside(db, seqs, options, clock.now(), entropy),
             moving: [],
           })),
     setAsideFor: async (route) => {
@@ -330,14 +330,14 @@ function forMoves(
       }
       return read(() => setAsideFor(db, route.into, clock.now()));
     },
-    takeIn: (moving, terms) =>
-      terms.dryRun
-        ? read(() => foresee(db, moving, terms.route))
-        : write(() => takeIn(db, moving, terms, clock.now())),
-    letGo: (decided, terms) =>
+    takeIn: (moving, options) =>
+      options.dryRun
+        ? read(() => foresee(db, moving, options.route))
+        : write(() => takeIn(db, moving, options, clock.now())),
+    letGo: (decided, options) =>
       write(() => {
         if (decided.length > 0) cleanup.deleting();
-        return letGo(db, decided, terms, clock.now());
+        return letGo(db, decided, options, clock.now());
       }),
   };
 }

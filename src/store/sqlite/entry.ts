@@ -11,8 +11,8 @@ import { openDatabase, type OpenOptions } from "./open.ts";
  * Opens a database to enqueue into, and creates it if needed.
  * @throws OutboxError
  */
-export async function openSqliteEntry(terms: OpenOptions, deps: StoreDeps): Promise<Entry> {
-  return createEntry(await openDatabase(terms), terms.path, deps);
+export async function openSqliteEntry(options: OpenOptions, deps: StoreDeps): Promise<Entry> {
+  return createEntry(await openDatabase(options), options.path, deps);
 }
 
 /** `enqueueNew` throws this to roll its transaction back. */

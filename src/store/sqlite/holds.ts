@@ -7,7 +7,7 @@ import { record } from "./audit.ts";
 import { closeCircuit } from "./circuits.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
-export interface HoldTerms {
+export interface HoldOptions {
   readonly now: number;
   /** Epoch seconds; null means until an operator ends it. */
   readonly endsAt: number | null;
@@ -21,9 +21,9 @@ const HOLD = `id, deliver_to, kind, ordering_key, note, created_at, ends_at, act
  * Begins a hold, or updates the end and the note of the one with the same scope. A hold only
  * prevents claims. Running commands go on.
  */
-export function hold(db: Handle, scope: HoldScope, terms: HoldTerms): Hold {
+export function hold(db: Handle, scope: HoldScope, options: HoldOptions): Hold {
   const names = { to: scope.deliverTo, kind: scope.kind, key: scope.orderingKey };
-  const what = { ends: terms.endsAt, note: terms.note, now: terms.now, actor: terms.actor };
+  const what = { ends: options.endsAt, note: options.note, now: options.now, actor: options.actor };
   const changed = statement<Hold>(
     db,
     `UPDATE main.dispatch_holds
@@ -41,7 +41,7 @@ export function hold(db: Handle, scope: HoldScope, terms: HoldTerms): Hold {
        RETURNING ${HOLD}`,
     ).get({ ...names, ...what });
   invariant(begun !== null, "an INSERT that succeeds returns its row");
-  record(db, holdEntry(scope, begun), terms);
+  record(db, holdEntry(scope, begun), options);
   return begun;
 }
 
@@ -52,7 +52,7 @@ export function hold(db: Handle, scope: HoldScope, terms: HoldTerms): Hold {
 export function resume(
   db: Handle,
   scope: HoldScope | "all",
-  terms: { readonly now: number; readonly actor: string },
+  options: { readonly now: number; readonly actor: string },
 ): Resumed {
   const removed =
     scope === "all"
@@ -71,7 +71,7 @@ export function resume(
   const circuit = destination !== null && closeCircuit(db, destination) ? destination : null;
   const resumed = { holds: removed.changes, circuit };
   const entry = resumeEntry(scope, resumed);
-  if (entry !== null) record(db, entry, terms);
+  if (entry !== null) record(db, entry, options);
   return resumed;
 }
 

@@ -16,7 +16,7 @@ import { openDatabase, type OpenOptions } from "./open.ts";
 import { type Handle, type Params, statement } from "./sqlite.ts";
 import { writerOf } from "./connection.ts";
 
-export interface BeginTerms extends Moment {
+export interface BeginOptions extends Moment {
   /** Host, process ID and start time of this process. */
   readonly holder: string;
   /** A fresh token. */
@@ -67,7 +67,7 @@ function isForsaken(
 export function begin(
   db: Handle,
   { consumer, id }: Key,
-  { now, machine, holder, token, other }: BeginTerms,
+  { now, machine, holder, token, other }: BeginOptions,
 ): Begun {
   const begun: Begun = { outcome: "begun", claim: { consumer, dispatch_id: id, token } };
   const entered = statement(
@@ -179,7 +179,7 @@ export function holdersOf(db: Handle, { before, skip, limit }: OldEntries): stri
     .map(({ holder }) => holder);
 }
 
-export interface ForgetTerms extends OldEntries, Moment {
+export interface ForgetOptions extends OldEntries, Moment {
   /** Holders whose process does not run on this host. */
   readonly unseen: ReadonlySet<string>;
 }
@@ -192,7 +192,7 @@ export interface ForgetTerms extends OldEntries, Moment {
  */
 export function forget(
   db: Handle,
-  { now, machine, before, skip, limit, unseen }: ForgetTerms,
+  { now, machine, before, skip, limit, unseen }: ForgetOptions,
 ): { readonly kept: number; readonly removed: number } {
   const old = statement<
     Entry & { readonly consumer: string; readonly dispatch_id: string; readonly may_come: number }
@@ -225,14 +225,14 @@ export function forget(
 
 /** Each method is one transaction. @throws OutboxError */
 export async function openSqliteInbox(
-  terms: OpenOptions,
+  options: OpenOptions,
   { clock, entropy }: StoreDeps,
 ): Promise<Inbox> {
-  const db = await openDatabase(terms);
-  const transact = writerOf(db, terms.path);
+  const db = await openDatabase(options);
+  const transact = writerOf(db, options.path);
   return {
     begin: async (consumer, ref, { holder, standing }) => {
-      const attempt = (other: BeginTerms["other"]): Promise<Begun | null> =>
+      const attempt = (other: BeginOptions["other"]): Promise<Begun | null> =>
         transact(() => {
           const id = idOf(db, ref);
           const own = { holder, token: entropy.token(), ...momentOf(clock), other };

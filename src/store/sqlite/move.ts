@@ -12,7 +12,7 @@ import {
   dueOnArrival,
   fitting,
   isList,
-  type MoveTerms,
+  type MoveOptions,
   type Moving,
   type TransferRoute,
   sortOut,
@@ -61,7 +61,7 @@ export function movable(
 export function setAside(
   db: Handle,
   seqs: readonly number[],
-  { route, actor, dryRun }: Pick<MoveTerms, "route" | "actor" | "dryRun">,
+  { route, actor, dryRun }: Pick<MoveOptions, "route" | "actor" | "dryRun">,
   now: number,
   entropy: Entropy,
 ): ReadonlyMap<number, StaysBecause> {
@@ -222,7 +222,7 @@ export function bySeqs(db: Handle, seqs: readonly number[], now: number): Moving
 export function letGo(
   db: Handle,
   decided: readonly Decided[],
-  { route, actor }: Pick<MoveTerms, "route" | "actor">,
+  { route, actor }: Pick<MoveOptions, "route" | "actor">,
   now: number,
 ): Decided[] {
   const own = decided.filter(({ seq, token, verdict, isAcked }) => {
@@ -267,7 +267,7 @@ function endEmptyHolds(db: Handle): void {
 export function takeIn(
   db: Handle,
   moving: readonly Moving[],
-  { route, actor }: Pick<MoveTerms, "route" | "actor">,
+  { route, actor }: Pick<MoveOptions, "route" | "actor">,
   now: number,
 ): Decided[] {
   const earlier = earlierVerdicts(db, moving);

@@ -18,7 +18,7 @@ import {
   withFirsts,
   withOpenCircuit,
 } from "../obstacles.ts";
-import type { GroupTerms, Obstacles, WaitingGroup } from "../view.ts";
+import type { GroupOptions, Obstacles, WaitingGroup } from "../view.ts";
 import { OURS } from "./claim.ts";
 import { holds } from "./holds.ts";
 import { LIMITED_UNTIL, situated } from "./read.ts";
@@ -104,7 +104,7 @@ export function waitingGroups(
     soundKinds,
     delegatedKinds = [],
     isFallbackFaulty,
-  }: GroupTerms,
+  }: GroupOptions,
   now: number,
 ): WaitingGroup[] {
   const isSampled = countPending(db) > EXACT_BACKLOG;

@@ -47,20 +47,23 @@ export interface OpenOptions extends CommonOptions, DriverOption {
  * @param steps the migrations that make the wanted schema; by default, that of this binary
  * @throws OutboxError
  */
-export async function openDatabase(terms: OpenOptions, steps?: readonly string[]): Promise<Handle> {
-  const db = await openAny(terms);
+export async function openDatabase(
+  options: OpenOptions,
+  steps?: readonly string[],
+): Promise<Handle> {
+  const db = await openAny(options);
   try {
-    const state = await checkSchema(db, terms);
+    const state = await checkSchema(db, options);
     if (state?.version !== SCHEMA_VERSION || state.revision < (steps?.length ?? SCHEMA_REVISION)) {
       const { prepare } = await import("./upgrade.ts");
-      const ready = await prepare(db, terms, steps);
+      const ready = await prepare(db, options, steps);
       if (ready !== db) db.close();
       return ready;
     }
     return db;
   } catch (error) {
     db.close();
-    throw await errorOf(error, terms.path, terms);
+    throw await errorOf(error, options.path, options);
   }
 }
 
@@ -75,7 +78,7 @@ const checked = new WeakMap<Handle, number>();
  */
 export async function checkedTransaction<T>(
   db: Handle,
-  terms: OpenOptions,
+  options: OpenOptions,
   transaction: typeof inWriteTransaction,
   body: () => T,
 ): Promise<T> {
@@ -84,7 +87,7 @@ export async function checkedTransaction<T>(
       changeOfSchema(db) === checked.get(db) ? { answer: body() } : null,
     );
     if (done !== null) return done.answer;
-    await checkSchema(db, terms);
+    await checkSchema(db, options);
   }
 }
 
@@ -98,14 +101,14 @@ function changeOfSchema(db: Handle): number {
  * Checks the schema before any table is read.
  * @returns null if the file has no outbox schema
  */
-async function checkSchema(db: Handle, terms: OpenOptions): Promise<SchemaState | null> {
+async function checkSchema(db: Handle, options: OpenOptions): Promise<SchemaState | null> {
   // Read first: a change during the check then leads to another check.
   checked.set(db, changeOfSchema(db));
   const seen = schemaOf(db);
   // These are the sums of new and of migrated databases. Any other gets a slower check.
   if (seen !== null && !knownSums.includes(seen.sum)) {
     const { watchForeignCode } = await import("./file/foreign_code.ts");
-    await watchForeignCode(db, seen.state?.revision ?? 0, terms.onForeignCode);
+    await watchForeignCode(db, seen.state?.revision ?? 0, options.onForeignCode);
   }
   return seen?.state ?? null;
 }

@@ -8,7 +8,7 @@ import type { Dispatch } from "../../core/dispatch.ts";
 import { machineParams, type Moment } from "./lease_clock.ts";
 import { type Handle, type Params, statement } from "./sqlite.ts";
 
-export interface PaceTerms extends Moment, Pick<ClaimLimits, "routeLimits"> {
+export interface PaceOptions extends Moment, Pick<ClaimLimits, "routeLimits"> {
   /** The least time between two starts, in seconds. 0: there is no pace. */
   readonly paceS: number;
 }
@@ -34,7 +34,7 @@ export function nextStart(now: string): string {
 export const IN_PACE = `(d.paced_until IS NULL OR ${nextStart("$now")} <= $now + 0.001)`;
 
 /** The parameters of `nextStart` and `IN_PACE`, except the present time. */
-export function paceParams({ paceS, machine }: Pick<PaceTerms, "paceS" | "machine">): Params {
+export function paceParams({ paceS, machine }: Pick<PaceOptions, "paceS" | "machine">): Params {
   return { pace: claimGapS(paceS), ...machineParams({ machine }) };
 }
 
@@ -55,16 +55,16 @@ export const LIMIT_ENDS = `
 export function noteStart(
   db: Handle,
   { kind, deliver_to: to }: Pick<Dispatch, "kind" | "deliver_to">,
-  terms: PaceTerms,
+  options: PaceOptions,
 ): void {
-  const paceS = terms.routeLimits?.get(kind)?.paceS;
+  const paceS = options.routeLimits?.get(kind)?.paceS;
   if (paceS === 0) return;
   if (paceS !== undefined) {
     statement(
       db,
       `REPLACE INTO main.dispatch_lanes (kind, deliver_to, paced_until, paced_boot, paced_s)
        VALUES ($kind, $to, $now + $pace, $boot, $machine_s + $pace)`,
-    ).run({ kind, to, now: terms.now, ...paceParams({ ...terms, paceS }) });
+    ).run({ kind, to, now: options.now, ...paceParams({ ...options, paceS }) });
     return;
   }
   statement(
@@ -72,17 +72,17 @@ export function noteStart(
     `UPDATE main.dispatch_destinations
      SET paced_until = $now + $pace, paced_boot = $boot, paced_s = $machine_s
      WHERE deliver_to = $to AND ($pace > 0 OR paced_until IS NOT NULL)`,
-  ).run({ to, now: terms.now, ...paceParams(terms) });
+  ).run({ to, now: options.now, ...paceParams(options) });
 }
 
 /**
  * Shortens the waits of destinations to the pace that the settings have now. The old value may come
  * from a longer pace, or from a wall clock that was ahead. It writes only rows that change.
  */
-export function applyPace(db: Handle, terms: PaceTerms): void {
-  for (const [kind, { paceS }] of terms.routeLimits ?? []) {
+export function applyPace(db: Handle, options: PaceOptions): void {
+  for (const [kind, { paceS }] of options.routeLimits ?? []) {
     if (paceS === undefined) continue;
-    const params = { kind, now: terms.now, ...paceParams({ ...terms, paceS }) };
+    const params = { kind, now: options.now, ...paceParams({ ...options, paceS }) };
     statement(
       db,
       `UPDATE main.dispatch_lanes AS l
@@ -94,13 +94,13 @@ export function applyPace(db: Handle, terms: PaceTerms): void {
       `DELETE FROM main.dispatch_lanes AS l WHERE kind = $kind AND ${nextLaneStart("$now")} <= $now`,
     ).run(params);
   }
-  if (terms.paceS === 0) return;
+  if (options.paceS === 0) return;
   statement(
     db,
     `UPDATE main.dispatch_destinations INDEXED BY dispatch_paced
      SET paced_until = $now + $pace - iif(paced_boot = $boot, $machine_s - paced_s, 0)
      WHERE paced_until IS NOT NULL AND paced_until > $now + $pace + 0.1`,
-  ).run({ now: terms.now, ...paceParams(terms) });
+  ).run({ now: options.now, ...paceParams(options) });
 }
 
 /** Ends all waits, because the settings have no pace any more. */

@@ -18,10 +18,10 @@ import { inWriteTransaction, openAside } from "./sqlite.ts";
  * @throws OutboxError
  */
 export async function installInto(
-  terms: OpenOptions,
+  options: OpenOptions,
   warn?: (text: string) => void,
 ): Promise<"kept" | "in use"> {
-  const db = await openAny(terms);
+  const db = await openAny(options);
   try {
     refuseImpostor(db);
     const wasInstalled = isInstalled(db);
@@ -32,11 +32,11 @@ export async function installInto(
       return "kept";
     }
   } catch (error) {
-    throw asOutboxError(error, terms.path);
+    throw asOutboxError(error, options.path);
   } finally {
     db.close();
   }
-  return migrate(terms);
+  return migrate(options);
 }
 
 /**
@@ -45,16 +45,16 @@ export async function installInto(
  * @throws OutboxError
  */
 export async function migrate(
-  terms: OpenOptions,
+  options: OpenOptions,
   steps?: readonly string[],
 ): Promise<"kept" | "in use"> {
-  const db = await openDatabase(terms, steps);
+  const db = await openDatabase(options, steps);
   const model = openAside(db);
   try {
-    if (db.filename !== terms.path)
+    if (db.filename !== options.path)
       throw new OutboxError(
         "permission",
-        `database ${terms.path} is read-only and cannot be migrated`,
+        `database ${options.path} is read-only and cannot be migrated`,
         "make the file writable, or migrate a copy",
       );
     install(model, steps);
@@ -63,13 +63,13 @@ export async function migrate(
     const hasLostColumns = lost.some((part) => part.includes("."));
     if (lost.length > 0)
       throw (hasLostColumns ? notWhole : repairable)(
-        terms.path,
+        options.path,
         `${lost.join(" and ")} ${lost.length === 1 ? "is" : "are"} missing`,
       );
     verifyIntegrity(db);
     return keepLog(db);
   } catch (error) {
-    throw asOutboxError(error, terms.path);
+    throw asOutboxError(error, options.path);
   } finally {
     model.close();
     db.close();

@@ -7,7 +7,7 @@ import { fieldsWith } from "../../core/fields.ts";
 import { FREE, type Situation } from "../../diagnostics/explain.ts";
 import { LISTED } from "../columns.ts";
 import { dueCount, EXACT_BACKLOG } from "../obstacles.ts";
-import { LIMIT_ENDS, nextStart, paceParams, type PaceTerms } from "./pace.ts";
+import { LIMIT_ENDS, nextStart, paceParams, type PaceOptions } from "./pace.ts";
 import { whereOf } from "./selection.ts";
 import { BASELINE_COLUMNS, COLUMNS, type Handle, statement } from "./sqlite.ts";
 
@@ -157,7 +157,7 @@ END`;
 export function nextMoment(
   db: Handle,
   since: number,
-  present: PaceTerms = { now: since, machine: null, paceS: 0 },
+  present: PaceOptions = { now: since, machine: null, paceS: 0 },
 ): number | null {
   return (
     statement<{ at: number | null }>(

@@ -2,7 +2,7 @@
  * Deletes what has been kept for long enough. A sweep is a series of small transactions, so that it
  * does not delay claims. SQLite uses the freed pages again, so the file stops growing.
  */
-import type { RetentionTerms, Swept } from "../delivery.ts";
+import type { RetentionOptions, Swept } from "../delivery.ts";
 import { invariant } from "../../core/errors.ts";
 import type { Reason, Status } from "../../core/lifecycle.ts";
 import { removeDispatch } from "./change.ts";
@@ -14,7 +14,7 @@ import { type Handle, statement } from "./sqlite.ts";
  * The shorter of the times for which finished dispatches are kept, in seconds. Infinity if all are
  * kept for ever, which the settings write as 0.
  */
-export function shortest({ deliveredS, deadLetterS }: RetentionTerms): number {
+export function shortest({ deliveredS, deadLetterS }: RetentionOptions): number {
   return Math.min(deliveredS || Number.POSITIVE_INFINITY, deadLetterS || Number.POSITIVE_INFINITY);
 }
 
@@ -27,8 +27,8 @@ export function noteRemoved(db: Handle, copies: readonly string[], now: number):
   ).run({ now, copies: JSON.stringify(copies) });
 }
 
-export interface SweepTerms extends Moment {
-  readonly windows: RetentionTerms;
+export interface SweepOptions extends Moment {
+  readonly windows: RetentionOptions;
   /** Whether the transaction has lasted so long that it should end. */
   readonly isLate: () => boolean;
   /** Holders of inbox entries whose process does not run on this host. */
@@ -56,15 +56,18 @@ const AT_ONCE = { rows: 200, bytes: 1_048_576 };
  */
 const FORGET_AFTER_S = { destination: 86_400, topic: 7 * 86_400 };
 
-const KEPT: readonly (readonly [status: Status, window: keyof RetentionTerms, reason?: Reason])[] =
-  [
-    ["delivered", "deliveredS"],
-    ["acked", "deliveredS"],
-    ["dead_letter", "deadLetterS"],
-    ["expired", "deadLetterS", "dispatch.expired.deadline"],
-    ["expired", "deadLetterS", "dispatch.expired.cancelled"],
-    ["expired", "deliveredS", "dispatch.expired.replaced"],
-  ];
+const KEPT: readonly (readonly [
+  status: Status,
+  window: keyof RetentionOptions,
+  reason?: Reason,
+])[] = [
+  ["delivered", "deliveredS"],
+  ["acked", "deliveredS"],
+  ["dead_letter", "deadLetterS"],
+  ["expired", "deadLetterS", "dispatch.expired.deadline"],
+  ["expired", "deadLetterS", "dispatch.expired.cancelled"],
+  ["expired", "deliveredS", "dispatch.expired.replaced"],
+];
 
 interface Removed {
   readonly seq: number;
@@ -78,33 +81,36 @@ interface Removed {
  * deletes. The transaction that deletes also raises the counts, so they are right after a crash
  * too.
  */
-export function sweep(db: Handle, terms: SweepTerms): Swept & { readonly progress: SweepProgress } {
+export function sweep(
+  db: Handle,
+  options: SweepOptions,
+): Swept & { readonly progress: SweepProgress } {
   const removed: Removed[] = [];
   let bytes = 0;
   const isFull = (): boolean =>
     removed.length >= AT_ONCE.rows ||
     bytes >= AT_ONCE.bytes ||
-    (removed.length > 0 && terms.isLate());
+    (removed.length > 0 && options.isLate());
   for (const [status, window, reason] of KEPT) {
-    const keptS = terms.windows[window];
+    const keptS = options.windows[window];
     if (keptS === 0) continue;
     while (!isFull()) {
-      const row = removeOldest(db, status, terms.now - keptS, reason);
+      const row = removeOldest(db, status, options.now - keptS, reason);
       if (row === null) break;
       removed.push(row);
       bytes += row.bytes;
     }
   }
-  const before = terms.progress ?? { auditId: null, kept: 0 };
-  const entries = isFull() ? null : removeEntries(db, before.kept, terms);
+  const before = options.progress ?? { auditId: null, kept: 0 };
+  const entries = isFull() ? null : removeEntries(db, before.kept, options);
   const inbox = entries?.removed ?? 0;
   // Only if dispatches were deleted, because only those leave unused destinations. An idle outbox
   // must not write at each tick.
-  if (removed.length > 0) forget(db, terms.now);
+  if (removed.length > 0) forget(db, options.now);
   const auditId =
     removed.length + inbox === 0
       ? before.auditId
-      : account(db, { removed, inbox, auditId: before.auditId, now: terms.now });
+      : account(db, { removed, inbox, auditId: before.auditId, now: options.now });
   return {
     removed: removed.length + inbox,
     deadLetters: removed.filter((row) => row.status === "dead_letter").length,
@@ -114,14 +120,14 @@ export function sweep(db: Handle, terms: SweepTerms): Swept & { readonly progres
 }
 
 /** Selects the inbox entries for the next batch. */
-export function oldEntries({ inboxS }: RetentionTerms, now: number, skip: number): OldEntries {
+export function oldEntries({ inboxS }: RetentionOptions, now: number, skip: number): OldEntries {
   return { before: now - inboxS, skip, limit: AT_ONCE.rows };
 }
 
 function removeEntries(
   db: Handle,
   skip: number,
-  { windows, now, machine, unseen }: SweepTerms,
+  { windows, now, machine, unseen }: SweepOptions,
 ): { readonly kept: number; readonly removed: number; readonly more: boolean } {
   if (windows.inboxS === 0) return { kept: 0, removed: 0, more: false };
   const { kept, removed } = forgetEntries(db, {

@@ -15,15 +15,15 @@ const RUNNERS = 64;
 
 /**
  * Records a runner, in the transaction of its first claim. If nothing changes, nothing is written.
- * @param terms `claimed`: whether anything was due; `now`: epoch seconds
+ * @param options `claimed`: whether anything was due; `now`: epoch seconds
  */
 export function enter(
   db: Handle,
   { once, version, path, gone }: Entering,
-  terms: { readonly holder: string; readonly claimed: boolean; readonly now: number },
+  options: { readonly holder: string; readonly claimed: boolean; readonly now: number },
 ): void {
-  const { holder, now } = terms;
-  if (once) return noteOnce(db, { holder, now, version, path, claimed: terms.claimed ? 1 : 0 });
+  const { holder, now } = options;
+  if (once) return noteOnce(db, { holder, now, version, path, claimed: options.claimed ? 1 : 0 });
   const { changes } = statement(
     db,
     `INSERT INTO main.dispatch_runners (holder, once, since, version, path)

@@ -11,16 +11,16 @@ import {
   type ClaimLimits,
   type Settled,
   type SettledAndClaimed,
-  type SettleAndClaimTerms,
+  type SettleAndClaimOptions,
   type Settlement,
   isDelivered,
   staysDue,
 } from "../delivery.ts";
 import { alignThrottles, hasThrottled, throttle, unthrottle } from "./throttle.ts";
 import { diedOf, enterAlerts } from "./alerts.ts";
-import { applyCircuitTerms, noteFailure, noteSuccess } from "./circuits.ts";
+import { applyCircuitOptions, noteFailure, noteSuccess } from "./circuits.ts";
 import {
-  type ClaimTerms,
+  type ClaimNextOptions,
   claimNext,
   countExpired,
   countLive,
@@ -62,22 +62,23 @@ const LARGEST_BATCH = 32;
 /** Runs in the caller's transaction. Each part reads the clock again. */
 export function settleAndClaim(
   db: Handle,
-  terms: SettleAndClaimTerms,
+  options: SettleAndClaimOptions,
   deps: SettleAndClaimDeps,
 ): SettledAndClaimed {
   const settled =
-    settleSuccesses(db, terms, deps) ??
-    terms.settle.map((settlement) => settleOne(db, settlement, terms, deps));
-  const renewed = terms.renew.map(({ seq, lockToken, leaseS }) =>
+    settleSuccesses(db, options, deps) ??
+    options.settle.map((settlement) => settleOne(db, settlement, options, deps));
+  const renewed = options.renew.map(({ seq, lockToken, leaseS }) =>
     renew(db, { seq, lockToken }, leaseS, momentOf(deps.clock)),
   );
   const owner = ownership(db);
   const outdated = owner.whose !== "ours" || owner.version > SCHEMA_VERSION;
-  if (!outdated) tell(db, diedOf(terms.settle, settled), terms, deps);
-  const claimed = outdated || terms.claim === null ? NOTHING : take(db, terms, terms.claim, deps);
-  if (terms.enter != null && !outdated)
-    enter(db, terms.enter, {
-      holder: terms.holder,
+  if (!outdated) tell(db, diedOf(options.settle, settled), options, deps);
+  const claimed =
+    outdated || options.claim === null ? NOTHING : take(db, options, options.claim, deps);
+  if (options.enter != null && !outdated)
+    enter(db, options.enter, {
+      holder: options.holder,
       claimed: claimed.taken.length > 0,
       now: deps.clock.now(),
     });
@@ -87,7 +88,7 @@ export function settleAndClaim(
 /** Settles all attempts together if all have delivered their messages. Otherwise returns null. */
 function settleSuccesses(
   db: Handle,
-  { settle: all, holder }: SettleAndClaimTerms,
+  { settle: all, holder }: SettleAndClaimOptions,
   { clock }: SettleAndClaimDeps,
 ): SettledAndClaimed["settled"] | null {
   if (all.length < SMALLEST_BATCH || !all.every(isDelivered)) return null;
@@ -110,22 +111,22 @@ function settleSuccesses(
 function settleOne(
   db: Handle,
   { claim, outcome, policy }: Settlement,
-  terms: SettleAndClaimTerms,
+  options: SettleAndClaimOptions,
   { clock, entropy }: SettleAndClaimDeps,
 ): SettledAndClaimed["settled"][number] {
   const now = clock.now();
   const next = moveAfter(outcome, { claim, policy, now, random: entropy.random() });
-  const nextAttemptAt = (terms.dueBy === null ? outcome.kind === "released" : staysDue(outcome))
-    ? Math.min(next.nextAttemptAt, terms.dueBy ?? now)
+  const nextAttemptAt = (options.dueBy === null ? outcome.kind === "released" : staysDue(outcome))
+    ? Math.min(next.nextAttemptAt, options.dueBy ?? now)
     : next.nextAttemptAt;
   const move = { ...next, nextAttemptAt };
   const held = { seq: claim.seq, attempt: claim.attempt, lockToken: claim.lock_token ?? "" };
-  const result = settle(db, held, move, now, terms.holder);
+  const result = settle(db, held, move, now, options.holder);
   if (result !== "lost" && move.report !== null) {
     if (move.pauseS === undefined) unthrottle(db, claim);
     else throttle(db, claim.deliver_to, move.pauseS, now);
   }
-  const circuit = noteOutcome(db, claim.deliver_to, outcome, result, { ...terms.circuit, now });
+  const circuit = noteOutcome(db, claim.deliver_to, outcome, result, { ...options.circuit, now });
   return { result, move: finalMove(db, claim.seq, move), circuit };
 }
 
@@ -138,11 +139,11 @@ function noteOutcome(
   deliverTo: string,
   outcome: Outcome,
   result: Settled,
-  { now, ...terms }: SettleAndClaimTerms["circuit"] & { readonly now: number },
+  { now, ...options }: SettleAndClaimOptions["circuit"] & { readonly now: number },
 ): CircuitChange {
   if (outcome.kind === "ok" && result !== "lost") return noteSuccess(db, deliverTo);
   if (outcome.kind === "failed" && outcome.throttled !== true && result === "applied")
-    return noteFailure(db, deliverTo, terms, now);
+    return noteFailure(db, deliverTo, options, now);
   return null;
 }
 
@@ -153,10 +154,10 @@ function noteOutcome(
 function tell(
   db: Handle,
   dead: readonly Dead[],
-  { alerts = null, dueBy }: SettleAndClaimTerms,
+  { alerts = null, dueBy }: SettleAndClaimOptions,
   deps: SettleAndClaimDeps,
 ): void {
-  if (alerts !== null && dead.length > 0) enterAlerts(db, dead, { terms: alerts, dueBy }, deps);
+  if (alerts !== null && dead.length > 0) enterAlerts(db, dead, { options: alerts, dueBy }, deps);
 }
 
 type Taken = Pick<SettledAndClaimed, "taken" | "nextInPaceMs">;
@@ -165,24 +166,24 @@ const NOTHING: Taken = { taken: [], nextInPaceMs: null };
 /** Ends dispatches that have expired or have no attempt left, and claims those that may be sent. */
 function take(
   db: Handle,
-  terms: SettleAndClaimTerms,
+  options: SettleAndClaimOptions,
   { atMost, paceS = 0, ...limits }: ClaimLimits,
   deps: SettleAndClaimDeps,
 ): Taken {
-  const { holder, circuit, dueBy } = terms;
+  const { holder, circuit, dueBy } = options;
   const { clock, entropy } = deps;
   const time = steadyTime(clock);
   const { now: began } = time();
   endHolds(db, began);
   // A worker without circuits leaves those of other runners alone.
-  if (limits.forHandlers !== true || circuit.failures > 0) applyCircuitTerms(db, circuit, began);
+  if (limits.forHandlers !== true || circuit.failures > 0) applyCircuitOptions(db, circuit, began);
   const isPaced = [{ paceS }, ...(limits.routeLimits?.values() ?? [])].some((each) => each.paceS);
   applyPace(db, { ...limits, ...time(), paceS });
   const isThrottled = hasThrottled(db);
   if (isThrottled) alignThrottles(db, began);
   alignLeases(db, time(), longestLeaseS(limits));
   const fixed = { ...limits, paceS, holder, circuits: circuit.failures > 0 };
-  const fresh = (): ClaimTerms => {
+  const fresh = (): ClaimNextOptions => {
     const moment = time();
     return { ...fixed, ...moment, dueBy: dueBy ?? moment.now };
   };
@@ -196,7 +197,7 @@ function take(
     ended.push(row);
   }
   countExpired(db, ended.filter((row) => row.reason_code === "dispatch.expired.deadline").length);
-  tell(db, ended, terms, deps);
+  tell(db, ended, options, deps);
   // This must come after the ends. When a dispatch ends, triggers update the next one of its key
   // and count its destination's live claims anew. They count by an old time, so leases that have
   // ended since count as live.

@@ -4,7 +4,7 @@
  */
 import type { Clock } from "../../core/clock.ts";
 import type { DispatchRef } from "../../core/dispatch.ts";
-import type { AckOutcome, Change, OperatorOutcome, RetryTerms } from "../operations.ts";
+import type { AckOutcome, Change, OperatorOutcome, RetryRowOptions } from "../operations.ts";
 import { ack } from "./acknowledge.ts";
 import { cancel, purge, retry } from "./change.ts";
 import { alignLeases, momentOf } from "./lease_clock.ts";
@@ -22,7 +22,7 @@ export function changeOne(
   clock: Clock,
   verb: Change["verb"],
   ref: DispatchRef,
-  options: Omit<RetryTerms, "now">,
+  options: Omit<RetryRowOptions, "now">,
 ): OperatorOutcome {
   const change = { retry, cancel, purge }[verb];
   return asOperator(

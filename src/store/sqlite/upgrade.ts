@@ -27,31 +27,31 @@ import { SCHEMA_REVISION } from "./version.ts";
  */
 export async function prepare(
   db: Handle,
-  terms: OpenOptions,
+  options: OpenOptions,
   steps?: readonly string[],
 ): Promise<Handle> {
   refuseImpostor(db);
   const owner = ownership(db);
-  if (owner.whose === "foreign") throw foreign(terms.path);
-  if (owner.whose === "nobody") await fill(db, terms, steps);
+  if (owner.whose === "foreign") throw foreign(options.path);
+  if (owner.whose === "nobody") await fill(db, options, steps);
   else {
     const wanted = steps?.length ?? SCHEMA_REVISION;
-    refuseNewer(owner.version, terms.path);
+    refuseNewer(owner.version, options.path);
     if (owner.revision >= wanted) return db;
-    const { readOnly, ...writable } = terms;
+    const { readOnly, ...writable } = options;
     if (readOnly === true && sizeOf(db) <= LARGEST_SNAPSHOT) return migratedSnapshot(db, steps);
     try {
       using writer = readOnly === true ? await openAny(writable) : null;
-      upgrade(writer ?? db, terms, wanted, steps);
+      upgrade(writer ?? db, options, wanted, steps);
     } catch (error) {
-      if (sqliteCode(error) !== READONLY || terms.missing === "make") throw error;
+      if (sqliteCode(error) !== READONLY || options.missing === "make") throw error;
       const snapshot = migratedSnapshot(db, steps);
       // A write must fail as it would in the file.
       if (readOnly !== true) snapshot.run("PRAGMA query_only = ON");
       return snapshot;
     }
   }
-  return prepare(db, terms, steps); // checks again: another process may have changed the file first
+  return prepare(db, options, steps); // checks again: another process may have changed the file first
 }
 
 /** In bytes. A larger file is migrated once, even by a reader, instead of at every read. */
@@ -72,11 +72,11 @@ function migratedSnapshot(db: Handle, steps?: readonly string[]): Handle {
 }
 
 /** Sets the WAL mode of an empty file, and creates the tables in one transaction. */
-async function fill(db: Handle, terms: OpenOptions, steps?: readonly string[]): Promise<void> {
-  if (terms.missing === "refuse") throw missing(terms.path);
-  await checkSite({ ...terms, checkFileSystem: true });
-  closeToOthers(terms.path);
-  await switchToWal(db, terms.lockTimeoutMs);
+async function fill(db: Handle, options: OpenOptions, steps?: readonly string[]): Promise<void> {
+  if (options.missing === "refuse") throw missing(options.path);
+  await checkSite({ ...options, checkFileSystem: true });
+  closeToOthers(options.path);
+  await switchToWal(db, options.lockTimeoutMs);
   inWriteTransaction(db, () => {
     if (ownership(db).whose === "nobody") install(db, steps);
   });
@@ -103,16 +103,21 @@ const WAL_AGAIN_MS = 20;
 const BUSY = 5;
 
 /** Brings an outbox database forward. If it has no tables but ours, a copy is made first. */
-function upgrade(db: Handle, terms: OpenOptions, wanted: number, steps?: readonly string[]): void {
+function upgrade(
+  db: Handle,
+  options: OpenOptions,
+  wanted: number,
+  steps?: readonly string[],
+): void {
   const copy = inWriteTransaction(db, () => {
     const found = ownership(db);
     // Another process has brought it forward.
     if (found.whose !== "ours" || found.revision >= wanted) return null;
-    const made = isOurOwn(db) ? copyBeside(terms, found.revision) : null;
+    const made = isOurOwn(db) ? copyBeside(options, found.revision) : null;
     bringForward(db, steps);
     return made;
   });
-  if (copy !== null) terms.onCopy?.(copy);
+  if (copy !== null) options.onCopy?.(copy);
 }
 
 /**
@@ -121,9 +126,9 @@ function upgrade(db: Handle, terms: OpenOptions, wanted: number, steps?: readonl
  * because SQLite cannot copy from a handle that is in a transaction.
  * @returns the name of the copy
  */
-function copyBeside(terms: OpenOptions, version: number): string {
-  const copy = copyName(terms.path, version);
-  using reader = openAside(terms, terms.path, 30_000);
-  copyTo(reader, { target: copy, isShared: terms.allowSharedDir, partial: `${copy}.partial` });
+function copyBeside(options: OpenOptions, version: number): string {
+  const copy = copyName(options.path, version);
+  using reader = openAside(options, options.path, 30_000);
+  copyTo(reader, { target: copy, isShared: options.allowSharedDir, partial: `${copy}.partial` });
   return copy;
 }

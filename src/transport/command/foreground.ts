@@ -18,7 +18,7 @@ export type Foreground =
   /** The machine has no room for another process now. */
   | { readonly kind: "exhausted"; readonly error: string };
 
-export interface ForegroundTerms {
+export interface ForegroundOptions {
   /** Element 0 is the program: a path, or a name to look up in PATH. */
   readonly argv: readonly string[];
   /** The environment of the command. Its PATH finds the program. */
@@ -44,7 +44,7 @@ export async function runForeground({
   isEnvChanged = false,
   onSignal,
   ignoresHangup,
-}: ForegroundTerms): Promise<Foreground> {
+}: ForegroundOptions): Promise<Foreground> {
   const [name = "", ...rest] = argv;
   const found = find(name, env);
   if (found.kind !== "found")

@@ -27,7 +27,7 @@ export interface Ending extends Captured {
 export type Stopped = "timeout" | "kill";
 
 /** The settings that decide about the outcome. */
-export interface Terms {
+export interface VerdictOptions {
   readonly timeoutMs: number;
   readonly permanentExitCodes: readonly number[];
 }
@@ -36,7 +36,7 @@ export interface Terms {
  * Makes the outcome of a command that started. The error is its stderr, or says how the command
  * ended.
  */
-export function verdict(ending: Ending, terms: Terms): Outcome {
+export function verdict(ending: Ending, options: VerdictOptions): Outcome {
   const { exit, signal, durationMs, head, tail } = ending;
   const stderr = truncateError(ending.stderr, LAST_ERROR_LIMIT);
   const report: Report = { exit, signal, durationMs, head, tail };
@@ -50,7 +50,7 @@ export function verdict(ending: Ending, terms: Terms): Outcome {
   // keeps the output.
   switch (ending.stopped) {
     case "timeout":
-      return failed(timeoutError(terms.timeoutMs));
+      return failed(timeoutError(options.timeoutMs));
     case "kill":
       return failed("stopped by the runner before it finished");
     case null:
@@ -60,7 +60,7 @@ export function verdict(ending: Ending, terms: Terms): Outcome {
   }
   if (signal !== null) return failed(stderr || `signal ${signal}`);
   if (exit === 0) return { kind: "ok", report };
-  if (exit !== null && terms.permanentExitCodes.includes(exit))
+  if (exit !== null && options.permanentExitCodes.includes(exit))
     return { kind: "rejected", report, error: stderr || `exit ${exit}` };
   return failed(stderr || `exit ${exit ?? "unknown"}`);
 }

@@ -3,7 +3,7 @@
  * the page under any path.
  */
 import { setsFilter } from "../../core/filters.ts";
-import type { Range, Terms } from "../shapes.ts";
+import type { Range, Params } from "../shapes.ts";
 
 /** Flags of `ls` with their values. A flag may repeat. */
 export type Filter = readonly (readonly [name: string, value: string])[];
@@ -43,10 +43,10 @@ export function searchAddress(text: string): string {
   return mayBeId ? `${addressOf({ id: text })}&or=search` : addressOf({ search: text });
 }
 
-/** Returns the address of the message or the list that the terms name. */
-export function addressOf(terms: Terms): string {
-  const id = terms["id"];
-  return id === undefined ? listAddress(Object.entries(terms)) : `?${queryOf([["id", id]])}`;
+/** Returns the address of the message or the list that the parameters name. */
+export function addressOf(params: Params): string {
+  const id = params["id"];
+  return id === undefined ? listAddress(Object.entries(params)) : `?${queryOf([["id", id]])}`;
 }
 
 /** Leaves colons and slashes as they are, because people read these addresses. */

@@ -78,8 +78,8 @@ export function Dialogue({ step, onClose }: { step: Step; onClose: (done: Done |
   );
 }
 
-async function previewOf({ verb, terms }: Step): Promise<Stage> {
-  const path = `api/preview?${queryOf([["verb", verb], ...terms])}`;
+async function previewOf({ verb, params }: Step): Promise<Stage> {
+  const path = `api/preview?${queryOf([["verb", verb], ...params])}`;
   const { value, failure } = await connection.ask<Preview>(path);
   if (failure)
     return { is: "failed", title: "Could not load the preview", says: [capitalized(failure.text)] };

@@ -6,14 +6,18 @@ import { type Filter, onlyValue } from "./address.ts";
 export interface Step {
   readonly label: string;
   readonly verb: Verb;
-  readonly terms: Filter;
+  readonly params: Filter;
 }
 
 const HOLD_SCOPES = ["to", "kind", "ordering-key"];
 
 /** Returns the buttons above a list. Each acts on the whole filter, not on the rows that show. */
 export function stepsFor(filter: Filter): readonly Step[] {
-  const step = (label: string, verb: Verb, terms = filter): Step => ({ label, verb, terms });
+  const step = (label: string, verb: Verb, params = filter): Step => ({
+    label,
+    verb,
+    params,
+  });
   const purge = step("Delete", "purge");
   switch (onlyValue(filter, "status")) {
     case "pending":
@@ -33,50 +37,50 @@ export function stepsFor(filter: Filter): readonly Step[] {
 }
 
 const ROW_STEPS: readonly (Step & { readonly statuses: readonly string[] })[] = [
-  { label: "Retry", verb: "retry", terms: [], statuses: ["pending", "dead_letter", "cancelled"] },
+  { label: "Retry", verb: "retry", params: [], statuses: ["pending", "dead_letter", "cancelled"] },
   {
     label: "Retry with 1-day expiry",
     verb: "retry",
-    terms: [["expires-in", "1d"]],
+    params: [["expires-in", "1d"]],
     statuses: ["expired"],
   },
-  { label: "Cancel", verb: "cancel", terms: [], statuses: ["pending"] },
+  { label: "Cancel", verb: "cancel", params: [], statuses: ["pending"] },
   {
     label: "Delete",
     verb: "purge",
-    terms: [],
+    params: [],
     statuses: ["pending", "delivered", "acked", "dead_letter", "expired", "cancelled", "replaced"],
   },
 ];
 
 /** Returns the buttons for selected rows. Each names the rows that it applies to by ID. */
 export function stepsForRows(rows: readonly Row[]): readonly Step[] {
-  return ROW_STEPS.flatMap(({ label, verb, terms, statuses }) => {
+  return ROW_STEPS.flatMap(({ label, verb, params, statuses }) => {
     const ids = rows
       .filter(({ status }) => statuses.includes(status))
       .map(({ ref }) => ["id", ref] as const);
     if (ids.length === 0) return [];
-    return { label: `${label} (${ids.length})`, verb, terms: [...ids, ...terms] };
+    return { label: `${label} (${ids.length})`, verb, params: [...ids, ...params] };
   });
 }
 
 /** A hold knows fewer flags than a filter. There is none if it would have to ignore one. */
 function holdOf(filter: Filter): readonly Step[] {
-  const terms = filter.filter(([name]) => name !== "status");
-  const scope = terms.filter(([name]) => name !== "source");
+  const params = filter.filter(([name]) => name !== "status");
+  const scope = params.filter(([name]) => name !== "source");
   if (!scope.every(([name]) => HOLD_SCOPES.includes(name) && onlyValue(scope, name) !== ""))
     return [];
   return [
-    { label: "Hold", verb: "hold", terms: scope.length > 0 ? terms : [...terms, ["all", ""]] },
+    { label: "Hold", verb: "hold", params: scope.length > 0 ? params : [...params, ["all", ""]] },
   ];
 }
 
 /** A fix may act on the message that goes first. "Cancel it" would then mislead. */
 export function labelOn(
   ref: string | null,
-  { label, namedLabel, terms }: Pick<Fix, "label" | "namedLabel" | "terms">,
+  { label, namedLabel, terms: params }: Pick<Fix, "label" | "namedLabel" | "terms">,
 ): string {
-  const target = terms["id"];
+  const target = params["id"];
   return target === undefined || target === ref ? label : namedLabel;
 }
 

@@ -135,7 +135,7 @@ function fixesOf(
     label: "Delete",
     command: commandFor("purge", seq, naming),
     verb: "purge",
-    terms: { id: refOf(seq, naming) },
+    params: { id: refOf(seq, naming) },
   } as const;
   // Behind another message, the fixes act on that one. A page has no shell to cancel this one.
   const cancel = onMessage("Cancel this message", "cancel", seq, naming);

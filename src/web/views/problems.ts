@@ -32,7 +32,7 @@ export function problemsOf(
 
 export function shownProblem(
   { tone, why, then, said, fixes, count }: Problem,
-  scope: Shape.Terms = {},
+  scope: Shape.Params = {},
 ): Shape.Problem {
   return {
     tone,
@@ -53,10 +53,10 @@ export function shownFix(
     namedLabel = label,
     command,
     verb,
-    terms,
+    params,
     purpose,
   }: Omit<Fix, "verb"> & Pick<Shape.Fix, "verb">,
-  scope: Shape.Terms = {},
+  scope: Shape.Params = {},
 ): Shape.Fix {
   const shown = copyable(command);
   const offered = purpose === "seen" ? "seen" : verb;
@@ -65,28 +65,28 @@ export function shownFix(
     command: shown,
     isCopyable: shown === command,
     verb: offered,
-    terms: offered === null ? {} : within(scope, terms),
+    terms: offered === null ? {} : within(scope, params),
     namedLabel: escapeControls(namedLabel),
   };
 }
 
-/** Returns the terms that keep a filter to one source. Without them it means all sources. */
-export function scopeOf({ name, isOneOfSeveral }: Source): Shape.Terms {
+/** Returns the parameters that keep a filter to one source. Without them it means all sources. */
+export function scopeOf({ name, isOneOfSeveral }: Source): Shape.Params {
   return isOneOfSeveral === true ? { source: name } : {};
 }
 
 /** An ID names its source itself. */
-function within(scope: Shape.Terms, terms: Shape.Terms): Shape.Terms {
-  return "id" in terms ? terms : { ...terms, ...scope };
+function within(scope: Shape.Params, params: Shape.Params): Shape.Params {
+  return "id" in params ? params : { ...params, ...scope };
 }
 
 /**
  * Returns the message that explains a problem, or the narrowest filter for its messages.
  * @param isOneGroup whether all of them wait for the very same thing as the first one
  */
-function lookOf(problem: Problem, { naming }: Source, isOneGroup: boolean): Shape.Terms | null {
+function lookOf(problem: Problem, { naming }: Source, isOneGroup: boolean): Shape.Params | null {
   const { cause, first, count, fixes } = problem;
-  const flags = Object.entries(fixes[0]?.terms ?? {});
+  const flags = Object.entries(fixes[0]?.params ?? {});
   const filter = Object.fromEntries(
     flags.filter(([flag]) => flag !== "all" && flag !== "expires-in"),
   );

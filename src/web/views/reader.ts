@@ -88,14 +88,14 @@ export class Reader {
   private async ask<T>(source: Source, work: Work<T>): Promise<T> {
     const { context } = this;
     const usual = openOptions({ ...source, isOneOfSeveral: true }, context);
-    const terms = {
+    const options = {
       ...usual,
       readOnly: true,
       lockTimeoutMs: Math.min(usual.lockTimeoutMs, BUSY_MS),
     } as const;
     const askedAtMs = context.clock.monotonicMs();
     try {
-      const answer = await withStore(terms, context, async (store) => {
+      const answer = await withStore(options, context, async (store) => {
         this.mayChange.set(source.path, (await store.health())?.mayChange ?? true);
         return work({ ...source, store, aheadS: await clockAheadS(store, context) });
       });

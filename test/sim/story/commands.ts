@@ -7,7 +7,7 @@ import type { Outcome, Report } from "../../../src/core/dispatch.ts";
 import type { Transport } from "../../../src/transport/transport.ts";
 import type { VirtualClock } from "../time.ts";
 import type { Process } from "./process.ts";
-import { ownTimeMs } from "./terms.ts";
+import { ownTimeMs } from "./settings.ts";
 import type { Act } from "./words.ts";
 
 /** A command that started, or the handler of a program. */

@@ -4,7 +4,7 @@ import { wrongClaim } from "./claims.ts";
 import type { Row } from "./journal.ts";
 import type { Process } from "./process.ts";
 import type { State } from "./state.ts";
-import { BACKOFF, sends } from "./terms.ts";
+import { BACKOFF, sends } from "./settings.ts";
 
 /** Whether more than the lease changed. */
 export function isMove(was: Row, is: Row): boolean {

@@ -2,7 +2,7 @@
  * The deeds of a story: small things that can happen in a simulated world. They are plain data, so
  * that fast-check can shorten a story.
  */
-import type { House } from "./terms.ts";
+import type { House } from "./settings.ts";
 
 /**
  * What a command does. `hang` lasts until the timeout. `stuck` cannot be ended and takes 40 s.

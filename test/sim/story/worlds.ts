@@ -25,7 +25,7 @@ export interface Failure {
   readonly text: string;
 }
 
-export interface WorldsTerms {
+export interface WorldsOptions {
   readonly count: number;
   readonly seed: number;
   /** The `path` of the story to begin with; the first story by default. */
@@ -38,7 +38,7 @@ export interface WorldsTerms {
 
 export async function worlds(
   production: Production,
-  { count, seed, from, special, shorten }: WorldsTerms,
+  { count, seed, from, special, shorten }: WorldsOptions,
 ): Promise<Worlds> {
   const one = player(production);
   let played = 0;

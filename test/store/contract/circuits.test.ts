@@ -208,11 +208,11 @@ forEachEngine((open) => {
       await using world = await open();
       const { pass, claim } = await filled(world);
       const [one] = await claim(1);
-      const terms = {
+      const options = {
         ...settleAll(one === undefined ? [] : [one], FAILED),
         circuit: { failures: 1, cooldownS: 60 },
       };
-      expect((await pass(terms)).settled[0]?.circuit).toBe("opened");
+      expect((await pass(options)).settled[0]?.circuit).toBe("opened");
     });
   });
 });

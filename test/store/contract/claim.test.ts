@@ -116,10 +116,10 @@ forEachEngine((open) => {
       .join("")
       .slice(1);
     await world.enterAll(["a", "a", "b", "b"].map((last) => ({ deliver_to: long + last })));
-    const terms = { circuit: { failures: 1, cooldownS: 60 } };
+    const options = { circuit: { failures: 1, cooldownS: 60 } };
     const claims = await world.claim(STRICT);
     expect(claims.map((each) => each.deliver_to)).toEqual([`${long}a`, `${long}b`]);
-    for (const claim of claims) await world.settle(claim, claim.seq === 1 ? FAILED : OK, terms);
+    for (const claim of claims) await world.settle(claim, claim.seq === 1 ? FAILED : OK, options);
     expect(await world.claimSeqs()).toEqual([4]);
   });
 

@@ -6,8 +6,8 @@ import { CIRCUIT, request, type World } from "../../fixtures/store/world.ts";
 import { T0 } from "../../fixtures/world.ts";
 
 function deliverNow(world: World, otherwise: Parameters<typeof request>[0] = {}, limits = STRICT) {
-  const terms = { holder: "shop 7 7", leaseS: 30, circuit: CIRCUIT, ...limits };
-  return world.store.enqueueClaimed(request(otherwise), terms);
+  const options = { holder: "shop 7 7", leaseS: 30, circuit: CIRCUIT, ...limits };
+  return world.store.enqueueClaimed(request(otherwise), options);
 }
 
 forEachEngine((open) => {

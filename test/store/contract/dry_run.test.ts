@@ -1,12 +1,12 @@
 /** What a run that drains would do now. */
 import { expect, test } from "bun:test";
-import type { DryRunTerms } from "../../../src/store/dry_run.ts";
+import type { DryRunOptions } from "../../../src/store/dry_run.ts";
 import { forEachEngine } from "../../fixtures/store/engines.ts";
 import { attempt, DAY_S, hold, many, TOUCHY } from "../../fixtures/store/reading.ts";
 import { FAILED, settlement } from "../../fixtures/store/world.ts";
 import { T0 } from "../../fixtures/world.ts";
 
-const TERMS: DryRunTerms = {
+const OPTIONS: DryRunOptions = {
   ...TOUCHY,
   kinds: new Map([
     ["ping", 15],
@@ -44,7 +44,7 @@ forEachEngine((open) => {
       await store.failing(),
     ];
     const before = await state();
-    const { moves, left } = await store.dryRun(TERMS);
+    const { moves, left } = await store.dryRun(OPTIONS);
     expect(moves).toMatchObject([
       { seq: 2, action: "send", status: "pending", attempt: 0, error: null },
       { seq: 3, action: "send" },
@@ -68,7 +68,7 @@ forEachEngine((open) => {
       { kind: "stopped" },
       { not_before: T0 + 9 },
     ]);
-    const { moves, left } = await world.store.dryRun(TERMS);
+    const { moves, left } = await world.store.dryRun(OPTIONS);
     expect(moves).toEqual([]);
     expect(left).toMatchObject([
       { why: null, count: 1 },

@@ -8,12 +8,12 @@ import { T0 } from "../../fixtures/world.ts";
 
 const TTL = { expires_at: T0 + 5 };
 const PING = { kind: "revival_ping", ...TTL };
-const TERMS = { to: "me", maxAttempts: 3, naming: { source: null, flags: "" } };
+const OPTIONS = { to: "me", maxAttempts: 3, naming: { source: null, flags: "" } };
 
 /** Returns the bodies of the alerts that one pass of a later `run --once` claims. */
 async function alertsSent(world: World, on: AlertEvent[]): Promise<unknown[]> {
   await world.pass(20);
-  const taken = await world.claim({}, { alerts: { ...TERMS, on }, dueBy: world.now - 1 });
+  const taken = await world.claim({}, { alerts: { ...OPTIONS, on }, dueBy: world.now - 1 });
   return taken
     .filter(({ deliver_to }) => deliver_to === "me")
     .map(({ payload }) => (JSON.parse(payload) as { body: unknown }).body);
@@ -75,7 +75,7 @@ forEachEngine((open) => {
       await world.enter({ ...PING, dedup_key: "k", max_attempts: 1 });
       const claim = only(await world.claim());
       await world.enter({ dedup_key: "k", on_duplicate: "replace" });
-      if (how === "fails") await world.settle(claim, FAILED, { alerts: TERMS });
+      if (how === "fails") await world.settle(claim, FAILED, { alerts: OPTIONS });
       await alertsSent(world, ["dead_letter", "expired"]);
       expect((await world.row(1)).reason_code).toBe("dispatch.expired.replaced");
       expect(await world.count("dispatch_outbox")).toBe(2);
@@ -86,7 +86,7 @@ forEachEngine((open) => {
     await using world = await open();
     await world.enter({ max_attempts: 1 });
     await world.settle(only(await world.claim()), FAILED, {
-      alerts: { ...TERMS, on: ["expired"] },
+      alerts: { ...OPTIONS, on: ["expired"] },
     });
     expect(await world.count("dispatch_outbox")).toBe(1);
   });

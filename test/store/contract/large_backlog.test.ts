@@ -7,7 +7,7 @@ import { forEachEngine } from "../../fixtures/store/engines.ts";
 import { FAILED, only, type World } from "../../fixtures/store/world.ts";
 import { T0 } from "../../fixtures/world.ts";
 
-const TERMS = {
+const OPTIONS = {
   faultyKinds: ["broken", "unset"],
   faultyDestinations: ["no secret"],
   soundKinds: [],
@@ -47,7 +47,7 @@ forEachEngine((open, engine) => {
       retryAfterMs: 5_000,
     });
     await world.enterAll([{}, { deliver_to: "other" }]);
-    expect(await world.store.waitingGroups(TERMS)).toMatchObject([
+    expect(await world.store.waitingGroups(OPTIONS)).toMatchObject([
       { count: 1, first: { paced_until: null } },
       { count: 2, first: { paced_until: T0 + 5 } },
     ]);
@@ -75,11 +75,11 @@ forEachEngine((open, engine) => {
     await world.store.hold({ deliverTo: "held", kind: null, orderingKey: null }, HOLD);
     await world.store.hold({ deliverTo: null, kind: null, orderingKey: "h" }, HOLD);
     await world.pass(2);
-    const exact = await world.store.waitingGroups(TERMS);
+    const exact = await world.store.waitingGroups(OPTIONS);
     expect(exact.map(({ isLowerBound }) => isLowerBound)).toEqual(Array(10).fill(undefined));
 
     await addBacklog(world);
-    const sampled = await world.store.waitingGroups(TERMS);
+    const sampled = await world.store.waitingGroups(OPTIONS);
     if (engine === "postgres") expect(await world.count("dispatch_uncounted")).toBe(0);
     expect(sampled).toHaveLength(exact.length + 2);
     for (const group of exact) expect(sampled).toContainEqual({ ...group, isLowerBound: true });

@@ -30,10 +30,10 @@ forEachEngine((open) => {
       await using world = await open();
       const stores = await Promise.all(times(4, () => world.connect()));
       for (const to of ["a", "b", "c"]) await backlog(world, to, 20);
-      const terms = claiming({ atMost: 64, perDestination: 4 });
+      const options = claiming({ atMost: 64, perDestination: 4 });
       // Nothing is settled, so every lease runs out, as if each runner had died.
       for (let round = 0; round < 20; round++) {
-        await Promise.all(stores.map((store) => store.settleAndClaim(terms)));
+        await Promise.all(stores.map((store) => store.settleAndClaim(options)));
         const live = await world.sql(
           `SELECT count(*) AS n FROM dispatch_outbox
            WHERE status = 'delivering' AND next_attempt_at > ${world.now} GROUP BY deliver_to`,

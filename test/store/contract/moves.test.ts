@@ -9,7 +9,7 @@ import {
   finish,
   FIRST,
   move,
-  moveTerms,
+  moveOptions,
   PURGE,
   PURGE_ALL,
   RETRY,
@@ -60,7 +60,7 @@ function moves(from: () => Promise<World>, into: () => Promise<World>): void {
     expect((await finish(move(here, there, { dryRun: true }))).moved).toBe(2);
     expect([await there.count("dispatch_outbox"), await here.store.holds()]).toEqual([0, []]);
     expect((await finish(move(here, there))).moved).toBe(2);
-    const { route } = moveTerms(here, there);
+    const { route } = moveOptions(here, there);
     const reason_summary = `moved from ${route.from}`;
     expect(await there.row(1)).toEqual({ ...first, actor: "anna", reason_summary });
     expect(await there.row(2)).toMatchObject({ id: second.id, attempt: 0, next_attempt_at: T0 });
@@ -161,7 +161,7 @@ function moves(from: () => Promise<World>, into: () => Promise<World>): void {
     await store.retry(FIRST, RETRY);
     expect((await finish(store.changeMany(CANCEL_ALL))).refused.moving).toBe(1);
     expect(await claimed(here)).toEqual([]);
-    const { route } = moveTerms(here, there);
+    const { route } = moveOptions(here, there);
     expect(await store.holds()).toMatchObject([{ moving_to: route.into, note: "there" }]);
     const third = { route: { ...route, into: "/third.db", name: "third" } };
     expect([...(await finish(move(here, there, third))).refused]).toEqual([[1, "moving"]]);

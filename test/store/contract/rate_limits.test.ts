@@ -37,8 +37,8 @@ async function lanes(world: World, claim: Partial<Claim> = {}): Promise<Record<s
 }
 
 async function refusal(world: World, limits: Pick<Claim, "routeLimits"> = {}) {
-  const terms = { holder: HOLDER, leaseS: 15, perDestination: 4, circuit: CIRCUIT, ...limits };
-  return (await world.store.enqueueClaimed(request({ kind: "chat" }), terms)).refusal;
+  const options = { holder: HOLDER, leaseS: 15, perDestination: 4, circuit: CIRCUIT, ...limits };
+  return (await world.store.enqueueClaimed(request({ kind: "chat" }), options)).refusal;
 }
 
 async function drainWaitMs(world: World, claim: Partial<Claim> = {}) {
@@ -87,9 +87,9 @@ forEachEngine((open) => {
         await world.pass(20);
         expect(await lanes(world)).toEqual({});
         expect(await drainWaitMs(world)).toBeNull();
-        const terms = { ...CLAIM, circuit: CIRCUIT, kindsDiffer: false };
+        const options = { ...CLAIM, circuit: CIRCUIT, kindsDiffer: false };
         expect(
-          await world.store.dryRun({ ...terms, settlementOf: (row) => settlement(row) }),
+          await world.store.dryRun({ ...options, settlementOf: (row) => settlement(row) }),
         ).toMatchObject({
           moves: [],
           left: [{ why: "rate limited", deliver_to: "seat-1", count: 4 }],

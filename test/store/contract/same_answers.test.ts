@@ -12,7 +12,7 @@ import {
   FAILED,
   HOLDER,
   OK,
-  passTerms,
+  passOptions,
   REPORT,
   request,
   settlement,
@@ -110,8 +110,8 @@ class Story {
       this.lastSeq = Math.max(this.lastSeq, ...answers.map(({ seq }) => seq));
       return answers;
     }
-    const terms = { holder: HOLDER, leaseS: 15, circuit: this.circuit, ...this.limits };
-    const answer = await store.enqueueClaimed(entering, terms);
+    const options = { holder: HOLDER, leaseS: 15, circuit: this.circuit, ...this.limits };
+    const answer = await store.enqueueClaimed(entering, options);
     if (answer.claim !== null) this.running.push(answer.claim);
     return answer;
   }
@@ -124,7 +124,7 @@ class Story {
     const renewed = this.running.filter(() => this.pick(true, false, false));
     const kinds = new Map([["b", this.pick(5, 5, null)]]);
     const answer = await store.settleAndClaim(
-      passTerms({
+      passOptions({
         circuit: this.circuit,
         alerts: { to: "x", maxAttempts: 1, naming: { source: null, flags: "" } },
         dueBy: this.pick(null, null, now - 1),

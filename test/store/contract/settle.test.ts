@@ -9,7 +9,7 @@ import {
   HOLDER,
   OK,
   only,
-  passTerms,
+  passOptions,
   REPORT,
   request,
   settlement,
@@ -58,7 +58,7 @@ forEachEngine((open, engine) => {
     const outcome = { kind: "unresolvable", error: "no route" } as const;
     for (const reason of ["pending.retry_backoff", "dead_letter.unresolvable"]) {
       const claim = only(await world.claim());
-      await world.store.settleAndClaim(passTerms({ settle: [{ claim, outcome, policy }] }));
+      await world.store.settleAndClaim(passOptions({ settle: [{ claim, outcome, policy }] }));
       expect(await world.row(1)).toMatchObject({ reason_code: `dispatch.${reason}` });
       await world.pass(60);
     }
@@ -73,7 +73,7 @@ forEachEngine((open, engine) => {
     await world.store.ack({ seq: 3 }, late[2]?.ack_token ?? "");
     await world.store.purge({ seq: 4 }, { ...BY, force: true });
     const settle = late.map((claim) => settlement(claim));
-    const { settled } = await world.store.settleAndClaim(passTerms({ settle }));
+    const { settled } = await world.store.settleAndClaim(passOptions({ settle }));
     expect(settled.map(({ result }) => result)).toEqual(["lost", "applied", "acked", "lost"]);
     expect(await world.row(1)).toEqual(taken);
   });
@@ -102,7 +102,7 @@ forEachEngine((open, engine) => {
       outcome: { kind: "ok", report: REPORT } as const,
       policy: POLICY,
     }));
-    expect(await store.settleAndClaim({ ...passTerms(), settle })).toMatchObject({
+    expect(await store.settleAndClaim({ ...passOptions(), settle })).toMatchObject({
       settled: [{ result: "applied" }],
       taken: [],
     });
@@ -125,7 +125,7 @@ forEachEngine((open, engine) => {
       }));
       await world.pass(10);
       const before = await world.count("status_transitions");
-      expect((await store.settleAndClaim({ ...passTerms(), renew })).renewed).toEqual([
+      expect((await store.settleAndClaim({ ...passOptions(), renew })).renewed).toEqual([
         true,
         false,
       ]);
@@ -151,7 +151,7 @@ forEachEngine((open, engine) => {
         lockToken: token ?? "",
         leaseS: 20,
       }));
-      expect((await store.settleAndClaim({ ...passTerms(), renew })).renewed).toEqual([
+      expect((await store.settleAndClaim({ ...passOptions(), renew })).renewed).toEqual([
         false,
         false,
       ]);

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { OutboxError } from "../../../src/core/errors.ts";
 import { STATUSES } from "../../../src/core/lifecycle.ts";
-import type { ManyTerms } from "../../../src/store/operations.ts";
+import type { ChangeManyOptions } from "../../../src/store/operations.ts";
 import type { Survey } from "../../../src/store/search/search.ts";
 import type { Selection } from "../../../src/store/view.ts";
 import { forEachEngine } from "../../fixtures/store/engines.ts";
@@ -144,16 +144,16 @@ forEachEngine((open) => {
     const retry = { verb: "retry", gapS: 0, expiresInS: null } as const;
     const { changed: to } = await survey.foresee({ selection: {}, change: retry });
     expect(Object.fromEntries(to)).toEqual({ "seat-1": 2, b: 1, [LONG_NAME]: 1 });
-    const cases: readonly Pick<ManyTerms, "selection" | "change">[] = [
+    const cases: readonly Pick<ChangeManyOptions, "selection" | "change">[] = [
       ...SELECTIONS.map((selection) => ({ selection, change: retry })),
       { selection: {}, change: { ...retry, expiresInS: 60 } },
       { selection: {}, change: { verb: "cancel" } },
       { selection: { status: STATUSES }, change: { verb: "purge", force: false } },
       { selection: { status: STATUSES }, change: { verb: "purge", force: true } },
     ];
-    for (const terms of cases) {
-      const { changed, refused } = await survey.foresee(terms);
-      const step = await world.store.changeMany({ ...terms, ...OPERATOR, dryRun: true }).next();
+    for (const options of cases) {
+      const { changed, refused } = await survey.foresee(options);
+      const step = await world.store.changeMany({ ...options, ...OPERATOR, dryRun: true }).next();
       const total = changed.values().reduce((sum, each) => sum + each, 0);
       expect(step).toMatchObject({ changed: total, refused, done: true });
     }
@@ -169,9 +169,9 @@ forEachEngine((open) => {
     await attempt(world, []);
     const survey = await world.store.survey(SHORT);
     const unreadOf = async (selection: Selection): Promise<number> => {
-      const terms = { selection, change: { verb: "purge", force: false } } as const;
-      const { changed, unread, refused } = await survey.foresee({ ...terms, maySample: true });
-      const step = await world.store.changeMany({ ...terms, ...OPERATOR, dryRun: true }).next();
+      const options = { selection, change: { verb: "purge", force: false } } as const;
+      const { changed, unread, refused } = await survey.foresee({ ...options, maySample: true });
+      const step = await world.store.changeMany({ ...options, ...OPERATOR, dryRun: true }).next();
       const total = changed.values().reduce((sum, each) => sum + each, unread);
       expect(step).toMatchObject({ changed: total, refused, done: true });
       return unread;

@@ -1,15 +1,15 @@
 /** What waits, and why. */
 import { expect, test } from "bun:test";
-import type { GroupTerms } from "../../../src/store/view.ts";
+import type { GroupOptions } from "../../../src/store/view.ts";
 import { forEachEngine } from "../../fixtures/store/engines.ts";
 import { attempt, hold, many, TOUCHY } from "../../fixtures/store/reading.ts";
 import { FAILED, HOLDER, type World } from "../../fixtures/store/world.ts";
 import { T0 } from "../../fixtures/world.ts";
 
 /** Returns the size of each group by the `seq` of its first dispatch. */
-async function groups({ store }: World, terms: Partial<GroupTerms> = {}) {
+async function groups({ store }: World, options: Partial<GroupOptions> = {}) {
   const sound = { faultyKinds: [], soundKinds: [], isFallbackFaulty: false };
-  const all = await store.waitingGroups({ ...sound, ...terms });
+  const all = await store.waitingGroups({ ...sound, ...options });
   return Object.fromEntries(all.map(({ first, count }) => [first.seq, count]));
 }
 
@@ -68,8 +68,8 @@ forEachEngine((open) => {
     await using world = await open();
     await world.enterAll(many(61, (index) => ({ kind: `k${Math.min(index, 59)}` })));
     await world.pass(-1);
-    const terms = { faultyKinds: [], soundKinds: [], isFallbackFaulty: true };
-    const all = await world.store.waitingGroups(terms);
+    const options = { faultyKinds: [], soundKinds: [], isFallbackFaulty: true };
+    const all = await world.store.waitingGroups(options);
     expect(all).toHaveLength(50);
     expect(all[0]).toMatchObject({ count: 2, due: 0, ahead: 2, first: { seq: 60 } });
   });

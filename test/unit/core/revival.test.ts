@@ -5,15 +5,15 @@ import { MAX_TIME } from "../../../src/core/time.ts";
 import {
   DEFAULT_REVIVAL_TTL_S,
   revivalRequests,
-  type RevivalTerms,
+  type RevivalRequestOptions,
 } from "../../../src/core/revival.ts";
 
 const T = 1_767_225_600;
-const TERMS: RevivalTerms = { resetEpoch: T, ttlS: DEFAULT_REVIVAL_TTL_S };
+const OPTIONS: RevivalRequestOptions = { resetEpoch: T, ttlS: DEFAULT_REVIVAL_TTL_S };
 
-function refusal(seats: readonly string[], terms: RevivalTerms): string {
+function refusal(seats: readonly string[], options: RevivalRequestOptions): string {
   try {
-    revivalRequests(seats, terms);
+    revivalRequests(seats, options);
   } catch (error) {
     if (error instanceof OutboxError && error.kind === "data") return error.message;
     throw error;
@@ -23,12 +23,12 @@ function refusal(seats: readonly string[], terms: RevivalTerms): string {
 
 describe("revivalRequests()", () => {
   test("asks for one ping a seat, in the order given, as ADR-0059 D6 has it", () => {
-    expect(revivalRequests(["b", "a", "b"], TERMS).map((request) => request.dedup_key)).toEqual([
+    expect(revivalRequests(["b", "a", "b"], OPTIONS).map((request) => request.dedup_key)).toEqual([
       "revival:b:1767225600",
       "revival:a:1767225600",
       "revival:b:1767225600",
     ]);
-    expect(revivalRequests(["seat-1"], { ...TERMS, maxAttempts: 3, notBefore: T + 1 })).toEqual([
+    expect(revivalRequests(["seat-1"], { ...OPTIONS, maxAttempts: 3, notBefore: T + 1 })).toEqual([
       {
         kind: "revival_ping",
         deliver_to: "seat-1",
@@ -40,7 +40,7 @@ describe("revivalRequests()", () => {
         not_before: T + 1,
       },
     ]);
-    expect(revivalRequests([], TERMS)).toEqual([]);
+    expect(revivalRequests([], OPTIONS)).toEqual([]);
   });
 
   test.each([
@@ -50,7 +50,7 @@ describe("revivalRequests()", () => {
     [0, "0"],
     [-0, "0"],
   ])("writes the reset %p in its shortest form, in key and body alike", (resetEpoch, text) => {
-    const [request] = revivalRequests(["s"], { ...TERMS, resetEpoch }).map((asked) =>
+    const [request] = revivalRequests(["s"], { ...OPTIONS, resetEpoch }).map((asked) =>
       checkRequest(asked),
     );
     expect([request?.dedup_key, request?.body]).toEqual([
@@ -60,8 +60,8 @@ describe("revivalRequests()", () => {
   });
 
   test("is due when the seat is free again, unless told", () => {
-    const dueAt = (terms: Partial<RevivalTerms>): unknown =>
-      revivalRequests(["s"], { ...TERMS, ...terms })[0]?.not_before;
+    const dueAt = (options: Partial<RevivalRequestOptions>): unknown =>
+      revivalRequests(["s"], { ...OPTIONS, ...options })[0]?.not_before;
     expect(dueAt({})).toBe(T);
     expect(dueAt({ notBefore: T - 60 })).toBe(T - 60);
     expect(dueAt({ notBefore: 0 })).toBe(0);
@@ -69,7 +69,7 @@ describe("revivalRequests()", () => {
   });
 
   test("carries a text and asks for an acknowledgement, where told", () => {
-    const [request] = revivalRequests(["s"], { ...TERMS, text: "go on", ackRequired: true });
+    const [request] = revivalRequests(["s"], { ...OPTIONS, text: "go on", ackRequired: true });
     expect(request === undefined ? null : checkRequest(request)).toMatchObject({
       body: `{"reset_epoch":${T},"text":"go on"}`,
       ack_required: true,
@@ -79,7 +79,7 @@ describe("revivalRequests()", () => {
   test("a reset of 0 never expires", () => {
     expect(
       checkRequest(
-        revivalRequests(["s"], { ...TERMS, resetEpoch: 0 })[0] ?? { kind: "", deliver_to: "" },
+        revivalRequests(["s"], { ...OPTIONS, resetEpoch: 0 })[0] ?? { kind: "", deliver_to: "" },
       ).expires_at,
     ).toBeNull();
   });
@@ -96,11 +96,11 @@ describe("revivalRequests()", () => {
   });
 
   test.each([-1, Number.NaN, Infinity, MAX_TIME + 1])("refuses the reset %p", (resetEpoch) => {
-    expect(refusal(["s"], { ...TERMS, resetEpoch })).toMatch(/^reset_epoch .*epoch seconds/);
+    expect(refusal(["s"], { ...OPTIONS, resetEpoch })).toMatch(/^reset_epoch .*epoch seconds/);
   });
 
   test.each([-1, 0, Number.NaN, Infinity])("refuses the ttl %p", (ttlS) => {
-    expect(refusal(["s"], { ...TERMS, ttlS })).toMatch(/ttl .*positive/);
+    expect(refusal(["s"], { ...OPTIONS, ttlS })).toMatch(/ttl .*positive/);
   });
 
   test.each([
@@ -108,5 +108,5 @@ describe("revivalRequests()", () => {
     ["a\0", "the seat contains a NUL character"],
     ["\uD800", "the seat is not valid Unicode (a lone surrogate)"],
     ["x".repeat(961), "the seat has 961 bytes; the limit is 960"],
-  ])("refuses the seat %p", (seat, said) => expect(refusal(["fine", seat], TERMS)).toBe(said));
+  ])("refuses the seat %p", (seat, said) => expect(refusal(["fine", seat], OPTIONS)).toBe(said));
 });

@@ -17,7 +17,7 @@ import {
 import { claimThis } from "../../../src/store/sqlite/claim.ts";
 import { hold } from "../../../src/store/sqlite/holds.ts";
 import { noteFailure } from "../../../src/store/sqlite/circuits.ts";
-import { scratch, terms } from "../../fixtures/world.ts";
+import { scratch, claimOptions } from "../../fixtures/world.ts";
 
 const PING: EnqueueRequest = { kind: "ping", deliver_to: "seat-1" };
 const CLAIM = { claim: true, lease_seconds: 0.3 } as const;
@@ -48,7 +48,9 @@ function claimed(db: Database, request: Partial<EnqueueRequest> = {}): Claim {
 /** A runner takes it over, as if the lease were over. */
 function takeOver(db: Database, { dispatch: { seq } }: Claim): void {
   db.run(`UPDATE dispatch_outbox SET next_attempt_at = created_at WHERE seq = ${seq}`);
-  expect(claimThis(db, seq, terms(hostClock.now()), "another token")).toMatchObject({ attempt: 2 });
+  expect(claimThis(db, seq, claimOptions(hostClock.now()), "another token")).toMatchObject({
+    attempt: 2,
+  });
 }
 
 async function until(condition: () => boolean): Promise<void> {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { type Ending, verdict } from "../../../src/transport/command/verdict.ts";
 
-const TERMS = { timeoutMs: 10_000, permanentExitCodes: [64, 77] };
+const OPTIONS = { timeoutMs: 10_000, permanentExitCodes: [64, 77] };
 
 function ending(change: Partial<Ending> = {}): Ending {
   return {
@@ -71,14 +71,14 @@ describe("verdict()", () => {
     ],
   ];
   test.each(table)("of %s", (_, change, kind, error) => {
-    const outcome = verdict(ending(change), TERMS);
+    const outcome = verdict(ending(change), OPTIONS);
     expect([outcome.kind, "error" in outcome ? outcome.error : null] as const).toEqual([
       kind as typeof outcome.kind,
       error,
     ]);
   });
   test("reports what was seen", () => {
-    expect(verdict(ending({ exit: 3 }), TERMS)).toEqual({
+    expect(verdict(ending({ exit: 3 }), OPTIONS)).toEqual({
       kind: "failed",
       report: { exit: 3, signal: null, durationMs: 12, head: "h", tail: "t" },
       error: "exit 3",
@@ -86,7 +86,7 @@ describe("verdict()", () => {
     });
   });
   test("cuts the error to 2,000 characters, never through a surrogate pair", () => {
-    const outcome = verdict(ending({ exit: 1, stderr: `${"x".repeat(1_999)}😀` }), TERMS);
+    const outcome = verdict(ending({ exit: 1, stderr: `${"x".repeat(1_999)}😀` }), OPTIONS);
     expect(outcome.kind === "failed" && outcome.error).toBe("x".repeat(1_999));
   });
   test.each([
@@ -123,14 +123,14 @@ describe("verdict()", () => {
       { exit: null, signal: "SIGTERM" },
       { stopped: "timeout" },
     ] as const)
-      expect(verdict(ending({ ...failure, lastLine }), TERMS)).toMatchObject({
+      expect(verdict(ending({ ...failure, lastLine }), OPTIONS)).toMatchObject({
         kind: "failed",
         retryAfterMs,
       });
   });
   test("knows no wait for a command that succeeded or can never succeed", () => {
     for (const exit of [0, 64])
-      expect(verdict(ending({ exit, lastLine: "retry-after: 1s" }), TERMS)).not.toHaveProperty(
+      expect(verdict(ending({ exit, lastLine: "retry-after: 1s" }), OPTIONS)).not.toHaveProperty(
         "retryAfterMs",
       );
   });

@@ -102,7 +102,7 @@ END $$;
 -- Deletes one batch. It is one statement, so a frozen host keeps no row locked. Replaced messages
 -- follow the retention of delivered ones.
 --
---   kept       a `RetentionTerms` of src/store/delivery.ts
+--   kept       a `RetentionOptions` of src/store/delivery.ts
 --   audit_id   the audit row of the sweep; null while it has deleted nothing
 CREATE FUNCTION outbox.sweep(
   kept jsonb, unseen text[], INOUT audit_id bigint,

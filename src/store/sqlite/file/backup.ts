@@ -34,7 +34,7 @@ import {
 import { dirname } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 
-export interface CopyTerms {
+export interface CopyOptions {
   readonly target: string;
   /**
    * Whether others can write to the directory of the target. They could replace the file with a
@@ -54,10 +54,10 @@ export interface CopyTerms {
  * @throws OutboxError `io` or `permission` when the file system refuses; `permission` when somebody
  *   exchanged the copy; a SQLite error when the database cannot be read
  */
-export function copyTo(db: Handle, terms: CopyTerms): void {
-  const { target } = terms;
+export function copyTo(db: Handle, options: CopyOptions): void {
+  const { target } = options;
   try {
-    write(db, terms);
+    write(db, options);
   } catch (error) {
     if (isOfCopy(error)) throw asOutboxError(error, target);
     const code = refusedCode(error);
@@ -86,7 +86,7 @@ function isOfCopy(error: unknown): boolean {
   return code === FULL || (code === IOERR && !READ_ERRORS.includes(extendedCode(error) ?? 0));
 }
 
-function write(db: Handle, { target, isShared, partial, edit }: CopyTerms): void {
+function write(db: Handle, { target, isShared, partial, edit }: CopyOptions): void {
   const remove = (): void => {
     for (const file of [partial, `${partial}-journal`]) rmSync(file, { force: true });
   };
@@ -141,7 +141,7 @@ function headerOf(file: number): DataView {
   return header;
 }
 
-function bytesOf(db: Handle, edit: CopyTerms["edit"]): Uint8Array {
+function bytesOf(db: Handle, edit: CopyOptions["edit"]): Uint8Array {
   const bytes = db.serialize();
   if (edit === undefined) return bytes;
   // A database in memory can have no write-ahead log.

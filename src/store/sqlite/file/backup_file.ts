@@ -19,21 +19,21 @@ import { basename, dirname } from "node:path";
  * @returns the size of the copy in bytes
  * @throws OutboxError
  */
-export async function backUp(terms: OpenOptions, target: string): Promise<number> {
-  const db = await openAny({ ...terms, missing: "refuse", readOnly: true });
+export async function backUp(options: OpenOptions, target: string): Promise<number> {
+  const db = await openAny({ ...options, missing: "refuse", readOnly: true });
   try {
     refuseImpostor(db);
     const { whose } = ownership(db);
-    if (whose === "nobody") throw missing(terms.path);
-    if (whose === "foreign") throw foreign(terms.path);
-    const real = await placeFor(target, terms);
+    if (whose === "nobody") throw missing(options.path);
+    if (whose === "foreign") throw foreign(options.path);
+    const real = await placeFor(target, options);
     const partial = `${real}.${process.pid}.partial`;
     checkLength(partial);
     removeInterrupted(real);
-    copyTo(db, { target: real, isShared: terms.allowSharedDir, partial, edit: forgetRunners });
+    copyTo(db, { target: real, isShared: options.allowSharedDir, partial, edit: forgetRunners });
     return statSync(real).size;
   } catch (error) {
-    throw await errorOf(error, terms.path, terms);
+    throw await errorOf(error, options.path, options);
   } finally {
     db.close();
   }
@@ -43,11 +43,11 @@ export async function backUp(terms: OpenOptions, target: string): Promise<number
  * Returns the path for the copy, with all links followed.
  * @throws OutboxError if others could change the copy there, or if it would destroy something
  */
-async function placeFor(target: string, terms: OpenOptions): Promise<string> {
-  const site = siteOf(target, terms.uid);
+async function placeFor(target: string, options: OpenOptions): Promise<string> {
+  const site = siteOf(target, options.uid);
   const { real, companions } = site;
-  checkPlace(site, { ...terms, path: target, missing: "make", createDirectory: false });
-  const [there, source] = [look(real, statSync), statSync(terms.path)];
+  checkPlace(site, { ...options, path: target, missing: "make", createDirectory: false });
+  const [there, source] = [look(real, statSync), statSync(options.path)];
   if (there?.ino === source.ino && there.dev === source.dev)
     throw new OutboxError("no", `${target} is the database itself`, "choose another path");
   const [companion] = companions;
@@ -58,7 +58,7 @@ async function placeFor(target: string, terms: OpenOptions): Promise<string> {
       `${companion.path} belongs to a database that may be in use`,
       "choose another path for the backup",
     );
-  if (there !== null && there.size > 0 && !(await isBackup(real, terms)))
+  if (there !== null && there.size > 0 && !(await isBackup(real, options)))
     throw new OutboxError(
       "no",
       `refusing to overwrite ${target}: the file is not a backup, or has been modified`,
@@ -71,7 +71,7 @@ async function placeFor(target: string, terms: OpenOptions): Promise<string> {
  * @param path not of a database that this process has open: closing it here would drop SQLite's
  *   locks
  */
-async function isBackup(path: string, terms: OpenOptions): Promise<boolean> {
+async function isBackup(path: string, options: OpenOptions): Promise<boolean> {
   const file = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
   try {
     if (!isMarkedAsCopy(file)) return false;
@@ -79,7 +79,7 @@ async function isBackup(path: string, terms: OpenOptions): Promise<boolean> {
     closeSync(file);
   }
   try {
-    using db = await openAny({ ...terms, path, missing: "refuse", readOnly: true });
+    using db = await openAny({ ...options, path, missing: "refuse", readOnly: true });
     return ownership(db).whose === "ours";
   } catch {
     return false; // no database, or one that cannot be read

@@ -1,5 +1,5 @@
 /** Removes deleted messages from the write-ahead log and from old copies of the database too. */
-import type { RetentionTerms, Swept } from "../../delivery.ts";
+import type { RetentionOptions, Swept } from "../../delivery.ts";
 import type { StoreDeps } from "../../entry.ts";
 import { holdersOf } from "../inbox.ts";
 import { momentOf } from "../lease_clock.ts";
@@ -42,7 +42,7 @@ export class Cleanup {
   }
 
   /** Deletes a batch of what is older than its retention. @see ForRunners.sweep */
-  async sweep(retention: RetentionTerms, isAlive: (holder: string) => boolean): Promise<Swept> {
+  async sweep(retention: RetentionOptions, isAlive: (holder: string) => boolean): Promise<Swept> {
     const { db, clock, progress, transactions } = this;
     const beganMs = clock.monotonicMs();
     const isLate = (): boolean => clock.monotonicMs() - beganMs >= SWEEP_MS;
@@ -52,8 +52,8 @@ export class Cleanup {
     const holders =
       retention.inboxS === 0 ? [] : await transactions.read(() => holdersOf(db, entries));
     const unseen = new Set(holders.filter((holder) => !isAlive(holder)));
-    const terms = { windows: retention, ...momentOf(clock), isLate, unseen, progress };
-    const { progress: reached, ...batch } = await transactions.write(() => sweep(db, terms));
+    const options = { windows: retention, ...momentOf(clock), isLate, unseen, progress };
+    const { progress: reached, ...batch } = await transactions.write(() => sweep(db, options));
     this.progress = batch.more ? reached : null;
     this.hasDeleted ||= batch.removed > 0;
     // A copy that cannot be removed is no reason to keep messages waiting.

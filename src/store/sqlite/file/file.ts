@@ -12,7 +12,7 @@ import { cannotLook, isStrange, type Site } from "./site.ts";
 import { statfsSync, type Stats, statSync } from "node:fs";
 import { basename, dirname } from "node:path";
 
-export interface PlaceTerms {
+export interface PlaceOptions {
   /** Absolute. */
   readonly path: string;
   /** The user who runs this process. */
@@ -28,20 +28,20 @@ export interface PlaceTerms {
  * Refuses a place where others could change the database.
  * @throws OutboxError `permission` (77); `io` (74) if it is not a regular file
  */
-export function checkPlace(site: Site, terms: PlaceTerms): void {
+export function checkPlace(site: Site, options: PlaceOptions): void {
   const { file, open, foreign, link } = site;
-  const { path, uid, allowSharedDir, missing } = terms;
+  const { path, uid, allowSharedDir, missing } = options;
   if (link !== null) throw badLink(path, link);
   const what = irregular(look(path, statSync));
   if (what !== null) throw new OutboxError("io", `database ${path} ${what}`, NAME_A_FILE);
   if (missing === "make" && (file === null || file.size === 0)) checkName(site.real, path);
   if (file === null && missing === "refuse") return;
-  if (file !== null && file.uid !== uid) throw ofAnotherUser(site, terms, file.uid);
+  if (file !== null && file.uid !== uid) throw ofAnotherUser(site, options, file.uid);
   // If root created the default database in another user's home, that user could not use it.
-  const home = file === null && terms.createDirectory && uid === 0 ? foreign : null;
+  const home = file === null && options.createDirectory && uid === 0 ? foreign : null;
   if (home !== null) throw openTo(path, home, uid, true);
   if (open !== null && !allowSharedDir) throw openTo(path, open, uid, false);
-  checkCompanions(site, terms);
+  checkCompanions(site, options);
   if (site.writable.length > 0 && !allowSharedDir) throw writable(path, site.writable, uid);
 }
 
@@ -51,7 +51,7 @@ export function checkPlace(site: Site, terms: PlaceTerms): void {
  */
 function ofAnotherUser(
   { real, companions }: Site,
-  { path, uid }: PlaceTerms,
+  { path, uid }: PlaceOptions,
   owner: number,
 ): OutboxError {
   const isAtHome = uid !== 0 && look(dirname(real), statSync)?.uid === uid;
@@ -100,7 +100,7 @@ function badLink(path: string, link: NonNullable<Site["link"]>): OutboxError {
  * Checks the files that SQLite keeps beside the database. If one were a link, SQLite would write
  * elsewhere. If one were a pipe, SQLite would wait for ever.
  */
-function checkCompanions({ companions }: Site, { uid, allowSharedDir }: PlaceTerms): void {
+function checkCompanions({ companions }: Site, { uid, allowSharedDir }: PlaceOptions): void {
   for (const { path, facts } of companions) {
     if (facts.kind !== "file")
       throw new OutboxError(

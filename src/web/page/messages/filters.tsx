@@ -62,11 +62,11 @@ export function Filters({ filter, list }: { filter: Filter; list: Messages }) {
           </label>
         );
       })}
-      {chips.map((term) => (
+      {chips.map((param) => (
         <Chip
-          key={term.join("=")}
-          text={termText(term, list)}
-          onRemove={() => go(listAddress(filter.filter((other) => other !== term)))}
+          key={param.join("=")}
+          text={paramText(param, list)}
+          onRemove={() => go(listAddress(filter.filter((other) => other !== param)))}
         />
       ))}
     </div>
@@ -97,7 +97,7 @@ function canShow({ name, choices }: Control, filter: Filter): boolean {
   return choices?.some((choice) => choice.value === value) ?? escapeControls(value) === value;
 }
 
-function termText([name, value]: Filter[number], { now }: Messages): string {
+function paramText([name, value]: Filter[number], { now }: Messages): string {
   if (value === "") return name.replace("-", " ");
   const isEpoch = ["since", "before"].includes(name) && /^\d{9,11}(\.\d{1,9})?$/.test(value);
   return `${name.replace("-", " ")}: ${isEpoch ? momentOf(Number(value), now) : escapeControls(value)}`;

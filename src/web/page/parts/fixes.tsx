@@ -35,8 +35,8 @@ export function StepButtons({ of, subject }: { of: readonly Step[]; subject: str
 }
 
 export function FixButtons({ of, subject }: { of: readonly Fix[]; subject: string }) {
-  const steps = of.flatMap(({ label, verb, terms }) =>
-    verb === null ? [] : [{ label, verb, terms: Object.entries(terms) }],
+  const steps = of.flatMap(({ label, verb, terms: params }) =>
+    verb === null ? [] : [{ label, verb, params: Object.entries(params) }],
   );
   return <StepButtons of={steps} subject={subject} />;
 }

@@ -1,5 +1,5 @@
 /** Shows text that others have written, and times. */
-import type { Terms } from "../../shapes.ts";
+import type { Params } from "../../shapes.ts";
 import { addressOf } from "../address.ts";
 import { Link } from "../navigation.tsx";
 import { fullTimeOf } from "../words.ts";
@@ -31,7 +31,7 @@ export function Clipped({ text }: { text: string }) {
 }
 
 /** Leads to the messages that the text speaks of, if there are any. */
-export function Linked({ text, look }: { text: string; look: Terms | null }) {
+export function Linked({ text, look }: { text: string; look: Params | null }) {
   const stored = <Stored text={text} />;
   return look === null ? stored : <Link to={addressOf(look)}>{stored}</Link>;
 }

@@ -163,7 +163,7 @@ export async function getBacklog(
     const { faults, around } = await inspectSource(store, naming, inspector);
     const groups = await store.waitingGroups(faults.groups);
     problems.push(...waitingProblems(groups, await around(groups.map(({ first }) => first))));
-    const { status } = await store.figures();
+    const { status } = await store.metrics();
     counts.pending += status.pending;
     counts.dead_letter += status.dead_letter;
   }

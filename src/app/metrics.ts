@@ -6,7 +6,7 @@ import { count } from "../core/format.ts";
 import { needsAttention } from "../diagnostics/problems.ts";
 import { histogramOf, type LagCounter } from "../store/lag.ts";
 import type { OpenOptions } from "../store/options.ts";
-import type { Circuit, Figures, Lag } from "../store/view.ts";
+import type { Circuit, Metrics, Lag } from "../store/view.ts";
 import type { Context } from "./context.ts";
 import { type Source, sourcesOf } from "./databases.ts";
 import { openOptions, withStore } from "./open.ts";
@@ -16,19 +16,19 @@ import type { StatusReport } from "./status.ts";
 export interface SourceMetrics {
   readonly source: string;
   readonly path: string;
-  readonly figures: Figures;
+  readonly metrics: Metrics;
   readonly lagByKind: readonly (readonly [kind: string, lag: Lag])[];
-  /** The circuits that have been open longest. `figures.open_circuits` counts all of them. */
+  /** The circuits that have been open longest. `metrics.open_circuits` counts all of them. */
   readonly circuits: readonly ShownCircuit[];
 }
 
 /** The open circuits of all destinations with the same shown text. */
 export interface ShownCircuit extends Circuit {
-  /** How many destinations these are. Each other figure is the worst of them. */
+  /** How many destinations these are. Each other metric is the worst of them. */
   readonly destinations: number;
 }
 
-/** Figures are more public than messages. So they show only the scheme and host of an address. */
+/** Metrics are more public than messages. So they show only the scheme and host of an address. */
 export function byShownName(circuits: readonly Circuit[]): readonly ShownCircuit[] {
   const byName = Map.groupBy(circuits, ({ deliver_to }) => shownDestination(deliver_to));
   return [...byName].map(([deliver_to, alike]) => ({
@@ -50,13 +50,13 @@ interface Unread {
 /** How many circuits of each source are read at most. */
 const MOST_CIRCUITS = 100;
 
-export interface Metrics {
+export interface MetricsReport {
   readonly all: readonly SourceMetrics[];
   /** The sources that could not be read. */
   readonly unread: readonly Unread[];
 }
 
-export async function getMetrics(context: Context): Promise<Metrics> {
+export async function getMetrics(context: Context): Promise<MetricsReport> {
   const sources = sourcesOf(context, (await lenientSettings(context)).settings);
   return readMetrics(sources, context, (source) => openOptions(source, context));
 }
@@ -65,12 +65,12 @@ export async function readMetrics(
   sources: readonly Source[],
   context: Context,
   optionsOf: (source: Source) => OpenOptions,
-): Promise<Metrics> {
+): Promise<MetricsReport> {
   const read = await Promise.all(
-    sources.map((source) => figuresOf(source, optionsOf(source), context)),
+    sources.map((source) => metricsOf(source, optionsOf(source), context)),
   );
   return {
-    all: read.filter((each) => "figures" in each),
+    all: read.filter((each) => "metrics" in each),
     unread: read.filter((each) => "error" in each),
   };
 }
@@ -80,7 +80,7 @@ function byKind(counters: readonly LagCounter[]): SourceMetrics["lagByKind"] {
   return Array.from(groups, ([kind, group]) => [kind, histogramOf(group)]);
 }
 
-async function figuresOf(
+async function metricsOf(
   source: Source,
   options: OpenOptions,
   context: Context,
@@ -89,7 +89,7 @@ async function figuresOf(
     return await withStore(options, context, async (store) => ({
       source: source.name,
       path: source.path,
-      figures: await store.figures(),
+      metrics: await store.metrics(),
       lagByKind: byKind(await store.lagCounters()),
       circuits: byShownName(await store.circuits(MOST_CIRCUITS)),
     }));
@@ -106,7 +106,7 @@ export function attentionBySource({ common, sources }: StatusReport): ReadonlyMa
   );
 }
 
-/** The limits of `--check`. A figure may be equal to its limit. */
+/** The limits of `--check`. A metric may be equal to its limit. */
 export interface Limits {
   /** How long a message may have been due. */
   readonly ageMs?: number | undefined;
@@ -118,7 +118,7 @@ export interface Limits {
 
 /** Returns a sentence for each limit that is exceeded. */
 export function exceededLimits(
-  { depth, oldest_due_age: ageS, status }: Figures,
+  { depth, oldest_due_age: ageS, status }: Metrics,
   { ageMs, dead, pending }: Limits,
 ): readonly string[] {
   const lines: string[] = [];

@@ -1,5 +1,5 @@
 /**
- * Writes figures in the text format of Prometheus (0.0.4), which its node_exporter reads from a
+ * Writes metrics in the text format of Prometheus (0.0.4), which its node_exporter reads from a
  * file. Control characters in labels are escaped, because one broken line makes the whole page
  * unreadable.
  */
@@ -7,10 +7,10 @@ import { escapeControls } from "../core/text.ts";
 import type { Lag } from "../store/view.ts";
 import type { SourceMetrics } from "./metrics.ts";
 
-/** The figures of a source that the page shows. */
-export interface PageFigures extends Pick<SourceMetrics, "source" | "figures"> {
+/** The metrics of a source that the page shows. */
+export interface PageMetrics extends Pick<SourceMetrics, "source" | "metrics"> {
   readonly lagByKind?: SourceMetrics["lagByKind"];
-  /** The circuits that are listed. `figures.open_circuits` counts all of them. */
+  /** The circuits that are listed. `metrics.open_circuits` counts all of them. */
   readonly circuits: readonly Pick<
     SourceMetrics["circuits"][number],
     "deliver_to" | "destinations"
@@ -28,7 +28,7 @@ interface Heading {
 }
 
 interface Metric extends Heading {
-  readonly samples: (figures: PageFigures) => readonly Sample[];
+  readonly samples: (metrics: PageMetrics) => readonly Sample[];
 }
 
 const SOURCE_UP: Heading = {
@@ -48,20 +48,20 @@ const METRICS: readonly Metric[] = [
     name: "outbox_dispatches",
     type: "gauge",
     help: "Number of messages in the database, by status.",
-    samples: ({ figures }) =>
-      Object.entries(figures.status).map(([status, count]) => ["", { status }, count]),
+    samples: ({ metrics }) =>
+      Object.entries(metrics.status).map(([status, count]) => ["", { status }, count]),
   },
   {
     name: "outbox_oldest_due_seconds",
     type: "gauge",
     help: "Seconds that the oldest due message has been due, or 0 if none is due.",
-    samples: ({ figures }) => [["", {}, figures.oldest_due_age]],
+    samples: ({ metrics }) => [["", {}, metrics.oldest_due_age]],
   },
   {
     name: "outbox_dispatch_lag_seconds",
     type: "histogram",
     help: "Seconds between a message becoming due and the start of its attempt.",
-    samples: ({ figures }) => histogram(figures.lag, {}),
+    samples: ({ metrics }) => histogram(metrics.lag, {}),
   },
   {
     name: "outbox_delivery_lag_seconds",
@@ -77,8 +77,8 @@ const METRICS: readonly Metric[] = [
     help:
       "Completed delivery attempts, by kind and result. " +
       "Kinds over the limit of 100 share an empty kind label.",
-    samples: ({ figures }) =>
-      figures.attempts.map(({ kind, result, count }) => ["", { kind, result }, count]),
+    samples: ({ metrics }) =>
+      metrics.attempts.map(({ kind, result, count }) => ["", { kind, result }, count]),
   },
   {
     name: "outbox_dead_letters_total",
@@ -86,8 +86,8 @@ const METRICS: readonly Metric[] = [
     help:
       "Dead-lettered messages, by kind and reason. " +
       "Kinds over the limit of 100 share an empty kind label.",
-    samples: ({ figures }) =>
-      figures.dead_letters_total.map(({ kind, reason, count }) => ["", { kind, reason }, count]),
+    samples: ({ metrics }) =>
+      metrics.dead_letters_total.map(({ kind, reason, count }) => ["", { kind, reason }, count]),
   },
   {
     name: "outbox_circuit_open",
@@ -102,13 +102,13 @@ const METRICS: readonly Metric[] = [
     name: "outbox_circuits_open",
     type: "gauge",
     help: "Number of open circuit breakers.",
-    samples: ({ figures }) => [["", {}, figures.open_circuits]],
+    samples: ({ metrics }) => [["", {}, metrics.open_circuits]],
   },
   {
     name: "outbox_holds",
     type: "gauge",
     help: "Number of active holds.",
-    samples: ({ figures }) => [["", {}, figures.holds]],
+    samples: ({ metrics }) => [["", {}, metrics.holds]],
   },
 ];
 
@@ -119,8 +119,8 @@ const METRICS: readonly Metric[] = [
  * @param verdicts whether each source needs attention
  */
 export function prometheus(
-  sources: readonly PageFigures[],
-  unread: readonly Pick<PageFigures, "source">[] = [],
+  sources: readonly PageMetrics[],
+  unread: readonly Pick<PageMetrics, "source">[] = [],
   verdicts: ReadonlyMap<string, boolean> = new Map(),
 ): string {
   const up: readonly Sample[] = [

@@ -37,7 +37,7 @@ import { SettingsFileError } from "../settings/file_error.ts";
 import { SettingsError } from "../settings/mistakes.ts";
 import type { Runners } from "../store/runners.ts";
 import type { Store } from "../store/store.ts";
-import type { DeadLetters, Figures, Happened, Samples, WaitingGroup } from "../store/view.ts";
+import type { DeadLetters, Metrics, Happened, Samples, WaitingGroup } from "../store/view.ts";
 import type { Context } from "./context.ts";
 import { type Source, sourcesOf } from "./databases.ts";
 import { byOwnClock } from "./database_clock.ts";
@@ -73,7 +73,7 @@ export interface SourceStatus {
 }
 
 export interface Content {
-  readonly figures: Figures;
+  readonly metrics: Metrics;
   readonly happened: Pick<Samples, "hour" | "day" | "week">;
   readonly series: Samples["series"];
   readonly groups: readonly WaitingGroup[];
@@ -239,7 +239,7 @@ async function contentOf(
   const seen = await store.deathsSeenAt();
   const seenAt = seen !== null && seen > view.now - NEW_DEATH_S ? seen : null;
   const died = diedProblem(await store.newDeaths(NEW_DEATH_S), seenAt, isOnly, view);
-  const figures = await store.figures();
+  const metrics = await store.metrics();
   const { series, ...happened } = await store.samples();
   const coming = withClaimed(await store.waiting(), surroundings);
   const keeping = new Set(groups.map(({ first }) => first.held_by));
@@ -255,7 +255,7 @@ async function contentOf(
     ...(stoppedGapS == null ? [] : [stoppedCronProblem(stoppedGapS, view)]),
     ...(setBackS > MOST_SKEW_S ? [clockProblem(setBackS, timeCommand())] : []),
     ...(died === null ? [] : [died]),
-    ...(figures.status.expired > 0 ? missedProblems(await unseenMissed(store), isOnly, view) : []),
+    ...(metrics.status.expired > 0 ? missedProblems(await unseenMissed(store), isOnly, view) : []),
     ...delays,
     ...idle.map((hold) => idleHold(hold, surroundings)),
   ];
@@ -265,7 +265,7 @@ async function contentOf(
     ...coming,
     held: held.reduce((sum, { count }) => sum + count, 0),
     isHeldLowerBound: held.some(({ isLowerBound }) => isLowerBound === true),
-    dead: figures.status.dead_letter,
+    dead: metrics.status.dead_letter,
     nextDueAt:
       isLater && coming.due === 0
         ? await byOwnClock(coming.nextDueAt, store, inspector.context)
@@ -277,7 +277,7 @@ async function contentOf(
     health === null ? [] : serverProblems(health, { path, source: isOnly ? null : name });
   return {
     content: {
-      figures,
+      metrics,
       happened,
       series,
       groups,

@@ -41,7 +41,7 @@ export function createAdmin(backend: Backend): Admin {
       return found && { ...found.row, history: found.history };
     },
     list: (filter = {}) => use((store) => listPage(store, pageOf(withoutDates(filter)))),
-    stats: () => use((store) => store.figures()),
+    stats: () => use((store) => store.metrics()),
     retry: changer("retry"),
     cancel: changer("cancel"),
     purge: changer("purge"),

@@ -3,7 +3,7 @@ import type { Answer, Dispatch, Transition } from "../core/dispatch.ts";
 import type { EnqueueRequest } from "../core/request.ts";
 import type { Begun, InboxClaim } from "../store/inbox.ts";
 import type { AckOutcome, OperatorOutcome, Resumed } from "../store/operations.ts";
-import type { Figures, Hold, Listed } from "../store/view.ts";
+import type { Metrics, Hold, Listed } from "../store/view.ts";
 import type { Id } from "./arguments.ts";
 import type { OperatorOptions } from "./change.ts";
 import type { AsyncTransaction, SyncTransaction } from "./database.ts";
@@ -162,7 +162,7 @@ export type HoldFilter =
 export interface Admin {
   get(id: Id): Promise<(Dispatch & { readonly history: readonly Transition[] }) | null>;
   list(filter?: WithDates<ListFilter, "since" | "before">): Promise<readonly Listed[]>;
-  stats(): Promise<Figures>;
+  stats(): Promise<Metrics>;
   readonly retry: ChangeMessages<OperatorOptions & { readonly expires_at?: number | Date }>;
   readonly cancel: ChangeMessages;
   readonly purge: ChangeMessages;

@@ -171,7 +171,7 @@ async function isShared(store: Store): Promise<boolean> {
   if (running.length > 0 || ended !== null || once !== null) return true;
   // The counters outlast the records of runners. The empty kind stands for all beyond the 100th.
   const own = ["", ...(await store.handlerKinds())];
-  return (await store.figures()).attempts.some(({ kind }) => !own.includes(kind));
+  return (await store.metrics()).attempts.some(({ kind }) => !own.includes(kind));
 }
 
 function warn(error: unknown): void {

@@ -1,6 +1,6 @@
-/** Turns the counters of attempts and dead letters into figures. */
+/** Turns the counters of attempts and dead letters into metrics. */
 import { shortReason } from "../core/lifecycle.ts";
-import type { Figures } from "./view.ts";
+import type { Metrics } from "./view.ts";
 
 export interface Counter {
   readonly name: string;
@@ -11,8 +11,8 @@ export interface Counter {
 
 export function byReason(
   counters: readonly Counter[],
-): Pick<Figures, "dead_letters" | "attempts" | "dead_letters_total"> {
-  const of = (name: string): Figures["dead_letters_total"] =>
+): Pick<Metrics, "dead_letters" | "attempts" | "dead_letters_total"> {
+  const of = (name: string): Metrics["dead_letters_total"] =>
     counters
       .filter((counter) => counter.name === name)
       .map(({ kind, reason, n }) => ({ kind, reason: shortReason(reason), count: n }));

@@ -155,7 +155,7 @@ export interface Hold {
 }
 
 /** The numbers that `stats` shows. */
-export interface Figures {
+export interface Metrics {
   /** How many dispatches are pending or claimed. */
   readonly depth: number;
   /** For how many seconds the longest due dispatch has been due; 0 if none is due. */

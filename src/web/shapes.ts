@@ -8,7 +8,8 @@
  * FILTER is `source` and the flags in `core/filters.ts`, by name. They repeat as they do in `ls`.
  *
  * Times are epoch seconds by the clock of the server's machine. In all text, control characters
- * are written out. Only parameters and choices have exact values, because they go back to the server.
+ * are written out. Only parameters and choices have exact values, because they go back to the
+ * server.
  */
 import type { Verb } from "./change_shapes.ts";
 
@@ -62,7 +63,7 @@ export interface Overview extends Frame {
   readonly firstSteps: readonly Fix[];
   readonly troubles: readonly Problem[];
   /** Null if no database could be read. */
-  readonly figures: Figures | null;
+  readonly figures: Metrics | null;
   /** Those with the most waiting messages come first. */
   readonly destinations: readonly Destination[];
   readonly hasMoreDestinations: boolean;
@@ -78,7 +79,7 @@ export interface Bucket {
   readonly expired: number;
 }
 
-export interface Figures {
+export interface Metrics {
   readonly range: Range;
   /** When the first bucket begins. */
   readonly from: number;

@@ -187,8 +187,8 @@ test("stats counts by status", async () => {
   using place = new Place();
   await filled(place, 3);
   await place.run(["cancel", "1"], { stdout: "1 message cancelled\n" });
-  const [figures] = await place.json(["stats"]);
-  expect(figures).toMatchObject({ depth: 2, status: { pending: 2, expired: 1, delivered: 0 } });
+  const [metrics] = await place.json(["stats"]);
+  expect(metrics).toMatchObject({ depth: 2, status: { pending: 2, expired: 1, delivered: 0 } });
   const keys = [
     "depth",
     "oldest_due_age",
@@ -200,7 +200,7 @@ test("stats counts by status", async () => {
     "path",
   ];
   const added = ["dead_letters", "lag", "attempts", "dead_letters_total"];
-  expect(Object.keys(figures ?? {}).toSorted()).toEqual([...keys, ...added].toSorted());
+  expect(Object.keys(metrics ?? {}).toSorted()).toEqual([...keys, ...added].toSorted());
   // Without flags, `stats` prints what `status` prints, but always exits with 0.
   const { stdout } = await place.start(["status"]);
   await place.run(["stats"], { stdout });

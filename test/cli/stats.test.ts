@@ -73,7 +73,7 @@ test("stats --prometheus tells of all sources in one page, whatever kinds and de
   );
 });
 
-test("no figure holds more of an address than its host: the rest is often a secret", async () => {
+test("no metric holds more of an address than its host: the rest is often a secret", async () => {
   using place = new Workstation().settings({
     dispatch: { notify_template: sh("exit 1"), circuit: { failures: 1, cooldown: "1h" } },
   });
@@ -83,18 +83,18 @@ test("no figure holds more of an address than its host: the rest is often a secr
     })),
   );
   await place.start(["run", "--once"]);
-  const [figures] = await place.look(["status"]);
-  expect(figures?.["troubles"]).toMatchObject([
+  const [metrics] = await place.look(["status"]);
+  expect(metrics?.["troubles"]).toMatchObject([
     { why: expect.stringMatching(/^2 messages.*circuit breaker.* https:\/\/hooks.example.com$/) },
   ]);
-  expect(figures?.["circuits"]).toMatchObject([
+  expect(metrics?.["circuits"]).toMatchObject([
     { deliver_to: "https://hooks.example.com", destinations: 2 },
   ]);
   const page = await place.here(["stats", "--prometheus"], { stdout: /./ });
   expect(lines(page, "outbox_circuit_open")).toEqual([
     'outbox_circuit_open{source="default",to="https://hooks.example.com"} 2',
   ]);
-  expect(JSON.stringify(figures) + page).not.toContain("secret");
+  expect(JSON.stringify(metrics) + page).not.toContain("secret");
 });
 
 test("stats --prometheus FILE makes a file that others may read and nobody else may change", async () => {

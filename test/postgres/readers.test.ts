@@ -60,10 +60,10 @@ test("while one host folds, the others go on, and nothing counts twice", async (
   await folder.run("SELECT outbox.count_moves()");
   await world.claim({ atMost: 1 });
   await sweep(world.store);
-  const figures = await world.store.figures();
-  expect(figures.status).toMatchObject({ pending: 1, delivering: 1 });
+  const metrics = await world.store.metrics();
+  expect(metrics.status).toMatchObject({ pending: 1, delivering: 1 });
   await folder.run("COMMIT");
-  expect(await world.store.figures()).toEqual(figures);
+  expect(await world.store.metrics()).toEqual(metrics);
 });
 
 test("a runner that never sweeps folds too, a batch with each pass", async () => {
@@ -78,7 +78,7 @@ test("a runner that never sweeps folds too, a batch with each pass", async () =>
     await world.claim();
     expect(await world.count("dispatch_uncounted")).toBe(left);
   }
-  expect((await world.store.figures()).status).toMatchObject({ acked: 4_000, pending: 0 });
+  expect((await world.store.metrics()).status).toMatchObject({ acked: 4_000, pending: 0 });
 });
 
 test("where messages are only sent at once, one of many senders folds", async () => {
@@ -151,7 +151,7 @@ test("a role that may only look gets the same answers as the owner", async () =>
     await store.find({ seq: 2 }),
     await store.obstacles(await store.list(page)),
     await store.waitingGroups({ faultyKinds: [], soundKinds: [], isFallbackFaulty: false }),
-    await store.figures(),
+    await store.metrics(),
     await store.samples(),
     await store.deadLetters(),
     await store.newDeaths(60),

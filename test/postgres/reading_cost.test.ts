@@ -1,6 +1,6 @@
 /** Reads do not walk through the delivered dispatches, whatever the statistics say. */
 import { expect, test } from "bun:test";
-import { deadLetters, figures, newDeaths, waiting } from "../../src/store/postgres/stats.ts";
+import { deadLetters, metrics, newDeaths, waiting } from "../../src/store/postgres/stats.ts";
 import { setBackS, waitingGroups } from "../../src/store/postgres/obstacles.ts";
 import { preferIndexes } from "../../src/store/postgres/planner.ts";
 import type { Queries } from "../../src/store/postgres/queries.ts";
@@ -39,7 +39,7 @@ const READS: Record<string, [Read, number]> = {
   "a search for old dead letters": [search({ status: ["dead_letter"] }), 700],
   "a search for a dedup key": [search({ dedupKey: ["d"] }), 100],
   destinations: [surveyed((own) => own.destinations({ withinS: 1e10, atMost: 9 })), 700],
-  figures: [figures, 10],
+  metrics: [metrics, 10],
   deadLetters: [deadLetters, 10],
   newDeaths: [(db) => newDeaths(db, 1e10), 600],
   waiting: [waiting, 600],

@@ -75,7 +75,7 @@ type Counter = readonly [counter: string, n: number];
  * the one before it.
  */
 export function recounted(db: Handle): Miscount[] {
-  const counters = new Map([...figures(db), ...rows(db)]);
+  const counters = new Map([...metrics(db), ...rows(db)]);
   const now = new Map(counted(db));
   const of = (map: ReadonlyMap<string, number>, counter: string): number => map.get(counter) ?? 0;
   const dead = [...counters.keys()].filter((counter) => counter.startsWith("dead "));
@@ -104,7 +104,7 @@ const NOW = [
   "open_circuits",
 ];
 
-function figures(db: Handle): Counter[] {
+function metrics(db: Handle): Counter[] {
   const row = statement<Record<string, number>>(
     db,
     `SELECT pending, delivering, delivered, acked, dead_letter, expired, open_circuits FROM main.dispatch_figures WHERE one = 1`,

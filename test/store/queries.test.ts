@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import type { Dispatch } from "../../src/core/dispatch.ts";
 import { REASONS, shortReason, STATUSES } from "../../src/core/lifecycle.ts";
-import { figures } from "../../src/store/sqlite/stats.ts";
+import { metrics } from "../../src/store/sqlite/stats.ts";
 import { audit, byRef, history, list, nextMoment } from "../../src/store/sqlite/read.ts";
 import { type Page, type Selection } from "../../src/store/view.ts";
 import { cancel, retry } from "../../src/store/sqlite/change.ts";
@@ -187,7 +187,7 @@ describe("nextMoment()", () => {
   });
 });
 
-describe("figures()", () => {
+describe("metrics()", () => {
   const ZERO = { pending: 0, delivering: 0, delivered: 0, acked: 0, dead_letter: 0, expired: 0 };
   const BOUNDS = [0.1, 0.5, 1, 5, 15, 60, 300, 900, 3_600, 21_600, 86_400];
   const lag = (...late: number[]) => ({
@@ -205,22 +205,22 @@ describe("figures()", () => {
   };
 
   test("are 0 when the table is empty", () => {
-    expect(figures(memory(), T0)).toEqual({ depth: 0, oldest_due_age: 0, status: ZERO, ...OPEN });
+    expect(metrics(memory(), T0)).toEqual({ depth: 0, oldest_due_age: 0, status: ZERO, ...OPEN });
   });
 
   test("count the statuses, and how long the first due row has waited", () => {
     const db = memory();
     enter(db, { not_before: T0 + 2 });
     enter(db, { not_before: T0 + 4 });
-    expect(figures(db, T0 + 1)).toEqual({
+    expect(metrics(db, T0 + 1)).toEqual({
       depth: 2,
       oldest_due_age: 0,
       status: { ...ZERO, pending: 2 },
       ...OPEN,
     });
-    expect(figures(db, T0 + 10).oldest_due_age).toBe(8);
+    expect(metrics(db, T0 + 10).oldest_due_age).toBe(8);
     take(db, T0 + 10); // the first row; its lease ends at T0 + 25
-    expect(figures(db, T0 + 10)).toEqual({
+    expect(metrics(db, T0 + 10)).toEqual({
       depth: 2,
       oldest_due_age: 6,
       status: { ...ZERO, pending: 1, delivering: 1 },
@@ -228,19 +228,19 @@ describe("figures()", () => {
       lag: lag(8),
     });
     cancel(db, { seq: 2 }, { now: T0 + 10, actor: "anna" });
-    expect(figures(db, T0 + 24)).toEqual({
+    expect(metrics(db, T0 + 24)).toEqual({
       depth: 1,
       oldest_due_age: 0,
       status: { ...ZERO, delivering: 1, expired: 1 },
       ...OPEN,
       lag: lag(8),
     });
-    expect(figures(db, T0 + 26).oldest_due_age).toBe(1); // its runner vanished, so it is due again
+    expect(metrics(db, T0 + 26).oldest_due_age).toBe(1); // its runner vanished, so it is due again
   });
 
   test("agree with a count by hand", () => {
     const db = zoo();
-    const { status, depth } = figures(db, T0);
+    const { status, depth } = metrics(db, T0);
     for (const name of STATUSES)
       expect(status[name]).toBe(list(db, { ...PAGE, selection: { status: [name] } }).length);
     expect(depth).toBe(status.pending + status.delivering);

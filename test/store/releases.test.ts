@@ -8,7 +8,7 @@ import { copyFileSync, existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import type { Dispatch } from "../../src/core/dispatch.ts";
 import { moveAfter } from "../../src/core/transition.ts";
-import { figures } from "../../src/store/sqlite/stats.ts";
+import { metrics } from "../../src/store/sqlite/stats.ts";
 import { breaches } from "./invariants.ts";
 import { bringForward } from "../../src/store/sqlite/migrate.ts";
 import { ownership } from "../../src/store/sqlite/file/ownership.ts";
@@ -118,7 +118,7 @@ test("what stands in a table of schema 1, keyed or not, waiting, claimed or fini
   );
   bringForward(db);
   expect(breaches(db, 150)).toEqual([]);
-  expect(figures(db, 150)).toMatchObject({
+  expect(metrics(db, 150)).toMatchObject({
     status: { pending: 30, delivering: 15, delivered: 0, acked: 0, dead_letter: 0, expired: 15 },
     lag: { count: 0 }, // the lag of old claims is unknown
   });
@@ -153,7 +153,7 @@ test.each([1, 2])(
       "UPDATE dispatch_outbox SET status = 'pending', reason_code = 'dispatch.pending.operator_retry', attempt = 0, actor = 'anna' WHERE seq = 1",
     );
     bringForward(db);
-    const { attempts, dead_letters, dead_letters_total: died, status } = figures(db, T0);
+    const { attempts, dead_letters, dead_letters_total: died, status } = metrics(db, T0);
     expect(attempts.slice(0, 2)).toEqual([
       { kind: "", result: "lost", count: 20 },
       { kind: "kind-1", result: "max_attempts", count: 1 },

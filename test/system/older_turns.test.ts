@@ -4,7 +4,7 @@
  */
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { figures } from "../../src/store/sqlite/stats.ts";
+import { metrics } from "../../src/store/sqlite/stats.ts";
 import { breaches } from "../store/invariants.ts";
 import { openDatabase } from "../fixtures/store/open.ts";
 import { openOptions } from "../fixtures/store/open_options.ts";
@@ -31,11 +31,11 @@ test("Python's older SQLite enters keyed rows, holds, claims and deletes, and ev
   ).not.toEqual({
     n: 0,
   });
-  expect(figures(db, 99)).toMatchObject({
+  expect(metrics(db, 99)).toMatchObject({
     dead_letters: { max_attempts: 1 },
     dead_letters_total: [{ reason: "max_attempts", count: 2 }],
     lag: { count: expect.any(Number) as number },
   });
-  expect(figures(db, 99).lag.count).toBeGreaterThan(0);
+  expect(metrics(db, 99).lag.count).toBeGreaterThan(0);
   db.close();
 });

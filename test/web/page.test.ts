@@ -17,7 +17,7 @@ import type { Ask } from "../../src/web/page/server/answer.ts";
 import { oneAtATime } from "../../src/web/page/server/one_at_a_time.ts";
 import { isNumberOf, labelOn, stepsFor } from "../../src/web/page/steps.ts";
 import { shownFix } from "../../src/web/views/problems.ts";
-import { age, cappedFigure, inOwnZone, momentOf, totalOf } from "../../src/web/page/words.ts";
+import { age, cappedCount, inOwnZone, momentOf, totalOf } from "../../src/web/page/words.ts";
 import type { Bucket, Messages, ListRow } from "../../src/web/shapes.ts";
 
 describe("an address", () => {
@@ -189,7 +189,7 @@ test.each([
   [10_000, true, "10,000+", "At least 10,000 messages"],
   [0, true, "", "None found so far"],
 ])("a count of %d (unfinished: %p) claims no more than is known", (count, isMore, tab, total) => {
-  expect([cappedFigure({ count, isMore }), totalOf({ count, isMore })]).toEqual([tab, total]);
+  expect([cappedCount({ count, isMore }), totalOf({ count, isMore })]).toEqual([tab, total]);
 });
 
 test("an age has seconds only in its first minute", () => {

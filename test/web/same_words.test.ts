@@ -27,9 +27,9 @@ test.each([...statesOf("status"), "ls-mix", "show-killed"])("the overview of %s"
   const page = new Looking(place, STOPPED);
   const day = await page.overview();
   const all = [await page.overview("hour"), day, await page.overview("week")];
-  const figures = all.flatMap((each) => each.figures ?? []);
+  const metrics = all.flatMap((each) => each.figures ?? []);
   const row = (key: "delivered" | "failed" | "died") =>
-    figures.map(({ totals }) => totals[key] || "-");
+    metrics.map(({ totals }) => totals[key] || "-");
   const status = (await printed(place, "status")).replace(/^ +List:.*|^expired .*/gm, "");
   expect(
     words(
@@ -44,7 +44,7 @@ test.each([...statesOf("status"), "ls-mix", "show-killed"])("the overview of %s"
     ),
   ).toBe(words(status));
 
-  for (const { buckets, totals } of figures)
+  for (const { buckets, totals } of metrics)
     for (const key of ["delivered", "failed", "died", "expired"] as const)
       expect(total(buckets.map((bucket) => bucket?.[key] ?? 0))).toBe(totals[key]);
   for (const { look, count } of day.dead)
@@ -110,10 +110,10 @@ test.each([...statesOf("show"), "ls-mix"])("the messages of %s", async (name) =>
   }
 });
 
-test("the figures have a gap where nobody ran, and zeros where a runner was idle", async () => {
+test("the metrics have a gap where nobody ran, and zeros where a runner was idle", async () => {
   using place = await build({ scene: (past) => past.runner("50m", "40m").cron("20m", "10m") }, NOW);
-  const { figures } = await new Looking(place, STOPPED).overview("hour");
-  expect(figures?.buckets.map((bucket) => bucket?.delivered ?? "-").join("")).toMatch(
+  const { figures: metrics } = await new Looking(place, STOPPED).overview("hour");
+  expect(metrics?.buckets.map((bucket) => bucket?.delivered ?? "-").join("")).toMatch(
     /^-{10}0{11}-{19}0-{9}0{11}$/,
   );
 });
@@ -129,8 +129,8 @@ test("what waits is seen to grow since the last runner ended", async () => {
     },
     NOW,
   );
-  const { figures } = await new Looking(place, STOPPED).overview("hour");
-  expect(figures?.backlog.map((count) => count ?? "-").join("")).toMatch(/^-{21}1{19}3{21}$/);
+  const { figures: metrics } = await new Looking(place, STOPPED).overview("hour");
+  expect(metrics?.backlog.map((count) => count ?? "-").join("")).toMatch(/^-{21}1{19}3{21}$/);
 });
 
 test("a row leaves its age to the last column, and keeps its reason", async () => {

@@ -6,9 +6,9 @@ import { Looking, STOPPED } from "./looking.ts";
 
 /** Returns each explanation that a person finds, with its commands, as one line. */
 async function found(page: Looking): Promise<string> {
-  const { troubles: problems, figures } = await page.overview();
-  const totals = (["waiting", "expired"] as const).filter((key) => figures?.totals[key] !== 0);
-  const links = [...problems.map(({ look }) => look), ...totals.map((key) => figures?.looks[key])];
+  const { troubles: problems, figures: metrics } = await page.overview();
+  const totals = (["waiting", "expired"] as const).filter((key) => metrics?.totals[key] !== 0);
+  const links = [...problems.map(({ look }) => look), ...totals.map((key) => metrics?.looks[key])];
   const messages = [];
   for (const look of links.filter((each) => each != null)) {
     const id = look["id"] ?? (await page.messages(look)).rows[0]?.ref;

@@ -57,21 +57,21 @@ describe.each(["SQLite", "PostgreSQL"])("with a second source in %s", (engine) =
     expect([top, rows[0]?.ref, newer.count]).toEqual(["41,shop:65", "41", 3]);
   });
 
-  test("links and fixes keep to their source, and figures add up", async () => {
+  test("links and fixes keep to their source, and metrics add up", async () => {
     await using world = await open();
     const { host, page } = world;
     await enqueue(host, "default", 2, { deliver_to: "bad" });
     const id = await enqueue(host, "shop", 1, { deliver_to: "bad" });
     await enqueue(host, "shop", 1);
     await host.type("run --once");
-    const { troubles: problems, figures, dead } = await page.overview();
+    const { troubles: problems, figures: metrics, dead } = await page.overview();
     expect(problems).toMatchObject(
       ["default", "shop"].map((source) => ({
         look: { source, status: "dead_letter" },
         remedies: ["retry", "seen"].map((verb) => ({ verb, terms: { source } })),
       })),
     );
-    expect(figures?.totals).toEqual({ waiting: 0, delivered: 1, failed: 3, died: 3, expired: 0 });
+    expect(metrics?.totals).toEqual({ waiting: 0, delivered: 1, failed: 3, died: 3, expired: 0 });
     expect(dead).toMatchObject([
       { count: 3, why: expect.stringContaining("rejected"), example: "bad: exit 9" },
     ]);

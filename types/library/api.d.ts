@@ -3,7 +3,7 @@ import type { Answer, Dispatch, Transition } from "../core/dispatch.js";
 import type { EnqueueRequest } from "../core/request.js";
 import type { Begun, InboxClaim } from "../store/inbox.js";
 import type { AckOutcome, OperatorOutcome, Resumed } from "../store/operations.js";
-import type { Figures, Hold, Listed } from "../store/view.js";
+import type { Metrics, Hold, Listed } from "../store/view.js";
 import type { Id } from "./arguments.js";
 import type { OperatorOptions } from "./change.js";
 import type { AsyncTransaction, SyncTransaction } from "./database.js";
@@ -167,7 +167,7 @@ export interface Admin {
         readonly history: readonly Transition[];
     }) | null>;
     list(filter?: WithDates<ListFilter, "since" | "before">): Promise<readonly Listed[]>;
-    stats(): Promise<Figures>;
+    stats(): Promise<Metrics>;
     readonly retry: ChangeMessages<OperatorOptions & {
         readonly expires_at?: number | Date;
     }>;

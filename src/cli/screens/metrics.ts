@@ -1,4 +1,4 @@
-/** Prints the figures of `status` for programs, for all sources unless one is named. */
+/** Prints the metrics of `status` for programs, for all sources unless one is named. */
 import { pathFrom } from "../../app/context.ts";
 import {
   getMetrics,
@@ -48,8 +48,8 @@ export async function printMetrics(args: Args, io: Io, status?: StatusReport): P
   if (onlyFailure === undefined)
     for (const { source, error } of unread)
       warn(io, `skipped source ${source}: ${errorText(error)}`);
-  const exceeded = all.flatMap(({ source, figures }) =>
-    exceededLimits(figures, limits ?? {}).map(
+  const exceeded = all.flatMap(({ source, metrics }) =>
+    exceededLimits(metrics, limits ?? {}).map(
       (line) => `${escapeControls(`${source}: ${line}`)}\n`,
     ),
   );
@@ -107,12 +107,12 @@ export function printReport(text: string, io: Io): void {
   }
 }
 
-function jsonOf({ figures, circuits, source, path }: SourceMetrics, status?: StatusReport): string {
+function jsonOf({ metrics, circuits, source, path }: SourceMetrics, status?: StatusReport): string {
   const own = status?.sources.find((each) => each.source.name === source);
-  return jsonLine({ ...figures, circuits, source, path, ...(status && statusJson(status, own)) });
+  return jsonLine({ ...metrics, circuits, source, path, ...(status && statusJson(status, own)) });
 }
 
-/** Returns the keys of a source for `--json`, besides its figures. */
+/** Returns the keys of a source for `--json`, besides its metrics. */
 function statusJson({ common }: StatusReport, source: SourceStatus | undefined): object {
   const problems = [...common, ...(source?.problems ?? [])];
   return {

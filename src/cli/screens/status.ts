@@ -22,28 +22,28 @@ import { fixLines, problemLines } from "./problem_text.ts";
 interface Parts {
   readonly said: boolean;
   readonly rest: boolean;
-  readonly figures: boolean;
+  readonly metrics: boolean;
   readonly dead: boolean;
   /** How many problems are shown. */
   readonly problems: number;
 }
 
 /** The parts in the order in which they are left out when there is no room, with their names. */
-const CUTS: readonly (readonly [part: "said" | "rest" | "figures" | "dead", name: string])[] = [
+const CUTS: readonly (readonly [part: "said" | "rest" | "metrics" | "dead", name: string])[] = [
   ["said", "errors"],
   ["rest", ""],
-  ["figures", "metrics"],
+  ["metrics", "metrics"],
   ["dead", "dead letters"],
 ];
 /** The order in which the last lines name the parts. */
-const NAMED = ["figures", "dead", "said"] as const;
+const NAMED = ["metrics", "dead", "said"] as const;
 
 /** @param command this command, for the hint that shows everything */
 export function statusScreen(facts: StatusReport, terminal: Terminal, command: string): string {
   const parts = {
     said: true,
     rest: true,
-    figures: true,
+    metrics: true,
     dead: true,
     problems: facts.problems.length,
   };
@@ -82,7 +82,7 @@ function screen(
       ...whoDelivers(read),
     ],
     problemLines(problems.slice(0, parts.problems), style, parts),
-    parts.figures ? figureLines(facts.sources, terminal) : [],
+    parts.metrics ? metricLines(facts.sources, terminal) : [],
     parts.dead ? deadLines(read, terminal) : [],
     leftOut(facts, read, parts, command),
   ];
@@ -92,32 +92,32 @@ function screen(
 }
 
 /** Shows 0 as a dash, so that the other numbers stand out. */
-function figure(value: number | undefined): string {
+function formatCount(value: number | undefined): string {
   return value === undefined ? "?" : value === 0 ? "-" : String(value);
 }
 
-function figureLines(sources: readonly SourceStatus[], terminal: Terminal): readonly string[] {
+function metricLines(sources: readonly SourceStatus[], terminal: Terminal): readonly string[] {
   const read = sources.flatMap(({ content }) => content ?? []);
   if (read.length === 0) return [];
-  if (sources.length > 1) return figuresBySource(sources, terminal);
+  if (sources.length > 1) return metricsBySource(sources, terminal);
   const spans = (["hour", "day", "week"] as const).map((span) =>
     sumOf(read.map(({ happened }) => happened[span])),
   );
   const rows = [
-    ["delivered", ...spans.map(({ delivered }) => figure(delivered))],
-    ["failed attempts", ...spans.map(({ failed }) => figure(failed))],
-    ["dead-lettered", ...spans.map(({ died }) => figure(died))],
+    ["delivered", ...spans.map(({ delivered }) => formatCount(delivered))],
+    ["failed attempts", ...spans.map(({ failed }) => formatCount(failed))],
+    ["dead-lettered", ...spans.map(({ died }) => formatCount(died))],
   ];
   if (spans.some(({ expired }) => expired > 0))
-    rows.push(["expired", ...spans.map(({ expired }) => figure(expired))]);
+    rows.push(["expired", ...spans.map(({ expired }) => formatCount(expired))]);
   return tableLines(["", "LAST HOUR", "LAST DAY", "LAST WEEK"], rows, terminal);
 }
 
-function figuresBySource(sources: readonly SourceStatus[], terminal: Terminal): readonly string[] {
+function metricsBySource(sources: readonly SourceStatus[], terminal: Terminal): readonly string[] {
   const rows = sources.map(({ source, content }) => {
     const day = content?.happened.day;
     const counts = [day?.delivered, day?.failed, day?.died, content?.totals.waiting];
-    return [source.name, ...counts.map(figure)];
+    return [source.name, ...counts.map(formatCount)];
   });
   const titles = ["LAST DAY", "DELIVERED", "FAILED ATTEMPTS", "DEAD-LETTERED", "WAITING NOW"];
   return tableLines(titles, rows, terminal);
@@ -154,7 +154,7 @@ function leftOut(
 ): readonly string[] {
   const more = problems.slice(parts.problems);
   const there = {
-    figures: read.length > 0,
+    metrics: read.length > 0,
     dead: read.some(({ deadLetters }) => deadLetters.length > 0),
     said: problems.some(({ said }) => said !== null),
   };

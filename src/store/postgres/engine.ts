@@ -16,7 +16,7 @@ import { failing, find, holds, list, openCircuits, situated } from "./read.ts";
 import {
   deadLetters,
   deathsSeenAt,
-  figures,
+  metrics,
   foldBacklog,
   lagCounters,
   newDeaths,
@@ -132,7 +132,7 @@ function forReaders(client: Client, { entropy }: StoreDeps): ForReaders {
     deadLetters: () => read(deadLetters),
     deathsSeenAt: () => deathsSeenAt(client),
     newDeaths: (withinS) => read((db) => newDeaths(db, withinS)),
-    figures: () => read(figures),
+    metrics: () => read(metrics),
     lagCounters: () => read(lagCounters),
     samples: () => read(samples),
     runners: () => runners(client),

@@ -1,4 +1,4 @@
-/** Keeps the tables small: deletes what is old enough, and folds moves into the figures. */
+/** Keeps the tables small: deletes what is old enough, and folds moves into the metrics. */
 import type { RetentionOptions, Swept } from "../delivery.ts";
 import type { Queries } from "./queries.ts";
 

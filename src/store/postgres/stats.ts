@@ -4,7 +4,7 @@ import { byReason, type Counter } from "../counters.ts";
 import { histogramOf, type LagCounter } from "../lag.ts";
 import { dueCount, EXACT_BACKLOG } from "../obstacles.ts";
 import { type Sample, samplesOf } from "../samples.ts";
-import type { Claimed, DeadLetters, Deaths, Figures, Samples, Waiting } from "../view.ts";
+import type { Claimed, DeadLetters, Deaths, Metrics, Samples, Waiting } from "../view.ts";
 import type { Queries } from "./queries.ts";
 
 function readCounters(db: Queries): Promise<Counter[]> {
@@ -23,13 +23,13 @@ function lagIn(counters: readonly Counter[]): LagCounter[] {
   });
 }
 
-export async function figures(db: Queries): Promise<Figures> {
+export async function metrics(db: Queries): Promise<Metrics> {
   const counters = await readCounters(db);
   const inStatus = (status: string): number =>
     counters.find(({ name, reason }) => name === "status" && reason === status)?.n ?? 0;
   const status = Object.fromEntries(
     STATUSES.map((each) => [each, inStatus(each)]),
-  ) as Figures["status"];
+  ) as Metrics["status"];
   const { dead_letters, ...totals } = byReason(counters);
   const now = await db.now();
   return {

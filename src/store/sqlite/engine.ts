@@ -24,7 +24,7 @@ import { settleAndClaim } from "./settle_and_claim.ts";
 import {
   deadLetters,
   deathsSeenAt,
-  figures,
+  metrics,
   lagCounters,
   newDeaths,
   samples,
@@ -222,7 +222,7 @@ function forReaders(db: Handle, { clock, entropy }: StoreDeps, { read }: Transac
         return { ...found, rows: situated(db, found.rows, clock.now()) };
       }),
     waiting: () => read(() => waiting(db, clock.now())),
-    figures: () => read(() => figures(db, clock.now())),
+    metrics: () => read(() => metrics(db, clock.now())),
     lagCounters: () => read(() => lagCounters(db)),
     names: (of) => read(() => names(db, of)),
     waitingGroups: (options) => read(() => waitingGroups(db, options, clock.now())),

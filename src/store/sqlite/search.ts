@@ -7,7 +7,7 @@ import type { Listed } from "../view.ts";
 import { situated } from "./read.ts";
 import { whereOf } from "./selection.ts";
 import { type Handle, statement } from "./sqlite.ts";
-import { figures } from "./stats.ts";
+import { metrics } from "./stats.ts";
 import type { Transaction } from "./transactions.ts";
 
 export function survey(db: Handle, clock: Clock, read: Transaction, reach?: Reach): Survey {
@@ -23,7 +23,7 @@ export function survey(db: Handle, clock: Clock, read: Transaction, reach?: Reac
     all: <Row>(sql: string, params: Params = {}) => read(() => statement<Row>(db, sql).all(params)),
     listed: (sql, params) =>
       read(() => situated(db, statement<Listed>(db, sql).all(params), clock.now())),
-    totals: () => read(() => figures(db, clock.now()).status),
+    totals: () => read(() => metrics(db, clock.now()).status),
     totalOf: (status) => `SELECT ${status} FROM main.dispatch_figures WHERE one = 1`,
     now: async () => clock.now(),
   };

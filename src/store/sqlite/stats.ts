@@ -1,11 +1,11 @@
 /**
  * Metrics, per-minute samples and dead-letter counts.
  *
- * Reads the figures for `stats`: what waits and for how long, how attempts ended, what is stopped.
+ * Reads the metrics for `stats`: what waits and for how long, how attempts ended, what is stopped.
  * They come from counters that triggers keep, and from the ends of indexes. So reading takes the
  * same time however many dispatches there are.
  */
-import type { DeadLetters, Deaths, Figures, Happened, Samples } from "../view.ts";
+import type { DeadLetters, Deaths, Metrics, Happened, Samples } from "../view.ts";
 import { shortReason, type Status, STATUSES } from "../../core/lifecycle.ts";
 import { byReason, type Counter } from "../counters.ts";
 import type { LagCounter } from "../lag.ts";
@@ -37,7 +37,7 @@ type Counts = Readonly<
 >;
 
 /** @param now epoch seconds */
-export function figures(db: Handle, now: number): Figures {
+export function metrics(db: Handle, now: number): Metrics {
   const all = counts(db);
   const counters = statement<Counter>(
     db,
@@ -151,7 +151,7 @@ export function sampled<T>(db: Handle, now: number, body: () => T): T {
     keep(db, minute, before);
     forgetAhead(db, now);
   }
-  // Each move writes the page of the figures anyway. A body that changed nothing writes nothing.
+  // Each move writes the page of the metrics anyway. A body that changed nothing writes nothing.
   statement(
     db,
     `UPDATE main.dispatch_figures SET pending_sampled = pending

@@ -6,7 +6,7 @@ import { Command } from "./parts/command.tsx";
 import { Clipped, Lines, Stored } from "./parts/text.tsx";
 import { connection } from "./server/connection.ts";
 import { isNumberOf, needsNumber, type Step } from "./steps.ts";
-import { capitalized, counted, figure } from "./words.ts";
+import { capitalized, counted, formatCount } from "./words.ts";
 
 export interface Done {
   readonly says: readonly string[];
@@ -182,13 +182,13 @@ function Recipients({ destinations, moreDestinations }: Preview) {
     <ul class="recipients soft" aria-label="Destinations">
       {destinations.map(({ to, count }) => (
         <li key={to}>
-          <span class="figure">{figure(count)} to </span>
+          <span class="numeric">{formatCount(count)} to </span>
           <Clipped text={to} />
         </li>
       ))}
       {moreDestinations > 0 && (
         <li>
-          <span class="figure">and </span>
+          <span class="numeric">and </span>
           {counted(moreDestinations, "more destination")}
         </li>
       )}

@@ -1,20 +1,20 @@
-/** Writes figures and times. Times are epoch seconds, and show in the reader's own zone. */
+/** Writes metrics and times. Times are epoch seconds, and show in the reader's own zone. */
 import { shortDuration } from "../../core/duration.ts";
 import type { Count } from "../shapes.ts";
 
 /** Formats a count with thousands separators. */
-export function figure(count: number): string {
+export function formatCount(count: number): string {
   return count.toLocaleString("en");
 }
 
 export function counted(count: number, noun: string): string {
-  return `${figure(count)} ${noun}${count === 1 ? "" : "s"}`;
+  return `${formatCount(count)} ${noun}${count === 1 ? "" : "s"}`;
 }
 
 /** A plus says that the server has stopped counting. */
-export function cappedFigure({ count, isMore }: Count): string {
-  if (!isMore) return figure(count);
-  return count === 0 ? "" : `${figure(count)}+`;
+export function cappedCount({ count, isMore }: Count): string {
+  if (!isMore) return formatCount(count);
+  return count === 0 ? "" : `${formatCount(count)}+`;
 }
 
 export function totalOf({ count, isMore }: Count): string {

@@ -8,7 +8,7 @@ import { escapeControls } from "../../core/text.ts";
 import { causeOf } from "../../diagnostics/explain.ts";
 import type { Traffic } from "../../store/search/search.ts";
 import type { Store } from "../../store/store.ts";
-import { age, figure } from "../page/words.ts";
+import { age, formatCount } from "../page/words.ts";
 import type { Destination, Overview } from "../shapes.ts";
 import { scopeOf } from "./problems.ts";
 
@@ -78,7 +78,7 @@ async function statesIn(
     if (failure === undefined && dead > 0 && (dead > delivered || !unacknowledged.has(to)))
       return {
         tone: dead > delivered ? "lost" : "waits",
-        state: `${figure(dead)} ${rejected === dead ? "rejected" : "dead-lettered"}`,
+        state: `${formatCount(dead)} ${rejected === dead ? "rejected" : "dead-lettered"}`,
       };
     if (failure === undefined)
       return { tone: "waits", state: unacknowledged.has(to) ? "awaiting ack" : "" };
@@ -100,10 +100,10 @@ async function unacknowledgedIn(store: Store, groups: Content["groups"]): Promis
 /** Returns the destination of each message whose runner vanished. `status` counts it as waiting. */
 async function abandonedIn(
   { store, naming }: OpenSource,
-  { figures, totals }: Content,
+  { metrics, totals }: Content,
   inspector: Inspector,
 ): Promise<readonly string[]> {
-  if (figures.status.delivering <= totals.sending) return [];
+  if (metrics.status.delivering <= totals.sending) return [];
   const selection = { status: ["delivering"] } as const;
   const rows = await store.list({ selection, limit: 0, oldestFirst: false, after: null });
   const around = await surroundingsOf(rows, store, naming, inspector);

@@ -1,4 +1,4 @@
-/** The first view: what `status` prints, with figures by time and by destination. */
+/** The first view: what `status` prints, with metrics by time and by destination. */
 import * as v from "valibot";
 import { shownError } from "../../app/secrets.ts";
 import {
@@ -17,7 +17,7 @@ import { needsAttention } from "../../diagnostics/problems.ts";
 import type { DeadExample } from "../../store/search/search.ts";
 import type { Dead, Destination, Overview } from "../shapes.ts";
 import { busiest, destinationsOf } from "./destinations.ts";
-import { figuresOf, RANGES, type Timed } from "./figures.ts";
+import { metricsOf, RANGES, type Timed } from "./metrics.ts";
 import { parseQuery, single } from "./query.ts";
 import type { Reader } from "./reader.ts";
 import { shownFix, problemsOf } from "./problems.ts";
@@ -66,7 +66,7 @@ export async function overviewView(reader: Reader, query: URLSearchParams): Prom
     line: [rest, ...whoDelivers(read)].join(" "),
     firstSteps: facts.isFresh ? firstSteps(facts).map((step) => shownFix(step)) : [],
     troubles: problemsOf(facts, (sources) => reader.isDenied(sources)),
-    figures: read.length === 0 ? null : figuresOf(read, range, frame.now),
+    figures: read.length === 0 ? null : metricsOf(read, range, frame.now),
     ...busiest(read.flatMap(({ destinations }) => destinations)),
     dead: deadOf(read),
   };

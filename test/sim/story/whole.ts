@@ -87,7 +87,7 @@ function wrongCounters(db: Database, state: State): string | null {
   for (const status of ["pending", "delivering", "delivered", "acked", "dead_letter", "expired"])
     counted[status] = rows.filter((row) => row.status === status).length;
   for (const [what, n] of Object.entries(counted))
-    if (kept[what] !== n) return `${what}: ${n} there are, ${kept[what]} are in the figures`;
+    if (kept[what] !== n) return `${what}: ${n} there are, ${kept[what]} are in the counters`;
   const sums = db
     .query<{ name: string; n: number }, []>(
       "SELECT name, sum(n) AS n FROM dispatch_counters GROUP BY name",

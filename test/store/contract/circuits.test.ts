@@ -22,7 +22,7 @@ forEachEngine((open) => {
           open_until: T0 + 60,
         },
       ]);
-      expect((await store.figures()).open_circuits).toBe(1);
+      expect((await store.metrics()).open_circuits).toBe(1);
       const before = await world.count("status_transitions");
       await world.pass(59.999);
       expect(await claim()).toEqual([]);

@@ -40,7 +40,7 @@ forEachEngine((open) => {
     const state = async () => [
       await world.sql("SELECT * FROM dispatch_outbox ORDER BY seq"),
       await world.count("status_transitions"),
-      await store.figures(),
+      await store.metrics(),
       await store.failing(),
     ];
     const before = await state();

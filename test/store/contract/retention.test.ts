@@ -45,7 +45,7 @@ forEachEngine((open) => {
       { delivered: 0, acked: 0, dead_letter: 1, expired: 1, inbox: 0, ended_at: T0 + 20 },
     ]);
     expect(await world.count("status_transitions")).toBe(1);
-    expect((await store.figures()).status).toMatchObject({ pending: 1, delivered: 0, expired: 0 });
+    expect((await store.metrics()).status).toMatchObject({ pending: 1, delivered: 0, expired: 0 });
     expect((await world.enter({ dedup_key: "d" })).outcome).toBe("created");
   });
 

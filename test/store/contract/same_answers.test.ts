@@ -47,17 +47,17 @@ test.each(SEEDS)("both engines give the same answers in story %d", async (seed) 
       t.source, t.actor, t.metadata, t.created_at
     FROM status_transitions t JOIN dispatch_outbox o ON o.id = t.entity_id ORDER BY o.seq, t.id`;
   expect(await postgres.sql(history)).toEqual(await sqlite.sql(history));
-  expect(await figuresOf(postgres)).toEqual(await figuresOf(sqlite));
+  expect(await metricsOf(postgres)).toEqual(await metricsOf(sqlite));
   expect(await postgres.breaches()).toEqual([]);
 });
 
 /** SQLite knows a lost last attempt by a change of the holder, and a story has only one. */
-async function figuresOf({ store }: World): Promise<unknown> {
-  const figures = await store.figures();
-  const attempts = figures.attempts.flatMap(({ kind, result, count }) =>
+async function metricsOf({ store }: World): Promise<unknown> {
+  const metrics = await store.metrics();
+  const attempts = metrics.attempts.flatMap(({ kind, result, count }) =>
     times(count, () => `${kind} ${result === "max_attempts" ? "lost" : result}`),
   );
-  return { ...figures, attempts: attempts.toSorted() };
+  return { ...metrics, attempts: attempts.toSorted() };
 }
 
 function comparable(answer: unknown): unknown {

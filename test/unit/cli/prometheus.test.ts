@@ -1,8 +1,8 @@
 import { describe, expect, test } from "bun:test";
-import { type PageFigures, prometheus } from "../../../src/app/prometheus.ts";
-import type { Figures } from "../../../src/store/view.ts";
+import { type PageMetrics, prometheus } from "../../../src/app/prometheus.ts";
+import type { Metrics } from "../../../src/store/view.ts";
 
-const NOTHING: Figures = {
+const NOTHING: Metrics = {
   depth: 0,
   oldest_due_age: 0,
   status: { pending: 0, delivering: 0, delivered: 0, acked: 0, dead_letter: 0, expired: 0 },
@@ -22,14 +22,14 @@ const NOTHING: Figures = {
 };
 const exposed = (
   source: string,
-  figures: Partial<Figures> = {},
+  metrics: Partial<Metrics> = {},
   circuits: readonly string[] = [],
-): PageFigures => ({
+): PageMetrics => ({
   source,
-  figures: { ...NOTHING, ...figures },
+  metrics: { ...NOTHING, ...metrics },
   circuits: circuits.map((deliver_to) => ({ deliver_to, destinations: 1 })),
 });
-const attempts = (...kinds: readonly string[]): Partial<Figures> => ({
+const attempts = (...kinds: readonly string[]): Partial<Metrics> => ({
   attempts: kinds.map((kind) => ({ kind, result: "lost", count: 1 })),
 });
 const lines = (page: string, prefix: string): readonly string[] =>

@@ -72,7 +72,7 @@ function source(name: string, content: Partial<Content> | null): SourceStatus {
     problems: [],
     content: content && {
       now: NOW,
-      figures: {
+      metrics: {
         depth: 0,
         oldest_due_age: 0,
         status: { pending: 0, delivering: 0, delivered: 0, acked: 0, dead_letter: 0, expired: 0 },

@@ -16,6 +16,6 @@ test.each([
   // A token stands where others have their host.
   ["tgram://123456:secret/42", "tgram://"],
   ["slack://secretA/secretB/#general", "slack://"],
-])("of %s figures show %s", (deliverTo, shown) => {
+])("of %s metrics show %s", (deliverTo, shown) => {
   expect(shownDestination(deliverTo)).toBe(shown);
 });

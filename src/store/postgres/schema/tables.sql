@@ -243,7 +243,7 @@ CREATE TABLE outbox.dispatch_handler_kinds (
   id uuid PRIMARY KEY DEFAULT gen_random_uuid(), kind text COLLATE "C" NOT NULL);
 CREATE INDEX dispatch_handler_kind ON outbox.dispatch_handler_kinds (kind);
 
--- Moves that the figures do not have yet. A shared counter would make every enqueue wait for the
+-- Moves that the metrics do not have yet. A shared counter would make every enqueue wait for the
 -- commit of the one before. A new dispatch has no `old_status`, a deleted one no `status`.
 --
 --   lag_s     of a claim: how late it was

@@ -80,9 +80,9 @@ function Item({ attempt, isLatest, now }: { attempt: Attempt; isLatest: boolean;
     <li>
       <details open={isOpen} onToggle={(event) => setOpen(event.currentTarget.open)}>
         <summary>
-          <b class="figure">{number}</b>
+          <b class="numeric">{number}</b>
           <Time at={startedAt} text={momentOf(startedAt, now)} />
-          <span class="figure">{tookMs !== null && shortDuration(tookMs)}</span>
+          <span class="numeric">{tookMs !== null && shortDuration(tookMs)}</span>
           <span class={tone}>
             <Stored text={result} />
           </span>

@@ -5,7 +5,7 @@ import type { Choice, Messages } from "../../shapes.ts";
 import { type Filter, listAddress, onlyValue, withValue } from "../address.ts";
 import { go, Link } from "../navigation.tsx";
 import { Clipped } from "../parts/text.tsx";
-import { capitalized, cappedFigure, momentOf, statusWord } from "../words.ts";
+import { capitalized, cappedCount, momentOf, statusWord } from "../words.ts";
 
 const STATUSES = ["pending", "delivering", "delivered", "acked", "dead_letter", "expired"];
 
@@ -27,7 +27,7 @@ export function StatusTabs({ filter, counts }: { filter: Filter; counts: Message
         const count = counts[status];
         return (
           <Link key={status} to={address} isCurrent={status === current}>
-            {capitalized(statusWord(status))} <span>{count ? cappedFigure(count) : 0}</span>
+            {capitalized(statusWord(status))} <span>{count ? cappedCount(count) : 0}</span>
           </Link>
         );
       })}

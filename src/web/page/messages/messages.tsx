@@ -7,7 +7,7 @@ import { Problems } from "../parts/problems.tsx";
 import { View } from "../parts/view.tsx";
 import { useLive } from "../server/hooks.ts";
 import { stepsFor, stepsForRows } from "../steps.ts";
-import { cappedFigure, totalOf } from "../words.ts";
+import { cappedCount, totalOf } from "../words.ts";
 import { Filters, StatusTabs } from "./filters.tsx";
 import { listPath, listReader } from "./reader.ts";
 import { useRowSelection } from "./selection.ts";
@@ -73,7 +73,7 @@ function Results({
         <h2 id="total">{totalOf(total)}</h2>
         {newer.count > 0 && (
           <button type="button" class="quiet" onClick={onNewer}>
-            {cappedFigure(newer)} newer
+            {cappedCount(newer)} newer
           </button>
         )}
         <span id="selected" aria-live="polite">

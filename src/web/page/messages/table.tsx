@@ -41,14 +41,14 @@ export function Table({ rows: latest, now, selection }: Messages & { selection: 
               </label>
             </th>
           )}
-          <th class="ref figure">ID</th>
+          <th class="ref numeric">ID</th>
           <th class="status">Status</th>
           <th class="kind">Kind</th>
           <th class="to">Destination</th>
           <th class="preview">Content</th>
-          <th class="attempt figure">Attempt</th>
+          <th class="attempt numeric">Attempt</th>
           <th class="brief">Details</th>
-          <th class="age figure">Updated</th>
+          <th class="age numeric">Updated</th>
         </tr>
       </thead>
       <tbody {...handlers} onKeyDown={moveFocus}>
@@ -95,7 +95,7 @@ function MessageRow({ row, isGone, now, url, selection }: RowProps) {
           )}
         </td>
       )}
-      <th scope="row" class="ref figure">
+      <th scope="row" class="ref numeric">
         <Link to={address}>{row.ref}</Link>
       </th>
       <td class={`status ${row.tone}`}>{!isGone && statusWord(row.status)}</td>
@@ -116,7 +116,7 @@ function MessageRow({ row, isGone, now, url, selection }: RowProps) {
           <Clipped key={index} text={line} />
         ))}
       </td>
-      <td class="attempt figure">
+      <td class="attempt numeric">
         {row.attempt}
         <span class="soft">/{row.maxAttempts}</span>
       </td>
@@ -129,7 +129,7 @@ function MessageRow({ row, isGone, now, url, selection }: RowProps) {
           </span>
         )}
       </td>
-      <td class="age figure">
+      <td class="age numeric">
         <Time at={row.updatedAt} text={age(now - row.updatedAt)} />
       </td>
     </tr>

@@ -1,9 +1,9 @@
-/** Draws the figures as strips over one time axis. The pointer or the arrow keys choose a time. */
+/** Draws the metrics as strips over one time axis. The pointer or the arrow keys choose a time. */
 import { useState } from "preact/hooks";
-import type { Figures } from "../../shapes.ts";
+import type { Metrics } from "../../shapes.ts";
 import { addressOf } from "../address.ts";
 import { go, hasModifier, Link } from "../navigation.tsx";
-import { figure, minuteOf, weekdayOf } from "../words.ts";
+import { formatCount, minuteOf, weekdayOf } from "../words.ts";
 import { countAt, gapsOf, heightsOf, type Series, ticksOf } from "./scale.ts";
 
 const LABELS: Readonly<Record<Series, string>> = {
@@ -23,44 +23,44 @@ const KEY_STEPS: Readonly<Record<string, number>> = {
   End: Infinity,
 };
 
-export function Chart({ figures }: { figures: Figures }) {
+export function Chart({ metrics }: { metrics: Metrics }) {
   const [chosen, setChosen] = useState<number | null>(null);
   const shown = (series: Series) =>
-    chosen === null ? figures.totals[series] : countAt(figures, series, chosen);
+    chosen === null ? metrics.totals[series] : countAt(metrics, series, chosen);
   const hint = "Hover to see counts. Click to view messages.";
   return (
     <div class="chart">
       <ul class="totals">
-        {seriesOf(figures).map((series) => (
+        {seriesOf(metrics).map((series) => (
           <li key={series}>
-            <Link to={addressOf(figures.looks[series])}>
+            <Link to={addressOf(metrics.looks[series])}>
               {LABELS[series]} <Total count={shown(series)} />
             </Link>
           </li>
         ))}
       </ul>
-      <Plot figures={figures} chosen={chosen} onChoose={setChosen} />
+      <Plot metrics={metrics} chosen={chosen} onChoose={setChosen} />
       <p class="caption note">
-        <span>{chosen === null ? hint : periodOf(figures, chosen)}</span>
-        {figures.buckets.includes(null) && <span class="legend">No data</span>}
+        <span>{chosen === null ? hint : periodOf(metrics, chosen)}</span>
+        {metrics.buckets.includes(null) && <span class="legend">No data</span>}
       </p>
     </div>
   );
 }
 
 function Total({ count }: { count: number | null }) {
-  return count ? <b>{figure(count)}</b> : <span class="soft">{count ?? "–"}</span>;
+  return count ? <b>{formatCount(count)}</b> : <span class="soft">{count ?? "–"}</span>;
 }
 
 interface PlotProps {
-  readonly figures: Figures;
+  readonly metrics: Metrics;
   /** The index of a bucket. */
   readonly chosen: number | null;
   readonly onChoose: (index: number | null) => void;
 }
 
-function Plot({ figures, chosen, onChoose }: PlotProps) {
-  const { buckets, from, stepS } = figures;
+function Plot({ metrics, chosen, onChoose }: PlotProps) {
+  const { buckets, from, stepS } = metrics;
   const last = buckets.length - 1;
   const within = (index: number) => Math.min(last, Math.max(0, index));
   const indexUnder = (event: MouseEvent) => {
@@ -88,23 +88,23 @@ function Plot({ figures, chosen, onChoose }: PlotProps) {
       aria-valuemin={0}
       aria-valuemax={last}
       aria-valuenow={chosen ?? last}
-      aria-valuetext={spoken(figures, chosen ?? last)}
+      aria-valuetext={spoken(metrics, chosen ?? last)}
       onKeyDown={press}
       onPointerMove={(event) => onChoose(indexUnder(event))}
       onPointerLeave={() => onChoose(null)}
       onBlur={() => onChoose(null)}
       onClick={(event) => open(indexUnder(event))}
     >
-      {seriesOf(figures).map((series) => (
-        <Strip key={series} figures={figures} series={series} chosen={chosen} />
+      {seriesOf(metrics).map((series) => (
+        <Strip key={series} metrics={metrics} series={series} chosen={chosen} />
       ))}
-      <Axis {...figures} />
+      <Axis {...metrics} />
     </div>
   );
 }
 
 interface StripProps {
-  readonly figures: Figures;
+  readonly metrics: Metrics;
   readonly series: Series;
   readonly chosen: number | null;
 }
@@ -112,12 +112,12 @@ interface StripProps {
 /** Keeps the highest bar off the strip above it. */
 const HEADROOM = 12;
 
-function Strip({ figures, series, chosen }: StripProps) {
-  const { buckets } = figures;
+function Strip({ metrics, series, chosen }: StripProps) {
+  const { buckets } = metrics;
   const column = { y: -HEADROOM, height: 100 + HEADROOM };
   // What waits is a level, so its bars join to an area.
   const inset = series === "waiting" ? 0 : 0.1;
-  const bars = heightsOf(figures, series).map((height, index) =>
+  const bars = heightsOf(metrics, series).map((height, index) =>
     height === 0 ? "" : `M${index + inset} 100v${-height}H${index + 1 - inset}V100Z`,
   );
   return (
@@ -136,7 +136,7 @@ function Strip({ figures, series, chosen }: StripProps) {
   );
 }
 
-function Axis({ range, from, stepS, buckets }: Figures) {
+function Axis({ range, from, stepS, buckets }: Metrics) {
   const spanS = buckets.length * stepS;
   const write = range === "week" ? weekdayOf : minuteOf;
   // A label at the very end would reach beyond the chart.
@@ -159,23 +159,23 @@ function Axis({ range, from, stepS, buckets }: Figures) {
 }
 
 /** Most outboxes let nothing expire, and need no strip for it. */
-function seriesOf({ totals }: Figures): readonly Series[] {
+function seriesOf({ totals }: Metrics): readonly Series[] {
   return (Object.keys(LABELS) as Series[]).filter(
     (each) => each !== "expired" || totals.expired > 0,
   );
 }
 
-function periodOf({ range, from, stepS }: Figures, index: number): string {
+function periodOf({ range, from, stepS }: Metrics, index: number): string {
   const start = from + index * stepS;
   const day = range === "hour" ? "" : `${weekdayOf(start)}, `;
   return `${day}${minuteOf(start)} to ${minuteOf(start + stepS)}`;
 }
 
-function spoken(figures: Figures, index: number): string {
-  const bucket = figures.buckets[index];
-  const waiting = countAt(figures, "waiting", index);
+function spoken(metrics: Metrics, index: number): string {
+  const bucket = metrics.buckets[index];
+  const waiting = countAt(metrics, "waiting", index);
   const counts = bucket
-    ? seriesOf(figures).map((each) => `${LABELS[each].toLowerCase()} ${bucket[each] ?? "unknown"}`)
+    ? seriesOf(metrics).map((each) => `${LABELS[each].toLowerCase()} ${bucket[each] ?? "unknown"}`)
     : [waiting === null ? "no data" : `waiting ${waiting}, no other data`];
-  return `${periodOf(figures, index)}: ${counts.join(", ")}`;
+  return `${periodOf(metrics, index)}: ${counts.join(", ")}`;
 }

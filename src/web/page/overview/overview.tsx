@@ -1,5 +1,5 @@
 /** The first view. It says whether a person is needed, and what for. */
-import type { Figures, Overview, Range, Fix } from "../../shapes.ts";
+import type { Metrics, Overview, Range, Fix } from "../../shapes.ts";
 import { RANGES } from "../address.ts";
 import { Link } from "../navigation.tsx";
 import { Command } from "../parts/command.tsx";
@@ -20,7 +20,7 @@ export function OverviewView({ range }: { range: Range }) {
 }
 
 function Content(overview: Overview) {
-  const { state, headline, line, troubles: problems, firstSteps, figures } = overview;
+  const { state, headline, line, troubles: problems, firstSteps, figures: metrics } = overview;
   return (
     <>
       <header class="lead">
@@ -33,9 +33,9 @@ function Content(overview: Overview) {
       </header>
       <Problems of={problems} />
       {state === "fresh" && <FirstSteps of={firstSteps} />}
-      {state !== "fresh" && figures !== null && (
+      {state !== "fresh" && metrics !== null && (
         <>
-          <FiguresByTime figures={figures} />
+          <MetricsByTime metrics={metrics} />
           <div class="columns">
             <Destinations of={overview.destinations} hasMore={overview.hasMoreDestinations} />
             <DeadLetters of={overview.dead} />
@@ -46,19 +46,19 @@ function Content(overview: Overview) {
   );
 }
 
-function FiguresByTime({ figures }: { figures: Figures }) {
+function MetricsByTime({ metrics }: { metrics: Metrics }) {
   const ranges = (
     <nav class="ranges" aria-label="Time range">
       {RANGES.map((range) => (
-        <Link key={range} to={`?range=${range}`} isCurrent={range === figures.range} keepsScroll>
+        <Link key={range} to={`?range=${range}`} isCurrent={range === metrics.range} keepsScroll>
           {range}
         </Link>
       ))}
     </nav>
   );
   return (
-    <Section title={`Last ${figures.range}`} aside={ranges}>
-      <Chart key={figures.range} figures={figures} />
+    <Section title={`Last ${metrics.range}`} aside={ranges}>
+      <Chart key={metrics.range} metrics={metrics} />
     </Section>
   );
 }

@@ -1,5 +1,5 @@
 /** The geometry of the chart. A bucket is 1 wide, and a strip is 100 high. */
-import type { Bucket, Figures, Range } from "../../shapes.ts";
+import type { Bucket, Metrics, Range } from "../../shapes.ts";
 
 export type Series = keyof Bucket;
 
@@ -7,9 +7,9 @@ export type Series = keyof Bucket;
 const LOWEST_TOP = 10;
 const LOWEST_MARK = 8;
 
-type Drawn = Pick<Figures, "buckets" | "backlog">;
+type Drawn = Pick<Metrics, "buckets" | "backlog">;
 
-/** Returns the figure of a strip at one time; null if it is unknown. */
+/** Returns the metric of a strip at one time; null if it is unknown. */
 export function countAt({ buckets, backlog }: Drawn, series: Series, index: number): number | null {
   return buckets[index]?.[series] ?? (series === "waiting" ? backlog[index] : null) ?? null;
 }
@@ -18,9 +18,9 @@ export function countAt({ buckets, backlog }: Drawn, series: Series, index: numb
  * Returns the height of each bucket in a strip. All strips have one scale, or three failures would
  * look like a disaster. Only a backlog that exceeds it gets its own, so it cannot flatten the rest.
  */
-export function heightsOf(figures: Drawn, series: Series): readonly number[] {
-  const values = figures.buckets.map((_, index) => countAt(figures, series, index) ?? 0);
-  const moves = figures.buckets.flatMap((bucket) =>
+export function heightsOf(metrics: Drawn, series: Series): readonly number[] {
+  const values = metrics.buckets.map((_, index) => countAt(metrics, series, index) ?? 0);
+  const moves = metrics.buckets.flatMap((bucket) =>
     bucket === null ? [] : [bucket.delivered, bucket.failed, bucket.died, bucket.expired],
   );
   const top = Math.max(LOWEST_TOP, ...moves, ...values);
@@ -33,7 +33,7 @@ export interface Gap {
 }
 
 /** Returns each run of buckets in which nothing was recorded. */
-export function gapsOf(buckets: Figures["buckets"]): readonly Gap[] {
+export function gapsOf(buckets: Metrics["buckets"]): readonly Gap[] {
   return buckets.flatMap((bucket, start) => {
     if (bucket !== null || buckets[start - 1] === null) return [];
     const length = buckets.slice(start).findIndex((later) => later !== null);

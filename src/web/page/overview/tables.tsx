@@ -4,7 +4,7 @@ import { useSteadyRows } from "../parts/steady_rows.ts";
 import { Clipped, Linked, Source, Stored } from "../parts/text.tsx";
 import { Section } from "../parts/view.tsx";
 import { shortUrls } from "../short_urls.ts";
-import { figure } from "../words.ts";
+import { formatCount } from "../words.ts";
 
 const keyOf = ({ source, to }: Destination) => `${source}:${to}`;
 
@@ -23,11 +23,11 @@ export function Destinations({ of, hasMore }: { of: readonly Destination[]; hasM
         <thead>
           <tr>
             <th class="to">Destination</th>
-            <th class="figure">Waiting</th>
-            <th class="figure running">Running</th>
-            <th class="figure">Delivered</th>
-            <th class="figure">Failed</th>
-            <th class="figure wide">Latency</th>
+            <th class="numeric">Waiting</th>
+            <th class="numeric running">Running</th>
+            <th class="numeric">Delivered</th>
+            <th class="numeric">Failed</th>
+            <th class="numeric wide">Latency</th>
             <th class="state">State</th>
           </tr>
         </thead>
@@ -45,20 +45,20 @@ export function Destinations({ of, hasMore }: { of: readonly Destination[]; hasM
 }
 
 function DestinationRow({ row, url }: { row: Destination; url: string | undefined }) {
-  // Zero is a dash, so that the other figures stand out.
+  // Zero is a dash, so that the other metrics stand out.
   const dash = <span class="soft">–</span>;
-  const cell = (count: number) => (count === 0 ? dash : figure(count));
+  const cell = (count: number) => (count === 0 ? dash : formatCount(count));
   return (
     <tr>
       <th scope="row" class={url === undefined ? "to" : "to url"} title={row.to}>
         <Source name={row.source} />
         <Linked text={url ?? row.to} look={row.look} />
       </th>
-      <td class="figure">{cell(row.waiting)}</td>
-      <td class="figure running">{cell(row.running)}</td>
-      <td class="figure">{cell(row.delivered)}</td>
-      <td class="figure">{cell(row.failed)}</td>
-      <td class="figure wide">{row.delay ?? dash}</td>
+      <td class="numeric">{cell(row.waiting)}</td>
+      <td class="numeric running">{cell(row.running)}</td>
+      <td class="numeric">{cell(row.delivered)}</td>
+      <td class="numeric">{cell(row.failed)}</td>
+      <td class="numeric wide">{row.delay ?? dash}</td>
       <td class={`state ${row.tone}`}>
         <Stored text={row.state} />
       </td>
@@ -74,11 +74,14 @@ export function DeadLetters({ of }: { of: readonly Dead[] }) {
       </Section>
     );
   return (
-    <Section title="Dead letters" aside={figure(of.reduce((sum, { count }) => sum + count, 0))}>
+    <Section
+      title="Dead letters"
+      aside={formatCount(of.reduce((sum, { count }) => sum + count, 0))}
+    >
       <ul class="dead-letters">
         {of.map(({ why, count, newest, example, look }) => (
           <li key={JSON.stringify(look)}>
-            <b class="figure">{figure(count)}</b>
+            <b class="numeric">{formatCount(count)}</b>
             <div>
               <Linked text={why} look={look} />
               <span class="soft">, latest {newest}</span>

@@ -1,4 +1,4 @@
-/** Figures, samples and the counts of dead letters. */
+/** Metrics, samples and the counts of dead letters. */
 import { expect, test } from "bun:test";
 import type { Store } from "../../../src/store/store.ts";
 import { forEachEngine } from "../../fixtures/store/engines.ts";
@@ -27,23 +27,23 @@ async function steady<T>({ store }: World, read: (store: Store) => Promise<T>): 
   return before;
 }
 
-const figures = (world: World) => steady(world, (store) => store.figures());
+const metrics = (world: World) => steady(world, (store) => store.metrics());
 const samples = (world: World) => steady(world, (store) => store.samples());
 
 forEachEngine((open) => {
-  test("the figures count what is there, and totals never fall", async () => {
+  test("the metrics count what is there, and totals never fall", async () => {
     await using world = await open();
-    expect(await figures(world)).toMatchObject({ depth: 0, oldest_due_age: 0, attempts: [] });
+    expect(await metrics(world)).toMatchObject({ depth: 0, oldest_due_age: 0, attempts: [] });
     await attempt(world, many(2));
     await attempt(world, many(3), REJECTED);
-    expect((await figures(world)).dead_letters).toEqual({ rejected: 3 });
+    expect((await metrics(world)).dead_letters).toEqual({ rejected: 3 });
     await attempt(world, [{ kind: "a" }], FAILED, TOUCHY);
     await world.store.retry({ seq: 3 }, RETRY);
     await world.store.purge({ seq: 4 }, { ...OPERATOR, force: false });
     await hold(world, { kind: "over" }, 7);
     await hold(world, { kind: "standing" });
     await world.pass(7);
-    expect(await figures(world)).toEqual({
+    expect(await metrics(world)).toEqual({
       depth: 2,
       oldest_due_age: 7,
       status: { pending: 2, delivering: 0, delivered: 2, acked: 0, dead_letter: 1, expired: 0 },
@@ -67,7 +67,7 @@ forEachEngine((open) => {
       await world.pass(seconds);
       await world.claim({}, { holder: `after ${seconds}` });
     }
-    const { attempts, lag } = await figures(world);
+    const { attempts, lag } = await metrics(world);
     expect(attempts).toEqual([{ kind: "ping", result: "lost", count: 2 }]);
     const bounds = [0.1, 0.5, 1, 5, 15, 60, 300, 900, 3_600, 21_600, DAY_S];
     const buckets = bounds.map((le) => ({ le, count: le < 1 ? 0 : 1 }));
@@ -81,9 +81,9 @@ forEachEngine((open) => {
       world,
       many(102, (index) => ({ kind: `k${100 + index}` })),
     );
-    expect((await figures(world)).attempts).toHaveLength(101);
+    expect((await metrics(world)).attempts).toHaveLength(101);
     await attempt(world, [{ kind: "a" }, { kind: "k100" }]);
-    expect((await figures(world)).attempts.slice(0, 2)).toEqual([
+    expect((await metrics(world)).attempts.slice(0, 2)).toEqual([
       { kind: "", result: "transport_ok", count: 3 },
       { kind: "k100", result: "transport_ok", count: 2 },
     ]);

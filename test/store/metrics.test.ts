@@ -5,8 +5,8 @@ import { EDGES, shortReason, type Status, STATUSES } from "../../src/core/lifecy
 import { moveAfter } from "../../src/core/transition.ts";
 import type { Outcome } from "../../src/core/dispatch.ts";
 import { claimNext, endNext } from "../../src/store/sqlite/claim.ts";
-import { countPending, figures } from "../../src/store/sqlite/stats.ts";
-import { type Figures } from "../../src/store/view.ts";
+import { countPending, metrics } from "../../src/store/sqlite/stats.ts";
+import { type Metrics } from "../../src/store/view.ts";
 import {
   closeAll,
   noteFailure,
@@ -78,9 +78,9 @@ function told(db: Database): {
   readonly attempts: object;
   readonly died: object;
   readonly dead: object;
-  readonly status: Figures["status"];
+  readonly status: Metrics["status"];
 } {
-  const { attempts, dead_letters_total: died, dead_letters: dead, status } = figures(db, T0);
+  const { attempts, dead_letters_total: died, dead_letters: dead, status } = metrics(db, T0);
   return {
     attempts: Object.fromEntries(attempts.map(({ result, count }) => [result, count])),
     died: Object.fromEntries(died.map(({ reason, count }) => [reason, count])),
@@ -137,7 +137,7 @@ describe.each(MODES)("UPDATE %s", (mode) => {
         claim(db, seq, mode);
         move(db, seq, "dead_letter", "dispatch.dead_letter.rejected", mode);
       }
-      const { attempts, dead_letters_total: died, dead_letters: dead } = figures(db, T0);
+      const { attempts, dead_letters_total: died, dead_letters: dead } = metrics(db, T0);
       expect([
         attempts.length,
         attempts.filter(({ kind }) => kind === "").map(({ count }) => count),
@@ -154,7 +154,7 @@ describe.each(MODES)("UPDATE %s", (mode) => {
   test("a move that is refused counts nothing", () => {
     const db = memory();
     const seqs = STATUSES.map((status) => walked(db, status, false, ""));
-    const before = figures(db, T0);
+    const before = metrics(db, T0);
     for (const seq of seqs)
       for (const status of STATUSES)
         expect(() => move(db, seq, status, "dispatch.pending.enqueued", mode)).toThrow(
@@ -163,7 +163,7 @@ describe.each(MODES)("UPDATE %s", (mode) => {
     expect(() =>
       db.run(`INSERT ${mode} INTO dispatch_outbox SELECT * FROM dispatch_outbox WHERE seq = 1`),
     ).toThrow("is taken");
-    expect(figures(db, T0)).toEqual(before);
+    expect(metrics(db, T0)).toEqual(before);
     expect(breaches(db, LATER)).toEqual([]);
   });
 });
@@ -180,7 +180,7 @@ describe("the counters", () => {
       attempts: { lost: 1 },
       status: { pending: 0, delivering: 1 },
     });
-    expect(figures(db, T0).lag.count).toBe(2);
+    expect(metrics(db, T0).lag.count).toBe(2);
     expect(breaches(db, LATER)).toEqual([]);
   });
 
@@ -205,7 +205,7 @@ describe("the counters", () => {
       "desk 1 1",
     );
     endNext(db, claimOptions(T0 + 60, { holder: "desk 2 2" }));
-    expect(figures(db, T0)).toMatchObject({
+    expect(metrics(db, T0)).toMatchObject({
       attempts: [
         { kind: "failed", result: "max_attempts", count: 1 },
         { kind: "vanished", result: "lost", count: 1 },
@@ -241,13 +241,13 @@ describe("the counters", () => {
   test("are those of the transaction, and go back with it", () => {
     const db = memory();
     enter(db);
-    const before = figures(db, T0);
+    const before = metrics(db, T0);
     db.run("BEGIN");
     walked(db, "dead_letter", false, "");
     walked(db, "delivering", false, "");
     expect(countPending(db)).toBe(2);
     db.run("ROLLBACK");
-    expect(figures(db, T0)).toEqual(before);
+    expect(metrics(db, T0)).toEqual(before);
     expect(breaches(db, LATER)).toEqual([]);
   });
 
@@ -263,7 +263,7 @@ describe("the counters", () => {
         move(db, seq, last.includes("pending") ? "pending" : "dead_letter", last);
       }
     }
-    const { attempts, dead_letters_total: died } = figures(db, T0);
+    const { attempts, dead_letters_total: died } = metrics(db, T0);
     expect(new Set(attempts.map(({ kind }) => kind)).size).toBe(101);
     expect(attempts.filter(({ kind }) => kind === "")).toEqual([
       { kind: "", result: "rejected", count: 30 },
@@ -284,14 +284,14 @@ describe("the counters", () => {
       enter(db, { not_before: T0 - lateS }, T0 - lateS);
     for (let n = 0; n < 5; n++)
       claimNext(db, claimOptions(T0, { perDestination: 100 }), entropy.token());
-    const lag = figures(db, T0).lag;
+    const lag = metrics(db, T0).lag;
     expect([lag.count, lag.buckets.map(({ count }) => count)]).toEqual([
       5,
       [2, 3, 3, 4, 4, 4, 4, 4, 4, 4, 4],
     ]);
     expect(lag.sum).toBeCloseTo(100_004.6, 3);
     claimNext(db, claimOptions(T0 + 15 + 30), entropy.token());
-    expect(figures(db, T0).lag.buckets.map(({ count }) => count)).toEqual([
+    expect(metrics(db, T0).lag.buckets.map(({ count }) => count)).toEqual([
       2, 3, 3, 4, 4, 5, 5, 5, 5, 5, 5,
     ]);
   });
@@ -302,7 +302,7 @@ describe("the counters", () => {
     for (let n = 0; n < 150; n++) noteFailure(db, `seat-${n}`, circuit, T0 + n);
     // the probe failed, so the circuit has been open all the time
     noteFailure(db, "seat-0", circuit, T0 + 1_000);
-    expect(figures(db, T0).open_circuits).toBe(150);
+    expect(metrics(db, T0).open_circuits).toBe(150);
     const listed = openCircuits(db, 100);
     expect(listed.map(({ deliver_to }) => deliver_to)).toEqual(
       Array.from({ length: 100 }, (_, n) => `seat-${n}`),
@@ -310,10 +310,10 @@ describe("the counters", () => {
     expect(listed[0]).toMatchObject({ failures: 2, opened_at: T0, failed_at: T0 + 1_000 });
     noteSuccess(db, "seat-1");
     db.run("DELETE FROM dispatch_destinations WHERE deliver_to = 'seat-2'");
-    expect(figures(db, T0).open_circuits).toBe(148);
+    expect(metrics(db, T0).open_circuits).toBe(148);
     expect(breaches(db, LATER)).toEqual([]);
     closeAll(db);
-    expect([figures(db, T0).open_circuits, openCircuits(db)]).toEqual([0, []]);
+    expect([metrics(db, T0).open_circuits, openCircuits(db)]).toEqual([0, []]);
     noteFailure(db, "seat-3", circuit, T0 + 2_000);
     expect(openCircuits(db)).toMatchObject([{ opened_at: T0 + 2_000 }]);
   });
@@ -373,10 +373,10 @@ describe("a wrong counter is found:", () => {
     expect(breaches(db, LATER)).toContainEqual({ what, counter, deliver_to: null, seq: null });
   });
 
-  test("without their row figures say that the database is not whole", () => {
+  test("without their row metrics say that the database is not whole", () => {
     const db = memory();
     db.run("DELETE FROM dispatch_figures");
-    expect(() => figures(db, T0)).toThrow("dispatch_figures is empty");
+    expect(() => metrics(db, T0)).toThrow("dispatch_figures is empty");
   });
 });
 
@@ -476,7 +476,7 @@ test("whatever is done in whatever order, the counters are what a log of all mov
       }
     }
     expect(breaches(db, now)).toEqual([]);
-    const { attempts, dead_letters_total: died, lag, status } = figures(db, now);
+    const { attempts, dead_letters_total: died, lag, status } = metrics(db, now);
     const moves = db.query<Logged, []>("SELECT * FROM log").all();
     const ended = moves.filter(({ before }) => before === "delivering");
     const deaths = moves.filter(({ after }) => after === "dead_letter");

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "bun:test";
 import { byShownName, exceededLimits } from "../../../src/app/metrics.ts";
-import type { Figures } from "../../../src/store/view.ts";
+import type { Metrics } from "../../../src/store/view.ts";
 
-const EMPTY: Figures = {
+const EMPTY: Metrics = {
   depth: 0,
   oldest_due_age: 0,
   status: { pending: 0, delivering: 0, delivered: 0, acked: 0, dead_letter: 0, expired: 0 },
@@ -14,7 +14,7 @@ const EMPTY: Figures = {
   dead_letters_total: [],
 };
 
-test("destinations at one host are one circuit, with the figures of the worst", () => {
+test("destinations at one host are one circuit, with the metrics of the worst", () => {
   const open = [
     {
       deliver_to: "https://hooks.example.com/secret1",
@@ -64,23 +64,23 @@ test("destinations at one host are one circuit, with the figures of the worst", 
 });
 
 describe("a limit", () => {
-  const figures: Figures = {
+  const metrics: Metrics = {
     ...EMPTY,
     depth: 3,
     oldest_due_age: 60,
     status: { ...EMPTY.status, dead_letter: 1 },
   };
   test("that is just reached is not passed", () => {
-    expect(exceededLimits(figures, { ageMs: 60_000, dead: 1, pending: 3 })).toEqual([]);
+    expect(exceededLimits(metrics, { ageMs: 60_000, dead: 1, pending: 3 })).toEqual([]);
     expect(exceededLimits(EMPTY, { ageMs: 0, dead: 0, pending: 0 })).toEqual([]);
   });
 
   test("that is passed is told, each in a line", () => {
-    expect(exceededLimits(figures, { ageMs: 59_999, dead: 0, pending: 2 })).toEqual([
+    expect(exceededLimits(metrics, { ageMs: 59_999, dead: 0, pending: 2 })).toEqual([
       expect.stringMatching(/oldest.* 1m .* 59s999ms/),
       expect.stringMatching(/^1 dead letter.* 0/),
       expect.stringMatching(/^3 unfinished.* 2/),
     ]);
-    expect(exceededLimits(figures, {})).toEqual([]);
+    expect(exceededLimits(metrics, {})).toEqual([]);
   });
 });

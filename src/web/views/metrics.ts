@@ -2,7 +2,7 @@
 import { type Content, sumOf, totalsOf } from "../../app/status.ts";
 import { samplesOf } from "../../store/samples.ts";
 import type { Arrivals, Shift } from "../../store/search/search.ts";
-import type { Bucket, Figures, Range } from "../shapes.ts";
+import type { Bucket, Metrics, Range } from "../shapes.ts";
 
 export const RANGES = {
   hour: { spanS: 3_600, stepS: 60, since: "1h" },
@@ -18,9 +18,9 @@ export interface Timed extends Content {
   readonly arrivals: readonly Arrivals[];
 }
 
-type Axis = Pick<Figures, "range" | "from" | "stepS"> & { readonly length: number };
+type Axis = Pick<Metrics, "range" | "from" | "stepS"> & { readonly length: number };
 
-export function figuresOf(read: readonly Timed[], range: Range, now: number): Figures {
+export function metricsOf(read: readonly Timed[], range: Range, now: number): Metrics {
   const { spanS, stepS, since } = RANGES[range];
   const from = Math.floor((now - spanS) / stepS) * stepS;
   // The first and the last bucket lie only partly in the range.
@@ -68,7 +68,7 @@ function bucketsOf(content: Timed, { range, from, stepS, length }: Axis): (Bucke
   const { deliverer, now, totals } = content;
   const present = deliverer.is === "none" ? [] : [{ from: deliverer.since, until: now }];
   const shifts = [...content.shifts, ...present];
-  // An idle runner records no sample, so the last figure stands until a gap.
+  // An idle runner records no sample, so the last metric stands until a gap.
   let waiting: number | null = null;
   return Array.from({ length }, (_, at) => {
     const own = samples.get(at) ?? [];

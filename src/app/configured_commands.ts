@@ -48,7 +48,10 @@ export function readableDatabases(
   });
 }
 
-/** Looks for each command and secret as a runner does. A problem that several routes share comes once. */
+/**
+ * Looks for each command and secret as a runner does. A problem that several routes share comes
+ * once.
+ */
 export function checkCommands(explained: Explained, host: Host): CommandAdvice {
   const { settings, lineOf } = explained;
   const policies = policiesOf(settings);

@@ -98,7 +98,7 @@ export async function apply(
     return dryRun
       ? plannedResume(store, operation.scope)
       : store.resume(operation.scope, { actor });
-  return dryRun ? undefined : store.seeDeaths();
+  return dryRun ? undefined : store.markSeen();
 }
 
 /** Returns the seconds between the due times of two messages, or 0 if they are not spread. */

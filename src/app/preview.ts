@@ -19,7 +19,7 @@ import {
   whenUnlocked,
 } from "./operations.ts";
 import { beginChange, pause } from "./search.ts";
-import { NEW_DEATH_S, unseenMissed } from "./unseen.ts";
+import { NEW_DEAD_LETTER_S, unseenMissed } from "./unseen.ts";
 
 export interface Effect {
   /** Makes the previewed change and no larger one, even if it is applied later. */
@@ -155,7 +155,7 @@ async function holdsIn(store: Store, scope: HoldScope | "all"): Promise<Set<stri
 
 /** Returns the dead letters and expiries that `status --seen` would mark. */
 async function unseen(store: Store): Promise<Pick<Missed, "deliver_to" | "count" | "lastAt">[]> {
-  const dead = await store.newDeaths(NEW_DEATH_S);
+  const dead = await store.newDeadLetters(NEW_DEAD_LETTER_S);
   return [
     ...dead.map((each) => ({ ...each, lastAt: each.died_at })),
     ...(await unseenMissed(store)),

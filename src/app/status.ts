@@ -15,7 +15,7 @@ import { type Deliverer, hostsAtWork } from "../diagnostics/deliverer.ts";
 import { inShell, type Fix, runnerFlags } from "../diagnostics/fixes.ts";
 import {
   clockProblem,
-  diedProblem,
+  deadLetterProblem,
   idleHold,
   inOrder,
   merged,
@@ -44,10 +44,10 @@ import { byOwnClock } from "./database_clock.ts";
 import { openOptions, withStore } from "./open.ts";
 import { isDatabaseKnown } from "./settings.ts";
 import { inspectSource, type Inspector, createInspector } from "./surroundings.ts";
-import { NEW_DEATH_S, unseenMissed } from "./unseen.ts";
+import { NEW_DEAD_LETTER_S, unseenMissed } from "./unseen.ts";
 import { isFull, isReadOnly } from "../platform/files.ts";
 import { networkAt } from "../store/sqlite/file/file.ts";
-import { death } from "../core/lifecycle.ts";
+import { deadLetterReason } from "../core/lifecycle.ts";
 import { parseHolder, standingOf } from "../platform/host.ts";
 
 export interface StatusReport {
@@ -236,9 +236,14 @@ async function contentOf(
   const groups = await store.waitingGroups(faults.groups);
   const surroundings = await around(groups.map(({ first }) => first));
   const setBackS = groups.some(({ ahead }) => ahead > 0) ? await store.setBackS() : 0;
-  const seen = await store.deathsSeenAt();
-  const seenAt = seen !== null && seen > view.now - NEW_DEATH_S ? seen : null;
-  const died = diedProblem(await store.newDeaths(NEW_DEATH_S), seenAt, isOnly, view);
+  const seen = await store.seenAt();
+  const seenAt = seen !== null && seen > view.now - NEW_DEAD_LETTER_S ? seen : null;
+  const dead = deadLetterProblem(
+    await store.newDeadLetters(NEW_DEAD_LETTER_S),
+    seenAt,
+    isOnly,
+    view,
+  );
   const metrics = await store.metrics();
   const { series, ...happened } = await store.samples();
   const coming = withClaimed(await store.waiting(), surroundings);
@@ -254,7 +259,7 @@ async function contentOf(
   const problems = [
     ...(stoppedGapS == null ? [] : [stoppedCronProblem(stoppedGapS, view)]),
     ...(setBackS > MOST_SKEW_S ? [clockProblem(setBackS, timeCommand())] : []),
-    ...(died === null ? [] : [died]),
+    ...(dead === null ? [] : [dead]),
     ...(metrics.status.expired > 0 ? missedProblems(await unseenMissed(store), isOnly, view) : []),
     ...delays,
     ...idle.map((hold) => idleHold(hold, surroundings)),
@@ -408,7 +413,7 @@ export function deadByReason(read: readonly Content[]): readonly DeadOfReason[] 
   return [...Map.groupBy(all, ({ reason }) => reason)]
     .map(([reason, alike]) => ({
       reason,
-      why: death(reason),
+      why: deadLetterReason(reason),
       count: alike.reduce((sum, { count }) => sum + count, 0),
       newest: `${lasting(0, { now: Math.min(...alike.map(({ ageS }) => ageS)) })} ago`,
     }))

@@ -4,9 +4,9 @@ import type { Store } from "../store/store.ts";
 
 /** Returns the expiries of the last day that need attention and are not marked as seen. */
 export async function unseenMissed(store: Store): Promise<readonly Missed[]> {
-  const since = Math.max((await store.now()) - NEW_DEATH_S, (await store.deathsSeenAt()) ?? 0);
+  const since = Math.max((await store.now()) - NEW_DEAD_LETTER_S, (await store.seenAt()) ?? 0);
   return (await store.survey()).missed(since);
 }
 
 /** For so long a dead letter or an expiry is a problem, unless somebody has seen it. */
-export const NEW_DEATH_S = 86_400;
+export const NEW_DEAD_LETTER_S = 86_400;

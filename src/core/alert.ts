@@ -1,7 +1,7 @@
-/** Makes the messages that tell a person that other messages have died or expired. */
+/** Makes the alerts that report dead-lettered and expired messages. */
 import { shownDestination } from "./destination.ts";
 import type { Dispatch } from "./dispatch.ts";
-import { death, shortReason } from "./lifecycle.ts";
+import { deadLetterReason, shortReason } from "./lifecycle.ts";
 import { commandFor, commandIn, type Naming, refOf } from "./ref.ts";
 import { type CheckedRequest, checkRequest } from "./request.ts";
 import { firstLine } from "./text.ts";
@@ -23,7 +23,7 @@ export interface AlertOptions {
   readonly naming: Naming;
 }
 
-/** What an alert needs to know of the dispatch that died or expired. */
+/** What an alert needs to know of the message that was dead-lettered or expired. */
 export type Dead = Pick<
   Dispatch,
   "seq" | "id" | "kind" | "deliver_to" | "attempt" | "reason_code" | "last_error"
@@ -50,8 +50,8 @@ export function needsAlert(ended: Dead, { on = ["dead_letter"] }: AlertOptions):
 }
 
 /**
- * Makes both alerts of the hour in which a dispatch died. `first` is due at once and tells of this
- * death. `more` is due when the hour is over and says that others died, too. The caller enqueues
+ * Makes both alerts of the hour in which a message ended. `first` is due at once and reports this
+ * message. `more` is due when the hour is over and says that others followed. The caller enqueues
  * `more` only if `first` exists already. Both have dedup keys of the hour, so an hour has two
  * alerts at most. Expiries have their own two, so that they cannot hide a dead letter.
  * @param now epoch seconds
@@ -99,7 +99,7 @@ export function alertsOf(
   const all = commandIn("ls --status dead_letter --since 1d", naming);
   return {
     first: request(
-      `${who} was dead-lettered: ${death(reason)}. Details: ${commandFor("show", dead.seq, naming)}`,
+      `${who} was dead-lettered: ${deadLetterReason(reason)}. Details: ${commandFor("show", dead.seq, naming)}`,
       `${ALERT_KIND}:${hour}`,
       null,
     ),

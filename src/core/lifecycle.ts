@@ -85,7 +85,7 @@ export function shortReason(reason: string): string {
   return reason.slice(reason.lastIndexOf(".") + 1);
 }
 
-const DEATHS: Readonly<Record<string, string>> = {
+const DEAD_LETTER_REASONS: Readonly<Record<string, string>> = {
   max_attempts: "all attempts failed",
   rejected: "permanently rejected",
   ack_timeout: "never acknowledged",
@@ -93,9 +93,9 @@ const DEATHS: Readonly<Record<string, string>> = {
 };
 
 /**
- * Returns how a message died.
+ * Returns why a message was dead-lettered.
  * @param reason the last word of its reason code
  */
-export function death(reason: string): string {
-  return DEATHS[reason] ?? reason;
+export function deadLetterReason(reason: string): string {
+  return DEAD_LETTER_REASONS[reason] ?? reason;
 }

@@ -6,7 +6,7 @@ import { isMissed } from "../core/alert.ts";
 import type { Standing } from "../core/clock.ts";
 import type { Dispatch } from "../core/dispatch.ts";
 import { errorLine } from "../core/error_line.ts";
-import { death, shortReason } from "../core/lifecycle.ts";
+import { deadLetterReason, shortReason } from "../core/lifecycle.ts";
 import { refOf } from "../core/ref.ts";
 import {
   ahead,
@@ -163,13 +163,13 @@ function outlook(row: Explainable, { is }: Cause, around: Around): string {
   const isFree = ["no command", "held", "moving", "key", "destination"].includes(is);
   // With `on_config_error: fail`, a message of a kind without a command is tried only once more.
   const isUnresolved = left > 1 && (row.unresolved ?? 0) > 0;
-  const dies = isUnresolved
+  const ending = isUnresolved
     ? "It will be dead-lettered if its kind still has no command."
     : `It will be dead-lettered after ${count(left, "more failure")}.`;
   const expires = row.expires_at !== null && row.expires_at > around.now && is !== "running";
   return [
     isFree ? "No attempts are used while it waits." : "",
-    is === "failing" ? dies : "",
+    is === "failing" ? ending : "",
     expires ? `It expires in ${ahead(row.expires_at, around)}.` : "",
   ]
     .filter((sentence) => sentence !== "")
@@ -215,7 +215,7 @@ function ended(row: Explainable, around: Around): Explained {
       then: ["The consumer confirmed receipt."],
     };
   if (row.status === "dead_letter") {
-    const why = death(reason);
+    const why = deadLetterReason(reason);
     const said = row.last_error;
     return {
       ...over,

@@ -5,7 +5,7 @@
  */
 import { isMissed } from "../core/alert.ts";
 import { shortDuration } from "../core/duration.ts";
-import { death } from "../core/lifecycle.ts";
+import { deadLetterReason } from "../core/lifecycle.ts";
 import { commandFor, refOf } from "../core/ref.ts";
 import { type Around, causeOf, type Explainable, PACED_S } from "./explain.ts";
 import {
@@ -248,7 +248,7 @@ export function problemKey({ cause, why, fixes }: Problem): string {
 }
 
 /** Dead letters with the same reason and destination. */
-export interface Deaths {
+export interface DeadLetterGroup {
   /** The last word of the reason code. */
   readonly reason: string;
   readonly deliver_to: string;
@@ -258,23 +258,23 @@ export interface Deaths {
 }
 
 /**
- * The problem for messages that have died since `seenAt`, or in the last day.
+ * The problem for the dead letters since `seenAt`, or in the last day.
  * @param seenAt when a person last ran `status --seen`, epoch seconds; null if not in the last day
  * @param isOnly whether there is no other source
  */
-export function diedProblem(
-  deaths: readonly Deaths[],
+export function deadLetterProblem(
+  deadLetters: readonly DeadLetterGroup[],
   seenAt: number | null,
   isOnly: boolean,
   view: View,
 ): Problem | null {
-  const count = deaths.reduce((sum, each) => sum + each.count, 0);
+  const count = deadLetters.reduce((sum, each) => sum + each.count, 0);
   if (count === 0) return null;
   const since = seenAt === null ? "1d" : String(seenAt);
   const when =
     seenAt === null ? "in the last day" : `since ${inLocalTime(Math.ceil(seenAt), view)}`;
   const params = { status: "dead_letter", since };
-  const retry = deaths.some(({ expired = 0 }) => expired > 0)
+  const retry = deadLetters.some(({ expired = 0 }) => expired > 0)
     ? { ...params, ...NEW_EXPIRY }
     : params;
   const which = sourceFlags(view.naming, isOnly);
@@ -282,7 +282,7 @@ export function diedProblem(
   return problem({
     weight: "lost",
     tone: "lost",
-    why: `${count} ${count === 1 ? "dead letter" : "dead letters"} ${when}: ${reasonsOf(deaths, view)}`,
+    why: `${count} ${count === 1 ? "dead letter" : "dead letters"} ${when}: ${reasonsOf(deadLetters, view)}`,
     fixes: [
       byFilter(count === 1 ? "Retry" : "Retry all", "retry", retry, view.naming),
       inShell("List", look, "list"),
@@ -293,17 +293,20 @@ export function diedProblem(
 }
 
 /** @example "never acknowledged by seat-5" */
-function reasonsOf(deaths: readonly Deaths[], { shown }: View): string {
-  const reasons = Map.groupBy(deaths, ({ reason }) => reason);
-  const [first] = deaths;
+function reasonsOf(deadLetters: readonly DeadLetterGroup[], { shown }: View): string {
+  const reasons = Map.groupBy(deadLetters, ({ reason }) => reason);
+  const [first] = deadLetters;
   if (reasons.size === 1 && first !== undefined) {
-    const why = death(first.reason);
-    if (deaths.length > 1) return why;
+    const why = deadLetterReason(first.reason);
+    if (deadLetters.length > 1) return why;
     const to = shown(first.deliver_to);
     return first.reason === "ack_timeout" ? `${why} by ${to}` : `${why} (to ${to})`;
   }
   return [...reasons]
-    .map(([reason, alike]) => [death(reason), alike.reduce((sum, { count }) => sum + count, 0)])
+    .map(([reason, alike]) => [
+      deadLetterReason(reason),
+      alike.reduce((sum, { count }) => sum + count, 0),
+    ])
     .map(([why, count]) => `${why} (${count})`)
     .join(", ");
 }

@@ -27,7 +27,7 @@ export interface RetryOptions extends OperatorOptions {
 export const OPERATOR_OPTIONS = { actor: text, dry_run: boolean, force: boolean };
 
 /**
- * Sends a dispatch now that waits, died or expired: it becomes pending again, at attempt 0 and
+ * Sends a waiting, dead-lettered or expired message now: it becomes pending again, at attempt 0 and
  * without its error (docs/operations.md). With a filter, does so for all dead and
  * expired dispatches that match, and for pending ones if the filter names that status; oldest
  * first, in one transaction; they keep their errors. A filter skips cancelled and replaced

@@ -10,7 +10,7 @@ export interface SettleAndClaimOptions {
   /** The runner's host, PID namespace, process ID and start time. */
   readonly holder: string;
   readonly circuit: CircuitOptions;
-  /** How to report deaths; null or missing means not at all. */
+  /** How to report dead letters; null or missing means not at all. */
   readonly alerts?: AlertOptions | null;
   /**
    * Considers only dispatches that were due at this time of the database; null means now. A run

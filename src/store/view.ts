@@ -88,7 +88,7 @@ export interface DeadLetters {
   /** The last word of the reason: `max_attempts`. */
   readonly reason: string;
   readonly count: number;
-  /** When the last of them died, epoch seconds. */
+  /** When the newest was dead-lettered, epoch seconds. */
   readonly newest: number;
 }
 
@@ -240,15 +240,15 @@ export interface Failing {
 }
 
 /** Dead letters with the same reason and the same destination. */
-export interface Deaths {
+export interface DeadLetterGroup {
   /** The last word of the reason, such as `max_attempts`. */
   readonly reason: string;
   readonly deliver_to: string;
   readonly count: number;
   /** How many of them are past their expiry. */
   readonly expired: number;
-  /** The `seq` of the one that died last. */
+  /** The `seq` of the newest. */
   readonly seq: number;
-  /** When that one died, epoch seconds. */
+  /** When that one was dead-lettered, epoch seconds. */
   readonly died_at: number;
 }

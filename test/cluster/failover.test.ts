@@ -12,7 +12,7 @@ import { Traffic } from "./traffic.ts";
 /** How long the primary lives on without its standby. */
 const FROZEN_MS = 1_000;
 
-async function failOver(mode: "sync" | "async", death: "crashes" | "vanishes") {
+async function failOver(mode: "sync" | "async", deadLetterReason: "crashes" | "vanishes") {
   await using network = new Network();
   const primary = await Server.on(await network.add("primary"));
   const standby = await Server.on(await network.add("standby"), primary);
@@ -33,7 +33,7 @@ async function failOver(mode: "sync" | "async", death: "crashes" | "vanishes") {
 
   await primary.host.sh(`ip route add blackhole ${standby.host.ip}`);
   await Bun.sleep(FROZEN_MS);
-  if (death === "vanishes") await network.freeze(primary.host);
+  if (deadLetterReason === "vanishes") await network.freeze(primary.host);
   await primary.stop("SIGQUIT");
   const diedMs = performance.now();
   await standby.all("SELECT pg_promote()");
@@ -58,8 +58,8 @@ async function failOver(mode: "sync" | "async", death: "crashes" | "vanishes") {
 
 test.each(["crashes", "vanishes", "crashes"] as const)(
   "with a synchronous standby nothing is lost or sent twice when the primary %s",
-  async (death) => {
-    expect(await failOver("sync", death)).toEqual({ wrong: [], lost: 0, twice: 0 });
+  async (deadLetterReason) => {
+    expect(await failOver("sync", deadLetterReason)).toEqual({ wrong: [], lost: 0, twice: 0 });
   },
 );
 

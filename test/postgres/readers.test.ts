@@ -154,7 +154,7 @@ test("a role that may only look gets the same answers as the owner", async () =>
     await store.metrics(),
     await store.samples(),
     await store.deadLetters(),
-    await store.newDeaths(60),
+    await store.newDeadLetters(60),
     await store.runners(),
     await (await store.survey()).counts({ to: ["seat-1"] }),
   ];

@@ -1,6 +1,6 @@
 /** Reads do not walk through the delivered dispatches, whatever the statistics say. */
 import { expect, test } from "bun:test";
-import { deadLetters, metrics, newDeaths, waiting } from "../../src/store/postgres/stats.ts";
+import { deadLetters, metrics, newDeadLetters, waiting } from "../../src/store/postgres/stats.ts";
 import { setBackS, waitingGroups } from "../../src/store/postgres/obstacles.ts";
 import { preferIndexes } from "../../src/store/postgres/planner.ts";
 import type { Queries } from "../../src/store/postgres/queries.ts";
@@ -41,7 +41,7 @@ const READS: Record<string, [Read, number]> = {
   destinations: [surveyed((own) => own.destinations({ withinS: 1e10, atMost: 9 })), 700],
   metrics: [metrics, 10],
   deadLetters: [deadLetters, 10],
-  newDeaths: [(db) => newDeaths(db, 1e10), 600],
+  newDeadLetters: [(db) => newDeadLetters(db, 1e10), 600],
   waiting: [waiting, 600],
   waitingGroups: [(db) => waitingGroups(db, SOUND), 600],
   setBackS: [setBackS, 600],

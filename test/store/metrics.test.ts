@@ -479,7 +479,7 @@ test("whatever is done in whatever order, the counters are what a log of all mov
     const { attempts, dead_letters_total: died, lag, status } = metrics(db, now);
     const moves = db.query<Logged, []>("SELECT * FROM log").all();
     const ended = moves.filter(({ before }) => before === "delivering");
-    const deaths = moves.filter(({ after }) => after === "dead_letter");
+    const deadLetters = moves.filter(({ after }) => after === "dead_letter");
     expect(
       Object.fromEntries(attempts.map(({ kind, result, count }) => [`${kind} ${result}`, count])),
     ).toEqual(
@@ -491,7 +491,7 @@ test("whatever is done in whatever order, the counters are what a log of all mov
     );
     expect(
       Object.fromEntries(died.map(({ kind, reason, count }) => [`${kind} ${reason}`, count])),
-    ).toEqual(tally(deaths.map(({ kind, reason }) => `${kind} ${shortReason(reason)}`)));
+    ).toEqual(tally(deadLetters.map(({ kind, reason }) => `${kind} ${shortReason(reason)}`)));
     // Every claim has either ended once or is still running.
     expect(attempts.reduce((sum, { count }) => sum + count, 0) + status.delivering).toBe(lag.count);
   }

@@ -15,7 +15,7 @@ export interface AlertOptions {
     /** How to name the messages of this database to people. */
     readonly naming: Naming;
 }
-/** What an alert needs to know of the dispatch that died or expired. */
+/** What an alert needs to know of the message that was dead-lettered or expired. */
 export type Dead = Pick<Dispatch, "seq" | "id" | "kind" | "deliver_to" | "attempt" | "reason_code" | "last_error">;
 /** Returns null for other endings, such as a cancelled or replaced message. */
 export declare function alertEventOf({ reason_code: reason }: Dead): AlertEvent | null;
@@ -24,8 +24,8 @@ export declare function isMissed(row: Pick<Dispatch, "kind" | "attempt" | "last_
 /** An expiry counts only for a revival ping or after an attempt. Alerts never cause alerts. */
 export declare function needsAlert(ended: Dead, { on }: AlertOptions): boolean;
 /**
- * Makes both alerts of the hour in which a dispatch died. `first` is due at once and tells of this
- * death. `more` is due when the hour is over and says that others died, too. The caller enqueues
+ * Makes both alerts of the hour in which a message ended. `first` is due at once and reports this
+ * message. `more` is due when the hour is over and says that others followed. The caller enqueues
  * `more` only if `first` exists already. Both have dedup keys of the hour, so an hour has two
  * alerts at most. Expiries have their own two, so that they cannot hide a dead letter.
  * @param now epoch seconds

@@ -136,7 +136,7 @@ export declare const REASONS: readonly Reason[];
  */
 export declare function shortReason(reason: string): string;
 /**
- * Returns how a message died.
+ * Returns why a message was dead-lettered.
  * @param reason the last word of its reason code
  */
-export declare function death(reason: string): string;
+export declare function deadLetterReason(reason: string): string;

@@ -8,8 +8,8 @@ import type { Deliverer } from "./deliverer.js";
 import { type Naming } from "../core/ref.js";
 import { type Fix } from "./fixes.js";
 /**
- * `lost`: a message died, or nothing can be sent. `blocked`: an obstacle delays it. `waits`: it
- * waits as intended. `over`: it has ended.
+ * `lost`: a message was dead-lettered, or nothing can be sent. `blocked`: an obstacle delays it.
+ * `waits`: it waits as intended. `over`: it has ended.
  */
 export type Tone = "lost" | "blocked" | "waits" | "over";
 export interface Cause {

@@ -13,7 +13,7 @@ function rows(table: string, id: string, isFinished: boolean): string {
   const at = `${Math.floor(Date.now() / 1_000)} - (${last} - n) * 0.07`;
   const ifDead = (dead: string, otherwise: string): string =>
     `CASE WHEN n % 11 = 0 THEN ${dead} ELSE ${otherwise} END`;
-  const death = `'dispatch.dead_letter.' || CASE n WHEN 11 THEN 'rejected' ELSE 'max_attempts' END`;
+  const deadLetterReason = `'dispatch.dead_letter.' || CASE n WHEN 11 THEN 'rejected' ELSE 'max_attempts' END`;
   const columns = {
     id,
     kind: `CASE WHEN n < 12 THEN 'rare' ELSE 'kind-' || (n % 7) END`,
@@ -26,7 +26,7 @@ function rows(table: string, id: string, isFinished: boolean): string {
     updated_at: at,
     ...(isFinished && {
       status: ifDead("'dead_letter'", "'delivered'"),
-      reason_code: ifDead(death, "'dispatch.delivered.transport_ok'"),
+      reason_code: ifDead(deadLetterReason, "'dispatch.delivered.transport_ok'"),
       attempt: ifDead("8", "1"),
       last_error: ifDead("'exit 7: could not connect'", "NULL"),
     }),

@@ -1,10 +1,10 @@
 /**
- * Prints the result of `run --once` for a person at a terminal: what died, what was sent, and why
- * due messages still wait. Cron gets less.
+ * Prints the result of `run --once` for a person at a terminal: what was dead-lettered, what was
+ * sent, and why due messages still wait. Cron gets less.
  */
 import { ahead } from "../../diagnostics/causes.ts";
 import { shownDestination } from "../../core/destination.ts";
-import { death, shortReason } from "../../core/lifecycle.ts";
+import { deadLetterReason, shortReason } from "../../core/lifecycle.ts";
 import { commandFor, refOf } from "../../core/ref.ts";
 import type { Note } from "../../diagnostics/fixes.ts";
 import { waiting } from "../../diagnostics/problems.ts";
@@ -33,7 +33,7 @@ export class DrainReport {
     this.io = io;
   }
 
-  /** Returns whether this event is part of the report. Prints a death at once. */
+  /** Returns whether this event is part of the report. Prints a dead letter at once. */
   takes(event: Event): boolean {
     if (event.kind === "settled") {
       const { kind } = event.outcome;
@@ -45,11 +45,11 @@ export class DrainReport {
       this.faults.set(JSON.stringify([event.route, event.deliverTo]), event);
     // The end of a fault needs no line: the sent messages show it.
     if (event.kind === "fault" || event.kind === "fault over") return true;
-    const isDeath =
+    const isDeadLetter =
       (event.kind === "ended" && event.dispatch.status === "dead_letter") ||
       (event.kind === "settled" && event.result === "applied" && event.move.to === "dead_letter");
-    if (isDeath) this.printDeath(event);
-    return isDeath;
+    if (isDeadLetter) this.printDeadLetter(event);
+    return isDeadLetter;
   }
 
   /** Prints what the drain did, unless `counters` is null, and what remains. */
@@ -81,7 +81,7 @@ export class DrainReport {
     });
   }
 
-  private printDeath(event: Extract<Event, { kind: "ended" | "settled" }>): void {
+  private printDeadLetter(event: Extract<Event, { kind: "ended" | "settled" }>): void {
     const { source, dispatch } = event;
     const naming = this.sources.find(({ name }) => name === source)?.naming ?? {
       source,
@@ -92,7 +92,7 @@ export class DrainReport {
         ? [event.move.reason, event.move.lastError]
         : [dispatch.reason_code, dispatch.last_error];
     this.io.err(
-      `Message ${refOf(dispatch.seq, naming)} was dead-lettered: ${death(shortReason(reason))}`,
+      `Message ${refOf(dispatch.seq, naming)} was dead-lettered: ${deadLetterReason(shortReason(reason))}`,
     );
     if (error !== null) this.io.err(saidLine(error, this.io.terminal()));
     this.io.err(`    Show details:  ${commandFor("show", dispatch.seq, naming)}`);

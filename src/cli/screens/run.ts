@@ -2,7 +2,7 @@
 import { ahead, inLocalTime, type Tone } from "../../diagnostics/causes.ts";
 import { shownDestination } from "../../core/destination.ts";
 import { shortDuration } from "../../core/duration.ts";
-import { death, shortReason } from "../../core/lifecycle.ts";
+import { deadLetterReason, shortReason } from "../../core/lifecycle.ts";
 import { dueText } from "../../diagnostics/overview.ts";
 import { refOf } from "../../core/ref.ts";
 import { errorLine } from "../../core/error_line.ts";
@@ -112,7 +112,7 @@ function toldOf(event: Event, now: number): Told | null {
   if (event.kind === "ended") {
     const isDead = event.dispatch.status === "dead_letter";
     const why = isDead
-      ? `dead-lettered: ${death(shortReason(event.dispatch.reason_code))}`
+      ? `dead-lettered: ${deadLetterReason(shortReason(event.dispatch.reason_code))}`
       : "expired: not delivered in time";
     return { what: why, tone: isDead ? "lost" : "blocked", said: null };
   }
@@ -121,7 +121,7 @@ function toldOf(event: Event, now: number): Told | null {
   const again = `retrying in ${ahead(move.nextAttemptAt, { now: event.at ?? now })}`;
   if (move.to === "dead_letter")
     return {
-      what: `dead-lettered: ${death(shortReason(move.reason))}`,
+      what: `dead-lettered: ${deadLetterReason(shortReason(move.reason))}`,
       tone: "lost",
       said: move.lastError,
     };

@@ -15,13 +15,13 @@ import { FOLD_EVERY, Retention } from "./retention.ts";
 import { failing, find, holds, list, openCircuits, situated } from "./read.ts";
 import {
   deadLetters,
-  deathsSeenAt,
+  seenAt,
   metrics,
   foldBacklog,
   lagCounters,
-  newDeaths,
+  newDeadLetters,
   samples,
-  seeDeaths,
+  markSeen,
   waiting,
 } from "./stats.ts";
 import { dryRun } from "./dry_run.ts";
@@ -130,8 +130,8 @@ function forReaders(client: Client, { entropy }: StoreDeps): ForReaders {
     setBackS: () => read(setBackS),
     obstacles: (rows) => read((db) => obstacles(db, rows)),
     deadLetters: () => read(deadLetters),
-    deathsSeenAt: () => deathsSeenAt(client),
-    newDeaths: (withinS) => read((db) => newDeaths(db, withinS)),
+    seenAt: () => seenAt(client),
+    newDeadLetters: (withinS) => read((db) => newDeadLetters(db, withinS)),
     metrics: () => read(metrics),
     lagCounters: () => read(lagCounters),
     samples: () => read(samples),
@@ -147,7 +147,7 @@ function forReaders(client: Client, { entropy }: StoreDeps): ForReaders {
 
 function forOperators(client: Client): ForOperators {
   return {
-    seeDeaths: () => seeDeaths(client),
+    markSeen: () => markSeen(client),
     ack: (ref, token) => client.write((db) => ack(db, ref, token)),
     retry: (ref, options) =>
       changeOne(client, ref, options, {

@@ -112,7 +112,7 @@ export class Claimant {
     }));
     const { alerts } = options;
     const dead = decided
-      .flatMap(deathOf)
+      .flatMap(deadLetterOf)
       .filter((each) => alerts != null && needsAlert(each, alerts));
     const first = await this.call(options, { seed, decided, dead });
     let last = first;
@@ -223,7 +223,7 @@ function dueAtOf(
   return Math.min(now + move.nextAttemptAt, claim.expires_at ?? Infinity, latest ?? Infinity);
 }
 
-function deathOf({ claim, move }: Decided): readonly Dead[] {
+function deadLetterOf({ claim, move }: Decided): readonly Dead[] {
   if (move.to !== "dead_letter") return [];
   return [{ ...claim, reason_code: move.reason, last_error: move.lastError }];
 }

@@ -4,7 +4,7 @@ import { byReason, type Counter } from "../counters.ts";
 import { histogramOf, type LagCounter } from "../lag.ts";
 import { dueCount, EXACT_BACKLOG } from "../obstacles.ts";
 import { type Sample, samplesOf } from "../samples.ts";
-import type { Claimed, DeadLetters, Deaths, Metrics, Samples, Waiting } from "../view.ts";
+import type { Claimed, DeadLetters, DeadLetterGroup, Metrics, Samples, Waiting } from "../view.ts";
 import type { Queries } from "./queries.ts";
 
 function readCounters(db: Queries): Promise<Counter[]> {
@@ -128,7 +128,7 @@ export function deadLetters(db: Queries): Promise<DeadLetters[]> {
 }
 
 /** Takes one reason at a time, because grouping by one text is quicker than by two. */
-export function newDeaths(db: Queries, withinS: number): Promise<Deaths[]> {
+export function newDeadLetters(db: Queries, withinS: number): Promise<DeadLetterGroup[]> {
   return db.all(
     `SELECT split_part(code, '.', 3) AS reason, deliver_to, count, expired, seq, died_at
      FROM (
@@ -150,10 +150,10 @@ export function newDeaths(db: Queries, withinS: number): Promise<Deaths[]> {
   );
 }
 
-export function deathsSeenAt(db: Queries): Promise<number | null> {
+export function seenAt(db: Queries): Promise<number | null> {
   return db.value(`SELECT outbox.seen_until(outbox.clock())`);
 }
 
-export async function seeDeaths(db: Queries): Promise<void> {
+export async function markSeen(db: Queries): Promise<void> {
   await db.run(`UPDATE outbox.dispatch_seen SET seen_until = outbox.clock()`);
 }

@@ -35,7 +35,7 @@ export interface Survey {
    * @param pause called between its steps; it may throw to end the count
    */
   foresee(options: ForeseeOptions, pause?: () => Promise<void>): Promise<Foreseen>;
-  /** Returns the dead letter that died last of each reason. */
+  /** Returns the newest dead letter of each reason. */
   deadExamples(): Promise<readonly DeadExample[]>;
   /**
    * Returns when runners were at work that have ended, oldest first. A killed runner leaves no

@@ -16,7 +16,7 @@ import type { SettleAndClaimDeps } from "./settle_and_claim.ts";
 import type { Handle } from "./sqlite.ts";
 
 /** Returns the dispatches that became dead letters with these settlements. */
-export function diedOf(
+export function deadLettersOf(
   settlements: readonly Settlement[],
   settled: SettledAndClaimed["settled"],
 ): readonly Dead[] {

@@ -23,12 +23,12 @@ import { leave, runners } from "./runners.ts";
 import { settleAndClaim } from "./settle_and_claim.ts";
 import {
   deadLetters,
-  deathsSeenAt,
+  seenAt,
   metrics,
   lagCounters,
-  newDeaths,
+  newDeadLetters,
   samples,
-  seeDeaths,
+  markSeen,
 } from "./stats.ts";
 import { hold, holds, resume } from "./holds.ts";
 import { names, obstacles, setBackS, waitingGroups } from "./obstacles.ts";
@@ -228,7 +228,7 @@ function forReaders(db: Handle, { clock, entropy }: StoreDeps, { read }: Transac
     waitingGroups: (options) => read(() => waitingGroups(db, options, clock.now())),
     setBackS: () => read(() => setBackS(db, clock.now())),
     deadLetters: () => read(() => deadLetters(db)),
-    deathsSeenAt: () => read(() => deathsSeenAt(db)),
+    seenAt: () => read(() => seenAt(db)),
     obstacles: (rows) => read(() => obstacles(db, rows, clock.now())),
     dryRun: async (options) => {
       const { dryRun } = await import("./dry_run.ts");
@@ -240,7 +240,7 @@ function forReaders(db: Handle, { clock, entropy }: StoreDeps, { read }: Transac
     failing: () => read(() => failing(db)),
     runners: () => read(() => runners(db, clock.now())),
     samples: () => read(() => samples(db, clock.now())),
-    newDeaths: (withinS) => read(() => newDeaths(db, clock.now() - withinS, clock.now())),
+    newDeadLetters: (withinS) => read(() => newDeadLetters(db, clock.now() - withinS, clock.now())),
     survey: async (reach) => (await import("./search.ts")).survey(db, clock, read, reach),
   };
 }
@@ -253,7 +253,7 @@ function forOperators(
   cleanup: Cleanup,
 ): ForOperators {
   return {
-    seeDeaths: () => write(() => seeDeaths(db, clock.now())),
+    markSeen: () => write(() => markSeen(db, clock.now())),
     ack: (ref, token) => write(() => acknowledge(db, clock, ref, token)),
     retry: (ref, options) =>
       write(() => changeOne(db, clock, "retry", ref, retryAt(clock.now(), options))),

@@ -17,7 +17,7 @@ import {
   staysDue,
 } from "../delivery.ts";
 import { alignThrottles, hasThrottled, throttle, unthrottle } from "./throttle.ts";
-import { diedOf, enterAlerts } from "./alerts.ts";
+import { deadLettersOf, enterAlerts } from "./alerts.ts";
 import { applyCircuitOptions, noteFailure, noteSuccess } from "./circuits.ts";
 import {
   type ClaimNextOptions,
@@ -73,7 +73,7 @@ export function settleAndClaim(
   );
   const owner = ownership(db);
   const outdated = owner.whose !== "ours" || owner.version > SCHEMA_VERSION;
-  if (!outdated) tell(db, diedOf(options.settle, settled), options, deps);
+  if (!outdated) tell(db, deadLettersOf(options.settle, settled), options, deps);
   const claimed =
     outdated || options.claim === null ? NOTHING : take(db, options, options.claim, deps);
   if (options.enter != null && !outdated)
@@ -148,7 +148,7 @@ function noteOutcome(
 }
 
 /**
- * Enters alerts for these deaths. That happens before the claims, so that this transaction can
+ * Enqueues alerts for these messages. That happens before the claims, so that this transaction can
  * claim the alerts.
  */
 function tell(

@@ -5,7 +5,7 @@
  * They come from counters that triggers keep, and from the ends of indexes. So reading takes the
  * same time however many dispatches there are.
  */
-import type { DeadLetters, Deaths, Metrics, Happened, Samples } from "../view.ts";
+import type { DeadLetters, DeadLetterGroup, Metrics, Happened, Samples } from "../view.ts";
 import { shortReason, type Status, STATUSES } from "../../core/lifecycle.ts";
 import { byReason, type Counter } from "../counters.ts";
 import type { LagCounter } from "../lag.ts";
@@ -252,9 +252,9 @@ function rise(before: Happened, after: Happened): Happened {
 
 // Dead letters that no person has seen yet. `outbox status` asks for attention because of them.
 
-/** Returns the dead letters that died after `since` (epoch seconds) and that no person has seen. */
-export function newDeaths(db: Handle, since: number, now: number): Deaths[] {
-  return statement<Deaths>(
+/** Returns the unseen dead letters from after `since` (epoch seconds). */
+export function newDeadLetters(db: Handle, since: number, now: number): DeadLetterGroup[] {
+  return statement<DeadLetterGroup>(
     db,
     `WITH unseen (since) AS (
        SELECT max($since, coalesce((SELECT seen_until FROM main.dispatch_figures), $since)))
@@ -271,18 +271,18 @@ export function newDeaths(db: Handle, since: number, now: number): Deaths[] {
      ORDER BY count DESC, died_at DESC`,
   )
     .all({ since, now })
-    .map((deaths) => ({ ...deaths, reason: shortReason(deaths.reason) }));
+    .map((deadLetters) => ({ ...deadLetters, reason: shortReason(deadLetters.reason) }));
 }
 
-/** Records that a person has seen all deaths until `now`, epoch seconds. */
-export function seeDeaths(db: Handle, now: number): void {
+/** Records that a person has seen all dead letters until `now`, epoch seconds. */
+export function markSeen(db: Handle, now: number): void {
   statement(db, `UPDATE main.dispatch_figures SET seen_until = $now WHERE one = 1`).run({ now });
 }
 
 /**
- * Corrects the time until which deaths are seen, if the clock was set back. Otherwise that time
- * would hide new deaths.
- * @param now epoch seconds; deaths from then on count as new
+ * Corrects the time until which dead letters are seen, if the clock was set back. Otherwise that
+ * time would hide new ones.
+ * @param now epoch seconds; dead letters from then on count as new
  */
 export function forgetAhead(db: Handle, now: number): void {
   statement(
@@ -308,7 +308,7 @@ export function deadLetters(db: Handle): DeadLetters[] {
 }
 
 /** Returns when a person last ran `status --seen`, epoch seconds; null if never. */
-export function deathsSeenAt(db: Handle): number | null {
+export function seenAt(db: Handle): number | null {
   const sql = `SELECT seen_until FROM main.dispatch_figures WHERE one = 1`;
   return statement<{ seen_until: number | null }>(db, sql).get({})?.seen_until ?? null;
 }

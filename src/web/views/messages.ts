@@ -10,7 +10,13 @@ import type { Clock } from "../../core/clock.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { setsFilter } from "../../core/filters.ts";
 import { shortened } from "../../core/format.ts";
-import { death, REASONS, shortReason, type Status, STATUSES } from "../../core/lifecycle.ts";
+import {
+  deadLetterReason,
+  REASONS,
+  shortReason,
+  type Status,
+  STATUSES,
+} from "../../core/lifecycle.ts";
 import { escapeControls, isAddress } from "../../core/text.ts";
 import { unopenedProblem } from "../../diagnostics/database_problems.ts";
 import { summarize } from "../../diagnostics/explain.ts";
@@ -89,7 +95,7 @@ export async function messagesView(reader: Reader, query: URLSearchParams): Prom
     kinds: choicesOf(parts.flatMap(({ kinds }) => kinds)),
     destinations: choicesOf(parts.flatMap(({ destinations }) => destinations)),
     reasons: Array.from(new Set(REASONS.map(shortReason)), (value) => ({
-      label: death(value),
+      label: deadLetterReason(value),
       value,
     })),
     troubles: await whyIncomplete(sources, unopened, inspector),

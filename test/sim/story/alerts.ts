@@ -19,8 +19,8 @@ export function wrongAlerts(
   const moved = entries.flatMap((each) => (each.what === "row" ? [each] : []));
   const entered = moved.flatMap(({ was, is }) => (was === null && is?.kind === KIND ? [is] : []));
   const dead = moved.flatMap(({ was, is }) => {
-    const isDeath = was?.status !== KIND && is?.status === KIND && is.kind !== KIND;
-    return isDeath && !by.isProgram ? [is] : [];
+    const isDeadLetter = was?.status !== KIND && is?.status === KIND && is.kind !== KIND;
+    return isDeadLetter && !by.isProgram ? [is] : [];
   });
   if (entered.length > dead.length)
     return `${dead.length} messages died, and ${entered.length} were entered that tell of it`;

@@ -139,25 +139,25 @@ forEachEngine((open) => {
       { reason: "rejected", count: 3, newest: T0 + 30 },
       { reason: "max_attempts", count: 1, newest: T0 },
     ]);
-    expect(await store.newDeaths(30)).toEqual([
+    expect(await store.newDeadLetters(30)).toEqual([
       { reason: "rejected", deliver_to: "a", count: 2, expired: 0, seq: 3, died_at: T0 + 20 },
       { reason: "rejected", deliver_to: "b", count: 1, expired: 0, seq: 4, died_at: T0 + 30 },
     ]);
-    expect(await store.deathsSeenAt()).toBeNull();
-    await store.seeDeaths();
+    expect(await store.seenAt()).toBeNull();
+    await store.markSeen();
     await world.pass(1);
     await attempt(world, [{}], REJECTED);
-    expect(await store.deathsSeenAt()).toBe(T0 + 30);
-    expect(seqsOf(await store.newDeaths(DAY_S))).toEqual([5]);
+    expect(await store.seenAt()).toBe(T0 + 30);
+    expect(seqsOf(await store.newDeadLetters(DAY_S))).toEqual([5]);
   });
 
   test("a clock that was set back hides no death, and leaves no sample in the future", async () => {
     await using world = await open();
     await attempt(world, [{}]);
-    await world.store.seeDeaths();
+    await world.store.markSeen();
     await world.pass(-3_600);
     await attempt(world, [{}], REJECTED);
-    expect(seqsOf(await steady(world, (store) => store.newDeaths(60)))).toEqual([2]);
+    expect(seqsOf(await steady(world, (store) => store.newDeadLetters(60)))).toEqual([2]);
     expect((await samples(world)).series).toEqual([
       { at: T0 - 3_600, delivered: 1, failed: 1, died: 1, expired: 0, waiting: 0 },
     ]);

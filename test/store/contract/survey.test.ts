@@ -198,7 +198,7 @@ forEachEngine((open) => {
       );
     const names = { kind: noise(63), deliver_to: noise(2_048), ordering_key: noise(256) };
     await attempt(world, [{ ...names, expires_at: T0 + 60 }], REJECTED);
-    expect(await world.store.newDeaths(60)).toMatchObject([{ deliver_to: names.deliver_to }]);
+    expect(await world.store.newDeadLetters(60)).toMatchObject([{ deliver_to: names.deliver_to }]);
   });
 
   test("pending dispatches are counted by the minute in which they came", async () => {

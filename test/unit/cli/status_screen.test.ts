@@ -17,7 +17,7 @@ import type { Deliverer } from "../../../src/diagnostics/deliverer.ts";
 import { OutboxError } from "../../../src/core/errors.ts";
 import { onMessage } from "../../../src/diagnostics/fixes.ts";
 import {
-  diedProblem,
+  deadLetterProblem,
   inOrder,
   settingsProblem,
   type Problem,
@@ -195,7 +195,7 @@ function everything(): readonly Problem[] {
     note: null,
     moving_to: null,
   };
-  const died = diedProblem(
+  const died = deadLetterProblem(
     [{ reason: "ack_timeout", deliver_to: "seat-5", count: 2 }],
     null,
     true,

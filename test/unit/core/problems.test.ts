@@ -11,7 +11,7 @@ import { type About, OutboxError } from "../../../src/core/errors.ts";
 import { type Around, type Explainable, FREE } from "../../../src/diagnostics/explain.ts";
 import {
   clockProblem,
-  diedProblem,
+  deadLetterProblem,
   inOrder,
   merged,
   needsAttention,
@@ -293,14 +293,14 @@ describe("messages died", () => {
     ],
     // Those that are known already are not sent again with them.
     ["since 06:26:38.*rejected.*to a", [died(2, "rejected", "a")], NOW - H + 0.4],
-  ])("%s", (why, deaths, seenAt) => {
+  ])("%s", (why, deadLetters, seenAt) => {
     const since = seenAt === null ? "1d" : "1797488797.4";
     const words = ["lost", new RegExp(`^2 dead letters.*${why}`), "", ...commands(since)];
-    expectProblem(diedProblem(deaths, seenAt, true, AROUND), words);
+    expectProblem(deadLetterProblem(deadLetters, seenAt, true, AROUND), words);
   });
 
   test("and the commands take no other source", () => {
-    const died = diedProblem(
+    const died = deadLetterProblem(
       [{ reason: "rejected", deliver_to: "a", count: 1 }],
       null,
       false,
@@ -314,7 +314,7 @@ describe("messages died", () => {
   });
 
   test("and nobody is told of none", () => {
-    expect(diedProblem([], null, true, AROUND)).toBeNull();
+    expect(deadLetterProblem([], null, true, AROUND)).toBeNull();
   });
 });
 
@@ -399,7 +399,7 @@ test("what stops everything comes first, then what was lost, then what most mess
   const all = [
     waits(1, ROW),
     waits(14, FAILED),
-    diedProblem([died(1, "rejected", "a")], null, true, AROUND),
+    deadLetterProblem([died(1, "rejected", "a")], null, true, AROUND),
     waits(2, ROW, { deliverer: NOBODY }),
   ].flatMap((each) => each ?? []);
   expect(inOrder(all).map(({ count }) => count)).toEqual([2, 1, 14, 1]);

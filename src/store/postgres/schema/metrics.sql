@@ -88,7 +88,7 @@ FROM (
 GROUP BY at
 WINDOW later AS (ORDER BY at DESC ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING);
 
--- Until when dead letters count as seen. If the clock was set back, that ends before new deaths.
+-- Until when dead letters count as seen. If the clock was set back, that ends before new ones.
 CREATE FUNCTION outbox.seen_until(now float8) RETURNS float8 LANGUAGE sql STABLE AS $$
   SELECT least(seen_until, CASE WHEN seen_until > now THEN (
     SELECT min(at) - 0.001 FROM outbox.dispatch_uncounted

@@ -13,8 +13,8 @@ BEGIN
     OR pg_has_role(outbox.caller(), to_regrole(quote_ident(enqueued_by)), 'USAGE') IS TRUE;
 END $$;
 
--- `pg_restore --no-acl` opens every function to PUBLIC, even this one. Until `outbox migrate` closes
--- them again, only an explicit grant counts.
+-- `pg_restore --no-acl` opens every function to PUBLIC, even this one. Until `outbox migrate`
+-- closes them again, only an explicit grant counts.
 CREATE FUNCTION outbox.dispatch_authorizes() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
   IF NOT has_function_privilege('public', 'outbox.dispatch_authorizes'::regproc, 'EXECUTE') THEN

@@ -264,7 +264,7 @@ CREATE TABLE outbox.dispatch_uncounted (
 --   status         the dispatches that there are now; `reason` is their status
 --   dead           the dead letters that there are now
 --   attempts       the attempts that have ended
---   dead_letters   the dispatches that have died
+--   dead_letters   the messages that were dead-lettered
 --   claims         `reason` is the bound in seconds that their lag has kept
 --   lag_s          the lag of all claims together
 CREATE TABLE outbox.dispatch_counters (

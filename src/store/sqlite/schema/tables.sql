@@ -240,7 +240,7 @@ CREATE TABLE main.dispatch_lanes (
 --   lag_sum_s             the sum of their delays after the due time, in seconds
 --   lag_100ms ... lag_1d  how many claims were at most this late
 --   expired_ever          how many dispatches have expired; the runner that ends them counts them
---   seen_until            a person knows of all deaths until then, so `status` does not report them
+--   seen_until            all dead letters until then were seen, so `status` does not report them
 --   pending_sampled       how many were pending at the end of the latest minute in dispatch_samples
 CREATE TABLE main.dispatch_figures (
   one INTEGER PRIMARY KEY DEFAULT 1,
@@ -275,7 +275,7 @@ INSERT INTO main.dispatch_figures (one) VALUES (1);
 -- Counters by kind and reason.
 --
 --   kind     '' for all kinds after the first hundred, and for counters of all kinds together
---   name     attempts: how many have ended; dead_letters: how many dispatches have died; both only
+--   name     attempts: how many have ended; dead_letters: how many were dead-lettered; both only
 --            rise. dead: how many dead letters there are now, of all kinds
 --   reason   a reason code; for attempts also `lost`
 CREATE TABLE main.dispatch_counters (
@@ -333,7 +333,7 @@ CREATE TABLE main.dispatch_runners (
 --               hour
 --   delivered   attempts that succeeded
 --   failed      attempts that failed
---   died        dispatches that died
+--   died        messages that were dead-lettered
 --   expired     dispatches that were not delivered in time
 --   waiting     dispatches that were pending at the end of the previous row's period
 CREATE TABLE main.dispatch_samples (
@@ -364,7 +364,7 @@ CREATE TABLE main.dispatch_told (
 --   begun_boot    with `begun_s`: when the work began, on the machine's monotonic clock
 --   holder        the process at work: host, PID namespace, PID and start time
 --   token         the random proof of being at work, new with every beginning
---   done_at       when the work succeeded; null if a process is at work, or died
+--   done_at       when the work succeeded; null if a process is running, or crashed
 CREATE TABLE main.dispatch_inbox (
   consumer TEXT NOT NULL,
   dispatch_id TEXT NOT NULL,

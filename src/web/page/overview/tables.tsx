@@ -1,4 +1,4 @@
-/** The two tables below the chart: who gets the messages, and what has died. */
+/** The two tables below the chart: who gets the messages, and the dead letters. */
 import type { Dead, Destination } from "../../shapes.ts";
 import { useSteadyRows } from "../parts/steady_rows.ts";
 import { Clipped, Linked, Source, Stored } from "../parts/text.tsx";

@@ -44,7 +44,7 @@ test("what died in a time is told by reason and destination, what there is most 
     ["seat-1", REJECTED],
   ] as const)
     await dies(to, outcome);
-  expect(await store.newDeaths(DAY)).toEqual([
+  expect(await store.newDeadLetters(DAY)).toEqual([
     {
       reason: "rejected",
       deliver_to: "seat-1",
@@ -55,33 +55,33 @@ test("what died in a time is told by reason and destination, what there is most 
     },
     { reason: "max_attempts", deliver_to: "seat-2", count: 1, expired: 0, seq: 2, died_at: at },
   ]);
-  expect(await store.newDeaths(2 * DAY)).toMatchObject([{ count: 3 }, { count: 1 }]);
+  expect(await store.newDeadLetters(2 * DAY)).toMatchObject([{ count: 3 }, { count: 1 }]);
 });
 
 test("what was sent again is not dead any more", async () => {
   const { store, dies } = world();
   await dies("seat-1");
   await store.retry({ seq: 1 }, { actor: "anna", dryRun: false, dueInS: 0, expiresInS: null });
-  expect(await store.newDeaths(DAY)).toEqual([]);
+  expect(await store.newDeadLetters(DAY)).toEqual([]);
 });
 
 test("deaths that a person knows of count no more, and those after them do", async () => {
   const { clock, store, dies } = world();
   await dies("seat-1");
   clock.pass(1);
-  await store.seeDeaths();
-  expect(await store.newDeaths(DAY)).toEqual([]);
+  await store.markSeen();
+  expect(await store.newDeadLetters(DAY)).toEqual([]);
   clock.pass(1);
   await dies("seat-2");
-  expect(await store.newDeaths(DAY)).toMatchObject([{ deliver_to: "seat-2", count: 1 }]);
+  expect(await store.newDeadLetters(DAY)).toMatchObject([{ deliver_to: "seat-2", count: 1 }]);
 });
 
 test("a clock that was set back hides no death", async () => {
   const { clock, store, dies } = world();
-  await store.seeDeaths();
+  await store.markSeen();
   clock.pass(-7_200);
   await dies("seat-1");
-  expect(await store.newDeaths(DAY)).toMatchObject([{ deliver_to: "seat-1" }]);
+  expect(await store.newDeadLetters(DAY)).toMatchObject([{ deliver_to: "seat-1" }]);
   clock.pass(3 * 3_600);
-  expect(await store.newDeaths(DAY)).toMatchObject([{ deliver_to: "seat-1" }]);
+  expect(await store.newDeadLetters(DAY)).toMatchObject([{ deliver_to: "seat-1" }]);
 });

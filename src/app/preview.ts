@@ -184,8 +184,8 @@ async function countMatches(
 ): Promise<Foreseen> {
   const { change, selection } = query;
   if (gapOf(change) === 0 && selection.search === undefined) {
-    const survey = await store.survey();
-    return whenUnlocked(options, () => survey.foresee(query, () => pause(options)));
+    const searcher = await store.searcher();
+    return whenUnlocked(options, () => searcher.foresee(query, () => pause(options)));
   }
   // With a rate, each message is due at its own time, and may expire before that. A search
   // also decides message by message.

@@ -66,13 +66,13 @@ export async function searchMessages(
   page: Page,
   shouldStop: () => boolean = () => false,
 ): Promise<Matches> {
-  const survey = await store.survey();
+  const searcher = await store.searcher();
   const search = splitSearch(page.selection);
   const limit = page.limit || Number.POSITIVE_INFINITY;
   const previews = new Map<number, string>();
   let { after } = page;
   do {
-    const { candidates, next } = await survey.scan({ ...page, ...search, after });
+    const { candidates, next } = await searcher.scan({ ...page, ...search, after });
     after = next;
     for (const content of candidates) {
       const preview = matchOf(content, search);
@@ -83,7 +83,7 @@ export async function searchMessages(
     }
   } while (after !== null && previews.size < limit && !shouldStop());
   // A match may have been purged since it was scanned.
-  const rows = previews.size === 0 ? [] : await survey.listed([...previews.keys()]);
+  const rows = previews.size === 0 ? [] : await searcher.listed([...previews.keys()]);
   const stoppedAt = rows.length === limit ? null : after;
   return { rows: page.oldestFirst ? rows : rows.toReversed(), previews, stoppedAt };
 }
@@ -120,13 +120,13 @@ export async function allMatches(
   selection: Selection,
   control: ScanControl,
 ): Promise<number[]> {
-  const survey = await store.survey();
+  const searcher = await store.searcher();
   const search = splitSearch(selection);
   const seqs: number[] = [];
   let after: number | null = null;
   do {
     await pause(control);
-    const { candidates, next } = await survey.scan({ ...search, after, oldestFirst: false });
+    const { candidates, next } = await searcher.scan({ ...search, after, oldestFirst: false });
     for (const content of candidates) if (matchOf(content, search) !== null) seqs.push(content.seq);
     after = next;
   } while (after !== null);
@@ -151,10 +151,10 @@ export async function keepMatches<Row extends Listed>(
   search: Search,
   rows: readonly Row[],
 ): Promise<Row[]> {
-  const survey = await store.survey();
+  const searcher = await store.searcher();
   const kept: Row[] = [];
   for (const row of rows) {
-    const [content] = await survey.contents([row.seq], "whole");
+    const [content] = await searcher.contents([row.seq], "whole");
     if (content !== undefined && matchOf(content, search) !== null) kept.push(row);
   }
   return kept;
@@ -162,6 +162,6 @@ export async function keepMatches<Row extends Listed>(
 
 export async function withPreviews(store: Store, found: Searched): Promise<Matches> {
   const seqs = found.rows.map(({ seq }) => seq);
-  const heads = seqs.length === 0 ? [] : await (await store.survey()).contents(seqs, "head");
+  const heads = seqs.length === 0 ? [] : await (await store.searcher()).contents(seqs, "head");
   return { ...found, previews: new Map(heads.map((head) => [head.seq, previewOf(head)])) };
 }

@@ -156,7 +156,7 @@ test("a role that may only look gets the same answers as the owner", async () =>
     await store.deadLetters(),
     await store.newDeadLetters(60),
     await store.runners(),
-    await (await store.survey()).counts({ to: ["seat-1"] }),
+    await (await store.searcher()).counts({ to: ["seat-1"] }),
   ];
   expect(await answers(await world.connect(address.href))).toEqual(await answers(world.store));
 });

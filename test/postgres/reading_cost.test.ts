@@ -5,8 +5,8 @@ import { setBackS, waitingGroups } from "../../src/store/postgres/obstacles.ts";
 import { preferIndexes } from "../../src/store/postgres/planner.ts";
 import type { Queries } from "../../src/store/postgres/queries.ts";
 import { find, list } from "../../src/store/postgres/read.ts";
-import { survey } from "../../src/store/postgres/search.ts";
-import type { Survey } from "../../src/store/search/search.ts";
+import { searcher } from "../../src/store/postgres/search.ts";
+import type { Searcher } from "../../src/store/search/search.ts";
 import type { Selection } from "../../src/store/view.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 
@@ -16,13 +16,13 @@ function page(selection: Selection): Read {
   return (db) => list(db, { selection, limit: 20, oldestFirst: false, after: null });
 }
 
-function surveyed(ask: (survey: Survey) => Promise<unknown>): Read {
+function searched(ask: (searcher: Searcher) => Promise<unknown>): Read {
   const reach = { near: 50, walked: 1_000, lookedUp: 600, dead: 600 };
-  return (db) => ask(survey((body) => body(db), reach));
+  return (db) => ask(searcher((body) => body(db), reach));
 }
 
 function search(selection: Selection): Read {
-  return surveyed((own) => own.search({ selection, limit: 20, after: null }));
+  return searched((own) => own.search({ selection, limit: 20, after: null }));
 }
 
 const SOUND = { faultyKinds: [], soundKinds: [], isFallbackFaulty: false };
@@ -38,7 +38,7 @@ const READS: Record<string, [Read, number]> = {
   "a search for no kind": [search({ kind: ["none"] }), 2_300],
   "a search for old dead letters": [search({ status: ["dead_letter"] }), 700],
   "a search for a dedup key": [search({ dedupKey: ["d"] }), 100],
-  destinations: [surveyed((own) => own.destinations({ withinS: 1e10, atMost: 9 })), 700],
+  destinations: [searched((own) => own.destinations({ withinS: 1e10, atMost: 9 })), 700],
   metrics: [metrics, 10],
   deadLetters: [deadLetters, 10],
   newDeadLetters: [(db) => newDeadLetters(db, 1e10), 600],

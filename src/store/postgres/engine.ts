@@ -141,7 +141,7 @@ function forReaders(client: Client, { entropy }: StoreDeps): ForReaders {
     holds: () => holds(client),
     circuits: (atMost) => openCircuits(client, atMost),
     failing: () => failing(client),
-    survey: async (reach) => (await import("./search.ts")).survey(read, reach),
+    searcher: async (reach) => (await import("./search.ts")).searcher(read, reach),
   };
 }
 

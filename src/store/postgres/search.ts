@@ -1,16 +1,16 @@
-/** The survey over PostgreSQL. */
+/** The search over PostgreSQL. */
 import { STATUSES, type Status } from "../../core/lifecycle.ts";
-import type { Survey } from "../search/search.ts";
+import type { Searcher } from "../search/search.ts";
 import type { Reach, Tables } from "../search/tables.ts";
-import { surveyOver } from "../search/searcher.ts";
+import { searcherOver } from "../search/searcher.ts";
 import type { Listed } from "../view.ts";
 import type { Client } from "./connection/client.ts";
 import type { Queries } from "./queries.ts";
 import { situated } from "./read.ts";
 import { whereOf } from "./selection.ts";
 
-export function survey(read: Client["read"], reach?: Reach): Survey {
-  return surveyOver((body) => read((db) => body(tablesOf(db))), reach);
+export function searcher(read: Client["read"], reach?: Reach): Searcher {
+  return searcherOver((body) => read((db) => body(tablesOf(db))), reach);
 }
 
 function tablesOf(db: Queries): Tables {

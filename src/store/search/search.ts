@@ -9,7 +9,7 @@ import type { Status } from "../../core/lifecycle.ts";
 import type { ChangeManyOptions, Tally } from "../operations.ts";
 import type { Listed, Page, Selection } from "../view.ts";
 
-export interface Survey {
+export interface Searcher {
   /** Returns the newest dispatches of a selection. */
   search(options: SearchOptions): Promise<Searched>;
   /** Reads one step of a content search. */

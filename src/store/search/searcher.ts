@@ -1,7 +1,7 @@
-/** Builds a survey from its parts. */
+/** Builds a search from its parts. */
 import { shortReason } from "../../core/lifecycle.ts";
 import { missedSince } from "./missed.ts";
-import type { DeadExample, Survey } from "./search.ts";
+import type { DeadExample, Searcher } from "./search.ts";
 import { foresee } from "./change.ts";
 import { contents, listed, scan } from "./content.ts";
 import { counts, newer, search, topBelow } from "./messages.ts";
@@ -11,7 +11,7 @@ import { arrivals, destinations } from "./traffic.ts";
 /** Runs the statements of one answer. */
 export type WithTables = <T>(body: (tables: Tables) => Promise<T>) => Promise<T>;
 
-export function surveyOver(read: WithTables, reach = REACH): Survey {
+export function searcherOver(read: WithTables, reach = REACH): Searcher {
   return {
     search: (options) => read((tables) => search(tables, options, reach)),
     scan: (options) => read((tables) => scan(tables, options, reach)),

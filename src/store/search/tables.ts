@@ -1,4 +1,4 @@
-/** The ways in which a survey reaches its rows. Both engines understand this SQL. */
+/** The ways in which a search reaches its rows. Both engines understand this SQL. */
 import { filtersIn } from "../../core/filters.ts";
 import { EDGES, shortReason, type Status, STATUSES } from "../../core/lifecycle.ts";
 import { reasonCodes } from "../columns.ts";

@@ -1,6 +1,6 @@
 /** Adds up what waits and what was sent lately, by destination or by time. */
 import { STATUSES } from "../../core/lifecycle.ts";
-import type { Arrivals, Survey, Traffic } from "./search.ts";
+import type { Arrivals, Searcher, Traffic } from "./search.ts";
 import { byTime, type Reach, type Tables } from "./tables.ts";
 
 /** SQL for the failed attempts of a row. The last attempt may have succeeded, or still run. */
@@ -15,7 +15,7 @@ type Row = Omit<Traffic, "delivered">;
 
 export async function destinations(
   tables: Tables,
-  { withinS, atMost }: Parameters<Survey["destinations"]>[0],
+  { withinS, atMost }: Parameters<Searcher["destinations"]>[0],
   reach: Reach,
 ): Promise<Traffic[]> {
   const since = (await tables.now()) - withinS;
@@ -50,7 +50,7 @@ export async function destinations(
 
 export async function arrivals(
   tables: Tables,
-  { spanS, stepS }: Parameters<Survey["arrivals"]>[0],
+  { spanS, stepS }: Parameters<Searcher["arrivals"]>[0],
 ): Promise<Arrivals[]> {
   const { from } = byTime(tables, "pending", {});
   // Not every SQLite has `floor`, and the engines round an exact half differently.

@@ -241,7 +241,7 @@ function forReaders(db: Handle, { clock, entropy }: StoreDeps, { read }: Transac
     runners: () => read(() => runners(db, clock.now())),
     samples: () => read(() => samples(db, clock.now())),
     newDeadLetters: (withinS) => read(() => newDeadLetters(db, clock.now() - withinS, clock.now())),
-    survey: async (reach) => (await import("./search.ts")).survey(db, clock, read, reach),
+    searcher: async (reach) => (await import("./search.ts")).searcher(db, clock, read, reach),
   };
 }
 

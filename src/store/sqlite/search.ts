@@ -1,8 +1,8 @@
-/** The survey over SQLite. Each statement is a transaction of its own. */
+/** The search over SQLite. Each statement is a transaction of its own. */
 import type { Clock } from "../../core/clock.ts";
-import type { Survey } from "../search/search.ts";
+import type { Searcher } from "../search/search.ts";
 import type { Params, Reach, Tables } from "../search/tables.ts";
-import { surveyOver } from "../search/searcher.ts";
+import { searcherOver } from "../search/searcher.ts";
 import type { Listed } from "../view.ts";
 import { situated } from "./read.ts";
 import { whereOf } from "./selection.ts";
@@ -10,7 +10,7 @@ import { type Handle, statement } from "./sqlite.ts";
 import { metrics } from "./stats.ts";
 import type { Transaction } from "./transactions.ts";
 
-export function survey(db: Handle, clock: Clock, read: Transaction, reach?: Reach): Survey {
+export function searcher(db: Handle, clock: Clock, read: Transaction, reach?: Reach): Searcher {
   const tables: Tables = {
     schema: "main",
     by: (index) => `main.dispatch_outbox ${index === null ? "NOT INDEXED" : `INDEXED BY ${index}`}`,
@@ -27,7 +27,7 @@ export function survey(db: Handle, clock: Clock, read: Transaction, reach?: Reac
     totalOf: (status) => `SELECT ${status} FROM main.dispatch_figures WHERE one = 1`,
     now: async () => clock.now(),
   };
-  return surveyOver((body) => body(tables), reach);
+  return searcherOver((body) => body(tables), reach);
 }
 
 /** `octet_length` was added in SQLite 3.43. */

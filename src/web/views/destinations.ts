@@ -21,8 +21,8 @@ export async function destinationsOf(
   withinS: number,
   inspector: Inspector,
 ): Promise<readonly Destination[]> {
-  const survey = await source.store.survey();
-  const traffic = await survey.destinations({ withinS, atMost: MOST_DESTINATIONS + 1 });
+  const searcher = await source.store.searcher();
+  const traffic = await searcher.destinations({ withinS, atMost: MOST_DESTINATIONS + 1 });
   const stateOf = await statesIn(source.store, content);
   const abandoned = await abandonedIn(source, content, inspector);
   return traffic.map((row) => {
@@ -91,9 +91,9 @@ async function statesIn(
 async function unacknowledgedIn(store: Store, groups: Content["groups"]): Promise<Set<string>> {
   const reason = "transport_ok";
   if (!groups.some(({ first }) => shortReason(first.reason_code) === reason)) return new Set();
-  const survey = await store.survey();
+  const searcher = await store.searcher();
   const selection = { status: ["pending"], reason: [reason] } as const;
-  const { rows } = await survey.search({ selection, limit: MOST_UNACKNOWLEDGED, after: null });
+  const { rows } = await searcher.search({ selection, limit: MOST_UNACKNOWLEDGED, after: null });
   return new Set(rows.map(({ deliver_to }) => deliver_to));
 }
 

@@ -114,8 +114,8 @@ function chosen(sources: readonly Source[], names: readonly string[]): readonly 
 async function partOf(source: OpenSource, asked: Asked, inspector: Inspector): Promise<Part> {
   const { store, aheadS } = source;
   const selection = selectionIn(asked.filter, aheadS);
-  const survey = await store.survey();
-  const top = asked.upto.get(source) ?? (await survey.top());
+  const searcher = await store.searcher();
+  const top = asked.upto.get(source) ?? (await searcher.top());
   const after = asked.after.get(source) ?? top + 1;
   const page = { selection, limit: PAGE_ROWS + 1, after, oldestFirst: false };
   const { matches, ...numbers } = await (selection.search === undefined
@@ -137,15 +137,15 @@ interface Results extends Pick<Part, "total" | "counts" | "newer"> {
 
 async function byFilter(store: Store, page: Page, top: number): Promise<Results> {
   const { selection } = page;
-  const survey = await store.survey();
-  const matches = await withPreviews(store, await survey.search(page));
+  const searcher = await store.searcher();
+  const matches = await withPreviews(store, await searcher.search(page));
   const { status = STATUSES, ...others } = selection;
-  const counts = await survey.counts(others);
+  const counts = await searcher.counts(others);
   // Cancelled and replaced messages are stored as expired, so they need their own count.
   const matching = status.some(isWithdrawn)
-    ? Object.values(await survey.counts(selection))
+    ? Object.values(await searcher.counts(selection))
     : STATUSES.filter((each) => status.includes(each)).map((each) => counts[each]);
-  return { matches, total: sum(matching), counts, newer: await survey.newer(selection, top) };
+  return { matches, total: sum(matching), counts, newer: await searcher.newer(selection, top) };
 }
 
 /** Counts only what it has found, so the numbers are exact only if it read every message. */

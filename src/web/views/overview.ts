@@ -44,14 +44,14 @@ export async function overviewView(reader: Reader, query: URLSearchParams): Prom
     read: (source, work) =>
       reader.read(source, async (open) => {
         const { content, problems } = await work(open.store);
-        const survey = await open.store.survey();
+        const searcher = await open.store.searcher();
         details.set(content, {
           ...content,
           aheadS: open.aheadS,
-          shifts: await survey.shifts(),
-          arrivals: content.deliverer.is === "none" ? await survey.arrivals(RANGES[range]) : [],
+          shifts: await searcher.shifts(),
+          arrivals: content.deliverer.is === "none" ? await searcher.arrivals(RANGES[range]) : [],
           destinations: await destinationsOf(open, content, RANGES[range].spanS, inspector),
-          examples: await survey.deadExamples(),
+          examples: await searcher.deadExamples(),
         });
         return { content, problems };
       }),

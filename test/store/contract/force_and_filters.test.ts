@@ -16,7 +16,7 @@ forEachEngine((open) => {
     const later = { dedup_key: "r", on_duplicate: "replace", not_before: 4e9 } as const;
     await world.enter(later);
     await world.enter(later);
-    const survey = await store.survey();
+    const searcher = await store.searcher();
     const cases: readonly [Selection, number][] = [
       [{}, 1],
       [{ to: ["seat-1"] }, 1],
@@ -30,7 +30,7 @@ forEachEngine((open) => {
     ];
     for (const [selection, count] of cases) {
       const dryRun = await finish(store.changeMany({ ...RETRY_ALL, selection, dryRun: true }));
-      const preview = await survey.foresee({ selection, change: RETRY_ALL.change });
+      const preview = await searcher.foresee({ selection, change: RETRY_ALL.change });
       const counts = [dryRun.changed, preview.changed.get("seat-1") ?? 0];
       expect({ selection, counts }).toEqual({ selection, counts: [count, count] });
     }
@@ -47,7 +47,7 @@ forEachEngine((open) => {
     const selection: Selection = { status: ["delivering"] };
     for (const expiresInS of [null, 3600]) {
       const change = { verb: "retry", force: true, gapS: 0, expiresInS } as const;
-      const preview = await (await world.store.survey()).foresee({ selection, change });
+      const preview = await (await world.store.searcher()).foresee({ selection, change });
       const { changed } = await finish(world.store.changeMany({ ...BY, selection, change }));
       expect([expiresInS, changed, preview.changed.get("seat-1") ?? 0]).toEqual([expiresInS, 0, 0]);
     }

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { OutboxError } from "../../../src/core/errors.ts";
 import { STATUSES } from "../../../src/core/lifecycle.ts";
 import type { ChangeManyOptions } from "../../../src/store/operations.ts";
-import type { Survey } from "../../../src/store/search/search.ts";
+import type { Searcher } from "../../../src/store/search/search.ts";
 import type { Selection } from "../../../src/store/view.ts";
 import { forEachEngine } from "../../fixtures/store/engines.ts";
 import { attempt, DAY_S, many, OPERATOR, REJECTED, seqsOf } from "../../fixtures/store/reading.ts";
@@ -44,13 +44,13 @@ const SELECTIONS: readonly Selection[] = [
 ];
 
 async function pages(
-  survey: Survey,
+  searcher: Searcher,
   selection: Selection,
   after: number | null,
 ): Promise<object[]> {
-  const { rows, stoppedAt } = await survey.search({ selection, limit: 4, after });
+  const { rows, stoppedAt } = await searcher.search({ selection, limit: 4, after });
   const next = stoppedAt ?? rows[3]?.seq;
-  return [...rows, ...(next === undefined ? [] : await pages(survey, selection, next))];
+  return [...rows, ...(next === undefined ? [] : await pages(searcher, selection, next))];
 }
 
 forEachEngine((open) => {
@@ -58,7 +58,7 @@ forEachEngine((open) => {
     await using world = await open();
     await fill(world);
     for (const reach of [SHORT, { ...SHORT, dead: 1 }, { ...SHORT, lookedUp: 8 }]) {
-      const survey = await world.store.survey(reach);
+      const searcher = await world.store.searcher(reach);
       for (const selection of SELECTIONS) {
         const all = await world.store.list({
           selection,
@@ -66,8 +66,8 @@ forEachEngine((open) => {
           oldestFirst: false,
           after: null,
         });
-        expect(await pages(survey, selection, null)).toEqual([...all]);
-        const counts = await survey.counts(selection);
+        expect(await pages(searcher, selection, null)).toEqual([...all]);
+        const counts = await searcher.counts(selection);
         for (const status of STATUSES) {
           const { length } = all.filter((row) => row.status === status);
           const { count, isMore } = counts[status];
@@ -80,28 +80,28 @@ forEachEngine((open) => {
 
   test("an answer stops at its reach and says so, unless an index or a counter has it", async () => {
     await using world = await open();
-    const survey = await world.store.survey(SHORT);
-    expect(await survey.top()).toBe(0);
+    const searcher = await world.store.searcher(SHORT);
+    expect(await searcher.top()).toBe(0);
     await fill(world);
-    const first = (selection: Selection) => survey.search({ selection, limit: 9, after: null });
+    const first = (selection: Selection) => searcher.search({ selection, limit: 9, after: null });
     expect(await first({ kind: ["rare"] })).toEqual({ rows: [], stoppedAt: 12 });
     expect(seqsOf((await first({ kind: ["rare"], status: ["dead_letter"] })).rows)).toEqual([1]);
     expect(seqsOf((await first({ dedupKey: ["d"] })).rows)).toEqual([6]);
-    expect((await survey.counts({})).delivered).toEqual({ count: 8, isMore: false });
-    expect(await survey.counts({ kind: ["ping"] })).toMatchObject({
+    expect((await searcher.counts({})).delivered).toEqual({ count: 8, isMore: false });
+    expect(await searcher.counts({ kind: ["ping"] })).toMatchObject({
       delivered: { count: 3, isMore: true },
       dead_letter: { count: 4, isMore: false },
     });
-    expect(await survey.top()).toBe(17);
-    expect(await survey.newer({ status: ["pending"] }, 14)).toEqual({ count: 2, isMore: false });
-    expect(await survey.newer({}, 13)).toEqual({ count: 3, isMore: true });
+    expect(await searcher.top()).toBe(17);
+    expect(await searcher.newer({ status: ["pending"] }, 14)).toEqual({ count: 2, isMore: false });
+    expect(await searcher.newer({}, 13)).toEqual({ count: 3, isMore: true });
   });
 
   test("destinations and reasons of death are summed up", async () => {
     await using world = await open();
     await fill(world);
-    const survey = await world.store.survey();
-    expect(await survey.destinations({ withinS: 10, atMost: 9 })).toEqual([
+    const searcher = await world.store.searcher();
+    expect(await searcher.destinations({ withinS: 10, atMost: 9 })).toEqual([
       {
         deliver_to: "b",
         waiting: 2,
@@ -123,11 +123,11 @@ forEachEngine((open) => {
         delay_s: 10,
       },
     ]);
-    expect(await survey.destinations({ withinS: 20, atMost: 2 })).toMatchObject([
+    expect(await searcher.destinations({ withinS: 20, atMost: 2 })).toMatchObject([
       {},
       { failed: 3 },
     ]);
-    expect(await survey.deadExamples()).toEqual([
+    expect(await searcher.deadExamples()).toEqual([
       { reason: "max_attempts", seq: 1, deliver_to: "seat-1", last_error: "exit 1" },
       { reason: "rejected", seq: 5, deliver_to: "b", last_error: "refused" },
     ]);
@@ -140,9 +140,9 @@ forEachEngine((open) => {
     await world.enter({ expires_at: world.now + 1 });
     await world.store.setAside([17, 18], { ...OPERATOR, route, which: [17, 18] });
     await world.pass(1);
-    const survey = await world.store.survey(SHORT);
+    const searcher = await world.store.searcher(SHORT);
     const retry = { verb: "retry", gapS: 0, expiresInS: null } as const;
-    const { changed: to } = await survey.foresee({ selection: {}, change: retry });
+    const { changed: to } = await searcher.foresee({ selection: {}, change: retry });
     expect(Object.fromEntries(to)).toEqual({ "seat-1": 2, b: 1, [LONG_NAME]: 1 });
     const cases: readonly Pick<ChangeManyOptions, "selection" | "change">[] = [
       ...SELECTIONS.map((selection) => ({ selection, change: retry })),
@@ -152,13 +152,13 @@ forEachEngine((open) => {
       { selection: { status: STATUSES }, change: { verb: "purge", force: true } },
     ];
     for (const options of cases) {
-      const { changed, refused } = await survey.foresee(options);
+      const { changed, refused } = await searcher.foresee(options);
       const step = await world.store.changeMany({ ...options, ...OPERATOR, dryRun: true }).next();
       const total = changed.values().reduce((sum, each) => sum + each, 0);
       expect(step).toMatchObject({ changed: total, refused, done: true });
     }
     const stop = new OutboxError("no", "nobody waits");
-    const stopped = survey.foresee({ selection: {}, change: retry }, () => Promise.reject(stop));
+    const stopped = searcher.foresee({ selection: {}, change: retry }, () => Promise.reject(stop));
     expect(await stopped.catch((error: unknown) => error)).toBe(stop);
   });
 
@@ -167,10 +167,10 @@ forEachEngine((open) => {
     await fill(world);
     await world.pass(1);
     await attempt(world, []);
-    const survey = await world.store.survey(SHORT);
+    const searcher = await world.store.searcher(SHORT);
     const unreadOf = async (selection: Selection): Promise<number> => {
       const options = { selection, change: { verb: "purge", force: false } } as const;
-      const { changed, unread, refused } = await survey.foresee({ ...options, maySample: true });
+      const { changed, unread, refused } = await searcher.foresee({ ...options, maySample: true });
       const step = await world.store.changeMany({ ...options, ...OPERATOR, dryRun: true }).next();
       const total = changed.values().reduce((sum, each) => sum + each, unread);
       expect(step).toMatchObject({ changed: total, refused, done: true });
@@ -211,7 +211,7 @@ forEachEngine((open) => {
     }
     await world.store.cancel({ seq: 5 }, OPERATOR);
     const minute = T0 + 600 - (T0 % 60);
-    expect(await (await world.store.survey()).arrivals({ spanS: 300, stepS: 60 })).toEqual([
+    expect(await (await world.store.searcher()).arrivals({ spanS: 300, stepS: 60 })).toEqual([
       { at: minute + 59, count: 2 },
       { at: minute + 60, count: 1 },
     ]);
@@ -228,7 +228,7 @@ forEachEngine((open) => {
       await world.pass(3 * DAY_S);
     }
     await world.claim({}, { holder: "cron", enter: { ...enter, once: true } });
-    expect(await (await world.store.survey()).shifts()).toEqual([
+    expect(await (await world.store.searcher()).shifts()).toEqual([
       { from: T0 + 4 * DAY_S, until: T0 + 5 * DAY_S },
       { from: T0 + 8 * DAY_S, until: T0 + 9 * DAY_S },
       { from: T0 + 12 * DAY_S, until: T0 + 12 * DAY_S },

@@ -101,7 +101,7 @@ export async function inspectSource(
     faultOf: faults.faultOf,
   };
   const around = async (rows: readonly Explainable[]): Promise<Around> => {
-    const { holds, firsts, destinations, isBusy } = await store.obstacles(rows);
+    const { holds, firsts, destinations, isBusy } = await store.blockers(rows);
     return {
       ...common,
       isBusy,

@@ -12,7 +12,7 @@ import { quoted } from "../core/text.ts";
 import { formatTime } from "../core/time.ts";
 
 /**
- * `lost`: a message was dead-lettered, or nothing can be sent. `blocked`: an obstacle delays it.
+ * `lost`: a message was dead-lettered, or nothing can be sent. `blocked`: a blocker delays it.
  * `waits`: it waits as intended. `over`: it has ended.
  */
 export type Tone = "lost" | "blocked" | "waits" | "over";

@@ -31,8 +31,8 @@ import { count } from "../core/format.ts";
 import { isTimeout } from "../core/stored_text.ts";
 
 /**
- * The obstacles that keep a row from being claimed, apart from its due time. Null: no such
- * obstacle.
+ * The blockers that keep a row from being claimed, apart from its due time. Null: no such
+ * blocker.
  */
 export interface Situation {
   /** `seq` of the earlier row with the same ordering key that has to finish first. */
@@ -51,7 +51,7 @@ export interface Situation {
   readonly paced_until: number | null;
 }
 
-/** No obstacle. */
+/** No blocker. */
 export const FREE: Situation = {
   waits_for: null,
   held_by: null,
@@ -272,7 +272,7 @@ function findCause(row: Explainable, around: Around): Cause {
   const { now, naming } = around;
   if (row.expires_at !== null && row.expires_at <= now)
     return ending(row, "not delivered in time", around);
-  // Obstacles only delay attempts. A message without an attempt left ends in spite of them.
+  // Blockers only delay attempts. A message without an attempt left ends in spite of them.
   if (row.attempt >= row.max_attempts) return lastSent(row, around);
   const block = blocked(row, around);
   if (block !== null) return block;
@@ -378,7 +378,7 @@ function blocked(row: Explainable, around: Around): Cause | null {
  */
 export const PACED_S = 60;
 
-/** For a due message without an obstacle. */
+/** For a due message without a blocker. */
 function due(row: Explainable, around: Around): Cause {
   const { isBusy, now } = around;
   const deliverer = delivererFor(row, around);

@@ -2,7 +2,7 @@
  * Selects the messages that represent a large backlog. Each reason for waiting is looked up in an
  * index of its own, so that healthy messages cannot crowd out a problem.
  */
-import { MOST_GROUPS } from "./obstacles.ts";
+import { MOST_GROUPS } from "./blockers.ts";
 
 /** What differs between the engines. */
 export interface SampleDialect {

@@ -93,7 +93,7 @@ export interface DeadLetters {
 }
 
 /** What delays some dispatches. */
-export interface Obstacles {
+export interface Blockers {
   readonly holds: readonly Hold[];
   /** The first dispatch of each ordering key. */
   readonly firsts: readonly Explainable[];

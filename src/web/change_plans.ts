@@ -5,7 +5,7 @@
 import { changeDatabase } from "../app/bulk_change.ts";
 import type { Context } from "../app/context.ts";
 import { type Source, sourcesOf } from "../app/databases.ts";
-import { obstacleNotes } from "../app/obstacles.ts";
+import { blockerNotes } from "../app/blockers.ts";
 import { openOptions, withStore } from "../app/open.ts";
 import {
   changedText,
@@ -188,7 +188,7 @@ async function applyPart(
     if (operation.verb === "retry" && operation.gapS === 0 && totals.changed > 0)
       await withStore(openOptions(source, context), context, async (store) => {
         const ids = operation.refs.map((ref) => ({ store, ref, naming }));
-        for (const note of await obstacleNotes(ids, context, false)) say(noteLine(note));
+        for (const note of await blockerNotes(ids, context, false)) say(noteLine(note));
       });
     return !outcomes.some((each) => isRefused(each, operation));
   }

@@ -149,7 +149,7 @@ test("a role that may only look gets the same answers as the owner", async () =>
   const page = { selection: {}, limit: 0, oldestFirst: true, after: null };
   const answers = async (store: typeof world.store) => [
     await store.find({ seq: 2 }),
-    await store.obstacles(await store.list(page)),
+    await store.blockers(await store.list(page)),
     await store.waitingGroups({ faultyKinds: [], soundKinds: [], isFallbackFaulty: false }),
     await store.metrics(),
     await store.samples(),

@@ -1,7 +1,7 @@
 /** Reads do not walk through the delivered dispatches, whatever the statistics say. */
 import { expect, test } from "bun:test";
 import { deadLetters, metrics, newDeadLetters, waiting } from "../../src/store/postgres/stats.ts";
-import { setBackS, waitingGroups } from "../../src/store/postgres/obstacles.ts";
+import { setBackS, waitingGroups } from "../../src/store/postgres/blockers.ts";
 import { preferIndexes } from "../../src/store/postgres/planner.ts";
 import type { Queries } from "../../src/store/postgres/queries.ts";
 import { find, list } from "../../src/store/postgres/read.ts";

@@ -8,7 +8,7 @@ import type { Deliverer } from "./deliverer.js";
 import { type Naming } from "../core/ref.js";
 import { type Fix } from "./fixes.js";
 /**
- * `lost`: a message was dead-lettered, or nothing can be sent. `blocked`: an obstacle delays it.
+ * `lost`: a message was dead-lettered, or nothing can be sent. `blocked`: a blocker delays it.
  * `waits`: it waits as intended. `over`: it has ended.
  */
 export type Tone = "lost" | "blocked" | "waits" | "over";

@@ -4,8 +4,8 @@ import { type Cause, type FailingDestination, type Held, type Tone, type View } 
 import { type Deliverer } from "./deliverer.js";
 import { type Fix } from "./fixes.js";
 /**
- * The obstacles that keep a row from being claimed, apart from its due time. Null: no such
- * obstacle.
+ * The blockers that keep a row from being claimed, apart from its due time. Null: no such
+ * blocker.
  */
 export interface Situation {
     /** `seq` of the earlier row with the same ordering key that has to finish first. */
@@ -23,7 +23,7 @@ export interface Situation {
      */
     readonly paced_until: number | null;
 }
-/** No obstacle. */
+/** No blocker. */
 export declare const FREE: Situation;
 export type Explainable = Situation & Pick<Dispatch, "seq" | "kind" | "deliver_to" | "status" | "attempt" | "max_attempts" | "next_attempt_at" | "ack_required" | "expires_at" | "reason_code" | "last_error" | "updated_at" | "actor" | "holder"> & Partial<Pick<Dispatch, "ack_token" | "unresolved">>;
 /** What the explanation depends on, besides the message. */

@@ -82,7 +82,7 @@ export interface DeadLetters {
     readonly newest: number;
 }
 /** What delays some dispatches. */
-export interface Obstacles {
+export interface Blockers {
     readonly holds: readonly Hold[];
     /** The first dispatch of each ordering key. */
     readonly firsts: readonly Explainable[];

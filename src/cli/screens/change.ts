@@ -4,7 +4,7 @@ import type { Context } from "../../app/context.ts";
 import { databaseOf, type Source, sourcesToLookAt } from "../../app/databases.ts";
 import { parseFilter } from "../../app/filters.ts";
 import type { MessageId } from "../../app/message_ids.ts";
-import { obstacleNotes } from "../../app/obstacles.ts";
+import { blockerNotes } from "../../app/blockers.ts";
 import { checkSelection } from "../../app/operation_input.ts";
 import {
   changedText,
@@ -100,7 +100,7 @@ async function changeByIds(
   const refused = outcomes.filter((each) => isRefused(each, change)).length;
   await printResult(call, change, totalsOf(outcomes, change, io.clock.now()), refused);
   if (verb === "retry" && change.gapS === 0 && !context.dryRun)
-    printNotes(await obstacleNotes(changed, context, io.terminal().stderr), io);
+    printNotes(await blockerNotes(changed, context, io.terminal().stderr), io);
   return refused > 0 ? exitCode("no") : OK;
 }
 

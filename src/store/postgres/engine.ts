@@ -26,7 +26,7 @@ import {
 } from "./stats.ts";
 import { dryRun } from "./dry_run.ts";
 import { moved } from "./follow_history.ts";
-import { names, obstacles, setBackS, waitingGroups } from "./obstacles.ts";
+import { names, blockers, setBackS, waitingGroups } from "./blockers.ts";
 import { indexedRead, preferIndexes } from "./planner.ts";
 import type { Dispatch, DispatchRef } from "../../core/dispatch.ts";
 import {
@@ -128,7 +128,7 @@ function forReaders(client: Client, { entropy }: StoreDeps): ForReaders {
       return read((db) => waitingGroups(db, options));
     },
     setBackS: () => read(setBackS),
-    obstacles: (rows) => read((db) => obstacles(db, rows)),
+    blockers: (rows) => read((db) => blockers(db, rows)),
     deadLetters: () => read(deadLetters),
     seenAt: () => seenAt(client),
     newDeadLetters: (withinS) => read((db) => newDeadLetters(db, withinS)),

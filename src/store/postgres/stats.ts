@@ -2,7 +2,7 @@
 import { STATUSES } from "../../core/lifecycle.ts";
 import { byReason, type Counter } from "../counters.ts";
 import { histogramOf, type LagCounter } from "../lag.ts";
-import { dueCount, EXACT_BACKLOG } from "../obstacles.ts";
+import { dueCount, EXACT_BACKLOG } from "../blockers.ts";
 import { type Sample, samplesOf } from "../samples.ts";
 import type { Claimed, DeadLetters, DeadLetterGroup, Metrics, Samples, Waiting } from "../view.ts";
 import type { Queries } from "./queries.ts";

@@ -342,7 +342,7 @@ export function claimThis(
 }
 
 /** SQL for what keeps due row `o` from being claimed, except `LASTS`; null if nothing does. */
-export const OBSTACLE: string = `CASE
+export const BLOCKER: string = `CASE
   WHEN NOT (${ROUTED}) THEN 'no route'
   WHEN (SELECT t.held_by FROM main.dispatch_turn t WHERE t.seq = o.seq) IS NOT NULL THEN 'held'
   WHEN NOT (${ITS_TURN} AND ${ALONE}) THEN 'behind its key'
@@ -354,7 +354,7 @@ export const OBSTACLE: string = `CASE
     ELSE 'circuit open' END
   WHEN NOT ${inPace("o.kind")} THEN 'too soon' END`;
 
-export function obstacleParams(options: ClaimNextOptions): Params {
+export function blockerParams(options: ClaimNextOptions): Params {
   const { now = null, due_by = null, kinds = null, fallback = null } = params(options);
   return { now, due_by, kinds, fallback, ...gates(options) };
 }
@@ -366,11 +366,11 @@ export function refusalOf(db: Handle, seq: number, options: ClaimNextOptions): R
     `SELECT CASE
        WHEN NOT (${LASTS}) THEN 'expired'
        WHEN NOT (${DUE}) THEN 'not due'
-       ELSE coalesce(${OBSTACLE}, 'taken') END AS why
+       ELSE coalesce(${BLOCKER}, 'taken') END AS why
      FROM main.dispatch_outbox o
      CROSS JOIN main.dispatch_destinations d ON d.deliver_to = o.deliver_to
      WHERE o.seq = +$seq`,
-  ).get({ ...obstacleParams(options), seq });
+  ).get({ ...blockerParams(options), seq });
   return found?.why ?? "taken";
 }
 

@@ -7,7 +7,7 @@ import type { DryMove, DryRun, DryRunOptions, Left } from "../dry_run.ts";
 import { settleAndClaim, type SettleAndClaimDeps } from "./settle_and_claim.ts";
 import { type Settlement, SHORT_PAUSE_S } from "../delivery.ts";
 import { BESIDE } from "./ordering.ts";
-import { DUE, OBSTACLE, obstacleParams, OURS } from "./claim.ts";
+import { DUE, BLOCKER, blockerParams, OURS } from "./claim.ts";
 import { install } from "./migrate.ts";
 import { driverOf, type Handle, inWriteTransaction, statement } from "./sqlite.ts";
 
@@ -203,7 +203,7 @@ function left(copy: Handle, options: DryRunOptions, dueBy: number, now: number):
     copy,
     `WITH stays AS MATERIALIZED (
        SELECT o.seq, o.kind, o.deliver_to, o.ordering_key,
-         CASE WHEN o.actor = '${HOLDER}' THEN 'moved' WHEN ${DUE} THEN ${OBSTACLE} END AS why
+         CASE WHEN o.actor = '${HOLDER}' THEN 'moved' WHEN ${DUE} THEN ${BLOCKER} END AS why
        FROM main.dispatch_outbox o INDEXED BY dispatch_due
        CROSS JOIN main.dispatch_destinations d ON d.deliver_to = o.deliver_to
        WHERE o.${OURS} AND (o.status = 'delivering' OR o.actor = '${HOLDER}' OR ${DUE}))
@@ -223,5 +223,5 @@ function left(copy: Handle, options: DryRunOptions, dueBy: number, now: number):
      CROSS JOIN stays o ON o.seq = f.played_as
      WHERE ${FOLLOWS} OR o.why IS NOT 'moved'
      GROUP BY 1, 3, 4, 5, 6`,
-  ).all(obstacleParams(asked));
+  ).all(blockerParams(asked));
 }

@@ -31,7 +31,7 @@ import {
   markSeen,
 } from "./stats.ts";
 import { hold, holds, resume } from "./holds.ts";
-import { names, obstacles, setBackS, waitingGroups } from "./obstacles.ts";
+import { names, blockers, setBackS, waitingGroups } from "./blockers.ts";
 import { retryAt } from "../operations.ts";
 import { acknowledge, changeOne } from "./sync.ts";
 import { many } from "./change.ts";
@@ -229,7 +229,7 @@ function forReaders(db: Handle, { clock, entropy }: StoreDeps, { read }: Transac
     setBackS: () => read(() => setBackS(db, clock.now())),
     deadLetters: () => read(() => deadLetters(db)),
     seenAt: () => read(() => seenAt(db)),
-    obstacles: (rows) => read(() => obstacles(db, rows, clock.now())),
+    blockers: (rows) => read(() => blockers(db, rows, clock.now())),
     dryRun: async (options) => {
       const { dryRun } = await import("./dry_run.ts");
       const reserved = await read(() => handlerKinds(db));

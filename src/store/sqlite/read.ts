@@ -6,7 +6,7 @@ import type { AdminEvent, Dispatch, DispatchRef, Transition } from "../../core/d
 import { fieldsWith } from "../../core/fields.ts";
 import { FREE, type Situation } from "../../diagnostics/explain.ts";
 import { LISTED } from "../columns.ts";
-import { dueCount, EXACT_BACKLOG } from "../obstacles.ts";
+import { dueCount, EXACT_BACKLOG } from "../blockers.ts";
 import { LIMIT_ENDS, nextStart, paceParams, type PaceOptions } from "./pace.ts";
 import { whereOf } from "./selection.ts";
 import { BASELINE_COLUMNS, COLUMNS, type Handle, statement } from "./sqlite.ts";

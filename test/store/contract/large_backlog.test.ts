@@ -1,7 +1,7 @@
 /** A backlog that is too large to read whole still shows every reason for waiting. */
 import { expect, test } from "bun:test";
 import { dueText } from "../../../src/diagnostics/overview.ts";
-import { dueCount } from "../../../src/store/obstacles.ts";
+import { dueCount } from "../../../src/store/blockers.ts";
 import { HOLD } from "../../fixtures/store/changes.ts";
 import { forEachEngine } from "../../fixtures/store/engines.ts";
 import { FAILED, only, type World } from "../../fixtures/store/world.ts";

@@ -74,21 +74,21 @@ forEachEngine((open) => {
     expect(all[0]).toMatchObject({ count: 2, due: 0, ahead: 2, first: { seq: 60 } });
   });
 
-  test("the obstacles of a dispatch include those of the first of its key", async () => {
+  test("the blockers of a dispatch include those of the first of its key", async () => {
     await using world = await open();
     const deliver_to = "far".repeat(200);
     await attempt(world, [{ deliver_to, ordering_key: "k" }], FAILED, TOUCHY);
     await world.enterAll([{ ordering_key: "k" }, {}]);
     const held = await hold(world, { kind: "other" });
     const rows = await world.store.list({ selection: {}, limit: 1, oldestFirst: true, after: 1 });
-    expect(await world.store.obstacles(rows)).toMatchObject({
+    expect(await world.store.blockers(rows)).toMatchObject({
       holds: [held],
       firsts: [{ seq: 1, open_until: T0 + 60 }],
       destinations: [{ deliver_to, failing_since: T0, last_error: "exit 1" }],
       isBusy: false,
     });
     await world.claim();
-    expect(await world.store.obstacles([])).toMatchObject({ firsts: [], isBusy: true });
+    expect(await world.store.blockers([])).toMatchObject({ firsts: [], isBusy: true });
   });
 
   test("failing destinations and open circuits come oldest first", async () => {

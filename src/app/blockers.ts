@@ -19,7 +19,7 @@ const KEEPS: readonly Cause["is"][] = ["held", "moving", "key", "no command", "n
 const KEEPS_FOR_SCRIPTS: readonly Cause["is"][] = ["held", "moving", "key"];
 
 /** Returns each reason once, with the messages that it delays. */
-export async function obstacleNotes(
+export async function blockerNotes(
   ids: readonly Pick<MessageId, "store" | "ref" | "naming">[],
   context: Context,
   isForPerson: boolean,

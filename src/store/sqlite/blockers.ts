@@ -1,5 +1,5 @@
 /**
- * Finds out why messages wait: groups them by reason, and reads the obstacles. `causeOf` in
+ * Finds out why messages wait: groups them by reason, and reads the blockers. `causeOf` in
  * diagnostics/explain.ts has the same order of reasons, and a test compares the two.
  */
 import { type Explainable, PACED_S, type Situation } from "../../diagnostics/explain.ts";
@@ -17,8 +17,8 @@ import {
   THROTTLED,
   withFirsts,
   withOpenCircuit,
-} from "../obstacles.ts";
-import type { GroupOptions, Obstacles, WaitingGroup } from "../view.ts";
+} from "../blockers.ts";
+import type { GroupOptions, Blockers, WaitingGroup } from "../view.ts";
 import { OURS } from "./claim.ts";
 import { holds } from "./holds.ts";
 import { LIMITED_UNTIL, situated } from "./read.ts";
@@ -42,7 +42,7 @@ const DIALECT: SampleDialect = {
 };
 
 /**
- * Adds the obstacles to each row. A row that is `ready` has no hold and no earlier message, so it
+ * Adds the blockers to each row. A row that is `ready` has no hold and no earlier message, so it
  * needs no look-up.
  */
 const placed = (rows: string): string => `SELECT o.*,
@@ -149,10 +149,10 @@ export function setBackS(db: Handle, now: number): number {
 }
 
 /**
- * Reads the obstacles of these rows.
+ * Reads the blockers of these rows.
  * @param now epoch seconds
  */
-export function obstacles(db: Handle, rows: readonly Explainable[], now: number): Obstacles {
+export function blockers(db: Handle, rows: readonly Explainable[], now: number): Blockers {
   const firsts = rowsOf(db, awaitedBy(rows), now);
   const destinations = withOpenCircuit([...rows, ...firsts]);
   return {
@@ -174,7 +174,7 @@ function rowsOf(db: Handle, seqs: readonly number[], now: number): Explainable[]
 }
 
 /** Reads these destinations, each with the last error of a message that still waits. */
-function failing(db: Handle, destinations: readonly string[]): Obstacles["destinations"] {
+function failing(db: Handle, destinations: readonly string[]): Blockers["destinations"] {
   // In a long queue, a failed message is at either end: it is backing off, or next in line.
   const limit =
     countPending(db) > EXACT_BACKLOG ? Math.ceil(ERRORS_READ / destinations.length) : -1;
@@ -182,7 +182,7 @@ function failing(db: Handle, destinations: readonly string[]): Obstacles["destin
     FROM main.dispatch_outbox o INDEXED BY dispatch_ready
     WHERE o.deliver_to = d.deliver_to AND o.${OURS} AND o.ready = 1
     ORDER BY o.next_attempt_at ${order} LIMIT $limit + 0`;
-  return statement<Obstacles["destinations"][number]>(
+  return statement<Blockers["destinations"][number]>(
     db,
     `SELECT d.deliver_to, d.failing_since, (
        SELECT last_error FROM (

@@ -63,7 +63,7 @@ async function open(path: string): Promise<Store> {
 }
 
 async function aroundOf(store: Store, rows: readonly Explainable[]): Promise<Around> {
-  const { holds, firsts, destinations } = await store.obstacles(rows);
+  const { holds, firsts, destinations } = await store.blockers(rows);
   const view = {
     now: NOW,
     zone: { utcOffsetS: () => 0 },

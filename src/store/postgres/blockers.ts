@@ -1,5 +1,5 @@
 /**
- * Finds out why messages wait: groups them by reason, and reads the obstacles. `causeOf` in
+ * Finds out why messages wait: groups them by reason, and reads the blockers. `causeOf` in
  * diagnostics/explain.ts has the same order of reasons.
  */
 import { type Explainable, PACED_S, type Situation } from "../../diagnostics/explain.ts";
@@ -17,8 +17,8 @@ import {
   THROTTLED,
   withFirsts,
   withOpenCircuit,
-} from "../obstacles.ts";
-import type { GroupOptions, Obstacles, WaitingGroup } from "../view.ts";
+} from "../blockers.ts";
+import type { GroupOptions, Blockers, WaitingGroup } from "../view.ts";
 import type { Queries } from "./queries.ts";
 import { holds, situated } from "./read.ts";
 import { countPending } from "./stats.ts";
@@ -54,7 +54,7 @@ async function isLarge(db: Queries): Promise<boolean> {
 }
 
 /**
- * Adds the obstacles to each unfinished row. The subqueries are look-ups whatever the statistics
+ * Adds the blockers to each unfinished row. The subqueries are look-ups whatever the statistics
  * say; a join could compare each row with each destination.
  */
 const PLACED = `SELECT seq, status, kind, to_key, ordering_key, holder, attempt, max_attempts,
@@ -159,7 +159,7 @@ export function setBackS(db: Queries): Promise<number> {
   );
 }
 
-export async function obstacles(db: Queries, rows: readonly Explainable[]): Promise<Obstacles> {
+export async function blockers(db: Queries, rows: readonly Explainable[]): Promise<Blockers> {
   const firsts = await rowsOf(db, awaitedBy(rows));
   const destinations = withOpenCircuit([...rows, ...firsts]);
   return {
@@ -186,7 +186,7 @@ async function rowsOf(db: Queries, seqs: readonly number[]): Promise<Explainable
 async function failing(
   db: Queries,
   destinations: readonly string[],
-): Promise<Obstacles["destinations"]> {
+): Promise<Blockers["destinations"]> {
   const rows = (await isLarge(db))
     ? `(SELECT * FROM outbox.dispatch_outbox
         WHERE status = 'pending' AND reason_code = 'dispatch.pending.retry_backoff'

@@ -38,7 +38,7 @@ import { commandOf, readChangeRequest, splitBySource } from "./change_request.ts
 import type { ChangeReport, Preview } from "./change_shapes.ts";
 import { notesOf, summaryOf } from "./preview.ts";
 
-/** Most dialogues are closed without a change, so the oldest plans make room. */
+/** Most dialogs are closed without a change, so the oldest plans make room. */
 export const MAX_PLANS = 100;
 
 /** What a plan does in one source. */

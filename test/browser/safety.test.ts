@@ -138,7 +138,7 @@ test("text from right to left is set apart from its neighbours", async () => {
 });
 
 test.each(["-x'; touch owned; '$(touch owned)", "a\u202e\u001b[2Jb"])(
-  "the copied command does in a shell what the dialogue says, for destination %#",
+  "the copied command does in a shell what the dialog says, for destination %#",
   async (to) => {
     await using shown = await scene(browser);
     const { home, tab, served } = shown;

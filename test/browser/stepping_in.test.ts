@@ -1,4 +1,4 @@
-/** Every verb goes through its dialogue, and changes what the dialogue has said. */
+/** Every verb goes through its dialog, and changes what the dialog has said. */
 import { expect, test } from "bun:test";
 import { addDead, browserOfFile, scene, seqsIn } from "./scene.ts";
 import { CANCEL, DEAD, LIST, PURGE, RETRY } from "./views.ts";
@@ -60,7 +60,7 @@ test("several messages are deleted only after their number is typed", async () =
   expect(home.rows().map(({ seq }) => seq)).toEqual([3, 4, 5]);
 });
 
-test("what dies while the dialogue is open is neither counted nor changed", async () => {
+test("what dies while the dialog is open is neither counted nor changed", async () => {
   await using shown = await scene(browser, DEAD);
   const { tab, home } = shown;
   await tab.ask(RETRY);

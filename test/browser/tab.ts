@@ -82,7 +82,7 @@ export class Tab implements AsyncDisposable {
     await this.loaded();
   }
 
-  /** Opens the dialogue of a button, and waits until it says what would change. */
+  /** Opens the dialog of a button, and waits until it says what would change. */
   async ask(label: RegExp): Promise<void> {
     await this.click(label);
     await this.shows("outbox ", "dialog[open]");

@@ -13,7 +13,7 @@ export interface View {
   readonly query?: string;
   /** The view shows the newest message of this kind. */
   readonly kind?: string;
-  /** The view shows the dialogue of this button. */
+  /** The view shows the dialog of this button. */
   readonly button?: RegExp;
 }
 

@@ -1,4 +1,4 @@
-/** The page changes what its dialogue showed, as the command does. */
+/** The page changes what its dialog showed, as the command does. */
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";

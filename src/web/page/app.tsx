@@ -1,7 +1,7 @@
 /** Chooses the view that the address names, and puts around it what all views share. */
 import { useLayoutEffect, useState } from "preact/hooks";
 import { type Place, placeOf } from "./address.ts";
-import { Dialogue, type Done } from "./dialogue.tsx";
+import { Dialog, type Done } from "./dialog.tsx";
 import { Header } from "./header.tsx";
 import { MessageView } from "./message/message.tsx";
 import { MessagesView } from "./messages/messages.tsx";
@@ -21,10 +21,10 @@ export function App() {
 
   useLayoutEffect(() => setDone(null), [search]);
 
-  const closeDialogue = (result: Done | null) => {
+  const closeDialog = (result: Done | null) => {
     setStep(null);
     setDone(result);
-    // The button that opened the dialogue may go away with its messages.
+    // The button that opened the dialog may go away with its messages.
     if (result !== null) focusContent();
   };
   const closeBanner = () => {
@@ -43,7 +43,7 @@ export function App() {
       <div role="status" class="report">
         {done && <DoneBanner done={done} onClose={closeBanner} />}
       </div>
-      {step && <Dialogue step={step} onClose={closeDialogue} />}
+      {step && <Dialog step={step} onClose={closeDialog} />}
     </Steering.Provider>
   );
 }

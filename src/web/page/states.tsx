@@ -1,5 +1,5 @@
 /** What the page says about itself: it lacks its token or its server, or it has made a change. */
-import type { Done } from "./dialogue.tsx";
+import type { Done } from "./dialog.tsx";
 import { Command } from "./parts/command.tsx";
 import { Lines } from "./parts/text.tsx";
 import { useTitle } from "./parts/view.tsx";

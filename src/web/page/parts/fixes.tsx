@@ -8,7 +8,7 @@ import { Stored } from "./text.tsx";
 
 export const Steering = createContext<{
   readonly isReadOnly: boolean;
-  /** Opens the dialogue. Null while the server is away. */
+  /** Opens the dialog. Null while the server is away. */
   readonly propose: ((step: Step) => void) | null;
 }>({ isReadOnly: true, propose: null });
 

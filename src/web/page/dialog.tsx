@@ -18,13 +18,13 @@ type Stage =
   | { readonly is: "asking" | "working"; readonly preview: Preview }
   | { readonly is: "failed"; readonly title: string; readonly says: readonly string[] };
 
-export function Dialogue({ step, onClose }: { step: Step; onClose: (done: Done | null) => void }) {
+export function Dialog({ step, onClose }: { step: Step; onClose: (done: Done | null) => void }) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [stage, setStage] = useState<Stage>({ is: "counting" });
 
   // The preview is asked for once, so that its number does not change while somebody reads it.
   useLayoutEffect(() => void previewOf(step).then(setStage), [step]);
-  // Whoever opens the dialogue with Enter and presses Enter again has changed nothing.
+  // Whoever opens the dialog with Enter and presses Enter again has changed nothing.
   useLayoutEffect(() => {
     if (dialog.current?.open === false) dialog.current.showModal();
     dialog.current?.querySelector<HTMLElement>("input, .buttons button")?.focus();

@@ -123,15 +123,15 @@ export class Transfer {
   private async step(): Promise<boolean> {
     const { route, actor } = this.options;
     if (this.page === null) {
-      this.page = await this.from.setAsideFor(route);
+      this.page = await this.from.movingTo(route);
       return false;
     }
     if (this.page.length > 0 && this.decided === null) {
-      this.decided = await this.into.takeIn(this.page, { ...this.options, dryRun: false });
+      this.decided = await this.into.importMove(this.page, { ...this.options, dryRun: false });
       return false;
     }
     if (this.decided !== null) {
-      for (const { seq, verdict } of await this.from.letGo(this.decided, { route, actor })) {
+      for (const { seq, verdict } of await this.from.finishMove(this.decided, { route, actor })) {
         if (verdict === "entered") this.moved += 1;
         else this.refused.set(seq, verdict === "ended" ? "wrong_status" : verdict);
       }
@@ -141,7 +141,7 @@ export class Transfer {
     }
     const [batch, ...others] = (this.batches ??= await this.plan());
     if (batch === undefined) return true;
-    const { refused } = await this.from.setAside(batch, this.options);
+    const { refused } = await this.from.beginMove(batch, this.options);
     for (const [seq, why] of refused) this.refused.set(seq, why);
     this.batches = others;
     this.page = null;
@@ -152,9 +152,9 @@ export class Transfer {
   private async pretend(): Promise<boolean> {
     const [batch, ...others] = (this.batches ??= await this.plan());
     if (batch === undefined) return true;
-    const { refused, moving } = await this.from.setAside(batch, this.options);
+    const { refused, moving } = await this.from.beginMove(batch, this.options);
     for (const [seq, why] of refused) this.refused.set(seq, why);
-    for (const { seq, verdict } of await this.into.takeIn(moving, this.options)) {
+    for (const { seq, verdict } of await this.into.importMove(moving, this.options)) {
       if (verdict === "entered") this.moved += 1;
       else this.refused.set(seq, verdict === "ended" ? "wrong_status" : verdict);
     }
@@ -218,17 +218,17 @@ export function sortOut(
   const staying = new Set<string>();
   for (const row of candidates) {
     const { seq, ordering_key: key } = row;
-    const isSetAside = row.moving_to === into;
+    const isMoving = row.moving_to === into;
     const waits = (): boolean =>
       key !== null && (staying.has(key) || isBehind(row, gone.get(key) ?? 0));
-    const why = isSetAside ? null : (againstMove(row, now) ?? (waits() ? "behind" : null));
+    const why = isMoving ? null : (againstMove(row, now) ?? (waits() ? "behind" : null));
     if (why !== null) {
       refused.set(seq, why);
       if (key !== null && why !== "wrong_status") staying.add(key);
       continue;
     }
     if (key !== null) gone.set(key, seq);
-    if (!isSetAside) leaving.push(row);
+    if (!isMoving) leaving.push(row);
   }
   return { leaving, refused };
 }

@@ -31,7 +31,7 @@ test("a move that is killed between any steps loses nothing, repeats nothing, an
   using there = new Database(shop, { readwrite: true, create: false });
   for (const db of [here, there]) db.run("PRAGMA busy_timeout = 10000");
   const counted = (db: Database, sql: string): number => db.query(sql).all().length;
-  const setAside = (): number => counted(here, "SELECT 1 FROM dispatch_moving");
+  const beginMove = (): number => counted(here, "SELECT 1 FROM dispatch_moving");
   const entered = (): number => counted(there, "SELECT 1 FROM admin_events");
 
   for (const [round, cut] of CUTS.entries()) {
@@ -44,7 +44,7 @@ test("a move that is killed between any steps loses nothing, repeats nothing, an
     const before = entered();
     there.run("BEGIN IMMEDIATE");
     const move = place.background(...MOVE, "--all");
-    await until(() => setAside() > 0);
+    await until(() => beginMove() > 0);
     if (cut === "entered") {
       here.run("BEGIN IMMEDIATE");
       there.run("ROLLBACK");
@@ -53,7 +53,7 @@ test("a move that is killed between any steps loses nothing, repeats nothing, an
     move.kill("SIGKILL");
     await move.exited;
     (cut === "entered" ? here : there).run("ROLLBACK");
-    expect(setAside()).toBeGreaterThan(0);
+    expect(beginMove()).toBeGreaterThan(0);
     await place.run(MOVE, { stdout: /^[1-9]\d* messages? moved to shop\n$/ });
   }
   await place.here(["resume", "--all"], { stdout: /./ });

@@ -45,7 +45,7 @@ between("a key stays whole if its first dispatch is being claimed", async (here,
 between("what is being set aside is neither claimed nor cancelled", async (here, there) => {
   await here.enterAll([KEYED, {}]);
   const mover = await uncommitted(here);
-  await mover.store.setAside([1, 2], moveOptions(here, there));
+  await mover.store.beginMove([1, 2], moveOptions(here, there));
   expect(await claimed(here)).toEqual([4]);
   expect((await mover.commitDuring(here.store.cancel(FIRST, BY))).outcome).toBe("moving");
   expect(await claimed(here)).toEqual([]);
@@ -54,21 +54,21 @@ between("what is being set aside is neither claimed nor cancelled", async (here,
 between("two moves at once share one hold", async (here, there) => {
   await here.enter();
   const other = await uncommitted(here);
-  await other.store.setAside([1, 2], moveOptions(here, there));
-  await other.commitDuring(here.store.setAside([3], moveOptions(here, there)));
+  await other.store.beginMove([1, 2], moveOptions(here, there));
+  await other.commitDuring(here.store.beginMove([3], moveOptions(here, there)));
   expect(await here.store.holds()).toHaveLength(1);
 });
 
 between("two moves at once get one verdict, and one of them lets go", async (here, there) => {
   const { seq } = await here.enter();
   const options = moveOptions(here, there);
-  await here.store.setAside([seq], options);
-  const page = await here.store.setAsideFor(options.route);
+  await here.store.beginMove([seq], options);
+  const page = await here.store.movingTo(options.route);
   const [entering, leaving] = [await uncommitted(there), await uncommitted(here)];
-  const decided = await entering.store.takeIn(page, options);
-  expect(await entering.commitDuring(there.store.takeIn(page, options))).toEqual(decided);
-  expect(await leaving.store.letGo(decided, options)).toMatchObject([{ verdict: "entered" }]);
-  expect(await leaving.commitDuring(here.store.letGo(decided, options))).toEqual([]);
+  const decided = await entering.store.importMove(page, options);
+  expect(await entering.commitDuring(there.store.importMove(page, options))).toEqual(decided);
+  expect(await leaving.store.finishMove(decided, options)).toMatchObject([{ verdict: "entered" }]);
+  expect(await leaving.commitDuring(here.store.finishMove(decided, options))).toEqual([]);
 });
 
 between("a move lines up behind a program that is adding to the key", async (here, there) => {
@@ -143,7 +143,7 @@ between("the same path on another machine gets nothing, and move says why", asyn
   await place.enqueue({});
   place.settings({ database: here.path, sources: { there: place.database } });
   const options = moveOptions(here, { path: place.database, store: here.store }, "elsewhere");
-  await here.store.setAside([1, 2], options);
+  await here.store.beginMove([1, 2], options);
   await place.here(["move", "--into", "there", "--db", here.path], {
     code: 1,
     stdout: /^0 messages moved to there\n$/,

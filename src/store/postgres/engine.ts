@@ -40,7 +40,7 @@ import {
 } from "../operations.ts";
 import { ack, cancel, ChangeByFilter, hold, purge, resume, retry, targetOf } from "./change.ts";
 import type { Decided } from "../move.ts";
-import { bySeqs, foresee, letGo, movable, setAside, setAsideFor, takeIn } from "./move.ts";
+import { bySeqs, foresee, finishMove, movable, beginMove, movingTo, importMove } from "./move.ts";
 
 /** Creates the store for a client whose database has the current schema. */
 export function createStore(client: Client, deps: StoreDeps): Store {
@@ -206,23 +206,25 @@ function forMoves(client: Client, { entropy }: StoreDeps): ForMoves {
       await db.run(`SELECT outbox.lock_moves()`);
       return body(db);
     });
-  /** What `letGo` carried out, until its commit is answered. */
+  /** What `finishMove` carried out, until its commit is answered. */
   let inDoubt: readonly Decided[] = [];
   return {
     movable: (which) => movable(client, which),
-    setAside: (seqs, options) =>
+    beginMove: (seqs, options) =>
       (options.dryRun ? read : write)(async (db) => {
-        const refused = await setAside(db, seqs, options, entropy);
+        const refused = await beginMove(db, seqs, options, entropy);
         const leaving = seqs.filter((seq) => !refused.has(seq));
         return { refused, moving: options.dryRun ? await bySeqs(db, leaving) : [] };
       }),
-    setAsideFor: (route) => read((db) => setAsideFor(db, route)),
-    takeIn: (moving, options) =>
+    movingTo: (route) => read((db) => movingTo(db, route)),
+    importMove: (moving, options) =>
       options.dryRun
         ? read((db) => foresee(db, moving, options.route))
-        : write((db) => takeIn(db, moving, options)),
-    letGo: async (decided, options) => {
-      const own = await write(async (db) => (inDoubt = await letGo(db, decided, options, inDoubt)));
+        : write((db) => importMove(db, moving, options)),
+    finishMove: async (decided, options) => {
+      const own = await write(
+        async (db) => (inDoubt = await finishMove(db, decided, options, inDoubt)),
+      );
       inDoubt = [];
       return own;
     },

@@ -47,7 +47,7 @@ export function movable(db: Queries, which: readonly number[] | Selection): Prom
 }
 
 /** Sets dispatches aside, and returns why others stay. A dry run writes nothing. */
-export async function setAside(
+export async function beginMove(
   db: Queries,
   seqs: readonly number[],
   { route, actor, dryRun }: MoveOptions,
@@ -124,7 +124,7 @@ async function beginHold(
 }
 
 /** The first dispatches that are set aside for the route, as many as fit in one transaction. */
-export async function setAsideFor(db: Queries, route: TransferRoute): Promise<Moving[]> {
+export async function movingTo(db: Queries, route: TransferRoute): Promise<Moving[]> {
   const found = await db.all<Keyed & { bytes: number }>(
     `SELECT seq, ordering_key, octet_length(payload) AS bytes FROM outbox.dispatch_outbox
      WHERE moving_hold = ${HOLD_OF_ROUTE} ORDER BY seq LIMIT ${AT_ONCE.rows}`,
@@ -160,7 +160,7 @@ export async function bySeqs(db: Queries, seqs: readonly number[]): Promise<Movi
  * stays set aside, because the other database has to learn of that first.
  * @param inDoubt the decisions of a commit that got no answer. They count if it went through.
  */
-export async function letGo(
+export async function finishMove(
   db: Queries,
   decided: readonly Decided[],
   { route, actor }: Pick<MoveOptions, "route" | "actor">,
@@ -203,7 +203,7 @@ async function release(db: Queries, seqs: readonly number[]): Promise<void> {
 // The target database
 
 /** Enters dispatches of another database, in their order, and records a verdict for each token. */
-export async function takeIn(
+export async function importMove(
   db: Queries,
   moving: readonly Moving[],
   { route, actor }: MoveOptions,
@@ -211,10 +211,10 @@ export async function takeIn(
   const keys = moving.flatMap(({ row }) => row.ordering_key ?? []);
   await db.run(`SELECT outbox.lock_keys($keys::text[])`, { keys });
   const earlier = await earlierVerdicts(db, moving);
-  const setAside = [...(await twinsOf(db, moving)).values()].filter(
+  const beginMove = [...(await twinsOf(db, moving)).values()].filter(
     ({ moving_to }) => moving_to === route.from,
   );
-  const by = { actor, now: await lockDispatches(db, seqsOf(setAside)) };
+  const by = { actor, now: await lockDispatches(db, seqsOf(beginMove)) };
   const twins = await twinsOf(db, moving);
   const admit = ({ row }: Moving): Verdict =>
     row.status === "pending" ? verdictOn(row, twins.get(row.id) ?? null, route) : "ended";
@@ -240,7 +240,7 @@ export async function takeIn(
   return decided;
 }
 
-/** Returns the verdicts that `takeIn` would give, for a dry run. It writes nothing. */
+/** Returns the verdicts that `importMove` would give, for a dry run. It writes nothing. */
 export async function foresee(
   db: Queries,
   moving: readonly Moving[],

@@ -42,12 +42,12 @@ import {
   bySeqs,
   earlierPaths,
   foresee,
-  letGo,
+  finishMove,
   movable,
   redirect,
-  setAside,
-  setAsideFor,
-  takeIn,
+  beginMove,
+  movingTo,
+  importMove,
 } from "./move.ts";
 
 /**
@@ -300,10 +300,10 @@ function forMoves(
 ): ForMoves {
   return {
     movable: (which) => read(() => movable(db, which)),
-    setAside: (seqs, options) =>
+    beginMove: (seqs, options) =>
       options.dryRun
         ? read(() => {
-            const refused = setAside(db, seqs, options, clock.now(), entropy);
+            const refused = beginMove(db, seqs, options, clock.now(), entropy);
             return {
               refused,
               moving: bySeqs(
@@ -314,10 +314,10 @@ function forMoves(
             };
           })
         : change(() => ({
-            refused: setAside(db, seqs, options, clock.now(), entropy),
+            refused: beginMove(db, seqs, options, clock.now(), entropy),
             moving: [],
           })),
-    setAsideFor: async (route) => {
+    movingTo: async (route) => {
       const earlier = await read(() => earlierPaths(db, route));
       if (earlier.length > 0) {
         const { isThere } = await import("./file/file.ts");
@@ -328,16 +328,16 @@ function forMoves(
         if (there !== undefined) throw ambiguous(there, route);
         await write(() => redirect(db, earlier, route));
       }
-      return read(() => setAsideFor(db, route.into, clock.now()));
+      return read(() => movingTo(db, route.into, clock.now()));
     },
-    takeIn: (moving, options) =>
+    importMove: (moving, options) =>
       options.dryRun
         ? read(() => foresee(db, moving, options.route))
-        : write(() => takeIn(db, moving, options, clock.now())),
-    letGo: (decided, options) =>
+        : write(() => importMove(db, moving, options, clock.now())),
+    finishMove: (decided, options) =>
       write(() => {
         if (decided.length > 0) cleanup.deleting();
-        return letGo(db, decided, options, clock.now());
+        return finishMove(db, decided, options, clock.now());
       }),
   };
 }

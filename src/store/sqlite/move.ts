@@ -58,7 +58,7 @@ export function movable(
  * @param seqs in their order, with all dispatches of an ordering key that are to move
  * @returns why a dispatch stays, by its number
  */
-export function setAside(
+export function beginMove(
   db: Handle,
   seqs: readonly number[],
   { route, actor, dryRun }: Pick<MoveOptions, "route" | "actor" | "dryRun">,
@@ -171,7 +171,7 @@ export function redirect(db: Handle, paths: readonly string[], { into }: Transfe
 }
 
 /** The first dispatches that are set aside for this database, as many as fit in one transaction. */
-export function setAsideFor(db: Handle, into: string, now: number): Moving[] {
+export function movingTo(db: Handle, into: string, now: number): Moving[] {
   const found = statement<{ seq: number; bytes: number }>(
     db,
     `SELECT m.seq, octet_length(o.payload) AS bytes
@@ -219,7 +219,7 @@ export function bySeqs(db: Handle, seqs: readonly number[], now: number): Moving
  * database has to learn of that first.
  * @returns the dispatches that this call handled; another process may have handled the others
  */
-export function letGo(
+export function finishMove(
   db: Handle,
   decided: readonly Decided[],
   { route, actor }: Pick<MoveOptions, "route" | "actor">,
@@ -264,7 +264,7 @@ function endEmptyHolds(db: Handle): void {
  * never changes. A second call with that token returns it, even if the dispatch was delivered and
  * deleted since.
  */
-export function takeIn(
+export function importMove(
   db: Handle,
   moving: readonly Moving[],
   { route, actor }: Pick<MoveOptions, "route" | "actor">,
@@ -280,7 +280,7 @@ export function takeIn(
   return decided;
 }
 
-/** Returns the verdicts that `takeIn` would give, for a dry run. It writes nothing. */
+/** Returns the verdicts that `importMove` would give, for a dry run. It writes nothing. */
 export function foresee(db: Handle, moving: readonly Moving[], route: TransferRoute): Decided[] {
   return decideInTurn(moving, earlierVerdicts(db, moving), ({ row }) =>
     verdictOn(row, twinOf(db, row), route),

@@ -138,7 +138,7 @@ forEachEngine((open) => {
     await fill(world);
     const route = { from: "here", into: "there", name: "there" };
     await world.enter({ expires_at: world.now + 1 });
-    await world.store.setAside([17, 18], { ...OPERATOR, route, which: [17, 18] });
+    await world.store.beginMove([17, 18], { ...OPERATOR, route, which: [17, 18] });
     await world.pass(1);
     const searcher = await world.store.searcher(SHORT);
     const retry = { verb: "retry", gapS: 0, expiresInS: null } as const;
@@ -182,7 +182,7 @@ forEachEngine((open) => {
     for (const selection of SELECTIONS.slice(1)) expect(await unreadOf(selection)).toBe(0);
     await world.enter();
     const route = { from: "here", into: "there", name: "there" };
-    await world.store.setAside([18], { ...OPERATOR, route, which: [18] });
+    await world.store.beginMove([18], { ...OPERATOR, route, which: [18] });
     expect(await unreadOf({ status: STATUSES })).toBe(0);
   });
 

@@ -37,7 +37,7 @@ async function killDuringDelivery(home: Workstation): Promise<void> {
   await until(() => existsSync(home.file("log")));
   runner.kill("SIGKILL");
   await runner.exited;
-  home.letGo();
+  home.release();
 }
 
 /** The disk exists only for this shell and what it starts. */

@@ -45,7 +45,7 @@ describe("run --once at a terminal says", () => {
     const stderr =
       /^Nothing delivered\..* due in \d+s\.\n1 message .*runner exited.*\n.*retry 1 --force\n.*cancel 1 --force\n$/;
     await place.here(ONCE, { stderr }, AT_TERMINAL);
-    place.letGo();
+    place.release();
   });
 
   test.concurrent("what was sent, and each death with the command's own words", async () => {

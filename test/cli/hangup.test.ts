@@ -34,7 +34,7 @@ describe("a terminal that is closed", () => {
     // The system sends SIGHUP once, and the shell that started the program sends it again.
     child.kill("SIGHUP");
     await taken(child.pid);
-    place.letGo();
+    place.release();
     expect(await child.exited).toBe(0);
     const [first, ...others] = place.rows();
     expect(first).toMatchObject({ status: "delivered", attempt: 1 });
@@ -51,10 +51,10 @@ describe("a terminal that is closed", () => {
     });
     await until(isRunning(place));
     terminal.terminal?.close();
-    place.letGo();
+    place.release();
     await until(() => place.row(1).status === "delivered");
     await place.enqueue({});
-    place.letGo();
+    place.release();
     await until(() => place.row(2).status === "delivered");
     terminal.kill("SIGTERM");
     expect(await terminal.exited).toBe(0);
@@ -73,7 +73,7 @@ test("under nohup the command of inbox run lives on too", async () => {
   await until(isRunning(place));
   child.terminal?.close();
   process.kill(-child.pid, "SIGHUP"); // a shell does that to its jobs when it ends
-  place.letGo();
+  place.release();
   expect(await child.exited).toBe(0);
   expect(place.lines("done")).toHaveLength(1);
 });
@@ -104,7 +104,7 @@ describe("SIGHUP", () => {
     const child = place.background(...args);
     await until(isRunning(place));
     child.kill("SIGHUP");
-    place.letGo();
+    place.release();
     expect(await child.exited).toBe(0);
     expect(place.row(1)).toMatchObject({ status: "delivered", attempt: 1 });
   });

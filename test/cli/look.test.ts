@@ -279,7 +279,7 @@ test("ls and show tell a runner that is stopped from one that was killed", async
   runner.kill("SIGKILL");
   await runner.exited;
   for (const text of await next()) expect(text).toContain("runner exited");
-  place.letGo();
+  place.release();
 });
 
 test("ls and show tell of order, and of holds with their note", async () => {

@@ -432,7 +432,7 @@ describe("run", () => {
     await until(() => existsSync(place.file("log")));
     runner.kill("SIGTERM");
     await taken(runner.pid);
-    place.letGo();
+    place.release();
     expect(await runner.exited).toBe(0);
     expect(place.rows().map(({ status, attempt }) => [status, attempt])).toEqual([
       ["delivered", 1],
@@ -503,7 +503,7 @@ describe("run", () => {
     await until(() => existsSync(place.file("log")));
     runner.kill("SIGTERM");
     await taken(runner.pid);
-    place.letGo();
+    place.release();
     expect(await runner.exited).toBe(0);
     expect(runner.said()).toBe("");
     expect(place.rows().map(({ status, attempt }) => [status, attempt])).toEqual([
@@ -547,7 +547,7 @@ describe("run", () => {
       const runner = place.background("run");
       await until(() => existsSync(place.file("log")));
       place.sql("UPDATE dispatch_schema SET version = version + 1");
-      place.letGo();
+      place.release();
       expect(await runner.exited).toBe(75);
       expect(place.rows().map(({ status, attempt }) => [status, attempt])).toEqual([
         ["delivered", 1],

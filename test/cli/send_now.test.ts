@@ -91,7 +91,7 @@ test.concurrent("one whose command runs is on its way, exit 0", async () => {
     stdout: "0 messages requeued\n",
     stderr: /lease .* in \d.*: outbox retry 1 --force\n$/,
   });
-  place.letGo();
+  place.release();
   expect(await runner.exited).toBe(0);
   expect(place.row(1).status).toBe("delivered");
 });

@@ -205,7 +205,8 @@ async function meet(
 
 describe("a run whose file changes", () => {
   /**
-   * Waits for `letGo()`. Then it works like a consumer that takes everything from its environment.
+   * Waits for `release()`. Then it works like a consumer that takes everything from its
+   * environment.
    */
   const WORKS = sh(`echo $OUTBOX_ID >> "$HOME/began"; read -r _ < "$HOME/go"
     outbox inbox run -- true && outbox ack && outbox enqueue --kind reply --to me`);
@@ -223,7 +224,7 @@ describe("a run whose file changes", () => {
       await place.enqueue({ ack_required: true });
       await until(() => place.lines("began").length === at + 1);
       spoil(file);
-      place.letGo();
+      place.release();
       await until(() => place.rows().filter(({ status }) => status === "acked").length === at + 1);
       rmSync(file, { recursive: true });
       chmodSync(dirname(file), 0o700);
@@ -310,7 +311,7 @@ describe("a run whose file changes", () => {
     await until(() => place.lines("began").length === 1);
     place.settings({ ...refusing, database: second });
     await until(() => runner.said().includes(second));
-    place.letGo();
+    place.release();
     await until(() => runner.said().includes(`removed: ${first}`));
     expect(runner.said()).toMatch(/dead-lettered.*outbox show 1 --db \S+\/1\.db\n/);
     runner.kill("SIGTERM");

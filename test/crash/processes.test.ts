@@ -32,7 +32,7 @@ test.concurrent(
     const lock = new Database(place.database);
     lock.run("PRAGMA busy_timeout = 10000");
     lock.run("BEGIN IMMEDIATE");
-    place.letGo();
+    place.release();
     // The lock is the point: longer than the runner waits for a lock in one go.
     await hostClock.sleep(3_000);
     expect(runner.hasExited()).toBeFalse();

@@ -20,7 +20,7 @@ test("a runner with one slot goes on beside a locked row, and writes its outcome
   await until(() => host.lines("sent").length === 1);
   await using person = new Session(server.address);
   await person.run(`BEGIN; ${LOCK_FIRST}`);
-  host.letGo();
+  host.release();
   await until(() => runner.said().includes("2 (ping to seat-1) delivered"));
   expect(runner.said()).toContain("an open transaction has locked a message");
   await person.run("ROLLBACK");

@@ -76,7 +76,7 @@ export interface ClaimLimits {
   /** The lease for all other kinds. Null means that they are not claimed. */
   readonly fallbackLeaseS: number | null;
   /** `seq` of dispatches to leave out: this runner is sending them, or has sent them already. */
-  readonly inHand: readonly number[];
+  readonly inFlight: readonly number[];
 }
 
 export interface SettledAndClaimed {

@@ -109,7 +109,7 @@ test("stored markup stays text in every view", async () => {
     { name: "list", query: `${LIST}&status=pending`, texts: [kind, deliver_to, "gnp.exe"] },
     { name: "address", query: `${LIST}&to=<marquee>%E2%80%AE`, texts: ["<marquee>"] },
     { name: "message", kind, texts: [kind, deliver_to, ordering_key, dedup_key, ...inside] },
-    { name: "dialogue", kind, button: CANCEL, texts: [deliver_to] },
+    { name: "dialog", kind, button: CANCEL, texts: [deliver_to] },
   ];
   for (const view of views) {
     await using tab = await openView(browser, { home, served }, view);

@@ -113,7 +113,7 @@ const nameOf = ({ is, named }: { readonly is: string; readonly named: string }):
 test.each([1, 2, 3, 4, 5, 6, 7, 8])(
   "all are counted under the same reasons, seed %d",
   async (seed) => {
-    const directory = mkdtempSync(join(tmpdir(), "outbox-obstacles-"));
+    const directory = mkdtempSync(join(tmpdir(), "outbox-blockers-"));
     const path = join(directory, "o.db");
     try {
       await crowd(path, seed);

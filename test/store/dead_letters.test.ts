@@ -25,7 +25,7 @@ function world() {
     const { taken } = await store.settleAndClaim({
       ...options,
       settle: [],
-      claim: { ...claim, inHand: [] },
+      claim: { ...claim, inFlight: [] },
     });
     const settle = taken.map((each) => ({ claim: each, outcome, policy: POLICY }));
     await store.settleAndClaim({ ...options, settle, claim: null });

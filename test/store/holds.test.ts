@@ -105,7 +105,7 @@ describe("a hold", () => {
         fallbackLeaseS: 15,
         kinds: new Map(),
         perDestination: 64,
-        inHand: [],
+        inFlight: [],
       },
     };
     expect(await store.nextInMs()).toBe(60_000);

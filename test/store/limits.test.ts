@@ -19,7 +19,7 @@ test("a free slot goes to a stale claim that an end in the same transaction lets
     fallbackLeaseS: 15,
     kinds: new Map(),
     perDestination: 4,
-    inHand: [],
+    inFlight: [],
   };
   const options = {
     holder: "desk 1 1",

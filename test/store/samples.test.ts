@@ -39,7 +39,7 @@ function world() {
         fallbackLeaseS: 15,
         kinds: new Map(),
         perDestination: 100,
-        inHand: [],
+        inFlight: [],
       },
     };
     // The backoff is so long that failed messages are never due again.
@@ -61,7 +61,7 @@ function world() {
       ...base,
       holder: "desk 1 1",
       settle: [],
-      claim: { atMost: 0, fallbackLeaseS: 15, kinds: new Map(), perDestination: 1, inHand: [] },
+      claim: { atMost: 0, fallbackLeaseS: 15, kinds: new Map(), perDestination: 1, inFlight: [] },
     });
   }
   return { db, clock, store: runners[0], runners, send, expire };
@@ -158,7 +158,7 @@ describe("the last hour, day and week", () => {
         renew: [],
         circuit: { failures: 0, cooldownS: 60 },
         dueBy: null,
-        claim: { ...claim, inHand: [] },
+        claim: { ...claim, inFlight: [] },
       });
       await store.cancel({ seq: 7 }, { actor: "anna", dryRun: false });
       await store.enqueue([

@@ -249,14 +249,14 @@ describe("the claim", () => {
     expect(take(db, T0, { dueBy: T0 + 99 })).toBeNull();
   });
 
-  test("takes no row that its runner has in hand, whatever its lease", () => {
+  test("takes no row that its runner has in flight, whatever its lease", () => {
     const db = memory();
     enter(db, { max_attempts: 1 });
     enter(db, { not_before: T0 + 20 });
     claimed(db, T0);
-    expect(take(db, T0 + 60, { inHand: [1, 99] })?.seq).toBe(2);
-    expect(take(db, T0 + 60, { inHand: [1, 2] })).toBeNull();
-    expect(take(db, T0 + 60, { inHand: [2] })).toMatchObject({ seq: 1, status: "dead_letter" });
+    expect(take(db, T0 + 60, { inFlight: [1, 99] })?.seq).toBe(2);
+    expect(take(db, T0 + 60, { inFlight: [1, 2] })).toBeNull();
+    expect(take(db, T0 + 60, { inFlight: [2] })).toMatchObject({ seq: 1, status: "dead_letter" });
   });
 
   test("takes no row with an outcome of its own", () => {

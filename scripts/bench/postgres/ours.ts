@@ -48,17 +48,17 @@ export class Ours implements Queue, AsyncDisposable {
   /** Adds messages, which is not timed. Then claims and settles as many. */
   async drain(count: number): Promise<number> {
     await this.store.enqueue(Array.from({ length: count + BATCH }, (_, at) => message(at)));
-    let inHand = await this.turn([]);
+    let inFlight = await this.turn([]);
     const began = performance.now();
     let done = 0;
     while (done < count) {
-      if (inHand.length === 0) throw new Error(`only ${done} of ${count} messages were claimed`);
-      done += inHand.length;
-      inHand = await this.turn(inHand);
+      if (inFlight.length === 0) throw new Error(`only ${done} of ${count} messages were claimed`);
+      done += inFlight.length;
+      inFlight = await this.turn(inFlight);
     }
     const rate = perSecond(done, began);
     await this.store.settleAndClaim(
-      passOptions({ settle: inHand.map((each) => settlement(each)) }),
+      passOptions({ settle: inFlight.map((each) => settlement(each)) }),
     );
     return rate;
   }
@@ -74,7 +74,7 @@ export class Ours implements Queue, AsyncDisposable {
           perDestination: 4,
           kinds: this.kinds,
           fallbackLeaseS: HOUR_S,
-          inHand: [],
+          inFlight: [],
         },
       }),
     );

@@ -28,7 +28,7 @@ export function claimOptions(
       pace_s: claimGapS(claim.paceS ?? 0),
       leases: Object.fromEntries(claim.kinds),
       fallback_s: claim.fallbackLeaseS,
-      in_hand: claim.inHand,
+      in_hand: claim.inFlight,
       for_handlers: claim.forHandlers === true,
       ...laneOptions(claim),
     }),

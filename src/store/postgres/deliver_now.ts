@@ -23,7 +23,7 @@ export async function enqueueClaimed(
   if (!isStored) await checkDedupSupport(db, [request]);
   const entering = isStored ? null : jsonOf(toEnter(request, entropy));
   const seed = newSeed(entropy);
-  const one = { ...limits, atMost: 1, kinds: new Map(), fallbackLeaseS: leaseS, inHand: [] };
+  const one = { ...limits, atMost: 1, kinds: new Map(), fallbackLeaseS: leaseS, inFlight: [] };
   const options = jsonOf(claimOptions({ holder, circuit, dueBy: null, claim: one }, seed));
   const reply = isStored
     ? claimStored(db, request, options)

@@ -41,7 +41,7 @@ async function play(
   let settle: readonly Settlement[] = [];
   for (;;) {
     const atMost = AT_MOST + 1 - moved.length;
-    const claim = atMost > 0 ? { ...withoutPaces(options), atMost, inHand: moved } : null;
+    const claim = atMost > 0 ? { ...withoutPaces(options), atMost, inFlight: moved } : null;
     const { taken } = await claimant.settleAndClaim({ ...pass, settle, claim });
     if (claim === null || (taken.length === 0 && !claimant.hasMore)) return moved;
     moved.push(...taken.map(({ seq }) => seq));
@@ -93,7 +93,7 @@ function moves(db: Queries, results: readonly Result[]): Promise<DryMove[]> {
 
 /** Counts what stays, by cause. It asks once for each group that must share its cause. */
 async function left(db: Queries, options: DryRunOptions, dueBy: number): Promise<readonly Left[]> {
-  const claim = { ...withoutPaces(options), atMost: 1, inHand: [] };
+  const claim = { ...withoutPaces(options), atMost: 1, inFlight: [] };
   const asked = claimOptions({ holder: HOLDER, circuit: options.circuit, dueBy, claim }, "");
   return db.all(
     `WITH open AS (

@@ -45,7 +45,7 @@ export interface ClaimNextOptions extends Pick<ClaimLimits, "routeLimits" | "ski
   /** Whether the settings have circuits. */
   readonly circuits: boolean;
   /** The `seq` of dispatches that this runner is handling. It never claims them again. */
-  readonly inHand: readonly number[];
+  readonly inFlight: readonly number[];
   /** The time of `now` on the machine's own clock. The end of a lease is stored for both clocks. */
   readonly machine: MachineTime | null;
 }
@@ -72,7 +72,7 @@ const ROUTED = `CASE
   WHEN $kinds IS NULL THEN $fallback IS NOT NULL
   ELSE o.kind IN (SELECT k.key FROM json_each($kinds) k WHERE k.value IS NOT NULL)
     OR ($fallback IS NOT NULL AND o.kind NOT IN (SELECT k.key FROM json_each($kinds) k)) END`;
-const NOT_IN_HAND = `($in_hand IS NULL OR o.seq NOT IN (SELECT value FROM json_each($in_hand)))`;
+const NOT_IN_FLIGHT = `($in_flight IS NULL OR o.seq NOT IN (SELECT value FROM json_each($in_flight)))`;
 /** Its circuit is closed, or the cooldown is over. */
 const LET_THROUGH = `(d.open_until IS NULL OR $circuits = 0 OR d.open_until <= $due_by)`;
 /** Its receiver has not asked for a pause, or the pause is over. */
@@ -129,7 +129,7 @@ function params(options: Omit<ClaimNextOptions, keyof GateOptions>): Params {
     fallback: options.fallbackLeaseS,
     // Null instead of an empty list: reading an empty list costs 2 µs for each claim.
     kinds: options.kinds.size === 0 ? null : JSON.stringify(Object.fromEntries(options.kinds)),
-    in_hand: options.inHand.length === 0 ? null : JSON.stringify(options.inHand),
+    in_flight: options.inFlight.length === 0 ? null : JSON.stringify(options.inFlight),
   };
 }
 
@@ -193,12 +193,12 @@ export function endNext(db: Handle, options: ClaimNextOptions): Dispatch | null 
          SELECT seq FROM (
            SELECT o.seq FROM main.dispatch_outbox o INDEXED BY dispatch_expiry
            WHERE o.${OURS} AND o.expires_at IS NOT NULL AND o.expires_at <= $now
-             AND ${DUE} AND ${NOT_IN_HAND}
+             AND ${DUE} AND ${NOT_IN_FLIGHT}
            ORDER BY o.expires_at LIMIT 1)
          UNION ALL
          SELECT seq FROM (
            SELECT o.seq FROM main.dispatch_outbox o INDEXED BY dispatch_spent
-           WHERE o.${OURS} AND o.attempt >= o.max_attempts AND ${DUE} AND ${NOT_IN_HAND}
+           WHERE o.${OURS} AND o.attempt >= o.max_attempts AND ${DUE} AND ${NOT_IN_FLIGHT}
            ORDER BY o.next_attempt_at LIMIT 1))
        LIMIT 1)
      RETURNING ${COLUMNS}`,
@@ -247,14 +247,14 @@ export function claimNext(db: Handle, options: ClaimNextOptions, token: string):
 /** The due rows of destination `d` that meet the conditions of a claim, except `LASTS`. */
 export const DUE_ROWS: string = `main.dispatch_outbox o INDEXED BY dispatch_ready
   WHERE o.deliver_to = d.deliver_to AND o.${OURS} AND o.ready = 1 AND ${DUE}
-    AND ${ROUTED} AND ${ITS_TURN} AND ${ALONE} AND ${NOT_IN_HAND}
+    AND ${ROUTED} AND ${ITS_TURN} AND ${ALONE} AND ${NOT_IN_FLIGHT}
   ORDER BY o.next_attempt_at, o.seq`;
 const FIRST = `(SELECT o.seq FROM ${DUE_ROWS} LIMIT 1)`;
 
 /** The same among the rows of kind `k.value`, which has a route. */
 export const FIRST_OF_KIND: string = `(SELECT o.seq ${READY_BY_KIND}
     AND o.kind = k.value AND o.deliver_to = d.deliver_to
-    AND ${DUE} AND ${NOT_IN_HAND} AND ${ALONE} AND ${ITS_TURN}
+    AND ${DUE} AND ${NOT_IN_FLIGHT} AND ${ALONE} AND ${ITS_TURN}
   ORDER BY o.next_attempt_at, o.seq LIMIT 1)`;
 
 /** The distinct values of `flight`, in order. */
@@ -335,7 +335,7 @@ export function claimThis(
        SELECT o.seq FROM main.dispatch_outbox o
        CROSS JOIN main.dispatch_destinations d ON d.deliver_to = o.deliver_to
        WHERE o.seq = +$seq AND o.${OURS} AND ${DUE} AND ${LASTS} AND ${ROUTED} AND ${ITS_TURN}
-         AND ${ALONE} AND ${NOT_IN_HAND} AND ${LET_THROUGH} AND ${UNPAUSED}
+         AND ${ALONE} AND ${NOT_IN_FLIGHT} AND ${LET_THROUGH} AND ${UNPAUSED}
          AND ${roomFor("o.kind")} AND ${inPace("o.kind")})
      RETURNING ${COLUMNS}`,
   ).get({ ...claimParams(options), seq, token });

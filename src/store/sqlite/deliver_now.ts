@@ -22,7 +22,7 @@ import type { Handle } from "./sqlite.ts";
 export function enqueueClaimed(
   db: Handle,
   request: CheckedRequest | Answer,
-  options: Omit<ClaimNextOptions, "dueBy" | "inHand">,
+  options: Omit<ClaimNextOptions, "dueBy" | "inFlight">,
   entropy: Entropy,
 ): EnqueuedClaimed {
   const answer = "seq" in request ? request : enqueue(db, request, options.now, entropy);
@@ -37,7 +37,7 @@ export function enqueueClaimed(
   alignLeases(db, options, options.fallbackLeaseS ?? 0);
   // The due time is the creation time, rounded to milliseconds. It may lie a little after `now`.
   const now = Math.max(options.now, Math.round(options.now * 1_000) / 1_000);
-  const all = { ...options, now, dueBy: now, inHand: [] };
+  const all = { ...options, now, dueBy: now, inFlight: [] };
   const claim = claimThis(db, answer.seq, all, entropy.token());
   if (claim === null) return { answer, claim, refusal: refusalOf(db, answer.seq, all) };
   // A program that uses the library knows no pace. Runners that have one must still see this start.

@@ -150,7 +150,7 @@ function play(copy: Handle, options: DryRunOptions, dueBy: number, deps: SettleA
     copy,
     `UPDATE main.dispatch_destinations SET throttled_until = NULL WHERE throttled_until <= $soon`,
   ).run({ soon: dueBy + SHORT_PAUSE_S });
-  const claim = { routeLimits, kinds, fallbackLeaseS, perDestination, atMost: 1_000, inHand: [] };
+  const claim = { routeLimits, kinds, fallbackLeaseS, perDestination, atMost: 1_000, inFlight: [] };
   let settle: readonly Settlement[] = [];
   for (;;) {
     const pass = { holder: HOLDER, circuit, dueBy, settle, renew: [], claim };
@@ -196,7 +196,7 @@ function left(copy: Handle, options: DryRunOptions, dueBy: number, now: number):
     dueBy,
     paceS: 0,
     holder: HOLDER,
-    inHand: [],
+    inFlight: [],
     machine: null,
   };
   return statement<Left>(

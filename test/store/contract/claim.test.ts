@@ -59,12 +59,12 @@ forEachEngine((open) => {
     expect(await world.claimSeqs({ kinds })).toEqual([3]);
   });
 
-  test("neither takes nor ends what the runner has in hand", async () => {
+  test("neither takes nor ends what the runner has in flight", async () => {
     await using world = await open();
     await world.enterAll([{}, { max_attempts: 1 }, { expires_at: T0 + 5 }, {}]);
     await world.claim();
     await world.pass(15);
-    expect(await world.claimSeqs({ inHand: [1, 2, 3] })).toEqual([4]);
+    expect(await world.claimSeqs({ inFlight: [1, 2, 3] })).toEqual([4]);
     expect(await world.claimSeqs()).toEqual([3, 2, 1]);
   });
 

@@ -134,7 +134,7 @@ class Story {
           lockToken: lock_token ?? "",
           leaseS: 5,
         })),
-        claim: { ...CLAIM, ...this.limits, kinds, inHand: renewed.map(({ seq }) => seq) },
+        claim: { ...CLAIM, ...this.limits, kinds, inFlight: renewed.map(({ seq }) => seq) },
       }),
     );
     const taken = answer.taken.toSorted((one, other) => one.seq - other.seq);

@@ -113,7 +113,7 @@ forEachEngine((open, engine) => {
   });
 
   describe("renewal", () => {
-    test("gives a claim in hand another lease under its token, without a row of history; what is lost stays lost", async () => {
+    test("gives a claim in flight another lease under its token, without a row of history; what is lost stays lost", async () => {
       await using world = await open();
       const { store } = world;
       await store.enqueue([request(), request()]);

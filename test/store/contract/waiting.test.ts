@@ -33,7 +33,7 @@ forEachEngine((open) => {
     await attempt(world, [{ deliver_to: "away" }], FAILED, TOUCHY);
     await attempt(world, [{}], { kind: "fault", error: "no command" });
     await world.enter({ deliver_to: "slow" });
-    await world.claim({ paceS: 10, inHand: [5] });
+    await world.claim({ paceS: 10, inFlight: [5] });
     await hold(world, { kind: "held" });
     await world.enterAll([
       { deliver_to: "slow" },

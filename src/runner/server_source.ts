@@ -5,7 +5,7 @@
 import { OutboxError } from "../core/errors.ts";
 import { isAddress } from "../core/text.ts";
 import type { Store } from "../store/store.ts";
-import { Errand, MOMENT_MS } from "./errand.ts";
+import { BackgroundCall, MOMENT_MS } from "./background_call.ts";
 import type { Plan } from "./plan.ts";
 import { type Ending, type PassResult, RunnerSource } from "./source.ts";
 import type { SourceDeps, SourceSpec } from "./deps.ts";
@@ -18,7 +18,7 @@ export function newSource(spec: SourceSpec, deps: SourceDeps): RunnerSource {
 }
 
 export class ServerSource extends RunnerSource {
-  private readonly errand = new Errand(this.deps.clock, () => {
+  private readonly background = new BackgroundCall(this.deps.clock, () => {
     this.isBack = true;
     this.deps.signals.wake();
   });
@@ -52,7 +52,7 @@ export class ServerSource extends RunnerSource {
     const hasWork = this.unwritten.length > 0 || this.running.dueRenewals().length > 0;
     if (!hasWork && this.nowMs < this.restsUntilMs) return { result: "skipped" };
     const waitMs = this.isSlow ? 0 : MOMENT_MS;
-    const passed = await this.errand.run(() => this.timedPass(plan, slots), waitMs);
+    const passed = await this.background.run(() => this.timedPass(plan, slots), waitMs);
     return passed ?? { result: "skipped" };
   }
 
@@ -62,7 +62,7 @@ export class ServerSource extends RunnerSource {
   }
 
   override async hasChanged(): Promise<boolean> {
-    return !this.isSlow && (await this.errand.run(() => super.hasChanged())) === true;
+    return !this.isSlow && (await this.background.run(() => super.hasChanged())) === true;
   }
 
   override async nextPassInMs(sinceMs: number): Promise<number> {
@@ -88,7 +88,9 @@ export class ServerSource extends RunnerSource {
   }
 
   protected override async dueInMs(): Promise<number | null> {
-    return this.isSlow ? this.restsUntilMs - this.nowMs : this.errand.run(() => super.dueInMs());
+    return this.isSlow
+      ? this.restsUntilMs - this.nowMs
+      : this.background.run(() => super.dueInMs());
   }
 
   private async timedPass(plan: Plan, slots: number): Promise<PassResult> {
@@ -109,7 +111,7 @@ export class ServerSource extends RunnerSource {
   }
 
   private get isLate(): boolean {
-    return this.errand.late !== null;
+    return this.background.late !== null;
   }
 
   private get nowMs(): number {

@@ -7,7 +7,7 @@ import type { Clock } from "../core/clock.ts";
 /** How long the runner waits. A server in the same network answers within a few milliseconds. */
 export const MOMENT_MS = 100;
 
-export class Errand {
+export class BackgroundCall {
   /** The work that goes on although nobody waits for it; null if there is none. */
   late: Promise<unknown> | null = null;
 

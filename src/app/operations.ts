@@ -55,7 +55,7 @@ export interface ApplyOptions {
 /** How long SQLite waits for a lock in one call. The process handles no signal during the call. */
 export const SHORT_BUSY_MS = 100;
 /** How long the command waits for a lock in total, like every other command. */
-const PATIENCE_MS = 30_000;
+const TIMEOUT_MS = 30_000;
 const RETRY_MS = 50;
 /**
  * The pause between two batches lets other processes write. SQLite has no queue for its write lock.
@@ -185,7 +185,7 @@ export async function whenUnlocked<T>(
   { clock, signal }: Pick<ApplyOptions, "clock" | "signal">,
   work: () => Promise<T>,
 ): Promise<T> {
-  const untilMs = clock.monotonicMs() + PATIENCE_MS;
+  const untilMs = clock.monotonicMs() + TIMEOUT_MS;
   for (;;) {
     try {
       return await work();

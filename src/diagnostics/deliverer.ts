@@ -103,7 +103,7 @@ export function hostsAtWork(
 const INTERVAL_S = 30;
 
 /** Returns how many seconds a message may be due: twice the usual time between two looks. */
-export function patienceS(deliverer: Deliverer): number {
+export function pickupTimeoutS(deliverer: Deliverer): number {
   if (deliverer.is === "none") return 0;
   return 2 * (deliverer.is === "cron" ? deliverer.gapS : INTERVAL_S);
 }

@@ -25,7 +25,7 @@ import {
   type View,
   whenText,
 } from "./causes.ts";
-import { CRON_TICK_S, type Deliverer, patienceS } from "./deliverer.ts";
+import { CRON_TICK_S, type Deliverer, pickupTimeoutS } from "./deliverer.ts";
 import { inShell, NEW_EXPIRY, onMessage, type Fix, sendAgain } from "./fixes.ts";
 import { count } from "../core/format.ts";
 import { isTimeout } from "../core/stored_text.ts";
@@ -392,7 +392,7 @@ function due(row: Explainable, around: Around): Cause {
   if (isPaced(row, now)) return rateLimited(row, around);
   const lateS = now - row.next_attempt_at;
   const why = lateS < 1 ? "due now" : `due for ${lasting(row.next_attempt_at, around)}`;
-  if (isBusy || lateS <= patienceS(deliverer)) return cause({ is: "due", tone: "waits", why });
+  if (isBusy || lateS <= pickupTimeoutS(deliverer)) return cause({ is: "due", tone: "waits", why });
   return cause({
     is: "due",
     tone: "blocked",
@@ -416,7 +416,7 @@ function isPaced({ paced_until }: Explainable, now: number): boolean {
 /** For a due message whose route is null. The runner that takes its kind may be a cron job. */
 function dueElsewhere(row: Explainable, delegated: Cause, around: Around): Cause {
   const { deliverer, claimedKinds, now } = around;
-  const graceS = deliverer.is === "none" ? 0 : Math.max(patienceS(deliverer), 2 * CRON_TICK_S);
+  const graceS = deliverer.is === "none" ? 0 : Math.max(pickupTimeoutS(deliverer), 2 * CRON_TICK_S);
   const isTaken = claimedKinds?.has(row.kind) === true || isPaced(row, now);
   if (isTaken || now - row.next_attempt_at < graceS) return delegated;
   return cause({

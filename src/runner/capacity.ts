@@ -12,7 +12,7 @@ import type { Route } from "./plan.ts";
 
 const FIRST_WAIT_MS = 1_000;
 /** How long a runner that drains waits for room while the machine refuses every attempt. */
-const PATIENCE_MS = 30_000;
+const TIMEOUT_MS = 30_000;
 /** Topic of the notice. */
 const MACHINE = "machine";
 
@@ -142,7 +142,7 @@ export class Capacity {
   /** Whether a runner that wants to end should wait for room first. */
   get isWorthWaiting(): boolean {
     const stuckMs = this.nowMs() - (this.shortage?.stuckSinceMs ?? 0);
-    return this.problem !== null && stuckMs < PATIENCE_MS;
+    return this.problem !== null && stuckMs < TIMEOUT_MS;
   }
 
   /** Ends a shortage that another runner reported, if this runner can start attempts. */

@@ -5,7 +5,7 @@ import { type Lane, type Settlement, staysDue } from "../store/delivery.ts";
 import { laneKey } from "./plan.ts";
 
 /** A lane that is rate limited for this long without a success is left to the next run. */
-const THROTTLED_PATIENCE_MS = 30_000;
+const THROTTLED_TIMEOUT_MS = 30_000;
 
 export class Drain {
   /** When the run began, on the clock of the database; null until the database has answered. */
@@ -45,7 +45,7 @@ export class Drain {
     const nowMs = this.clock.monotonicMs();
     const sinceMs = this.throttledSinceMs.get(key) ?? nowMs;
     if (!isThrottled) this.throttledSinceMs.delete(key);
-    else if (nowMs - sinceMs >= THROTTLED_PATIENCE_MS) this.abandoned.push(lane);
+    else if (nowMs - sinceMs >= THROTTLED_TIMEOUT_MS) this.abandoned.push(lane);
     else this.throttledSinceMs.set(key, sinceMs);
   }
 

@@ -74,7 +74,7 @@ export class ServerSource extends RunnerSource {
   override ending(): Ending | null {
     const { running, deps } = this;
     const isGivenUp =
-      this.isLate && running.count === 0 && deps.signals.isOutOfPatience(running.lastFinishedMs);
+      this.isLate && running.count === 0 && deps.signals.hasTimedOut(running.lastFinishedMs);
     if (!isGivenUp) return super.ending();
     const message = `database ${this.path} is not responding`;
     const error = new OutboxError("busy", message, "check the database server");

@@ -7,7 +7,7 @@ import { chmodSync, closeSync, mkdtempSync, openSync, readFileSync, rmSync } fro
 import { join } from "node:path";
 
 const NAMESPACES = ["--net", "--uts", "--mount", "--ipc"];
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 export interface SpawnOptions {
   readonly env?: Readonly<Record<string, string>>;
@@ -118,7 +118,7 @@ export class Host {
 
 /** Waits for a condition. A question that throws counts as a no, because servers come and go. */
 export async function until(what: string, isSo: () => boolean | Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + PATIENCE_MS;
+  const deadline = performance.now() + TIMEOUT_MS;
   let cause: unknown;
   while (performance.now() < deadline) {
     try {

@@ -261,7 +261,7 @@ async function faulty(
 }
 
 /** How long a runner may take to notice. */
-const PATIENCE_MS = 30_000;
+const TIMEOUT_MS = 30_000;
 
 /**
  * A runner whose disk fills up while its commands run: it keeps what they came to, and writes it
@@ -298,7 +298,7 @@ async function goesOn(site: Site, pages: number): Promise<string[]> {
 }
 
 async function soon(condition: () => boolean): Promise<boolean> {
-  const until = performance.now() + PATIENCE_MS;
+  const until = performance.now() + TIMEOUT_MS;
   while (!condition()) {
     if (performance.now() > until) return false;
     await hostClock.sleep(20);

@@ -66,5 +66,5 @@ export declare function delivererOf({ running, ended, once }: EnteredRunners, no
 /** Returns the host of each runner that gives signs of life. Only a server records those. */
 export declare function hostsAtWork({ running }: EnteredRunners, { standingOf, parseHolder }: Processes): readonly string[];
 /** Returns how many seconds a message may be due: twice the usual time between two looks. */
-export declare function patienceS(deliverer: Deliverer): number;
+export declare function pickupTimeoutS(deliverer: Deliverer): number;
 export {};

@@ -9,7 +9,7 @@ import { Ours } from "./ours.ts";
 
 const WAKES = 100;
 const LEASE_MS = 15_000;
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 /** The time counts from before the enqueue until the command has written to a file. */
 export async function idleToStart(place: Place): Promise<readonly Line[]> {
@@ -58,7 +58,7 @@ async function prepare(lab: Lab, place: Place, work: string) {
       const watcher = watch(starts);
       try {
         const began = performance.now();
-        const signal = AbortSignal.timeout(PATIENCE_MS);
+        const signal = AbortSignal.timeout(TIMEOUT_MS);
         await Promise.all([once(watcher, "change", { signal }), cause()]);
         return performance.now() - began;
       } finally {

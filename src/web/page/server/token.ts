@@ -7,7 +7,7 @@ const NAME = `outbox token ${location.pathname}`;
 /** A tab posts this to ask for a token. Everything else on the channel is a token. */
 const REQUEST = "?";
 /** A new tab waits so long for the others. A later answer still counts. */
-const PATIENCE_MS = 250;
+const TIMEOUT_MS = 250;
 
 export class Token {
   /** Null if there is none. A server on a socket needs none. */
@@ -28,7 +28,7 @@ export class Token {
     if (this.value === null)
       await new Promise<void>((resolve) => {
         this.onNew = resolve;
-        setTimeout(resolve, PATIENCE_MS);
+        setTimeout(resolve, TIMEOUT_MS);
         this.post(REQUEST);
       });
     this.onNew = onNew;

@@ -10,7 +10,7 @@ import { parseArgs } from "node:util";
 
 const root = join(import.meta.dir, "..");
 const target = join(root, "types");
-const DOOR = "index.d.ts";
+const ENTRY = "index.d.ts";
 
 /** Returns the text of index.d.ts and of every file that it imports, by name. */
 export function declarations(): ReadonlyMap<string, string> {
@@ -19,7 +19,7 @@ export function declarations(): ReadonlyMap<string, string> {
     emit(out);
     // The build for Node is CommonJS, which both kinds of module can import.
     const files = new Map([["package.json", '{ "type": "commonjs" }\n']]);
-    const ahead = [DOOR];
+    const ahead = [ENTRY];
     for (let name = ahead.pop(); name !== undefined; name = ahead.pop()) {
       if (files.has(name)) continue;
       const text = readFileSync(join(out, name), "utf8");

@@ -79,7 +79,7 @@ test("a hundred commits of other processes wake it a hundred times", async () =>
   expect(ms.filter((each) => each > 500).length).toBeLessThan(5);
 });
 
-test("a row that enters by the SQL door wakes it", async () => {
+test("a row that enters by the SQL interface wakes it", async () => {
   const { place, runner } = idle();
   using _ = place;
   await until(() => Bun.file(place.database).size > 0);

@@ -4,7 +4,7 @@ import { rawBody } from "../../src/core/envelope.ts";
 import { checkRequest, destinationProblem } from "../../src/core/request.ts";
 import { type Arguments, callEnqueue, resultOf, TYPES } from "../fixtures/postgres/program.ts";
 import { PostgresWorld } from "../fixtures/postgres/world.ts";
-import { BODIES, REFUSED, TEXTS } from "../fixtures/store/door_cases.ts";
+import { BODIES, REFUSED, TEXTS } from "../fixtures/store/sql_interface_cases.ts";
 import { T0 } from "../fixtures/world.ts";
 
 /** Whether a value can reach the function. PostgreSQL itself refuses other types, and NUL. */

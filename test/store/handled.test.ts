@@ -4,7 +4,7 @@
 import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import { inbox, install } from "../../src/index.ts";
-import { MODES } from "../fixtures/store/door.ts";
+import { MODES } from "../fixtures/store/sql_interface.ts";
 import { count, memory, scratch } from "../fixtures/world.ts";
 
 const ID = "0a".repeat(16);

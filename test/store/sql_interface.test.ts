@@ -11,14 +11,14 @@ import { nameProblem } from "../../src/core/text.ts";
 import { MAX_TIME } from "../../src/core/time.ts";
 import { enqueue } from "../../src/store/sqlite/enqueue.ts";
 import { breaches } from "./invariants.ts";
-import { BODIES, REFUSED, TEXTS } from "../fixtures/store/door_cases.ts";
-import { DOOR_COLUMNS, insert, MODES, refusal } from "../fixtures/store/door.ts";
+import { BODIES, REFUSED, TEXTS } from "../fixtures/store/sql_interface_cases.ts";
+import { VIEW_COLUMNS, insert, MODES, refusal } from "../fixtures/store/sql_interface.ts";
 import { count, enter, memory, row } from "../fixtures/world.ts";
 
 const last = (db: Database): Dispatch => row(db, count(db, "dispatch_outbox"));
 const envelopeOf = (dispatch: Dispatch) => JSON.parse(dispatch.payload) as Record<string, unknown>;
 
-describe("a row that enters by the SQL door", () => {
+describe("a row that enters by the SQL interface", () => {
   test("has ids, envelope, defaults and history of its own", () => {
     const db = memory();
     insert(db, { body: '{"n": 1}', ack_required: 1 });
@@ -77,7 +77,7 @@ describe("a row that enters by the SQL door", () => {
     });
     const blanks = fc.string({ unit: fc.constantFrom(" ", "\t", "\n", "\r"), maxLength: 3 });
     // Each run is rolled back, because new databases would take ten times as long.
-    const [door, library] = [memory(), memory()];
+    const [viaSql, library] = [memory(), memory()];
     const bodies = fc.tuple(
       blanks,
       fc.option(fc.dictionary(fc.string({ unit: "binary" }), fc.jsonValue())),
@@ -92,14 +92,14 @@ describe("a row that enters by the SQL door", () => {
         );
         const [before, value, behind] = parts ?? ["", null, ""];
         const body = parts === null ? undefined : before + JSON.stringify(value) + behind;
-        for (const db of [door, library]) db.run("BEGIN");
+        for (const db of [viaSql, library]) db.run("BEGIN");
         try {
-          insert(door, {
+          insert(viaSql, {
             ...request,
             body: body ?? null,
             ack_required: request.ack_required === null ? null : Number(request.ack_required),
           });
-          const seen = row(door, 1);
+          const seen = row(viaSql, 1);
           // The library gets the clock and the random values of the view, so that every byte must
           // be equal.
           const drawn = {
@@ -112,9 +112,9 @@ describe("a row that enters by the SQL door", () => {
             random: () => 0.5,
           });
           expect(seen).toEqual(row(library, 1));
-          expect(breaches(door, seen.created_at)).toEqual([]);
+          expect(breaches(viaSql, seen.created_at)).toEqual([]);
         } finally {
-          for (const db of [door, library]) db.run("ROLLBACK");
+          for (const db of [viaSql, library]) db.run("ROLLBACK");
         }
       }),
       { numRuns: 150 },
@@ -288,7 +288,7 @@ describe("a row that enters by the SQL door", () => {
       ["0b".repeat(16)],
     );
     const rows = db.query<Record<string, unknown>, []>("SELECT * FROM dispatch_enqueue").all();
-    expect(Object.keys(rows[0] ?? {})).toEqual([...DOOR_COLUMNS]);
+    expect(Object.keys(rows[0] ?? {})).toEqual([...VIEW_COLUMNS]);
     expect(rows).toMatchObject([
       { ...given, not_before: null, ack_required: 0 },
       { id: "0b".repeat(16), body: null, emitter_role: null },
@@ -299,7 +299,7 @@ describe("a row that enters by the SQL door", () => {
   });
 });
 
-describe("the SQL door refuses, in every conflict mode,", () => {
+describe("the SQL interface refuses, in every conflict mode,", () => {
   test.each(MODES.map((mode) => [mode]))("INSERT %s: what the library refuses, by name", (mode) => {
     const db = memory();
     expect(REFUSED.map(([given]) => refusal(db, given, mode))).toEqual(
@@ -388,7 +388,7 @@ describe("the SQL door refuses, in every conflict mode,", () => {
   });
 });
 
-describe("library and SQL door agree", () => {
+describe("library and SQL interface agree", () => {
   const agree = (db: Database, body: string): void => {
     let library: string | null = null;
     try {
@@ -396,11 +396,16 @@ describe("library and SQL door agree", () => {
     } catch (error) {
       library = String(error);
     }
-    const door = refusal(db, { body });
-    expect({ body, library, door, agree: (library === null) === (door === null) }).toMatchObject({
+    const viaSql = refusal(db, { body });
+    expect({
+      body,
+      library,
+      viaSql,
+      agree: (library === null) === (viaSql === null),
+    }).toMatchObject({
       agree: true,
     });
-    if (door === null)
+    if (viaSql === null)
       expect(last(db).payload).toEndWith(
         `,"body":${/^[ \t\r\n]*null[ \t\r\n]*$/.test(body) ? "{}" : body.replace(/^[ \t\r\n]+|[ \t\r\n]+$/g, "")}}`,
       );

@@ -1,6 +1,6 @@
 /**
- * The SQL door from other languages, with SQLite libraries older than ours: python3 and the sqlite3
- * shell.
+ * The SQL interface from other languages, with SQLite libraries older than ours: python3 and the
+ * sqlite3 shell.
  */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
@@ -9,14 +9,14 @@ import { breaches } from "../store/invariants.ts";
 import { openDatabase } from "../fixtures/store/open.ts";
 import { ID } from "../cli/outbox.ts";
 import { sh, until, Workstation } from "../cli/running.ts";
-import { type DoorRow, MODES } from "../fixtures/store/door.ts";
-import { BODIES, REFUSED } from "../fixtures/store/door_cases.ts";
+import { type ViewRow, MODES } from "../fixtures/store/sql_interface.ts";
+import { BODIES, REFUSED } from "../fixtures/store/sql_interface_cases.ts";
 import { openOptions } from "../fixtures/store/open_options.ts";
 import { count, row, scratch } from "../fixtures/world.ts";
 
 setDefaultTimeout(60_000);
 
-const DOOR = join(import.meta.dir, "../fixtures/system/door.py");
+const SCRIPT = join(import.meta.dir, "../fixtures/system/sql_interface.py");
 
 function python(code: string, ...args: readonly string[]): string {
   const { stdout, stderr } = Bun.spawnSync([
@@ -32,7 +32,7 @@ function python(code: string, ...args: readonly string[]): string {
 /** What Python's library says to each row. */
 function answers(
   path: string,
-  rows: readonly (readonly [mode: string, row: DoorRow])[],
+  rows: readonly (readonly [mode: string, row: ViewRow])[],
 ): (string | null)[] {
   const plain = (_: string, value: unknown): unknown =>
     value instanceof Uint8Array
@@ -43,7 +43,9 @@ function answers(
           ? { real: "-inf" }
           : value;
   const stdin = rows.map((each) => `${JSON.stringify(each, plain)}\n`).join("");
-  const { stdout, stderr } = Bun.spawnSync(["python3", DOOR, path], { stdin: Buffer.from(stdin) });
+  const { stdout, stderr } = Bun.spawnSync(["python3", SCRIPT, path], {
+    stdin: Buffer.from(stdin),
+  });
   expect(stderr.toString()).toBe("");
   return stdout
     .toString()

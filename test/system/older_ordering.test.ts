@@ -16,7 +16,7 @@ test("Python's older SQLite enters keyed rows, holds, claims and deletes, and ev
   const db = await openDatabase(openOptions(path));
   const python = Bun.spawnSync([
     "python3",
-    join(import.meta.dir, "../fixtures/system/older_turns.py"),
+    join(import.meta.dir, "../fixtures/system/older_ordering.py"),
     path,
   ]);
   expect([python.stdout.toString(), python.stderr.toString()]).toEqual(["True\nok\n", ""]);

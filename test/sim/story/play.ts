@@ -17,7 +17,7 @@ import {
 import type { Row } from "./journal.ts";
 import type { Process } from "./process.ts";
 import { isOver } from "./state.ts";
-import { type Town, town } from "./town.ts";
+import { type SimulatedHost, host } from "./host.ts";
 import type { Deed, Scope, Story } from "./words.ts";
 
 const RUNNERS = 3;
@@ -31,7 +31,7 @@ const APART_MS = 370;
 
 /** @throws Error with the first mistake that the judge found */
 export async function play(db: Database, production: Production, story: Story): Promise<void> {
-  const place = town(db, production, story.rules);
+  const place = host(db, production, story.rules);
   const { clock, judge } = place;
   const pulse = (): void => {
     judge.pulse();
@@ -41,7 +41,10 @@ export async function play(db: Database, production: Production, story: Story): 
   await clock.until(Promise.race([acts(place, story), judge.breach]));
 }
 
-async function acts(place: Town, { runners, steps, pauseMs, ending }: Story): Promise<void> {
+async function acts(
+  place: SimulatedHost,
+  { runners, steps, pauseMs, ending }: Story,
+): Promise<void> {
   const cast: Living[] = [];
   for (let started = 0; started < runners; started += 1) {
     cast.push(runner(place, "forever"));
@@ -62,7 +65,7 @@ async function acts(place: Town, { runners, steps, pauseMs, ending }: Story): Pr
   await rest(place, [...annex, ...cast], ending);
 }
 
-function perform(place: Town, cast: Living[], deed: Deed): void {
+function perform(place: SimulatedHost, cast: Living[], deed: Deed): void {
   const { clock, judge } = place;
   const alive = cast.filter(({ process }) => process.isAlive());
   /** Picks a process with a running command; if there is none, any process. */
@@ -201,7 +204,7 @@ function scopeOf({ to, kind, key }: Scope) {
 }
 
 /** Ends all faults and lets time pass until every dispatch has ended. */
-async function rest(place: Town, cast: Living[], ending: Story["ending"]): Promise<void> {
+async function rest(place: SimulatedHost, cast: Living[], ending: Story["ending"]): Promise<void> {
   const { clock, judge } = place;
   const { rows } = judge.state;
   // After the clock was set back, everything would be late by as much, so this sets it right.
@@ -239,7 +242,11 @@ async function rest(place: Town, cast: Living[], ending: Story["ending"]): Promi
   for (const { process, over } of cast) await within(place, over, process.name);
 }
 
-async function within({ clock, judge }: Town, work: Promise<unknown>, what: string): Promise<void> {
+async function within(
+  { clock, judge }: SimulatedHost,
+  work: Promise<unknown>,
+  what: string,
+): Promise<void> {
   const late = new AbortController();
   const over = await Promise.race([
     work.then(() => true),

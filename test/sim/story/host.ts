@@ -14,7 +14,7 @@ import type { Settling } from "./state.ts";
 import { type House, plan } from "./settings.ts";
 import type { Rules } from "./words.ts";
 
-export interface Town {
+export interface SimulatedHost {
   readonly production: Production;
   readonly clock: VirtualClock;
   readonly judge: Judge;
@@ -43,7 +43,7 @@ const WAKE_MS = 2;
 /** Time from a commit until its own process learns of it. Other processes run in between. */
 const ANSWER_MS = 1;
 
-export function town(db: Database, production: Production, rules?: Rules): Town {
+export function host(db: Database, production: Production, rules?: Rules): SimulatedHost {
   const clock = virtualClock(T0);
   const referee = judge(db, clock, rules);
   const entropy = countedEntropy();
@@ -82,7 +82,7 @@ export function town(db: Database, production: Production, rules?: Rules): Town 
       if (token !== null) void place.store(place.spawn()).ack({ seq }, token);
     },
   };
-  const place: Town = {
+  const place: SimulatedHost = {
     production,
     clock,
     judge: referee,
@@ -134,7 +134,7 @@ export function town(db: Database, production: Production, rules?: Rules): Town 
  * Wraps a store so that its process can die before and after each call. Reports errors that the
  * story did not cause.
  */
-function crossing(store: Store, process: Process, { judge, clock }: Town): Store {
+function crossing(store: Store, process: Process, { judge, clock }: SimulatedHost): Store {
   return new Proxy(store, {
     get(target, name) {
       const method: unknown = Reflect.get(target, name);

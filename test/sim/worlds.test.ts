@@ -5,7 +5,7 @@
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import fc from "fast-check";
 import { production } from "./production.ts";
-import { aloud } from "./story/aloud.ts";
+import { formatScenario } from "./story/format.ts";
 import { newDatabase } from "./story/database.ts";
 import { KEPT } from "./story/kept.ts";
 import { play } from "./story/play.ts";
@@ -61,7 +61,7 @@ describe("stories that once went wrong", () => {
 
 test("a story is told in sentences", () => {
   const [story] = fc.sample(stories, { numRuns: 1, seed: 3 });
-  expect(story === undefined ? "" : aloud(story)).toMatch(
+  expect(story === undefined ? "" : formatScenario(story)).toMatch(
     /^ +first {2}\d runners\n +\d+\.\d{3} s {2}[a-z]/,
   );
 });

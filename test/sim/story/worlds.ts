@@ -2,7 +2,7 @@
 import type { Database } from "bun:sqlite";
 import fc from "fast-check";
 import type { Production } from "../production.ts";
-import { aloud } from "./aloud.ts";
+import { formatScenario } from "./format.ts";
 import { empty, newDatabase } from "./database.ts";
 import { play } from "./play.ts";
 import { SPECIAL, stories } from "./stories.ts";
@@ -64,7 +64,7 @@ export async function worlds(
       story,
       path: result.counterexamplePath ?? "",
       found,
-      text: `${aloud(story)}\nand then, at ${found}`,
+      text: `${formatScenario(story)}\nand then, at ${found}`,
     },
   };
 }

@@ -1,7 +1,7 @@
 /** Prints a story: one line for each deed, with its time. */
 import type { Act, Deed, Letter, Scope, Story } from "./words.ts";
 
-export function aloud({ rules, runners, steps, pauseMs, ending }: Story): string {
+export function formatScenario({ rules, runners, steps, pauseMs, ending }: Story): string {
   let atMs = 0;
   const lines = steps.map(({ afterMs, deed }) => {
     atMs += afterMs;

@@ -3,7 +3,7 @@
  * frozen link even an asynchronous standby would lose nothing, and the test would prove nothing.
  */
 import { expect, test } from "bun:test";
-import { evidenceOf, verdict } from "./judge.ts";
+import { evidenceOf, verdict } from "./checker.ts";
 import { Network, until } from "./network.ts";
 import { Server } from "./server.ts";
 import { drained, Team } from "./team.ts";

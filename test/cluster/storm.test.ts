@@ -1,7 +1,7 @@
 /** Runners on three hosts, whose clocks are an hour apart, meet everything that can go wrong. */
 import { expect, test } from "bun:test";
 import { LEASE_S, TIMEOUT_MS } from "../sim/story/settings.ts";
-import { evidenceOf, verdict } from "./judge.ts";
+import { evidenceOf, verdict } from "./checker.ts";
 import { Network, until } from "./network.ts";
 import { Server } from "./server.ts";
 import { drained, type Member, Team } from "./team.ts";
@@ -122,7 +122,7 @@ test("after kill -9, another host takes the message over when its lease ends", a
   expect(tookS).toBeLessThan(LEASE_S + 1);
 });
 
-test("the judges find faults that are planted in the server, and in the evidence", async () => {
+test("the checks find faults that are planted in the server, and in the evidence", async () => {
   await using network = new Network();
   const { server, team, members } = await threeHosts(network);
   await server.all(`

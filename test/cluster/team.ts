@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { faketime } from "../../scripts/faketime.ts";
 import { CONCURRENCY, PER_DESTINATION } from "../sim/story/settings.ts";
 import { type Note, notesOf } from "../torture/laws.ts";
-import { JOURNAL } from "./judge.ts";
+import { JOURNAL } from "./checker.ts";
 import { type Host, until } from "./network.ts";
 import type { Server } from "./server.ts";
 

@@ -1,6 +1,6 @@
 /** Programs and an operator who use an outbox, and remember what they were answered. */
 import type { SQL } from "bun";
-import type { Answers, Held } from "./judge.ts";
+import type { Answers, Held } from "./checker.ts";
 import type { Server } from "./server.ts";
 import type { Member } from "./team.ts";
 

@@ -110,7 +110,7 @@ export function hostile(cases: readonly Case[]): void {
     each.before?.(place);
     const before = messages(place.database);
     const came = inside.has(each) ? await runInside(place, each) : await start(place, each);
-    judge(each, came);
+    checkInvariants(each, came);
     const stored = each.stores ?? 0;
     const after = messages(place.database);
     if (each.changes === true) expect(after).not.toBeNull();
@@ -163,7 +163,7 @@ async function runInside(place: Workstation, { args = [], stdin }: Case): Promis
   return { code, stdout: Buffer.from(stdout), stderr: Buffer.from(stderr) };
 }
 
-function judge({ code, said, stdout: printed }: Case, came: Came): void {
+function checkInvariants({ code, said, stdout: printed }: Case, came: Came): void {
   const stderr = new TextDecoder("utf-8", { fatal: true }).decode(came.stderr);
   const stdout = new TextDecoder("utf-8", { fatal: true }).decode(came.stdout);
   // One comparison shows in a failure what else was said.

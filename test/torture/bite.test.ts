@@ -8,7 +8,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { enqueue, install } from "../../src/index.ts";
-import { judge } from "./crashes.ts";
+import { checkInvariants } from "./crashes.ts";
 import type { Change } from "./disk.ts";
 import { answered } from "./disks.ts";
 import { lookAt } from "./images.ts";
@@ -89,7 +89,7 @@ test("a program that leaves out a page of what it writes is caught", async () =>
 test("a program that prints an id and is killed before it commits is caught", async () => {
   const site = Site.make(scratch);
   const id = "f".repeat(32);
-  expect(await judge(site, { args: ["enqueue"] }, `${id}\n`)).toEqual([
+  expect(await checkInvariants(site, { args: ["enqueue"] }, `${id}\n`)).toEqual([
     "after the kill: the database is gone, and 1 ids were answered",
     "at the end: the database is gone, and 1 ids were answered",
   ]);

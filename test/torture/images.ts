@@ -69,7 +69,7 @@ export async function lookAt(shift: Shift): Promise<Found> {
         fresh += 1;
         seen.add(name);
         putDown(image, recording, site);
-        const found = judged(site, recording, promised);
+        const found = checked(site, recording, promised);
         const chosen = openedNow < opened && random() < (2 * opened) / images;
         if (
           chosen ||
@@ -111,7 +111,7 @@ function putDown(image: Image, { database }: Recording, site: Site): void {
 }
 
 /** Everything that does not hold of the image that lies there. */
-function judged(site: Site, { migrates }: Recording, promised: Promised): string[] {
+function checked(site: Site, { migrates }: Recording, promised: Promised): string[] {
   if (!existsSync(site.database))
     return promised.ids.length === 0
       ? []

@@ -34,7 +34,7 @@ export interface Stage {
   readonly acts: Map<number, Act[]>;
   /** If true, every command succeeds. */
   calm: boolean;
-  /** Called at every start, so that the judge can check it. */
+  /** Called at every start, so that the invariant checker can check it. */
   readonly starts: (command: Command) => void;
   /** Called if a command cannot start. */
   readonly refuses: () => void;

@@ -15,8 +15,8 @@ export interface Shared {
   /** How many commits changed something. */
   commits: number;
   /**
-   * Lets the judge check the database, before and after each transaction. Before one, there must be
-   * no new changes.
+   * Lets the invariant checker check the database, before and after each transaction. Before one,
+   * there must be no new changes.
    */
   readonly look: (by: Process, when: "before" | "after") => void;
   /** Called after a slow transaction, during which no other process could write. */

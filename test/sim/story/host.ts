@@ -1,4 +1,4 @@
-/** The world of a story: one database, its processes, their clock, and the judge. */
+/** The world of a story: one database, its processes, their clock, and the invariant checker. */
 import type { Database } from "bun:sqlite";
 import type { Dispatch } from "../../../src/core/dispatch.ts";
 import type { Event } from "../../../src/runner/events.ts";
@@ -8,7 +8,7 @@ import type { Production } from "../production.ts";
 import { type VirtualClock, virtualClock } from "../time.ts";
 import { type Stage, senderOf } from "./commands.ts";
 import { changesOf, handleOf, type Shared } from "./disk.ts";
-import { type Judge, judge } from "./judge.ts";
+import { type InvariantChecker, createChecker } from "./checker.ts";
 import { type Process, startProcess } from "./process.ts";
 import type { Settling } from "./state.ts";
 import { type House, plan } from "./settings.ts";
@@ -17,7 +17,7 @@ import type { Rules } from "./words.ts";
 export interface SimulatedHost {
   readonly production: Production;
   readonly clock: VirtualClock;
-  readonly judge: Judge;
+  readonly checker: InvariantChecker;
   readonly entropy: ReturnType<typeof countedEntropy>;
   readonly stage: Stage;
   /** For each kind, until when its command cannot be found, on the monotonic clock. */
@@ -45,7 +45,7 @@ const ANSWER_MS = 1;
 
 export function host(db: Database, production: Production, rules?: Rules): SimulatedHost {
   const clock = virtualClock(T0);
-  const referee = judge(db, clock, rules);
+  const referee = createChecker(db, clock, rules);
   const entropy = countedEntropy();
   const { brokenUntilMs } = referee.state;
   const watchers: { readonly by: Process; readonly look: () => void }[] = [];
@@ -85,7 +85,7 @@ export function host(db: Database, production: Production, rules?: Rules): Simul
   const place: SimulatedHost = {
     production,
     clock,
-    judge: referee,
+    checker: referee,
     entropy,
     stage,
     brokenUntilMs,
@@ -134,25 +134,26 @@ export function host(db: Database, production: Production, rules?: Rules): Simul
  * Wraps a store so that its process can die before and after each call. Reports errors that the
  * story did not cause.
  */
-function crossing(store: Store, process: Process, { judge, clock }: SimulatedHost): Store {
+function crossing(store: Store, process: Process, { checker, clock }: SimulatedHost): Store {
   return new Proxy(store, {
     get(target, name) {
       const method: unknown = Reflect.get(target, name);
-      // `changeMany` returns at once, not with a promise. The judge still checks its transactions.
+      // `changeMany` returns at once, not with a promise. The invariant checker still checks its
+      // transactions.
       if (typeof method !== "function" || name === "changeMany") return method;
       return async (...given: unknown[]): Promise<unknown> => {
         await process.cross(undefined);
-        judge.settles(name === "settleAndClaim" ? settling(given[0]) : []);
+        checker.settles(name === "settleAndClaim" ? settling(given[0]) : []);
         try {
           const answer: unknown = await Reflect.apply(method, target, given);
           if (name === "settleAndClaim") await clock.sleep(ANSWER_MS);
           return await process.cross(answer);
         } catch (error) {
-          if (!isOfTheMachine(error)) judge.accuse(`${String(name)} failed: ${String(error)}`);
+          if (!isOfTheMachine(error)) checker.accuse(`${String(name)} failed: ${String(error)}`);
           await process.cross(undefined);
           throw error;
         } finally {
-          judge.settles([]);
+          checker.settles([]);
         }
       };
     },

@@ -5,7 +5,10 @@ import type { Process } from "./process.ts";
 import type { State } from "./state.ts";
 import type { Rules } from "./words.ts";
 
-/** The judge may see a claim this much later than it was made, because transactions can be slow. */
+/**
+ * The invariant checker may see a claim this much later than it was made, because transactions can
+ * be slow.
+ */
 const SEEN_AFTER_MS = 500;
 /** A command starts at most this long after its claim, unless the claim was renewed. */
 const STARTED_AFTER_MS = 1_050;

@@ -29,16 +29,16 @@ const ENDS_S = 90;
 /** Time between the starts of runners. Otherwise they would always check at the same moment. */
 const APART_MS = 370;
 
-/** @throws Error with the first mistake that the judge found */
+/** @throws Error with the first mistake that the invariant checker found */
 export async function play(db: Database, production: Production, story: Story): Promise<void> {
   const place = host(db, production, story.rules);
-  const { clock, judge } = place;
+  const { clock, checker } = place;
   const pulse = (): void => {
-    judge.pulse();
+    checker.pulse();
     clock.at(clock.monotonicMs() + 1_000, pulse);
   };
   pulse();
-  await clock.until(Promise.race([acts(place, story), judge.breach]));
+  await clock.until(Promise.race([acts(place, story), checker.breach]));
 }
 
 async function acts(
@@ -66,30 +66,30 @@ async function acts(
 }
 
 function perform(place: SimulatedHost, cast: Living[], deed: Deed): void {
-  const { clock, judge } = place;
+  const { clock, checker } = place;
   const alive = cast.filter(({ process }) => process.isAlive());
   /** Picks a process with a running command; if there is none, any process. */
   const one = (who: number): Process | undefined => {
     const busy = alive.filter(({ process }) =>
-      judge.state.commands.some(({ by, endedMs }) => by === process && endedMs === null),
+      checker.state.commands.some(({ by, endedMs }) => by === process && endedMs === null),
     );
     const from = busy.length > 0 ? busy : alive;
     return from[who % Math.max(1, from.length)]?.process;
   };
   /** Picks a row that fits the deed; if there is none, any row. */
   const ref = (row: number, fits: (row: Row) => boolean): { seq: number } => {
-    const all = [...judge.state.rows.values()];
+    const all = [...checker.state.rows.values()];
     const fit = all.filter(fits);
     const from = fit.length > 0 ? fit : all;
     return { seq: from[row % Math.max(1, from.length)]?.seq ?? 0 };
   };
   const by = { actor: "anna", dryRun: false };
   const operate = (work: Parameters<typeof once>[1]): void =>
-    void once(place, work).catch((error: unknown) => judge.accuse(String(error)));
+    void once(place, work).catch((error: unknown) => checker.accuse(String(error)));
   switch (deed.do) {
     case "enqueue":
       return void enqueue(place, deed.letter, deed.mishap).catch((error: unknown) =>
-        judge.accuse(`enqueue failed: ${String(error)}`),
+        checker.accuse(`enqueue failed: ${String(error)}`),
       );
     case "run":
       if (alive.length < RUNNERS) cast.push(runner(place, deed.mode));
@@ -118,7 +118,7 @@ function perform(place: SimulatedHost, cast: Living[], deed: Deed): void {
       return place.reboot(deed.seconds);
     case "ack": {
       const { seq } = ref(deed.row, (row) => row.ack_token !== null && !isOver(row));
-      const token = judge.state.rows.get(seq)?.ack_token ?? "";
+      const token = checker.state.rows.get(seq)?.ack_token ?? "";
       return operate((store) => store.ack({ seq }, deed.right ? token : "wrong"));
     }
     case "retry":
@@ -167,7 +167,7 @@ function perform(place: SimulatedHost, cast: Living[], deed: Deed): void {
       });
     }
     case "handle": {
-      const id = judge.state.rows.get(ref(deed.row, () => true).seq)?.id;
+      const id = checker.state.rows.get(ref(deed.row, () => true).seq)?.id;
       if (id !== undefined) cast.push(consumer(place, id, deed));
       return;
     }
@@ -205,8 +205,8 @@ function scopeOf({ to, kind, key }: Scope) {
 
 /** Ends all faults and lets time pass until every dispatch has ended. */
 async function rest(place: SimulatedHost, cast: Living[], ending: Story["ending"]): Promise<void> {
-  const { clock, judge } = place;
-  const { rows } = judge.state;
+  const { clock, checker } = place;
+  const { rows } = checker.state;
   // After the clock was set back, everything would be late by as much, so this sets it right.
   place.setClock(Math.max(0, place.latest() - clock.now()));
   place.brokenUntilMs.clear();
@@ -225,7 +225,7 @@ async function rest(place: SimulatedHost, cast: Living[], ending: Story["ending"
     [...rows.values()].filter((row) => !isOver(row) && !isLater(row)).map(({ seq }) => seq);
   while (left().length > 0) {
     if (clock.monotonicMs() > endsMs)
-      return judge.accuse(`these rows never come to their end: ${left().join(", ")}`);
+      return checker.accuse(`these rows never come to their end: ${left().join(", ")}`);
     if (ending === "once") {
       const last = runner(place, "once");
       cast.push(last);
@@ -243,7 +243,7 @@ async function rest(place: SimulatedHost, cast: Living[], ending: Story["ending"
 }
 
 async function within(
-  { clock, judge }: SimulatedHost,
+  { clock, checker }: SimulatedHost,
   work: Promise<unknown>,
   what: string,
 ): Promise<void> {
@@ -253,5 +253,5 @@ async function within(
     clock.sleep(ENDS_S * 1_000, late.signal).then(() => false),
   ]);
   late.abort();
-  if (!over) judge.accuse(`${what} does not end`);
+  if (!over) checker.accuse(`${what} does not end`);
 }

@@ -1,4 +1,4 @@
-/** What the judge knows: the rows as the journal reports them, and its own counts. */
+/** What the invariant checker knows: the rows as the journal reports them, and its own counts. */
 import type { Outcome } from "../../../src/core/dispatch.ts";
 import type { VirtualClock } from "../time.ts";
 import type { Command } from "./commands.ts";
@@ -14,7 +14,7 @@ export interface Claimed {
   command: Command | null;
 }
 
-/** The judge's counts for a row. */
+/** The invariant checker's counts for a row. */
 export interface Tally {
   /** Moves since the row was inserted, including the insert. */
   moves: number;

@@ -27,7 +27,10 @@ export function wrongWhole(
   return wrongRows(db, state) ?? wrongHistory(db, state, touched) ?? wrongCounters(db, state);
 }
 
-/** Compares the rows with those that the judge knows, to find lost rows and unseen changes. */
+/**
+ * Compares the rows with those that the invariant checker knows, to find lost rows and unseen
+ * changes.
+ */
 function wrongRows(db: Database, state: State): string | null {
   const standing = db
     .query<Standing, []>("SELECT seq, status, lock_token AS token FROM dispatch_outbox")

@@ -19,7 +19,7 @@ export interface Failure {
   readonly story: Story;
   /** Names this story among those of the seed. */
   readonly path: string;
-  /** The mistake that the judge found, with its time. */
+  /** The mistake that the invariant checker found, with its time. */
   readonly found: string;
   /** The story and the mistake, for people. */
   readonly text: string;

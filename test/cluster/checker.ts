@@ -1,6 +1,6 @@
 /**
- * Judges what happened on a server: each claim by the judge of the simulation, and the history and
- * the commands by the laws of the torture.
+ * Checks what happened on a server: each claim by the invariant checker of the simulation, and the
+ * history and the commands by the laws of the torture.
  */
 import { wrongClaim } from "../sim/story/claims.ts";
 import type { Entry, Row } from "../sim/story/journal.ts";

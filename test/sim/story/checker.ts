@@ -19,7 +19,7 @@ import { QuietCommits, wrongEnd, wrongRunners, wrongSamples } from "./told.ts";
 import { wrongWhole } from "./whole.ts";
 import type { Rules } from "./words.ts";
 
-export interface Judge {
+export interface InvariantChecker {
   readonly state: State;
   look(by: Process, when: "before" | "after"): void;
   /** Announces the outcomes that a runner passes to its next transaction. */
@@ -45,7 +45,7 @@ const WRITTEN_WITHIN_MS = 3_000;
 /** How long a runner may take to renew its leases, after problem or a change of the clock. */
 const RENEWED_WITHIN_MS = 1_600;
 
-export function judge(db: Database, clock: VirtualClock, rules?: Rules): Judge {
+export function createChecker(db: Database, clock: VirtualClock, rules?: Rules): InvariantChecker {
   const state = newState(clock);
   const verdict = Promise.withResolvers<never>();
   verdict.promise.catch(() => {});

@@ -61,7 +61,7 @@ const { values, positionals } = parseArgs({
 const isPostgres = positionals.join(" ") === "postgres";
 const isWeb = positionals.join(" ") === "web";
 if (positionals.length > 0 && !isPostgres && !isWeb) {
-  tell(`there is no benchmark "${positionals.join(" ")}"; say "postgres", "web", or nothing`);
+  report(`there is no benchmark "${positionals.join(" ")}"; say "postgres", "web", or nothing`);
   process.exit(64);
 }
 const ROUNDS = Number(values.rounds ?? (isPostgres ? 15 : isWeb ? 7 : 30));
@@ -112,7 +112,7 @@ const lines: Line[] = [];
 using place = await benchPlace();
 for (const { goals, measure } of MEASUREMENTS) {
   if (!goals.some((goal) => asked.includes(goal))) continue;
-  tell(`goal ${goals.join(", ")} ...`);
+  report(`goal ${goals.join(", ")} ...`);
   lines.push(
     ...(await tried(goals, () => measure(place))).filter(({ goal }) => asked.includes(goal)),
   );
@@ -166,16 +166,16 @@ async function tried(
 
 function grow(here: Place): readonly Line[] {
   const sizes = values.sizes?.split(",").map(Number) ?? (values.growth ? SIZES : [1_000, 100_000]);
-  const grown = growth(here, sizes, tell);
+  const grown = growth(here, sizes, report);
   curves = grown;
   if (values.growth) {
     writeFileSync(values.svg, picture(grown));
-    tell(`the picture is ${values.svg}`);
+    report(`the picture is ${values.svg}`);
   }
   return growthLines(grown);
 }
 
 /** Writes to stderr, so that the output of --json stays pure. */
-function tell(text: string): void {
+function report(text: string): void {
   console.error(text);
 }

@@ -219,7 +219,7 @@ describe("an example that does not do what it says is noticed", () => {
       block("python", "print(1)\n"),
     ],
     [
-      "a statement that the SQL door refuses",
+      "a statement that the SQL interface refuses",
       "kind is missing",
       block("sh", shell("INSERT INTO dispatch_enqueue (deliver_to) VALUES ('a');")),
     ],

@@ -125,16 +125,16 @@ function enter(db: Database, key: string | null, now = NOW, to = 7): void {
   enqueue(db, request, now, hostEntropy);
 }
 
-/** @param tell called when a size is ready, because the largest takes a quarter of an hour */
+/** @param report called when a size is ready, because the largest takes a quarter of an hour */
 export function growth(
   place: Place,
   sizes: readonly number[],
-  tell: (text: string) => void,
+  report: (text: string) => void,
 ): Growth {
   const databases = sizes.map((size) => {
     const began = performance.now();
     const db = grown(place.file(`grown-${size}.db`), size);
-    tell(
+    report(
       `${size} finished rows and ${PENDING} pending: ${((performance.now() - began) / 1_000).toFixed(0)} s`,
     );
     return db;

@@ -13,8 +13,8 @@ const MOST_REASONS = 5;
 /** The causes that delay a due message. */
 const KEEPS: readonly Cause["is"][] = ["held", "moving", "key", "no command", "no runner"];
 /**
- * The causes that are told to scripts. A script may have another PATH than the runner, or start the
- * runner later.
+ * The causes that are reported to scripts. A script may have another PATH than the runner, or start
+ * the runner later.
  */
 const KEEPS_FOR_SCRIPTS: readonly Cause["is"][] = ["held", "moving", "key"];
 

@@ -32,9 +32,9 @@ export interface Service {
 const TO_END_S = 20;
 
 export async function serviceOf(context: Context, allowNetworkFs: boolean): Promise<Service> {
-  const { settings, file, tellsSources, databases } = await readSettings(context);
+  const { settings, file, knowsSources, databases } = await readSettings(context);
   // Refuses a source that the settings do not name. They may still be missing or wrong.
-  if (file !== null && tellsSources) databaseOf(context, settings);
+  if (file !== null && knowsSources) databaseOf(context, settings);
   const database = namedDatabase(context);
   const servers = [database ?? "", ...settings.sources.values()].filter(isAddress);
   if (servers.some((address) => needsShell(address, settings, context)))

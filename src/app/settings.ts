@@ -62,12 +62,12 @@ export function warnOfInvalidSettings(wrong: OutboxError, context: Context): voi
 /** Whether the database of the command is known, even if the settings are wrong. */
 export function isDatabaseKnown(
   context: Context,
-  { settings, tellsDatabase, tellsSources }: Reading,
+  { settings, knowsDatabase, knowsSources }: Reading,
   ofId: string | null,
 ): boolean {
   if (ofId === null && namedDatabase(context) !== null) return true;
   const source = ofId ?? context.source ?? "default";
-  return source === "default" ? tellsDatabase : tellsSources || settings.sources.has(source);
+  return source === "default" ? knowsDatabase : knowsSources || settings.sources.has(source);
 }
 
 /**

@@ -122,7 +122,7 @@ export class SettingsReloader {
     if (fresh.wrong !== null || file === null || RANK[fresh.origin] <= RANK[origin]) return fresh;
     const hint = "restore it, or restart the runner to continue without it";
     const wrong = new OutboxError("settings", `settings file ${file} no longer exists`, hint);
-    return { ...fresh, wrong, tellsSources: false };
+    return { ...fresh, wrong, knowsSources: false };
   }
 
   /** Logs an error, but not the same one twice in a row. */
@@ -149,8 +149,8 @@ export class SettingsReloader {
  * clearly.
  */
 function withDatabasesOf(fresh: Reading, before: Settings): Settings {
-  const { database, databaseIsDefault } = fresh.tellsDatabase ? fresh.settings : before;
-  const others = fresh.tellsSources ? [] : before.sources;
+  const { database, databaseIsDefault } = fresh.knowsDatabase ? fresh.settings : before;
+  const others = fresh.knowsSources ? [] : before.sources;
   const sources = new Map([...others, ...fresh.settings.sources]).set("default", database);
   return { ...before, database, databaseIsDefault, sources };
 }

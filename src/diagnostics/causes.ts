@@ -67,17 +67,17 @@ export interface View {
 }
 
 /** The fields that `cause` needs; it fills in the others. */
-type Told = Pick<Cause, "is" | "tone" | "why"> & Partial<Cause>;
+type CauseInput = Pick<Cause, "is" | "tone" | "why"> & Partial<Cause>;
 
-export function cause(told: Told): Cause {
+export function cause(input: CauseInput): Cause {
   return {
-    brief: told.why,
-    named: told.why,
+    brief: input.why,
+    named: input.why,
     said: null,
     then: "",
     fixes: [],
     isUnset: false,
-    ...told,
+    ...input,
   };
 }
 
@@ -97,29 +97,29 @@ export type CommandFault =
   | { readonly is: "unstartable"; readonly reason: string };
 
 export function noCommand(fault: CommandFault, view: View): Cause {
-  const told = { is: "no command", tone: "blocked" } as const;
+  const input = { is: "no command", tone: "blocked" } as const;
   const correct = [editSettings(view)];
   switch (fault.is) {
     case "unset": {
       const why = `no command is configured${fault.kind === null ? "" : ` for kind ${fault.kind}`}`;
       const init = inShell("Create settings", `outbox init${view.configFlag}`);
-      return cause({ ...told, why, fixes: fault.hasFile ? correct : [init], isUnset: true });
+      return cause({ ...input, why, fixes: fault.hasFile ? correct : [init], isUnset: true });
     }
     case "missing": {
       const { reason: why, looked } = fault;
       const then = looked === null ? "" : `${looked.by}'s PATH is ${looked.path}.`;
-      return cause({ ...told, why, then, fixes: correct });
+      return cause({ ...input, why, then, fixes: correct });
     }
     case "locked": {
       const fixes = [inShell("Make it executable", `chmod +x ${quoted(fault.file)}`)];
-      return cause({ ...told, why: fault.reason, fixes });
+      return cause({ ...input, why: fault.reason, fixes });
     }
     case "left to others": {
       const why = `kind ${fault.kind} is delegated to other runners`;
-      return cause({ ...told, tone: "waits", why, fixes: correct });
+      return cause({ ...input, tone: "waits", why, fixes: correct });
     }
     case "unstartable":
-      return cause({ ...told, why: fault.reason, fixes: correct });
+      return cause({ ...input, why: fault.reason, fixes: correct });
     default:
       return fault satisfies never;
   }

@@ -57,9 +57,9 @@ export interface Problem {
 }
 
 /** The fields that `problem` needs; it fills in the others. */
-type Told = Pick<Problem, "weight" | "why"> & Partial<Problem>;
+type ProblemInput = Pick<Problem, "weight" | "why"> & Partial<Problem>;
 
-export function problem(told: Told): Problem {
+export function problem(input: ProblemInput): Problem {
   return {
     tone: "blocked",
     said: null,
@@ -68,7 +68,7 @@ export function problem(told: Told): Problem {
     count: 0,
     cause: null,
     first: null,
-    ...told,
+    ...input,
   };
 }
 
@@ -123,9 +123,9 @@ export function waitingProblems(groups: readonly Group[], around: Around): reado
   }
   // The problem of an ordering key includes its first message.
   const heads = new Set(groups.map(({ first }) => first.waits_for));
-  const isTold = ({ cause, count, first }: Problem): boolean =>
+  const isReported = ({ cause, count, first }: Problem): boolean =>
     cause?.is === "failing" && count === 1 && heads.has(first?.seq ?? null);
-  return [...found.values()].filter((each) => !isTold(each));
+  return [...found.values()].filter((each) => !isReported(each));
 }
 
 /** Returns null if there is nothing to say about these messages. */
@@ -138,10 +138,10 @@ function problemOf({ count, first }: Group, around: Around): Problem | null {
     own.is === "ended" && !isMissed(first) && around.deliverer.is === "none" && !hasWorker;
   const cause = causeOfAll(isLeft ? noRunner("", around) : own, { count, first }, around);
   const { said, then, fixes, named } = cause;
-  const told = { why: `${waiting(count)}: ${named}`, said, then, fixes, count, cause, first };
-  const stops = problem({ ...told, weight: "stops", tone: "lost" });
-  const blocks = problem({ ...told, weight: "messages" });
-  const keeps = problem({ ...told, weight: "kept", tone: "waits" });
+  const input = { why: `${waiting(count)}: ${named}`, said, then, fixes, count, cause, first };
+  const stops = problem({ ...input, weight: "stops", tone: "lost" });
+  const blocks = problem({ ...input, weight: "messages" });
+  const keeps = problem({ ...input, weight: "kept", tone: "waits" });
   switch (cause.is) {
     case "no runner":
       return hasWorker ? blocks : stops;
@@ -344,8 +344,8 @@ export function settingsProblem(
 /** For a hold that keeps no message yet. A person may have forgotten it. */
 export function idleHold(hold: Held, view: View): Problem {
   const { why, said, then, fixes } = heldBy(hold, view);
-  const told = { why: `New messages will wait: ${why}`, said, then, fixes };
-  return problem({ ...told, weight: "kept", tone: "waits" });
+  const input = { why: `New messages will wait: ${why}`, said, then, fixes };
+  return problem({ ...input, weight: "kept", tone: "waits" });
 }
 
 /** For a cron job that has missed two runs while messages are scheduled, before any is due. */

@@ -12,7 +12,7 @@ export async function readSettings(choice: Choice): Promise<Reading> {
   } catch (error) {
     if (!(error instanceof OutboxError)) throw error;
     const defaults = await read(builtInSource(choice.env));
-    return { ...defaults, wrong: error, tellsDatabase: false, tellsSources: false };
+    return { ...defaults, wrong: error, knowsDatabase: false, knowsSources: false };
   }
 }
 
@@ -21,7 +21,7 @@ async function read(source: SettingsFile): Promise<Reading> {
   const value = text === null ? {} : parsePlain(text);
   const result = value === null ? null : interpret(value, place);
   if (result !== null && "settings" in result)
-    return { ...result, file, origin, wrong: null, tellsDatabase: true, tellsSources: true };
+    return { ...result, file, origin, wrong: null, knowsDatabase: true, knowsSources: true };
   const { explain } = await import("./mistakes.ts");
   return explain(source);
 }

@@ -16,7 +16,7 @@ export interface Recovered extends Certainty, Pick<Reading, "settings" | "databa
   readonly problems: readonly Problem[];
 }
 
-type Certainty = Pick<Reading, "tellsDatabase" | "tellsSources">;
+type Certainty = Pick<Reading, "knowsDatabase" | "knowsSources">;
 type Path = readonly Key[];
 
 /**
@@ -73,13 +73,13 @@ function certaintyOf(wrong: readonly Path[], value: unknown): Certainty {
   const hasUnknownName = wrong.some(
     ([first, ...rest]) => rest.length === 0 && !KNOWN.includes(String(first)),
   );
-  const tells = (name: string): boolean => {
+  const knows = (name: string): boolean => {
     if (wrong.some(([first]) => first === undefined || first === name)) return false;
     // An unknown name may be a typing error for a missing one: `databse`.
     const isMisplaced = wrong.some((path) => mayMean(path) === name);
     return !(hasUnknownName || isMisplaced) || (isMapping(value) && Object.hasOwn(value, name));
   };
-  return { tellsDatabase: tells("database"), tellsSources: tells("sources") };
+  return { knowsDatabase: knows("database"), knowsSources: knows("sources") };
 }
 
 /** Returns `database` or `sources` if an invalid key, at any depth, may have been meant as that. */

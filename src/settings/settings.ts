@@ -136,12 +136,12 @@ export interface Reading extends Loaded {
   /** What is wrong with the file, or why it cannot be read. Null if all is right. */
   readonly wrong: OutboxError | null;
   /** Whether `settings.database` is certainly the database that the file means. */
-  readonly tellsDatabase: boolean;
+  readonly knowsDatabase: boolean;
   /**
    * Whether `settings.sources` certainly has all databases that the file means, apart from
    * `database`.
    */
-  readonly tellsSources: boolean;
+  readonly knowsSources: boolean;
   readonly databases: readonly DatabaseSetting[];
 }
 

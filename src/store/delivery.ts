@@ -209,7 +209,7 @@ export function circuitTopic(path: string, deliverTo: string): string {
   return `circuit ${path} ${deliverTo}`;
 }
 
-/** How often people are told of a problem that lasts, in seconds. */
+/** How often a lasting problem is logged, in seconds. */
 export const NOTICE_AGAIN_S = 3_600;
 
 /**

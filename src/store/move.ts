@@ -49,7 +49,7 @@ export interface Decided {
   readonly token: string;
   /** `ended`: the dispatch was not pending. The others are explained at `StaysBecause`. */
   readonly verdict: "entered" | "ended" | "taken" | "refused" | "behind";
-  /** Whether the other database was told that the dispatch is acknowledged. */
+  /** Whether the other database knows that the dispatch is acknowledged. */
   readonly isAcked: boolean;
 }
 

@@ -24,7 +24,7 @@ export class Events {
   private watching = new AbortController();
   /** Whether something changed that the listeners have not heard of. */
   private hasNews = false;
-  /** Whether the latest change was told less than `GAP_MS` ago. */
+  /** Whether the latest change was reported less than `GAP_MS` ago. */
   private isResting = false;
 
   constructor(context: Context) {
@@ -102,12 +102,13 @@ export class Events {
     const { context } = this;
     return withStore(openOptions(source, context), context, async (store) => {
       const options = { clock: context.clock, stop, maxWaitMs: () => GAP_MS };
-      for await (const _ of wakeups([source], options)) if (await store.changed()) void this.tell();
+      for await (const _ of wakeups([source], options))
+        if (await store.changed()) void this.report();
     });
   }
 
   /** Tells of a change at once, or at the end of the gap. */
-  private async tell(): Promise<void> {
+  private async report(): Promise<void> {
     this.hasNews = true;
     if (this.isResting) return;
     this.isResting = true;

@@ -63,7 +63,7 @@ test("cancel and retry do all that they can and exit 1 if one was refused", asyn
   expect(await status(place, "1")).toBe("pending");
 });
 
-test("an ID that a script left empty is told as what it is", async () => {
+test("an ID that a script left empty is reported as what it is", async () => {
   using place = new Place();
   await enqueue(place);
   for (const verb of ["cancel", "purge"])

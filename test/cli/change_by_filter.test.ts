@@ -114,7 +114,7 @@ describe("what is named", () => {
 });
 
 describe("what was refused", () => {
-  test.concurrent("is told by reason, exit 1", async () => {
+  test.concurrent("is reported by reason, exit 1", async () => {
     using place = new Workstation();
     await place.enqueue({}, {}, { expires_at: 4_000_000_000 });
     await place.here(["cancel", "--all"], { stdout: /./ });

@@ -56,16 +56,16 @@ test("config check looks for each command where a runner would, and exits 1 when
     nowhere: { env: { PATH: /nowhere } }
 `,
   );
-  const told = [
+  const reported = [
     `${file}:5: dispatch.routes.missing.notify_template: .*"notify".*PATH.*/usr/bin:/bin`,
     `${file}:7: dispatch.routes.nowhere.notify_template: .*"cat".*PATH.*/nowhere`,
   ];
   await place.run(["config", "check", "--config", file], {
     code: 1,
-    stderr: new RegExp(`^${told.map((line) => `outbox: ${line}.*\n`).join("")}$`),
+    stderr: new RegExp(`^${reported.map((line) => `outbox: ${line}.*\n`).join("")}$`),
   });
   const [answer] = await place.json(["config", "check", "--config", file], { code: 1 });
-  const problems = told.map((line) => expect.stringMatching(new RegExp(line)) as string);
+  const problems = reported.map((line) => expect.stringMatching(new RegExp(line)) as string);
   expect(answer).toEqual({ file, ok: false, problems, warnings: [] });
 });
 
@@ -143,20 +143,20 @@ test("config check tells every mistake on a line of its own and exits 78", async
     place,
     "dispatch:\n  timeot: 3s\n  notify_template: [n, '{delivr_to}']\nlog: { level: '\\u001b[2J' }\n",
   );
-  const told = [
+  const reported = [
     `${file}:2:3: dispatch.timeot is not a known setting; did you mean timeout?`,
     `${file}:3:24: dispatch.notify_template[1] has the unknown placeholder {delivr_to}; did you mean {deliver_to}?`,
     `${file}:4:15: log.level must be error, warn, info or debug, not "\\u001b[2J"`,
   ];
   await place.run(["config", "check", "--config", file], {
     code: 78,
-    stderr: told.map((line) => `outbox: ${line}\n`).join(""),
+    stderr: reported.map((line) => `outbox: ${line}\n`).join(""),
   });
   const [answer] = await place.json(["config", "check", "--config", file], { code: 78 });
-  expect(answer).toEqual({ file, ok: false, problems: told, warnings: [] });
+  expect(answer).toEqual({ file, ok: false, problems: reported, warnings: [] });
 });
 
-test("a wrong file is told by its first mistake and the number of others", async () => {
+test("a wrong file is reported by its first mistake and the number of others", async () => {
   using place = new Place();
   const file = settings(place, "a: 1\nb: 2\n");
   const stderr = `outbox: ${file}:1:1: a is not a known setting; 1 more: run outbox config check to list them`;

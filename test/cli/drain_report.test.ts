@@ -1,6 +1,6 @@
 /**
- * What `run --once` prints at a terminal. There, each call says why messages are left. Cron is told
- * that only once an hour.
+ * What `run --once` prints at a terminal. There, each call says why messages are left. Cron is
+ * reported that only once an hour.
  */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { chmodSync, existsSync, rmSync, writeFileSync } from "node:fs";

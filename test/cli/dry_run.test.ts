@@ -137,7 +137,7 @@ test.concurrent("it makes no database, and says that there is none", async () =>
 });
 
 test.concurrent(
-  "it goes over all sources; one that is not there is told and passed over",
+  "it goes over all sources; one that is not there is reported and passed over",
   async () => {
     using place = new Workstation();
     const shop = join(place.home, "shop.db");
@@ -176,7 +176,7 @@ test.concurrent(
 );
 
 test.concurrent(
-  "without a template it exits as the run would, and settings that are wrong are told as by the run",
+  "without a template it exits as the run would, and settings that are wrong are reported as by the run",
   async () => {
     using place = new Workstation();
     await place.enqueue({});

@@ -17,7 +17,7 @@ async function died(): Promise<Workstation> {
 }
 
 test.concurrent(
-  "a message that died is told by every way in, with the command that sends it again",
+  "a message that died is reported by every way in, with the command that sends it again",
   async () => {
     using place = await died();
     const [{ id } = {}] = await place.look(["ls"]);
@@ -69,7 +69,7 @@ test.concurrent(
 );
 
 test.concurrent(
-  "on a terminal the command has its own line, and one that was delivered is told too",
+  "on a terminal the command has its own line, and one that was delivered is reported too",
   async () => {
     using place = await died();
     const screen = async (): Promise<string> => {

@@ -503,7 +503,7 @@ test("--quiet prints no id, and every warning", async () => {
   expect((await place.sh("outbox enqueue --kind k --to d --quiet >/dev/full")).code).toBe(0);
 });
 
-test("revive with epoch 0 never expires, and one long past is told once", async () => {
+test("revive with epoch 0 never expires, and one long past is reported once", async () => {
   using place = new Place();
   await place.here(["revive", "a", "--reset-epoch", "0"], { stdout: ID });
   expect((await place.look(["ls"]))[0]).toMatchObject({

@@ -60,13 +60,13 @@ test.each([
     "dead_letter",
     /^outbox: message 1 .*max_attempts.*exit 1.*outbox show 1\n$/,
   ],
-])("%s is told and changes no exit code", async (_, script, flags, status, stderr) => {
+])("%s is reported and changes no exit code", async (_, script, flags, status, stderr) => {
   using station = place(script);
   await station.here([...NOW, ...flags], { stdout: ID, stderr });
   expect(station.row(1)).toMatchObject({ status, attempt: 1 });
 });
 
-describe("stays pending, told why, where something is in its way:", () => {
+describe("stays pending, and says why, where something is in its way:", () => {
   test.each<[string, readonly string[], readonly string[], RegExp]>([
     [
       "a known key",

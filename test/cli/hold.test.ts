@@ -238,13 +238,16 @@ test("a hold covers one source, and a person gets the command for the others", a
       stdout: ID,
       stderr: /^/,
     });
-  const told = async (args: readonly string[], stderr: string | RegExp): Promise<unknown> =>
+  const reported = async (args: readonly string[], stderr: string | RegExp): Promise<unknown> =>
     place.here(args, { stdout: /./, stderr }, { terminal: { stderr: true } });
-  await told(
+  await reported(
     ["hold", "--to", "robot", "--for", "2h"],
     /shop .*\n.*outbox hold --to robot --for 2h --source shop\n$/,
   );
-  await told(["hold", "--to", "robot", "--source", "shop"], "");
-  await told(["hold"], /shop .*1 hold\n.*outbox hold --source shop\n$/);
-  await told(["resume", "--to", "robot"], /shop .*\n.*outbox resume --to robot --source shop\n$/);
+  await reported(["hold", "--to", "robot", "--source", "shop"], "");
+  await reported(["hold"], /shop .*1 hold\n.*outbox hold --source shop\n$/);
+  await reported(
+    ["resume", "--to", "robot"],
+    /shop .*\n.*outbox resume --to robot --source shop\n$/,
+  );
 });

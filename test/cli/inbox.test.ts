@@ -270,7 +270,7 @@ describe("a signal", () => {
     },
   );
 
-  test("that ends the command is told as a shell does, and the message is free again", async () => {
+  test("that ends the command is reported as a shell does, and the message is free again", async () => {
     using at = await place();
     const first = await started(at);
     first.kill("SIGTERM");
@@ -328,13 +328,13 @@ describe("when it is killed", () => {
 });
 
 describe("a success that cannot be recorded", () => {
-  test("because the database is gone, is told, exit 74", async () => {
+  test("because the database is gone, is reported, exit 74", async () => {
     using at = await place();
     const stderr = /^outbox: .*succeeded.*may run again.* no database at .*\n$/;
     await at.here([...RUN, "rm", at.database], { code: 74, stderr });
   });
 
-  test("because its entry is another's by now, is told, exit 74, and changes nothing of that", async () => {
+  test("because its entry is another's by now, is reported, exit 74, and changes nothing of that", async () => {
     using at = await place();
     const first = await started(at);
     at.sql("UPDATE dispatch_inbox SET token = 'another', holder = 'elsewhere 1 1'");

@@ -186,7 +186,7 @@ test("what a killed installation left is removed by the next one", () => {
   expect(existsSync(left)).toBeFalse();
 });
 
-test("who uninstalls is told of the line in the crontab", () => {
+test("uninstalling points out the line in the crontab", () => {
   using me = new Newcomer();
   writeRelease(me.folder, standIn("1.0.0"));
   me.install("--from downloads");

@@ -128,7 +128,7 @@ test("show --body gives back what was enqueued, byte for byte", async () => {
   await place.here(["show", "1", "--body"], { stdout: /"\\u202e\\u202e"\}\n$/ }, terminal);
 });
 
-test("a full disk is told, exit 74", async () => {
+test("a full disk is reported, exit 74", async () => {
   using place = new Place();
   await filled(place, 1);
   expect(await place.sh("outbox ls > /dev/full")).toEqual({

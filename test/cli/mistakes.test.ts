@@ -67,7 +67,7 @@ test("what is no regular file is refused by every command", async () => {
   }
 });
 
-test("a file that has lost a table is told by every command that needs it, and by migrate", async () => {
+test("a file that has lost a table is reported by every command that needs it, and by migrate", async () => {
   using place = new Place();
   await place.here(ENQUEUE, { stdout: ID });
   const { Database } = await import("bun:sqlite");
@@ -78,7 +78,7 @@ test("a file that has lost a table is told by every command that needs it, and b
     await place.here(command, { code: 74, stderr: lost });
 });
 
-test("a file size limit is told as one, not as a failing disk", async () => {
+test("a file size limit is reported as one, not as a failing disk", async () => {
   using place = new Place();
   const { code, stderr } = await place.sh(
     "ulimit -f 8; exec outbox enqueue --kind ping --to seat-1",
@@ -90,7 +90,7 @@ test.each([
   ["file/body", "not a directory", 65],
   ["n".repeat(300), "too long", 65],
   [".", "is a directory", 65],
-])("a body file that cannot be read is told in a sentence: %#", async (name, said, code) => {
+])("a body file that cannot be read is reported in a sentence: %#", async (name, said, code) => {
   using place = new Place();
   writeFileSync(join(place.home, "file"), "");
   await place.here([...ENQUEUE, "--body-file", name], {
@@ -191,7 +191,7 @@ test("a home that is no absolute path is looked up like a missing one", async ()
   );
 });
 
-test("a time zone that nobody knows is told when a local time is read, once", async () => {
+test("a time zone that nobody knows is reported when a local time is read, once", async () => {
   using place = new Place();
   const env = { TZ: "Europe/Berlni" };
   const stderr = /^outbox: TZ "Europe\/Berlni" .*UTC.*\n$/;

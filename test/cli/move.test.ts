@@ -70,7 +70,7 @@ test.each([
   await place.here(args, { code: 2, stderr });
 });
 
-test.concurrent("a move that was cut off is told by every look, and goes on", async () => {
+test.concurrent("a move that was cut off is reported by every look, and goes on", async () => {
   using place = await shop();
   await place.enqueue({}, {});
   using db = new Database(place.database, { readwrite: true, create: false });

@@ -78,7 +78,7 @@ test("show tells it to a person and to a script", async () => {
     expect(page).toContain(`\n  ${line}\n`);
 });
 
-test("a duplicate is told that its origin differs, and warned of nothing", async () => {
+test("a duplicate reports that its origin differs, without a warning", async () => {
   using place = new Workstation();
   await place.run([...TO, "--dedup-key", "x", ...FLAGS], { stdout: ID });
   const [answer] = await place.json(

@@ -8,7 +8,7 @@ import { parseDuration } from "../../src/core/duration.ts";
 import { hostClock, hostEntropy, ownHolder } from "../../src/platform/host.ts";
 import { openStore } from "../../src/store/open.ts";
 
-export interface Told {
+export interface Reported {
   readonly to: string;
   readonly kind?: string;
   readonly text?: string;
@@ -71,21 +71,29 @@ export class Past implements Disposable {
     this.db.query(sql).run(Object.fromEntries(named));
   }
 
-  message(seq: number, told: Told): this {
-    const at = this.ago(told.ago);
-    const { to, kind = "report", text = "hello", key = null, ack = null, dueIn, expiresIn } = told;
-    const body = told.body ?? { text };
+  message(seq: number, reported: Reported): this {
+    const at = this.ago(reported.ago);
+    const {
+      to,
+      kind = "report",
+      text = "hello",
+      key = null,
+      ack = null,
+      dueIn,
+      expiresIn,
+    } = reported;
+    const body = reported.body ?? { text };
     this.run(
       `INSERT INTO dispatch_outbox (seq, id, kind, deliver_to, payload, ordering_key, dedup_key, ack_required, ack_token, next_attempt_at, created_at, updated_at, expires_at)
        VALUES ($seq, $id, $kind, $to, $payload, $key, $dedup, $ack_required, $ack, $due, $at, $at, $expires)`,
       {
         seq,
-        id: told.id ?? seq.toString(16).padStart(32, "0"),
+        id: reported.id ?? seq.toString(16).padStart(32, "0"),
         kind,
         to,
         payload: JSON.stringify({ id: "a", body }),
         key,
-        dedup: told.dedupKey ?? null,
+        dedup: reported.dedupKey ?? null,
         ack_required: ack === null ? 0 : 1,
         ack,
         due: dueIn === undefined ? at : this.now + s(dueIn),
@@ -97,8 +105,8 @@ export class Past implements Disposable {
   }
 
   /** Adds many equal messages, with falling numbers. */
-  messages(seq: number, count: number, told: Told): this {
-    for (let at = 0; at < count; at += 1) this.message(seq - at, told);
+  messages(seq: number, count: number, reported: Reported): this {
+    for (let at = 0; at < count; at += 1) this.message(seq - at, reported);
     return this;
   }
 

@@ -109,7 +109,7 @@ test("the largest number that a flag takes is named", async () => {
   await place.run(["ls", "--limit", "10000000000"], { code: 2, stderr });
 });
 
-test("settings that vanish under a runner hold on, and that is told once", async () => {
+test("settings that vanish under a runner hold on, and that is reported once", async () => {
   using place = new Workstation();
   place.settings({
     dispatch: { notify_template: sh('echo "$1" >> "$HOME/log"') },

@@ -177,7 +177,7 @@ describe("a message that kills its runner every time", () => {
 
 describe("a fault", () => {
   test.concurrent(
-    "of a missing template spends nothing, is told once and is exit 78; rows still expire",
+    "of a missing template spends nothing, is reported once and is exit 78; rows still expire",
     async () => {
       using place = new Workstation();
       await place.enqueue({}, {}, { expires_at: 4_000_000_000 });
@@ -250,7 +250,7 @@ describe("a fault", () => {
     },
   );
   test.concurrent(
-    "of the machine, out of files, costs nothing and is told once; what there is room for is sent all the same",
+    "of the machine, out of files, costs nothing and is reported once; what there is room for is sent all the same",
     async () => {
       using place = new Workstation().settings({
         dispatch: { notify_template: sh("sleep 0.3"), concurrency: 100 },
@@ -274,7 +274,7 @@ describe("a fault", () => {
 describe("a kind without a route", () => {
   const known = { routes: { known: { notify_template: TRUE }, theirs: null } };
   test.concurrent(
-    "waits at no cost, is told once and is exit 78; one that is left to other runners is no fault",
+    "waits at no cost, is reported once and is exit 78; one that is left to other runners is no fault",
     async () => {
       using place = new Workstation().settings({ dispatch: known });
       await place.enqueue({ kind: "known" }, { kind: "theirs" });
@@ -513,7 +513,7 @@ describe("run", () => {
     ]);
   });
   test.concurrent(
-    "reads its settings again: a wrong new one is told once, a right one holds at once",
+    "reads its settings again: a wrong new one is reported once, a right one holds at once",
     async () => {
       using place = new Workstation();
       await place.enqueue({});

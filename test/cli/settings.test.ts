@@ -23,7 +23,7 @@ interface State {
   /** The exit code of `run`, and of every command that finds its database only in the file. */
   readonly code: 77 | 78;
   /** Which databases the file still names clearly. */
-  readonly tells: "all" | "shop" | "none";
+  readonly knows: "all" | "shop" | "none";
   readonly says: RegExp;
   readonly spoil: (file: string) => void;
 }
@@ -31,12 +31,12 @@ interface State {
 const RIGHT =
   "database: ../mine.db\ndispatch: { notify_template: [/bin/true], max_attempts: 5 }\nsources: { shop: ../shop.db }\n";
 
-function mistake(name: string, tells: State["tells"], says: RegExp, text: string): State {
-  return { name, code: 78, tells, says, spoil: (file) => writeFileSync(file, text) };
+function mistake(name: string, knows: State["knows"], says: RegExp, text: string): State {
+  return { name, code: 78, knows, says, spoil: (file) => writeFileSync(file, text) };
 }
 
 function refusal(name: string, code: State["code"], says: RegExp, spoil: State["spoil"]): State {
-  return { name, code, tells: "none", says, spoil };
+  return { name, code, knows: "none", says, spoil };
 }
 
 const STATES: readonly State[] = [
@@ -137,7 +137,7 @@ const SOLE: readonly (readonly string[])[] = [
 const RUNS: readonly (readonly string[])[] = [["run"], ["run", "--once"], ["run", "--dry-run"]];
 
 /** One state for each exit code and set of databases that the file still names. */
-const SORTS = [...Map.groupBy(STATES, ({ code, tells }) => `${code} ${tells}`).values()].flatMap(
+const SORTS = [...Map.groupBy(STATES, ({ code, knows }) => `${code} ${knows}`).values()].flatMap(
   ([first]) => first ?? [],
 );
 
@@ -145,7 +145,7 @@ test.each(STATES)("$name", (state) => meet(state, [LOOKS, ENTERS]));
 test.each(SORTS)("every command beside $name", (state) => meet(state, EVERY));
 
 async function meet(
-  { code, tells, says, spoil }: State,
+  { code, knows, says, spoil }: State,
   commands: readonly Command[],
 ): Promise<void> {
   using place = new Workstation();
@@ -164,9 +164,9 @@ async function meet(
   spoil(file);
 
   const line = `outbox: [^\n]*${says.source}[^\n]*`;
-  const told = new RegExp(`^${line}; runners cannot start.*\n$`);
+  const reported = new RegExp(`^${line}; runners cannot start.*\n$`);
   const unsent = new RegExp(
-    `${told.source.slice(0, -1)}outbox: not sent now.*settings.*pending\n$`,
+    `${reported.source.slice(0, -1)}outbox: not sent now.*settings.*pending\n$`,
   );
   const stopped = { code, stderr: new RegExp(`^${line}\n$`) };
   const pending = async (): Promise<number> =>
@@ -174,15 +174,15 @@ async function meet(
 
   for (const env of [{ OUTBOX_CONFIG: file }, { OUTBOX_CONFIG: file, OUTBOX_DB: mine }]) {
     const isNamed = "OUTBOX_DB" in env;
-    const goesOn = isNamed || tells === "all";
+    const goesOn = isNamed || knows === "all";
     copyFileSync(fresh, mine);
     for (const args of RUNS) await place.here(args, stopped, { env });
     expect(await pending()).toBe(2);
     for (const [stdout, ...args] of commands)
-      await place.here(args, goesOn ? { stdout, stderr: told } : stopped, { env });
+      await place.here(args, goesOn ? { stdout, stderr: reported } : stopped, { env });
     await place.here(
       ["ls", "--source", "shop"],
-      tells === "none" ? stopped : { stdout: /ping/, stderr: told },
+      knows === "none" ? stopped : { stdout: /ping/, stderr: reported },
       { env },
     );
     await place.here(
@@ -193,7 +193,7 @@ async function meet(
     expect(await pending()).toBe(goesOn ? 4 : 2);
     for (const args of SOLE) {
       const words = args.map((word) => (word === "TOKEN" ? String(first?.["ack_token"]) : word));
-      await place.here(words, goesOn ? { stderr: isNamed ? "" : told } : stopped, { env });
+      await place.here(words, goesOn ? { stderr: isNamed ? "" : reported } : stopped, { env });
     }
     expect((await place.look(["show", "1", "--db", mine]))[0]).toMatchObject({
       status: goesOn ? "acked" : "pending",

@@ -143,7 +143,7 @@ const WRONG: readonly Wrong[] = [
 ];
 
 test.concurrent.each(WRONG)(
-  "a source of which $what is told once over all runs, skipped, and the exit code",
+  "a source of which $what is reported once over all runs, skipped, and the exit code",
   async ({ code, stderr, spoil }) => {
     using place = withSources("good");
     await place.here(["enqueue", "--kind", "k", "--to", "d"], { stdout: /./ });
@@ -171,7 +171,7 @@ test.concurrent.each(WRONG)(
   },
 );
 
-test.concurrent("the end of a problem is told once", async () => {
+test.concurrent("the end of a problem is reported once", async () => {
   using place = withSources("bad");
   writeFileSync(place.file("bad.db"), "x".repeat(5_000), { mode: 0o600 });
   await place.run(ONCE, { code: 74, stderr: /not a database/ });
@@ -181,7 +181,7 @@ test.concurrent("the end of a problem is told once", async () => {
   await place.run(ONCE);
 });
 
-test.concurrent("a fault is told once over all runs, and its end", async () => {
+test.concurrent("a fault is reported once over all runs, and its end", async () => {
   using place = new Workstation().settings({ dispatch: { notify_template: ["no-such-command"] } });
   await place.enqueue({});
   await place.run(ONCE, { code: 78, stderr: /^outbox: command "no-such-command".*\n$/ });
@@ -194,7 +194,7 @@ test.concurrent("a fault is told once over all runs, and its end", async () => {
 });
 
 test.concurrent(
-  "a fault that cron has and a terminal has not, because of their PATH, is told once and never as over",
+  "a fault that cron has and a terminal has not, because of their PATH, is reported once and never as over",
   async () => {
     using place = new Workstation().settings({ dispatch: { notify_template: ["only-here"] } });
     writeFileSync(place.file("only-here"), "#!/bin/sh\n", { mode: 0o755 });
@@ -311,7 +311,7 @@ describe("with several sources", () => {
   }
 
   test.concurrent(
-    "a death is told with the command that shows this message and no other",
+    "a death is reported with the command that shows this message and no other",
     async () => {
       using place = dying();
       await place.enqueue({ kind: "own" });
@@ -494,7 +494,7 @@ test.concurrent(
   },
 );
 
-test("a person is told that a source had no database, and a log has it", async () => {
+test("a terminal and a log both report a source without a database", async () => {
   using place = new Workstation();
   const [shop, blog] = [place.file("shop.db"), place.file("blog.db")];
   const dispatch = { notify_template: ["/bin/true"] };

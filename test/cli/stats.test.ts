@@ -156,7 +156,7 @@ test.each([
   await place.here(["stats", "--prometheus", file], { code, stderr });
 });
 
-test("what is due is told while it waits, and is 0 again after the drain; a live claim is not due", async () => {
+test("what is due is reported while it waits, and is 0 again after the drain; a live claim is not due", async () => {
   using place = new Workstation().settings({
     dispatch: { notify_template: sh('echo > "$HOME/begun"; cat "$HOME/go"'), timeout: "20s" },
   });

@@ -48,7 +48,7 @@ test("deaths that somebody knows need nobody, and those after them do", async ()
   await workstation.here(["retry", "--dry-run", ...flags.split(" ")], { stdout: /^1 message / });
 });
 
-test("programs get 0 and are told in the answer that a person is needed", async () => {
+test("programs get 0, and the answer says that a problem needs attention", async () => {
   using workstation = await place((past) => past.message(1, { to: "me", ago: "1h" }));
   const [answer] = await workstation.json(["status"]);
   expect(answer).toMatchObject({
@@ -195,7 +195,7 @@ describe("at three in the morning status names reason and fix where", () => {
   });
 });
 
-test("a source without a database is told, and one that nobody uses is not", async () => {
+test("a source without a database is reported, and one that nobody uses is not", async () => {
   using workstation = new Workstation();
   const [shop, gone] = [workstation.file("shop.db"), workstation.file("gone.db")];
   workstation.settings({ ...TAKES, sources: { shop, gone } });

@@ -53,7 +53,7 @@ test("run goes on where another of its databases can be opened, and where its ow
   expect(await runner.exited).toBe(0);
 });
 
-test("a lock that lasts long enough to be told is told to its end, also where run then ends well", async () => {
+test("a lock that lasts long enough to be reported is reported to its end, also where run then ends well", async () => {
   using place = workstation();
   await place.here(ENQUEUE, { stdout: ID });
   using other = new Database(place.database);

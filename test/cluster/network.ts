@@ -35,7 +35,7 @@ export class Network implements AsyncDisposable {
     return host;
   }
 
-  /** Drops every packet from and to this host. Neither side is told. */
+  /** Drops every packet from and to this host. Neither side is notified. */
   async freeze({ name }: Host): Promise<void> {
     await this.hub?.sh(`ip link set dev ${name} nomaster`);
   }

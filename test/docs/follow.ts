@@ -116,12 +116,12 @@ const PINGS = "~/.local/bin/curl";
 const PING = '#!/bin/sh\necho "ping $*" >> "$HOME/asked.txt"\n';
 /** Behaves like curl without a network: with `-s` it prints no error, unless `-S` is there too. */
 const AWAY = `#!/bin/sh
-quiet= aloud=
+quiet= loud=
 for word; do
   case $word in --*) continue ;; -*s*) quiet=yes ;; esac
-  case $word in -*S*) aloud=yes ;; esac
+  case $word in -*S*) loud=yes ;; esac
 done
-[ "$quiet$aloud" = yes ] || echo "curl: (6) Could not resolve host" >&2
+[ "$quiet$loud" = yes ] || echo "curl: (6) Could not resolve host" >&2
 exit 6
 `;
 
@@ -211,7 +211,7 @@ function wrongRunner(reader: Reader, job: Job, pings: boolean): string | null {
   const fixed = job({ OUTBOX_CONFIG: reader.path("~/fault.yaml") });
   return fixed.code === 0 && fixed.text !== "" && fixed.text !== ill.text
     ? null
-    : `no end is told: exit ${fixed.code}: ${fixed.text}`;
+    : `no end is reported: exit ${fixed.code}: ${fixed.text}`;
 }
 
 /**

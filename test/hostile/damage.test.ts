@@ -47,7 +47,7 @@ const damaged = (
   said: /^outbox: database \S+ is corrupt: [^\n]+; restore .*backup\n$/,
 });
 
-describe("a damaged database is told as one", () => {
+describe("a damaged database is reported as one", () => {
   hostile([
     damaged("that says it is of a later format", ["ls"], (place) =>
       change(place, (bytes) => bytes.writeUInt32BE(9, 44)),

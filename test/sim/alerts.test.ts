@@ -30,12 +30,12 @@ const bodyOf = ({ payload }: Dispatch): unknown =>
   (JSON.parse(payload) as { readonly body: unknown }).body;
 
 describe("a death", () => {
-  test("is told by a message, which the drain that saw it sends", async () => {
+  test("is reported by a message, which the drain that saw it sends", async () => {
     const place = dying(1);
     const { counters } = await place.clock.until(place.runner("once", ALERTS).ran);
     expect(counters).toMatchObject({ attempted: 2, dead_letter: 1, delivered: 1 });
     const [alert] = alerts(place);
-    if (alert === undefined) throw new Error("nobody is told");
+    if (alert === undefined) throw new Error("there is no alert");
     expect(alert).toMatchObject({ status: "delivered", deliver_to: "me", max_attempts: 3 });
     expect(bodyOf(alert)).toEqual({
       text: expect.stringMatching(/seat-1.*rejected.*outbox show 1$/),
@@ -49,7 +49,7 @@ describe("a death", () => {
     });
   });
 
-  test("without an attempt is told by the drain that found it", async () => {
+  test("without an attempt is reported by the drain that found it", async () => {
     const place = dying(0);
     enter(place.db, { max_attempts: 1, ack_required: true }, T0 - 100);
     place.db.run(
@@ -68,7 +68,7 @@ describe("a death", () => {
     ]);
   });
 
-  test("is told twice an hour at most: at once, and at the hour's end that there were more", async () => {
+  test("is reported twice an hour at most: at once, and at the hour's end that there were more", async () => {
     const place = dying(20);
     place.runner("forever", ALERTS);
     await pass(place, 10);
@@ -91,7 +91,7 @@ describe("a death", () => {
     expect(alerts(place)).toHaveLength(3);
   });
 
-  test("of what tells of one is not told, nor an expiry, nor without a setting", async () => {
+  test("of what tells of one is not reported, nor an expiry, nor without a setting", async () => {
     const place = world({ acts: () => REJECT });
     enter(place.db, {}, place.clock.now());
     enter(place.db, { expires_at: T0 - 1 }, T0 - 10);

@@ -135,7 +135,7 @@ describe("a pace", () => {
     expect(place.clock.monotonicMs()).toBeLessThan(1_000);
   });
 
-  test("a drain that waits for it ends when it is told to", async () => {
+  test("a drain that waits for it ends when it is asked to", async () => {
     const place = filled(2, "seat-1");
     const runner = place.runner("once", { paceS: 3_600 });
     await pass(place, 5);

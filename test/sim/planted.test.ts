@@ -31,7 +31,7 @@ test("the same stories go well with a copy in which nothing was changed", async 
   }
 });
 
-test("a fault whose text is not in the sources any more is told", () => {
+test("a fault whose text is not in the sources any more is reported", () => {
   expect(() => plant([["store/sqlite/claim.ts", "no such text", ""]])).toThrow(
     "store/sqlite/claim.ts has this 0 times, not once: no such text",
   );

@@ -44,8 +44,8 @@ describe("a server that falls silent", () => {
     place.fill(SERVER, 3);
     await place.pass(30);
     expect(place.fates()).toEqual(["delivered 1"]);
-    const told = runner.events.map(({ kind }) => kind).filter((kind) => kind !== "settled");
-    expect(told).toEqual(["outage", "outage over"]);
+    const reported = runner.events.map(({ kind }) => kind).filter((kind) => kind !== "settled");
+    expect(reported).toEqual(["outage", "outage over"]);
   });
 
   test("in the middle of its backlog gives its slots up, and keeps its outcomes", async () => {

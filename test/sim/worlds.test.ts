@@ -26,7 +26,7 @@ test.each([
   ["settings change while commands run", "settings"],
   ["operators do not wait for the next attempt", "haste"],
   ["clocks jump by hours, and the machine sleeps or starts anew, while commands run", "hours"],
-  ["starts are kept apart, and deaths are told", "paced"],
+  ["starts are kept apart, and dead letters get alerts", "paced"],
 ] as const)("the same holds in 75 worlds whose %s", async (_, special) => {
   const { failure } = await worlds(code, { count: 75, seed: 20_261_217, special, shorten: true });
   expect(failure?.text ?? null).toBeNull();
@@ -40,9 +40,9 @@ test("the same story plays the same way, to the last move", async () => {
 });
 
 async function journals(some: readonly Story[]): Promise<string[]> {
-  const told: string[] = [];
-  for (const story of some) told.push(await journal(story));
-  return told;
+  const reported: string[] = [];
+  for (const story of some) reported.push(await journal(story));
+  return reported;
 }
 
 /** Returns everything that was recorded about the tables. */
@@ -59,7 +59,7 @@ describe("stories that once went wrong", () => {
   });
 });
 
-test("a story is told in sentences", () => {
+test("a story is printed in sentences", () => {
   const [story] = fc.sample(stories, { numRuns: 1, seed: 3 });
   expect(story === undefined ? "" : formatScenario(story)).toMatch(
     /^ +first {2}\d runners\n +\d+\.\d{3} s {2}[a-z]/,

@@ -31,7 +31,7 @@ async function crowd(path: string, seed: number): Promise<void> {
   using past = await Past.at(path, NOW);
   const roll = dice(seed);
   for (let seq = 1; seq <= 120; seq += 1) {
-    const told = {
+    const reported = {
       to: `d${roll(5)}`,
       kind: `k${roll(3)}`,
       ago: "2h",
@@ -39,7 +39,7 @@ async function crowd(path: string, seed: number): Promise<void> {
       ...(roll(4) === 0 ? { dueIn: "1h" } : {}),
       ...(roll(12) === 0 ? { expiresIn: "1h1m" } : {}),
     };
-    past.message(seq, told);
+    past.message(seq, reported);
     const failures = roll(4) === 0 ? 1 + roll(7) : 0;
     const againIn = roll(2) === 0 ? { againIn: "5m" } : {};
     if (failures > 0) past.fails(seq, { ago: "1h", exit: 1, ...againIn }, failures);

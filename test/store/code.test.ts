@@ -134,13 +134,13 @@ test("who watches a statement gives it ten seconds, and more in a large database
   ]);
 });
 
-test("code that comes while a store is open is told before a statement runs with it", async () => {
+test("code that comes while a store is open is reported before a statement runs with it", async () => {
   using dir = scratch();
   const path = dir.file("a.db");
   using other = new Database(path, { create: true });
-  const told: (readonly [name: string, runs: number])[] = [];
+  const reported: (readonly [name: string, runs: number])[] = [];
   const onForeignCode = (name: string): Promise<() => void> => {
-    told.push([name, count(other, "runs")]);
+    reported.push([name, count(other, "runs")]);
     return Promise.resolve(() => undefined);
   };
   const store = await openStore(openOptions(path, { onForeignCode }), {
@@ -154,12 +154,12 @@ test("code that comes while a store is open is told before a statement runs with
     );
   other.run("CREATE TABLE runs (of)");
   await hold("first");
-  expect(told).toEqual([]);
+  expect(reported).toEqual([]);
   other.run(
     "CREATE TRIGGER mine AFTER INSERT ON dispatch_holds BEGIN INSERT INTO runs VALUES (1); END",
   );
   await hold("second");
-  expect(told).toEqual([["mine", 0]]);
+  expect(reported).toEqual([["mine", 0]]);
   expect(count(other, "runs")).toBe(1);
   await store.close();
 });

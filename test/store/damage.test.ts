@@ -56,8 +56,8 @@ test.each([
   async (_, name, sql) => {
     using dir = scratch();
     const path = await damaged(dir.file("a.db"), sql);
-    const told = await used(path, (store) => store.enqueue([REQUEST]));
-    expect(told).toMatch(errorWith("io", path, ` ${name} `, "outside outbox", "drop"));
+    const reported = await used(path, (store) => store.enqueue([REQUEST]));
+    expect(reported).toMatch(errorWith("io", path, ` ${name} `, "outside outbox", "drop"));
   },
 );
 
@@ -66,13 +66,13 @@ describe("a file of ours of which a part is gone", () => {
     ["DROP TABLE status_transitions", "status_transitions is missing"],
     ["DROP TABLE dispatch_destinations", "dispatch_destinations is missing"],
     ["DROP TABLE dispatch_outbox", "dispatch_outbox is missing"],
-  ])("is told by its name when it is written to: %s", async (sql, lost) => {
+  ])("is reported by its name when it is written to: %s", async (sql, lost) => {
     using dir = scratch();
     const path = await damaged(dir.file("a.db"), sql);
     expect(await used(path, (store) => store.enqueue([REQUEST]))).toMatch(whole(path, lost));
   });
 
-  test("is told when an operator's move cannot be noted", async () => {
+  test("is reported when an operator's move cannot be noted", async () => {
     using dir = scratch();
     const path = await damaged(dir.file("a.db"), "DROP TABLE admin_events");
     const cancel = async (store: Store): Promise<unknown> => {

@@ -33,7 +33,7 @@ function world() {
   return { clock, store, dies };
 }
 
-test("what died in a time is told by reason and destination, what there is most of first", async () => {
+test("what died in a time is reported by reason and destination, what there is most of first", async () => {
   const { clock, store, dies } = world();
   await dies("seat-1");
   clock.pass(DAY);

@@ -208,16 +208,16 @@ describe("a dry run", () => {
           const circuit = { failures: 5, cooldownS: 60 };
           const plan = { ...settings, concurrency, perDestination, circuit };
           const before = db.serialize();
-          const told = await dryRun(db, plan, clock);
+          const reported = await dryRun(db, plan, clock);
           expect(db.serialize()).toEqual(before);
           const entries = place.history().length;
           await clock.until(place.runner("once", plan).ran);
           expect(
-            told.moves
+            reported.moves
               .map(({ seq, action, reason_code }) => `${seq} ${action} ${reason_code}`)
               .toSorted(),
           ).toEqual(done(db, place.history().slice(entries)).toSorted());
-          expect(counts(told.left)).toEqual(counts(refused(db, { ...PLAN, ...plan }, clock)));
+          expect(counts(reported.left)).toEqual(counts(refused(db, { ...PLAN, ...plan }, clock)));
         },
       ),
       { numRuns: 60, examples: ALIKE.map((rows) => [rows, [], {}, 3, 2]) },

@@ -27,7 +27,7 @@ export interface Breach {
 export function breaches(db: Handle, now: number): Breach[] {
   return [
     ...cacheBreaches(db, now),
-    ...recounted(db).map((told) => ({ ...told, deliver_to: null, seq: null })),
+    ...recounted(db).map((reported) => ({ ...reported, deliver_to: null, seq: null })),
   ];
 }
 
@@ -84,7 +84,7 @@ export function recounted(db: Handle): Miscount[] {
     ...exact
       .filter((counter) => of(counters, counter) !== of(now, counter))
       .map((counter) => ({ what: "the counter is not the count" as const, counter })),
-    ...told(db)
+    ...reported(db)
       .filter(([counter, n]) => of(counters, counter) < n)
       .map(([counter]) => ({
         what: "the counter is less than the history tells" as const,
@@ -139,7 +139,7 @@ function counted(db: Handle): Counter[] {
 }
 
 /** Counts what the history tells, as migration 0003 does. */
-function told(db: Handle): Counter[] {
+function reported(db: Handle): Counter[] {
   return counters(
     statement<{ counter: string; n: number }>(
       db,

@@ -74,7 +74,7 @@ function walked(db: Database, to: Status | null, ackRequired: boolean, mode: str
 /**
  * Returns the counters: `attempts` and `died` only grow, `dead` and `status` say what there is now.
  */
-function told(db: Database): {
+function reported(db: Database): {
   readonly attempts: object;
   readonly died: object;
   readonly dead: object;
@@ -98,10 +98,10 @@ describe.each(MODES)("UPDATE %s", (mode) => {
     const db = memory();
     const isAck = to === "pending" && reason === "dispatch.delivered.transport_ok";
     const seq = walked(db, from, isAck, mode);
-    const before = told(db);
+    const before = reported(db);
     move(db, seq, to, reason, mode, { now: T0 + 1 });
     expect(breaches(db, LATER)).toEqual([]);
-    const after = told(db);
+    const after = reported(db);
     expect(after.status).toEqual({
       ...before.status,
       [from]: before.status[from] - 1,
@@ -116,9 +116,9 @@ describe.each(MODES)("UPDATE %s", (mode) => {
     expect(after.died).toEqual(to === "dead_letter" ? { [word]: 1 } : before.died);
     expect(after.dead).toEqual(to === "dead_letter" ? { [word]: 1 } : {});
     db.run("DELETE FROM dispatch_outbox");
-    expect(told(db)).toEqual({
-      ...told(db),
-      status: told(memory()).status,
+    expect(reported(db)).toEqual({
+      ...reported(db),
+      status: reported(memory()).status,
       died: after.died,
       dead: {},
     });
@@ -176,7 +176,7 @@ describe("the counters", () => {
     db.run(
       "UPDATE dispatch_outbox SET attempt = attempt + 1, lock_token = 'other', reason_code = 'dispatch.delivering.attempt', updated_at = updated_at + 9",
     );
-    expect(told(db)).toMatchObject({
+    expect(reported(db)).toMatchObject({
       attempts: { lost: 1 },
       status: { pending: 0, delivering: 1 },
     });
@@ -222,7 +222,7 @@ describe("the counters", () => {
     purge(db, { seq: 2 }, ANNA);
     db.run("DELETE FROM dispatch_outbox WHERE seq = 3");
     db.run("DELETE FROM status_transitions");
-    expect(told(db)).toMatchObject({
+    expect(reported(db)).toMatchObject({
       attempts: { rejected: 4 },
       died: { rejected: 4 },
       dead: { rejected: 1 },
@@ -234,7 +234,7 @@ describe("the counters", () => {
     const db = memory();
     const seq = walked(db, "delivering", false, "");
     purge(db, { seq }, { ...ANNA, force: true });
-    expect(told(db).attempts).toEqual({ lost: 1 });
+    expect(reported(db).attempts).toEqual({ lost: 1 });
     expect(countPending(db)).toBe(0);
   });
 

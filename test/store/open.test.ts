@@ -487,7 +487,7 @@ describe("where a database may lie", () => {
   });
 
   test.each(["", "-wal", "-shm", "-journal"])(
-    "not in a file%s that others may write, unless told; what they may only read is accepted",
+    "not in a file%s that others may write, unless asked; what they may only read is accepted",
     async (companion) => {
       using dir = scratch();
       const path = await ours(dir.file("a.db"));
@@ -530,7 +530,7 @@ describe("where a database may lie", () => {
     ["SMB", 0xfe534d42],
     ["9P", 0x01021997],
     ["FUSE", 0x65735546],
-  ])("not on %s (%p), unless told", async (name, type) => {
+  ])("not on %s (%p), unless asked", async (name, type) => {
     using dir = scratch();
     for (const path of [await ours(dir.file("a.db")), dir.file("new.db")])
       expect(await refusal(() => checkFileSystem(path, () => type))).toMatch(

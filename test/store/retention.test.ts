@@ -412,7 +412,7 @@ describe("what a sweep forgets besides", () => {
     expect(breaches(db, T0)).toEqual([]);
   });
 
-  test("are topics that nobody has told for a week", () => {
+  test("are topics that nobody has logged for a week", () => {
     const db = memory();
     beginNotice(db, "old", "t", T0 - 7 * DAY);
     beginNotice(db, "new", "t", T0 - 7 * DAY + 1);

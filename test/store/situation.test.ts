@@ -16,20 +16,20 @@ test("situated() says which earlier row, which hold and which circuit is in the 
   hold(db, SCOPE, { now: T0, actor: "me", note: null, endsAt: T0 + 60 });
   noteFailure(db, "seat-3", { failures: 1, cooldownS: 60 }, T0);
   const rows = [first, second, held, failing].flatMap(({ seq }) => byRef(db, { seq }) ?? []);
-  const told = (now: number): unknown[] =>
+  const reported = (now: number): unknown[] =>
     situated(db, rows, now).map(({ waits_for, held_by, open_until }) => [
       waits_for,
       held_by,
       open_until,
     ]);
-  expect(told(T0)).toEqual([
+  expect(reported(T0)).toEqual([
     [null, null, null],
     [first.seq, null, null],
     [null, 1, null],
     [null, null, T0 + 60],
   ]);
   // A hold that has ended keeps nothing back, even before the next claim removes it.
-  expect(told(T0 + 60)[2]).toEqual([null, null, null]);
+  expect(reported(T0 + 60)[2]).toEqual([null, null, null]);
   const ended = rows.map((row) => ({ ...row, status: "delivered" as const }));
   expect(
     situated(db, ended, T0).every(

@@ -81,7 +81,7 @@ test("who takes the risk of a shared directory never writes where a link of thei
   }
 });
 
-test("a disk that is full is told by its own name, and the older backup stays", async () => {
+test("a disk that is full is reported by its own name, and the older backup stays", async () => {
   using place = new Place();
   const disk = join(place.home, "disk");
   const copy = join(disk, "copy");

@@ -10,7 +10,7 @@ test.each([
   ["no room for the shared memory of its handles", "size=32k"],
   ["no block left", "size=64k"],
   ["no room for another file", "size=1m,nr_inodes=3"],
-])("a full disk is told as one: %s", async (_, options) => {
+])("a full disk is reported as one: %s", async (_, options) => {
   using place = new Place();
   const disk = join(place.home, "disk");
   mkdirSync(disk);
@@ -26,7 +26,7 @@ test.each([
   }
 });
 
-test("a file system that is read-only is told as one, where a database is and where it would be made", async () => {
+test("a file system that is read-only is reported as one, where a database is and where it would be made", async () => {
   using place = new Place();
   const disk = join(place.home, "disk");
   const path = join(disk, "o.db");
@@ -35,9 +35,9 @@ test("a file system that is read-only is told as one, where a database is and wh
   try {
     await place.run(["--db", path, ...ENQUEUE], { stdout: ID });
     expect(Bun.spawnSync(["mount", "-o", "remount,ro", disk]).exitCode).toBe(0);
-    const told = /^outbox: database \S+: .*read-only.*; remount.*\n$/m;
+    const reported = /^outbox: database \S+: .*read-only.*; remount.*\n$/m;
     for (const args of [ENQUEUE, ["run", "--once"], ["ls"]])
-      await place.run(["--db", path, ...args], { code: 74, stderr: told });
+      await place.run(["--db", path, ...args], { code: 74, stderr: reported });
     const stderr = /^outbox: cannot create database \S+: .*read-only.*; remount.*, .*\n$/;
     await place.run(["--db", join(disk, "new.db"), ...ENQUEUE], { code: 74, stderr });
   } finally {

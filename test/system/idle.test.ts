@@ -168,17 +168,17 @@ test("what needs attention is noted once an hour, and nothing else is written", 
   await place.enqueue({}, {});
   const { marks, calls, said } = await anHourOf(place);
   console.log(`${calls} calls in the hour, ${marks.length} that write`);
-  // Told again in that hour, which shows that it was one; each time is one commit, and nothing else
-  // reaches the disk.
-  const told = marks.filter((line) => line.includes(`write(2<${place.file("said")}>`));
-  expect(told.length).toBeGreaterThan(0);
-  expect(said.trimEnd().split("\n").length).toBe(told.length + 1);
-  const others = marks.filter((line) => !told.includes(line));
+  // Logged again in that hour, which shows that it was one; each time is one commit, and nothing
+  // else reaches the disk.
+  const reported = marks.filter((line) => line.includes(`write(2<${place.file("said")}>`));
+  expect(reported.length).toBeGreaterThan(0);
+  expect(said.trimEnd().split("\n").length).toBe(reported.length + 1);
+  const others = marks.filter((line) => !reported.includes(line));
   expect(
     others.filter(
       (line) =>
         !new RegExp(`^\\d+ +(?:pwrite64|f(?:data)?sync)\\(\\d+<${place.database}-wal>`).test(line),
     ),
   ).toEqual([]);
-  expect(others.filter((line) => line.includes("sync(")).length).toBe(told.length);
+  expect(others.filter((line) => line.includes("sync(")).length).toBe(reported.length);
 });

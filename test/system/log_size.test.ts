@@ -40,7 +40,7 @@ const BATCH = Array.from({ length: 40 }, (_, at) => ({
   body: { text: "x".repeat(4_000) },
 }));
 
-/** Two loops of processes that enqueue, of their own, until they are told to stop. */
+/** Two loops of processes that enqueue, of their own, until they are asked to stop. */
 function load(place: Workstation): { stop(): Promise<void> } {
   writeFileSync(
     place.file("batch"),

@@ -158,7 +158,7 @@ describe("in a directory that others may write", () => {
     }
   });
 
-  test("no database is made, unless told", () => {
+  test("no database is made, unless asked", () => {
     using machine = new Machine();
     const directory = machine.directory("wide", 0, 0o1777);
     const db = join(directory, "o.db");
@@ -205,7 +205,7 @@ describe("a database file that others may write", () => {
     expect(machine.outbox(ALICE, ["ls", "--db", db, "--allow-shared-dir"]).code).toBe(0);
   });
 
-  test("is fixed by the command that is told, its log included", () => {
+  test("is fixed by the command that is reported, its log included", () => {
     using machine = new Machine();
     const { directory } = alices(machine);
     const db = join(directory, "it's hers.db");
@@ -214,8 +214,8 @@ describe("a database file that others may write", () => {
     expect(machine.run(ALICE, ["/bin/sh", "-c", `umask 0; : > "$1-wal"`, "sh", db]).code).toBe(0);
     const { code, stderr } = machine.outbox(ALICE, ["ls", "--db", db]);
     expect([code, stderr]).toEqual([77, expect.stringContaining(" and it's hers.db-wal ")]);
-    const [, told = ""] = /; (chmod .*), or /.exec(stderr) ?? [];
-    expect(machine.run(ALICE, ["/bin/sh", "-c", told]).code).toBe(0);
+    const [, reported = ""] = /; (chmod .*), or /.exec(stderr) ?? [];
+    expect(machine.run(ALICE, ["/bin/sh", "-c", reported]).code).toBe(0);
     expect(machine.outbox(ALICE, ["ls", "--db", db])).toMatchObject({ code: 0, stderr: "" });
   });
 
@@ -227,7 +227,7 @@ describe("a database file that others may write", () => {
   });
 });
 
-test("nobody is told to take a directory away from the group that it was given to", () => {
+test("nobody is advised to take a directory away from the group that it was given to", () => {
   using machine = new Machine();
   const directory = machine.directory("app", 0, 0o775);
   const said = (): string =>
@@ -291,7 +291,7 @@ describe("root at the database of a user", () => {
       ]);
   });
 
-  test("makes nothing in that user's home, also when told to take the risk", () => {
+  test("makes nothing in that user's home, also when asked to take the risk", () => {
     using machine = new Machine();
     const home = machine.directory("home", MALLORY, 0o755);
     for (const more of [[], ["--allow-shared-dir"]]) {

@@ -54,7 +54,7 @@ test("a settings file that another user owns stops enqueue, and nothing is store
   expect(await Bun.file(place.database).exists()).toBe(false);
 });
 
-test("root with the home of a user is told to run as that user, and never to take the settings away", async () => {
+test("root with the home of a user is advised to run as that user, and never to take the settings away", async () => {
   using place = new Place();
   const directory = join(place.home, ".config/outbox");
   mkdirSync(directory, { recursive: true, mode: 0o700 });

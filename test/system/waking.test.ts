@@ -48,7 +48,7 @@ async function commits(place: Workstation, syncMs: number): Promise<readonly num
   });
 }
 
-// The runner is told of a commit before it can see it: how long before, only the disk knows.
+// The runner is notified of a commit before it can see it: how long before, only the disk knows.
 test.each([20, 40, 60, 80, 110])(
   "a runner sees a commit soon, also where a sync takes %d ms",
   async (syncMs) => {

@@ -37,7 +37,7 @@ export function importsOf(path: string, text: string): Import[] {
 /**
  * All that is loaded when one of `entries` is, through value imports alone.
  * @param read the text of a path from the root; null for what is no source file
- * @returns target → the file that imports it, so that the way there can be told
+ * @returns target → the file that imports it, so that the chain can be shown
  */
 export function reach(
   entries: readonly string[],

@@ -201,7 +201,7 @@ export function answered(
   for (const line of stderr.split("\n").slice(0, -1))
     if (!/^outbox: \S.*$/.test(line)) found.push(`this is no message: ${line}`);
   if (code !== 0 && !/^outbox: .+; .+$/m.test(stderr))
-    found.push(`no way out is told: ${stderr.trim()}`);
+    found.push(`no fix is suggested: ${stderr.trim()}`);
   return found;
 }
 

@@ -13,7 +13,7 @@ import { promisedAt, type Recording } from "./workloads.ts";
 
 /** A cut that has no more distinct images gives up after so many in vain. */
 const IN_VAIN = 12;
-/** Violations of one shift that are told; a fault shows itself in thousands of images. */
+/** Violations of one shift that are reported; a fault shows itself in thousands of images. */
 const ENOUGH = 50;
 
 /** A cut that is looked at has at least so many images. */
@@ -82,7 +82,9 @@ export async function lookAt(shift: Shift): Promise<Found> {
           putDown(image, recording, site);
           found.push(...(await goesOn(site, promised)));
         }
-        violations.push(...found.map((what) => `cut ${cut} (${told(change)}), ${fate}: ${what}`));
+        violations.push(
+          ...found.map((what) => `cut ${cut} (${reported(change)}), ${fate}: ${what}`),
+        );
         if (violations.length >= ENOUGH)
           return { cuts: cuts.size, images: seen.size, opened: openedNow, violations };
       }
@@ -93,7 +95,7 @@ export async function lookAt(shift: Shift): Promise<Found> {
   }
 }
 
-const told = (change: Change | null): string =>
+const reported = (change: Change | null): string =>
   change === null ? "at the begin" : `after ${change.kind} of ${basename(change.path)}`;
 
 /** Two images are one when their bytes are, and what was promised of them. */

@@ -1,4 +1,4 @@
-/** The laws bite: whatever is broken in a database is told. */
+/** The laws bite: whatever is broken in a database is reported. */
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { enqueue, install } from "../../src/index.ts";
@@ -17,7 +17,7 @@ import {
 const ID = "0".repeat(31).concat("1");
 
 /** A database with two messages, and what a test breaks in it. */
-function told(breaking: (db: Database) => void, promised = NOTHING): string[] {
+function reported(breaking: (db: Database) => void, promised = NOTHING): string[] {
   using db = new Database(":memory:", { strict: true });
   install(db);
   for (const dedup_key of ["a", "b"])
@@ -27,7 +27,7 @@ function told(breaking: (db: Database) => void, promised = NOTHING): string[] {
 }
 
 test("a database that is whole breaks nothing", () => {
-  expect(told(() => undefined)).toEqual([]);
+  expect(reported(() => undefined)).toEqual([]);
 });
 
 test("a file without tables breaks nothing as long as nothing was answered", () => {
@@ -59,11 +59,11 @@ test.each([
     /due_at is not the first due time/,
   ],
   ["a schema that is gone", "DROP TABLE dispatch_schema", /the schema is not among them/],
-] as const)("%s is told", (_, sql, expected) => {
-  expect(told((db) => db.run(sql)).join("\n")).toMatch(expected);
+] as const)("%s is reported", (_, sql, expected) => {
+  expect(reported((db) => db.run(sql)).join("\n")).toMatch(expected);
 });
 
-test("a file of which a page was lost is told", () => {
+test("a file of which a page was lost is reported", () => {
   using whole = new Database(":memory:", { strict: true });
   install(whole);
   enqueue(whole, { kind: "ping", deliver_to: "seat-1" });
@@ -143,11 +143,11 @@ test.each([
     [BORN, claim(1), SENT],
     /its history counts 1/,
   ],
-] as const)("%s is told", (_, row, steps, expected) => {
+] as const)("%s is reported", (_, row, steps, expected) => {
   expect(unlawful([row], history(...steps)).join("\n")).toMatch(expected);
 });
 
-test("one key on two rows is told", () => {
+test("one key on two rows is reported", () => {
   const [first, second] = [
     { ...row, dedup_key: "a" },
     { ...row, id: "2", dedup_key: "a" },
@@ -155,7 +155,7 @@ test("one key on two rows is told", () => {
   expect(unlawful([first, second], []).join("\n")).toContain("the key a is on 2 rows");
 });
 
-test("what was answered and is lost is told, and what was deleted and is back", () => {
+test("what was answered and is lost is reported, and what was deleted and is back", () => {
   const move = { id: ID, reason: "dispatch.delivering.attempt", attempt: 1 };
   const moves = history(BORN, claim(1));
   expect(lost([row], moves, { ids: [ID], moves: [move], gone: [] })).toEqual([]);
@@ -166,7 +166,7 @@ test("what was answered and is lost is told, and what was deleted and is back", 
   ]);
 });
 
-test("a command without a claim, a second one of a claim, and a delivery without a command are told", () => {
+test("a command without a claim, a second one of a claim, and a delivery without a command are reported", () => {
   const moves = history(BORN, claim(1), SENT);
   const notes = (text: string): string[] => unclaimed([row], moves, notesOf(text));
   expect(notes(`start ${ID} 1 7\nend ${ID} 1 7 0\n`)).toEqual([]);
@@ -179,7 +179,7 @@ test("a command without a claim, a second one of a claim, and a delivery without
   ]);
 });
 
-test("what came to no end is told", () => {
+test("what came to no end is reported", () => {
   expect(open([row, { ...row, status: "delivering" }])).toEqual([
     `${ID}: came to no end, it is delivering`,
   ]);

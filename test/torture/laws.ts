@@ -10,8 +10,8 @@ import { breaches } from "../store/invariants.ts";
 import { ownership } from "../../src/store/sqlite/file/ownership.ts";
 import { SCHEMA_VERSION } from "../../src/store/sqlite/version.ts";
 
-/** A move that somebody was told of, or that a command which started proves. */
-export interface Told {
+/** A move that was reported, or that a command which started proves. */
+export interface Reported {
   readonly id: string;
   readonly reason: string;
   /** The attempt, where the move has one. */
@@ -21,7 +21,7 @@ export interface Told {
 /** What was answered so far, and so may never be lost. */
 export interface Promised {
   readonly ids: readonly string[];
-  readonly moves: readonly Told[];
+  readonly moves: readonly Reported[];
   /** What was answered to be deleted. */
   readonly gone: readonly string[];
 }
@@ -166,13 +166,13 @@ function twice(rows: readonly Row[]): string[] {
 export function lost(
   rows: readonly Row[],
   moves: readonly Move[],
-  { ids, moves: told, gone }: Promised,
+  { ids, moves: reported, gone }: Promised,
 ): string[] {
   const there = new Set(rows.map(({ id }) => id));
   const made = counted(
     moves.map(({ entity_id, reason_code, attempt }) => `${entity_id} ${reason_code} ${attempt}`),
   );
-  const wanted = counted(told.map(({ id, reason, attempt }) => `${id} ${reason} ${attempt}`));
+  const wanted = counted(reported.map(({ id, reason, attempt }) => `${id} ${reason} ${attempt}`));
   return [
     ...ids.filter((id) => !there.has(id)).map((id) => `lost: ${id} was answered`),
     ...[...wanted]

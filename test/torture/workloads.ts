@@ -7,7 +7,15 @@ import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync 
 import { basename, dirname, join } from "node:path";
 import { clockAt } from "./clock.ts";
 import type { Change, Image } from "./disk.ts";
-import { type Move, movesOf, notesOf, type Promised, type Row, rowsOf, type Told } from "./laws.ts";
+import {
+  type Move,
+  movesOf,
+  notesOf,
+  type Promised,
+  type Row,
+  rowsOf,
+  type Reported,
+} from "./laws.ts";
 import { type Event, eventsOf, recorded } from "./recording.ts";
 import { BINARY, idsIn, KEEPS, Site, type Options } from "./site.ts";
 
@@ -42,7 +50,7 @@ export interface Answered {
   readonly from: number;
   readonly until: number;
   readonly id?: string;
-  readonly move?: Told;
+  readonly move?: Reported;
   readonly gone?: string;
 }
 
@@ -180,7 +188,9 @@ export async function record(workload: Workload, scratch: string): Promise<Recor
     const answers: Answered[] = [];
     let known = truth(site, scratch);
     answers.push(...known.rows.map(({ id }) => ({ from: 0, until: Infinity, id })));
-    answers.push(...known.moves.map((move) => ({ from: 0, until: Infinity, move: told(move) })));
+    answers.push(
+      ...known.moves.map((move) => ({ from: 0, until: Infinity, move: reported(move) })),
+    );
     for (const step of workload.steps(site)) {
       const events = await perform(site, step);
       const next = truth(site, scratch);
@@ -280,7 +290,7 @@ function truth(site: Site, scratch: string): Truth {
   }
 }
 
-const told = ({ entity_id, reason_code, attempt }: Move): Told => ({
+const reported = ({ entity_id, reason_code, attempt }: Move): Reported => ({
   id: entity_id,
   reason: reason_code,
   attempt,
@@ -345,7 +355,7 @@ function hearsay(
     ...added.map((move) => ({
       from: heard.get(move.number) ?? end,
       until: Infinity,
-      move: told(move),
+      move: reported(move),
     })),
   ];
 }

@@ -423,7 +423,7 @@ describe("countPending()", () => {
 });
 
 describe("list()", () => {
-  test("tells the newest 50 unless told otherwise", () => {
+  test("tells the newest 50 by default", () => {
     const db = shop();
     for (let n = 0; n < 60; n++) enqueue(db, PING);
     expect(list(db)).toHaveLength(50);

@@ -36,6 +36,6 @@ test("openPoll() tells a pipe that takes bytes from one that is full", () => {
   }).toThrow("EAGAIN");
   expect(hasRoom?.(pipe)).toBeFalse();
   closeSync(pipe);
-  // Whoever writes there is told at once that it is closed.
+  // A writer learns at once that it is closed.
   expect(hasRoom?.(pipe)).toBeTrue();
 });

@@ -118,7 +118,7 @@ test.each(["--db", "--source", "OUTBOX_DB"])("%s names the database that changes
   expect([host.rows().length, shop.rows().length]).toEqual([5, 3]);
 });
 
-test("refusals are told before and after", async () => {
+test("refusals are reported before and after", async () => {
   using host = prepared();
   host.sql("UPDATE dispatch_outbox SET expires_at = updated_at WHERE seq = 1");
   await using web = await Serving.start(host);

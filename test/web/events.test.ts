@@ -1,4 +1,4 @@
-/** When open pages are told to ask again. */
+/** When open pages are asked to load again. */
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { GAP_MS, MAX_LISTENERS } from "../../src/web/events.ts";
@@ -34,7 +34,7 @@ async function checkWatching(host: Host, isOpen: () => Promise<boolean>): Promis
   await until(async () => web.sleeps.lasting === 0 && !(await isOpen()));
 }
 
-test.concurrent("a change of a file is told, and it is closed when nobody looks", async () => {
+test.concurrent("a change of a file is reported, and it is closed when nobody looks", async () => {
   using host = new Host();
   await host.type(ENQUEUE);
   await checkWatching(host, async () => {
@@ -50,7 +50,7 @@ test.concurrent("a change of a file is told, and it is closed when nobody looks"
   });
 });
 
-test.concurrent("a change on a server is told, and it is left when nobody looks", async () => {
+test.concurrent("a change on a server is reported, and it is left when nobody looks", async () => {
   await using fresh = await freshDatabase({ install: true });
   using host = new Host().settings({ database: fresh.address });
   await checkWatching(host, () =>
@@ -62,7 +62,7 @@ test.concurrent("a change on a server is told, and it is left when nobody looks"
 });
 
 test.concurrent(
-  "a database that appears and stays busy is told twice a second at most",
+  "a database that appears and stays busy is reported twice a second at most",
   async () => {
     using host = new Host();
     await using web = await Serving.start(host);

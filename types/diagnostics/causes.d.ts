@@ -47,8 +47,8 @@ export interface View {
     readonly service: "systemd" | "launchd";
 }
 /** The fields that `cause` needs; it fills in the others. */
-type Told = Pick<Cause, "is" | "tone" | "why"> & Partial<Cause>;
-export declare function cause(told: Told): Cause;
+type CauseInput = Pick<Cause, "is" | "tone" | "why"> & Partial<Cause>;
+export declare function cause(input: CauseInput): Cause;
 /** Why no command can start for a kind. */
 export type CommandFault = {
     readonly is: "unset";

@@ -176,7 +176,7 @@ export interface EnqueuedClaimed {
  * @param path the path of the database
  */
 export declare function circuitTopic(path: string, deliverTo: string): string;
-/** How often people are told of a problem that lasts, in seconds. */
+/** How often a lasting problem is logged, in seconds. */
 export declare const NOTICE_AGAIN_S = 3600;
 /** The least time between two claims for one destination, in seconds. */
 export declare function claimGapS(paceS: number): number;

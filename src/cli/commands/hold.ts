@@ -16,7 +16,7 @@ import type { Args } from "../args/args.ts";
 import { contextOf } from "../args/context.ts";
 import { freeText } from "../args/values.ts";
 import { OK } from "../exit.ts";
-import { scopeCommand, scopeOf, tellOtherSources } from "../screens/holds.ts";
+import { scopeCommand, scopeOf, reportOtherSources } from "../screens/holds.ts";
 import { type Column, table } from "../screens/text_table.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
@@ -76,7 +76,7 @@ function run(args: Args, io: Io): Promise<number> {
   return withDatabase(context, async (store) => {
     if (scope === null) {
       printHolds(await currentHolds(store), await store.now(), args, io);
-      await tellOtherSources(context, io, ({ name, naming }, holds) =>
+      await reportOtherSources(context, io, ({ name, naming }, holds) =>
         holds.length === 0
           ? null
           : {
@@ -89,7 +89,7 @@ function run(args: Args, io: Io): Promise<number> {
     const hold = await apply(store, { verb: "hold", scope, forS, note }, context);
     io.out(args.on("json") ? jsonLine(hold) : `${heldText(scope, hold, context)}\n`);
     const more = { for: args.text("for"), note: args.text("note") };
-    await tellOtherSources(context, io, ({ name, naming }, holds) =>
+    await reportOtherSources(context, io, ({ name, naming }, holds) =>
       isCovered(scope, holds)
         ? null
         : {

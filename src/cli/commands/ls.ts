@@ -101,8 +101,8 @@ async function run(args: Args, io: Io): Promise<number> {
     );
   const options = { selection, limit, oldestFirst: args.on("oldest"), after: after?.ref ?? null };
   const inspector = createInspector(context, reading);
-  const told = args.on("watch") ? "before" : "after";
-  return withSources(sources, context, io, { command: "ls", told }, async (opened) => {
+  const reportAt = args.on("watch") ? "before" : "after";
+  return withSources(sources, context, io, { command: "ls", reportAt }, async (opened) => {
     if (args.on("watch")) {
       const { watchJson, watchTable } = await import("../screens/watch.ts");
       const { stop } = io.interrupts();

@@ -12,7 +12,7 @@ import { jsonLine } from "../../core/format.ts";
 import type { Args } from "../args/args.ts";
 import { contextOf } from "../args/context.ts";
 import { exitCode, OK } from "../exit.ts";
-import { scopeCommand, scopeOf, tellOtherSources } from "../screens/holds.ts";
+import { scopeCommand, scopeOf, reportOtherSources } from "../screens/holds.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
 import { type Arguments, handler } from "../args/command.ts";
@@ -60,7 +60,7 @@ function run(args: Args, io: Io): Promise<number> {
     else
       for (const what of resumedParts(resumed))
         io.out(`${what} ${dryRun ? "would be " : ""}ended\n`);
-    await tellOtherSources(context, io, ({ name, naming }, holds) =>
+    await reportOtherSources(context, io, ({ name, naming }, holds) =>
       !holds.some((hold) => scope === "all" || hasScope(hold, scope))
         ? null
         : {

@@ -101,9 +101,9 @@ async function run(args: Args, io: Io): Promise<number> {
     if (host !== undefined && !isLoopback(host))
       warn(io, `listening on ${host} without TLS; use a trusted network or a TLS proxy`);
     if (io.terminal().stderr) io.err(greeting(token !== null, args.on("read-only")));
-    const tell = (why: string): void =>
+    const report = (why: string): void =>
       warn(io, `cannot open a browser: ${why}; open the URL manually`);
-    if (args.on("open")) cleanUp.defer(openBrowser(address, io.env, tell));
+    if (args.on("open")) cleanUp.defer(openBrowser(address, io.env, report));
     await stopped;
     // A page that waits for a change must still hear how far it came.
     await routes.settled();

@@ -141,7 +141,7 @@ async function changeByFilter(call: Call, operation: ChangeByFilter): Promise<nu
     return interruptedCode(options.signal);
   }
   if (names.size === 0)
-    await tellOthers(sourcesToLookAt(context, settings).slice(1), operation, options);
+    await reportOthers(sourcesToLookAt(context, settings).slice(1), operation, options);
   return refused > 0 ? exitCode("no") : OK;
 }
 
@@ -167,7 +167,7 @@ function sum(one: Step, other: Step): Step {
 }
 
 /** Prints how many messages match in the sources that this command did not change. */
-async function tellOthers(
+async function reportOthers(
   others: readonly Source[],
   operation: ChangeByFilter,
   context: Context & ApplyOptions,

@@ -72,12 +72,12 @@ export class DrainReport {
 
   /** Returns the faults for which no due message waits. The exit code depends on them too. */
   private faultNotes({ problems, faultOf }: Remaining): readonly Note[] {
-    const told = new Set(problems.map(({ cause }) => cause?.why));
+    const reported = new Set(problems.map(({ cause }) => cause?.why));
     return [...this.faults.values()].flatMap(({ route, error, deliverTo }) => {
       const { why, fixes } = faultOf(route ?? "") ?? { why: error, fixes: [] };
       const to = deliverTo == null ? "" : ` to ${shownDestination(deliverTo)}`;
       const which = `${route === null ? "" : ` of kind ${route}`}${to}`;
-      return told.has(why) ? [] : { why: `Messages${which} cannot be sent: ${why}`, fixes };
+      return reported.has(why) ? [] : { why: `Messages${which} cannot be sent: ${why}`, fixes };
     });
   }
 

@@ -40,7 +40,7 @@ export function scopeCommand(
  * Tells a person at a terminal about the sources that the command left alone.
  * @param noteOf returns the note for a source with these holds; null if it needs none
  */
-export async function tellOtherSources(
+export async function reportOtherSources(
   context: Context,
   io: Io,
   noteOf: (source: Source, holds: readonly Hold[]) => Note | null,

@@ -64,8 +64,8 @@ export function eventLines(
   const { columns, color } = io.terminal();
   const fitted = (line: string): string => (columns === null ? line : cut(line, columns));
   const time = inLocalTime(view.now, view);
-  const told = toldOf(event, view.now);
-  if (told === null || !("dispatch" in event)) {
+  const reported = reportOf(event, view.now);
+  if (reported === null || !("dispatch" in event)) {
     const { level, text } = lineFor(event, sources);
     return level === "debug" ? [] : [screenLine({ level, text: sentenceOf(event) ?? text }, io)];
   }
@@ -73,12 +73,12 @@ export function eventLines(
   const naming =
     sources.find(({ name }) => name === event.source)?.naming ?? namingByPath(event.source);
   const line =
-    `${time}  ${refOf(dispatch.seq, naming)}  ${told.what.padEnd(WHAT_WIDTH)}  ` +
+    `${time}  ${refOf(dispatch.seq, naming)}  ${reported.what.padEnd(WHAT_WIDTH)}  ` +
     escapeControls(dispatch.deliver_to);
   const said =
-    told.said === null ? [] : [fitted(`${INDENT}${escapeControls(errorLine(told.said))}`)];
+    reported.said === null ? [] : [fitted(`${INDENT}${escapeControls(errorLine(reported.said))}`)];
   return [
-    toned(fitted(line), told.tone, { color }),
+    toned(fitted(line), reported.tone, { color }),
     ...said.map((each) => toned(each, "over", { color })),
   ];
 }
@@ -101,14 +101,14 @@ function affected({ route, deliverTo }: { route: string | null; deliverTo?: stri
   return `${route === null ? "" : ` of kind ${route}`}${to}`;
 }
 
-interface Told {
+interface Reported {
   readonly what: string;
   readonly tone: Tone;
   readonly said: string | null;
 }
 
 /** Returns null if the words of the log are used. */
-function toldOf(event: Event, now: number): Told | null {
+function reportOf(event: Event, now: number): Reported | null {
   if (event.kind === "ended") {
     const isDead = event.dispatch.status === "dead_letter";
     const why = isDead

@@ -13,7 +13,7 @@ import { printNotes } from "./problem_text.ts";
 /**
  * Opens the databases, and closes them after the work.
  * @param options `command`: the command that a hint repeats for a database that did not open.
- *   `told`: whether these errors are printed before the work or after it
+ *   `reportAt`: whether these errors are printed before the work or after it
  * @returns the exit code of the work, or that of an I/O error if a source did not open
  * @throws OutboxError if no database can be opened
  */
@@ -21,7 +21,7 @@ export async function withSources(
   sources: readonly Source[],
   context: Context,
   io: Io,
-  { command, told }: { readonly command: string; readonly told: "before" | "after" },
+  { command, reportAt }: { readonly command: string; readonly reportAt: "before" | "after" },
   work: (opened: readonly OpenSource[]) => Promise<number>,
 ): Promise<number> {
   const { opened, unopened } = await openSources(sources, context);
@@ -31,14 +31,14 @@ export async function withSources(
     // The built-in database does not exist until somebody enqueues into it. That is no error if
     // another source opens.
     const left = unopened.filter(({ source, error }) => !source.isDefault || error.kind !== "no");
-    const tell = (): void => {
+    const report = (): void => {
       for (const { source, error } of left) printUnopened(source, error, command, io);
     };
-    if (told === "before") tell();
+    if (reportAt === "before") report();
     const code = await work(opened).catch(async (error: unknown) => {
       throw await errorIn(opened, error);
     });
-    if (told === "after") tell();
+    if (reportAt === "after") report();
     return code === OK && left.length > 0 ? exitCode("io") : code;
   } finally {
     for (const { store } of opened) await store.close();

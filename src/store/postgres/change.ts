@@ -373,7 +373,7 @@ async function isBlocked(db: Queries, to: string): Promise<boolean> {
   );
 }
 
-/** Closes a circuit and ends a pause. If the circuit opens again, people are told again. */
+/** Closes a circuit and ends a pause. If the circuit opens again, that is logged again. */
 async function closeCircuit(db: Queries, to: string): Promise<void> {
   const endPause = (await hasRevision(db, "delivery")) ? ", throttled_until = NULL" : "";
   await db.run(

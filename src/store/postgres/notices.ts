@@ -6,7 +6,7 @@ export async function beginNotice(
   db: Queries,
   topic: string,
   text: string,
-): Promise<"tell" | "quiet"> {
+): Promise<"report" | "quiet"> {
   const changed = await db.run(
     `INSERT INTO outbox.dispatch_told AS told (topic_key, topic, text, since, told_at)
      VALUES (outbox.short_key($topic), $topic, $text, outbox.clock(), outbox.clock())
@@ -14,7 +14,7 @@ export async function beginNotice(
      WHERE told.text <> excluded.text OR abs(excluded.told_at - told.told_at) >= $again::float8`,
     { topic, text, again: NOTICE_AGAIN_S },
   );
-  return changed === 1 ? "tell" : "quiet";
+  return changed === 1 ? "report" : "quiet";
 }
 
 export async function endNotice(db: Queries, topic: string): Promise<boolean> {

@@ -1,5 +1,5 @@
 /**
- * Enqueues alerts, which tell a person of dead letters and expiries. They are part of the
+ * Enqueues alerts, which report dead letters and expiries. They are part of the
  * transaction that records those.
  */
 import {
@@ -39,13 +39,13 @@ export function enterAlerts(
   { clock, entropy }: SettleAndClaimDeps,
 ): void {
   // There are at most two alerts an hour for each event, so two dispatches are enough.
-  const told = ALERT_EVENTS.flatMap((event) =>
+  const reported = ALERT_EVENTS.flatMap((event) =>
     dead.filter((each) => alertEventOf(each) === event && needsAlert(each, options)).slice(0, 2),
   );
-  if (told.length === 0) return;
+  if (reported.length === 0) return;
   db.run("SAVEPOINT dispatch_alert");
   try {
-    for (const each of told) {
+    for (const each of reported) {
       const now = clock.now();
       const { first, more } = alertsOf(each, now, options);
       const { outcome } = enqueue(db, first, now, entropy, dueBy ?? now);

@@ -284,7 +284,7 @@ function forOperators(
     resume: (scope, { actor }) =>
       write(() => {
         const resumed = resume(db, scope, { now: clock.now(), actor });
-        // The operator knows that the circuit is closed. If it opens again, people must be told
+        // The operator knows that the circuit is closed. If it opens again, that must be logged
         // again.
         if (resumed.circuit !== null) endNotice(db, circuitTopic(path, resumed.circuit));
         return resumed;

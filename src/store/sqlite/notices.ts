@@ -1,7 +1,7 @@
 /**
  * Remembers which notices people got, for all runners together. So a cron job that starts each
- * minute does not mail each minute. People are told when a problem begins or changes, once an hour
- * while it lasts, and when it ends.
+ * minute does not mail each minute. A problem is logged when it begins or changes, once an
+ * hour while it lasts, and when it ends.
  */
 import { NOTICE_AGAIN_S } from "../delivery.ts";
 import { type Handle, statement } from "./sqlite.ts";
@@ -11,15 +11,15 @@ import { type Handle, statement } from "./sqlite.ts";
  * @param topic identifies the problem: `source /srv/shop.db`
  * @param text the text of the notice
  * @param now epoch seconds
- * @returns whether to tell people now
+ * @returns whether to log it now
  */
 export function beginNotice(
   db: Handle,
   topic: string,
   text: string,
   now: number,
-): "tell" | "quiet" {
-  // abs(): after the clock was set back, `told_at` may lie in the future. Then people are told
+): "report" | "quiet" {
+  // abs(): after the clock was set back, `told_at` may lie in the future. Then it is logged
   // again.
   const { changes } = statement(
     db,
@@ -27,10 +27,10 @@ export function beginNotice(
      ON CONFLICT (topic) DO UPDATE SET text = excluded.text, told_at = $now
      WHERE text <> excluded.text OR abs($now - told_at) >= $repeat`,
   ).run({ topic, text, now, repeat: NOTICE_AGAIN_S });
-  return changes === 1 ? "tell" : "quiet";
+  return changes === 1 ? "report" : "quiet";
 }
 
-/** Notes that a problem is over. Returns whether it had begun, so that its end is told once. */
+/** Notes that a problem is over. Returns whether it had begun, so that its end is reported once. */
 export function endNotice(db: Handle, topic: string): boolean {
   const { changes } = statement(db, `DELETE FROM main.dispatch_told WHERE topic = $topic`).run({
     topic,

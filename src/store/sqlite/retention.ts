@@ -52,7 +52,7 @@ export interface SweepProgress {
 const AT_ONCE = { rows: 200, bytes: 1_048_576 };
 /**
  * How long to remember a destination without dispatches after its last failure, and a topic after
- * people were last told of it. In seconds.
+ * it was last logged. In seconds.
  */
 const FORGET_AFTER_S = { destination: 86_400, topic: 7 * 86_400 };
 
@@ -214,7 +214,7 @@ function account(db: Handle, { removed, inbox, auditId, now }: Account): number 
 
 /**
  * Deletes destinations without unfinished dispatches whose failures, circuit and pace no longer
- * matter, and topics of which nobody was told for long.
+ * matter, and topics that were not logged for long.
  */
 function forget(db: Handle, now: number): void {
   statement(

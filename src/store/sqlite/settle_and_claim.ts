@@ -73,7 +73,7 @@ export function settleAndClaim(
   );
   const owner = ownership(db);
   const outdated = owner.whose !== "ours" || owner.version > SCHEMA_VERSION;
-  if (!outdated) tell(db, deadLettersOf(options.settle, settled), options, deps);
+  if (!outdated) report(db, deadLettersOf(options.settle, settled), options, deps);
   const claimed =
     outdated || options.claim === null ? NOTHING : take(db, options, options.claim, deps);
   if (options.enter != null && !outdated)
@@ -151,7 +151,7 @@ function noteOutcome(
  * Enqueues alerts for these messages. That happens before the claims, so that this transaction can
  * claim the alerts.
  */
-function tell(
+function report(
   db: Handle,
   dead: readonly Dead[],
   { alerts = null, dueBy }: SettleAndClaimOptions,
@@ -197,7 +197,7 @@ function take(
     ended.push(row);
   }
   countExpired(db, ended.filter((row) => row.reason_code === "dispatch.expired.deadline").length);
-  tell(db, ended, options, deps);
+  report(db, ended, options, deps);
   // This must come after the ends. When a dispatch ends, triggers update the next one of its key
   // and count its destination's live claims anew. They count by an old time, so leases that have
   // ended since count as live.

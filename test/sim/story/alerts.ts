@@ -29,10 +29,12 @@ export function wrongAlerts(
     return `one has the dedup key "${keys.join()}"`;
   const isExcused = alertsTo === "nobody" || clock.monotonicMs() - by.faultAtMs() < PROBLEM_MS;
   if (isExcused || dead.length === 0) return null;
-  return dead.every((row) => isTold(row, [...rows.values()])) ? null : "nobody is told of a death";
+  return dead.every((row) => isReported(row, [...rows.values()]))
+    ? null
+    : "no alert reports a dead letter";
 }
 
-function isTold({ updated_at: diedAt }: Row, rows: readonly Row[]): boolean {
+function isReported({ updated_at: diedAt }: Row, rows: readonly Row[]): boolean {
   const hours = [diedAt, diedAt + 1].map((at) => Math.floor(at / HOUR_S) * HOUR_S);
   return rows.some(({ dedup_key }) => hours.some((hour) => dedup_key === `${KIND}:${hour}`));
 }

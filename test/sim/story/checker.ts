@@ -15,7 +15,7 @@ import { wrongPace, wrongStart } from "./pace.ts";
 import type { Process } from "./process.ts";
 import { isLive, isOver, newState, type Settling, type State } from "./state.ts";
 import { CIRCUIT, CONCURRENCY, RETENTION } from "./settings.ts";
-import { QuietCommits, wrongEnd, wrongRunners, wrongSamples } from "./told.ts";
+import { QuietCommits, wrongEnd, wrongRunners, wrongSamples } from "./reports.ts";
 import { wrongWhole } from "./whole.ts";
 import type { Rules } from "./words.ts";
 

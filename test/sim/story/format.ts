@@ -8,7 +8,7 @@ export function formatScenario({ rules, runners, steps, pauseMs, ending }: Story
     return `${(atMs / 1_000).toFixed(3).padStart(9)} s  ${line(deed)}`;
   });
   return [
-    `    first  ${runners} runners${rules === undefined ? "" : `; a pace of ${rules.paceS} s, and deaths are told to ${rules.alertsTo}`}`,
+    `    first  ${runners} runners${rules === undefined ? "" : `; a pace of ${rules.paceS} s, and alerts go to ${rules.alertsTo}`}`,
     ...lines,
     `${String(pauseMs / 1_000).padStart(3)} s later  all faults stop; ${ending === "once" ? "`run --once`, again and again" : "one more runner"} until all is at its end`,
   ].join("\n");
@@ -31,7 +31,7 @@ function line(deed: Deed): string {
     case "freeze":
       return `process ${deed.who} stands still for ${deed.ms} ms`;
     case "stop":
-      return `process ${deed.who} is told to stop${deed.twice ? ", and 500 ms later to stop at once" : ""}`;
+      return `process ${deed.who} is asked to stop${deed.twice ? ", and 500 ms later to stop at once" : ""}`;
     case "problem":
       return `process ${deed.who}, its next transactions: ${deed.mishaps.join(", ")}`;
     case "clock":

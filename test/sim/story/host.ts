@@ -45,9 +45,9 @@ const ANSWER_MS = 1;
 
 export function host(db: Database, production: Production, rules?: Rules): SimulatedHost {
   const clock = virtualClock(T0);
-  const referee = createChecker(db, clock, rules);
+  const checker = createChecker(db, clock, rules);
   const entropy = countedEntropy();
-  const { brokenUntilMs } = referee.state;
+  const { brokenUntilMs } = checker.state;
   const watchers: { readonly by: Process; readonly look: () => void }[] = [];
   let pids = 0;
   let latest = T0;
@@ -58,9 +58,9 @@ export function host(db: Database, production: Production, rules?: Rules): Simul
     changes: changesOf(db),
     writing: false,
     commits: 0,
-    look: (by, when) => referee.look(by, when),
+    look: (by, when) => checker.look(by, when),
     stalled: () => {
-      referee.state.stalledAtMs = clock.monotonicMs();
+      checker.state.stalledAtMs = clock.monotonicMs();
     },
     rang: (by) => {
       for (const watcher of watchers)
@@ -73,19 +73,19 @@ export function host(db: Database, production: Production, rules?: Rules): Simul
     clock,
     acts: new Map(),
     calm: false,
-    starts: (command) => referee.starts(command),
+    starts: (command) => checker.starts(command),
     refuses: () => {
-      referee.state.refusedAtMs = clock.monotonicMs();
+      checker.state.refusedAtMs = clock.monotonicMs();
     },
     acknowledge(seq) {
-      const token = referee.state.rows.get(seq)?.ack_token ?? null;
+      const token = checker.state.rows.get(seq)?.ack_token ?? null;
       if (token !== null) void place.store(place.spawn()).ack({ seq }, token);
     },
   };
   const place: SimulatedHost = {
     production,
     clock,
-    checker: referee,
+    checker,
     entropy,
     stage,
     brokenUntilMs,
@@ -93,20 +93,20 @@ export function host(db: Database, production: Production, rules?: Rules): Simul
     setClock(seconds) {
       latest = Math.max(latest, clock.now());
       clock.step(seconds);
-      if (seconds !== 0) referee.stepped(seconds);
+      if (seconds !== 0) checker.stepped(seconds);
     },
     reboot(seconds) {
-      for (const process of referee.state.processes.values()) process.kill();
-      for (const command of referee.state.commands) command.endedMs ??= clock.monotonicMs();
+      for (const process of checker.state.processes.values()) process.kill();
+      for (const command of checker.state.commands) command.endedMs ??= clock.monotonicMs();
       clock.reboot();
       place.setClock(seconds);
     },
     latest: () => latest,
     spawn({ isProgram = false, house = "office" } = {}) {
       const pid = (pids += 1);
-      const spins = (): void => referee.accuse(`process ${pid} spins: time does not go on`);
+      const spins = (): void => checker.accuse(`process ${pid} spins: time does not go on`);
       const process = startProcess(clock, { pid, isProgram, house, spins });
-      referee.state.processes.set(process.name, process);
+      checker.state.processes.set(process.name, process);
       return process;
     },
     handle: (of) => handleOf(shared, of),
@@ -119,11 +119,11 @@ export function host(db: Database, production: Production, rules?: Rules): Simul
     },
     onEvent: (event) => {
       if (event.kind === "outcome refused")
-        referee.accuse(
+        checker.accuse(
           `the database refuses what became of row ${event.dispatch.seq}: ${event.error.message}`,
         );
       if (event.kind === "outage" && event.error.kind === "bug")
-        referee.accuse(`an error of a kind that must not be: ${event.error.message}`);
+        checker.accuse(`an error of a kind that must not be: ${event.error.message}`);
     },
     watch: (by, look) => void watchers.push({ by, look }),
   };

@@ -8,7 +8,7 @@ interface Standing {
   readonly token: string | null;
 }
 
-interface Told {
+interface Reported {
   readonly previous_status: string | null;
   readonly status: string;
   readonly reason_code: string;
@@ -53,19 +53,19 @@ function wrongHistory(db: Database, state: State, touched: ReadonlySet<number>):
   for (const seq of touched) {
     const row = state.rows.get(seq);
     if (row === undefined) continue;
-    const told = db
-      .query<Told, [string]>(
+    const reported = db
+      .query<Reported, [string]>(
         "SELECT previous_status, status, reason_code, created_at FROM status_transitions WHERE entity_id = ? ORDER BY id",
       )
       .all(row.id);
     const moves = state.tallies.get(seq)?.moves ?? 0;
-    if (told.length !== moves)
-      return `row ${seq} made ${moves} moves, its history tells ${told.length}`;
-    const broken = told.find(
-      ({ previous_status }, at) => previous_status !== (told[at - 1]?.status ?? null),
+    if (reported.length !== moves)
+      return `row ${seq} made ${moves} moves, its history tells ${reported.length}`;
+    const broken = reported.find(
+      ({ previous_status }, at) => previous_status !== (reported[at - 1]?.status ?? null),
     );
     if (broken !== undefined) return `the history of row ${seq} is broken at ${broken.reason_code}`;
-    const last = told.at(-1);
+    const last = reported.at(-1);
     if (
       last?.status !== row.status ||
       last.reason_code !== row.reason_code ||

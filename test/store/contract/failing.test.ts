@@ -12,7 +12,7 @@ forEachEngine((open) => {
     await using world = await open();
     const { attempts, claim, store } = await filled(world);
     await attempts(FAILED, 3);
-    expect(await store.beginNotice(circuitTopic(store.path, "seat-1"), "open")).toBe("tell");
+    expect(await store.beginNotice(circuitTopic(store.path, "seat-1"), "open")).toBe("report");
     const all = { deliverTo: null, kind: null, orderingKey: null };
     const by = { actor: "anna" };
     const others = [
@@ -42,9 +42,9 @@ forEachEngine((open) => {
     ]);
     await world.pass(1);
     expect(await claim(4)).toHaveLength(4);
-    // The failures are counted from 0 again, and the next opening is told again.
+    // The failures are counted from 0 again, and the next opening is reported again.
     expect(await world.count("dispatch_destinations WHERE failures <> 0")).toBe(0);
-    expect(await store.beginNotice(circuitTopic(store.path, "seat-1"), "open")).toBe("tell");
+    expect(await store.beginNotice(circuitTopic(store.path, "seat-1"), "open")).toBe("report");
   });
 
   describe("a destination fails", () => {

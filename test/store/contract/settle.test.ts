@@ -26,7 +26,7 @@ forEachEngine((open, engine) => {
     [{ kind: "rejected", report: REPORT, error: "never" }, "dead_letter.rejected", 1, 0],
     [{ kind: "fault", error: "no such command" }, "pending.config_fault", 0, 30],
     [{ kind: "released", error: "shut down", exhausted: false }, "pending.released", 0, 0],
-  ])("$kind is written as the runner is told (%#)", async (outcome, reason, attempt, waitS) => {
+  ])("$kind is written as the runner reports it (%#)", async (outcome, reason, attempt, waitS) => {
     await using world = await open();
     await world.enter({ expires_at: T0 + 100 });
     const claim = only(await world.claim());

@@ -334,7 +334,7 @@ describe("a path", () => {
     { name: "that ends in a slash", args: [...ENQUEUE, "--db", "new/"], code: [2, 74] },
     { name: "that is an address", args: [...ENQUEUE, "--db", "file:///a.db"], code: 2 },
     {
-      name: "with an escape sequence, told",
+      name: "with an escape sequence, reported",
       args: ["ls", "--db", "\u001b[2J\u202e.db"],
       code: 1,
       said: /\\x1b\[2J\\u\{202e\}/,

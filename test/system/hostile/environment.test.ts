@@ -14,7 +14,7 @@ const DIED = /^outbox: message 21 .*dead-lettered: [^\n]*\n$/;
 const OUTBOX = `env -i ${BINARY}`;
 
 describe("an environment", () => {
-  const told = (
+  const reported = (
     name: string,
     env: Readonly<Record<string, string>>,
     code: number,
@@ -139,16 +139,26 @@ describe("an environment", () => {
       env: { BUN_BE_BUN: "0", BUN_CONFIG_VERBOSE_FETCH: "1" },
       code: 0,
     },
-    told(
+    reported(
       "with an OUTBOX_DB that is an address",
       { OUTBOX_DB: "http://x/y" },
       2,
       /^outbox: OUTBOX_DB /,
     ),
-    told("with an OUTBOX_DB of blanks", { OUTBOX_DB: " " }, 1, /^outbox: no database at /),
-    told("with an OUTBOX_DB with an escape sequence", { OUTBOX_DB: "\u001b[2J" }, 1, /\\x1b\[2J/),
-    told("with an OUTBOX_CONFIG that is a directory", { OUTBOX_CONFIG: "/" }, 78, /a directory/),
-    told(
+    reported("with an OUTBOX_DB of blanks", { OUTBOX_DB: " " }, 1, /^outbox: no database at /),
+    reported(
+      "with an OUTBOX_DB with an escape sequence",
+      { OUTBOX_DB: "\u001b[2J" },
+      1,
+      /\\x1b\[2J/,
+    ),
+    reported(
+      "with an OUTBOX_CONFIG that is a directory",
+      { OUTBOX_CONFIG: "/" },
+      78,
+      /a directory/,
+    ),
+    reported(
       "with an OUTBOX_CONFIG that is relative and missing",
       { OUTBOX_CONFIG: "nowhere" },
       78,

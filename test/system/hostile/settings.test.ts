@@ -43,9 +43,9 @@ function sentence(said: RegExp): RegExp {
   return new RegExp(`^outbox: [^\n]*settings\\.yaml:\\d+:\\d+: [^\n]*${said.source}`);
 }
 
-/** Wrong for who executes something from it, told to who enqueues. */
+/** Wrong for who executes something from it, reported to producers. */
 function slip(name: string, text: string, said: RegExp): readonly Case[] {
-  const told = new RegExp(
+  const reported = new RegExp(
     `${sentence(said).source}[^\n]*; runners cannot start until this is fixed\n$`,
   );
   return [
@@ -57,7 +57,7 @@ function slip(name: string, text: string, said: RegExp): readonly Case[] {
       code: 0,
       stdout: ID,
       stores: 1,
-      said: told,
+      said: reported,
     },
   ];
 }

@@ -234,7 +234,7 @@ const COMMANDS: readonly Command[] = [
 
 const place = new Workstation();
 const rows = new Map<string, Dispatch>();
-let told = "";
+let reported = "";
 let maxRss = 0;
 
 beforeAll(async () => {
@@ -295,7 +295,7 @@ beforeAll(async () => {
     stdout: "pipe",
     stderr: "pipe",
   });
-  told = await child.stderr.text();
+  reported = await child.stderr.text();
   await child.exited;
   maxRss = child.resourceUsage()?.maxRSS ?? Number.POSITIVE_INFINITY;
   for (const row of place.rows())
@@ -319,10 +319,10 @@ test.each(COMMANDS)("a command that $does", ({ does, row: expected, waits }) => 
   expect(row?.last_error?.length ?? 0).toBeLessThanOrEqual(2_000);
 });
 
-test("what is told of them is clean, a line each, and names no body", () => {
-  expect(told).toMatch(/^(outbox: [^\n]+\n)+$/);
-  expect(told.replaceAll("\n", "")).not.toMatch(CONTROLS);
-  expect(told).not.toContain("xxxxxxxxxx");
+test("what is reported of them is clean, a line each, and names no body", () => {
+  expect(reported).toMatch(/^(outbox: [^\n]+\n)+$/);
+  expect(reported.replaceAll("\n", "")).not.toMatch(CONTROLS);
+  expect(reported).not.toContain("xxxxxxxxxx");
 });
 
 test("none of it costs the runner more memory than a few of the bodies", () => {

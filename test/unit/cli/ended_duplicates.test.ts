@@ -57,7 +57,7 @@ test.each<[string, Partial<Ending>, number | null, string, string]>([
     "outbox retry 7 --expires-in 1m30s",
   ],
 ])(
-  "a message %s is told with the command that sends it again",
+  "a message %s is reported with the command that sends it again",
   (_, ending, expiresAt, end, command) => {
     expect(reasonsFor([duplicate(ending, expiresAt)], view)).toEqual([
       {

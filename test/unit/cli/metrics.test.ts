@@ -75,7 +75,7 @@ describe("a limit", () => {
     expect(exceededLimits(EMPTY, { ageMs: 0, dead: 0, pending: 0 })).toEqual([]);
   });
 
-  test("that is passed is told, each in a line", () => {
+  test("that is passed is reported, each in a line", () => {
     expect(exceededLimits(metrics, { ageMs: 59_999, dead: 0, pending: 2 })).toEqual([
       expect.stringMatching(/oldest.* 1m .* 59s999ms/),
       expect.stringMatching(/^1 dead letter.* 0/),

@@ -94,7 +94,7 @@ test("a zone that is UTC only in winter is not UTC", () => {
   ).toBe(false);
 });
 
-test("only a TZ that makes UTC of local times is told as unknown", () => {
+test("only a TZ that makes UTC of local times is reported as unknown", () => {
   const main = join(import.meta.dir, "../../../src/main.ts");
   const complaints = (TZ: string): string => {
     const argv = [

@@ -263,7 +263,7 @@ describe("messages wait", () => {
     expectProblem(problem, words);
   });
 
-  test("a message that keeps others of its key is told with them alone", () => {
+  test("a message that keeps others of its key is reported with them alone", () => {
     const head = { ...FAILED, seq: 2867 };
     const around = { ...AROUND, firsts: new Map([[2867, head]]) };
     const groups = [
@@ -313,7 +313,7 @@ describe("messages died", () => {
     ]);
   });
 
-  test("and nobody is told of none", () => {
+  test("and nothing is reported if there are none", () => {
     expect(deadLetterProblem([], null, true, AROUND)).toBeNull();
   });
 });
@@ -406,7 +406,7 @@ test("what stops everything comes first, then what was lost, then what most mess
   expect(all.every(needsAttention)).toBeTrue();
 });
 
-test("what several databases have alike is told once", () => {
+test("what several databases have alike is reported once", () => {
   const one = waits(2, ROW, { deliverer: NOBODY });
   expect(merged([one, one].flatMap((each) => each ?? [])).map(({ why }) => why)).toEqual([
     expect.stringMatching(/^4 message.*no runner/),

@@ -59,7 +59,7 @@ describe("revivalRequests()", () => {
     ]);
   });
 
-  test("is due when the seat is free again, unless told", () => {
+  test("is due when the seat is free again, unless asked", () => {
     const dueAt = (options: Partial<RevivalRequestOptions>): unknown =>
       revivalRequests(["s"], { ...OPTIONS, ...options })[0]?.not_before;
     expect(dueAt({})).toBe(T);
@@ -68,7 +68,7 @@ describe("revivalRequests()", () => {
     expect(dueAt({ resetEpoch: 0 })).toBeUndefined();
   });
 
-  test("carries a text and asks for an acknowledgement, where told", () => {
+  test("carries a text and asks for an acknowledgement, if asked", () => {
     const [request] = revivalRequests(["s"], { ...OPTIONS, text: "go on", ackRequired: true });
     expect(request === undefined ? null : checkRequest(request)).toMatchObject({
       body: `{"reset_epoch":${T},"text":"go on"}`,

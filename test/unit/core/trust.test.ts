@@ -227,7 +227,7 @@ describe("links", () => {
     });
   });
 
-  test("that lead nowhere, or in a circle, are told", () => {
+  test("that lead nowhere, or in a circle, are reported", () => {
     const entries: Readonly<Record<string, Entry>> = {
       "/home/alice/gone": ["link", ALICE, 0o777, { to: "/nothing" }],
       "/home/alice/round": ["link", ALICE, 0o777, { to: "round" }],

@@ -35,11 +35,11 @@ async function read(choice: Omit<Choice, "uid">): Promise<Reading> {
 
 /** What keeps the file from being read. */
 async function refused(choice: Omit<Choice, "uid">): Promise<OutboxError | null> {
-  const { wrong, file, tellsDatabase, tellsSources } = await readSettings({ ...choice, uid: UID });
-  expect({ file, tellsDatabase, tellsSources }).toEqual({
+  const { wrong, file, knowsDatabase, knowsSources } = await readSettings({ ...choice, uid: UID });
+  expect({ file, knowsDatabase, knowsSources }).toEqual({
     file: null,
-    tellsDatabase: false,
-    tellsSources: false,
+    knowsDatabase: false,
+    knowsSources: false,
   });
   return wrong;
 }
@@ -133,7 +133,7 @@ describe("the settings file", () => {
       message: expect.stringContaining(`${file} is empty`),
     });
     write(file, "#");
-    expect(await read({ env })).toMatchObject({ file, tellsDatabase: true });
+    expect(await read({ env })).toMatchObject({ file, knowsDatabase: true });
   });
 
   test("is worded with line and column when something in it is wrong", async () => {

@@ -21,11 +21,11 @@ const choice: Choice = { config: file, env: { HOME: "/home/me" }, uid: UID };
 type Reader = (choice: Choice) => Promise<Reading>;
 
 /** What a reader answers, without what only the whole way knows. */
-const facts = ({ settings, wrong, tellsDatabase, tellsSources }: Reading) => ({
+const facts = ({ settings, wrong, knowsDatabase, knowsSources }: Reading) => ({
   settings,
   said: wrong?.message,
-  tellsDatabase,
-  tellsSources,
+  knowsDatabase,
+  knowsSources,
 });
 
 /** Never by a shorter way. */
@@ -44,7 +44,7 @@ async function flaw(text: string, read: Reader): Promise<string | null> {
   if (settings.database !== settings.sources.get("default"))
     return "the database is not the first of the sources";
   if (wrong === null)
-    return reading.tellsDatabase && reading.tellsSources ? null : "it is right, and tells not all";
+    return reading.knowsDatabase && reading.knowsSources ? null : "it is right, and tells not all";
   if (wrong.kind !== "settings") return `it answered ${wrong.kind}: ${wrong.message}`;
   const said =
     wrong instanceof SettingsError ? [wrong.message, ...wrong.problems] : [wrong.message];

@@ -133,10 +133,10 @@ const WRONG: readonly (readonly [
   ],
 ];
 
-test.each(WRONG)("of %j", (text, tellsDatabase, tellsSources, look, holds) => {
-  const { wrong, settings: left, ...tells } = explained(text);
+test.each(WRONG)("of %j", (text, knowsDatabase, knowsSources, look, holds) => {
+  const { wrong, settings: left, ...knows } = explained(text);
   expect(wrong).not.toBeNull();
-  expect(tells).toMatchObject({ tellsDatabase, tellsSources });
+  expect(knows).toMatchObject({ knowsDatabase, knowsSources });
   expect(look(left)).toEqual(holds);
 });
 
@@ -168,9 +168,9 @@ describe("a mistake among settings that are right costs no other setting", () =>
       fc.property(settings, section, (value, path) => {
         const right = changed(value, path, (before) => before ?? {});
         const wrong = changed(right, path, (before) => ({ ...(before as Mapping), none: 1 }));
-        const { settings: left, ...tells } = explained(JSON.stringify(wrong));
+        const { settings: left, ...knows } = explained(JSON.stringify(wrong));
         expect(left).toEqual(careful(JSON.stringify(right)).settings);
-        expect(tells).toMatchObject({ tellsDatabase: true, tellsSources: true });
+        expect(knows).toMatchObject({ knowsDatabase: true, knowsSources: true });
       }),
       { numRuns: 200, interruptAfterTimeLimit: 2_000 },
     );
@@ -190,14 +190,14 @@ describe("a mistake among settings that are right costs no other setting", () =>
     fc.assert(
       fc.property(settings, setting, (value, path) => {
         const without = JSON.stringify(changed(value, path, () => undefined));
-        const { settings: left, ...tells } = explained(
+        const { settings: left, ...knows } = explained(
           JSON.stringify(changed(value, path, () => true)),
         );
         // What belongs to the setting goes with it.
         expect(left).toEqual(explained(without).settings);
-        expect(tells).toMatchObject({
-          tellsDatabase: path[0] !== "database",
-          tellsSources: path[0] !== "sources",
+        expect(knows).toMatchObject({
+          knowsDatabase: path[0] !== "database",
+          knowsSources: path[0] !== "sources",
         });
       }),
       { numRuns: 200, interruptAfterTimeLimit: 2_000 },

@@ -8,7 +8,7 @@ afterAll(removeAll);
 
 const MOVE_OR_CLOSE = (path: string): string =>
   `move the file to a directory that only you can write, or chmod go-w ${path}`;
-/** Nobody is told to take away what is another user's. */
+/** Nobody is advised to take away what is another user's. */
 const AS_OTHERS =
   UID === 0
     ? "run it as that user: sudo -u '#12345' outbox"
@@ -196,11 +196,11 @@ describe("a settings file", () => {
     ["a NUL", "a: b\nc: \0", "2:4: unexpected control character (U+0000)"],
     ["an escape sequence", "a: \u001b[2J", "1:4: unexpected control character (U+001B)"],
     ["a carriage return within a line", "a: b\rc: d", "1:5: unexpected control character (U+000D)"],
-  ])("refuses %s with its place", async (_, content, told) => {
+  ])("refuses %s with its place", async (_, content, reported) => {
     const file = write(join(directory(), "s.yaml"), content);
     expect(await problem(() => readTrusted(file, UID))).toMatchObject({
       kind: "settings",
-      message: `${file}:${told}`,
+      message: `${file}:${reported}`,
     });
   });
 });

@@ -206,7 +206,7 @@ BEGIN
 END $$;
 
 -- Enters a request of `toEnter` in ../enqueue.ts. It is due at `due_by` at the latest. A caller
--- that lost its answer may send the same request again, and is told that it has created it.
+-- that lost its answer may send the same request again, and still gets the outcome `created`.
 -- The body is limited for a role that may only enqueue.
 CREATE FUNCTION outbox.enter(request jsonb, due_by float8) RETURNS outbox.answer
 LANGUAGE plpgsql AS $$

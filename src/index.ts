@@ -39,7 +39,7 @@ import {
   requestOf,
   time,
 } from "./library/arguments.ts";
-import { installOn, onOurs, reading } from "./library/handle.ts";
+import { installOn, withSchema, reading } from "./library/handle.ts";
 import { enqueue as enter } from "./store/sqlite/enqueue.ts";
 import { countPending as depth } from "./store/sqlite/stats.ts";
 import type { AckOutcome, OperatorOutcome } from "./store/operations.ts";
@@ -132,7 +132,7 @@ export function enqueue(
   const checked = requestOf(request);
   if (options !== undefined) checkOptions("enqueue() options", options, CLAIM_OPTIONS);
   if (options?.claim === true) return enterClaimed(db, checked, options);
-  return onOurs(db, (db) => enter(db, checked, hostClock.now(), hostEntropy));
+  return withSchema(db, (db) => enter(db, checked, hostClock.now(), hostEntropy));
 }
 
 const CLAIM_OPTIONS = { claim: boolean, lease_seconds: number, per_destination: number };
@@ -187,7 +187,7 @@ export function revive(db: Database, seats: readonly string[], options: RevivalO
   const revival = { resetEpoch, ttlS, text, ackRequired, maxAttempts, notBefore };
   const checked = revivalRequests(seats, revival).map((request) => requestOf(request));
   const replaces = options.replace === true ? "seat" : undefined;
-  return onOurs(db, (db) =>
+  return withSchema(db, (db) =>
     checked.map((request) => enter(db, { ...request, replaces }, hostClock.now(), hostEntropy)),
   );
 }
@@ -202,7 +202,9 @@ export function revive(db: Database, seats: readonly string[], options: RevivalO
 export function ack(db: Database, id: Id, token: string): AckOutcome {
   const ref = refOf(id);
   checkToken(token);
-  return onOurs(db, (db) => (ref === null ? "not_found" : acknowledge(db, hostClock, ref, token)));
+  return withSchema(db, (db) =>
+    ref === null ? "not_found" : acknowledge(db, hostClock, ref, token),
+  );
 }
 
 /**

@@ -5,7 +5,7 @@ import { changeOne } from "../store/sqlite/sync.ts";
 import { erasePurged } from "../store/sqlite/file/erase.ts";
 import type { Change, OperatorOutcome, RetryRowOptions } from "../store/operations.ts";
 import { boolean, checkOptions, type Id, refOf, text, time } from "./arguments.ts";
-import { handleOf, onOurs } from "./handle.ts";
+import { handleOf, withSchema } from "./handle.ts";
 import { changeBy, type Changed, type ChangeFilter } from "./filter.ts";
 
 export interface OperatorOptions {
@@ -128,7 +128,7 @@ function operate(
 ): OperatorOutcome {
   const ref = refOf(id);
   const { actor = "library", dry_run: dryRun = false, force = false } = options;
-  return onOurs(db, (db) =>
+  return withSchema(db, (db) =>
     ref === null
       ? { outcome: "not_found" }
       : changeOne(db, hostClock, verb, ref, { ...times, actor, dryRun, force }),

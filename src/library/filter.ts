@@ -25,7 +25,7 @@ import { asOperator } from "../store/sqlite/sync.ts";
 import { listMatching } from "../store/sqlite/text_search.ts";
 import type { Listed, Page, Selection } from "../store/view.ts";
 import { bad, boolean, type Check, checkOptions, number, texts, wholeNumber } from "./arguments.ts";
-import { onOurs } from "./handle.ts";
+import { withSchema } from "./handle.ts";
 
 type OneOrMany<T> = T extends readonly (infer Each)[] ? Each | T : T;
 type FilterKeys = {
@@ -109,7 +109,7 @@ export function changeBy(
 ): Changed {
   const { search: text, ...selection } = selectionToChange(filter, change.verb);
   const { actor = "library", dry_run: dryRun = false } = options;
-  return onOurs(db, (db) => {
+  return withSchema(db, (db) => {
     let options: ChangeBatchOptions = { change, selection, actor, dryRun };
     if (text !== undefined) {
       const wanted = { ...targeted(options), search: text };

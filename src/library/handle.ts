@@ -9,7 +9,7 @@ import { readSchemaState, SCHEMA_REVISION } from "../store/sqlite/version.ts";
 import { asOutboxError } from "../store/sqlite/errors.ts";
 import { hostClock, hostEntropy, ownHolder } from "../platform/host.ts";
 import { ownership } from "../store/sqlite/file/ownership.ts";
-import { bringForward, install } from "../store/sqlite/migrate.ts";
+import { upgradeSchema, install } from "../store/sqlite/migrate.ts";
 import { needsRepair, repair } from "../store/sqlite/repair.ts";
 import { withSecureDelete } from "../store/sqlite/secure_delete.ts";
 import { type Connection, NodeHandle } from "../store/sqlite/drivers/node.ts";
@@ -59,9 +59,9 @@ export function installOn(database: Database): void {
 }
 
 /** Runs a change in one transaction, which first migrates older outbox tables. */
-export function onOurs<T>(database: Database, change: (db: Handle) => T): T {
+export function withSchema<T>(database: Database, change: (db: Handle) => T): T {
   return whole(database, (db) => {
-    if (needsMigration(db)) bringForward(db);
+    if (needsMigration(db)) upgradeSchema(db);
     return change(db);
   });
 }
@@ -87,7 +87,7 @@ export function reading<T>(database: Database, query: (db: Handle) => T): T {
     try {
       return query(db);
     } catch (error) {
-      if (isOlder && String(error).includes("no such ")) return onOurs(db, query);
+      if (isOlder && String(error).includes("no such ")) return withSchema(db, query);
       throw error;
     }
   });
@@ -103,7 +103,7 @@ function translated<T>(db: Handle, body: () => T): T {
 
 /**
  * Whether the outbox tables are at least those of this library. A newer `outbox run` may have
- * brought them forward, and must not stop the program. Steps only add, so the library can go on.
+ * upgraded them, and must not stop the program. Migrations only add, so the library can go on.
  */
 export function isComplete(db: Handle): boolean {
   return (translated(db, () => readSchemaState(db))?.revision ?? 0) >= SCHEMA_REVISION;

@@ -37,7 +37,7 @@ import {
 import { type Begun, type InboxClaim } from "../store/inbox.ts";
 import { momentOf } from "../store/sqlite/lease_clock.ts";
 import { checkClaim, inboxRef } from "./arguments.ts";
-import { onOurs } from "./handle.ts";
+import { withSchema } from "./handle.ts";
 
 export type { Begun, InboxClaim } from "../store/inbox.ts";
 
@@ -57,7 +57,7 @@ export type { Begun, InboxClaim } from "../store/inbox.ts";
  */
 export function begin(db: Database, consumer: string, id: string | number): Begun {
   const ref = inboxRef(consumer, id);
-  return onOurs(db, (db) => {
+  return withSchema(db, (db) => {
     const found = idOf(db, ref);
     if (found === null)
       throw new OutboxError(
@@ -83,7 +83,7 @@ export function begin(db: Database, consumer: string, id: string | number): Begu
  */
 export function complete(db: Database, claim: InboxClaim): "completed" | "lost" {
   checkClaim(claim);
-  return onOurs(db, (db) => record(db, claim, hostClock.now()));
+  return withSchema(db, (db) => record(db, claim, hostClock.now()));
 }
 
 /**
@@ -94,5 +94,5 @@ export function complete(db: Database, claim: InboxClaim): "completed" | "lost" 
  */
 export function abandon(db: Database, claim: InboxClaim): "abandoned" | "lost" {
   checkClaim(claim);
-  return onOurs(db, (db) => giveBack(db, claim));
+  return withSchema(db, (db) => giveBack(db, claim));
 }

@@ -17,7 +17,7 @@ import type { Run } from "../store/sqlite/transactions.ts";
 import type { Store } from "../store/store.ts";
 import { whenUnlocked } from "../app/operations.ts";
 import { type Backend, inProgress, type Joined, OPEN_EXISTING } from "./backend.ts";
-import { HERE, installOn, onOurs, reading } from "./handle.ts";
+import { HERE, installOn, withSchema, reading } from "./handle.ts";
 import * as inbox from "./inbox.ts";
 import { adapt } from "./transaction.ts";
 
@@ -35,7 +35,7 @@ export function sqliteBackend(db: Handle): Backend {
       installOn(db);
       const reserved = reading(db, handlerKinds);
       const added = kinds.filter((kind) => !reserved.includes(kind));
-      if (added.length > 0) onOurs(db, () => added.forEach((kind) => reserveKind(db, kind)));
+      if (added.length > 0) withSchema(db, () => added.forEach((kind) => reserveKind(db, kind)));
     },
     async open() {
       reading(db, handlerKinds); // throws if the tables are missing
@@ -85,12 +85,12 @@ function join(tx: ReturnType<typeof adapt>): Joined {
   return {
     isSync: true,
     enqueue: (request, reserve) =>
-      onOurs(tx.handle, (db) => {
+      withSchema(tx.handle, (db) => {
         if (reserve) reserveKind(db, request.kind);
         return enqueue(db, request, HERE.clock.now(), HERE.entropy);
       }),
     record: (consumer, id) =>
-      onOurs(tx.handle, (db) => {
+      withSchema(tx.handle, (db) => {
         const begun = inbox.begin(db, consumer, id);
         if (begun.outcome === "held") throw inProgress();
         return begun.outcome === "begun" && inbox.complete(db, begun.claim) === "completed";

@@ -29,7 +29,7 @@ export function newerSchema(path: string, version: number, known: number): Outbo
 }
 
 /** The error for an outbox database in which a part is missing or replaced. */
-export function notWhole(path: string, why: string, cause?: unknown): OutboxError {
+export function invalidSchema(path: string, why: string, cause?: unknown): OutboxError {
   return new OutboxError(
     "io",
     `database ${path} has an invalid outbox schema: ${why}`,

@@ -2,7 +2,7 @@
 import { Database } from "bun:sqlite";
 import { readdirSync, readFileSync } from "node:fs";
 import { installSql } from "../../src/store/install_sql.ts";
-import { bringForward } from "../../src/store/sqlite/migrate.ts";
+import { upgradeSchema } from "../../src/store/sqlite/migrate.ts";
 import { readSchemaState } from "../../src/store/sqlite/version.ts";
 import { installRevision, SQLITE_STEPS } from "../fixtures/revisions.ts";
 import { fixtureOf } from "./releases.ts";
@@ -33,7 +33,7 @@ export function revisionOf(db: Database): number {
 }
 
 export const UPGRADES: readonly (readonly [name: string, upgrade: (db: Database) => void])[] = [
-  ["migrate", (db) => bringForward(db)],
+  ["migrate", (db) => upgradeSchema(db)],
   // Bun refuses a text that has only a comment.
   ["migrate --sql", (db) => db.run(`${installSql("sqlite", { from: revisionOf(db) })} SELECT 1`)],
 ];

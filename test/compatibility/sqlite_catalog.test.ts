@@ -5,7 +5,7 @@ import { changesSince } from "../../scripts/revision.ts";
 import { install as installOrRepair } from "../../src/index.ts";
 import { installSql } from "../../src/store/install_sql.ts";
 import { changedPart, foreignPart } from "../../src/store/sqlite/file/foreign_code.ts";
-import { bringForward, install } from "../../src/store/sqlite/migrate.ts";
+import { upgradeSchema, install } from "../../src/store/sqlite/migrate.ts";
 import { codeOf, entriesAt, storedParts } from "../../src/store/sqlite/revisions.ts";
 import { MIGRATIONS } from "../../src/store/sqlite/schema.ts";
 import knownSums from "../../src/store/sqlite/schema/sums.json";
@@ -98,7 +98,7 @@ test("the schema changes only with a new revision, which `npm run revision` has 
 test("a new database has the same order of triggers as one of release 0.2.0", () => {
   using db = fresh();
   using released = recorded("a25a2cf");
-  bringForward(released);
+  upgradeSchema(released);
   const triggers = "SELECT name FROM sqlite_schema WHERE type = 'trigger' ORDER BY tbl_name, rowid";
   expect(db.query(triggers).values()).toEqual(released.query(triggers).values());
 });
@@ -112,9 +112,9 @@ test("a changed definition is noticed", () => {
 
 test("definitions are applied again only when the revision rises", () => {
   using db = fresh("DROP VIEW dispatch_handled; CREATE VIEW dispatch_handled AS SELECT 1");
-  bringForward(db);
+  upgradeSchema(db);
   expect(changedPart(db, SCHEMA_REVISION)).not.toBeNull();
-  bringForward(db, NEXT);
+  upgradeSchema(db, NEXT);
   expect(changedPart(db, SCHEMA_REVISION)).toBeNull();
 });
 
@@ -133,7 +133,7 @@ describe("an application's own objects", () => {
     const first = storedParts(db).find(({ name }) => name === "dispatch_enters");
     db.run(`DROP TRIGGER dispatch_enters; ${first?.sql.replace("BEGIN", "\nBEGIN")}`);
     db.run(`${THEIRS}; ${ENQUEUE}`);
-    bringForward(db);
+    upgradeSchema(db);
     db.run(ENQUEUE);
     // Their trigger still fires before the one that writes the history.
     expect(db.query("SELECT history FROM seen").values()).toEqual([[0], [1]]);

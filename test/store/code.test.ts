@@ -5,7 +5,7 @@ import {
   foreignPart,
   watchForeignCode,
 } from "../../src/store/sqlite/file/foreign_code.ts";
-import { bringForward, install } from "../../src/store/sqlite/migrate.ts";
+import { upgradeSchema, install } from "../../src/store/sqlite/migrate.ts";
 import { openStore } from "../../src/store/open.ts";
 import { openOptions } from "../fixtures/store/open_options.ts";
 import { count, entropy, handClock, scratch } from "../fixtures/world.ts";
@@ -99,7 +99,7 @@ test.each([...SQLITE_REVISIONS])(
     using db = new Database(":memory:");
     installRevision(db, version);
     expect(changedPart(db, version)).toBeNull();
-    bringForward(db);
+    upgradeSchema(db);
     expect([foreignPart(db), changedPart(db, SCHEMA_REVISION)]).toEqual([null, null]);
     expect(knownSums).toContain(sumOf(db));
   },

@@ -13,7 +13,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { bringForward, install } from "../../src/store/sqlite/migrate.ts";
+import { upgradeSchema, install } from "../../src/store/sqlite/migrate.ts";
 import { closeToOthers } from "../../src/store/sqlite/file/make_file.ts";
 import { ownership } from "../../src/store/sqlite/file/ownership.ts";
 import { openDatabase } from "../fixtures/store/open.ts";
@@ -878,7 +878,7 @@ describe("an older or newer schema", () => {
     using db = new Database(":memory:");
     install(db, steps);
     const before = db.query("SELECT * FROM sqlite_schema").all();
-    bringForward(db, steps);
+    upgradeSchema(db, steps);
     expect(db.query("SELECT * FROM sqlite_schema").all()).toEqual(before);
   });
 });

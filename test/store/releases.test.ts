@@ -10,7 +10,7 @@ import type { Dispatch } from "../../src/core/dispatch.ts";
 import { moveAfter } from "../../src/core/transition.ts";
 import { metrics } from "../../src/store/sqlite/stats.ts";
 import { breaches } from "./invariants.ts";
-import { bringForward } from "../../src/store/sqlite/migrate.ts";
+import { upgradeSchema } from "../../src/store/sqlite/migrate.ts";
 import { ownership } from "../../src/store/sqlite/file/ownership.ts";
 import { openDatabase } from "../fixtures/store/open.ts";
 import { schemaOf, SCHEMA_REVISION, SCHEMA_VERSION } from "../../src/store/sqlite/version.ts";
@@ -116,7 +116,7 @@ test("what stands in a table of schema 1, keyed or not, waiting, claimed or fini
   db.run(
     "UPDATE dispatch_outbox SET status = 'delivering', reason_code = 'dispatch.delivering.attempt', attempt = 1, lock_token = 'a', next_attempt_at = seq * 5, updated_at = 2 WHERE seq % 4 = 1",
   );
-  bringForward(db);
+  upgradeSchema(db);
   expect(breaches(db, 150)).toEqual([]);
   expect(metrics(db, 150)).toMatchObject({
     status: { pending: 30, delivering: 15, delivered: 0, acked: 0, dead_letter: 0, expired: 15 },
@@ -152,7 +152,7 @@ test.each([1, 2])(
     db.run(
       "UPDATE dispatch_outbox SET status = 'pending', reason_code = 'dispatch.pending.operator_retry', attempt = 0, actor = 'anna' WHERE seq = 1",
     );
-    bringForward(db);
+    upgradeSchema(db);
     const { attempts, dead_letters, dead_letters_total: died, status } = metrics(db, T0);
     expect(attempts.slice(0, 2)).toEqual([
       { kind: "", result: "lost", count: 20 },

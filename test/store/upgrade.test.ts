@@ -7,7 +7,7 @@ import { copyFileSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { EDGES, REASONS, STATUSES } from "../../src/core/lifecycle.ts";
 import { moveAfter } from "../../src/core/transition.ts";
 import { breaches } from "./invariants.ts";
-import { bringForward, parts } from "../../src/store/sqlite/migrate.ts";
+import { upgradeSchema, parts } from "../../src/store/sqlite/migrate.ts";
 import { ownership } from "../../src/store/sqlite/file/ownership.ts";
 import { openDatabase } from "../fixtures/store/open.ts";
 import { migrate } from "../../src/store/sqlite/prepare.ts";
@@ -66,7 +66,7 @@ test.each(OLDER.filter((version) => version < SEALED))(
     const db = inMemory(version);
     db.run("DELETE FROM dispatch_edges WHERE from_status = 'expired'");
     db.run("INSERT INTO dispatch_edges VALUES ('delivered', 'pending', 'dispatch.pending.again')");
-    bringForward(db);
+    upgradeSchema(db);
     const edges = db
       .query("SELECT from_status, to_status, reason_code FROM dispatch_edges")
       .values();
@@ -114,7 +114,7 @@ describe.each(OLDER)("a database of schema %d", (version) => {
       all(db, "SELECT * FROM dispatch_counters ORDER BY kind, name, reason"),
     ];
     const db = inMemory(version);
-    bringForward(db);
+    upgradeSchema(db);
     expect(counters(db)).toEqual(counters(inMemory(SCHEMA_REVISION)));
   });
 
@@ -138,7 +138,7 @@ describe.each(OLDER)("a database of schema %d", (version) => {
 
   test("goes on where it stopped: what was claimed is settled by its token, what was left is taken, the order of keys stays", () => {
     const db = inMemory(version);
-    bringForward(db);
+    upgradeSchema(db);
     const claim = row(db, seqOf("claimed in its key"));
     const taken: number[] = [];
     for (let got = take(db, T0); got !== null; got = take(db, T0)) taken.push(got.seq);

@@ -1,7 +1,7 @@
-/** Installs the schema, brings it forward, or refuses a database. No step leads back. */
+/** Installs or upgrades the schema, or refuses a database. There are no downgrades. */
 import { OutboxError } from "../../core/errors.ts";
 import { quoted } from "../../core/text.ts";
-import { missingVersion, newerSchema, notWhole } from "../schema_errors.ts";
+import { missingVersion, newerSchema, invalidSchema } from "../schema_errors.ts";
 import type { CommonOptions } from "../options.ts";
 import type { Client } from "./connection/client.ts";
 import { LOCK_SCHEMA, otherOwner, requireOwner } from "./grants.ts";
@@ -32,7 +32,7 @@ export async function migrate(client: Client, missing: IfMissing): Promise<Migra
   const state = await prepare(client, missing);
   const has = new Set(await namesIn(client));
   const lost = SCHEMA.match(PART)?.find((name) => !has.has(name));
-  if (lost !== undefined) throw notWhole(client.address, `${lost} is missing`);
+  if (lost !== undefined) throw invalidSchema(client.address, `${lost} is missing`);
   return { ...state, repaired: [...restored, ...(await asOwner(client, repair))] };
 }
 
@@ -66,23 +66,23 @@ const PART =
   /(?<=^CREATE (?:\w+ ){0,2}(?:(?:TABLE|VIEW|FUNCTION) outbox\.|INDEX |TRIGGER ))[a-z]\w+/gm;
 
 /**
- * Runs all missing steps in one transaction.
+ * Runs all missing migrations in one transaction.
  * @throws OutboxError
  */
 export function prepare(
   client: Client,
   missing: IfMissing,
-  steps: readonly string[] = MIGRATIONS,
+  migrations: readonly string[] = MIGRATIONS,
 ): Promise<SchemaState> {
   const { address } = client;
   return client.write(async (db) => {
     await db.run(LOCK_SCHEMA);
     const found = await stateOf(db, address);
     if (found === null) await checkInstall(db, address, missing);
-    else if (found.revision >= steps.length) return found;
+    else if (found.revision >= migrations.length) return found;
     else await requireOwner(db, address, "run migrations");
-    await db.run(migrationScript(db.schema, found?.revision ?? 0, steps));
-    return { version: SCHEMA_VERSION, revision: steps.length };
+    await db.run(migrationScript(db.schema, found?.revision ?? 0, migrations));
+    return { version: SCHEMA_VERSION, revision: migrations.length };
   });
 }
 

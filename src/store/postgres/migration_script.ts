@@ -11,7 +11,7 @@ import { MIGRATIONS, migrationSql } from "./schema.ts";
 export function migrationScript(
   schema: string,
   from: number,
-  steps: readonly string[] = MIGRATIONS,
+  migrations: readonly string[] = MIGRATIONS,
 ): string {
   const script = `DO $MIGRATION$
 DECLARE
@@ -21,7 +21,7 @@ BEGIN
 EXECUTE $STEPS$
 ${LOCK_SCHEMA};
 ${from === 0 ? createSchema(schema) : beginUpgrade(from)};
-${keepingGrants(schema, migrationSql(from, steps))};
+${keepingGrants(schema, migrationSql(from, migrations))};
 $STEPS$;
 PERFORM set_config('role', old_role, true), set_config('lock_timeout', old_timeout, true);
 END $MIGRATION$;

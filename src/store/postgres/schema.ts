@@ -64,10 +64,10 @@ const DEFINITIONS: string = [
 export const MIGRATIONS: readonly string[] = ["", migration2, migration3, migration4, "", "", ""];
 
 /** Returns the SQL that leads from a revision to the latest one. Revision 0 is an empty schema. */
-export function migrationSql(from: number, steps: readonly string[] = MIGRATIONS): string {
-  const record = `UPDATE outbox.dispatch_schema SET revision = ${steps.length};
-ALTER TABLE outbox.dispatch_schema ALTER revision SET DEFAULT ${steps.length};`;
-  const changes = from === 0 ? [tables, types] : steps.slice(from);
+export function migrationSql(from: number, migrations: readonly string[] = MIGRATIONS): string {
+  const record = `UPDATE outbox.dispatch_schema SET revision = ${migrations.length};
+ALTER TABLE outbox.dispatch_schema ALTER revision SET DEFAULT ${migrations.length};`;
+  const changes = from === 0 ? [tables, types] : migrations.slice(from);
   return [...changes, from === 0 ? DEFINITIONS : replacing(DEFINITIONS), record].join("\n");
 }
 

@@ -10,7 +10,7 @@ import { irregular, NAME_A_FILE } from "./file/file.ts";
 import { DEFINITIONS, SCHEMA } from "./schema.ts";
 import { repairable } from "./repair.ts";
 import { RAISED } from "../raised_errors.ts";
-import { notWhole } from "../schema_errors.ts";
+import { invalidSchema } from "../schema_errors.ts";
 import { companionsOf } from "./file/site.ts";
 import { extendedCode, sqliteCode } from "./sqlite.ts";
 import { accessSync, constants, realpathSync, type Stats, statSync } from "node:fs";
@@ -22,7 +22,7 @@ export function asOutboxError(error: unknown, path: string): unknown {
   const code = sqliteCode(error);
   if (code === null || !(error instanceof Error)) return error;
   const lost = code === ERROR ? lostPart(error.message) : null;
-  if (lost !== null) return (lost.isRepairable ? repairable : notWhole)(path, lost.why, error);
+  if (lost !== null) return (lost.isRepairable ? repairable : invalidSchema)(path, lost.why, error);
   const options = { cause: error, limitedTo: limitOf(code) };
   const found = causeIn(extendedCode(error) ?? code, path);
   if (found !== null)

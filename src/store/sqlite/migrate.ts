@@ -3,7 +3,7 @@
  * migration removes a table or a column.
  */
 import { invariant, OutboxError } from "../../core/errors.ts";
-import { notWhole } from "../schema_errors.ts";
+import { invalidSchema } from "../schema_errors.ts";
 import { ownership } from "./file/ownership.ts";
 import { codeOf, entriesAt, storedParts } from "./revisions.ts";
 import { dropSql, MIGRATIONS, type Part, partsIn, SCHEMA, upgradePlan } from "./schema.ts";
@@ -12,17 +12,17 @@ import { SCHEMA_VERSION } from "./version.ts";
 
 /**
  * Adds what a database lacks of the outbox schema, in the caller's transaction: all of it, or the
- * steps from an older version. A complete or newer schema stays as it is. Nothing else in the file
- * changes.
- * @param steps today's migrations, or those and more, as a later release has them
+ * migrations from an older version. A complete or newer schema stays as it is. Nothing else in the
+ * file changes.
+ * @param migrations today's migrations, or those and more, as a later release has them
  * @throws OutboxError `no` if a name is taken by another program, or if the encoding is not UTF-8
  */
-export function install(db: Handle, steps: readonly string[] = MIGRATIONS): void {
+export function install(db: Handle, migrations: readonly string[] = MIGRATIONS): void {
   if (isInstalled(db)) {
-    bringForward(db, steps);
+    upgradeSchema(db, migrations);
     return;
   }
-  const texts = [SCHEMA, ...steps.slice(MIGRATIONS.length)];
+  const texts = [SCHEMA, ...migrations.slice(MIGRATIONS.length)];
   const taken = has(db, namesIn(texts));
   if (taken.length > 0) throw new OutboxError("no", takenText(taken), "use another database file");
   // Our CHECKs count bytes of UTF-8. In UTF-16, the 32 digits of an ID have 64 bytes.
@@ -34,7 +34,7 @@ export function install(db: Handle, steps: readonly string[] = MIGRATIONS): void
       "use another database file",
     );
   for (const text of texts) db.run(text);
-  setRevision(db, steps.length);
+  setRevision(db, migrations.length);
 }
 
 /**
@@ -54,23 +54,23 @@ function takenText(names: readonly string[]): string {
  * view and trigger is the current one, even if it was missing.
  * @throws OutboxError `io` if the program has a table with the name of a new one of ours
  */
-export function bringForward(db: Handle, steps: readonly string[] = MIGRATIONS): void {
+export function upgradeSchema(db: Handle, migrations: readonly string[] = MIGRATIONS): void {
   const owner = ownership(db);
-  invariant(owner.whose === "ours", "bringForward on a file that is not ours");
-  if (owner.revision >= steps.length) return;
-  const migrations = steps.slice(owner.revision);
+  invariant(owner.whose === "ours", "upgradeSchema on a file that is not ours");
+  if (owner.revision >= migrations.length) return;
+  const missing = migrations.slice(owner.revision);
   const before = new Set(entriesAt(owner.revision).map(({ name }) => name));
-  const added = namesIn([SCHEMA, ...migrations]).filter((name) => !before.has(name));
+  const added = namesIn([SCHEMA, ...missing]).filter((name) => !before.has(name));
   const taken = has(db, added);
   // If all of them exist, they are ours, and the number of the schema is wrong.
   const isNumberWrong = taken.length > 0 && taken.length === added.length;
   if (isNumberWrong || taken.includes("dispatch_schema"))
-    throw notWhole(db.filename, "dispatch_schema does not match the installed schema");
+    throw invalidSchema(db.filename, "dispatch_schema does not match the installed schema");
   if (taken.length > 0) throw new OutboxError("io", takenText(taken), "rename it, then try again");
   const stored = new Map(storedParts(db).map((part) => [part.name, part]));
-  const plan = upgradePlan(migrations, (part) => differs(stored.get(part.name), part));
+  const plan = upgradePlan(missing, (part) => differs(stored.get(part.name), part));
   replaceDefinitions(db, plan.replaced, plan.changes);
-  setRevision(db, steps.length);
+  setRevision(db, migrations.length);
 }
 
 /** Another layout counts, because it makes the sum unknown. It is no reason to rebuild an index. */

@@ -28,7 +28,7 @@ export interface OpenOptions extends CommonOptions, DriverOption {
    * be "refuse". For the one exception, a large file with an older schema, see `prepare`.
    */
   readonly readOnly?: true;
-  /** Called after the schema was brought forward, with the name of the copy made before. */
+  /** Called after the schema was upgraded, with the name of the copy made before. */
   readonly onCopy?: (copy: string) => void;
   /**
    * Called when code of others, such as a trigger, runs with our statements. Such code may block
@@ -44,19 +44,22 @@ export interface OpenOptions extends CommonOptions, DriverOption {
 
 /**
  * Opens an outbox database, or creates it.
- * @param steps the migrations that make the wanted schema; by default, that of this binary
+ * @param migrations the migrations that make the wanted schema; by default, that of this binary
  * @throws OutboxError
  */
 export async function openDatabase(
   options: OpenOptions,
-  steps?: readonly string[],
+  migrations?: readonly string[],
 ): Promise<Handle> {
   const db = await openAny(options);
   try {
     const state = await checkSchema(db, options);
-    if (state?.version !== SCHEMA_VERSION || state.revision < (steps?.length ?? SCHEMA_REVISION)) {
+    if (
+      state?.version !== SCHEMA_VERSION ||
+      state.revision < (migrations?.length ?? SCHEMA_REVISION)
+    ) {
       const { prepare } = await import("./upgrade.ts");
-      const ready = await prepare(db, options, steps);
+      const ready = await prepare(db, options, migrations);
       if (ready !== db) db.close();
       return ready;
     }

@@ -1,6 +1,6 @@
 /** Installs or migrates the schema on request, and verifies the result. */
 import { OutboxError } from "../../core/errors.ts";
-import { notWhole } from "../schema_errors.ts";
+import { invalidSchema } from "../schema_errors.ts";
 import { openAny } from "./connection.ts";
 import { asOutboxError } from "./errors.ts";
 import { verifyIntegrity } from "./file/damage.ts";
@@ -40,15 +40,15 @@ export async function installInto(
 }
 
 /**
- * `outbox migrate`: brings a database forward, and checks it for damage and for missing parts.
+ * `outbox migrate`: upgrades a database, and checks it for damage and for missing parts.
  * @returns what `keepLog` returns
  * @throws OutboxError
  */
 export async function migrate(
   options: OpenOptions,
-  steps?: readonly string[],
+  migrations?: readonly string[],
 ): Promise<"kept" | "in use"> {
-  const db = await openDatabase(options, steps);
+  const db = await openDatabase(options, migrations);
   const model = openAside(db);
   try {
     if (db.filename !== options.path)
@@ -57,12 +57,12 @@ export async function migrate(
         `database ${options.path} is read-only and cannot be migrated`,
         "make the file writable, or migrate a copy",
       );
-    install(model, steps);
+    install(model, migrations);
     const has = new Set(parts(db));
     const lost = parts(model).filter((part) => !has.has(part));
     const hasLostColumns = lost.some((part) => part.includes("."));
     if (lost.length > 0)
-      throw (hasLostColumns ? notWhole : repairable)(
+      throw (hasLostColumns ? invalidSchema : repairable)(
         options.path,
         `${lost.join(" and ")} ${lost.length === 1 ? "is" : "are"} missing`,
       );

@@ -1,6 +1,6 @@
 /** Restores the parts of the schema that a tool such as drizzle-kit or Prisma has dropped. */
 import { OutboxError } from "../../core/errors.ts";
-import { notWhole } from "../schema_errors.ts";
+import { invalidSchema } from "../schema_errors.ts";
 import { installCommand } from "./file/ownership.ts";
 import { install, namesIn, replaceDefinitions } from "./migrate.ts";
 import { entriesAt, storedParts } from "./revisions.ts";
@@ -60,5 +60,5 @@ export function repair(db: Handle): string | null {
 /** The error for a schema that `repair` can restore. */
 export function repairable(path: string, why: string, cause?: unknown): OutboxError {
   const hint = `restore it with install() or \`${installCommand(path)}\``;
-  return new OutboxError("io", notWhole(path, why).message, hint, { cause });
+  return new OutboxError("io", invalidSchema(path, why).message, hint, { cause });
 }

@@ -9,7 +9,7 @@ import type { DeadLetters, DeadLetterGroup, Metrics, Happened, Samples } from ".
 import { shortReason, type Status, STATUSES } from "../../core/lifecycle.ts";
 import { byReason, type Counter } from "../counters.ts";
 import type { LagCounter } from "../lag.ts";
-import { notWhole } from "../schema_errors.ts";
+import { invalidSchema } from "../schema_errors.ts";
 import { type Handle, statement } from "./sqlite.ts";
 import { COARSE_S, DAY_S, MINUTE_S, NOTHING, type Sample, samplesOf, WEEK_S } from "../samples.ts";
 
@@ -100,7 +100,7 @@ function counts(db: Handle): Counts {
      WHERE one = 1`,
   ).get({});
   if (row !== null) return row;
-  throw notWhole(db.filename, "dispatch_figures is empty");
+  throw invalidSchema(db.filename, "dispatch_figures is empty");
 }
 
 /**

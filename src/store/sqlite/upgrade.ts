@@ -1,12 +1,12 @@
 /**
- * Prepares a file that is not an up-to-date outbox database: creates the tables, brings the schema
- * forward, or refuses the file.
+ * Prepares a file that is not an up-to-date outbox database: creates the tables, upgrades the
+ * schema, or refuses the file.
  */
 import { checkSite, missing, openAny } from "./connection.ts";
 import { copyName, copyTo } from "./file/backup.ts";
 import { sizeOf } from "./file/foreign_code.ts";
 import { closeToOthers } from "./file/make_file.ts";
-import { bringForward, install } from "./migrate.ts";
+import { upgradeSchema, install } from "./migrate.ts";
 import type { OpenOptions } from "./open.ts";
 import { foreign, isOurOwn, ownership, refuseImpostor, refuseNewer } from "./file/ownership.ts";
 import {
@@ -20,50 +20,51 @@ import {
 import { SCHEMA_REVISION } from "./version.ts";
 
 /**
- * Brings an outbox database forward, creates the tables in an empty file, and refuses any other.
- * @param steps the migrations that make the wanted schema; by default, that of this binary
+ * Upgrades an outbox database, creates the tables in an empty file, and refuses any other.
+ * @param migrations the migrations that make the wanted schema; by default, that of this binary
  * @returns `db`, or a migrated snapshot in memory if the file must not or cannot be written
  * @throws OutboxError, or a SQLite error
  */
 export async function prepare(
   db: Handle,
   options: OpenOptions,
-  steps?: readonly string[],
+  migrations?: readonly string[],
 ): Promise<Handle> {
   refuseImpostor(db);
   const owner = ownership(db);
   if (owner.whose === "foreign") throw foreign(options.path);
-  if (owner.whose === "nobody") await fill(db, options, steps);
+  if (owner.whose === "nobody") await fill(db, options, migrations);
   else {
-    const wanted = steps?.length ?? SCHEMA_REVISION;
+    const wanted = migrations?.length ?? SCHEMA_REVISION;
     refuseNewer(owner.version, options.path);
     if (owner.revision >= wanted) return db;
     const { readOnly, ...writable } = options;
-    if (readOnly === true && sizeOf(db) <= LARGEST_SNAPSHOT) return migratedSnapshot(db, steps);
+    if (readOnly === true && sizeOf(db) <= LARGEST_SNAPSHOT)
+      return migratedSnapshot(db, migrations);
     try {
       using writer = readOnly === true ? await openAny(writable) : null;
-      upgrade(writer ?? db, options, wanted, steps);
+      upgrade(writer ?? db, options, wanted, migrations);
     } catch (error) {
       if (sqliteCode(error) !== READONLY || options.missing === "make") throw error;
-      const snapshot = migratedSnapshot(db, steps);
+      const snapshot = migratedSnapshot(db, migrations);
       // A write must fail as it would in the file.
       if (readOnly !== true) snapshot.run("PRAGMA query_only = ON");
       return snapshot;
     }
   }
-  return prepare(db, options, steps); // checks again: another process may have changed the file first
+  return prepare(db, options, migrations); // checks again: another process may have changed the file first
 }
 
 /** In bytes. A larger file is migrated once, even by a reader, instead of at every read. */
 const LARGEST_SNAPSHOT = 64 * 2 ** 20;
 const READONLY = 8;
 
-function migratedSnapshot(db: Handle, steps?: readonly string[]): Handle {
+function migratedSnapshot(db: Handle, migrations?: readonly string[]): Handle {
   // Bytes 18 and 19 of the header select WAL mode, which a database in memory cannot have.
   const snapshot = driverOf(db).deserialize(db.serialize().fill(1, 18, 20));
   try {
     snapshot.run("PRAGMA trusted_schema = OFF");
-    inWriteTransaction(snapshot, () => bringForward(snapshot, steps));
+    inWriteTransaction(snapshot, () => upgradeSchema(snapshot, migrations));
     return snapshot;
   } catch (error) {
     snapshot.close();
@@ -72,13 +73,17 @@ function migratedSnapshot(db: Handle, steps?: readonly string[]): Handle {
 }
 
 /** Sets the WAL mode of an empty file, and creates the tables in one transaction. */
-async function fill(db: Handle, options: OpenOptions, steps?: readonly string[]): Promise<void> {
+async function fill(
+  db: Handle,
+  options: OpenOptions,
+  migrations?: readonly string[],
+): Promise<void> {
   if (options.missing === "refuse") throw missing(options.path);
   await checkSite({ ...options, checkFileSystem: true });
   closeToOthers(options.path);
   await switchToWal(db, options.lockTimeoutMs);
   inWriteTransaction(db, () => {
-    if (ownership(db).whose === "nobody") install(db, steps);
+    if (ownership(db).whose === "nobody") install(db, migrations);
   });
 }
 
@@ -102,26 +107,26 @@ async function switchToWal(db: Handle, lockTimeoutMs: number): Promise<void> {
 const WAL_AGAIN_MS = 20;
 const BUSY = 5;
 
-/** Brings an outbox database forward. If it has no tables but ours, a copy is made first. */
+/** Upgrades an outbox database. If it has no tables but ours, a copy is made first. */
 function upgrade(
   db: Handle,
   options: OpenOptions,
   wanted: number,
-  steps?: readonly string[],
+  migrations?: readonly string[],
 ): void {
   const copy = inWriteTransaction(db, () => {
     const found = ownership(db);
-    // Another process has brought it forward.
+    // Another process has upgraded it.
     if (found.whose !== "ours" || found.revision >= wanted) return null;
     const made = isOurOwn(db) ? copyBeside(options, found.revision) : null;
-    bringForward(db, steps);
+    upgradeSchema(db, migrations);
     return made;
   });
   if (copy !== null) options.onCopy?.(copy);
 }
 
 /**
- * Copies the database before the steps change it. The caller holds the write lock, so only one
+ * Copies the database before the migrations change it. The caller holds the write lock, so only one
  * process makes the copy, and nobody changes the file meanwhile. A second handle reads the file,
  * because SQLite cannot copy from a handle that is in a transaction.
  * @returns the name of the copy

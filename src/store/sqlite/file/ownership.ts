@@ -1,7 +1,7 @@
 /** Finds out to which program a database file belongs. */
 import { OutboxError } from "../../../core/errors.ts";
 import { quoted } from "../../../core/text.ts";
-import { newerSchema, notWhole } from "../../schema_errors.ts";
+import { newerSchema, invalidSchema } from "../../schema_errors.ts";
 import { type Handle, statement } from "../sqlite.ts";
 import { readSchemaState, SCHEMA_VERSION, type SchemaState, TABLES } from "../version.ts";
 import { isShared } from "./site.ts";
@@ -28,7 +28,7 @@ export function ownership(db: Handle): Ownership {
   if (tables?.all_names === 0) return { whose: "nobody" };
   if (tables?.ours !== 1) return { whose: "foreign" };
   const state = readSchemaState(db);
-  if (state === null) throw notWhole(db.filename, "dispatch_schema has no version");
+  if (state === null) throw invalidSchema(db.filename, "dispatch_schema has no version");
   return { whose: "ours", ...state };
 }
 
@@ -86,5 +86,5 @@ export function refuseImpostor(db: Handle): void {
   ).get({ tables: JSON.stringify(TABLES) });
   const ours = `SELECT 1 FROM main.sqlite_schema WHERE name = 'dispatch_schema' COLLATE NOCASE`;
   if (impostor === null || statement(db, ours).get({}) === null) return;
-  throw notWhole(db.filename, `${impostor.name} is not a table`);
+  throw invalidSchema(db.filename, `${impostor.name} is not a table`);
 }

@@ -1,13 +1,13 @@
 /**
  * Runs the simulation for a long time: `bun scripts/sim.ts --worlds 100000 [--seed N] [--src DIR]`.
- * It plays this many stories. If one fails, it shortens the story, prints it with its seed, and
- * exits 1. DIR holds other sources to simulate.
+ * It plays this many scenarios. If one fails, it shortens the scenario, prints it with its seed,
+ * and exits 1. DIR holds other sources to simulate.
  */
 import { parseArgs } from "node:util";
 import { resolve } from "node:path";
 import { production } from "../test/sim/production.ts";
-import { SPECIAL } from "../test/sim/story/stories.ts";
-import { type WorldsOptions, worlds } from "../test/sim/story/worlds.ts";
+import { SPECIAL } from "../test/sim/scenario/scenarios.ts";
+import { type WorldsOptions, worlds } from "../test/sim/scenario/worlds.ts";
 
 const { values } = parseArgs({
   options: { worlds: { type: "string" }, seed: { type: "string" }, src: { type: "string" } },
@@ -19,9 +19,11 @@ if (!Number.isSafeInteger(wanted) || wanted < 1 || !Number.isSafeInteger(first))
   process.exit(2);
 }
 
-/** How many stories share a seed. To repeat a failed story, at most this many are played again. */
+/**
+ * How many scenarios share a seed. To repeat a failed scenario, at most this many are played again.
+ */
 const AT_ONCE = 250;
-/** The sorts of stories. Each seed plays the next sort. */
+/** The sorts of scenarios. Each seed plays the next sort. */
 const SORTS: readonly WorldsOptions["special"][] = [
   undefined,
   ...(Object.keys(SPECIAL) as (keyof typeof SPECIAL)[]),
@@ -36,7 +38,7 @@ for (let done = 0, seed = first; done < wanted; done += AT_ONCE, seed += 1) {
     console.log(
       `\n${failure.text}\n\n` +
         `seed ${seed}: bun scripts/sim.ts --worlds ${count} --seed ${seed}\n` +
-        JSON.stringify(failure.story),
+        JSON.stringify(failure.scenario),
     );
     process.exit(1);
   }

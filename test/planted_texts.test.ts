@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import { SCHEMA } from "../src/store/postgres/schema.ts";
 import * as postgres from "./postgres/planted/faults.ts";
-import { FAULTS } from "./sim/story/faults.ts";
-import { editedFiles } from "./sim/story/plant.ts";
+import { FAULTS } from "./sim/scenario/faults.ts";
+import { editedFiles } from "./sim/scenario/plant.ts";
 
 test.each(FAULTS)("the simulation can plant that $name", ({ edits }) => {
   expect(editedFiles(edits).size).toBeGreaterThan(0);

@@ -2,9 +2,9 @@
  * Checks what happened on a server: each claim by the invariant checker of the simulation, and the
  * history and the commands by the laws of the torture.
  */
-import { wrongClaim } from "../sim/story/claims.ts";
-import type { Entry, Row } from "../sim/story/journal.ts";
-import { isOver, newState } from "../sim/story/state.ts";
+import { wrongClaim } from "../sim/scenario/claims.ts";
+import type { Entry, Row } from "../sim/scenario/journal.ts";
+import { isOver, newState } from "../sim/scenario/state.ts";
 import { virtualClock } from "../sim/time.ts";
 import * as laws from "../torture/laws.ts";
 import type { Server } from "./server.ts";

@@ -1,6 +1,6 @@
 /** Runners on three hosts, whose clocks are an hour apart, meet everything that can go wrong. */
 import { expect, test } from "bun:test";
-import { LEASE_S, TIMEOUT_MS } from "../sim/story/settings.ts";
+import { LEASE_S, TIMEOUT_MS } from "../sim/scenario/settings.ts";
 import { evidenceOf, verdict } from "./checker.ts";
 import { Network, until } from "./network.ts";
 import { Server } from "./server.ts";

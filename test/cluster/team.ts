@@ -3,7 +3,7 @@ import type { Subprocess } from "bun";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { faketime } from "../../scripts/faketime.ts";
-import { CONCURRENCY, PER_DESTINATION } from "../sim/story/settings.ts";
+import { CONCURRENCY, PER_DESTINATION } from "../sim/scenario/settings.ts";
 import { type Note, notesOf } from "../torture/laws.ts";
 import { JOURNAL } from "./checker.ts";
 import { type Host, until } from "./network.ts";

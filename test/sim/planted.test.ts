@@ -1,32 +1,32 @@
 /** Tests the simulation: it must find each fault that is planted in a copy of the sources. */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { production } from "./production.ts";
-import { FAULTS, SEED } from "./story/faults.ts";
-import { plant } from "./story/plant.ts";
-import { worlds } from "./story/worlds.ts";
+import { FAULTS, SEED } from "./scenario/faults.ts";
+import { plant } from "./scenario/plant.ts";
+import { worlds } from "./scenario/worlds.ts";
 
 setDefaultTimeout(120_000);
 
-/** The most stories to play for a fault. The story that is known to find it comes first. */
+/** The most scenarios to play for a fault. The scenario that is known to find it comes first. */
 const WORLDS = 400;
 
 describe("the simulation finds that", () => {
-  test.each(FAULTS)("$name", async ({ edits, story, special }) => {
+  test.each(FAULTS)("$name", async ({ edits, scenario, special }) => {
     using copy = plant(edits);
-    const options = { count: WORLDS, seed: SEED, from: story, special, shorten: false };
+    const options = { count: WORLDS, seed: SEED, from: scenario, special, shorten: false };
     const { failure } = await worlds(await production(copy.src), options);
     expect(failure?.found ?? "nothing went wrong").toMatch(/^\d+\.\d{3} s: /);
   });
 });
 
-test("the same stories go well with a copy in which nothing was changed", async () => {
+test("the same scenarios go well with a copy in which nothing was changed", async () => {
   using copy = plant([]);
   const code = await production(copy.src);
-  const stories = new Map(
-    FAULTS.map(({ story, special }) => [`${story} ${special}`, { from: story, special }]),
+  const scenarios = new Map(
+    FAULTS.map(({ scenario, special }) => [`${scenario} ${special}`, { from: scenario, special }]),
   );
-  for (const story of stories.values()) {
-    const { failure } = await worlds(code, { count: 1, seed: SEED, ...story, shorten: false });
+  for (const scenario of scenarios.values()) {
+    const { failure } = await worlds(code, { count: 1, seed: SEED, ...scenario, shorten: false });
     expect(failure?.text ?? null).toBeNull();
   }
 });

@@ -5,13 +5,13 @@
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import fc from "fast-check";
 import { production } from "./production.ts";
-import { formatScenario } from "./story/format.ts";
-import { newDatabase } from "./story/database.ts";
-import { KEPT } from "./story/kept.ts";
-import { play } from "./story/play.ts";
-import { stories } from "./story/stories.ts";
-import type { Story } from "./story/words.ts";
-import { player, worlds } from "./story/worlds.ts";
+import { formatScenario } from "./scenario/format.ts";
+import { newDatabase } from "./scenario/database.ts";
+import { KEPT } from "./scenario/kept.ts";
+import { play } from "./scenario/play.ts";
+import { scenarios } from "./scenario/scenarios.ts";
+import type { Scenario } from "./scenario/actions.ts";
+import { player, worlds } from "./scenario/worlds.ts";
 
 setDefaultTimeout(120_000);
 
@@ -32,36 +32,36 @@ test.each([
   expect(failure?.text ?? null).toBeNull();
 });
 
-test("the same story plays the same way, to the last move", async () => {
-  const some = fc.sample(stories, { numRuns: 6, seed: 7 });
+test("the same scenario plays the same way, to the last move", async () => {
+  const some = fc.sample(scenarios, { numRuns: 6, seed: 7 });
   const [one, other] = await Promise.all([journals(some), journals(some)]);
   expect(one.join().length).toBeGreaterThan(10_000);
   expect(other).toEqual(one);
 });
 
-async function journals(some: readonly Story[]): Promise<string[]> {
+async function journals(some: readonly Scenario[]): Promise<string[]> {
   const reported: string[] = [];
-  for (const story of some) reported.push(await journal(story));
+  for (const scenario of some) reported.push(await journal(scenario));
   return reported;
 }
 
 /** Returns everything that was recorded about the tables. */
-async function journal(story: Story): Promise<string> {
+async function journal(scenario: Scenario): Promise<string> {
   const db = newDatabase(code);
-  await play(db, code, story);
+  await play(db, code, scenario);
   return JSON.stringify(db.query("SELECT * FROM sim_seen ORDER BY n").all());
 }
 
-describe("stories that once went wrong", () => {
+describe("scenarios that once went wrong", () => {
   const one = player(code);
-  test.each(Object.entries(KEPT))("%s", async (_, story) => {
-    await one(story);
+  test.each(Object.entries(KEPT))("%s", async (_, scenario) => {
+    await one(scenario);
   });
 });
 
-test("a story is printed in sentences", () => {
-  const [story] = fc.sample(stories, { numRuns: 1, seed: 3 });
-  expect(story === undefined ? "" : formatScenario(story)).toMatch(
+test("a scenario is printed in sentences", () => {
+  const [scenario] = fc.sample(scenarios, { numRuns: 1, seed: 3 });
+  expect(scenario === undefined ? "" : formatScenario(scenario)).toMatch(
     /^ +first {2}\d runners\n +\d+\.\d{3} s {2}[a-z]/,
   );
 });

@@ -121,7 +121,7 @@ const seqs = ({ db }: Place): number[] =>
  * What happens next: a step of a move, a kill, a start or end of a command, a purge, or time that
  * passes.
  */
-const deed = fc.oneof(
+const action = fc.oneof(
   { weight: 8, arbitrary: fc.record({ do: fc.constant("step" as const), who: fc.nat(2) }) },
   { weight: 2, arbitrary: fc.record({ do: fc.constant("kill" as const), who: fc.nat(2) }) },
   { weight: 3, arbitrary: fc.record({ do: fc.constant("start" as const), here: fc.boolean() }) },
@@ -142,8 +142,8 @@ test("whoever moves, and whoever is killed when, each is delivered once and in t
   await fc.assert(
     fc.asyncProperty(
       fc.array(request, { minLength: 1, maxLength: 7 }),
-      fc.array(deed, { maxLength: 60 }),
-      async (requests, deeds) => {
+      fc.array(action, { maxLength: 60 }),
+      async (requests, actions) => {
         const world = new World(emptied(one), emptied(other));
         const { here, there } = world;
         const ids = requests.map((each) => enter(here.db, { max_attempts: 99, ...each }).id);
@@ -151,7 +151,7 @@ test("whoever moves, and whoever is killed when, each is delivered once and in t
         const begin = (who: number): Transfer =>
           who === 2 ? world.move(there, here) : world.move(here, there);
         const moves = [begin(0), begin(1), begin(2)];
-        for (const each of deeds) {
+        for (const each of actions) {
           if (each.do === "step") await moves[each.who]?.next();
           if (each.do === "kill") moves[each.who] = begin(each.who);
           if (each.do === "start") await world.start(each.here ? here : there);

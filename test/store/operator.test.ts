@@ -54,14 +54,14 @@ function everything(db: Database): unknown {
   );
 }
 
-interface Deed {
+interface Action {
   readonly name: string;
   readonly perform: (db: Database, dryRun?: boolean) => OperatorOutcome;
   readonly answers: Readonly<Record<keyof typeof MAKE, OperatorOutcome["outcome"]>>;
 }
 const no = "wrong_status";
 const yes = "changed";
-const DEEDS: readonly Deed[] = [
+const ACTIONS: readonly Action[] = [
   {
     name: "retry",
     perform: (db, dryRun) => retry(db, { seq: 1 }, { ...BY, dryRun: dryRun === true }),
@@ -102,16 +102,18 @@ const DEEDS: readonly Deed[] = [
     },
   },
 ];
-const CASES = DEEDS.flatMap((deed) =>
-  SITUATIONS.map((situation) => [deed.name, situation, deed.answers[situation], deed] as const),
+const CASES = ACTIONS.flatMap((action) =>
+  SITUATIONS.map(
+    (situation) => [action.name, situation, action.answers[situation], action] as const,
+  ),
 );
 
-test.each(CASES)("%s of a %s row answers %s", (_, situation, answer, deed) => {
+test.each(CASES)("%s of a %s row answers %s", (_, situation, answer, action) => {
   const db = memory();
   MAKE[situation](db);
   const before = everything(db);
   const old = row(db, 1);
-  const outcome = deed.perform(db);
+  const outcome = action.perform(db);
   expect(outcome).toEqual({ outcome: answer, row: old } as OperatorOutcome);
   if (answer === "changed") expect(audit(db, old.id)).toHaveLength(1);
   else expect(everything(db)).toEqual(before);
@@ -119,11 +121,11 @@ test.each(CASES)("%s of a %s row answers %s", (_, situation, answer, deed) => {
 
 test.each(CASES)(
   "a dry run of %s of a %s row answers %s too, and changes nothing",
-  (_, situation, answer, deed) => {
+  (_, situation, answer, action) => {
     const db = memory();
     MAKE[situation](db);
     const before = everything(db);
-    expect(deed.perform(db, true).outcome).toBe(answer);
+    expect(action.perform(db, true).outcome).toBe(answer);
     expect(everything(db)).toEqual(before);
   },
 );

@@ -200,13 +200,13 @@ describe("the last hour, day and week", () => {
   });
 });
 
-type Deed =
+type Action =
   | { readonly do: "wait"; readonly seconds: number }
   | { readonly do: keyof Happened; readonly who: 0 | 1 }
   | { readonly do: "purge" }
   | { readonly do: "sweep" };
 
-const DEED: fc.Arbitrary<Deed> = fc.oneof(
+const ACTION: fc.Arbitrary<Action> = fc.oneof(
   {
     weight: 4,
     arbitrary: fc.record({
@@ -232,20 +232,20 @@ const DEED: fc.Arbitrary<Deed> = fc.oneof(
 
 test("whoever sends, deletes or sets the clock, each window has what happened in it", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(DEED, { maxLength: 40 }), async (deeds) => {
+    fc.asyncProperty(fc.array(ACTION, { maxLength: 40 }), async (actions) => {
       const { db, clock, store, runners, send, expire } = world();
       let happened: { readonly what: keyof Happened; readonly at: number; readonly age: number }[] =
         [];
-      for (const deed of deeds) {
-        if (deed.do === "wait") clock.pass(deed.seconds);
-        else if (deed.do === "purge")
+      for (const action of actions) {
+        if (action.do === "wait") clock.pass(action.seconds);
+        else if (action.do === "purge")
           db.run("DELETE FROM dispatch_outbox WHERE status NOT IN ('pending', 'delivering')");
-        else if (deed.do === "sweep")
+        else if (action.do === "sweep")
           await store.sweep({ deliveredS: 60, deadLetterS: 60, inboxS: 60 }, () => false);
         else {
-          await (deed.do === "expired"
-            ? expire(deed.who)
-            : send(deed.do === "delivered" ? OK : FAILED, deed.who));
+          await (action.do === "expired"
+            ? expire(action.who)
+            : send(action.do === "delivered" ? OK : FAILED, action.who));
           const now = clock.now();
           // If the clock was set back, whatever lies in its future counts as of now.
           happened = happened.map(({ what, at, age }) => ({
@@ -253,7 +253,7 @@ test("whoever sends, deletes or sets the clock, each window has what happened in
             at: Math.min(at, now),
             age: Math.max(age, now - at),
           }));
-          happened.push({ what: deed.do, at: now, age: 0 });
+          happened.push({ what: action.do, at: now, age: 0 });
         }
         const now = clock.now();
         const [one, other] = await Promise.all(runners.map((each) => each.samples()));

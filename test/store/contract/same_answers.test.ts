@@ -1,6 +1,6 @@
 /**
  * Plays the same random operations on both engines, and compares every answer and the history.
- * TEST_SEEDS says how many stories are played.
+ * TEST_SEEDS says how many scenarios are played.
  */
 import { expect, test } from "bun:test";
 import type { Dispatch, Outcome } from "../../../src/core/dispatch.ts";
@@ -35,10 +35,10 @@ const OUTCOMES: readonly Outcome[] = [
   { kind: "released", error: "shut down", exhausted: false },
 ];
 
-test.each(SEEDS)("both engines give the same answers in story %d", async (seed) => {
+test.each(SEEDS)("both engines give the same answers in scenario %d", async (seed) => {
   await using sqlite = new SqliteWorld();
   await using postgres = await PostgresWorld.open();
-  const [reference, other] = [new Story(sqlite, seed), new Story(postgres, seed)];
+  const [reference, other] = [new Scenario(sqlite, seed), new Scenario(postgres, seed)];
   for (let step = 0; step < STEPS; step++)
     expect(comparable(await other.step()), `step ${step}`).toEqual(
       comparable(await reference.step()),
@@ -51,7 +51,7 @@ test.each(SEEDS)("both engines give the same answers in story %d", async (seed) 
   expect(await postgres.breaches()).toEqual([]);
 });
 
-/** SQLite knows a lost last attempt by a change of the holder, and a story has only one. */
+/** SQLite knows a lost last attempt by a change of the holder, and a scenario has only one. */
 async function metricsOf({ store }: World): Promise<unknown> {
   const metrics = await store.metrics();
   const attempts = metrics.attempts.flatMap(({ kind, result, count }) =>
@@ -66,7 +66,7 @@ function comparable(answer: unknown): unknown {
   );
 }
 
-class Story {
+class Scenario {
   private readonly world: World;
   private readonly random: () => number;
   private readonly circuit;

@@ -1,6 +1,6 @@
 /**
- * Plays a story: its deeds one after the other, then an end without faults, in which every dispatch
- * must end.
+ * Plays a scenario: its actions one after the other, then an end without faults, in which every
+ * dispatch must end.
  */
 import type { Database } from "bun:sqlite";
 import type { Production } from "../production.ts";
@@ -18,7 +18,7 @@ import type { Row } from "./journal.ts";
 import type { Process } from "./process.ts";
 import { isOver } from "./state.ts";
 import { type SimulatedHost, host } from "./host.ts";
-import type { Deed, Scope, Story } from "./words.ts";
+import type { Action, Scope, Scenario } from "./actions.ts";
 
 const RUNNERS = 3;
 /** How many seconds it may take until every dispatch has ended. */
@@ -30,32 +30,36 @@ const ENDS_S = 90;
 const APART_MS = 370;
 
 /** @throws Error with the first mistake that the invariant checker found */
-export async function play(db: Database, production: Production, story: Story): Promise<void> {
-  const place = host(db, production, story.rules);
+export async function play(
+  db: Database,
+  production: Production,
+  scenario: Scenario,
+): Promise<void> {
+  const place = host(db, production, scenario.rules);
   const { clock, checker } = place;
   const pulse = (): void => {
     checker.pulse();
     clock.at(clock.monotonicMs() + 1_000, pulse);
   };
   pulse();
-  await clock.until(Promise.race([acts(place, story), checker.breach]));
+  await clock.until(Promise.race([acts(place, scenario), checker.breach]));
 }
 
 async function acts(
   place: SimulatedHost,
-  { runners, steps, pauseMs, ending }: Story,
+  { runners, steps, pauseMs, ending }: Scenario,
 ): Promise<void> {
   const cast: Living[] = [];
   for (let started = 0; started < runners; started += 1) {
     cast.push(runner(place, "forever"));
     await place.clock.sleep(APART_MS);
   }
-  // A runner with the settings of the annex sends the faxes. No deed of the story affects it.
-  const hasFax = steps.some(({ deed }) => "letter" in deed && deed.letter.kind === "fax");
+  // A runner with the settings of the annex sends the faxes. No action of the scenario affects it.
+  const hasFax = steps.some(({ action }) => "letter" in action && action.letter.kind === "fax");
   const annex = hasFax ? [runner(place, "forever", "annex")] : [];
-  for (const { afterMs, deed } of steps) {
+  for (const { afterMs, action } of steps) {
     if (afterMs > 0) await place.clock.sleep(afterMs);
-    perform(place, cast, deed);
+    perform(place, cast, action);
   }
   await place.clock.sleep(pauseMs);
   // The machine may have restarted and killed it.
@@ -65,7 +69,7 @@ async function acts(
   await rest(place, [...annex, ...cast], ending);
 }
 
-function perform(place: SimulatedHost, cast: Living[], deed: Deed): void {
+function perform(place: SimulatedHost, cast: Living[], action: Action): void {
   const { clock, checker } = place;
   const alive = cast.filter(({ process }) => process.isAlive());
   /** Picks a process with a running command; if there is none, any process. */
@@ -76,7 +80,7 @@ function perform(place: SimulatedHost, cast: Living[], deed: Deed): void {
     const from = busy.length > 0 ? busy : alive;
     return from[who % Math.max(1, from.length)]?.process;
   };
-  /** Picks a row that fits the deed; if there is none, any row. */
+  /** Picks a row that fits the action; if there is none, any row. */
   const ref = (row: number, fits: (row: Row) => boolean): { seq: number } => {
     const all = [...checker.state.rows.values()];
     const fit = all.filter(fits);
@@ -86,71 +90,71 @@ function perform(place: SimulatedHost, cast: Living[], deed: Deed): void {
   const by = { actor: "anna", dryRun: false };
   const operate = (work: Parameters<typeof once>[1]): void =>
     void once(place, work).catch((error: unknown) => checker.accuse(String(error)));
-  switch (deed.do) {
+  switch (action.do) {
     case "enqueue":
-      return void enqueue(place, deed.letter, deed.mishap).catch((error: unknown) =>
+      return void enqueue(place, action.letter, action.mishap).catch((error: unknown) =>
         checker.accuse(`enqueue failed: ${String(error)}`),
       );
     case "run":
-      if (alive.length < RUNNERS) cast.push(runner(place, deed.mode));
+      if (alive.length < RUNNERS) cast.push(runner(place, action.mode));
       return;
     case "now":
-      return void cast.push(now(place, deed.letter));
+      return void cast.push(now(place, action.letter));
     case "deliver":
-      return void cast.push(program(place, deed.letter, deed.leaseS, deed.rollback));
+      return void cast.push(program(place, action.letter, action.leaseS, action.rollback));
     case "kill":
-      return one(deed.who)?.kill();
+      return one(action.who)?.kill();
     case "crash":
-      return one(deed.who)?.doom(deed.crossings);
+      return one(action.who)?.doom(action.crossings);
     case "freeze":
-      return one(deed.who)?.freeze(deed.ms);
+      return one(action.who)?.freeze(action.ms);
     case "stop": {
-      const process = one(deed.who);
+      const process = one(action.who);
       process?.stop.abort("SIGTERM");
-      if (deed.twice) clock.at(clock.monotonicMs() + 500, () => process?.now.abort("SIGTERM"));
+      if (action.twice) clock.at(clock.monotonicMs() + 500, () => process?.now.abort("SIGTERM"));
       return;
     }
     case "problem":
-      return void one(deed.who)?.mishaps.push(...deed.mishaps);
+      return void one(action.who)?.mishaps.push(...action.mishaps);
     case "clock":
-      return place.setClock(deed.seconds);
+      return place.setClock(action.seconds);
     case "reboot":
-      return place.reboot(deed.seconds);
+      return place.reboot(action.seconds);
     case "ack": {
-      const { seq } = ref(deed.row, (row) => row.ack_token !== null && !isOver(row));
+      const { seq } = ref(action.row, (row) => row.ack_token !== null && !isOver(row));
       const token = checker.state.rows.get(seq)?.ack_token ?? "";
-      return operate((store) => store.ack({ seq }, deed.right ? token : "wrong"));
+      return operate((store) => store.ack({ seq }, action.right ? token : "wrong"));
     }
     case "retry":
       return operate((store) =>
         store.retry(
-          ref(deed.row, ({ status }) => status === "dead_letter" || status === "expired"),
-          { ...by, dueInS: 0, expiresInS: deed.expiresS },
+          ref(action.row, ({ status }) => status === "dead_letter" || status === "expired"),
+          { ...by, dueInS: 0, expiresInS: action.expiresS },
         ),
       );
     case "send now":
       return operate((store) =>
         store.retry(
-          ref(deed.row, (row) => !isOver(row)),
+          ref(action.row, (row) => !isOver(row)),
           { ...by, dueInS: 0, expiresInS: null },
         ),
       );
     case "cancel":
       return operate((store) =>
         store.cancel(
-          ref(deed.row, (row) => !isOver(row)),
+          ref(action.row, (row) => !isOver(row)),
           by,
         ),
       );
     case "purge":
       return operate((store) =>
         store.purge(
-          ref(deed.row, () => true),
-          { ...by, force: deed.force },
+          ref(action.row, () => true),
+          { ...by, force: action.force },
         ),
       );
     case "change many": {
-      const { verb, to } = deed;
+      const { verb, to } = action;
       const change =
         verb === "retry"
           ? ({ verb, gapS: 0, expiresInS: null } as const)
@@ -167,35 +171,35 @@ function perform(place: SimulatedHost, cast: Living[], deed: Deed): void {
       });
     }
     case "handle": {
-      const id = checker.state.rows.get(ref(deed.row, () => true).seq)?.id;
-      if (id !== undefined) cast.push(consumer(place, id, deed));
+      const id = checker.state.rows.get(ref(action.row, () => true).seq)?.id;
+      if (id !== undefined) cast.push(consumer(place, id, action));
       return;
     }
     case "hold":
       return operate((store) =>
-        store.hold(scopeOf(deed.scope), { actor: "anna", forS: deed.forS, note: null }),
+        store.hold(scopeOf(action.scope), { actor: "anna", forS: action.forS, note: null }),
       );
     case "resume":
       return operate((store) =>
-        store.resume(deed.scope === "all" ? "all" : scopeOf(deed.scope), { actor: "anna" }),
+        store.resume(action.scope === "all" ? "all" : scopeOf(action.scope), { actor: "anna" }),
       );
     case "unname": {
-      const process = one(deed.who);
+      const process = one(action.who);
       if (process === undefined) return;
       changeSettings(place, process, { isNamed: false });
-      return clock.at(clock.monotonicMs() + deed.ms, () =>
+      return clock.at(clock.monotonicMs() + action.ms, () =>
         changeSettings(place, process, { isNamed: true }),
       );
     }
     case "settings": {
-      const process = one(deed.who);
-      if (process !== undefined) changeSettings(place, process, { house: deed.house });
+      const process = one(action.who);
+      if (process !== undefined) changeSettings(place, process, { house: action.house });
       return;
     }
     case "break":
-      return void place.brokenUntilMs.set(deed.kind, clock.monotonicMs() + deed.ms);
+      return void place.brokenUntilMs.set(action.kind, clock.monotonicMs() + action.ms);
     default:
-      deed satisfies never;
+      action satisfies never;
   }
 }
 
@@ -204,7 +208,11 @@ function scopeOf({ to, kind, key }: Scope) {
 }
 
 /** Ends all faults and lets time pass until every dispatch has ended. */
-async function rest(place: SimulatedHost, cast: Living[], ending: Story["ending"]): Promise<void> {
+async function rest(
+  place: SimulatedHost,
+  cast: Living[],
+  ending: Scenario["ending"],
+): Promise<void> {
   const { clock, checker } = place;
   const { rows } = checker.state;
   // After the clock was set back, everything would be late by as much, so this sets it right.

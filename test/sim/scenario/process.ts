@@ -5,7 +5,7 @@
 import type { Clock } from "../../../src/core/clock.ts";
 import type { VirtualClock } from "../time.ts";
 import type { House } from "./settings.ts";
-import type { Mishap } from "./words.ts";
+import type { Mishap } from "./actions.ts";
 
 export interface Process {
   /** Its name as a holder in the database: host, process ID, start time. */

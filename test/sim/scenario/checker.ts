@@ -1,6 +1,6 @@
 /**
  * Checks the database after every transaction, at every start of a command and once a second. The
- * first mistake that it finds ends the story.
+ * first mistake that it finds ends the scenario.
  */
 import type { Database } from "bun:sqlite";
 import { breaches } from "../../store/invariants.ts";
@@ -17,7 +17,7 @@ import { isLive, isOver, newState, type Settling, type State } from "./state.ts"
 import { CIRCUIT, CONCURRENCY, RETENTION } from "./settings.ts";
 import { QuietCommits, wrongEnd, wrongRunners, wrongSamples } from "./reports.ts";
 import { wrongWhole } from "./whole.ts";
-import type { Rules } from "./words.ts";
+import type { Rules } from "./actions.ts";
 
 export interface InvariantChecker {
   readonly state: State;

@@ -1,10 +1,11 @@
 /**
- * The settings of the runners in a story. All times are short, so that much happens within seconds.
+ * The settings of the runners in a scenario. All times are short, so that much happens within
+ * seconds.
  */
 import type { Policy } from "../../../src/core/transition.ts";
 import type { Plan, Route } from "../../../src/runner/plan.ts";
 import type { Transport } from "../../../src/transport/transport.ts";
-import type { Rules } from "./words.ts";
+import type { Rules } from "./actions.ts";
 
 export const TIMEOUT_MS = 2_000;
 /** The timeout and a margin. */

@@ -1,38 +1,40 @@
-/** Plays many stories, and shortens the first that fails. The same seed gives the same stories. */
+/**
+ * Plays many scenarios, and shortens the first that fails. The same seed gives the same scenarios.
+ */
 import type { Database } from "bun:sqlite";
 import fc from "fast-check";
 import type { Production } from "../production.ts";
 import { formatScenario } from "./format.ts";
 import { empty, newDatabase } from "./database.ts";
 import { play } from "./play.ts";
-import { SPECIAL, stories } from "./stories.ts";
-import type { Story } from "./words.ts";
+import { SPECIAL, scenarios } from "./scenarios.ts";
+import type { Scenario } from "./actions.ts";
 
 export interface Worlds {
-  /** How many stories were played. */
+  /** How many scenarios were played. */
   readonly played: number;
-  /** The failure; null if no story failed. */
+  /** The failure; null if no scenario failed. */
   readonly failure: Failure | null;
 }
 
 export interface Failure {
-  readonly story: Story;
-  /** Names this story among those of the seed. */
+  readonly scenario: Scenario;
+  /** Names this scenario among those of the seed. */
   readonly path: string;
   /** The mistake that the invariant checker found, with its time. */
   readonly found: string;
-  /** The story and the mistake, for people. */
+  /** The scenario and the mistake, for people. */
   readonly text: string;
 }
 
 export interface WorldsOptions {
   readonly count: number;
   readonly seed: number;
-  /** The `path` of the story to begin with; the first story by default. */
+  /** The `path` of the scenario to begin with; the first scenario by default. */
   readonly from?: string;
-  /** The sort of stories; the mixed ones by default. */
+  /** The sort of scenarios; the mixed ones by default. */
   readonly special?: keyof typeof SPECIAL | undefined;
-  /** Whether to shorten a story that fails. */
+  /** Whether to shorten a scenario that fails. */
   readonly shorten: boolean;
 }
 
@@ -42,18 +44,21 @@ export async function worlds(
 ): Promise<Worlds> {
   const one = player(production);
   let played = 0;
-  const property = fc.asyncProperty(special === undefined ? stories : SPECIAL[special], (story) => {
-    played += 1;
-    return one(story);
-  });
+  const property = fc.asyncProperty(
+    special === undefined ? scenarios : SPECIAL[special],
+    (scenario) => {
+      played += 1;
+      return one(scenario);
+    },
+  );
   const result = await fc.check(property, {
     numRuns: count,
     seed,
     endOnFailure: !shorten,
     ...(from === undefined ? {} : { path: from }),
   });
-  const [story] = result.counterexample ?? [];
-  if (!result.failed || story === undefined) return { played: result.numRuns, failure: null };
+  const [scenario] = result.counterexample ?? [];
+  if (!result.failed || scenario === undefined) return { played: result.numRuns, failure: null };
   const found =
     result.errorInstance instanceof Error
       ? result.errorInstance.message
@@ -61,24 +66,24 @@ export async function worlds(
   return {
     played: Math.min(played, result.numRuns),
     failure: {
-      story,
+      scenario,
       path: result.counterexamplePath ?? "",
       found,
-      text: `${formatScenario(story)}\nand then, at ${found}`,
+      text: `${formatScenario(scenario)}\nand then, at ${found}`,
     },
   };
 }
 
 /**
- * Returns a function that plays a story. All stories share a database, which is emptied after each,
- * and replaced after a failure.
+ * Returns a function that plays a scenario. All scenarios share a database, which is emptied after
+ * each, and replaced after a failure.
  */
-export function player(production: Production): (story: Story) => Promise<void> {
+export function player(production: Production): (scenario: Scenario) => Promise<void> {
   let reusable: Database | null = null;
-  return async (story) => {
+  return async (scenario) => {
     const db = reusable ?? newDatabase(production);
     reusable = null;
-    await play(db, production, story);
+    await play(db, production, scenario);
     empty(db);
     reusable = db;
   };

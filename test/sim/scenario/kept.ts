@@ -1,23 +1,23 @@
-/** Stories that failed once. Each name says what must hold in the story. */
-import type { Story } from "./words.ts";
+/** Scenarios that failed once. Each name says what must hold in the scenario. */
+import type { Scenario } from "./actions.ts";
 
-export const KEPT: Readonly<Record<string, Story>> = {
+export const KEPT: Readonly<Record<string, Scenario>> = {
   "a runner that waits for a clock that was set back lets other rows go first": {
     runners: 0,
     steps: [
       {
         afterMs: 0,
-        deed: {
+        action: {
           do: "enqueue",
           letter: { kind: "ping", to: "seat", max: 1, acts: [{ outcome: "never", ms: 0 }] },
           mishap: "none",
         },
       },
-      { afterMs: 0, deed: { do: "run", mode: "forever" } },
-      { afterMs: 50, deed: { do: "clock", seconds: -3600 } },
+      { afterMs: 0, action: { do: "run", mode: "forever" } },
+      { afterMs: 50, action: { do: "clock", seconds: -3600 } },
       {
         afterMs: 1_000,
-        deed: { do: "enqueue", letter: { kind: "ping", to: "seat", max: 1 }, mishap: "none" },
+        action: { do: "enqueue", letter: { kind: "ping", to: "seat", max: 1 }, mishap: "none" },
       },
     ],
     pauseMs: 0,
@@ -27,12 +27,12 @@ export const KEPT: Readonly<Record<string, Story>> = {
     {
       runners: 1,
       steps: [
-        { afterMs: 1_000, deed: { do: "problem", who: 0, mishaps: ["late"] } },
+        { afterMs: 1_000, action: { do: "problem", who: 0, mishaps: ["late"] } },
         {
           afterMs: 0,
-          deed: { do: "enqueue", letter: { kind: "ping", to: "seat", max: 2 }, mishap: "none" },
+          action: { do: "enqueue", letter: { kind: "ping", to: "seat", max: 2 }, mishap: "none" },
         },
-        { afterMs: 4_000, deed: { do: "clock", seconds: -16 } },
+        { afterMs: 4_000, action: { do: "clock", seconds: -16 } },
       ],
       pauseMs: 20_000,
       ending: "once",
@@ -42,7 +42,7 @@ export const KEPT: Readonly<Record<string, Story>> = {
     steps: [
       {
         afterMs: 0,
-        deed: {
+        action: {
           do: "now",
           letter: {
             kind: "ping",
@@ -58,12 +58,12 @@ export const KEPT: Readonly<Record<string, Story>> = {
           },
         },
       },
-      { afterMs: 0, deed: { do: "run", mode: "forever" } },
-      { afterMs: 0, deed: { do: "settings", who: 3, house: "branch" } },
-      { afterMs: 0, deed: { do: "run", mode: "forever" } },
+      { afterMs: 0, action: { do: "run", mode: "forever" } },
+      { afterMs: 0, action: { do: "settings", who: 3, house: "branch" } },
+      { afterMs: 0, action: { do: "run", mode: "forever" } },
       {
         afterMs: 300,
-        deed: {
+        action: {
           do: "enqueue",
           letter: {
             kind: "ping",
@@ -78,20 +78,20 @@ export const KEPT: Readonly<Record<string, Story>> = {
           mishap: "none",
         },
       },
-      { afterMs: 300, deed: { do: "unname", who: 0, ms: 0 } },
+      { afterMs: 300, action: { do: "unname", who: 0, ms: 0 } },
       {
         afterMs: 0,
-        deed: {
+        action: {
           do: "problem",
           who: 0,
           mishaps: ["lost", "lost", "lost", "lost", "lost", "lost", "lost"],
         },
       },
-      { afterMs: 1000, deed: { do: "retry", row: 0, expiresS: 20 } },
-      { afterMs: 300, deed: { do: "unname", who: 0, ms: 0 } },
-      { afterMs: 0, deed: { do: "freeze", who: 1, ms: 8000 } },
-      { afterMs: 0, deed: { do: "clock", seconds: 6.5 } },
-      { afterMs: 0, deed: { do: "retry", row: 0, expiresS: null } },
+      { afterMs: 1000, action: { do: "retry", row: 0, expiresS: 20 } },
+      { afterMs: 300, action: { do: "unname", who: 0, ms: 0 } },
+      { afterMs: 0, action: { do: "freeze", who: 1, ms: 8000 } },
+      { afterMs: 0, action: { do: "clock", seconds: 6.5 } },
+      { afterMs: 0, action: { do: "retry", row: 0, expiresS: null } },
     ],
     pauseMs: 18000,
     ending: "once",

@@ -1,5 +1,6 @@
 /**
- * The processes of a story: runners, senders, programs with the library, operators and consumers.
+ * The processes of a scenario: runners, senders, programs with the library, operators and
+ * consumers.
  */
 import type { Dispatch } from "../../../src/core/dispatch.ts";
 import type { CheckedRequest } from "../../../src/core/request.ts";
@@ -15,7 +16,7 @@ import {
   TIMEOUT_MS,
 } from "./settings.ts";
 import { isOfTheMachine, type SimulatedHost } from "./host.ts";
-import type { Letter, Mishap } from "./words.ts";
+import type { Letter, Mishap } from "./actions.ts";
 
 /** A running process. `over` resolves when it ends by itself or is killed. */
 export interface Living {
@@ -36,7 +37,7 @@ function living({ checker }: SimulatedHost, process: Process, work: Promise<unkn
   return { process, over: Promise.race([toItsEnd(), process.killed]) };
 }
 
-/** Ignores errors that the story caused: the process would report them and exit. */
+/** Ignores errors that the scenario caused: the process would report them and exit. */
 function excused(error: unknown): void {
   if (!isOfTheMachine(error)) throw error;
 }

@@ -8,7 +8,7 @@ import type { Transport } from "../../../src/transport/transport.ts";
 import type { VirtualClock } from "../time.ts";
 import type { Process } from "./process.ts";
 import { ownTimeMs } from "./settings.ts";
-import type { Act } from "./words.ts";
+import type { Act } from "./actions.ts";
 
 /** A command that started, or the handler of a program. */
 export interface Command {

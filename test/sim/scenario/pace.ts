@@ -3,7 +3,7 @@ import type { Command } from "./commands.ts";
 import type { Row } from "./journal.ts";
 import type { Process } from "./process.ts";
 import type { State } from "./state.ts";
-import type { Rules } from "./words.ts";
+import type { Rules } from "./actions.ts";
 
 /**
  * The invariant checker may see a claim this much later than it was made, because transactions can

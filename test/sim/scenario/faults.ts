@@ -12,13 +12,13 @@ export interface Fault {
    * `becomes`.
    */
   readonly edits: readonly (readonly [file: string, text: string, becomes: string])[];
-  /** The sort of stories that finds the fault; the mixed ones by default. */
+  /** The sort of scenarios that finds the fault; the mixed ones by default. */
   readonly special?: WorldsOptions["special"];
-  /** The story of the seed that finds the fault. */
-  readonly story: string;
+  /** The scenario of the seed that finds the fault. */
+  readonly scenario: string;
 }
 
-/** The seed of all these stories. */
+/** The seed of all these scenarios. */
 export const SEED = 1;
 
 const CLAIM = "store/sqlite/claim.ts";
@@ -43,7 +43,7 @@ export const FAULTS: readonly Fault[] = [
         "metadata = $metadata\n     WHERE seq = $seq AND status = 'delivering'`",
       ],
     ],
-    story: "59",
+    scenario: "59",
   },
   {
     name: "an outcome is written by id alone, whatever the status",
@@ -54,7 +54,7 @@ export const FAULTS: readonly Fault[] = [
         "metadata = $metadata\n     WHERE seq = $seq`",
       ],
     ],
-    story: "1",
+    scenario: "1",
   },
   {
     name: "a lease is renewed whoever has the claim",
@@ -65,7 +65,7 @@ export const FAULTS: readonly Fault[] = [
         "WHERE seq = $seq AND status = 'delivering' AND $token <> ''`,\n  ).run({ seq: claim.seq, token: claim.lockToken, lease",
       ],
     ],
-    story: "259",
+    scenario: "259",
   },
   {
     name: "a claim does not ask whether the lease before it is over",
@@ -81,7 +81,7 @@ export const FAULTS: readonly Fault[] = [
         "NEW.status IN ('expired') AND OLD.next_attempt_at",
       ],
     ],
-    story: "0",
+    scenario: "0",
   },
   {
     name: "an attempt counts when it is settled, not when it is claimed",
@@ -94,7 +94,7 @@ export const FAULTS: readonly Fault[] = [
         "SELECT RAISE(ABORT, 'dispatch: the attempt number does not follow from the move')\n  WHERE 0 AND NEW.attempt <> CASE",
       ],
     ],
-    story: "0",
+    scenario: "0",
   },
   {
     name: "an outcome's status and its due time are written in two transactions",
@@ -115,7 +115,7 @@ export const FAULTS: readonly Fault[] = [
         "next_attempt_at = $now + 0 * $next,",
       ],
     ],
-    story: "0",
+    scenario: "0",
   },
   {
     name: "a claim that is not bound to a transaction",
@@ -126,7 +126,7 @@ export const FAULTS: readonly Fault[] = [
         "return await (async () => settleAndClaim(db, options, { clock, entropy }))();",
       ],
     ],
-    story: "0",
+    scenario: "0",
   },
   {
     name: "rows whose runner vanished are claimed again for ever",
@@ -142,7 +142,7 @@ export const FAULTS: readonly Fault[] = [
         "o.status = 'pending' AND o.attempt >= o.max_attempts AND ${DUE}",
       ],
     ],
-    story: "20",
+    scenario: "20",
   },
   {
     name: "the order of a key is not asked in the claim",
@@ -153,7 +153,7 @@ export const FAULTS: readonly Fault[] = [
         "p.status IN ('pending', 'delivering') AND p.seq < o.seq AND p.attempt < 0\n     ORDER BY p.seq LIMIT 1) AS waits_for",
       ],
     ],
-    story: "6",
+    scenario: "6",
   },
   {
     name: "a row that was brought back starts beside a younger one of its key",
@@ -164,7 +164,7 @@ export const FAULTS: readonly Fault[] = [
         "p.next_attempt_at > $now AND p.seq < o.seq",
       ],
     ],
-    story: "198",
+    scenario: "198",
   },
   {
     name: "a destination's limit does not see the claims of its own batch",
@@ -175,7 +175,7 @@ export const FAULTS: readonly Fault[] = [
         "ROOM = `(SELECT count(*) FROM main.dispatch_outbox f INDEXED BY dispatch_flight WHERE f.status = 'delivering' AND f.deliver_to = d.deliver_to AND f.next_attempt_at > $now AND f.updated_at < $now)",
       ],
     ],
-    story: "0",
+    scenario: "0",
   },
   {
     name: "rows of dead runners fill their destination",
@@ -186,12 +186,12 @@ export const FAULTS: readonly Fault[] = [
         "ROOM = `(SELECT count(*) FROM main.dispatch_outbox f INDEXED BY dispatch_flight WHERE f.status = 'delivering' AND f.deliver_to = d.deliver_to AND f.next_attempt_at > $now - 1e9)",
       ],
     ],
-    story: "29",
+    scenario: "29",
   },
   {
     name: "an expiry is asked only where rows are ended",
     edits: [[GUARDS, " AND (o.expires_at IS NULL OR o.expires_at > $now)`;", "`;"]],
-    story: "17",
+    scenario: "17",
   },
   {
     name: "an open circuit has a probe for each runner",
@@ -207,7 +207,7 @@ export const FAULTS: readonly Fault[] = [
         "return { holder: options.holder, per_destination: options.perDestination,",
       ],
     ],
-    story: "9",
+    scenario: "9",
   },
   {
     name: "an open circuit lets everything through after its cooldown",
@@ -218,7 +218,7 @@ export const FAULTS: readonly Fault[] = [
         "THEN $per_destination ELSE $per_destination END`;",
       ],
     ],
-    story: "4",
+    scenario: "4",
   },
   {
     name: "a probe whose runner vanished is never given up",
@@ -229,7 +229,7 @@ export const FAULTS: readonly Fault[] = [
         "ROOM = `(SELECT count(*) FROM main.dispatch_outbox f INDEXED BY dispatch_flight WHERE f.status = 'delivering' AND f.deliver_to = d.deliver_to AND (d.open_until IS NOT NULL OR f.next_attempt_at > $now))",
       ],
     ],
-    story: "29",
+    scenario: "29",
   },
   {
     name: "no circuit opens",
@@ -240,7 +240,7 @@ export const FAULTS: readonly Fault[] = [
         "WHEN failures < 0 * $limit THEN $now + $cooldown END\n",
       ],
     ],
-    story: "0",
+    scenario: "0",
   },
   {
     name: "a circuit that opened while the clock was ahead stays open until that time",
@@ -251,12 +251,12 @@ export const FAULTS: readonly Fault[] = [
         "a.open_until > $now + $cooldown + 1e9)",
       ],
     ],
-    story: "112",
+    scenario: "112",
   },
   {
     name: "a stale claim starts without asking whether it is still ours",
     edits: [[PASS, "const FRESH_CLAIM_S = 1;", "const FRESH_CLAIM_S = 1e9;"]],
-    story: "259",
+    scenario: "259",
   },
   {
     name: "a success is lost where the consumer was faster",
@@ -267,7 +267,7 @@ export const FAULTS: readonly Fault[] = [
         `return status === "none" ? "acked" : "lost";`,
       ],
     ],
-    story: "9",
+    scenario: "9",
   },
   {
     name: "a row is cancelled while its command runs",
@@ -280,17 +280,17 @@ export const FAULTS: readonly Fault[] = [
         "NEW.status IN ('delivering') AND OLD.next_attempt_at",
       ],
     ],
-    story: "5",
+    scenario: "5",
   },
   {
     name: "a row is purged while its command runs, and nobody insisted",
     edits: [[OBJECTIONS, 'return isLive(row, now) ? "live" :', "return"]],
-    story: "5",
+    scenario: "5",
   },
   {
     name: "a purge leaves no audit row",
     edits: [[OPERATOR, "record(db, purgeEntry(row, options.force === true), options);", ""]],
-    story: "5",
+    scenario: "5",
   },
   {
     name: "a purge leaves the history",
@@ -301,7 +301,7 @@ export const FAULTS: readonly Fault[] = [
         "DELETE FROM main.status_transitions WHERE entity_id = $id AND id < 0 AND",
       ],
     ],
-    story: "5",
+    scenario: "5",
   },
   {
     name: "a hold is not asked in the claim",
@@ -312,7 +312,7 @@ export const FAULTS: readonly Fault[] = [
         "(SELECT h.id FROM dispatch_holds h\n     WHERE h.id < 0 AND (h.deliver_to",
       ],
     ],
-    story: "4",
+    scenario: "4",
   },
   {
     name: "a hold of a kind holds nothing that comes later",
@@ -328,7 +328,7 @@ export const FAULTS: readonly Fault[] = [
         "ITS_TURN = `o.ready`;",
       ],
     ],
-    story: "4",
+    scenario: "4",
   },
   {
     name: "a claim that is given back costs an attempt",
@@ -340,7 +340,7 @@ export const FAULTS: readonly Fault[] = [
         "IN ('dispatch.pending.released', 'dispatch.pending.config_fault') THEN NEW.attempt",
       ],
     ],
-    story: "19",
+    scenario: "19",
   },
   {
     name: "a fault of the configuration is a failed attempt",
@@ -351,7 +351,7 @@ export const FAULTS: readonly Fault[] = [
         `if (policy.onConfigError !== null)`,
       ],
     ],
-    story: "78",
+    scenario: "78",
   },
   {
     name: "a kind without a route is claimed all the same",
@@ -362,7 +362,7 @@ export const FAULTS: readonly Fault[] = [
         "const isClaimed = plan.fallback === null ||",
       ],
     ],
-    story: "0",
+    scenario: "0",
   },
   {
     name: "a kind that is left to other runners is sent like all others",
@@ -373,12 +373,12 @@ export const FAULTS: readonly Fault[] = [
         "isBlocked(kind) ? null : leaseS(route)",
       ],
     ],
-    story: "0",
+    scenario: "0",
   },
   {
     name: "a machine that had no room once is not tried again",
     edits: [["runner/capacity.ts", "retryAtMs: nowMs + waitMs,", "retryAtMs: Infinity,"]],
-    story: "8",
+    scenario: "8",
   },
   {
     name: "a lease ends when the wall clock says so, whoever has set it",
@@ -389,7 +389,7 @@ export const FAULTS: readonly Fault[] = [
         "if (machine === null || now > 0) return;",
       ],
     ],
-    story: "23",
+    scenario: "23",
   },
   {
     name: "outcomes that a lock kept from being written are dropped",
@@ -400,7 +400,7 @@ export const FAULTS: readonly Fault[] = [
         '      return { result: "failed", error: answer };',
       ],
     ],
-    story: "85",
+    scenario: "85",
   },
   {
     name: "a message that a lock kept from being settled is sent again by its own runner",
@@ -411,7 +411,7 @@ export const FAULTS: readonly Fault[] = [
         "NOT_IN_FLIGHT = `($in_flight IS NULL OR $in_flight IS NOT NULL OR",
       ],
     ],
-    story: "115",
+    scenario: "115",
   },
   {
     name: "two that ask for one dedup key at once both get the outcome created",
@@ -422,7 +422,7 @@ export const FAULTS: readonly Fault[] = [
         "const first = null;",
       ],
     ],
-    story: "5",
+    scenario: "5",
   },
   {
     name: "the history trigger is not there",
@@ -433,7 +433,7 @@ export const FAULTS: readonly Fault[] = [
         "source, actor, metadata ON dispatch_outbox WHEN 0 BEGIN",
       ],
     ],
-    story: "0",
+    scenario: "0",
   },
   {
     name: "what is swept leaves no audit row",
@@ -444,7 +444,7 @@ export const FAULTS: readonly Fault[] = [
         "removed.length + inbox < 1e9 ? before.auditId",
       ],
     ],
-    story: "34",
+    scenario: "34",
   },
   {
     name: "a sweep does not ask how old a row is",
@@ -455,7 +455,7 @@ export const FAULTS: readonly Fault[] = [
         "removeOldest(db, status, options.now + keptS, reason)",
       ],
     ],
-    story: "1",
+    scenario: "1",
   },
   {
     name: "a counter is not kept when rows are deleted",
@@ -466,7 +466,7 @@ export const FAULTS: readonly Fault[] = [
         "delivered = delivered - 0, acked",
       ],
     ],
-    story: "17",
+    scenario: "17",
   },
   {
     name: "a program's function runs although its claim was rolled back",
@@ -482,7 +482,7 @@ export const FAULTS: readonly Fault[] = [
         "  begun.add(claim);\n  return row ?? claim.dispatch;",
       ],
     ],
-    story: "16",
+    scenario: "16",
   },
   {
     name: "a runner that is asked to stop goes without writing what it knows",
@@ -498,7 +498,7 @@ export const FAULTS: readonly Fault[] = [
         "return this.running.count === 0;",
       ],
     ],
-    story: "192",
+    scenario: "192",
   },
   {
     name: "a consumer begins what another one works at",
@@ -509,7 +509,7 @@ export const FAULTS: readonly Fault[] = [
         'if (!isAbandoned && known !== "alive") return',
       ],
     ],
-    story: "19",
+    scenario: "19",
   },
   {
     name: "a consumer begins what was done already",
@@ -520,17 +520,17 @@ export const FAULTS: readonly Fault[] = [
         "if (entry.done_at !== null) return begun;",
       ],
     ],
-    story: "121",
+    scenario: "121",
   },
   {
     name: "a change of many leaves no audit row",
     edits: [["store/sqlite/change.ts", "dryRun || !needsAudit(progress, next)", "true"]],
-    story: "17",
+    scenario: "17",
   },
   {
     name: "open circuits are not counted",
     edits: [[COUNTERS_SQL, "open_circuits + (NEW.open_until IS NOT NULL)", "open_circuits + 0"]],
-    story: "0",
+    scenario: "0",
   },
   {
     name: "what comes due while a pass goes on is left until the interval is over",
@@ -541,12 +541,12 @@ export const FAULTS: readonly Fault[] = [
         "nextMoment(db, now + 0 * (claimedAt ?? 0),",
       ],
     ],
-    story: "1280",
+    scenario: "1280",
   },
   {
     name: "an idle runner does not know when something comes due",
     edits: [["runner/source.ts", "dueInMs === null ? ownMs", "true ? ownMs"]],
-    story: "13",
+    scenario: "13",
   },
   {
     name: "a database that the settings no longer name is let go while its commands run",
@@ -558,7 +558,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     special: "settings",
-    story: "4",
+    scenario: "4",
   },
   {
     name: "a runner sends for ever by the settings that it began with",
@@ -570,7 +570,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     special: "settings",
-    story: "13",
+    scenario: "13",
   },
   {
     name: "the lease of an earlier boot counts on the clock of this one",
@@ -578,26 +578,26 @@ export const FAULTS: readonly Fault[] = [
       ["store/sqlite/lease_clock.ts", "AND s.lease_boot = $boot AND", "AND $boot = $boot AND"],
     ],
     special: "hours",
-    story: "2",
+    scenario: "2",
   },
   {
     name: "an idle runner does not hear that others committed",
     edits: [["runner/loop.ts", "if (await runner.hasNews()) return;", "await runner.hasNews();"]],
-    story: "9",
+    scenario: "9",
   },
   {
     name: "a minute in which something happened is noted with what happened in it",
     edits: [
       ["store/sqlite/stats.ts", "keep(db, minute, before);", "keep(db, minute, totals(db));"],
     ],
-    story: "0",
+    scenario: "0",
   },
   {
     name: "what an operator ends is in no minute",
     edits: [
       ["store/sqlite/sync.ts", "return sampled(db, clock.now(), change);", "return change();"],
     ],
-    story: "115",
+    scenario: "115",
   },
   {
     name: "a runner enters itself with every claim",
@@ -609,12 +609,12 @@ export const FAULTS: readonly Fault[] = [
         "`,\n  ).run({ holder, now, version",
       ],
     ],
-    story: "0",
+    scenario: "0",
   },
   {
     name: "a runner that ends stays among those who deliver",
     edits: [["runner/source.ts", "await this.entry.remove(this.connection);", ""]],
-    story: "0",
+    scenario: "0",
   },
   {
     name: "starts that one transaction claims are not kept apart",
@@ -627,19 +627,19 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     special: "paced",
-    story: "2",
+    scenario: "2",
   },
   {
     name: "a pace is over when the wall clock says so, whoever has set it",
     edits: [[PACE, "iif(d.paced_boot = $boot,", "iif(d.paced_boot = $boot || '-',"]],
     special: "paced",
-    story: "2",
+    scenario: "2",
   },
   {
     name: "a pace that began while the clock was ahead lasts until that time",
     edits: [[PACE, "paced_until > $now + $pace + 0.1", "paced_until > $now + $pace + 1e9"]],
     special: "paced",
-    story: "6",
+    scenario: "6",
   },
   {
     name: "an idle runner does not know when the pace allows the next start",
@@ -651,7 +651,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     special: "paced",
-    story: "2",
+    scenario: "2",
   },
   {
     name: "an outcome is lost with what should tell of it",
@@ -664,24 +664,24 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     special: "paced",
-    story: "2",
+    scenario: "2",
   },
   {
     name: "each dead letter gets an alert of its own",
     edits: [["core/alert.ts", "dedup_key: key,", "dedup_key: `${key}:${ref}`,"]],
     special: "paced",
-    story: "0",
+    scenario: "0",
   },
   {
     name: "a dead-lettered alert gets an alert too",
     edits: [["core/alert.ts", "kind === ALERT_KIND", 'kind === ""']],
     special: "paced",
-    story: "5",
+    scenario: "5",
   },
   {
     name: "a message that a runner dead-letters without an attempt gets no alert",
     edits: [["store/sqlite/settle_and_claim.ts", "report(db, ended,", "tell(db, [],"]],
     special: "paced",
-    story: "15",
+    scenario: "15",
   },
 ];

@@ -37,10 +37,10 @@ export interface State {
   readonly processes: Map<string, Process>;
   /**
    * When a dispatch was last claimed for each destination, on the monotonic clock. Only kept in
-   * stories with a pace.
+   * scenarios with a pace.
    */
   readonly claimedAtMs: Map<string, number>;
-  /** When a command last started for each destination, in the same stories. */
+  /** When a command last started for each destination, in the same scenarios. */
   readonly startedAtMs: Map<string, number>;
   /** How many claims were made. */
   claimed: number;

@@ -1,4 +1,4 @@
-/** The world of a story: one database, its processes, their clock, and the invariant checker. */
+/** The world of a scenario: one database, its processes, their clock, and the invariant checker. */
 import type { Database } from "bun:sqlite";
 import type { Dispatch } from "../../../src/core/dispatch.ts";
 import type { Event } from "../../../src/runner/events.ts";
@@ -12,7 +12,7 @@ import { type InvariantChecker, createChecker } from "./checker.ts";
 import { type Process, startProcess } from "./process.ts";
 import type { Settling } from "./state.ts";
 import { type House, plan } from "./settings.ts";
-import type { Rules } from "./words.ts";
+import type { Rules } from "./actions.ts";
 
 export interface SimulatedHost {
   readonly production: Production;
@@ -132,7 +132,7 @@ export function host(db: Database, production: Production, rules?: Rules): Simul
 
 /**
  * Wraps a store so that its process can die before and after each call. Reports errors that the
- * story did not cause.
+ * scenario did not cause.
  */
 function crossing(store: Store, process: Process, { checker, clock }: SimulatedHost): Store {
   return new Proxy(store, {
@@ -160,7 +160,7 @@ function crossing(store: Store, process: Process, { checker, clock }: SimulatedH
   });
 }
 
-/** Whether the story caused this error: a lock, a full disk or an I/O error. */
+/** Whether the scenario caused this error: a lock, a full disk or an I/O error. */
 export function isOfTheMachine(error: unknown): boolean {
   return (
     error instanceof Error &&

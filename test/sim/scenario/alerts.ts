@@ -2,7 +2,7 @@
 import type { Entry, Row } from "./journal.ts";
 import type { Process } from "./process.ts";
 import type { State } from "./state.ts";
-import type { Rules } from "./words.ts";
+import type { Rules } from "./actions.ts";
 
 const KIND = "dead_letter";
 const HOUR_S = 3_600;

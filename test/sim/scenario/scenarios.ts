@@ -1,9 +1,9 @@
 /**
- * Generates random stories with fast-check, which also shortens a story that fails. Each theme
- * makes related deeds meet more often.
+ * Generates random scenarios with fast-check, which also shortens a scenario that fails. Each theme
+ * makes related actions meet more often.
  */
 import fc from "fast-check";
-import type { Act, Deed, Letter, Mishap, Scope, Step, Story } from "./words.ts";
+import type { Act, Action, Letter, Mishap, Scope, Step, Scenario } from "./actions.ts";
 
 /** A list of choices. A value that is there twice is twice as likely. */
 type Often<T> = readonly T[];
@@ -25,8 +25,8 @@ interface Theme {
   readonly pausesMs: Often<number>;
   /** By how many seconds the wall clock changes. */
   readonly clockS: Often<number>;
-  /** The weight of each deed; 1 by default. */
-  readonly deeds: Partial<Record<Deed["do"], number>>;
+  /** The weight of each action; 1 by default. */
+  readonly actions: Partial<Record<Action["do"], number>>;
 }
 
 const MIXED: Theme = {
@@ -53,7 +53,7 @@ const MIXED: Theme = {
   gapsMs: [0, 0, 3, 50, 300, 1_000, 2_500, 8_000],
   pausesMs: [0, 0, 10_000],
   clockS: [-3_600, -10, 3, 6.5, 13, 15, 60, 3_600],
-  deeds: {
+  actions: {
     enqueue: 10,
     run: 4,
     now: 2,
@@ -76,7 +76,7 @@ const OUTAGE: Theme = {
   acked: 40,
   to: ["seat"],
   gapsMs: [0, 0, 0, 3, 300, 1_000, 5_100],
-  deeds: {
+  actions: {
     enqueue: 14,
     run: 3,
     now: 2,
@@ -99,7 +99,7 @@ const QUEUE: Theme = {
   keyed: 95,
   rare: 8,
   gapsMs: [0, 3, 300, 1_000, 2_500],
-  deeds: {
+  actions: {
     enqueue: 10,
     run: 3,
     retry: 6,
@@ -123,7 +123,7 @@ const STALE: Theme = {
   rare: 15,
   gapsMs: [0, 300, 1_000, 1_000, 4_000, 14_000],
   pausesMs: [0, 18_000],
-  deeds: {
+  actions: {
     enqueue: 6,
     run: 4,
     freeze: 8,
@@ -145,8 +145,8 @@ const DRIFT: Theme = {
   ...STALE,
   rare: 0,
   gapsMs: [0, 300, 700, 1_000, 2_000, 4_000],
-  deeds: {
-    ...STALE.deeds,
+  actions: {
+    ...STALE.actions,
     clock: 10,
     freeze: 1,
     problem: 1,
@@ -163,7 +163,7 @@ const DRIFT: Theme = {
 const MOVING: Theme = {
   ...STALE,
   gapsMs: [0, 300, 1_000, 1_000, 2_500],
-  deeds: { ...STALE.deeds, unname: 8, settings: 12, freeze: 1, clock: 1, problem: 3 },
+  actions: { ...STALE.actions, unname: 8, settings: 12, freeze: 1, clock: 1, problem: 3 },
 };
 /**
  * Wall clocks that jump by hours, and machines that sleep or restart, with runners that live, were
@@ -175,8 +175,8 @@ const HOURS: Theme = {
   rare: 8,
   clockS: [-200_000, -7_200, -7_200, -3_600, -16, 16, 3_600, 7_200, 7_200, 200_000],
   gapsMs: [0, 300, 700, 1_000, 2_500, 4_000],
-  deeds: {
-    ...STALE.deeds,
+  actions: {
+    ...STALE.actions,
     enqueue: 8,
     clock: 10,
     reboot: 1,
@@ -196,7 +196,7 @@ const HASTE: Theme = {
   keyed: 50,
   rare: 15,
   gapsMs: [0, 3, 300, 1_000, 1_000, 2_500, 5_100],
-  deeds: {
+  actions: {
     enqueue: 12,
     run: 3,
     "send now": 12,
@@ -219,7 +219,7 @@ const PACED: Theme = {
   rare: 10,
   gapsMs: [0, 0, 3, 300, 1_000, 2_500, 4_000],
   clockS: [-3_600, -10, -1, 0.5, 2, 3, 15, 3_600],
-  deeds: { ...MIXED.deeds, enqueue: 14, clock: 4, handle: 0, break: 0 },
+  actions: { ...MIXED.actions, enqueue: 14, clock: 4, handle: 0, break: 0 },
 };
 /** Operators and consumers at work. */
 const OFFICE: Theme = {
@@ -227,7 +227,7 @@ const OFFICE: Theme = {
   keyed: 20,
   rare: 50,
   gapsMs: [0, 3, 300, 1_000, 2_500],
-  deeds: {
+  actions: {
     enqueue: 12,
     run: 3,
     ack: 5,
@@ -243,7 +243,9 @@ const OFFICE: Theme = {
   },
 };
 
-const DEEDS = (theme: Theme): { [D in Deed["do"]]: fc.Arbitrary<Extract<Deed, { do: D }>> } => {
+const ACTIONS = (
+  theme: Theme,
+): { [D in Action["do"]]: fc.Arbitrary<Extract<Action, { do: D }>> } => {
   const letter = letterOf(theme);
   return {
     enqueue: fc.record({
@@ -364,21 +366,22 @@ const scope: fc.Arbitrary<Scope> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ to: is("seat"), kind: is("ping"), key: is("k") }) },
 );
 
-function storyOf(theme: Theme): fc.Arbitrary<Story> {
-  // These deeds occur only in themes that name them. So the stories of older seeds stay the same.
-  const often: Theme["deeds"] = {
+function scenarioOf(theme: Theme): fc.Arbitrary<Scenario> {
+  // These actions occur only in themes that name them. So the scenarios of older seeds stay the
+  // same.
+  const often: Theme["actions"] = {
     unname: 0,
     settings: 0,
     reboot: 0,
     "send now": 0,
-    ...theme.deeds,
+    ...theme.actions,
   };
-  const deeds = Object.entries(DEEDS(theme)).map(([name, arbitrary]) => ({
-    weight: often[name as Deed["do"]] ?? 1,
+  const actions = Object.entries(ACTIONS(theme)).map(([name, arbitrary]) => ({
+    weight: often[name as Action["do"]] ?? 1,
     arbitrary,
   }));
-  const deed: fc.Arbitrary<Deed> = fc.oneof(...deeds.filter(({ weight }) => weight > 0));
-  const step: fc.Arbitrary<Step> = fc.record({ afterMs: among(theme.gapsMs), deed });
+  const action: fc.Arbitrary<Action> = fc.oneof(...actions.filter(({ weight }) => weight > 0));
+  const step: fc.Arbitrary<Step> = fc.record({ afterMs: among(theme.gapsMs), action });
   return fc.record({
     runners: fc.integer({ min: 0, max: 2 }),
     steps: fc.array(step, { minLength: 1, maxLength: 26, size: "max" }),
@@ -387,23 +390,25 @@ function storyOf(theme: Theme): fc.Arbitrary<Story> {
   });
 }
 
-export const stories: fc.Arbitrary<Story> = fc.oneof(
-  ...[MIXED, OUTAGE, QUEUE, STALE, DRIFT, OFFICE].map(storyOf),
+export const scenarios: fc.Arbitrary<Scenario> = fc.oneof(
+  ...[MIXED, OUTAGE, QUEUE, STALE, DRIFT, OFFICE].map(scenarioOf),
 );
 
-/** Stories that are not mixed with the others, so that the stories of older seeds stay the same. */
+/**
+ * Scenarios that are not mixed with the others, so that the scenarios of older seeds stay the same.
+ */
 export const SPECIAL = {
   /**
    * The settings of runners change while commands run: what they send, the timeout, whether they
    * name the database.
    */
-  settings: storyOf(MOVING),
+  settings: scenarioOf(MOVING),
   /** Wall clocks jump by hours. */
-  hours: storyOf(HOURS),
+  hours: scenarioOf(HOURS),
   /** An operator sends waiting messages at once. */
-  haste: storyOf(HASTE),
+  haste: scenarioOf(HASTE),
   /** Runners keep a pace, and alerts tell of deaths. */
   paced: fc
-    .tuple(storyOf(PACED), among(["boss", "boss", "nobody"] as const))
-    .map(([story, alertsTo]) => ({ ...story, rules: { paceS: 3, alertsTo } })),
-} satisfies Record<string, fc.Arbitrary<Story>>;
+    .tuple(scenarioOf(PACED), among(["boss", "boss", "nobody"] as const))
+    .map(([scenario, alertsTo]) => ({ ...scenario, rules: { paceS: 3, alertsTo } })),
+} satisfies Record<string, fc.Arbitrary<Scenario>>;

@@ -1,6 +1,6 @@
 /**
- * The database of the stories. It is in memory, and is emptied after each story instead of made
- * anew, so that its statements stay prepared.
+ * The database of the scenarios. It is in memory, and is emptied after each scenario instead of
+ * made anew, so that its statements stay prepared.
  */
 import { Database } from "bun:sqlite";
 import type { Production } from "../production.ts";
@@ -21,7 +21,7 @@ export function newDatabase({ install }: Production): Database {
   return db;
 }
 
-/** Empties a database to the state before the first story. */
+/** Empties a database to the state before the first scenario. */
 export function empty(db: Database): void {
   // Deletes twice, because the triggers of one table write to others.
   for (const name of [...tables(db), ...tables(db)])

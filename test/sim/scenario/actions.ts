@@ -1,6 +1,6 @@
 /**
- * The deeds of a story: small things that can happen in a simulated world. They are plain data, so
- * that fast-check can shorten a story.
+ * The actions of a scenario: small things that can happen in a simulated world. They are plain
+ * data, so that fast-check can shorten a scenario.
  */
 import type { House } from "./settings.ts";
 
@@ -49,10 +49,10 @@ export interface Scope {
 }
 
 /**
- * A deed. `who` and `row` count modulo the number of candidates, so that a story stays valid when
- * earlier deeds are left out.
+ * An action. `who` and `row` count modulo the number of candidates, so that a scenario stays valid
+ * when earlier actions are left out.
  */
-export type Deed =
+export type Action =
   | { readonly do: "enqueue"; readonly letter: Letter; readonly mishap: Mishap }
   /** Starts a runner. At most three live at a time. */
   | { readonly do: "run"; readonly mode: "once" | "forever" }
@@ -112,10 +112,10 @@ export type Deed =
 
 export interface Step {
   readonly afterMs: number;
-  readonly deed: Deed;
+  readonly action: Action;
 }
 
-/** Settings that all runners of a story share. */
+/** Settings that all runners of a scenario share. */
 export interface Rules {
   /** `dispatch.pace`, in seconds. */
   readonly paceS: number;
@@ -123,12 +123,12 @@ export interface Rules {
   readonly alertsTo: "boss" | "nobody";
 }
 
-export interface Story {
+export interface Scenario {
   readonly rules?: Rules;
   /** How many runners there are at the beginning. */
   readonly runners: number;
   readonly steps: readonly Step[];
-  /** Time from the last deed until all faults stop. */
+  /** Time from the last action until all faults stop. */
   readonly pauseMs: number;
   /** Whether `run --once` or one more runner delivers the rest at the end. */
   readonly ending: "once" | "forever";

@@ -4,7 +4,7 @@
  */
 import type { Database } from "bun:sqlite";
 import type { Process } from "./process.ts";
-import type { Mishap } from "./words.ts";
+import type { Mishap } from "./actions.ts";
 
 export interface Shared {
   readonly db: Database;

@@ -1,7 +1,7 @@
 /** Checks that the commands in the settings exist, and that no other user can change them. */
 import { ALERT_KIND } from "../core/alert.ts";
 import { undeliverable } from "../core/http.ts";
-import { isAddress, quoted } from "../core/text.ts";
+import { isConnectionUrl, quoted } from "../core/text.ts";
 import { filesBy } from "../platform/files.ts";
 import { exposureOf, follow } from "../platform/trust.ts";
 import type { Advice } from "../settings/advice.ts";
@@ -41,7 +41,7 @@ export function readableDatabases(
       const message = `other users can read ${what}; restrict access with chmod go-r ${files.join(" ")}`;
       return files.length === 0 ? [] : [{ line, message }];
     };
-    if (!isAddress(path))
+    if (!isConnectionUrl(path))
       return warning(`the messages and acknowledgement tokens in ${path}`, path, host.uid);
     if (file === null || settings.passwords?.has(path) !== true) return [];
     return warning(`the password for ${path}`, file, filesBy().facts(file)?.uid ?? host.uid);

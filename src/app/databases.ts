@@ -2,13 +2,13 @@
  * Finds the database of a command, and how the command names its messages. `--db` and `--source`
  * come first, then `OUTBOX_DB`, then the settings.
  */
-import { addressIdentity, resolveFiles } from "../core/address.ts";
+import { connectionIdentity, resolveFiles } from "../core/connection_url.ts";
 import { inheritedPassword } from "../core/template.ts";
 import { OutboxError } from "../core/errors.ts";
 import type { Naming } from "../core/ref.ts";
 import {
   hidePasswords,
-  isAddress,
+  isConnectionUrl,
   isForeignAddress,
   nearest,
   quoted,
@@ -18,7 +18,7 @@ import type { Settings } from "../settings/settings.ts";
 import { type Context, pathFrom } from "./context.ts";
 
 interface Place {
-  /** The absolute path of a file, or the address of a server without its password. */
+  /** The absolute path of a file, or the URL of a server without its password. */
   readonly path: string;
   /** Whether this is the default path. The program creates a missing directory only there. */
   readonly isDefault: boolean;
@@ -27,7 +27,7 @@ interface Place {
 export interface Database extends Place {
   /** Whether `--allow-shared-dir` or `OUTBOX_ALLOW_SHARED_DIR` was given. */
   readonly allowSharedDir: boolean;
-  /** The password that stood in its address, in `OUTBOX_DB` or in the settings. */
+  /** The password that stood in its URL, in `OUTBOX_DB` or in the settings. */
   readonly password: string | null;
   /** Whether the command has other databases too, which wait while this one does not answer. */
   readonly isOneOfSeveral?: boolean;
@@ -72,7 +72,7 @@ export function sourceNamed(context: Context, settings: Settings, name: string):
 }
 
 /**
- * Returns the path or address that `--db` or `OUTBOX_DB` names, without a password. Null if the
+ * Returns the path or URL that `--db` or `OUTBOX_DB` names, without a password. Null if the
  * settings decide.
  */
 export function namedDatabase(context: Context): string | null {
@@ -188,7 +188,7 @@ function checkedPath(context: Context, { from, text }: GivenDatabase): string {
 
 function pathOf(context: Context, text: string): string {
   const resolve = (path: string): string => pathFrom(context, path);
-  return isAddress(text) ? resolveFiles(splitPassword(text).address, resolve) : resolve(text);
+  return isConnectionUrl(text) ? resolveFiles(splitPassword(text).address, resolve) : resolve(text);
 }
 
 /** Returns the name of the database at this path in the settings. */
@@ -199,7 +199,7 @@ export function sourceAt({ sources }: Settings, path: string): string | undefine
 /** Follows links. */
 function isSame(one: string, other: string): boolean {
   if (one === other) return true;
-  if (isAddress(one) || isAddress(other)) return false;
+  if (isConnectionUrl(one) || isConnectionUrl(other)) return false;
   return fileIdentity(one) === fileIdentity(other);
 }
 
@@ -249,9 +249,9 @@ export function sourcesToLookAt(context: Context, settings: Settings): readonly 
     : [firstSource(context, settings)];
 }
 
-/** Returns the same text for all names of a file, and for all spellings of an address. */
+/** Returns the same text for all names of a file, and for all spellings of a connection URL. */
 export function identityOf(path: string): string {
-  return isAddress(path) ? addressIdentity(path) : fileIdentity(path);
+  return isConnectionUrl(path) ? connectionIdentity(path) : fileIdentity(path);
 }
 
 function firstSource(context: Context, settings: Settings): Source {

@@ -3,7 +3,7 @@ import type { DispatchRef } from "../core/dispatch.ts";
 import { OutboxError } from "../core/errors.ts";
 import { relative } from "../core/format.ts";
 import { commandIn, type Naming } from "../core/ref.ts";
-import { isAddress } from "../core/text.ts";
+import { isConnectionUrl } from "../core/text.ts";
 import { ownHolder, parseHolder, standingOf } from "../platform/host.ts";
 import { readSettings } from "../settings/load.ts";
 import type { Begun, Inbox } from "../store/inbox.ts";
@@ -89,7 +89,7 @@ export async function findDatabase(
   idSource: string | null,
 ): Promise<Database & { readonly naming: Naming }> {
   const path = idSource === null ? namedDatabase(context) : null;
-  if (path !== null && isAddress(path)) {
+  if (path !== null && isConnectionUrl(path)) {
     const { settings } = await readSettings(context);
     return { ...databaseOf(context, settings), naming: namingByPath(path) };
   }

@@ -1,11 +1,11 @@
 /** Migrates and backs up a database, on either engine. */
 import { existsSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname } from "node:path";
-import { parseAddress, withoutSchema } from "../core/address.ts";
+import { parseConnectionUrl, withoutSchema } from "../core/connection_url.ts";
 import { OutboxError } from "../core/errors.ts";
 import { commandIn } from "../core/ref.ts";
 import { DEFAULT_LIMITS } from "../core/request.ts";
-import { isAddress, quoted } from "../core/text.ts";
+import { isConnectionUrl, quoted } from "../core/text.ts";
 import { postgresClient } from "../store/open.ts";
 import type { Right } from "../store/postgres/grants.ts";
 import { openAny, errorOf } from "../store/sqlite/connection.ts";
@@ -50,7 +50,8 @@ export async function migrateDatabase(
   const database = databaseOf(context, settings);
   const { path } = database;
   const toOpen = openOptions(database, { ...context, inform: context.warn });
-  if (isAddress(path)) return migrateServer(context, toOpen, options, settings.limits.payloadBytes);
+  if (isConnectionUrl(path))
+    return migrateServer(context, toOpen, options, settings.limits.payloadBytes);
   if (granted !== undefined || revoked !== undefined)
     throw new OutboxError(
       "usage",
@@ -111,12 +112,12 @@ async function migrateServer(
 export async function pendingSql(context: Context, from?: number): Promise<string> {
   const { settings } = await lenientSettings(context);
   const options = openOptions(databaseOf(context, settings), context);
-  if (!isAddress(options.path)) {
+  if (!isConnectionUrl(options.path)) {
     const { sqliteInstallSql } = await import("../store/sqlite/install_sql.ts");
     return sqliteInstallSql(from ?? (await fileRevision(options)));
   }
   const { postgresInstallSql } = await import("../store/postgres/install_sql.ts");
-  const { schema } = parseAddress(options.path);
+  const { schema } = parseConnectionUrl(options.path);
   return postgresInstallSql(from ?? (await serverRevision(options)), schema);
 }
 
@@ -152,7 +153,7 @@ export async function backUpDatabase(
   const { settings } = await lenientSettings(context);
   const database = databaseOf(context, settings);
   const file = pathFrom(context, target);
-  if (isAddress(database.path)) throw usePgDump(database.path, target);
+  if (isConnectionUrl(database.path)) throw usePgDump(database.path, target);
   const bytes = await backUp(openOptions(database, context), file);
   const { path } = database;
   const verify = commandIn("migrate", namingOf(context, settings, path));
@@ -160,7 +161,7 @@ export async function backUpDatabase(
 }
 
 function usePgDump(address: string, file: string): OutboxError {
-  const { schema } = parseAddress(address);
+  const { schema } = parseConnectionUrl(address);
   return new OutboxError(
     "usage",
     "backup supports only SQLite",

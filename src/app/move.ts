@@ -1,7 +1,7 @@
 /** Moves waiting messages between two open stores. */
 import { realpathSync } from "node:fs";
 import { OutboxError } from "../core/errors.ts";
-import { isAddress } from "../core/text.ts";
+import { isConnectionUrl } from "../core/text.ts";
 import { hostName } from "../platform/host.ts";
 import { Transfer, type Moved, type MoveOptions, routeBetween } from "../store/move.ts";
 import type { Store } from "../store/store.ts";
@@ -58,5 +58,5 @@ export async function moveMessages(
 }
 
 function withoutLinks(path: string): string {
-  return isAddress(path) ? path : realpathSync(path);
+  return isConnectionUrl(path) ? path : realpathSync(path);
 }

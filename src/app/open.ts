@@ -1,6 +1,6 @@
 /** Opens and closes the databases that an operation works on. */
 import { OutboxError } from "../core/errors.ts";
-import { escapeControls, isAddress } from "../core/text.ts";
+import { escapeControls, isConnectionUrl } from "../core/text.ts";
 import { openStore, errorOf } from "../store/open.ts";
 import type { Store } from "../store/store.ts";
 import type { OpenOptions } from "../store/options.ts";
@@ -42,7 +42,9 @@ export function openOptions(database: Database, context: Context): OpenOptions {
     checkFileSystem: false,
     allowNetworkFs: true,
     allowSharedDir: database.allowSharedDir,
-    lockTimeoutMs: isAddress(database.path) ? BUSY_MS : (context.fileLockTimeoutMs ?? BUSY_MS),
+    lockTimeoutMs: isConnectionUrl(database.path)
+      ? BUSY_MS
+      : (context.fileLockTimeoutMs ?? BUSY_MS),
     uid: context.uid,
     onForeignCode: guardIn(database.path),
     onCopy: (copy) => context.inform?.(copyText(database, copy)),

@@ -3,7 +3,7 @@ import { realpathSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { secretsOf } from "../core/http.ts";
 import { inheritedPassword } from "../core/template.ts";
-import { isAddress } from "../core/text.ts";
+import { isConnectionUrl } from "../core/text.ts";
 import { securityVariables } from "../core/url_parameters.ts";
 import { users } from "../platform/files.ts";
 import { homeOf } from "../settings/file.ts";
@@ -36,7 +36,7 @@ export async function serviceOf(context: Context, allowNetworkFs: boolean): Prom
   // Refuses a source that the settings do not name. They may still be missing or wrong.
   if (file !== null && knowsSources) databaseOf(context, settings);
   const database = namedDatabase(context);
-  const servers = [database ?? "", ...settings.sources.values()].filter(isAddress);
+  const servers = [database ?? "", ...settings.sources.values()].filter(isConnectionUrl);
   if (servers.some((address) => needsShell(address, settings, context)))
     context.warn("a service does not inherit this shell's database password; add it to ~/.pgpass");
   const env = environmentOf(context);

@@ -2,7 +2,7 @@
 import { existsSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { OutboxError } from "../core/errors.ts";
-import { escapeControls, isAddress } from "../core/text.ts";
+import { escapeControls, isConnectionUrl } from "../core/text.ts";
 import { lasting, type View } from "../diagnostics/causes.ts";
 import {
   type Disk,
@@ -115,7 +115,7 @@ export async function getStatus(context: Context, options: StatusOptions): Promi
     all.map((source) => factsOf(source, inspector, all.length === 1, options)),
   );
   const isMissing = ({ source, error }: SourceStatus): boolean =>
-    error?.kind === "no" && !isAddress(source.path);
+    error?.kind === "no" && !isConnectionUrl(source.path);
   // The default database is not shown beside other sources until somebody uses it.
   const isUnused = (each: SourceStatus): boolean => each.source.isDefault && isMissing(each);
   const sources = looked.length > 1 ? looked.filter((each) => !isUnused(each)) : looked;
@@ -217,7 +217,7 @@ async function factsOf(
  */
 export function unmounted({ kind }: OutboxError, { path, isDefault }: Source): OutboxError | null {
   const directory = dirname(path);
-  if (kind !== "no" || isDefault || isAddress(path) || existsSync(directory)) return null;
+  if (kind !== "no" || isDefault || isConnectionUrl(path) || existsSync(directory)) return null;
   const what = `database ${path}: directory ${directory} does not exist`;
   return new OutboxError("io", what, "mount its disk, or create the directory");
 }
@@ -319,7 +319,7 @@ export function sumOf(all: readonly Happened[]): Happened {
 
 /** Returns null if nothing is wrong, or if the disk cannot be checked. */
 export function diskProblemAt(path: string, allowNetworkFs: boolean): Disk | null {
-  if (isAddress(path)) return null;
+  if (isConnectionUrl(path)) return null;
   const directory = dirname(path);
   try {
     if (isFull(directory)) return { is: "full", mount: mountOf(directory) };

@@ -1,6 +1,6 @@
 /** Collects the facts that explain a message: active runners, missing commands and holds. */
 import type { Naming } from "../core/ref.ts";
-import { isAddress, quoted } from "../core/text.ts";
+import { isConnectionUrl, quoted } from "../core/text.ts";
 import type { View } from "../diagnostics/causes.ts";
 import { type Deliverer, delivererOf } from "../diagnostics/deliverer.ts";
 import type { Around, Explainable } from "../diagnostics/explain.ts";
@@ -78,7 +78,7 @@ export async function inspectSource(
   const { commandFaults, NO_FAULTS, reportedFaults } = await import("./command_faults.ts");
   // Other hosts have settings and commands of their own, which cannot be checked from here.
   const isElsewhere =
-    known === undefined && isAddress(store.path) && runsElsewhere(deliverer, configured);
+    known === undefined && isConnectionUrl(store.path) && runsElsewhere(deliverer, configured);
   const faults = exceptKinds(
     reserved,
     isElsewhere

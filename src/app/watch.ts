@@ -1,7 +1,7 @@
 /** Operations that wait for a database to change. They only read. */
 import type { Clock } from "../core/clock.ts";
 import { OutboxError } from "../core/errors.ts";
-import { isAddress } from "../core/text.ts";
+import { isConnectionUrl } from "../core/text.ts";
 import { watchDatabase } from "../store/open.ts";
 import type { Store } from "../store/store.ts";
 import type { Found, Mark } from "../store/view.ts";
@@ -39,7 +39,7 @@ class Outages {
       this.down.delete(path);
       return result;
     } catch (error) {
-      if (!isAddress(path) || !isTemporary(error)) throw error;
+      if (!isConnectionUrl(path) || !isTemporary(error)) throw error;
       if (!this.down.has(path) && !this.options.stop.aborted)
         this.options.warn?.(`${error.message}; retrying`);
       this.down.add(path);

@@ -1,6 +1,6 @@
 /** Runs a runner with the routes and databases of the settings, and follows changes to them. */
 import { existsSync } from "node:fs";
-import { isAddress } from "../core/text.ts";
+import { isConnectionUrl } from "../core/text.ts";
 import { hostHolders, hostName } from "../platform/host.ts";
 import type { RunnerDeps, SourceSpec } from "../runner/deps.ts";
 import { runForever, runOnce } from "../runner/loop.ts";
@@ -98,7 +98,7 @@ export function createWorker(context: Context, loaded: Loaded, options: WorkerOp
  * command that cron does not find. And of the hosts that share a server, one may lack it.
  */
 function settingsName(file: string, sources: readonly Source[], { env }: Context): string {
-  const isShared = sources.some(({ path }) => isAddress(path));
+  const isShared = sources.some(({ path }) => isConnectionUrl(path));
   return JSON.stringify([file, env["PATH"] ?? "", ...(isShared ? [hostName()] : [])]);
 }
 
@@ -109,7 +109,7 @@ function sourceOpener(context: Context, options: WorkerOptions): (source: Source
     const { name, path, naming } = source;
     const open = async (): Promise<Store> => {
       // At the default path, a missing database is one that nobody has used yet.
-      const isUnexpected = !source.isDefault && !isAddress(path) && !existsSync(path);
+      const isUnexpected = !source.isDefault && !isConnectionUrl(path) && !existsSync(path);
       const opening = {
         ...createOptions(source, context, options.allowNetworkFs),
         missing: openedUrls.has(path) ? "refuse" : "make",
@@ -118,7 +118,7 @@ function sourceOpener(context: Context, options: WorkerOptions): (source: Source
         isInterrupted: undefined, // the runner decides how long to wait after a signal
       } as const;
       const store = await openStore(opening, context);
-      if (isAddress(path)) openedUrls.add(path);
+      if (isConnectionUrl(path)) openedUrls.add(path);
       if (isUnexpected) options.onDatabaseCreated(source);
       return store;
     };

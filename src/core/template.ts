@@ -3,14 +3,14 @@
  * (docs/decisions.md#commands). Each value of the row becomes a whole argument, a whole variable or
  * all of stdin. No value is inserted into another text.
  */
-import { withoutFiles } from "./address.ts";
+import { withoutFiles } from "./connection_url.ts";
 import { compactJson } from "./json.ts";
 import type { Dispatch } from "./dispatch.ts";
 import { envelopeBytes, rawBody, textOf } from "./envelope.ts";
 import type { Origin } from "./origin.ts";
 import { OutboxError } from "./errors.ts";
 import type { CheckedRequest } from "./request.ts";
-import { bytesOf, isAddress, splitPassword } from "./text.ts";
+import { bytesOf, isConnectionUrl, splitPassword } from "./text.ts";
 import { validTraceparent } from "./traceparent.ts";
 
 /** The command that the settings name for a kind. */
@@ -177,7 +177,7 @@ type Variables = MessageSettings["runnerEnv"];
  */
 export function inheritedEnv(env: Variables, database: string): Variables {
   const variable = env["OUTBOX_DB"] ?? "";
-  if (!isAddress(variable)) return env;
+  if (!isConnectionUrl(variable)) return env;
   const password = inheritedPassword(env, database);
   const OUTBOX_DB = splitPassword(variable).address;
   return { ...env, OUTBOX_DB, ...(password === null ? {} : { PGPASSWORD: password }) };
@@ -185,7 +185,7 @@ export function inheritedEnv(env: Variables, database: string): Variables {
 
 /** Returns the password in `OUTBOX_DB`, if that names this database. */
 export function inheritedPassword(env: Variables, database: string): string | null {
-  if (!isAddress(database)) return null;
+  if (!isConnectionUrl(database)) return null;
   const { address, password } = splitPassword(env["OUTBOX_DB"] ?? "");
   return withoutFiles(address) === withoutFiles(database) ? password : null;
 }

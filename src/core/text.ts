@@ -93,7 +93,7 @@ export function copyable(command: string): string {
 /** Whether a text looks like the address of a database, in a form that outbox does not read. */
 export function isForeignAddress(text: string): boolean {
   return (
-    !isAddress(text) &&
+    !isConnectionUrl(text) &&
     /^[\s"']*[a-z][\w+.:-]*:\/\/|^(?:jdbc|postgres(?:ql)?):|^postgres(?:ql)?\/\/[^@]*@|^host=\S* |^[^/]*\b(?:password|pwd|dbname) ?=/i.test(
       text,
     )
@@ -197,7 +197,7 @@ function at(row: readonly number[], column: number): number {
 }
 
 /** Whether a database is named by the address of a PostgreSQL server, and not by a path. */
-export function isAddress(database: string): boolean {
+export function isConnectionUrl(database: string): boolean {
   return /^postgres(?:ql)?(?:\+\w+)?:\/\//i.test(database);
 }
 

@@ -7,7 +7,7 @@ import type { OutboxError } from "../core/errors.ts";
 import { inShell, type Fix } from "./fixes.ts";
 import { quoted } from "../core/text.ts";
 import { type Problem, problem } from "./problems.ts";
-import { withoutSchema } from "../core/address.ts";
+import { withoutSchema } from "../core/connection_url.ts";
 import { shortDuration } from "../core/duration.ts";
 
 export interface DatabaseView extends View {

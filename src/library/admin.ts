@@ -5,7 +5,7 @@ import { listPage } from "../app/search.ts";
 import { countRefused, type OperatorOutcome } from "../store/operations.ts";
 import type { Store } from "../store/store.ts";
 import type { HoldScope } from "../store/view.ts";
-import { isAddress, nameProblem } from "../core/text.ts";
+import { isConnectionUrl, nameProblem } from "../core/text.ts";
 import type { Admin, ChangeMessages, HoldFilter, MessageFilter } from "./api.ts";
 import {
   bad,
@@ -30,7 +30,7 @@ const ACTOR = "library";
 export function createAdmin(backend: Backend): Admin {
   const useStore = onDemand(() => backend.open("admin"));
   const use: Use<Store> = (work) =>
-    isAddress(backend.path) ? useStore(work) : whenUnlocked(HERE, () => useStore(work));
+    isConnectionUrl(backend.path) ? useStore(work) : whenUnlocked(HERE, () => useStore(work));
   const changer = (verb: MessageChange["verb"]): ChangeMessages =>
     ((which: Id | MessageFilter, options: RetryOptions = {}) =>
       use((store) => change(store, verb, which, withoutDates(options)))) as ChangeMessages;

@@ -3,7 +3,7 @@
  * source misses its turns until then (docs/decisions.md#slow-servers).
  */
 import { OutboxError } from "../core/errors.ts";
-import { isAddress } from "../core/text.ts";
+import { isConnectionUrl } from "../core/text.ts";
 import type { Store } from "../store/store.ts";
 import { BackgroundCall, MOMENT_MS } from "./background_call.ts";
 import type { Plan } from "./plan.ts";
@@ -14,7 +14,7 @@ import type { SourceDeps, SourceSpec } from "./deps.ts";
 const REST_MS = 500;
 
 export function newSource(spec: SourceSpec, deps: SourceDeps): RunnerSource {
-  return isAddress(spec.path) ? new ServerSource(spec, deps) : new RunnerSource(spec, deps);
+  return isConnectionUrl(spec.path) ? new ServerSource(spec, deps) : new RunnerSource(spec, deps);
 }
 
 export class ServerSource extends RunnerSource {

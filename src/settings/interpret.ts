@@ -6,7 +6,7 @@ import * as v from "valibot";
 import { attemptsFor, type Backoff, DEFAULT_MAX_ATTEMPTS } from "../core/backoff.ts";
 import { formatDuration } from "../core/duration.ts";
 import { OutboxError } from "../core/errors.ts";
-import { isAddress, splitPassword } from "../core/text.ts";
+import { isConnectionUrl, splitPassword } from "../core/text.ts";
 import { absolute, type Place } from "./file.ts";
 import { httpRouteOf } from "./http.ts";
 import { FILE, type File, type RouteSettings } from "./schema.ts";
@@ -53,7 +53,7 @@ function expandDatabases(
       path,
       variables,
       unexpandedPath: text === written && problem === null ? null : absolute(written, place),
-      isRelative: !isAddress(text) && !/^[~/]/.test(text),
+      isRelative: !isConnectionUrl(text) && !/^[~/]/.test(text),
     });
     if (problem === null) return text;
     problems.push({ path, of: "value", message: problem });
@@ -104,7 +104,7 @@ function databasesOf(
 ): Pick<Settings, "database" | "databaseIsDefault" | "sources" | "passwords"> {
   const passwords = new Map<string, string>();
   const resolved = (text: string): string => {
-    if (!isAddress(text)) return absolute(text, place);
+    if (!isConnectionUrl(text)) return absolute(text, place);
     const { address, password } = splitPassword(text);
     if (password !== null) passwords.set(address, password);
     return address;

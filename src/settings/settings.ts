@@ -8,16 +8,16 @@ import type { StdinContent } from "../core/template.ts";
 import type { OutboxError } from "../core/errors.ts";
 
 export interface Settings {
-  /** An absolute path, or the address of a server without its password. */
+  /** An absolute path, or the URL of a server without its password. */
   readonly database: string;
   /** Whether `database` is the default path. The program makes a missing directory only there. */
   readonly databaseIsDefault: boolean;
   /**
-   * Names with paths or addresses, in the order of the file. The first is `default`, the same as
+   * Names with paths or URLs, in the order of the file. The first is `default`, the same as
    * `database`.
    */
   readonly sources: ReadonlyMap<string, string>;
-  /** The passwords that stood in addresses, by address. Absent if there is none. */
+  /** The passwords that stood in URLs, by URL. Absent if there is none. */
   readonly passwords?: ReadonlyMap<string, string>;
   readonly dispatch: {
     readonly default: RoutePolicy;

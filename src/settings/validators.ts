@@ -3,7 +3,7 @@
  * `dispatch.timeout must be at most 1d`.
  */
 import * as v from "valibot";
-import { parseAddress } from "../core/address.ts";
+import { parseConnectionUrl } from "../core/connection_url.ts";
 import { PLACEHOLDERS, placeholderOf } from "../core/template.ts";
 import { DURATION_PATTERN, formatDuration, parseDuration } from "../core/duration.ts";
 import { OutboxError } from "../core/errors.ts";
@@ -11,7 +11,7 @@ import { destinationProblem } from "../core/request.ts";
 import {
   escapeControls,
   hidePasswords,
-  isAddress,
+  isConnectionUrl,
   isForeignAddress,
   nearest,
 } from "../core/text.ts";
@@ -258,16 +258,16 @@ export const database = v.pipe(
   v.nonEmpty("is empty; set a file path or a postgres:// URL"),
   v.notValue(":memory:", "cannot be :memory:, which would lose every message; use a file"),
   v.check(
-    (input) => isAddress(input) || !isForeignAddress(input),
+    (input) => isConnectionUrl(input) || !isForeignAddress(input),
     mustBe("a file path or a postgres:// URL"),
   ),
   v.check(
-    (input) => isAddress(input) || !/(^|\/)\.{0,2}$/.test(input),
+    (input) => isConnectionUrl(input) || !/(^|\/)\.{0,2}$/.test(input),
     "is a directory; add a file name",
   ),
   homePrefix,
   parsedBy((input) => {
-    if (isAddress(input)) parseAddress(input);
+    if (isConnectionUrl(input)) parseConnectionUrl(input);
     return input;
   }),
 );

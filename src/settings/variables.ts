@@ -1,5 +1,5 @@
 /** Expands environment variables in the value of a setting. */
-import { isAddress } from "../core/text.ts";
+import { isConnectionUrl } from "../core/text.ts";
 import type { Choice, Variable } from "./settings.ts";
 
 export interface Expansion {
@@ -41,7 +41,7 @@ export function expandVariables(template: string, env: Choice["env"]): Expansion
  * could be part of a password, so it stays literal.
  */
 export function expandDatabase(template: string, env: Choice["env"]): Expansion {
-  if (isAddress(template)) return expandVariables(template, env);
+  if (isConnectionUrl(template)) return expandVariables(template, env);
   if (/\$\(|\$\{[^{}]*$|^`|^\{\{|^%\w+%/.test(template))
     return { text: template, variables: [], problem: UNSUPPORTED };
   const expansion = expandVariables(

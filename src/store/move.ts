@@ -10,8 +10,8 @@ import type { Store } from "./store.ts";
 import type { Selection } from "./view.ts";
 import type { AuditEntry } from "./audit.ts";
 import { isLive, type Operable } from "./operations.ts";
-import { addressIdentity, isLocal, parseAddress } from "../core/address.ts";
-import { isAddress } from "../core/text.ts";
+import { connectionIdentity, isLocal, parseConnectionUrl } from "../core/connection_url.ts";
+import { isConnectionUrl } from "../core/text.ts";
 
 /** Why a dispatch stays where it is. */
 export type StaysBecause =
@@ -315,15 +315,15 @@ export function isList(which: readonly number[] | Selection): which is readonly 
 // is set aside for that name. Two names for one database only leave dispatches where they are.
 
 /**
- * @param route with addresses, or absolute paths without symbolic links
+ * @param route with URLs, or absolute paths without symbolic links
  * @param host the name of this machine
  */
 export function routeBetween({ from, into, name }: TransferRoute, host: string): TransferRoute {
   // Other machines use a server too, and each has its own files and its own localhost.
   const nameOf = (database: string, { knownTo }: { knownTo: string }): string => {
-    const plain = isAddress(database) ? addressIdentity(database) : database;
-    const isHere = !isAddress(database) || parseAddress(database).hosts.some(isLocal);
-    return isHere && isAddress(knownTo) ? `${plain} on ${host}` : plain;
+    const plain = isConnectionUrl(database) ? connectionIdentity(database) : database;
+    const isHere = !isConnectionUrl(database) || parseConnectionUrl(database).hosts.some(isLocal);
+    return isHere && isConnectionUrl(knownTo) ? `${plain} on ${host}` : plain;
   };
   return { from: nameOf(from, { knownTo: into }), into: nameOf(into, { knownTo: from }), name };
 }

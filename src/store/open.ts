@@ -1,7 +1,7 @@
 /**
  * Chooses the engine for a file path or a connection URL, and loads only the part that is needed.
  */
-import { isAddress } from "../core/text.ts";
+import { isConnectionUrl } from "../core/text.ts";
 import type { Entry, StoreDeps } from "./entry.ts";
 import type { Inbox } from "./inbox.ts";
 import type { Client } from "./postgres/connection/client.ts";
@@ -15,21 +15,21 @@ import type { ListenOptions, Watcher } from "./watcher.ts";
 
 /** Opens a database, and creates it if needed. To enqueue only, `openEntry` is faster. */
 export async function openStore(options: OpenOptions, deps: StoreDeps): Promise<Store> {
-  return isAddress(options.path)
+  return isConnectionUrl(options.path)
     ? (await import("./postgres/engine.ts")).createStore(await openServer(options), deps)
     : (await import("./sqlite/engine.ts")).openSqlite(options, deps);
 }
 
 /** Opens a database for enqueuing. */
 export async function openEntry(options: OpenOptions, deps: StoreDeps): Promise<Entry> {
-  return isAddress(options.path)
+  return isConnectionUrl(options.path)
     ? (await import("./postgres/entry.ts")).createEntry(await openServer(options), deps)
     : openSqliteEntry(options, deps);
 }
 
 /** Opens a database for a consumer. */
 export async function openInbox(options: OpenOptions, deps: StoreDeps): Promise<Inbox> {
-  return isAddress(options.path)
+  return isConnectionUrl(options.path)
     ? (await import("./postgres/inbox.ts")).createInbox(await openServer(options), deps)
     : (await import("./sqlite/inbox.ts")).openSqliteInbox(options, deps);
 }
@@ -53,7 +53,7 @@ async function openServer(options: OpenOptions): Promise<Client> {
 
 /** An error that looks like our bug may come from a damaged file. Returns one that says so then. */
 export async function errorOf(error: unknown, path: string): Promise<unknown> {
-  return isAddress(path) ? error : errorOfFile(error, path);
+  return isConnectionUrl(path) ? error : errorOfFile(error, path);
 }
 
 /**
@@ -67,7 +67,7 @@ export function watchDatabase(
   onChange: () => void,
   listen: ListenOptions | null = null,
 ): Watcher {
-  if (!isAddress(path)) return new FileWatcher(path, onChange);
+  if (!isConnectionUrl(path)) return new FileWatcher(path, onChange);
   const loaded = import("./postgres/watcher.ts").then(
     async ({ ServerWatcher }) => new ServerWatcher(await driverOf(listen), path, onChange, listen),
   );

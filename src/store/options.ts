@@ -3,7 +3,7 @@ import type { PostgresDriver } from "./postgres/driver.ts";
 import type { OpenOptions as FileOptions } from "./sqlite/open.ts";
 
 export interface CommonOptions {
-  /** The absolute path of a file, or the address of a server without its password. */
+  /** The absolute path of a file, or the URL of a server without its password. */
   readonly path: string;
   /** What to do if there is no database: create it (`enqueue`, `revive`, `run`), or throw `no`. */
   readonly missing: "make" | "refuse";
@@ -11,9 +11,9 @@ export interface CommonOptions {
   readonly lockTimeoutMs: number;
 }
 
-/** What a server needs for a login, beside the address. */
+/** What a server needs for a login, beside the URL. */
 export interface Credentials {
-  /** The password that stood in the address. */
+  /** The password that stood in the URL. */
   readonly password?: string | null | undefined;
   /** For HOME, USER, and libpq's password and TLS variables. */
   readonly env?: Readonly<Record<string, string | undefined>>;

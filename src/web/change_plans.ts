@@ -30,7 +30,7 @@ import { lenientSettings } from "../app/settings.ts";
 import { applyInThread } from "../app/thread.ts";
 import { OutboxError } from "../core/errors.ts";
 import { errorText } from "../core/format.ts";
-import { escapeControls, isAddress } from "../core/text.ts";
+import { escapeControls, isConnectionUrl } from "../core/text.ts";
 import { noteLine } from "../diagnostics/fixes.ts";
 import { countRefused } from "../store/operations.ts";
 import { Refusal } from "./access.ts";
@@ -215,7 +215,7 @@ function applyIfCurrent<O extends Operation>(
   context: Context & ApplyOptions,
 ): Promise<ResultOf<O>> {
   const { source } = part;
-  const isFile = !isAddress(source.path);
+  const isFile = !isConnectionUrl(source.path);
   const attempt = async (): Promise<ResultOf<O>> => {
     await checkCurrent(part, context);
     return isFile && "scope" in operation

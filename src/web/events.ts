@@ -5,7 +5,7 @@ import { openOptions, withStore } from "../app/open.ts";
 import { knownSources } from "../app/status.ts";
 import { createInspector } from "../app/surroundings.ts";
 import { wakeups } from "../app/watch.ts";
-import { isAddress } from "../core/text.ts";
+import { isConnectionUrl } from "../core/text.ts";
 import { Refusal } from "./access.ts";
 
 /** The least time between two events. A busy runner commits thousands of times a second. */
@@ -94,7 +94,7 @@ export class Events {
   private async watch(source: Source, stop: AbortSignal): Promise<void> {
     while (!stop.aborted) {
       await this.watchOpen(source, stop).catch(() => undefined);
-      await this.context.clock.sleep(isAddress(source.path) ? TICK_MS : GAP_MS, stop);
+      await this.context.clock.sleep(isConnectionUrl(source.path) ? TICK_MS : GAP_MS, stop);
     }
   }
 

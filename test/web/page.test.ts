@@ -3,13 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { onMessage } from "../../src/diagnostics/fixes.ts";
 import fc from "fast-check";
 import { formatTime } from "../../src/core/time.ts";
-import {
-  addressOf,
-  type Filter,
-  listAddress,
-  placeOf,
-  queryOf,
-} from "../../src/web/page/address.ts";
+import { urlOf, type Filter, listUrl, placeOf, queryOf } from "../../src/web/page/url.ts";
 import { listReader } from "../../src/web/page/messages/reader.ts";
 import { gapsOf, heightsOf, ticksOf } from "../../src/web/page/overview/scale.ts";
 import { inPlace } from "../../src/web/page/parts/in_place.ts";
@@ -30,8 +24,8 @@ describe("an address", () => {
           ["to", one],
           ["to", other],
         ];
-        expect(through(listAddress(filter))).toEqual({ view: "messages", filter, after: null });
-        expect(through(addressOf({ id: one }))).toEqual({
+        expect(through(listUrl(filter))).toEqual({ view: "messages", filter, after: null });
+        expect(through(urlOf({ id: one }))).toEqual({
           view: "message",
           id: one,
           orSearch: false,

@@ -1,9 +1,9 @@
 /** Turns the flags that all commands share into the context of an operation. */
 import type { Context } from "../../app/context.ts";
 import { givenDatabase } from "../../app/databases.ts";
-import { parseAddress, resolveFiles } from "../../core/address.ts";
+import { parseConnectionUrl, resolveFiles } from "../../core/connection_url.ts";
 import { OutboxError } from "../../core/errors.ts";
-import { isAddress, splitPassword } from "../../core/text.ts";
+import { isConnectionUrl, splitPassword } from "../../core/text.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
 import type { Args } from "./args.ts";
@@ -48,7 +48,7 @@ function allowsSharedDir(value: string | undefined): boolean {
  */
 export function checkDatabaseUrl(args: Args, io: Io): void {
   const given = givenDatabase(contextOf(args, io, {}));
-  if (given === null || !isAddress(given.text)) return;
+  if (given === null || !isConnectionUrl(given.text)) return;
   const { from, text } = given;
   if (from === "--db" && splitPassword(text).password !== null)
     throw new OutboxError(
@@ -57,7 +57,7 @@ export function checkDatabaseUrl(args: Args, io: Io): void {
       "use ~/.pgpass or PGPASSWORD, or put the connection URL in the settings file or OUTBOX_DB",
     );
   try {
-    parseAddress(resolveFiles(text, (path) => `${io.cwd}/${path}`));
+    parseConnectionUrl(resolveFiles(text, (path) => `${io.cwd}/${path}`));
   } catch (error) {
     if (!(error instanceof OutboxError)) throw error;
     throw new OutboxError(error.kind, `${from}: ${error.message}`, error.hint);

@@ -2,7 +2,7 @@
  * What the engine needs from a PostgreSQL client library. Host selection, timeouts, transactions
  * and reconnection belong to the engine, so a driver only connects and sends statements.
  */
-import type { Host } from "../../core/address.ts";
+import type { Host } from "../../core/connection_url.ts";
 
 export interface PostgresDriver {
   /** Starts to connect. Returns at once, so that the engine can abandon a slow login. */

@@ -60,7 +60,7 @@ export function createStore(client: Client, deps: StoreDeps): Store {
 /** An idle runner makes a pass this often, so that other hosts see that it lives. */
 const SIGN_OF_LIFE_MS = 30_000;
 
-/** The unanswered calls to each address. They outlive a store, which is closed after an error. */
+/** The unanswered calls to each URL. They outlive a store, which is closed after an error. */
 const UNANSWERED = new Map<string, Set<string>>();
 
 function forRunners(db: Client, { clock, entropy }: StoreDeps): ForRunners {

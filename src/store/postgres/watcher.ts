@@ -2,7 +2,7 @@
  * Watches an outbox on a server by LISTEN. Whenever it cannot hear the server, it reports a change
  * four times a second, so that its caller looks.
  */
-import { parseAddress } from "../../core/address.ts";
+import { parseConnectionUrl } from "../../core/connection_url.ts";
 import type { ListenOptions } from "../watcher.ts";
 import type { PostgresDriver } from "./driver.ts";
 import type { Connection } from "./connection/connection.ts";
@@ -84,7 +84,7 @@ export class ServerWatcher {
 
   /** Notifies itself, because behind a pooler LISTEN can succeed and then hear nothing. */
   private async echo(options: ListenOptions): Promise<"heard" | "swallowed" | "away"> {
-    const { schema } = parseAddress(this.address);
+    const { schema } = parseConnectionUrl(this.address);
     if (this.connection?.isOpen !== true) {
       const server = {
         ...options.credentials(),

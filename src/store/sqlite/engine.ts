@@ -36,7 +36,7 @@ import { retryAt } from "../operations.ts";
 import { acknowledge, changeOne } from "./sync.ts";
 import { many } from "./change.ts";
 import { OutboxError } from "../../core/errors.ts";
-import { isAddress } from "../../core/text.ts";
+import { isConnectionUrl } from "../../core/text.ts";
 import type { TransferRoute } from "../move.ts";
 import {
   bySeqs,
@@ -323,7 +323,7 @@ function forMoves(
         const { isThere } = await import("./file/file.ts");
         // Only a file that is gone can have been renamed, and only to another file.
         const there = earlier.find(
-          (path) => isAddress(path) || isAddress(route.into) || isThere(path),
+          (path) => isConnectionUrl(path) || isConnectionUrl(route.into) || isThere(path),
         );
         if (there !== undefined) throw ambiguous(there, route);
         await write(() => redirect(db, earlier, route));

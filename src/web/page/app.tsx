@@ -1,6 +1,6 @@
-/** Chooses the view that the address names, and puts around it what all views share. */
+/** Chooses the view that the URL names, and puts around it what all views share. */
 import { useLayoutEffect, useState } from "preact/hooks";
-import { type Place, placeOf } from "./address.ts";
+import { type Place, placeOf } from "./url.ts";
 import { Dialog, type Done } from "./dialog.tsx";
 import { Header } from "./header.tsx";
 import { MessageView } from "./message/message.tsx";

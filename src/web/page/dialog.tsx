@@ -1,7 +1,7 @@
 /** Asks before a change: how many messages, to whom, and which command does the same. */
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { ChangeReport, Preview, Verb } from "../change_shapes.ts";
-import { queryOf } from "./address.ts";
+import { queryOf } from "./url.ts";
 import { Command } from "./parts/command.tsx";
 import { Clipped, Lines, Stored } from "./parts/text.tsx";
 import { connection } from "./server/connection.ts";

@@ -1,6 +1,6 @@
 /** The line above every view. */
 import { useState } from "preact/hooks";
-import { listAddress, type Place, searchAddress } from "./address.ts";
+import { listUrl, type Place, searchUrl } from "./url.ts";
 import { focusContent, go, Link } from "./navigation.tsx";
 
 export function Header({ view, isReadOnly }: { view: Place["view"]; isReadOnly: boolean }) {
@@ -15,7 +15,7 @@ export function Header({ view, isReadOnly }: { view: Place["view"]; isReadOnly: 
         <Link to="./" isCurrent={view === "overview"}>
           Overview
         </Link>
-        <Link to={listAddress([])} isCurrent={view !== "overview"}>
+        <Link to={listUrl([])} isCurrent={view !== "overview"}>
           Messages
         </Link>
       </nav>
@@ -31,7 +31,7 @@ function Search() {
     event.preventDefault();
     if (typed.trim() === "") return;
     focusContent();
-    go(searchAddress(typed.trim()));
+    go(searchUrl(typed.trim()));
     setTyped("");
   };
   return (

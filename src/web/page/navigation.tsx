@@ -28,7 +28,7 @@ export function focusContent(): void {
   document.querySelector("main")?.focus({ preventScroll: true });
 }
 
-/** Returns the query of the address, and follows it. */
+/** Returns the query of the URL, and follows it. */
 export function useSearch(): string {
   const [search, setSearch] = useState(location.search);
   useLayoutEffect(() => {

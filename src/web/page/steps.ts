@@ -1,7 +1,7 @@
 /** The changes that the page proposes. The server decides what each of them would do. */
 import type { Preview, Verb } from "../change_shapes.ts";
 import type { Fix, Row } from "../shapes.ts";
-import { type Filter, onlyValue } from "./address.ts";
+import { type Filter, onlyValue } from "./url.ts";
 
 export interface Step {
   readonly label: string;

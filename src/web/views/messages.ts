@@ -17,7 +17,7 @@ import {
   type Status,
   STATUSES,
 } from "../../core/lifecycle.ts";
-import { escapeControls, isAddress } from "../../core/text.ts";
+import { escapeControls, isConnectionUrl } from "../../core/text.ts";
 import { unopenedProblem } from "../../diagnostics/database_problems.ts";
 import { summarize } from "../../diagnostics/explain.ts";
 import { isWithdrawn } from "../../store/operations.ts";
@@ -224,7 +224,7 @@ async function whyIncomplete(
   const isOnly = sources.length === 1;
   // The first message makes this file.
   const isUnused = ({ source, error }: Unopened): boolean =>
-    error.kind === "no" && !isAddress(source.path) && (isOnly || source.isDefault);
+    error.kind === "no" && !isConnectionUrl(source.path) && (isOnly || source.isDefault);
   return unopened
     .filter((each) => !isUnused(each))
     .map(({ source: { name, naming, path }, error }) =>

@@ -8,7 +8,7 @@ import { clockAheadS } from "../../app/database_clock.ts";
 import { openOptions, type OpenSource, type Unopened, withStore } from "../../app/open.ts";
 import { unmounted } from "../../app/status.ts";
 import { OutboxError } from "../../core/errors.ts";
-import { isAddress } from "../../core/text.ts";
+import { isConnectionUrl } from "../../core/text.ts";
 import type { Frame } from "../shapes.ts";
 
 /** A server that takes this long to fail counts as silent. */
@@ -103,7 +103,7 @@ export class Reader {
       return answer;
     } catch (error) {
       const isSilent =
-        isAddress(source.path) && context.clock.monotonicMs() - askedAtMs >= SILENT_MS;
+        isConnectionUrl(source.path) && context.clock.monotonicMs() - askedAtMs >= SILENT_MS;
       if (isSilent && error instanceof OutboxError)
         this.silent.set(source.path, { error, isAsked: false });
       else this.silent.delete(source.path);

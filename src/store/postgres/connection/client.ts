@@ -2,7 +2,7 @@
  * Runs calls on a server, one after the other, and connects whenever it has no connection. A
  * statement outside of `read` and `write` commits by itself. Every call throws `OutboxError`.
  */
-import { parseAddress } from "../../../core/address.ts";
+import { parseConnectionUrl } from "../../../core/connection_url.ts";
 import { splitPassword } from "../../../core/text.ts";
 import type { Connection } from "./connection.ts";
 import { sqlState } from "../errors.ts";
@@ -15,7 +15,7 @@ const WRITE = "ISOLATION LEVEL READ COMMITTED";
 const DEADLOCK = "40P01";
 
 export class Client extends Queries {
-  /** The address without a password, for messages. */
+  /** The URL without a password, for messages. */
   readonly address: string;
   private readonly options: ClientOptions;
   private readonly closing = new AbortController();
@@ -24,7 +24,7 @@ export class Client extends Queries {
   private idle: Promise<unknown> = Promise.resolve();
 
   constructor(options: ClientOptions) {
-    super(parseAddress(options.url).schema, (text, values) => this.alone(text, values));
+    super(parseConnectionUrl(options.url).schema, (text, values) => this.alone(text, values));
     const { address, password } = splitPassword(options.url);
     this.address = address;
     this.options = { ...options, url: address, password: password ?? options.password };

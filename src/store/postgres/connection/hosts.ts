@@ -1,5 +1,5 @@
-/** Connects to the host of an address that takes writes. */
-import { type Address, type Host, parseAddress } from "../../../core/address.ts";
+/** Connects to the host of a connection URL that takes writes. */
+import { type ConnectionUrl, type Host, parseConnectionUrl } from "../../../core/connection_url.ts";
 import { isLasting, OutboxError } from "../../../core/errors.ts";
 import type { Credentials, ServerOptions } from "../../options.ts";
 import type { PostgresDriver } from "../driver.ts";
@@ -28,7 +28,7 @@ const HEAD_START_MS = 500;
  * @throws OutboxError
  */
 export async function connect(options: ClientOptions, stop: AbortSignal): Promise<Connection> {
-  const address = parseAddress(options.url);
+  const address = parseConnectionUrl(options.url);
   const timeoutS = Number(
     address.parameters["connect_timeout"] ?? options.env?.["PGCONNECT_TIMEOUT"],
   );
@@ -76,7 +76,7 @@ export async function connect(options: ClientOptions, stop: AbortSignal): Promis
 
 function loginFor(
   listed: Host,
-  address: Address,
+  address: ConnectionUrl,
   { password, env = {} }: Credentials,
 ): LoginConfig {
   const { database, parameters, omitted } = address;

@@ -1,5 +1,5 @@
-/** Finds the password for a host where psql would: the address, PGPASSWORD, the password file. */
-import { type Host, isSocket } from "../../../core/address.ts";
+/** Finds the password for a host where psql would: the URL, PGPASSWORD, the password file. */
+import { type Host, isSocket } from "../../../core/connection_url.ts";
 import { OutboxError } from "../../../core/errors.ts";
 import { quoted } from "../../../core/text.ts";
 import type { Credentials } from "../../options.ts";

@@ -2,7 +2,7 @@
  * Opens connections with the settings of an application's client. Borrowing its connections would
  * starve a small pool and leak our session settings into the application's queries.
  */
-import { parseAddress } from "../../../core/address.ts";
+import { parseConnectionUrl } from "../../../core/connection_url.ts";
 import type { PostgresDriver } from "../driver.ts";
 import { bunDriverLike, isBunPostgres } from "./bun.ts";
 import { type PgClient, pgDriver } from "./pg.ts";
@@ -66,6 +66,6 @@ function urlOf(
   const server = /^[\da-f]*:/i.test(String(host)) ? `[${host}]` : encode(host);
   const query = schema === undefined ? "" : `?schema=${encode(schema)}`;
   const url = `postgres://${encode(user)}@${server}:${port}/${encode(database)}${query}`;
-  parseAddress(url);
+  parseConnectionUrl(url);
   return url;
 }

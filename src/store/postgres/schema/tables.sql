@@ -2,8 +2,8 @@
 -- ../../sqlite/schema/tables.sql; the comments here name only the differences.
 --
 -- Every name is qualified, because a trigger runs with the search_path of its caller. The installer
--- replaces the schema name where an address asks for another one. Keys have the collation "C",
--- which is faster and does not change with the C library.
+-- replaces the schema name where a connection URL asks for another one. Keys have the collation
+-- "C", which is faster and does not change with the C library.
 
 --   version          which programs may use the database; additive migrations do not raise it
 --   revision         the number of the latest migration; the installer sets it and its default

@@ -2,7 +2,7 @@
 import { useLayoutEffect } from "preact/hooks";
 import { escapeControls } from "../../../core/text.ts";
 import type { Message } from "../../shapes.ts";
-import { addressOf, queryOf } from "../address.ts";
+import { urlOf, queryOf } from "../url.ts";
 import { Link, redirect } from "../navigation.tsx";
 import { FixButtons, FixCommands } from "../parts/fixes.tsx";
 import { Lines, Linked, Stored, Time } from "../parts/text.tsx";
@@ -18,7 +18,7 @@ interface Props {
 
 export function MessageView({ id, orSearch }: { id: string; orSearch: boolean }) {
   const live = useLive<Message>(`api/message?${queryOf([["id", id]])}`);
-  const search = addressOf({ search: id });
+  const search = urlOf({ search: id });
   // Only the first response counts: a message that is purged later does not start a search.
   useLayoutEffect(() => {
     if (orSearch && live.failure?.status === 404) redirect(search);

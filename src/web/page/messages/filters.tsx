@@ -2,7 +2,7 @@
 import { useLayoutEffect, useState } from "preact/hooks";
 import { escapeControls } from "../../../core/text.ts";
 import type { Choice, Messages } from "../../shapes.ts";
-import { type Filter, listAddress, onlyValue, withValue } from "../address.ts";
+import { type Filter, listUrl, onlyValue, withValue } from "../url.ts";
 import { go, Link } from "../navigation.tsx";
 import { Clipped } from "../parts/text.tsx";
 import { capitalized, cappedCount, momentOf, statusWord } from "../words.ts";
@@ -23,7 +23,7 @@ export function StatusTabs({ filter, counts }: { filter: Filter; counts: Message
   return (
     <nav class="tabs statuses" aria-label="Status">
       {["all", ...STATUSES].map((status) => {
-        const address = listAddress(withValue(filter, "status", status === "all" ? "" : status));
+        const address = listUrl(withValue(filter, "status", status === "all" ? "" : status));
         const count = counts[status];
         return (
           <Link key={status} to={address} isCurrent={status === current}>
@@ -54,7 +54,7 @@ export function Filters({ filter, list }: { filter: Filter; list: Messages }) {
     <div class="filters">
       {controls.map((control) => {
         const Field = control.choices === null ? TextField : ChoiceField;
-        const change = (value: string) => go(listAddress(withValue(filter, control.name, value)));
+        const change = (value: string) => go(listUrl(withValue(filter, control.name, value)));
         return (
           <label key={control.name}>
             <span class="note">{control.label}</span>
@@ -66,7 +66,7 @@ export function Filters({ filter, list }: { filter: Filter; list: Messages }) {
         <Chip
           key={param.join("=")}
           text={paramText(param, list)}
-          onRemove={() => go(listAddress(filter.filter((other) => other !== param)))}
+          onRemove={() => go(listUrl(filter.filter((other) => other !== param)))}
         />
       ))}
     </div>

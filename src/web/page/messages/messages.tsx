@@ -1,6 +1,6 @@
-/** Lists messages by the filters of `ls`. They stand in the address, so a view can be sent. */
+/** Lists messages by the filters of `ls`. They stand in the URL, so a view can be sent. */
 import type { Messages } from "../../shapes.ts";
-import { type Filter, isSearch, listAddress, withValue } from "../address.ts";
+import { type Filter, isSearch, listUrl, withValue } from "../url.ts";
 import { focusContent, go, Link } from "../navigation.tsx";
 import { StepButtons } from "../parts/fixes.tsx";
 import { Problems } from "../parts/problems.tsx";
@@ -18,7 +18,7 @@ export function MessagesView({ filter, after }: { filter: Filter; after: string 
   const live = useLive(listPath(page), listReader(page));
   const showNewer = () => {
     if (after === null) live.restart();
-    else go(listAddress(filter));
+    else go(listUrl(filter));
     focusContent();
   };
   return (
@@ -42,9 +42,9 @@ export function MessagesView({ filter, after }: { filter: Filter; after: string 
             list.total.isMore &&
             list.troubles.length === 0 && <p class="no-match">No older messages match.</p>}
           <nav class="pages" aria-label="Pagination">
-            {after !== null && <Link to={listAddress(filter)}>Newest</Link>}
+            {after !== null && <Link to={listUrl(filter)}>Newest</Link>}
             {list.next !== null && (
-              <Link key={after} to={listAddress(withValue(filter, "after", list.next))}>
+              <Link key={after} to={listUrl(withValue(filter, "after", list.next))}>
                 {isSearch(filter) ? "Search older messages" : "Older"}
               </Link>
             )}
@@ -95,7 +95,7 @@ function NoMatch({ isFiltered }: { isFiltered: boolean }) {
   if (!isFiltered) return <p class="no-match">No messages.</p>;
   return (
     <p class="no-match">
-      No messages match these filters. <Link to={listAddress([])}>Clear filters</Link>
+      No messages match these filters. <Link to={listUrl([])}>Clear filters</Link>
     </p>
   );
 }

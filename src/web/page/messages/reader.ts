@@ -1,6 +1,6 @@
 /** Reads a page of the list. */
 import type { Messages } from "../../shapes.ts";
-import { type Filter, isSearch, queryOf, withValue } from "../address.ts";
+import { type Filter, isSearch, queryOf, withValue } from "../url.ts";
 import type { Answer, Ask, Reader } from "../server/answer.ts";
 
 /** These fill a screen. */

@@ -1,6 +1,6 @@
 /** The rows of the list. The arrows, j and k move the focus through them, and Enter opens one. */
 import type { ListRow, Messages } from "../../shapes.ts";
-import { addressOf } from "../address.ts";
+import { urlOf } from "../url.ts";
 import { go, hasModifier, Link } from "../navigation.tsx";
 import type { Placed } from "../parts/in_place.ts";
 import { useSteadyRows } from "../parts/steady_rows.ts";
@@ -74,7 +74,7 @@ interface RowProps extends Placed<ListRow> {
 }
 
 function MessageRow({ row, isGone, now, url, selection }: RowProps) {
-  const address = addressOf({ id: row.ref });
+  const address = urlOf({ id: row.ref });
   const open = (event: MouseEvent) => {
     const isSelecting = getSelection()?.isCollapsed === false;
     if (!event.defaultPrevented && !hasModifier(event) && !isSelecting) go(address);

@@ -1,7 +1,7 @@
 /** Draws the metrics as strips over one time axis. The pointer or the arrow keys choose a time. */
 import { useState } from "preact/hooks";
 import type { Metrics } from "../../shapes.ts";
-import { addressOf } from "../address.ts";
+import { urlOf } from "../url.ts";
 import { go, hasModifier, Link } from "../navigation.tsx";
 import { formatCount, minuteOf, weekdayOf } from "../words.ts";
 import { countAt, gapsOf, heightsOf, type Series, ticksOf } from "./scale.ts";
@@ -33,7 +33,7 @@ export function Chart({ metrics }: { metrics: Metrics }) {
       <ul class="totals">
         {seriesOf(metrics).map((series) => (
           <li key={series}>
-            <Link to={addressOf(metrics.looks[series])}>
+            <Link to={urlOf(metrics.looks[series])}>
               {LABELS[series]} <Total count={shown(series)} />
             </Link>
           </li>
@@ -69,7 +69,7 @@ function Plot({ metrics, chosen, onChoose }: PlotProps) {
   };
   const open = (index: number) => {
     const since = Math.round(from + index * stepS);
-    go(addressOf({ since: String(since), before: String(since + stepS) }));
+    go(urlOf({ since: String(since), before: String(since + stepS) }));
   };
   const press = (event: KeyboardEvent) => {
     if (event.key === "Enter") open(chosen ?? last);

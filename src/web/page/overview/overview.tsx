@@ -1,6 +1,6 @@
 /** The first view. It says whether a person is needed, and what for. */
 import type { Metrics, Overview, Range, Fix } from "../../shapes.ts";
-import { RANGES } from "../address.ts";
+import { RANGES } from "../url.ts";
 import { Link } from "../navigation.tsx";
 import { Command } from "../parts/command.tsx";
 import { Stored } from "../parts/text.tsx";

@@ -1,6 +1,6 @@
 /** Shows text that others have written, and times. */
 import type { Params } from "../../shapes.ts";
-import { addressOf } from "../address.ts";
+import { urlOf } from "../url.ts";
 import { Link } from "../navigation.tsx";
 import { fullTimeOf } from "../words.ts";
 
@@ -33,7 +33,7 @@ export function Clipped({ text }: { text: string }) {
 /** Leads to the messages that the text speaks of, if there are any. */
 export function Linked({ text, look }: { text: string; look: Params | null }) {
   const stored = <Stored text={text} />;
-  return look === null ? stored : <Link to={addressOf(look)}>{stored}</Link>;
+  return look === null ? stored : <Link to={urlOf(look)}>{stored}</Link>;
 }
 
 /** Names a source before a text. As in the number of a message, the default one goes unnamed. */

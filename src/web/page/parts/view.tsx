@@ -1,7 +1,7 @@
 /** The frame of a view: its title, its sections, and what stands there if it has no content. */
 import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect } from "preact/hooks";
-import { listAddress } from "../address.ts";
+import { listUrl } from "../url.ts";
 import { arrive, Link } from "../navigation.tsx";
 import type { Failure } from "../server/answer.ts";
 import { type Live, useConnection } from "../server/hooks.ts";
@@ -50,7 +50,7 @@ function NoContent({ failure }: { failure: Failure | null }) {
           : reason}
       </p>
       <p>
-        <Link to={listAddress([])}>Show all messages</Link>
+        <Link to={listUrl([])}>Show all messages</Link>
       </p>
     </header>
   );

@@ -1,5 +1,5 @@
 /**
- * Keeps the token of this tab, and shares it with other tabs of the same address. A cookie would
+ * Keeps the token of this tab, and shares it with other tabs of the same URL. A cookie would
  * do that too, but it would go to every port of the loopback.
  */
 
@@ -19,12 +19,12 @@ export class Token {
   private readonly channel = new BroadcastChannel(NAME);
   private onNew = () => {};
 
-  /** Looks in the address, in this tab and in the others. `onNew` tells of each later token. */
+  /** Looks in the URL, in this tab and in the others. `onNew` tells of each later token. */
   async find(onNew: () => void): Promise<void> {
     this.channel.addEventListener("message", ({ data }) => this.hear(String(data)));
-    addEventListener("hashchange", () => this.takeFromAddress());
+    addEventListener("hashchange", () => this.takeFromUrl());
     this.value = storage()?.getItem(NAME) ?? null;
-    this.takeFromAddress();
+    this.takeFromUrl();
     if (this.value === null)
       await new Promise<void>((resolve) => {
         this.onNew = resolve;
@@ -49,8 +49,8 @@ export class Token {
     this.post(REQUEST);
   }
 
-  /** Removes the token from the address, so that the address can be shown and sent. */
-  private takeFromAddress(): void {
+  /** Removes the token from the URL, so that the URL can be shown and sent. */
+  private takeFromUrl(): void {
     const given = location.hash.slice(1);
     if (given === "") return;
     history.replaceState(history.state, "", location.pathname + location.search);

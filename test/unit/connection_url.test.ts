@@ -1,8 +1,12 @@
 /** Addresses of PostgreSQL, their passwords, and the password file. */
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { addressIdentity, parseAddress, withoutSchema } from "../../src/core/address.ts";
-import { hidePasswords, isAddress, splitPassword } from "../../src/core/text.ts";
+import {
+  connectionIdentity,
+  parseConnectionUrl,
+  withoutSchema,
+} from "../../src/core/connection_url.ts";
+import { hidePasswords, isConnectionUrl, splitPassword } from "../../src/core/text.ts";
 import { tlsChoices } from "../../src/store/postgres/connection/tls.ts";
 import { passwordIn } from "../../src/store/postgres/connection/password.ts";
 
@@ -14,7 +18,7 @@ test("only the two schemes make an address", () => {
     "./postgres://h",
     "mysql://h",
   ];
-  expect(names.filter(isAddress)).toEqual(names.slice(0, 2));
+  expect(names.filter(isConnectionUrl)).toEqual(names.slice(0, 2));
 });
 
 test.each([
@@ -41,7 +45,7 @@ test.each([
   ["/d?host=/run/Pg&port=7", "/run/Pg 7 disable"],
   ["u@%2Frun%2Fpg:7/d", "/run/pg 7 disable"],
 ])("postgres://%s leads to %s", (rest, expected) => {
-  const { hosts, parameters } = parseAddress(`postgres://${rest}`);
+  const { hosts, parameters } = parseConnectionUrl(`postgres://${rest}`);
   const found = hosts.map((host) => [
     Object.values(host),
     tlsChoices(host, parameters, {})[0].mode,
@@ -57,7 +61,7 @@ test.each([
   ["h/d?sslmode=verify-full", "disable", "verify-full"],
   ["h/d?sslmode=disable", "require", "disable"],
 ])("postgres://%s with PGSSLMODE=%s uses %s", (rest, PGSSLMODE, mode) => {
-  const { hosts, parameters } = parseAddress(`postgres://${rest}`);
+  const { hosts, parameters } = parseConnectionUrl(`postgres://${rest}`);
   expect(hosts.map((host) => tlsChoices(host, parameters, { PGSSLMODE }))).toMatchObject([
     [{ mode }],
   ]);
@@ -65,12 +69,15 @@ test.each([
 
 test("the URL of an ORM names the default schema, and is translated for psql", () => {
   const url = "postgresql+asyncpg://u:p@h/d?schema=public&ssl=require&pool_timeout=1";
-  expect([isAddress(url), addressIdentity(url)]).toEqual([true, addressIdentity("postgres://h/d")]);
+  expect([isConnectionUrl(url), connectionIdentity(url)]).toEqual([
+    true,
+    connectionIdentity("postgres://h/d"),
+  ]);
   expect(withoutSchema(splitPassword(url).address)).toBe("postgresql://u@h/d?sslmode=require");
 });
 
 test("names are decoded, and the schema has a default", () => {
-  expect(parseAddress("postgres://a%40b:x@h/c%20d")).toMatchObject({
+  expect(parseConnectionUrl("postgres://a%40b:x@h/c%20d")).toMatchObject({
     user: "a@b",
     database: "c d",
     schema: "outbox",
@@ -98,7 +105,9 @@ test.each([
   ['h/d?schema=a"b', "invalid schema"],
   ["h/d?schema=pg_temp", "invalid schema"],
 ])("postgres://%s is refused without its password: %s", (rest, why) => {
-  expect(() => parseAddress(`postgres://${rest}`)).toThrow(new RegExp(`^(?!.*secret).*${why}`));
+  expect(() => parseConnectionUrl(`postgres://${rest}`)).toThrow(
+    new RegExp(`^(?!.*secret).*${why}`),
+  );
 });
 
 test("a password is split off whole wherever it stands, even if nobody escaped it", () => {
@@ -132,10 +141,10 @@ test.each([
 });
 
 test("an outbox is identified by its hosts, database and schema", () => {
-  const one = addressIdentity("postgres://a,localhost/d");
-  expect(addressIdentity("postgresql://u:p@127.0.0.1,A:5432/d?schema=outbox")).toBe(one);
+  const one = connectionIdentity("postgres://a,localhost/d");
+  expect(connectionIdentity("postgresql://u:p@127.0.0.1,A:5432/d?schema=outbox")).toBe(one);
   for (const other of ["a:1,localhost/d", "a,localhost/e", "a,localhost/d?schema=s"])
-    expect(addressIdentity(`postgres://${other}`)).not.toBe(one);
+    expect(connectionIdentity(`postgres://${other}`)).not.toBe(one);
 });
 
 test.each([

@@ -1,4 +1,4 @@
-/** Reads the address of an outbox on PostgreSQL: `postgres://USER@HOST:PORT,HOST/DATABASE?...`. */
+/** Reads the URL of an outbox on PostgreSQL: `postgres://USER@HOST:PORT,HOST/DATABASE?...`. */
 import { hideSecretParameters, percentDecoded, splitPassword } from "./text.ts";
 import {
   invalidUrl,
@@ -9,7 +9,7 @@ import {
   type UrlParameters,
 } from "./url_parameters.ts";
 
-export interface Address {
+export interface ConnectionUrl {
   /** In the order in which they are tried. */
   readonly hosts: readonly Host[];
   /** Null means the name of the user who runs this process. */
@@ -22,10 +22,10 @@ export interface Address {
 }
 
 export interface Host {
-  /** A host name, an IP address without brackets, or the directory of a socket. */
+  /** A host name, an IP URL without brackets, or the directory of a socket. */
   readonly name: string;
   readonly port: number;
-  /** The IP address to connect to, if `name` serves only to verify the certificate. */
+  /** The IP URL to connect to, if `name` serves only to verify the certificate. */
   readonly ip?: string;
 }
 
@@ -34,11 +34,11 @@ const DEFAULT_PORT = "5432";
 const DEFAULT_SOCKET = "/var/run/postgresql";
 
 /**
- * Reads an address, and ignores its password.
- * @throws OutboxError `usage`. It quotes no value, because any part of a malformed address may be a
+ * Reads a connection URL, and ignores its password.
+ * @throws OutboxError `usage`. It quotes no value, because any part of a malformed URL may be a
  *   password.
  */
-export function parseAddress(text: string): Address {
+export function parseConnectionUrl(text: string): ConnectionUrl {
   const { address } = splitPassword(text);
   const parts = PARTS.exec(address);
   if (parts === null || /[\p{Cc}#]|%[01]/u.test(address)) throw invalidUrl("is malformed");
@@ -71,9 +71,9 @@ export function parseAddress(text: string): Address {
   };
 }
 
-/** Returns the same text for addresses that differ only in spelling, user or encryption. */
-export function addressIdentity(text: string): string {
-  const { hosts, database, schema } = parseAddress(text);
+/** Returns the same text for URLs that differ only in spelling, user or encryption. */
+export function connectionIdentity(text: string): string {
+  const { hosts, database, schema } = parseConnectionUrl(text);
   const servers = hosts.map(({ name, port, ip = name }) => {
     return `${["127.0.0.1", "::1"].includes(ip) ? "localhost" : ip}:${port}`;
   });
@@ -82,7 +82,7 @@ export function addressIdentity(text: string): string {
 
 /** Returns the URL for psql and pg_dump, which reject `schema` and the parameters of ORMs. */
 export function withoutSchema(address: string): string {
-  const pairs = Object.entries(parseAddress(address).parameters).flatMap(([name, value]) =>
+  const pairs = Object.entries(parseConnectionUrl(address).parameters).flatMap(([name, value]) =>
     value !== undefined && isLibpqParameter(name)
       ? [`${name}=${encodeURIComponent(value).replaceAll("%2F", "/")}`]
       : [],

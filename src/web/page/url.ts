@@ -1,5 +1,5 @@
 /**
- * Reads and writes the addresses of the views. They differ only in the query, so a proxy may serve
+ * Reads and writes the URLs of the views. They differ only in the query, so a proxy may serve
  * the page under any path.
  */
 import { setsFilter } from "../../core/filters.ts";
@@ -29,7 +29,7 @@ export function placeOf(search: string): Place {
   return { view: "overview", range: RANGES.find((range) => range === query.get("range")) ?? "day" };
 }
 
-export function listAddress(filter: Filter): string {
+export function listUrl(filter: Filter): string {
   return `?${queryOf([["view", "messages"], ...filter])}`;
 }
 
@@ -38,18 +38,18 @@ export function isSearch(filter: Filter): boolean {
 }
 
 /** Text that could be a message ID opens that message if it exists. */
-export function searchAddress(text: string): string {
+export function searchUrl(text: string): string {
   const mayBeId = /^([\w.-]+:)?(\d{1,15}|[\da-f-]{32,36})$/i.test(text);
-  return mayBeId ? `${addressOf({ id: text })}&or=search` : addressOf({ search: text });
+  return mayBeId ? `${urlOf({ id: text })}&or=search` : urlOf({ search: text });
 }
 
-/** Returns the address of the message or the list that the parameters name. */
-export function addressOf(params: Params): string {
+/** Returns the URL of the message or the list that the parameters name. */
+export function urlOf(params: Params): string {
   const id = params["id"];
-  return id === undefined ? listAddress(Object.entries(params)) : `?${queryOf([["id", id]])}`;
+  return id === undefined ? listUrl(Object.entries(params)) : `?${queryOf([["id", id]])}`;
 }
 
-/** Leaves colons and slashes as they are, because people read these addresses. */
+/** Leaves colons and slashes as they are, because people read these URLs. */
 export function queryOf(filter: Filter): string {
   const query = new URLSearchParams();
   for (const [name, value] of filter) query.append(name, value);

@@ -16,7 +16,7 @@ import {
   type Claim,
   type ClaimedAnswer,
   type ClaimOptions,
-  enterClaimed,
+  enqueueWithClaim,
 } from "./library/claim.ts";
 import {
   type Changed,
@@ -40,7 +40,7 @@ import {
   time,
 } from "./library/arguments.ts";
 import { installOn, withSchema, reading } from "./library/handle.ts";
-import { enqueue as enter } from "./store/sqlite/enqueue.ts";
+import { enqueue as enqueueOne } from "./store/sqlite/enqueue.ts";
 import { countPending as depth } from "./store/sqlite/stats.ts";
 import type { AckOutcome, OperatorOutcome } from "./store/operations.ts";
 import { byRef } from "./store/sqlite/read.ts";
@@ -131,8 +131,8 @@ export function enqueue(
 ): Answer | ClaimedAnswer {
   const checked = requestOf(request);
   if (options !== undefined) checkOptions("enqueue() options", options, CLAIM_OPTIONS);
-  if (options?.claim === true) return enterClaimed(db, checked, options);
-  return withSchema(db, (db) => enter(db, checked, hostClock.now(), hostEntropy));
+  if (options?.claim === true) return enqueueWithClaim(db, checked, options);
+  return withSchema(db, (db) => enqueueOne(db, checked, hostClock.now(), hostEntropy));
 }
 
 const CLAIM_OPTIONS = { claim: boolean, lease_seconds: number, per_destination: number };
@@ -188,7 +188,9 @@ export function revive(db: Database, seats: readonly string[], options: RevivalO
   const checked = revivalRequests(seats, revival).map((request) => requestOf(request));
   const replaces = options.replace === true ? "seat" : undefined;
   return withSchema(db, (db) =>
-    checked.map((request) => enter(db, { ...request, replaces }, hostClock.now(), hostEntropy)),
+    checked.map((request) =>
+      enqueueOne(db, { ...request, replaces }, hostClock.now(), hostEntropy),
+    ),
   );
 }
 

@@ -55,7 +55,7 @@ export async function enqueueNow(
       ? "an application's handler owns this kind"
       : faultOf(given, plan, loaded);
     const now = await store.now();
-    const { answer, claim, refusal } = await enter(
+    const { answer, claim, refusal } = await enqueueOne(
       store,
       { request, stored },
       fault === null ? plan : null,
@@ -93,7 +93,7 @@ function faultOf(
 }
 
 /** Stores the message, and claims it if there is a plan and nothing prevents that. */
-async function enter(
+async function enqueueOne(
   store: Store,
   { request, stored }: { readonly request: CheckedRequest; readonly stored: Answer | undefined },
   plan: Plan | null,

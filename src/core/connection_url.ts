@@ -22,10 +22,10 @@ export interface ConnectionUrl {
 }
 
 export interface Host {
-  /** A host name, an IP URL without brackets, or the directory of a socket. */
+  /** A host name, an IP address without brackets, or the directory of a socket. */
   readonly name: string;
   readonly port: number;
-  /** The IP URL to connect to, if `name` serves only to verify the certificate. */
+  /** The IP address to connect to, if `name` serves only to verify the certificate. */
   readonly ip?: string;
 }
 

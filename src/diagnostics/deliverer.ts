@@ -2,7 +2,7 @@
 import type { Standing } from "../core/clock.ts";
 
 /** The entry that a runner makes. */
-interface Entered {
+interface Registered {
   readonly holder: string;
   /** Epoch seconds. */
   readonly since: number;
@@ -13,15 +13,15 @@ interface Entered {
 }
 
 /** The entries of the runners of a database. */
-export interface EnteredRunners {
+export interface RegisteredRunners {
   /** Each `run` that has not noted its end, oldest first. Killed runners are among them. */
-  readonly running: readonly Entered[];
-  readonly ended: (Entered & { readonly ended_at: number }) | null;
+  readonly running: readonly Registered[];
+  readonly ended: (Registered & { readonly ended_at: number }) | null;
   /**
    * The latest `run --once`. `gap_s` is the usual time between two, in seconds; null if there was
    * only one.
    */
-  readonly once: { readonly latest: Entered; readonly gap_s: number | null } | null;
+  readonly once: { readonly latest: Registered; readonly gap_s: number | null } | null;
 }
 
 export type Deliverer =
@@ -56,7 +56,7 @@ export const CRON_TICK_S = 60;
 
 /** @param now epoch seconds */
 export function delivererOf(
-  { running, ended, once }: EnteredRunners,
+  { running, ended, once }: RegisteredRunners,
   now: number,
   { standingOf, parseHolder }: Processes,
 ): Deliverer {
@@ -91,7 +91,7 @@ export function delivererOf(
 
 /** Returns the host of each runner that gives signs of life. Only a server records those. */
 export function hostsAtWork(
-  { running }: EnteredRunners,
+  { running }: RegisteredRunners,
   { standingOf, parseHolder }: Processes,
 ): readonly string[] {
   return running

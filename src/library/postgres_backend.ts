@@ -4,7 +4,7 @@ import { standingOf } from "../platform/host.ts";
 import { openInbox, openStore, postgresClient, watchDatabase } from "../store/open.ts";
 import type { ServerOptions } from "../store/options.ts";
 import { ServerError } from "../store/postgres/driver.ts";
-import { toEnter } from "../store/postgres/enqueue.ts";
+import { prepareRequest } from "../store/postgres/enqueue.ts";
 import { enqueueReserving, forHandlers, recordHandled } from "../store/postgres/handlers.ts";
 import { install } from "../store/postgres/migrate.ts";
 import { Queries } from "../store/postgres/queries.ts";
@@ -42,7 +42,11 @@ export function postgresBackend(
       return {
         isSync: false,
         enqueue: (request, reserve) =>
-          enqueueReserving(db, toEnter(request, HERE.entropy), reserve ? [request.kind] : []),
+          enqueueReserving(
+            db,
+            prepareRequest(request, HERE.entropy),
+            reserve ? [request.kind] : [],
+          ),
         record: (consumer, id) => recordHandled(db, consumer, id),
       };
     },

@@ -1,9 +1,9 @@
 /**
- * Enters a runner in the database, so that others see who delivers from it. A claim does this in
+ * Registers a runner in the database, so that others see who delivers from it. A claim does this in
  * its own transaction, so the runner never waits for it. If that transaction fails, the next claim
  * does it.
  */
-import type { Entering } from "../store/delivery.ts";
+import type { Registration } from "../store/delivery.ts";
 import type { Store } from "../store/store.ts";
 import type { Connection } from "./connection.ts";
 
@@ -14,7 +14,7 @@ export interface EntryDeps {
   readonly isGone: (holder: string) => boolean;
   /**
    * The version of the program, and its PATH. Others see both. Null for `enqueue --now`, which does
-   * not enter itself.
+   * not register itself.
    */
   readonly program: { readonly version: string; readonly path: string } | null;
 }
@@ -37,7 +37,7 @@ export class RunnerEntry {
   }
 
   /** Returns the entry that the next claim has to write; null if there is none. */
-  async next(store: Store): Promise<Entering | null> {
+  async next(store: Store): Promise<Registration | null> {
     const { program } = this.deps;
     if (program === null || this.isThere) return null;
     return { ...program, once: this.once, gone: this.once ? [] : await this.gone(store) };
@@ -45,7 +45,7 @@ export class RunnerEntry {
 
   /**
    * Notes that a claim was made.
-   * @param hasFound whether anything was due. `run --once` enters itself again until it finds work,
+   * @param hasFound whether anything was due. `run --once` registers again until it finds work,
    *   because its entry says whether it did.
    */
   claimed(hasFound: boolean): void {

@@ -311,7 +311,7 @@ export function isList(which: readonly number[] | Selection): which is readonly 
   return Array.isArray(which);
 }
 
-// Names the two databases of a move. Two databases must never get one name: each would enter what
+// Names the two databases of a move. Two databases must never get one name: each would import what
 // is set aside for that name. Two names for one database only leave dispatches where they are.
 
 /**

@@ -83,7 +83,7 @@ forEachEngine((open) => {
 
   scenario("an expired ping needs attention until it is sent again", async (desk, world) => {
     await desk.tick(0);
-    await world.enter(PING);
+    await world.enqueue(PING);
     await world.pass(30);
     expect(await desk.status(1)).toContain("seat-1");
     await desk.tick(30);
@@ -97,11 +97,11 @@ forEachEngine((open) => {
   });
 
   scenario("expiries count only after an attempt, and never if cancelled", async (desk, world) => {
-    await world.enterAll([{ expires_at: T0 + 1 }, PING]);
+    await world.enqueueAll([{ expires_at: T0 + 1 }, PING]);
     await desk.type("cancel 2");
     await desk.tick(5);
     await desk.status(0);
-    await world.enterAll([{ expires_at: T0 + 20 }, { expires_at: T0 + 20 }]);
+    await world.enqueueAll([{ expires_at: T0 + 20 }, { expires_at: T0 + 20 }]);
     await desk.tick(1, REFUSED);
     await desk.tick(60);
     const screen = await desk.status(1);
@@ -111,20 +111,20 @@ forEachEngine((open) => {
   });
 
   scenario("a replaced ping is not a problem, and is shown as replaced", async (desk, world) => {
-    await world.enter({ ...PING, dedup_key: "k" });
+    await world.enqueue({ ...PING, dedup_key: "k" });
     await desk.tick(0, REFUSED);
-    await world.enter({ ...PING, dedup_key: "k", on_duplicate: "replace" });
+    await world.enqueue({ ...PING, dedup_key: "k", on_duplicate: "replace" });
     await desk.status(0);
     expect((await desk.type("ls")).stdout).toMatch(/1 +replaced/);
     expect((await desk.type("show 1")).stdout).toMatch(/^Message 1 was replaced/);
   });
 
   scenario("an expiry clears with --seen, or after a day", async (desk, world) => {
-    await world.enter(PING);
+    await world.enqueue(PING);
     await desk.tick(60);
     await desk.paste(await desk.status(1), "status");
     await desk.status(0);
-    await world.enter(PING);
+    await world.enqueue(PING);
     await desk.tick(60);
     await desk.tick(86_399);
     await desk.status(1);
@@ -134,12 +134,12 @@ forEachEngine((open) => {
 
   scenario("only a later delivery of its kind and destination clears it", async (desk, world) => {
     const { kind } = PING;
-    await world.enterAll([{ ...PING, not_before: T0 + 10 }, { kind }]);
+    await world.enqueueAll([{ ...PING, not_before: T0 + 10 }, { kind }]);
     await desk.tick(0);
-    await world.enterAll([{ kind: "other" }, { kind, deliver_to: "seat-2" }]);
+    await world.enqueueAll([{ kind: "other" }, { kind, deliver_to: "seat-2" }]);
     await desk.tick(60);
     await desk.status(1);
-    await world.enter({ kind });
+    await world.enqueue({ kind });
     await desk.tick(60);
     await desk.status(0);
   });
@@ -147,9 +147,9 @@ forEachEngine((open) => {
   scenario(
     "a newer message that arrives between failure and expiry clears it",
     async (desk, world) => {
-      await world.enter(PING);
+      await world.enqueue(PING);
       await desk.tick(0, REFUSED);
-      await world.enter(PING);
+      await world.enqueue(PING);
       await desk.tick(1);
       await desk.tick(60);
       expect((await world.row(1)).status).toBe("expired");
@@ -160,7 +160,7 @@ forEachEngine((open) => {
   scenario(
     "expiries to many destinations are listed in part and all counted",
     async (desk, world) => {
-      await world.enterAll(
+      await world.enqueueAll(
         Array.from({ length: 13 }, (_, at) => ({ ...PING, deliver_to: `s${at}` })),
       );
       await desk.tick(60);
@@ -172,7 +172,7 @@ forEachEngine((open) => {
   );
 
   scenario("the retry suggested for a dead letter works after its expiry", async (desk, world) => {
-    await world.enter({ ...PING, max_attempts: 1 });
+    await world.enqueue({ ...PING, max_attempts: 1 });
     await desk.tick(0, REFUSED);
     await desk.tick(60);
     await desk.paste(await desk.status(1), "retry");
@@ -181,7 +181,7 @@ forEachEngine((open) => {
 
   scenario("cron counts from its first run, and is missed when it stops", async (desk, world) => {
     await desk.tick(0);
-    await world.enterAll([{}, { not_before: T0 + 9_000 }]);
+    await world.enqueueAll([{}, { not_before: T0 + 9_000 }]);
     await desk.status(0);
     for (let run = 0; run < 3; run++) await desk.tick(60);
     await world.pass(55);
@@ -191,9 +191,9 @@ forEachEngine((open) => {
   });
 
   scenario("a retry shows its error between ticks, and after cron stops", async (desk, world) => {
-    await world.enter();
+    await world.enqueue();
     await desk.tick(0, REFUSED);
-    await world.enter();
+    await world.enqueue();
     await world.pass(100);
     const screen = await desk.everywhere(0);
     expect(screen).toContain(REFUSED.error);
@@ -207,12 +207,12 @@ forEachEngine((open) => {
 
   for (const outcome of [OK, REFUSED])
     scenario(`four ${outcome.kind} attempts without an ack need attention`, async (desk, world) => {
-      await world.enter({ ack_required: true });
+      await world.enqueue({ ack_required: true });
       const waitS = async (): Promise<number> =>
         (await world.row(1)).next_attempt_at - world.now + 1;
       for (let run = 0; run < 3; run++) await desk.tick(await waitS(), outcome);
       await desk.status(0);
-      await world.enter({ ack_required: true, deliver_to: "seat-2" });
+      await world.enqueue({ ack_required: true, deliver_to: "seat-2" });
       await desk.tick(await waitS(), outcome);
       expect(await desk.status(1)).toContain("seat-1");
       await desk.type("cancel 2");
@@ -224,10 +224,10 @@ forEachEngine((open) => {
     });
 
   scenario("a null route needs attention when no other runner takes it", async (desk, world) => {
-    await world.enterAll([{ kind: "theirs", deliver_to: "paused" }]);
+    await world.enqueueAll([{ kind: "theirs", deliver_to: "paused" }]);
     await desk.type("hold --to paused");
     for (let run = 0; run < 3; run++) await desk.tick(60);
-    await world.enterAll([{ kind: "theirs" }, { kind: "theirs" }]);
+    await world.enqueueAll([{ kind: "theirs" }, { kind: "theirs" }]);
     await desk.tick(60);
     expect(await desk.status(0)).not.toContain("All is well");
     await desk.tick(70);
@@ -237,7 +237,7 @@ forEachEngine((open) => {
   });
 
   scenario("after a kill, the lease is shown and can be broken", async (desk, world) => {
-    await world.enterAll([{}, {}]);
+    await world.enqueueAll([{}, {}]);
     await desk.tick(0, null);
     await world.pass(60);
     for (const line of ["status", "ls", "show 1"])

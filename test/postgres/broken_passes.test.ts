@@ -46,7 +46,7 @@ async function broken(
 test.each(CUTS)("an outcome is written once when it is sent again after a %s", async (cut) => {
   await using world = await PostgresWorld.open();
   using relay = await Relay.to(world.path);
-  await world.enter({ max_attempts: 1 });
+  await world.enqueue({ max_attempts: 1 });
   const alerts = { to: "anna", maxAttempts: 3, naming: { source: null, flags: "" } };
   const options = passOptions({ alerts, settle: [settlement(only(await world.claim()), FAILED)] });
   const store = await broken(world, relay, cut, options);
@@ -59,7 +59,7 @@ test.each(CUTS)("an outcome is written once when it is sent again after a %s", a
 
 test("an outcome is recognised after another runner has made the next attempt", async () => {
   await using world = await PostgresWorld.open();
-  await world.enter();
+  await world.enqueue();
   const first = only(await world.claim());
   await world.settle(first, FAILED);
   await world.pass(60);
@@ -71,7 +71,7 @@ test("an outcome is recognised after another runner has made the next attempt", 
 test.each(CUTS)("a claim costs no attempt and no lease after a %s", async (cut) => {
   await using world = await PostgresWorld.open();
   using relay = await Relay.to(world.path);
-  await world.enterAll([{}, { max_attempts: 1, ordering_key: "a" }]);
+  await world.enqueueAll([{}, { max_attempts: 1, ordering_key: "a" }]);
   const running = only(await world.claim({ atMost: 1 }));
   const store = await broken(world, relay, cut, claiming());
   expect((await world.row(2)).status).toBe(cut === "cut answer" ? "delivering" : "pending");
@@ -86,7 +86,7 @@ test.each([1, 1_000_000])(
   async (size) => {
     await using world = await PostgresWorld.open();
     using relay = await Relay.to(world.path);
-    await world.enterAll([...times(12, () => ({ body: { text: "x".repeat(size) } })), {}]);
+    await world.enqueueAll([...times(12, () => ({ body: { text: "x".repeat(size) } })), {}]);
     const store = await behind(world, relay);
     const frozen = relay.at(HOLDER, "freeze answer");
     const pass = store.settleAndClaim(claiming({ atMost: 12 }));

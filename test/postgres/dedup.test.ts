@@ -1,6 +1,6 @@
 /** Dedup options before a migration and after a lost answer. */
 import { expect, test } from "bun:test";
-import { enterAll, toEnter } from "../../src/store/postgres/enqueue.ts";
+import { enqueueAll, prepareRequest } from "../../src/store/postgres/enqueue.ts";
 import { Workstation } from "../cli/running.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { request } from "../fixtures/store/world.ts";
@@ -31,8 +31,8 @@ test("a request that is sent again does not replace a newer message", async () =
   await using schema = await freshSchema();
   const entropy = countedEntropy();
   const replace = request({ dedup_key: "k", on_duplicate: "replace" });
-  const older = toEnter(replace, entropy);
-  await enterAll(schema.db, [older, toEnter(replace, entropy)]);
-  expect(await enterAll(schema.db, [older])).toMatchObject([{ outcome: "created", seq: 1 }]);
+  const older = prepareRequest(replace, entropy);
+  await enqueueAll(schema.db, [older, prepareRequest(replace, entropy)]);
+  expect(await enqueueAll(schema.db, [older])).toMatchObject([{ outcome: "created", seq: 1 }]);
   expect(await schema.db.value<string>(STATUSES)).toBe("expired pending");
 });

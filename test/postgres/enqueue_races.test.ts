@@ -11,7 +11,7 @@ test.each([
   await using world = await PostgresWorld.open();
   const program = await world.begin();
   await callEnqueue(program, { dedup_key: "k" });
-  const second = world.enter({ dedup_key: "k" });
+  const second = world.enqueue({ dedup_key: "k" });
   await untilAwaited(program);
   await program.run(end);
   expect(await second).toMatchObject({ outcome });
@@ -27,7 +27,7 @@ test.each(["DEFERRED", "IMMEDIATE"])(
     await callEnqueue(program, { ordering_key: "a" });
     const second = callEnqueue(world.db, { ordering_key: "a" });
     await untilAwaited(program);
-    await world.enterAll([{ ordering_key: "b" }, {}]);
+    await world.enqueueAll([{ ordering_key: "b" }, {}]);
     expect(await world.claim()).toHaveLength(2);
     await callEnqueue(program, { ordering_key: "a" });
     await program.run("COMMIT");
@@ -68,7 +68,7 @@ test.each(["REPEATABLE READ", "SERIALIZABLE"])(
     await using world = await PostgresWorld.open();
     const program = await world.begin();
     await program.run(`SET TRANSACTION ISOLATION LEVEL ${level}; SELECT 1`);
-    await world.enter({ dedup_key: "k", ordering_key: "a" });
+    await world.enqueue({ dedup_key: "k", ordering_key: "a" });
     expect(await resultOf(callEnqueue(program, { ordering_key: "a" }))).toBe("ok");
     expect(await resultOf(callEnqueue(program, { dedup_key: "k" }))).toStartWith("40001");
   },

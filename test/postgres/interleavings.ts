@@ -25,24 +25,24 @@ const CANCEL = `UPDATE outbox.dispatch_outbox
 
 export const INTERLEAVINGS = {
   "two claims keep one limit": async (world) => {
-    await world.enterAll(times(8, () => ({})));
+    await world.enqueueAll(times(8, () => ({})));
     expect(await secondClaim(world, { atMost: 3, perDestination: 4 })).toEqual([4]);
   },
 
   "two claims send one probe": async (world) => {
     await openCircuit(world);
-    await world.enterAll([{}, {}]);
+    await world.enqueueAll([{}, {}]);
     await world.pass(60);
     expect(await secondClaim(world, {})).toEqual([]);
   },
 
   "two claims keep one pace": async (world) => {
-    await world.enterAll([{}, {}]);
+    await world.enqueueAll([{}, {}]);
     expect(await secondClaim(world, { paceS: 1 })).toEqual([]);
   },
 
   "an enqueue that claims counts a claim that is not committed": async (world) => {
-    await world.enter();
+    await world.enqueue();
     const first = await uncommitted(world, claiming());
     const options = { holder: "shop 7 7", leaseS: 15, perDestination: 1, circuit: CIRCUIT };
     const second = world.store.enqueueClaimed(request(), options);
@@ -52,16 +52,16 @@ export const INTERLEAVINGS = {
   },
 
   "the next of a key commits while the settle of the first is open": async (world) => {
-    await world.enter(KEYED);
+    await world.enqueue(KEYED);
     const settle = [settlement(only(await world.claim()))];
     const settling = await uncommitted(world, { ...claiming(), settle });
-    await beside(world, settling, world.enter(KEYED));
+    await beside(world, settling, world.enqueue(KEYED));
     await settling.run("COMMIT");
     expect(await world.claimSeqs()).toEqual([2]);
   },
 
   "the first of a key is settled while the enqueue of the next is open": async (world) => {
-    await world.enter(KEYED);
+    await world.enqueue(KEYED);
     const settle = [settlement(only(await world.claim()))];
     const program = await world.begin();
     await program.run(ENQUEUE);
@@ -71,7 +71,7 @@ export const INTERLEAVINGS = {
   },
 
   "two neighbours of a key end at once, and the third goes on": async (world) => {
-    await world.enterAll([KEYED, KEYED, KEYED]);
+    await world.enqueueAll([KEYED, KEYED, KEYED]);
     const settle = [settlement(only(await world.claim()))];
     const operator = await world.begin();
     await operator.run(CANCEL, { seq: 2 });
@@ -81,7 +81,7 @@ export const INTERLEAVINGS = {
   },
 
   "the first of a key is locked when its turn comes, and goes later": async (world) => {
-    await world.enterAll([KEYED, KEYED]);
+    await world.enqueueAll([KEYED, KEYED]);
     const operator = await world.begin();
     await operator.run(CANCEL, { seq: 1 });
     expect(await beside(world, operator, world.claim())).toEqual([]);
@@ -92,7 +92,7 @@ export const INTERLEAVINGS = {
   "nothing of a key overtakes an open enqueue, and other keys go on": async (world) => {
     const program = await world.begin();
     await program.run(ENQUEUE);
-    await beside(world, program, world.enter({ ordering_key: "b" }));
+    await beside(world, program, world.enqueue({ ordering_key: "b" }));
     const later = (await world.connect()).enqueue([request(KEYED)]);
     await waitsFor(world, program, later);
     const meanwhile = await world.claimSeqs();
@@ -102,7 +102,7 @@ export const INTERLEAVINGS = {
 
   "a claim waits for no locked row, and takes it later": async (world) => {
     const soon = world.now + 1;
-    await world.enterAll([{}, { not_before: soon }, { expires_at: soon }, {}]);
+    await world.enqueueAll([{}, { not_before: soon }, { expires_at: soon }, {}]);
     await hold(world, {}, 1);
     await world.pass(1);
     const operator = await world.begin();
@@ -115,7 +115,7 @@ export const INTERLEAVINGS = {
   },
 
   "a locked backlog keeps no other destination waiting": async (world) => {
-    await world.enterAll(times(102, (n) => ({ deliver_to: n < 100 ? "locked" : `free-${n}` })));
+    await world.enqueueAll(times(102, (n) => ({ deliver_to: n < 100 ? "locked" : `free-${n}` })));
     const operator = await world.begin();
     await operator.run(`SELECT FROM outbox.dispatch_outbox WHERE seq <= 100 FOR UPDATE`);
     const claim = world.claimSeqs({ atMost: 1, perDestination: 4 });
@@ -123,7 +123,7 @@ export const INTERLEAVINGS = {
   },
 
   "a settle that waits for its row keeps no other claim waiting": async (world) => {
-    await world.enterAll([{}, {}]);
+    await world.enqueueAll([{}, {}]);
     const claim = only(await world.claim({ atMost: 1 }));
     const operator = await world.begin();
     await operator.run(`DELETE FROM outbox.dispatch_outbox WHERE seq = 1`);
@@ -135,7 +135,7 @@ export const INTERLEAVINGS = {
   },
 
   "an outcome that meets an open takeover is lost": async (world) => {
-    await world.enter();
+    await world.enqueue();
     const late = only(await world.claim());
     await world.pass(15);
     const takeover = await uncommitted(world, claiming());
@@ -147,7 +147,7 @@ export const INTERLEAVINGS = {
   },
 
   "a claim is not taken over during its renewal": async (world) => {
-    await world.enter();
+    await world.enqueue();
     const renew = [{ seq: 1, lockToken: only(await world.claim()).lock_token ?? "", leaseS: 15 }];
     await world.pass(14);
     const renewing = await uncommitted(world, passOptions({ renew }));
@@ -159,7 +159,7 @@ export const INTERLEAVINGS = {
 
   "a lease begins when the claim has its turn": async (world) => {
     const first = await uncommitted(world, claiming());
-    await world.enter();
+    await world.enqueue();
     const second = world.claim();
     await waitsFor(world, first, second);
     await world.pass(20);

@@ -30,7 +30,7 @@ function between(
     await using there = await PostgresWorld.open();
     // Both count their ids, which must differ.
     for (let skipped = 0; skipped < 100; skipped += 1) here.deps.entropy.id();
-    await here.enterAll([{ ...KEYED, dedup_key: "once" }, KEYED]);
+    await here.enqueueAll([{ ...KEYED, dedup_key: "once" }, KEYED]);
     await play(here, there);
   });
 }
@@ -43,7 +43,7 @@ between("a key stays whole if its first dispatch is being claimed", async (here,
 });
 
 between("what is being set aside is neither claimed nor cancelled", async (here, there) => {
-  await here.enterAll([KEYED, {}]);
+  await here.enqueueAll([KEYED, {}]);
   const mover = await uncommitted(here);
   await mover.store.beginMove([1, 2], moveOptions(here, there));
   expect(await claimed(here)).toEqual([4]);
@@ -52,7 +52,7 @@ between("what is being set aside is neither claimed nor cancelled", async (here,
 });
 
 between("two moves at once share one hold", async (here, there) => {
-  await here.enter();
+  await here.enqueue();
   const other = await uncommitted(here);
   await other.store.beginMove([1, 2], moveOptions(here, there));
   await other.commitDuring(here.store.beginMove([3], moveOptions(here, there)));
@@ -60,7 +60,7 @@ between("two moves at once share one hold", async (here, there) => {
 });
 
 between("two moves at once get one verdict, and one of them lets go", async (here, there) => {
-  const { seq } = await here.enter();
+  const { seq } = await here.enqueue();
   const options = moveOptions(here, there);
   await here.store.beginMove([seq], options);
   const page = await here.store.movingTo(options.route);
@@ -87,7 +87,7 @@ between("a dedup key that a program is committing is taken", async (here, there)
 });
 
 between("an acknowledgement that is being committed is passed on", async (here, there) => {
-  const { id, ack_token } = await here.enter({ ack_required: true });
+  const { id, ack_token } = await here.enqueue({ ack_required: true });
   const moving = await advance(move(here, there), "entered");
   const consumer = await uncommitted(here);
   await consumer.store.ack({ id }, ack_token ?? "");
@@ -114,8 +114,8 @@ for (const mishap of ["cut request", "cut answer"] as const)
   });
 
 between("a key that needs several transactions stays or goes whole", async (here, there) => {
-  await here.enterAll(Array.from({ length: 260 }, () => KEYED));
-  await there.enter({ dedup_key: "once" });
+  await here.enqueueAll(Array.from({ length: 260 }, () => KEYED));
+  await there.enqueue({ dedup_key: "once" });
   expect((await finish(move(here, there))).refused.size).toBe(262);
   await here.store.cancel(FIRST, BY);
   expect((await finish(move(here, there))).moved).toBe(261);
@@ -131,7 +131,7 @@ between("triggers of others lose nothing and double nothing", async (here) => {
     END $$;
     CREATE TRIGGER theirs BEFORE INSERT OR DELETE ON dispatch_outbox
     FOR EACH ROW EXECUTE FUNCTION theirs()`);
-  await here.enterAll([{ kind: "ignored" }, {}]);
+  await here.enqueueAll([{ kind: "ignored" }, {}]);
   const { moved, refused } = await finish(move(here, there));
   expect([moved, ...refused.values()]).toEqual([1, "refused", "behind", "refused"]);
   expect(await finish(move(there, here)).catch(String)).toMatch(/trigger.*message \d+/);

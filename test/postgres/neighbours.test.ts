@@ -30,7 +30,7 @@ test("a runner with one slot goes on beside a locked row, and writes its outcome
 
 test("a locked row neither delays the renewal of others nor loses its claim", async () => {
   await using world = await PostgresWorld.open();
-  await world.enterAll([{}, {}]);
+  await world.enqueueAll([{}, {}]);
   const renew = (await world.claim()).map(({ seq, lock_token }) => {
     return { seq, lockToken: lock_token ?? "", leaseS: 15 };
   });
@@ -78,11 +78,11 @@ test("a runner leaves room for the restore of a schema that was dropped under it
 
 test("history from another server is no news when this one reaches its transactions", async () => {
   await using world = await PostgresWorld.open();
-  await world.enter();
+  await world.enqueue();
   const { mark } = await world.store.moved({}, null);
   await world.sql(
     `UPDATE status_transitions SET written_by = (pg_current_xact_id()::text::bigint + 1)::text::xid8`,
   );
-  await world.enter();
+  await world.enqueue();
   expect((await world.store.moved({}, mark)).rows.map(({ seq }) => seq)).toEqual([2]);
 });

@@ -23,7 +23,7 @@ test.each(["retry", "cancel", "purge"] as const)(
   "%s during a claim finds it live",
   async (verb) => {
     await using world = await PostgresWorld.open();
-    await world.enter();
+    await world.enqueue();
     const runner = await uncommitted(world);
     await runner.store.settleAndClaim(passOptions({ claim: CLAIM }));
     const { outcome } = await runner.commitDuring(world.store[verb](FIRST, { ...RETRY, ...PURGE }));
@@ -33,7 +33,7 @@ test.each(["retry", "cancel", "purge"] as const)(
 
 test("a claim passes over what is being cancelled, and a late outcome of it is lost", async () => {
   await using world = await PostgresWorld.open();
-  await world.enterAll([{ ordering_key: "k" }, { ordering_key: "k" }, {}]);
+  await world.enqueueAll([{ ordering_key: "k" }, { ordering_key: "k" }, {}]);
   const claim = only(await world.claim({ atMost: 1 }));
   await world.pass(15);
   const operator = await uncommitted(world);
@@ -45,7 +45,7 @@ test("a claim passes over what is being cancelled, and a late outcome of it is l
 
 test("an acknowledgement counts during a settle, and only once during another", async () => {
   await using world = await PostgresWorld.open();
-  const token = (await world.enter({ ack_required: true })).ack_token ?? "";
+  const token = (await world.enqueue({ ack_required: true })).ack_token ?? "";
   const [runner, consumer] = [await uncommitted(world), await uncommitted(world)];
   await runner.store.settleAndClaim(
     passOptions({ settle: [settlement(only(await world.claim()))] }),
@@ -56,7 +56,7 @@ test("an acknowledgement counts during a settle, and only once during another", 
 
 test("a retry waits for no program, and does not run beside a later one of its key", async () => {
   await using world = await PostgresWorld.open();
-  await world.enter({ ordering_key: "k" });
+  await world.enqueue({ ordering_key: "k" });
   await world.store.cancel(FIRST, BY);
   const [program, operator] = [await uncommitted(world), await uncommitted(world)];
   await program.store.enqueue([request({ ordering_key: "k" }), request({ ordering_key: "k" })]);
@@ -79,7 +79,7 @@ test("two equal holds at once are one", async () => {
 
 test("a purge by filter spares what another operator is putting back", async () => {
   await using world = await PostgresWorld.open();
-  await world.enterAll([{}, {}]);
+  await world.enqueueAll([{}, {}]);
   await finish(world.store.changeMany(CANCEL_ALL));
   const other = await uncommitted(world);
   await other.store.retry(FIRST, RETRY);
@@ -89,7 +89,7 @@ test("a purge by filter spares what another operator is putting back", async () 
 
 test("a batch does not deadlock with a runner that settles in the other order", async () => {
   await using world = await PostgresWorld.open();
-  await world.enterAll([{}, {}]);
+  await world.enqueueAll([{}, {}]);
   const outcomes = (await world.claim()).map((claim) => settlement(claim, FAILED));
   const runner = await uncommitted(world);
   await runner.store.settleAndClaim(passOptions({ settle: outcomes.slice(1) }));
@@ -104,7 +104,7 @@ test.each(["cut request", "cut answer"] as const)(
   async (mishap) => {
     await using world = await PostgresWorld.open();
     using relay = await Relay.to(world.path);
-    await world.enter({ max_attempts: 1 });
+    await world.enqueue({ max_attempts: 1 });
     const fail = async (): Promise<void> => {
       for (const claim of await world.claim()) await world.settle(claim, FAILED);
     };

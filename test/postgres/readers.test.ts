@@ -24,7 +24,7 @@ test("a move that commits after a later one is not missed", async () => {
     return seqsOf(moved.rows);
   };
   await late.run(`SAVEPOINT inner_one; ${ENQUEUE}`);
-  await world.enter();
+  await world.enqueue();
   expect(await next()).toEqual([3]);
   await late.run("COMMIT");
   expect(await next()).toEqual([2]);
@@ -37,7 +37,7 @@ test("the series has how many waited, also if a move is folded late", async () =
   await using world = await PostgresWorld.open();
   const program = await world.begin();
   await program.run(ENQUEUE);
-  await world.enterAll(many(3));
+  await world.enqueueAll(many(3));
   await world.pass(60);
   await world.claim({ atMost: 2 });
   await sweep(world.store);
@@ -55,7 +55,7 @@ test("the series has how many waited, also if a move is folded late", async () =
 
 test("while one host folds, the others go on, and nothing counts twice", async () => {
   await using world = await PostgresWorld.open();
-  await world.enterAll(many(2));
+  await world.enqueueAll(many(2));
   const folder = await world.begin();
   await folder.run("SELECT outbox.count_moves()");
   await world.claim({ atMost: 1 });
@@ -72,7 +72,7 @@ test("a runner that never sweeps folds too, a batch with each pass", async () =>
     `INSERT INTO dispatch_uncounted (at, kind, status)
      SELECT ${T0}, 'ping', 'acked' FROM generate_series(1, 4000)`,
   );
-  await world.enterAll(many(FOLD_EVERY));
+  await world.enqueueAll(many(FOLD_EVERY));
   await world.claim({ atMost: FOLD_EVERY, perDestination: FOLD_EVERY });
   for (const left of [1_000, 0]) {
     await world.claim();
@@ -133,7 +133,7 @@ test("a runner of another host is at work until it has been silent for 90 second
 
 test("a dry run stops after a thousand dispatches, and says so", async () => {
   await using world = await PostgresWorld.open();
-  await world.enterAll(many(1_001));
+  await world.enqueueAll(many(1_001));
   const options = { ...CLAIM, ...TOUCHY, kindsDiffer: false };
   const dry = await world.store.dryRun({ ...options, settlementOf: (claim) => settlement(claim) });
   expect(dry.moves).toHaveLength(1_000);

@@ -2,9 +2,9 @@
 import { describe, expect, test } from "bun:test";
 import type { Dispatch } from "../../src/core/dispatch.ts";
 import { deliver } from "../../src/library/deliver.ts";
-import { enterClaimed } from "../../src/library/claim.ts";
+import { enqueueWithClaim } from "../../src/library/claim.ts";
 import { checkRequest } from "../../src/core/request.ts";
-import { enter, T0 } from "../fixtures/world.ts";
+import { enqueueOne, T0 } from "../fixtures/world.ts";
 import { type Act, type World, world } from "./world.ts";
 
 const REJECT: Act = { outcome: "reject", ms: 1 };
@@ -20,7 +20,7 @@ function dying(count: number): World {
   const place = world({
     acts: (row) => (row?.kind === "ping" ? REJECT : { outcome: "ok", ms: 1 }),
   });
-  for (let n = 0; n < count; n++) enter(place.db, {}, place.clock.now());
+  for (let n = 0; n < count; n++) enqueueOne(place.db, {}, place.clock.now());
   return place;
 }
 
@@ -51,7 +51,7 @@ describe("a death", () => {
 
   test("without an attempt is reported by the drain that found it", async () => {
     const place = dying(0);
-    enter(place.db, { max_attempts: 1, ack_required: true }, T0 - 100);
+    enqueueOne(place.db, { max_attempts: 1, ack_required: true }, T0 - 100);
     place.db.run(
       `UPDATE dispatch_outbox SET status = 'delivering', attempt = 1, lock_token = 'x', reason_code = 'dispatch.delivering.attempt', next_attempt_at = ${T0 - 50}`,
     );
@@ -61,7 +61,7 @@ describe("a death", () => {
 
   test("names the source in which it happened", async () => {
     const place = world({ databases: 2, acts: () => REJECT });
-    enter(place.databases[1] ?? place.db, {}, place.clock.now());
+    enqueueOne(place.databases[1] ?? place.db, {}, place.clock.now());
     await place.clock.until(place.runner("once", ALERTS).ran);
     expect(alerts(place).map(bodyOf)).toMatchObject([
       { ref: "source 2:1001", text: expect.stringContaining("outbox show source 2:1001") },
@@ -72,7 +72,7 @@ describe("a death", () => {
     const place = dying(20);
     place.runner("forever", ALERTS);
     await pass(place, 10);
-    for (let n = 0; n < 5; n++) enter(place.db, {}, place.clock.now());
+    for (let n = 0; n < 5; n++) enqueueOne(place.db, {}, place.clock.now());
     await pass(place, 10);
     expect(place.rows().filter(({ status }) => status === "dead_letter")).toHaveLength(25);
     expect(alerts(place).map(({ status, dedup_key }) => [status, dedup_key])).toEqual([
@@ -86,15 +86,15 @@ describe("a death", () => {
       text: expect.stringContaining("outbox ls --status dead_letter --since 1d"),
       ref: "2",
     });
-    enter(place.db, {}, place.clock.now());
+    enqueueOne(place.db, {}, place.clock.now());
     await pass(place, 10);
     expect(alerts(place)).toHaveLength(3);
   });
 
   test("of what tells of one is not reported, nor an expiry, nor without a setting", async () => {
     const place = world({ acts: () => REJECT });
-    enter(place.db, {}, place.clock.now());
-    enter(place.db, { expires_at: T0 - 1 }, T0 - 10);
+    enqueueOne(place.db, {}, place.clock.now());
+    enqueueOne(place.db, { expires_at: T0 - 1 }, T0 - 10);
     await place.clock.until(place.runner("once", ALERTS).ran);
     expect(alerts(place).map(({ status }) => status)).toEqual(["dead_letter"]);
     const quiet = dying(2);
@@ -105,7 +105,7 @@ describe("a death", () => {
   test("in a program's own hands is the program's business", async () => {
     const place = dying(0);
     const request = checkRequest({ kind: "ping", deliver_to: "seat-1", max_attempts: 1 });
-    const { claim } = enterClaimed(place.db, request, { claim: true });
+    const { claim } = enqueueWithClaim(place.db, request, { claim: true });
     if (claim === null) throw new Error("it was not claimed");
     const { outcome } = await deliver(place.db, claim, () => {
       throw new Error("no");

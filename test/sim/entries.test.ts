@@ -3,7 +3,7 @@ import type { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import { createStore } from "../../src/store/sqlite/engine.ts";
 import type { Runners } from "../../src/store/runners.ts";
-import { countedEntropy, enter, T0 } from "../fixtures/world.ts";
+import { countedEntropy, enqueueOne, T0 } from "../fixtures/world.ts";
 import { type World, world } from "./world.ts";
 
 const MINUTE_S = 60;
@@ -29,7 +29,7 @@ async function cron(
 ): Promise<void> {
   for (let n = 0; n < times; n++) {
     const until = place.clock.now() + everyS;
-    if (work) enter(place.db, {}, place.clock.now());
+    if (work) enqueueOne(place.db, {}, place.clock.now());
     await place.clock.until(place.runner("once").ran);
     await pass(place, until - place.clock.now());
   }
@@ -50,7 +50,7 @@ describe("a run", () => {
 
   test("is there with the claim of its first message, in one transaction", async () => {
     const place = world();
-    enter(place.db);
+    enqueueOne(place.db);
     const runner = place.runner("forever");
     runner.mishaps.push("kill after");
     await place.clock.until(runner.over);
@@ -150,7 +150,7 @@ describe("run --once", () => {
 
   test("that is killed with its first claim is noted", async () => {
     const place = world();
-    enter(place.db);
+    enqueueOne(place.db);
     const runner = place.runner("once");
     runner.mishaps.push("kill after");
     await place.clock.until(runner.over);

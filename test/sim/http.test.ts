@@ -5,7 +5,7 @@ import { attemptsFor } from "../../src/core/backoff.ts";
 import type { Endpoint } from "../../src/core/http.ts";
 import type { Route } from "../../src/runner/plan.ts";
 import { HttpTransport } from "../../src/transport/http/http.ts";
-import { enter, T0 } from "../fixtures/world.ts";
+import { enqueueOne, T0 } from "../fixtures/world.ts";
 import { breaches } from "../store/invariants.ts";
 import { POLICY, route, world } from "./world.ts";
 
@@ -74,8 +74,8 @@ function network(answer: (atMs: number, hits: readonly Hit[]) => number, retryAf
         transport: new HttpTransport(options, clock, { fetch, resolve: () => Promise.resolve([]) }),
         ...change,
       }),
-    fill(count: number, request: Parameters<typeof enter>[1] = {}) {
-      for (let n = 0; n < count; n++) enter(db, { deliver_to: "a", ...request }, T0 - 1);
+    fill(count: number, request: Parameters<typeof enqueueOne>[1] = {}) {
+      for (let n = 0; n < count; n++) enqueueOne(db, { deliver_to: "a", ...request }, T0 - 1);
     },
     pass: (seconds: number) => clock.until(clock.sleep(seconds * 1_000)),
     delivered: () => place.rows().filter(({ status }) => status === "delivered").length,
@@ -141,7 +141,7 @@ test("a clock that is set back does not prolong a pause", async () => {
   place.runner("forever", { fallback: place.http() });
   await place.pass(1);
   place.clock.step(-3_600);
-  enter(place.db, { deliver_to: "a" }, place.clock.now());
+  enqueueOne(place.db, { deliver_to: "a" }, place.clock.now());
   await place.pass(8);
   expect(place.delivered()).toBe(1);
 });

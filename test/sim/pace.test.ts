@@ -3,7 +3,7 @@
  * runners and any change of the clocks. Other destinations do not wait, and no runner spins.
  */
 import { describe, expect, test } from "bun:test";
-import { countedEntropy, enter, T0 } from "../fixtures/world.ts";
+import { countedEntropy, enqueueOne, T0 } from "../fixtures/world.ts";
 import { checkRequest } from "../../src/core/request.ts";
 import { createStore } from "../../src/store/sqlite/engine.ts";
 import { type World, world } from "./world.ts";
@@ -20,7 +20,7 @@ function filled(count: number, ...destinations: readonly string[]): World {
   const place = world();
   for (let n = 0; n < count; n++)
     // They were due long ago, so they stay due when the clock is set back.
-    for (const to of destinations) enter(place.db, { deliver_to: to }, T0 - 10_000);
+    for (const to of destinations) enqueueOne(place.db, { deliver_to: to }, T0 - 10_000);
   return place;
 }
 
@@ -51,7 +51,7 @@ describe("a pace", () => {
 
   test("costs other destinations nothing", async () => {
     const place = filled(3, "seat-1", "seat-2", "seat-3");
-    enter(place.db, { deliver_to: "seat-4" }, place.clock.now());
+    enqueueOne(place.db, { deliver_to: "seat-4" }, place.clock.now());
     place.runner("forever", { paceS: PACE_S });
     await pass(place, 1);
     expect(place.commands).toHaveLength(4);
@@ -119,7 +119,7 @@ describe("a pace", () => {
 
   test("a drain takes as long as the pace needs, and leaves what came later", async () => {
     const place = filled(4, "seat-1", "seat-2");
-    place.clock.at(3_000, () => enter(place.db, {}, place.clock.now()));
+    place.clock.at(3_000, () => enqueueOne(place.db, {}, place.clock.now()));
     const { counters } = await place.clock.until(place.runner("once", { paceS: PACE_S }).ran);
     expect(counters).toMatchObject({ attempted: 8, delivered: 8 });
     for (const to of ["seat-1", "seat-2"]) expectPace(gaps(place, to), 3);
@@ -129,7 +129,7 @@ describe("a pace", () => {
   test("a drain does not wait for what it would not send when the pace allows it", async () => {
     const place = filled(1, "seat-1");
     place.script.set(1, [{ outcome: "fail", ms: 1, retryAfterMs: 0 }]);
-    enter(place.db, { kind: "unknown" }, place.clock.now());
+    enqueueOne(place.db, { kind: "unknown" }, place.clock.now());
     const routes = new Map([["unknown", null]]);
     await place.clock.until(place.runner("once", { paceS: 3_600, routes }).ran);
     expect(place.clock.monotonicMs()).toBeLessThan(1_000);

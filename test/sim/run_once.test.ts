@@ -3,7 +3,7 @@ import { expect, spyOn, test } from "bun:test";
 import { lineFor } from "../../src/cli/screens/event_lines.ts";
 import { forEachEngine, SqliteWorld } from "../fixtures/store/engines.ts";
 import { claiming, only } from "../fixtures/store/world.ts";
-import { enter, T0 } from "../fixtures/world.ts";
+import { enqueueOne, T0 } from "../fixtures/world.ts";
 import { world } from "./world.ts";
 
 /** With its margin, this pace allows a claim every 55 ms. */
@@ -12,7 +12,7 @@ const PACED = { ...claiming({ paceS: 0.05 }), dueBy: T0 };
 forEachEngine((open) => {
   test("in the last millisecond of the pace, a pass claims or asks to wait", async () => {
     await using place = await open();
-    await place.enterAll([{}, {}]);
+    await place.enqueueAll([{}, {}]);
     await place.store.settleAndClaim(PACED);
     await place.pass(0.0545);
     const { taken, nextInPaceMs } = await place.store.settleAndClaim(PACED);
@@ -29,7 +29,7 @@ test.each(["the pace ends", "the first message expires"])(
     for (let leftMs = 1; leftMs < 30; leftMs += 2) {
       const options = { ...PACED, dueBy: place.now };
       const at = place.now + leftMs / 1_000;
-      await place.enterAll([event === "the pace ends" ? {} : { expires_at: at }, {}]);
+      await place.enqueueAll([event === "the pace ends" ? {} : { expires_at: at }, {}]);
       if (event === "the pace ends")
         await place.sql(`UPDATE dispatch_destinations SET paced_until = ${at}`);
       const { taken, nextInPaceMs } = await place.store.settleAndClaim(options);
@@ -42,7 +42,7 @@ test.each(["the pace ends", "the first message expires"])(
 
 test("a claim that was released because its renewal failed is sent by the same run", async () => {
   const place = world();
-  enter(place.db, {}, T0 - 60);
+  enqueueOne(place.db, {}, T0 - 60);
   const runner = place.runner("once");
   runner.mishaps.push(() => place.clock.step(10), "busy");
   await place.clock.until(runner.ran);
@@ -52,7 +52,7 @@ test("a claim that was released because its renewal failed is sent by the same r
 test("a run goes on if its wait for resources ends between two clock readings", async () => {
   for (let stallAt = 1; stallAt < 60; stallAt += 1) {
     const place = world();
-    enter(place.db, {}, T0 - 60);
+    enqueueOne(place.db, {}, T0 - 60);
     place.script.set(1, [{ outcome: "exhausted", ms: 0 }]);
     const read = place.clock.monotonicMs.bind(place.clock);
     let readings = 0;
@@ -67,7 +67,7 @@ test("a run goes on if its wait for resources ends between two clock readings", 
 
 test("the warning about an open circuit includes the error", async () => {
   const place = world();
-  enter(place.db, {}, T0);
+  enqueueOne(place.db, {}, T0);
   place.script.set(1, [{ outcome: "fail", ms: 1 }]);
   const runner = place.runner("once", { circuit: { failures: 1, cooldownS: 60 } });
   await place.clock.until(runner.ran);

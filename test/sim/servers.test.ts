@@ -1,6 +1,6 @@
 /** One runner with files and with servers that are slow or silent, in virtual time. */
 import { describe, expect, test } from "bun:test";
-import { enter, T0 } from "../fixtures/world.ts";
+import { enqueueOne, T0 } from "../fixtures/world.ts";
 import { Link } from "./link.ts";
 import { world } from "./world.ts";
 
@@ -19,7 +19,7 @@ function mixed(linkMs: number, commandMs: number) {
     pass: (seconds: number) => clock.until(clock.sleep(seconds * 1_000)),
     fill: (source: number, count: number): void => {
       for (let at = 0; at < count; at += 1)
-        enter(place.databases[source] ?? place.db, { deliver_to: `seat-${at % 9}` }, T0);
+        enqueueOne(place.databases[source] ?? place.db, { deliver_to: `seat-${at % 9}` }, T0);
     },
     startsMs: (source: number) =>
       commands.filter(({ seq }) => Math.floor(seq / 1_000) === source).map((c) => c.startedMs),

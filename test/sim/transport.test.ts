@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { type Outcome, plainReport } from "../../src/core/dispatch.ts";
 import type { Transport } from "../../src/transport/transport.ts";
-import { enter, row } from "../fixtures/world.ts";
+import { enqueueOne, row } from "../fixtures/world.ts";
 import { route, world } from "./world.ts";
 
 const OK: Outcome = { kind: "ok", report: plainReport(1) };
@@ -21,7 +21,7 @@ test("each kind goes through the transport of its route, and only if its check p
     ["hook", route({ transport: transport("first", null), timeoutMs: 700 })],
     ["chat", route({ transport: transport("second", "the URL is missing") })],
   ]);
-  for (const kind of ["hook", "chat", "other"]) enter(db, { kind }, clock.now());
+  for (const kind of ["hook", "chat", "other"]) enqueueOne(db, { kind }, clock.now());
   const { problem } = await clock.until(machine.runner("once", { routes }).ran);
   expect(sent).toEqual(["first hook 700"]);
   expect(machine.commands.map(({ seq }) => seq)).toEqual([3]);
@@ -45,7 +45,7 @@ test.each([
       check: () => null,
       send: ({ attempt }) => clock.sleep(attempt === 1 ? 90_000 : 1).then(() => OK),
     };
-    enter(db, {}, clock.now());
+    enqueueOne(db, {}, clock.now());
     machine.runner("forever", { fallback: route({ transport }) });
     machine.runner("forever", { fallback: route({ transport }) });
     await clock.until(clock.sleep(100_000));

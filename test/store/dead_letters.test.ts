@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import type { Outcome } from "../../src/core/dispatch.ts";
 import { createStore } from "../../src/store/sqlite/engine.ts";
-import { countedEntropy, enter, handClock, memory, POLICY } from "../fixtures/world.ts";
+import { countedEntropy, enqueueOne, handClock, memory, POLICY } from "../fixtures/world.ts";
 
 const DAY = 86_400;
 const REPORT = { exit: 64, signal: null, durationMs: 1, head: "", tail: "" };
@@ -20,7 +20,7 @@ function world() {
   };
   /** Lets a message die on its only attempt. */
   async function dies(deliver_to: string, outcome = REJECTED): Promise<void> {
-    enter(db, { deliver_to, max_attempts: 1 }, clock.now());
+    enqueueOne(db, { deliver_to, max_attempts: 1 }, clock.now());
     const claim = { atMost: 1, fallbackLeaseS: 15, kinds: new Map(), perDestination: 4 };
     const { taken } = await store.settleAndClaim({
       ...options,

@@ -17,7 +17,7 @@ import { createStore } from "../../src/store/sqlite/engine.ts";
 import { type DryMove, type DryRun } from "../../src/store/dry_run.ts";
 import {
   countedEntropy,
-  enter,
+  enqueueOne,
   handClock,
   memory,
   T0,
@@ -73,7 +73,7 @@ function fill(db: Database, clock: Clock, rows: readonly Wanted[], holds: readon
   const each = rows.flatMap((row) => Array.from({ length: row.times }, () => row));
   const leases = { spent: -20, stale: -30, woke: 500, live: 50 };
   for (const [at, { kind, to, key, ack, attempts, unresolved, state }] of each.entries()) {
-    const { seq } = enter(
+    const { seq } = enqueueOne(
       db,
       {
         kind,
@@ -227,7 +227,7 @@ describe("a dry run", () => {
   test("comes in the order of due times, also where many are due at one instant", async () => {
     const db = memory();
     db.transaction(() => {
-      for (let n = 0; n < 1_300; n++) enter(db, { not_before: BEFORE + (n % 2) }, BEFORE);
+      for (let n = 0; n < 1_300; n++) enqueueOne(db, { not_before: BEFORE + (n % 2) }, BEFORE);
     })();
     const { moves } = await dryRun(db);
     const order = moves.map(({ next_attempt_at, seq }) => next_attempt_at * 10_000 + seq);
@@ -237,8 +237,8 @@ describe("a dry run", () => {
 
   test("says the reason that an end would have", async () => {
     const db = memory();
-    enter(db, { expires_at: T0 - 1 }, BEFORE);
-    enter(db, { max_attempts: 1 }, BEFORE);
+    enqueueOne(db, { expires_at: T0 - 1 }, BEFORE);
+    enqueueOne(db, { max_attempts: 1 }, BEFORE);
     take(db, BEFORE + 50);
     take(db, BEFORE + 51);
     const { moves } = await dryRun(db);
@@ -250,7 +250,7 @@ describe("a dry run", () => {
 
   test("says how many each thing keeps", async () => {
     const db = memory();
-    enter(db, { deliver_to: "busy", ordering_key: "k" }, BEFORE);
+    enqueueOne(db, { deliver_to: "busy", ordering_key: "k" }, BEFORE);
     take(db, T0);
     for (const request of [
       { ordering_key: "k" },
@@ -262,7 +262,7 @@ describe("a dry run", () => {
       { kind: "stopped", deliver_to: "bank" },
       { not_before: T0 + 9 },
     ])
-      enter(db, request, BEFORE);
+      enqueueOne(db, request, BEFORE);
     noteFailure(db, "away", { failures: 1, cooldownS: 50 }, T0);
     const all = { now: BEFORE, actor: "a", note: null, endsAt: null };
     hold(db, { deliverTo: "bank", kind: null, orderingKey: null }, all);
@@ -284,7 +284,10 @@ describe("a dry run", () => {
     const db = memory();
     db.transaction(() => {
       for (let n = 0; n < 600; n++)
-        enter(db, { deliver_to: `seat-${n % 2}`, ordering_key: n < 300 ? null : `key-${n % 2}` });
+        enqueueOne(db, {
+          deliver_to: `seat-${n % 2}`,
+          ordering_key: n < 300 ? null : `key-${n % 2}`,
+        });
     })();
     const store = createStore(db, ":memory:", { clock: handClock(), entropy: countedEntropy() });
     const { options: asked } = dryRunOf(PLAN);
@@ -299,7 +302,7 @@ describe("a dry run", () => {
 
   test("runs no code that others left in the database", async () => {
     const db = memory();
-    enter(db, {}, BEFORE);
+    enqueueOne(db, {}, BEFORE);
     db.run(
       `CREATE TRIGGER theirs BEFORE UPDATE ON dispatch_outbox BEGIN SELECT RAISE(ABORT, 'theirs'); END`,
     );

@@ -4,12 +4,12 @@ import { checkRequest, type EnqueueRequest } from "../../src/core/request.ts";
 import { enqueue } from "../../src/store/sqlite/enqueue.ts";
 import { install } from "../../src/store/sqlite/migrate.ts";
 import { ack } from "../../src/store/sqlite/acknowledge.ts";
-import { count, countedEntropy, enter, memory, row, T0, take } from "../fixtures/world.ts";
+import { count, countedEntropy, enqueueOne, memory, row, T0, take } from "../fixtures/world.ts";
 
 describe("enqueue()", () => {
   test("enters a row with every column and its history row", () => {
     const db = memory();
-    const answer = enter(db, {
+    const answer = enqueueOne(db, {
       kind: "revival",
       deliver_to: "seat-1",
       body: { n: 1 },
@@ -93,7 +93,7 @@ describe("enqueue()", () => {
 
   test("column and envelope agree, to the millisecond", () => {
     const db = memory();
-    enter(db, { ack_required: true }, T0 + 0.123_456_7);
+    enqueueOne(db, { ack_required: true }, T0 + 0.123_456_7);
     const entered = row(db, 1);
     expect(entered.created_at).toBe(T0 + 0.123);
     expect(JSON.parse(entered.payload)).toMatchObject({
@@ -108,14 +108,16 @@ describe("enqueue()", () => {
 
   test("without a key every call makes a row", () => {
     const db = memory();
-    expect([enter(db), enter(db), enter(db)].map((answer) => answer.seq)).toEqual([1, 2, 3]);
+    expect([enqueueOne(db), enqueueOne(db), enqueueOne(db)].map((answer) => answer.seq)).toEqual([
+      1, 2, 3,
+    ]);
   });
 
   test("a number is never used twice, also after the last row was deleted", () => {
     const db = memory();
-    enter(db);
+    enqueueOne(db);
     db.run("DELETE FROM dispatch_outbox");
-    expect(enter(db).seq).toBe(2);
+    expect(enqueueOne(db).seq).toBe(2);
   });
 
   test.each([
@@ -126,13 +128,13 @@ describe("enqueue()", () => {
     ["at once before its expiry", { expires_at: T0 + 5 }, T0],
   ] as const)("is first due %s", (_, times, due) => {
     const db = memory();
-    expect(enter(db, times).next_attempt_at).toBe(due);
+    expect(enqueueOne(db, times).next_attempt_at).toBe(due);
     expect(row(db, 1).next_attempt_at).toBe(due);
   });
 
   test("one already past its expiry is accepted and ends expired", () => {
     const db = memory();
-    enter(db, { expires_at: T0 - 5 });
+    enqueueOne(db, { expires_at: T0 - 5 });
     expect(take(db, T0)).toMatchObject({
       status: "expired",
       reason_code: "dispatch.expired.deadline",
@@ -156,8 +158,8 @@ describe("enqueue()", () => {
   test("all that stands in one transaction is there or is not", () => {
     const db = memory();
     const both = db.transaction(() => {
-      enter(db);
-      enter(db);
+      enqueueOne(db);
+      enqueueOne(db);
       throw new Error("the program changed its mind");
     });
     expect(() => both()).toThrow("changed its mind");
@@ -168,8 +170,8 @@ describe("enqueue()", () => {
     const db = memory();
     for (const table of ["dispatch_outbox", "status_transitions", "dispatch_edges"])
       db.run(`CREATE TEMP TABLE ${table} (seq)`);
-    enter(db, { dedup_key: "k" });
-    expect(enter(db, { dedup_key: "k" }).outcome).toBe("duplicate");
+    enqueueOne(db, { dedup_key: "k" });
+    expect(enqueueOne(db, { dedup_key: "k" }).outcome).toBe("duplicate");
     expect([
       count(db, "main.dispatch_outbox"),
       count(db, "main.status_transitions"),
@@ -185,9 +187,9 @@ describe("enqueue()", () => {
   ] as const)("works on a handle opened with %s", (_, options) => {
     const db = new Database(":memory:", options);
     install(db);
-    const first = enter(db, { dedup_key: "k", ack_required: true });
+    const first = enqueueOne(db, { dedup_key: "k", ack_required: true });
     expect(first.seq).toBe(1);
-    expect(enter(db, { dedup_key: "k", ack_required: true })).toEqual({
+    expect(enqueueOne(db, { dedup_key: "k", ack_required: true })).toEqual({
       ...first,
       outcome: "duplicate",
     });
@@ -212,10 +214,10 @@ describe("a duplicate", () => {
 
   test("answers with the first row as it is now, and changes nothing", () => {
     const db = memory();
-    const first = enter(db, FIRST);
+    const first = enqueueOne(db, FIRST);
     take(db, T0 + 60);
     const before = [row(db, 1), count(db, "status_transitions")];
-    expect(enter(db, FIRST, T0 + 61)).toEqual({
+    expect(enqueueOne(db, FIRST, T0 + 61)).toEqual({
       ...first,
       outcome: "duplicate",
       status: "delivering",
@@ -248,41 +250,41 @@ describe("a duplicate", () => {
     [{ kind: "pong", body: {}, emitter_role: "x" }, ["kind", "body", "emitter_role"]],
   ] as const)("that asks for %p differs in %p", (asked, differs) => {
     const db = memory();
-    enter(db, FIRST);
-    expect(enter(db, { ...FIRST, ...asked }).differs).toEqual([...differs]);
+    enqueueOne(db, FIRST);
+    expect(enqueueOne(db, { ...FIRST, ...asked }).differs).toEqual([...differs]);
   });
 
   test("does not differ in a not_before that had passed for both", () => {
     const db = memory();
-    enter(db, { dedup_key: "k", not_before: T0 - 60 });
-    expect(enter(db, { dedup_key: "k", not_before: T0 - 60 }, T0 + 5).differs).toEqual([]);
+    enqueueOne(db, { dedup_key: "k", not_before: T0 - 60 });
+    expect(enqueueOne(db, { dedup_key: "k", not_before: T0 - 60 }, T0 + 5).differs).toEqual([]);
   });
 
   test("does not differ in when a row was first due that has been tried since", () => {
     const db = memory();
-    enter(db, { dedup_key: "k", not_before: T0 + 1 });
+    enqueueOne(db, { dedup_key: "k", not_before: T0 + 1 });
     take(db, T0 + 1);
-    expect(enter(db, { dedup_key: "k", not_before: T0 + 2 }).differs).toEqual([]);
+    expect(enqueueOne(db, { dedup_key: "k", not_before: T0 + 2 }).differs).toEqual([]);
   });
 
   test("is one as long as the row exists, also after its delivery", () => {
     const db = memory();
-    const { id, ack_token } = enter(db, { dedup_key: "k", ack_required: true });
+    const { id, ack_token } = enqueueOne(db, { dedup_key: "k", ack_required: true });
     ack(db, { id }, ack_token ?? "", T0);
-    expect(enter(db, { dedup_key: "k", ack_required: true })).toMatchObject({
+    expect(enqueueOne(db, { dedup_key: "k", ack_required: true })).toMatchObject({
       id,
       outcome: "duplicate",
       status: "acked",
     });
     db.run("DELETE FROM dispatch_outbox");
-    expect(enter(db, { dedup_key: "k" }).outcome).toBe("created");
+    expect(enqueueOne(db, { dedup_key: "k" }).outcome).toBe("created");
   });
 
   test("of a line of the same transaction is one too", () => {
     const db = memory();
     const [first, second] = db.transaction(() => [
-      enter(db, { dedup_key: "k" }),
-      enter(db, { dedup_key: "k" }),
+      enqueueOne(db, { dedup_key: "k" }),
+      enqueueOne(db, { dedup_key: "k" }),
     ])();
     expect(second?.id).toBe(first?.id ?? "");
   });

@@ -4,7 +4,7 @@ import { endHolds, hold, holds, resume } from "../../src/store/sqlite/holds.ts";
 import { type HoldScope } from "../../src/store/view.ts";
 import { breaches } from "./invariants.ts";
 import { createStore } from "../../src/store/sqlite/engine.ts";
-import { countedEntropy, enter, handClock, memory, T0, take } from "../fixtures/world.ts";
+import { countedEntropy, enqueueOne, handClock, memory, T0, take } from "../fixtures/world.ts";
 
 const BY = { now: T0, actor: "anna" };
 const FOREVER = { ...BY, endsAt: null, note: null };
@@ -19,7 +19,7 @@ const scope = (given: Partial<HoldScope> = {}): HoldScope => ({
 function eight(): Database {
   const db = memory();
   for (let n = 0; n < 8; n++)
-    enter(db, {
+    enqueueOne(db, {
       deliver_to: `seat-${n & 1}`,
       kind: `kind-${(n >> 1) & 1}`,
       ordering_key: (n & 4) === 0 ? null : `key-${n}`,
@@ -56,7 +56,7 @@ describe("a hold", () => {
         hold(db, scope(given), FOREVER);
         if (when === "before")
           for (let n = 0; n < 8; n++)
-            enter(db, {
+            enqueueOne(db, {
               deliver_to: `seat-${n & 1}`,
               kind: `kind-${(n >> 1) & 1}`,
               ordering_key: (n & 4) === 0 ? null : `key-${n}`,
@@ -136,7 +136,7 @@ describe("a hold", () => {
 
   test("is no hold of an ended row: one that is brought back is held", () => {
     const db = memory();
-    enter(db, { max_attempts: 1 });
+    enqueueOne(db, { max_attempts: 1 });
     take(db, T0);
     take(db, T0 + 15);
     hold(db, scope(), FOREVER);
@@ -150,8 +150,8 @@ describe("a hold", () => {
 
   test("stops claims and nothing else: a claim of before settles, and its key waits", () => {
     const db = memory();
-    enter(db, { ordering_key: "a" });
-    enter(db, { ordering_key: "a" });
+    enqueueOne(db, { ordering_key: "a" });
+    enqueueOne(db, { ordering_key: "a" });
     take(db, T0);
     hold(db, scope(), FOREVER);
     db.run(
@@ -164,7 +164,7 @@ describe("a hold", () => {
 
   test("leaves its row for no longer than its expiry", () => {
     const db = memory();
-    enter(db, { expires_at: T0 + 5 });
+    enqueueOne(db, { expires_at: T0 + 5 });
     hold(db, scope(), FOREVER);
     expect(take(db, T0 + 5)).toMatchObject({ status: "expired" });
   });
@@ -198,7 +198,7 @@ describe("a hold", () => {
     const db = memory();
     db.transaction(() => {
       for (let n = 0; n < 3_000; n++)
-        enter(db, { kind: n % 3 === 0 ? "held" : "other", deliver_to: `seat-${n % 7}` });
+        enqueueOne(db, { kind: n % 3 === 0 ? "held" : "other", deliver_to: `seat-${n % 7}` });
     })();
     const changes = (work: () => void): number => {
       const before = db.query<{ n: number }, []>("SELECT total_changes() AS n").get()?.n ?? 0;

@@ -13,7 +13,15 @@ import { openInbox } from "../../src/store/open.ts";
 import type { Begun, InboxClaim } from "../../src/store/inbox.ts";
 import { openDatabase } from "../fixtures/store/open.ts";
 import { openOptions } from "../fixtures/store/open_options.ts";
-import { count, countedEntropy, enter, handClock, memory, scratch, T0 } from "../fixtures/world.ts";
+import {
+  count,
+  countedEntropy,
+  enqueueOne,
+  handClock,
+  memory,
+  scratch,
+  T0,
+} from "../fixtures/world.ts";
 
 const ID = "0a".repeat(16);
 const entropy = countedEntropy();
@@ -165,7 +173,7 @@ describe("an inbox", () => {
 
   test("resolves a number in its database, and takes an id as it is", () => {
     const db = memory();
-    const { id, seq } = enter(db);
+    const { id, seq } = enqueueOne(db);
     expect([idOf(db, { seq }), idOf(db, { seq: seq + 1 }), idOf(db, { id: ID })]).toEqual([
       id,
       null,

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import type { Dispatch, Transition } from "../../src/core/dispatch.ts";
 import { EDGES, REASONS, type Status, STATUSES } from "../../src/core/lifecycle.ts";
 import { install } from "../../src/store/sqlite/migrate.ts";
-import { enter, memory, row, scratch, T0 } from "../fixtures/world.ts";
+import { enqueueOne, memory, row, scratch, T0 } from "../fixtures/world.ts";
 
 const MODES = ["", "OR ABORT", "OR FAIL", "OR IGNORE", "OR REPLACE", "OR ROLLBACK"] as const;
 type Mode = (typeof MODES)[number];
@@ -22,7 +22,7 @@ interface Step {
 
 /** Makes a row and brings it to this status by lawful moves. Its attempt number is then 2. */
 function walk(db: Database, to: Status, ackRequired: boolean): number {
-  const { seq } = enter(db, { ack_required: ackRequired });
+  const { seq } = enqueueOne(db, { ack_required: ackRequired });
   const claim = (attempt: number, token: string): Step => ({
     status: "delivering",
     reason: "dispatch.delivering.attempt",
@@ -324,7 +324,7 @@ describe.each(MODES)("INSERT %s", (mode) => {
     ["dedup_key", { dedup_key: "daily" }, "dispatch: this dedup_key is taken"],
   ] as const)("a taken %s is refused and the first row stands", (_, otherwise, message) => {
     const db = memory();
-    const first = enter(db, { dedup_key: "daily" });
+    const first = enqueueOne(db, { dedup_key: "daily" });
     const before = everything(db);
     const values = "id" in otherwise ? { id: first.id } : otherwise;
     expect(() => insert(db, values, mode)).toThrow(message);
@@ -333,7 +333,7 @@ describe.each(MODES)("INSERT %s", (mode) => {
 
   test("a taken seq is refused under its other names too", () => {
     const db = memory();
-    enter(db);
+    enqueueOne(db);
     for (const name of ["rowid", "oid", "_rowid_"])
       expect(() => insert(db, { [name]: 1 }, mode)).toThrow("this seq is taken");
   });
@@ -399,8 +399,8 @@ describe.each(MODES)("UPDATE %s", (mode) => {
 
   test("does not take another row's number", () => {
     const db = memory();
-    enter(db);
-    enter(db);
+    enqueueOne(db);
+    enqueueOne(db);
     const before = everything(db);
     for (const name of ["seq", "rowid"])
       expect(() =>
@@ -439,7 +439,7 @@ describe.each(MODES)("UPDATE %s", (mode) => {
 
 test("a lawful UPDATE of several rows writes one history row each", () => {
   const db = memory();
-  for (let n = 0; n < 3; n++) enter(db);
+  for (let n = 0; n < 3; n++) enqueueOne(db);
   db.run(
     "UPDATE dispatch_outbox SET status = 'acked', reason_code = 'dispatch.acked.consumer', updated_at = updated_at + 1",
   );
@@ -451,7 +451,7 @@ test("a lawful UPDATE of several rows writes one history row each", () => {
 
 test("one unlawful row of several takes the whole statement back", () => {
   const db = memory();
-  enter(db);
+  enqueueOne(db);
   walk(db, "dead_letter", false);
   const before = everything(db);
   for (const mode of MODES)
@@ -465,7 +465,7 @@ test("one unlawful row of several takes the whole statement back", () => {
 
 test.each(MODES)("INSERT %s ON CONFLICT DO UPDATE is refused like any other taken id", (mode) => {
   const db = memory();
-  const { id } = enter(db);
+  const { id } = enqueueOne(db);
   expect(() =>
     db.run(
       `INSERT ${mode} INTO dispatch_outbox (id, kind, deliver_to, payload, next_attempt_at, created_at, updated_at) VALUES ('${id}', 'k', 'd', '{}', 0, 0, 0)
@@ -501,7 +501,7 @@ describe("a history row that cannot be written", () => {
 
   test.each(cases)("%s: a move is taken back (%s)", (_, mode, sql) => {
     const db = memory();
-    const { seq } = enter(db);
+    const { seq } = enqueueOne(db);
     const before = row(db, seq);
     db.run(sql);
     expect(() =>
@@ -530,7 +530,7 @@ describe("a history row that cannot be written", () => {
     );
     for (const [column, value] of [...changes, ...more, ...times]) {
       const db = memory();
-      const { seq } = enter(db);
+      const { seq } = enqueueOne(db);
       const before = row(db, seq);
       let moved = 0;
       try {

@@ -1,12 +1,12 @@
 import { expect, test } from "bun:test";
 import { settleAndClaim } from "../../src/store/sqlite/settle_and_claim.ts";
-import { countedEntropy, enter, handClock, memory, T0 } from "../fixtures/world.ts";
+import { countedEntropy, enqueueOne, handClock, memory, T0 } from "../fixtures/world.ts";
 
 test("a free slot goes to a stale claim that an end in the same transaction lets go, as to one that nothing kept", () => {
   const db = memory();
-  for (let n = 0; n < 2; n++) enter(db, { deliver_to: "busy" });
-  enter(db, { deliver_to: "ends", ordering_key: "k", expires_at: T0 + 20 });
-  const { seq } = enter(db, { deliver_to: "crashed", ordering_key: "k" });
+  for (let n = 0; n < 2; n++) enqueueOne(db, { deliver_to: "busy" });
+  enqueueOne(db, { deliver_to: "ends", ordering_key: "k", expires_at: T0 + 20 });
+  const { seq } = enqueueOne(db, { deliver_to: "crashed", ordering_key: "k" });
   // An operator retried the first message of the key while the second one ran. Then the runner of
   // the second vanished.
   db.run(

@@ -17,7 +17,16 @@ import { breaches } from "./invariants.ts";
 import { cancel, purge, retry } from "../../src/store/sqlite/change.ts";
 import { ack } from "../../src/store/sqlite/acknowledge.ts";
 import { settle } from "../../src/store/sqlite/settle.ts";
-import { enter, entropy, memory, POLICY, row, T0, take, claimOptions } from "../fixtures/world.ts";
+import {
+  enqueueOne,
+  entropy,
+  memory,
+  POLICY,
+  row,
+  T0,
+  take,
+  claimOptions,
+} from "../fixtures/world.ts";
 
 const MODES = ["", "OR ABORT", "OR FAIL", "OR IGNORE", "OR REPLACE", "OR ROLLBACK"] as const;
 const LATER = T0 + 1e6;
@@ -57,7 +66,7 @@ const claim = (db: Database, seq: number, mode = "", at = T0): void =>
 
 /** Makes a row and brings it to this status by lawful moves. */
 function walked(db: Database, to: Status | null, ackRequired: boolean, mode: string): number {
-  const { seq } = enter(db, { ack_required: ackRequired });
+  const { seq } = enqueueOne(db, { ack_required: ackRequired });
   if (to === null || to === "pending") return seq;
   claim(db, seq, mode);
   const last = {
@@ -130,7 +139,7 @@ describe.each(MODES)("UPDATE %s", (mode) => {
     (recursive) => {
       const db = memory();
       db.run(`PRAGMA recursive_triggers = ${recursive}`);
-      const seqs = Array.from({ length: 103 }, (_, n) => enter(db, { kind: `kind-${n}` }).seq);
+      const seqs = Array.from({ length: 103 }, (_, n) => enqueueOne(db, { kind: `kind-${n}` }).seq);
       for (const seq of seqs) {
         claim(db, seq, mode);
         move(db, seq, "pending", "dispatch.pending.retry_backoff", mode);
@@ -171,7 +180,7 @@ describe.each(MODES)("UPDATE %s", (mode) => {
 describe("the counters", () => {
   test("count a takeover that names no status", () => {
     const db = memory();
-    const { seq } = enter(db);
+    const { seq } = enqueueOne(db);
     claim(db, seq);
     db.run(
       "UPDATE dispatch_outbox SET attempt = attempt + 1, lock_token = 'other', reason_code = 'dispatch.delivering.attempt', updated_at = updated_at + 9",
@@ -186,8 +195,8 @@ describe("the counters", () => {
 
   test("call an attempt lost whose runner vanished, on the last attempt too, and whatever else the runner wrote itself", () => {
     const db = memory();
-    enter(db, { max_attempts: 1, kind: "vanished" });
-    enter(db, { max_attempts: 1, kind: "failed" });
+    enqueueOne(db, { max_attempts: 1, kind: "vanished" });
+    enqueueOne(db, { max_attempts: 1, kind: "failed" });
     take(db, T0, { holder: "desk 1 1" });
     const failed = take(db, T0, { holder: "desk 1 1" });
     if (failed === null) throw new Error("nothing to claim");
@@ -240,7 +249,7 @@ describe("the counters", () => {
 
   test("are those of the transaction, and go back with it", () => {
     const db = memory();
-    enter(db);
+    enqueueOne(db);
     const before = metrics(db, T0);
     db.run("BEGIN");
     walked(db, "dead_letter", false, "");
@@ -254,7 +263,7 @@ describe("the counters", () => {
   test("name a hundred kinds, and put all others together under none", () => {
     const db = memory();
     for (let n = 0; n < 130; n++) {
-      const { seq } = enter(db, { kind: `kind-${n}` });
+      const { seq } = enqueueOne(db, { kind: `kind-${n}` });
       for (const last of [
         "dispatch.pending.retry_backoff",
         "dispatch.dead_letter.rejected",
@@ -281,7 +290,7 @@ describe("the counters", () => {
   test("tell how late each claim was, a takeover from the end of its lease", () => {
     const db = memory();
     for (const lateS of [0, 0.1, 0.5, 4, 100_000])
-      enter(db, { not_before: T0 - lateS }, T0 - lateS);
+      enqueueOne(db, { not_before: T0 - lateS }, T0 - lateS);
     for (let n = 0; n < 5; n++)
       claimNext(db, claimOptions(T0, { perDestination: 100 }), entropy.token());
     const lag = metrics(db, T0).lag;
@@ -369,7 +378,7 @@ describe("a wrong counter is found:", () => {
     const db = memory();
     walked(db, "dead_letter", false, "");
     for (const each of sql.split("; -- ")) if (each !== "") db.run(each);
-    enter(db);
+    enqueueOne(db);
     expect(breaches(db, LATER)).toContainEqual({ what, counter, deliver_to: null, seq: null });
   });
 
@@ -433,7 +442,7 @@ test("whatever is done in whatever order, the counters are what a log of all mov
       const seq = all()[which % Math.max(1, all().length)] ?? 0;
       const by = { now, actor: "anna" };
       if (act === "enter")
-        enter(
+        enqueueOne(
           db,
           {
             kind: `kind-${which % 3}`,

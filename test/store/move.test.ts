@@ -13,7 +13,7 @@ import { createStore } from "../../src/store/sqlite/engine.ts";
 import { finish } from "../fixtures/store/changes.ts";
 import {
   countedEntropy,
-  enter,
+  enqueueOne,
   type HandClock,
   handClock,
   memory,
@@ -146,7 +146,7 @@ test("whoever moves, and whoever is killed when, each is delivered once and in t
       async (requests, actions) => {
         const world = new World(emptied(one), emptied(other));
         const { here, there } = world;
-        const ids = requests.map((each) => enter(here.db, { max_attempts: 99, ...each }).id);
+        const ids = requests.map((each) => enqueueOne(here.db, { max_attempts: 99, ...each }).id);
         // Two moves go the same way, and one goes back.
         const begin = (who: number): Transfer =>
           who === 2 ? world.move(there, here) : world.move(here, there);
@@ -191,18 +191,18 @@ describe("a move", () => {
   test("leaves what runs, was sent and waits for its acknowledgement, has ended, or is known there", async () => {
     const world = new World();
     const { here, there } = world;
-    enter(here.db, { ordering_key: "k" }); // 1 runs
-    enter(here.db, { ordering_key: "k" }); // 2 is behind it
+    enqueueOne(here.db, { ordering_key: "k" }); // 1 runs
+    enqueueOne(here.db, { ordering_key: "k" }); // 2 is behind it
     await world.start(here);
-    enter(here.db, { ack_required: true, deliver_to: "ack" }); // 3 is sent
+    enqueueOne(here.db, { ack_required: true, deliver_to: "ack" }); // 3 is sent
     await world.start(here);
     world.running.reverse();
     await world.end(true);
-    enter(here.db, { dedup_key: "once" }); // 4 is known there
-    enter(there.db, { dedup_key: "once" });
-    enter(here.db); // 5 is cancelled
+    enqueueOne(here.db, { dedup_key: "once" }); // 4 is known there
+    enqueueOne(there.db, { dedup_key: "once" });
+    enqueueOne(here.db); // 5 is cancelled
     await here.store.cancel({ seq: 5 }, { actor: "anna", dryRun: false });
-    enter(here.db); // 6 is moved
+    enqueueOne(here.db); // 6 is moved
     const expected = [
       [1, "live"],
       [2, "live"],
@@ -226,11 +226,11 @@ describe("a move", () => {
   test("leaves those behind one that the other database does not take", async () => {
     const world = new World();
     const { here, there } = world;
-    enter(there.db, { dedup_key: "once" });
-    enter(here.db, { ordering_key: "k", dedup_key: "once" });
+    enqueueOne(there.db, { dedup_key: "once" });
+    enqueueOne(here.db, { ordering_key: "k", dedup_key: "once" });
     // They come after the first ones that one transaction hands over.
-    for (let at = 0; at < 600; at += 1) enter(here.db, { ordering_key: "k" });
-    enter(here.db);
+    for (let at = 0; at < 600; at += 1) enqueueOne(here.db, { ordering_key: "k" });
+    enqueueOne(here.db);
     for (const dryRun of [true, false]) {
       const { moved, refused } = await finish(world.move(here, there, {}, dryRun));
       expect([moved, refused.size, refused.get(1)]).toEqual([1, 601, "taken"]);
@@ -246,7 +246,7 @@ describe("a move", () => {
       const { here, there } = world;
       there.db.run(`CREATE TRIGGER theirs BEFORE INSERT ON dispatch_outbox
         WHEN NEW.deliver_to = 'bad' BEGIN SELECT RAISE(${how}); END`);
-      for (const deliver_to of ["a", "bad", "b"]) enter(here.db, { deliver_to });
+      for (const deliver_to of ["a", "bad", "b"]) enqueueOne(here.db, { deliver_to });
       const { moved, refused } = await finish(world.move(here, there));
       expect([moved, [...refused]]).toEqual([2, [[2, "refused"]]]);
       expect(seqs(here)).toEqual([2]);
@@ -259,7 +259,7 @@ describe("a move", () => {
     const { here, there } = world;
     here.db.run(`CREATE TRIGGER theirs BEFORE DELETE ON dispatch_outbox
       WHEN OLD.deliver_to = 'kept' BEGIN SELECT RAISE(IGNORE); END`);
-    enter(here.db, { deliver_to: "kept" });
+    enqueueOne(here.db, { deliver_to: "kept" });
     expect(await finish(world.move(here, there)).catch(String)).toMatch(/trigger.*message 1\b/);
     await world.start(here);
     expect(world.running).toEqual([]);

@@ -22,7 +22,7 @@ import { installInto } from "../../src/store/sqlite/prepare.ts";
 import { SCHEMA_REVISION, SCHEMA_VERSION, TABLES } from "../../src/store/sqlite/version.ts";
 import { checkFileSystem } from "../../src/store/sqlite/file/file.ts";
 import { openOptions } from "../fixtures/store/open_options.ts";
-import { count, enter, scratch, take, T0 } from "../fixtures/world.ts";
+import { count, enqueueOne, scratch, take, T0 } from "../fixtures/world.ts";
 import { errorWith, refusal } from "./refusal.ts";
 import { MIGRATIONS, SCHEMA } from "../../src/store/sqlite/schema.ts";
 import { installRevision, SQLITE_REVISIONS } from "../fixtures/revisions.ts";
@@ -114,7 +114,7 @@ describe("a database that is made", () => {
     try {
       const path = join(dir.path, "state", "outbox", "outbox.db");
       const db = await open(path, { createDirectory: true });
-      enter(db);
+      enqueueOne(db);
       expect([path, `${path}-wal`, `${path}-shm`].map(mode)).toEqual(["600", "600", "600"]);
       expect([join(dir.path, "state"), join(dir.path, "state", "outbox")].map(mode)).toEqual([
         "700",
@@ -210,7 +210,7 @@ describe("a database that is made", () => {
     write(path);
     chmodSync(path, 0o644);
     await ours(path, (db) => {
-      enter(db);
+      enqueueOne(db);
       expect([path, `${path}-wal`, `${path}-shm`].map(mode)).toEqual(["600", "600", "600"]);
     });
     expect(statSync(path).size).toBeGreaterThan(0);
@@ -306,7 +306,7 @@ describe("what is no database of ours", () => {
 
   test("a truncated database is refused as corrupt", async () => {
     using dir = scratch();
-    const path = await ours(dir.file("a.db"), enter);
+    const path = await ours(dir.file("a.db"), enqueueOne);
     writeFileSync(path, readFileSync(path).subarray(0, 6_000));
     await untouched(path, async () =>
       expect(await refusal(() => open(path))).toMatch(/^io: database .* is corrupt/),
@@ -564,7 +564,7 @@ describe("install() in a program's own database", () => {
     ).toEqual(["delete", 7, 2]);
     expect(db.query("SELECT * FROM orders").values()).toEqual([[1, 0]]);
     expect(mode(path)).toBe("640");
-    expect(enter(db).seq).toBe(1);
+    expect(enqueueOne(db).seq).toBe(1);
   });
 
   test("is a part of the caller's transaction", () => {
@@ -573,7 +573,7 @@ describe("install() in a program's own database", () => {
     expect(() =>
       db.transaction(() => {
         install(db);
-        enter(db);
+        enqueueOne(db);
         throw new Error("changed its mind");
       })(),
     ).toThrow("changed its mind");
@@ -659,7 +659,7 @@ describe("install() in a program's own database", () => {
       version: SCHEMA_VERSION,
       revision: MIGRATIONS.length,
     });
-    expect(enter(db, { dedup_key: "k" }).outcome).toBe("duplicate");
+    expect(enqueueOne(db, { dedup_key: "k" }).outcome).toBe("duplicate");
   });
 
   test.each([...SQLITE_REVISIONS])("adds what schema %d lacks", (version) => {
@@ -672,7 +672,7 @@ describe("install() in a program's own database", () => {
       version: SCHEMA_VERSION,
       revision: SCHEMA_REVISION,
     });
-    expect(enter(db).seq).toBe(1);
+    expect(enqueueOne(db).seq).toBe(1);
   });
 
   test("writes the version of its last step", () => {
@@ -691,7 +691,7 @@ describe("install() in a program's own database", () => {
       "CREATE TEMP TABLE dispatch_outbox (x); CREATE TEMP TABLE status_transitions (x); CREATE TEMP TABLE dispatch_schema (version)",
     );
     install(db);
-    enter(db);
+    enqueueOne(db);
     take(db, T0);
     expect([count(db, "main.status_transitions"), count(db, "temp.status_transitions")]).toEqual([
       2, 0,
@@ -705,7 +705,7 @@ describe("installInto()", () => {
     const path = foreign(dir.file("shop.db"));
     await installInto(openOptions(path, { missing: "refuse" }));
     const db = await open(path, { missing: "refuse" });
-    enter(db);
+    enqueueOne(db);
     expect(db.query("PRAGMA journal_mode").values()).toEqual([["delete"]]);
     db.close();
   });
@@ -756,11 +756,11 @@ describe("an older or newer schema", () => {
 
   test("an older one is brought forward after a copy beside it, 0600", async () => {
     using dir = scratch();
-    const path = await ours(dir.file("a.db"), (db) => enter(db, { dedup_key: "k" }));
+    const path = await ours(dir.file("a.db"), (db) => enqueueOne(db, { dedup_key: "k" }));
     const umask = process.umask(0);
     const db = await open(path, {}, steps).finally(() => process.umask(umask));
     expect(ownership(db)).toEqual({ whose: "ours", version: SCHEMA_VERSION, revision: old + 1 });
-    expect(enter(db, { dedup_key: "k" }).outcome).toBe("duplicate");
+    expect(enqueueOne(db, { dedup_key: "k" }).outcome).toBe("duplicate");
     db.close();
     const copy = `${path}.schema-${old}.backup`;
     expect(mode(copy)).toBe("600");
@@ -778,7 +778,7 @@ describe("an older or newer schema", () => {
     const path = await ours(dir.file("a.db"));
     const other = await open(path); // the last process that closes it empties the log
     other.run("PRAGMA wal_autocheckpoint = 0");
-    for (let n = 0; n < 300; n++) enter(other);
+    for (let n = 0; n < 300; n++) enqueueOne(other);
     (await open(path, { allowSharedDir: true }, steps)).close();
     other.close();
     const copy = `${path}.schema-${old}.backup`;
@@ -803,7 +803,7 @@ describe("an older or newer schema", () => {
 
   test("a claim of before is settled after", async () => {
     using dir = scratch();
-    const path = await ours(dir.file("a.db"), (db) => (enter(db), take(db, T0)));
+    const path = await ours(dir.file("a.db"), (db) => (enqueueOne(db), take(db, T0)));
     const db = await open(path, {}, steps);
     expect(
       db.run(
@@ -815,7 +815,7 @@ describe("an older or newer schema", () => {
 
   test("several upgraders at once: one brings it forward, and the copy is of before", async () => {
     using dir = scratch();
-    const path = await ours(dir.file("a.db"), enter);
+    const path = await ours(dir.file("a.db"), enqueueOne);
     expect(await openers(6, path, [NEXT])).toEqual([]);
     await ours(`${path}.schema-${old}.backup`, (copy) =>
       expect([ownership(copy), count(copy, "dispatch_outbox")]).toEqual([
@@ -828,7 +828,7 @@ describe("an older or newer schema", () => {
 
   test("the rest of an interrupted copy is no copy, and does not stand in the way", async () => {
     using dir = scratch();
-    const path = await ours(dir.file("a.db"), enter);
+    const path = await ours(dir.file("a.db"), enqueueOne);
     for (const end of ["", "-journal"])
       writeFileSync(`${path}.schema-${old}.backup.partial${end}`, "half a da");
     await ours(path, undefined, steps);
@@ -840,7 +840,7 @@ describe("an older or newer schema", () => {
 
   test("without a copy nothing is brought forward", async () => {
     using dir = scratch();
-    const path = await ours(dir.file("a.db"), enter);
+    const path = await ours(dir.file("a.db"), enqueueOne);
     mkdirSync(`${path}.schema-${old}.backup`); // a directory takes its name
     expect(await refusal(() => open(path, {}, steps))).toStartWith(
       `io: cannot copy the database to ${path}.schema-${old}.backup: `,
@@ -853,7 +853,7 @@ describe("an older or newer schema", () => {
 
   test("a step that fails leaves the schema as it was", async () => {
     using dir = scratch();
-    const path = await ours(dir.file("a.db"), enter);
+    const path = await ours(dir.file("a.db"), enqueueOne);
     const wrong = [...MIGRATIONS, NEXT, "CREATE TABLE main.dispatch_outbox (x)"];
     expect(await refusal(() => open(path, {}, wrong))).toMatch(
       /^io: .* dispatch_outbox is unexpected/,

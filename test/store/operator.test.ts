@@ -5,7 +5,7 @@ import { cancel, purge, retry } from "../../src/store/sqlite/change.ts";
 import { type OperatorOutcome } from "../../src/store/operations.ts";
 import { audit } from "../../src/store/sqlite/read.ts";
 import { ack } from "../../src/store/sqlite/acknowledge.ts";
-import { count, enter, memory, row, T0, take } from "../fixtures/world.ts";
+import { count, enqueueOne, memory, row, T0, take } from "../fixtures/world.ts";
 
 const NOW = T0 + 100;
 const BY = { now: NOW, actor: "anna" };
@@ -15,33 +15,33 @@ const NOBODY = { id: "0".repeat(32) };
 const MAKE: Readonly<
   Record<Exclude<Status, "delivering"> | "live" | "stale", (db: Database) => void>
 > = {
-  pending: (db) => void enter(db),
+  pending: (db) => void enqueueOne(db),
   live: (db) => {
-    enter(db);
+    enqueueOne(db);
     take(db, NOW - 1);
   },
   stale: (db) => {
-    enter(db);
+    enqueueOne(db);
     take(db, T0);
   },
   delivered: (db) => {
-    enter(db);
+    enqueueOne(db);
     take(db, T0);
     db.run(
       "UPDATE dispatch_outbox SET status = 'delivered', reason_code = 'dispatch.delivered.transport_ok', lock_token = NULL, holder = NULL",
     );
   },
   acked: (db) => {
-    const { id, ack_token } = enter(db, { ack_required: true });
+    const { id, ack_token } = enqueueOne(db, { ack_required: true });
     ack(db, { id }, ack_token ?? "", T0);
   },
   dead_letter: (db) => {
-    enter(db, { max_attempts: 1 });
+    enqueueOne(db, { max_attempts: 1 });
     take(db, T0);
     take(db, T0 + 15);
   },
   expired: (db) => {
-    enter(db);
+    enqueueOne(db);
     cancel(db, { seq: 1 }, { now: T0, actor: "somebody" });
     db.run("DELETE FROM admin_events");
   },
@@ -193,8 +193,8 @@ describe("retry()", () => {
 
   test("of one that waits makes it due now, in its place, with all its attempts", () => {
     const db = memory();
-    enter(db, { ordering_key: "k", not_before: NOW + 900 });
-    enter(db, { ordering_key: "k" });
+    enqueueOne(db, { ordering_key: "k", not_before: NOW + 900 });
+    enqueueOne(db, { ordering_key: "k" });
     retry(db, { seq: 1 }, BY);
     expect(row(db, 1)).toMatchObject({ status: "pending", attempt: 0, next_attempt_at: NOW });
     expect([take(db, NOW)?.seq, take(db, NOW)]).toEqual([1, null]);
@@ -202,8 +202,8 @@ describe("retry()", () => {
 
   test("leaves its time to one that is due already, so that it does not go behind the others", () => {
     const db = memory();
-    enter(db);
-    enter(db, { not_before: T0 + 5 });
+    enqueueOne(db);
+    enqueueOne(db, { not_before: T0 + 5 });
     retry(db, { seq: 1 }, BY);
     expect(row(db, 1).next_attempt_at).toBe(T0);
     expect(take(db, NOW)?.seq).toBe(1);
@@ -211,7 +211,7 @@ describe("retry()", () => {
 
   test("of one whose runner vanished takes the claim away, and gives all its attempts again", () => {
     const db = memory();
-    enter(db, { max_attempts: 1 });
+    enqueueOne(db, { max_attempts: 1 });
     const claim = take(db, T0);
     retry(db, { seq: 1 }, BY);
     expect(take(db, NOW)).toMatchObject({ attempt: 1 });
@@ -286,7 +286,7 @@ describe("cancel()", () => {
 
   test("waits for the end of the lease to the instant", () => {
     const db = memory();
-    enter(db);
+    enqueueOne(db);
     take(db, T0);
     expect(cancel(db, { seq: 1 }, { ...BY, now: T0 + 14.999 }).outcome).toBe("live");
     expect(cancel(db, { seq: 1 }, { ...BY, now: T0 + 15 }).outcome).toBe("changed");
@@ -296,8 +296,8 @@ describe("cancel()", () => {
 describe("purge()", () => {
   test("takes the row, its history and its key, and leaves an audit row", () => {
     const db = memory();
-    const other = enter(db);
-    const { id } = enter(db, { dedup_key: "k" });
+    const other = enqueueOne(db);
+    const { id } = enqueueOne(db, { dedup_key: "k" });
     cancel(db, { id }, BY);
     purge(db, { id }, BY);
     expect(db.query("SELECT seq FROM dispatch_outbox").values()).toEqual([[1]]);
@@ -308,7 +308,7 @@ describe("purge()", () => {
       ["dispatch.cancel", { status: "pending", attempt: 0 }],
       ["dispatch.purge", { seq: 2, kind: "ping", status: "expired", attempt: 0, forced: false }],
     ]);
-    expect(enter(db, { dedup_key: "k" }).outcome).toBe("created");
+    expect(enqueueOne(db, { dedup_key: "k" }).outcome).toBe("created");
   });
 
   test("takes a live row by force only, and says so", () => {
@@ -327,7 +327,7 @@ describe("purge()", () => {
 
   test("leaves the history of other things that have the same id alone", () => {
     const db = memory();
-    const { id } = enter(db);
+    const { id } = enqueueOne(db);
     db.query(
       "INSERT INTO status_transitions (entity_type, entity_id, status, reason_code, reason_summary, source, actor, created_at) VALUES ('session', ?, 's', 'r', '', '', '', 0)",
     ).run(id);

@@ -1,7 +1,7 @@
 import type { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import { breaches } from "./invariants.ts";
-import { enter, memory, T0, take } from "../fixtures/world.ts";
+import { enqueueOne, memory, T0, take } from "../fixtures/world.ts";
 
 /**
  * Enters a message with this key. Each has a destination of its own, so that only the key orders
@@ -10,9 +10,9 @@ import { enter, memory, T0, take } from "../fixtures/world.ts";
 function keyed(
   db: Database,
   key: string | null,
-  otherwise: Parameters<typeof enter>[1] = {},
+  otherwise: Parameters<typeof enqueueOne>[1] = {},
 ): number {
-  return enter(db, {
+  return enqueueOne(db, {
     ordering_key: key,
     deliver_to: `seat-${Math.max(1, lastSeq(db) + 1)}`,
     ...otherwise,
@@ -65,7 +65,7 @@ describe("a wrong cache", () => {
 
   test("breaks no due time: a destination that says it is due gives nothing early", () => {
     const db = memory();
-    enter(db, { not_before: T0 + 10 });
+    enqueueOne(db, { not_before: T0 + 10 });
     db.run("UPDATE dispatch_destinations SET due_at = 0");
     expect(take(db, T0)).toBeNull();
     expect(take(db, T0 + 10)?.seq).toBe(1);
@@ -73,7 +73,7 @@ describe("a wrong cache", () => {
 
   test("breaks no limit: claims that are not counted in the cache are counted in the claim", () => {
     const db = memory();
-    for (let n = 0; n < 3; n++) enter(db);
+    for (let n = 0; n < 3; n++) enqueueOne(db);
     take(db, T0);
     db.run("UPDATE dispatch_destinations SET flight = 0");
     expect(take(db, T0, { perDestination: 1 })).toBeNull();
@@ -84,13 +84,13 @@ describe("a wrong cache", () => {
 
   test("that says never, delays until the next move of its destination or key", () => {
     const db = memory();
-    enter(db);
+    enqueueOne(db);
     db.run("UPDATE dispatch_destinations SET due_at = NULL");
     expect(take(db, T0)).toBeNull();
     expect(breaches(db, T0)).toMatchObject([
       { what: "due_at is not the first due time", deliver_to: "seat-1" },
     ]);
-    enter(db);
+    enqueueOne(db);
     expect(take(db, T0)?.seq).toBe(1);
     db.run("DELETE FROM dispatch_destinations");
     expect(breaches(db, T0)).toMatchObject([{ what: "the destination is missing" }]);

@@ -7,7 +7,7 @@ import { metrics } from "../../src/store/sqlite/stats.ts";
 import { audit, byRef, history, list, nextMoment } from "../../src/store/sqlite/read.ts";
 import { type Page, type Selection } from "../../src/store/view.ts";
 import { cancel, retry } from "../../src/store/sqlite/change.ts";
-import { enter, memory, row, T0, take } from "../fixtures/world.ts";
+import { enqueueOne, memory, row, T0, take } from "../fixtures/world.ts";
 
 const KINDS = ["ping", "Ping", 'quo"te', "ü"];
 const SEATS = ["seat-1", "seat-2", "%", "_"];
@@ -17,7 +17,7 @@ const PAGE: Page = { selection: {}, limit: 0, oldestFirst: false, after: null };
 function zoo(): Database {
   const db = memory();
   for (let n = 0; n < 40; n++) {
-    enter(db, {
+    enqueueOne(db, {
       kind: KINDS[n % 4] ?? "",
       deliver_to: SEATS[Math.floor(n / 4) % 4] ?? "",
       dedup_key: n % 3 === 0 ? `key-${n}` : null,
@@ -126,7 +126,7 @@ describe("list()", () => {
     const own = zoo();
     const page = { ...PAGE, limit: 5, after: 20 };
     const before = list(own, page);
-    enter(own);
+    enqueueOne(own);
     expect(list(own, page)).toEqual(before);
   });
 
@@ -141,7 +141,7 @@ describe("list()", () => {
 
 test("byRef() finds by number and by id and answers null for neither", () => {
   const db = memory();
-  const { id } = enter(db);
+  const { id } = enqueueOne(db);
   expect(byRef(db, { id })).toEqual(row(db, 1));
   expect(byRef(db, { seq: 1 })).toEqual(row(db, 1));
   expect([byRef(db, { id: "0".repeat(32) }), byRef(db, { seq: 2 })]).toEqual([null, null]);
@@ -149,8 +149,8 @@ test("byRef() finds by number and by id and answers null for neither", () => {
 
 test("history() and audit() tell one dispatch, oldest first", () => {
   const db = memory();
-  const { id } = enter(db);
-  enter(db);
+  const { id } = enqueueOne(db);
+  enqueueOne(db);
   cancel(db, { id }, { now: T0 + 1, actor: "anna" });
   retry(db, { id }, { now: T0 + 2, actor: "bert" });
   expect(
@@ -170,15 +170,15 @@ describe("nextMoment()", () => {
   test("is null when nothing waits", () => {
     const db = memory();
     expect(nextMoment(db, T0)).toBeNull();
-    enter(db);
+    enqueueOne(db);
     cancel(db, { seq: 1 }, { now: T0, actor: "anna" });
     expect(nextMoment(db, T0 - 100)).toBeNull();
   });
 
   test("is the earliest due time or lease end still ahead", () => {
     const db = memory();
-    enter(db);
-    enter(db, { not_before: T0 + 30 });
+    enqueueOne(db);
+    enqueueOne(db, { not_before: T0 + 30 });
     expect(nextMoment(db, T0)).toBe(T0 + 30); // a due row does not count
     take(db, T0);
     expect(nextMoment(db, T0)).toBe(T0 + 15);
@@ -210,8 +210,8 @@ describe("metrics()", () => {
 
   test("count the statuses, and how long the first due row has waited", () => {
     const db = memory();
-    enter(db, { not_before: T0 + 2 });
-    enter(db, { not_before: T0 + 4 });
+    enqueueOne(db, { not_before: T0 + 2 });
+    enqueueOne(db, { not_before: T0 + 4 });
     expect(metrics(db, T0 + 1)).toEqual({
       depth: 2,
       oldest_due_age: 0,

@@ -9,7 +9,15 @@ import { sweep, type SweepOptions } from "../../src/store/sqlite/retention.ts";
 import { createStore } from "../../src/store/sqlite/engine.ts";
 import { beginNotice, noticeTopics } from "../../src/store/sqlite/notices.ts";
 import { openOptions } from "../fixtures/store/open_options.ts";
-import { count, countedEntropy, enter, handClock, memory, scratch, T0 } from "../fixtures/world.ts";
+import {
+  count,
+  countedEntropy,
+  enqueueOne,
+  handClock,
+  memory,
+  scratch,
+  T0,
+} from "../fixtures/world.ts";
 
 const DAY = 86_400;
 const WINDOWS: RetentionOptions = { deliveredS: 7 * DAY, deadLetterS: 30 * DAY, inboxS: 30 * DAY };
@@ -30,9 +38,9 @@ function ended(
   db: Database,
   status: Status,
   at: number,
-  otherwise: Parameters<typeof enter>[1] = {},
+  otherwise: Parameters<typeof enqueueOne>[1] = {},
 ): string {
-  const { id, seq } = enter(
+  const { id, seq } = enqueueOne(
     db,
     { ack_required: status === "acked", ...otherwise },
     T0 - 1_000 * DAY,
@@ -127,7 +135,7 @@ describe("a sweep", () => {
     expect(db.query("SELECT DISTINCT entity_id FROM status_transitions").values()).toEqual([
       [kept],
     ]);
-    expect(enter(db, { dedup_key: "daily" }).outcome).toBe("created");
+    expect(enqueueOne(db, { dedup_key: "daily" }).outcome).toBe("created");
     expect(breaches(db, T0)).toEqual([]);
   });
 
@@ -258,7 +266,11 @@ describe("a sweep", () => {
     for (let round = 0; round < 3; round++) {
       db.transaction(() => {
         for (let n = 0; n < 2_000; n++)
-          enter(db, { deliver_to: `seat-${n % 20}`, body: { text: "x".repeat(200) } }, clock.now());
+          enqueueOne(
+            db,
+            { deliver_to: `seat-${n % 20}`, body: { text: "x".repeat(200) } },
+            clock.now(),
+          );
         db.run(
           `UPDATE dispatch_outbox SET status = 'delivering', reason_code = 'dispatch.delivering.attempt', attempt = 1, lock_token = 't', updated_at = ${clock.now()}`,
         );
@@ -378,7 +390,7 @@ describe("what a sweep forgets besides", () => {
     ended(db, "delivered", T0, { deliver_to: "idle, its row kept" });
     ended(db, "delivering", 1, { deliver_to: "claimed" });
     for (const to of ["waiting", "failed lately", "failed long ago", "open", "open long ago"])
-      enter(db, { deliver_to: to });
+      enqueueOne(db, { deliver_to: to });
     db.run(
       "UPDATE dispatch_outbox SET status = 'expired', reason_code = 'dispatch.expired.cancelled' WHERE deliver_to LIKE 'failed%' OR deliver_to LIKE 'open%'",
     );
@@ -403,7 +415,7 @@ describe("what a sweep forgets besides", () => {
   test("comes back with the next row, and a held row does not need it", () => {
     const db = memory();
     db.run("INSERT INTO dispatch_holds (deliver_to, created_at, actor) VALUES ('a', 0, '')");
-    enter(db, { deliver_to: "a" });
+    enqueueOne(db, { deliver_to: "a" });
     ended(db, "delivered", 1, { deliver_to: "b" });
     whole(db);
     expect(names(db)).toEqual([]);

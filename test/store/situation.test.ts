@@ -3,16 +3,16 @@ import { expect, test } from "bun:test";
 import { hold } from "../../src/store/sqlite/holds.ts";
 import { noteFailure } from "../../src/store/sqlite/circuits.ts";
 import { byRef, situated } from "../../src/store/sqlite/read.ts";
-import { enter, memory, T0, take } from "../fixtures/world.ts";
+import { enqueueOne, memory, T0, take } from "../fixtures/world.ts";
 
 const SCOPE = { deliverTo: "seat-2", kind: null, orderingKey: null };
 
 test("situated() says which earlier row, which hold and which circuit is in the way, and nothing of rows that have ended", () => {
   const db = memory();
-  const first = enter(db, { ordering_key: "k" });
-  const second = enter(db, { ordering_key: "k" });
-  const held = enter(db, { deliver_to: "seat-2" });
-  const failing = enter(db, { deliver_to: "seat-3" });
+  const first = enqueueOne(db, { ordering_key: "k" });
+  const second = enqueueOne(db, { ordering_key: "k" });
+  const held = enqueueOne(db, { deliver_to: "seat-2" });
+  const failing = enqueueOne(db, { deliver_to: "seat-3" });
   hold(db, SCOPE, { now: T0, actor: "me", note: null, endsAt: T0 + 60 });
   noteFailure(db, "seat-3", { failures: 1, cooldownS: 60 }, T0);
   const rows = [first, second, held, failing].flatMap(({ seq }) => byRef(db, { seq }) ?? []);
@@ -40,8 +40,8 @@ test("situated() says which earlier row, which hold and which circuit is in the 
 
 test("situated() keeps the order and every column", () => {
   const db = memory();
-  enter(db);
-  enter(db);
+  enqueueOne(db);
+  enqueueOne(db);
   take(db, T0);
   const rows = [2, 1].flatMap((seq) => byRef(db, { seq }) ?? []);
   expect(situated(db, rows, T0)).toEqual(

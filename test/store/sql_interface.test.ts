@@ -13,7 +13,7 @@ import { enqueue } from "../../src/store/sqlite/enqueue.ts";
 import { breaches } from "./invariants.ts";
 import { BODIES, REFUSED, TEXTS } from "../fixtures/store/sql_interface_cases.ts";
 import { VIEW_COLUMNS, insert, MODES, refusal } from "../fixtures/store/sql_interface.ts";
-import { count, enter, memory, row } from "../fixtures/world.ts";
+import { count, enqueueOne, memory, row } from "../fixtures/world.ts";
 
 const last = (db: Database): Dispatch => row(db, count(db, "dispatch_outbox"));
 const envelopeOf = (dispatch: Dispatch) => JSON.parse(dispatch.payload) as Record<string, unknown>;
@@ -153,7 +153,7 @@ describe("a row that enters by the SQL interface", () => {
 
   test("is entered once for a dedup key, without an error, also from one statement, in every conflict mode", () => {
     const db = memory();
-    const { id } = enter(db, { dedup_key: "k" });
+    const { id } = enqueueOne(db, { dedup_key: "k" });
     for (const mode of MODES)
       insert(db, { dedup_key: "k", kind: "other", id: "0a".repeat(16) }, mode);
     db.run(
@@ -161,7 +161,7 @@ describe("a row that enters by the SQL interface", () => {
     );
     expect([1, 2].map((seq) => row(db, seq)).map(({ kind }) => kind)).toEqual(["ping", "a"]);
     expect([count(db, "dispatch_outbox"), row(db, 1).id]).toEqual([2, id]);
-    expect(enter(db, { dedup_key: "x", kind: "a", deliver_to: "d" })).toMatchObject({
+    expect(enqueueOne(db, { dedup_key: "x", kind: "a", deliver_to: "d" })).toMatchObject({
       outcome: "duplicate",
       differs: [],
     });

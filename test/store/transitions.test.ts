@@ -5,7 +5,16 @@ import { type Move, moveAfter } from "../../src/core/transition.ts";
 import { claimNext } from "../../src/store/sqlite/claim.ts";
 import { ack } from "../../src/store/sqlite/acknowledge.ts";
 import { settle } from "../../src/store/sqlite/settle.ts";
-import { count, enter, memory, POLICY, row, T0, take, claimOptions } from "../fixtures/world.ts";
+import {
+  count,
+  enqueueOne,
+  memory,
+  POLICY,
+  row,
+  T0,
+  take,
+  claimOptions,
+} from "../fixtures/world.ts";
 
 const REPORT: Report = { exit: 0, signal: null, durationMs: 12, head: "said", tail: "" };
 const OK: Outcome = { kind: "ok", report: REPORT };
@@ -47,7 +56,7 @@ function failed(db: Database, times: number): number {
 describe("the claim", () => {
   test("claims a due row: attempt, lease, token and holder, and tells it", () => {
     const db = memory();
-    const { id } = enter(db);
+    const { id } = enqueueOne(db);
     const claim = take(db, T0 + 1);
     expect(claim).toMatchObject({
       id,
@@ -71,14 +80,14 @@ describe("the claim", () => {
 
   test("skips a dispatch that is not yet due", () => {
     const db = memory();
-    enter(db, { not_before: T0 + 5 });
+    enqueueOne(db, { not_before: T0 + 5 });
     expect(take(db, T0 + 4.999)).toBeNull();
     expect(take(db, T0 + 5)).toMatchObject({ status: "delivering" });
   });
 
   test("skips a delivering row whose lease still runs and takes it once the lease is over, with a new token", () => {
     const db = memory();
-    enter(db);
+    enqueueOne(db);
     const first = claimed(db, T0);
     expect(take(db, T0 + 14.999)).toBeNull();
     const second = take(db, T0 + 15, { holder: "desk 2 2" });
@@ -94,24 +103,24 @@ describe("the claim", () => {
 
   test("takes the row that is due longest, of several the one that came first", () => {
     const db = memory();
-    enter(db, { not_before: T0 + 3 });
-    enter(db, { not_before: T0 + 1 });
-    enter(db, { not_before: T0 + 1 });
+    enqueueOne(db, { not_before: T0 + 3 });
+    enqueueOne(db, { not_before: T0 + 1 });
+    enqueueOne(db, { not_before: T0 + 1 });
     expect([1, 2, 3].map(() => take(db, T0 + 3)?.seq)).toEqual([2, 3, 1]);
   });
 
   test("takes a stale claim and a due row in the order in which they came due", () => {
     const db = memory();
-    enter(db);
+    enqueueOne(db);
     claimed(db, T0); // the lease ends at T0 + 15
-    enter(db, { not_before: T0 + 14 });
-    enter(db, { not_before: T0 + 16 });
+    enqueueOne(db, { not_before: T0 + 14 });
+    enqueueOne(db, { not_before: T0 + 16 });
     expect([1, 2, 3].map(() => take(db, T0 + 20)?.seq)).toEqual([2, 1, 3]);
   });
 
   test("ends a pending row at its expiry, before everything else", () => {
     const db = memory();
-    enter(db, { expires_at: T0 + 5, max_attempts: 1, ack_required: true });
+    enqueueOne(db, { expires_at: T0 + 5, max_attempts: 1, ack_required: true });
     expect(finish(db, claimed(db, T0), OK, T0 + 1).move.nextAttemptAt).toBe(T0 + 5);
     expect(take(db, T0 + 5)).toMatchObject({
       status: "expired",
@@ -126,13 +135,13 @@ describe("the claim", () => {
 
   test("claims a row in the last instant before its expiry", () => {
     const db = memory();
-    enter(db, { expires_at: T0 + 5 });
+    enqueueOne(db, { expires_at: T0 + 5 });
     expect(take(db, T0 + 4.999)).toMatchObject({ status: "delivering" });
   });
 
   test("ends a stale claim at its expiry, but only after its lease", () => {
     const db = memory();
-    enter(db, { expires_at: T0 + 5 });
+    enqueueOne(db, { expires_at: T0 + 5 });
     claimed(db, T0);
     expect(take(db, T0 + 14)).toBeNull();
     expect(take(db, T0 + 15)).toMatchObject({
@@ -146,7 +155,7 @@ describe("the claim", () => {
 
   test("ends a stale claim of the last attempt and says that the runner vanished", () => {
     const db = memory();
-    enter(db, { max_attempts: 1 });
+    enqueueOne(db, { max_attempts: 1 });
     claimed(db, T0);
     expect(take(db, T0 + 15)).toMatchObject({
       status: "dead_letter",
@@ -161,7 +170,7 @@ describe("the claim", () => {
 
   test("ends a sent row whose acknowledgement did not come", () => {
     const db = memory();
-    enter(db, { max_attempts: 1, ack_required: true });
+    enqueueOne(db, { max_attempts: 1, ack_required: true });
     const { move } = finish(db, claimed(db, T0), OK, T0 + 1);
     expect(take(db, move.nextAttemptAt - 0.001)).toBeNull();
     expect(take(db, move.nextAttemptAt)).toMatchObject({
@@ -174,7 +183,7 @@ describe("the claim", () => {
 
   test("ends a pending row without attempts left, which only a change by hand makes", () => {
     const db = memory();
-    enter(db);
+    enqueueOne(db);
     const due = failed(db, 2);
     db.run("UPDATE dispatch_outbox SET max_attempts = 2");
     expect(take(db, due)).toMatchObject({
@@ -187,7 +196,7 @@ describe("the claim", () => {
 
   test("a message that kills its runner every time ends after max_attempts", () => {
     const db = memory();
-    enter(db, { max_attempts: 3 });
+    enqueueOne(db, { max_attempts: 3 });
     const seen = [0, 1, 2, 3, 4].map((n) => take(db, T0 + n * 15)?.status ?? null);
     expect(seen).toEqual(["delivering", "delivering", "delivering", "dead_letter", null]);
   });
@@ -195,7 +204,7 @@ describe("the claim", () => {
   test("gives each kind its own lease, the others the common one", () => {
     const db = memory();
     for (const kind of ["slow", "quick", "other", '"ü\\', "__proto__", "constructor"])
-      enter(db, { kind });
+      enqueueOne(db, { kind });
     const kinds = new Map([
       ["slow", 600],
       ["quick", 0.5],
@@ -208,8 +217,8 @@ describe("the claim", () => {
 
   test("steps over kinds that cannot be claimed, but ends their rows", () => {
     const db = memory();
-    enter(db, { kind: "faulty", expires_at: T0 + 10 });
-    enter(db, { kind: "fine" });
+    enqueueOne(db, { kind: "faulty", expires_at: T0 + 10 });
+    enqueueOne(db, { kind: "fine" });
     const options = { kinds: new Map([["faulty", null]]) };
     expect(take(db, T0, options)).toMatchObject({ kind: "fine", status: "delivering" });
     expect(take(db, T0, options)).toBeNull();
@@ -222,9 +231,9 @@ describe("the claim", () => {
 
   test("without a template for the other kinds claims only those that have one", () => {
     const db = memory();
-    enter(db, { kind: "unknown" });
-    enter(db, { kind: "known" });
-    enter(db, { kind: "unknown", expires_at: T0 - 1 });
+    enqueueOne(db, { kind: "unknown" });
+    enqueueOne(db, { kind: "known" });
+    enqueueOne(db, { kind: "unknown", expires_at: T0 - 1 });
     const options = { kinds: new Map([["known", 15]]), fallbackLeaseS: null };
     expect([1, 2, 3].map(() => take(db, T0, options)?.status ?? null)).toEqual([
       "expired",
@@ -236,8 +245,8 @@ describe("the claim", () => {
 
   test("leaves what came due after dueBy, so that a drain ends", () => {
     const db = memory();
-    enter(db);
-    enter(db, { not_before: T0 + 5 });
+    enqueueOne(db);
+    enqueueOne(db, { not_before: T0 + 5 });
     const until = { dueBy: T0 + 4 };
     expect([take(db, T0 + 10, until)?.seq, take(db, T0 + 10, until)]).toEqual([1, null]);
     expect(take(db, T0 + 10, { dueBy: T0 + 99 })?.seq).toBe(2);
@@ -245,14 +254,14 @@ describe("the claim", () => {
 
   test("a dueBy in the future makes nothing due", () => {
     const db = memory();
-    enter(db, { not_before: T0 + 5 });
+    enqueueOne(db, { not_before: T0 + 5 });
     expect(take(db, T0, { dueBy: T0 + 99 })).toBeNull();
   });
 
   test("takes no row that its runner has in flight, whatever its lease", () => {
     const db = memory();
-    enter(db, { max_attempts: 1 });
-    enter(db, { not_before: T0 + 20 });
+    enqueueOne(db, { max_attempts: 1 });
+    enqueueOne(db, { not_before: T0 + 20 });
     claimed(db, T0);
     expect(take(db, T0 + 60, { inFlight: [1, 99] })?.seq).toBe(2);
     expect(take(db, T0 + 60, { inFlight: [1, 2] })).toBeNull();
@@ -261,7 +270,7 @@ describe("the claim", () => {
 
   test("takes no row with an outcome of its own", () => {
     const db = memory();
-    for (let n = 0; n < 4; n++) enter(db, { max_attempts: 1, ack_required: n === 3 });
+    for (let n = 0; n < 4; n++) enqueueOne(db, { max_attempts: 1, ack_required: n === 3 });
     finish(db, claimed(db, T0), OK, T0);
     finish(db, claimed(db, T0), FAILED, T0);
     db.run(
@@ -279,7 +288,7 @@ describe("the claim", () => {
 
   test("refuses the token of the claim that it takes over", () => {
     const db = memory();
-    enter(db);
+    enqueueOne(db);
     const { lock_token } = claimed(db, T0);
     expect(() => claimNext(db, claimOptions(T0 + 15), lock_token ?? "")).toThrow(
       "a claim needs a new lock token",
@@ -290,7 +299,7 @@ describe("the claim", () => {
 describe("settle()", () => {
   test("writes what the command came to, on the row and in the history", () => {
     const db = memory();
-    enter(db);
+    enqueueOne(db);
     expect(finish(db, claimed(db, T0), FAILED, T0 + 2).result).toBe("applied");
     const metadata =
       '{"attempt":1,"exit":3,"signal":null,"duration_ms":12,"head":"said","tail":""}';
@@ -320,7 +329,7 @@ describe("settle()", () => {
 
   test("clears the error of the row after a success and keeps it in the history", () => {
     const db = memory();
-    enter(db);
+    enqueueOne(db);
     finish(db, claimed(db, failed(db, 1)), OK, T0 + 61);
     expect(row(db, 1)).toMatchObject({ status: "delivered", attempt: 2, last_error: null });
     expect(count(db, "status_transitions WHERE reason_summary LIKE '%failed%'")).toBe(1);
@@ -338,7 +347,7 @@ describe("settle()", () => {
     "the database accepts what follows from %p (ack %p): %s, attempt %p",
     (outcome, ackRequired, status, attempt) => {
       const db = memory();
-      enter(db, { ack_required: ackRequired });
+      enqueueOne(db, { ack_required: ackRequired });
       expect(finish(db, claimed(db, T0), outcome, T0 + 1).result).toBe("applied");
       expect(row(db, 1)).toMatchObject({ status, attempt });
     },
@@ -346,21 +355,21 @@ describe("settle()", () => {
 
   test("a lease that is over, but that nobody took over, still settles", () => {
     const db = memory();
-    enter(db);
+    enqueueOne(db);
     expect(finish(db, claimed(db, T0), OK, T0 + 1_000).result).toBe("applied");
     expect(row(db, 1).status).toBe("delivered");
   });
 
   test("a success after the deadline counts when the claim came before it", () => {
     const db = memory();
-    enter(db, { expires_at: T0 + 1 });
+    enqueueOne(db, { expires_at: T0 + 1 });
     expect(finish(db, claimed(db, T0), OK, T0 + 5).result).toBe("applied");
     expect(row(db, 1).status).toBe("delivered");
   });
 
   test("a runner that lost its token changes nothing", () => {
     const db = memory();
-    enter(db);
+    enqueueOne(db);
     const late = claimed(db, T0);
     claimed(db, T0 + 15);
     const before = [row(db, 1), count(db, "status_transitions")];
@@ -371,7 +380,7 @@ describe("settle()", () => {
 
   test("a second settle of one claim is lost", () => {
     const db = memory();
-    enter(db);
+    enqueueOne(db);
     const claim = claimed(db, T0);
     finish(db, claim, FAILED, T0 + 1);
     expect(finish(db, claim, OK, T0 + 1).result).toBe("lost");
@@ -380,7 +389,7 @@ describe("settle()", () => {
 
   test("a row that was purged meanwhile is lost", () => {
     const db = memory();
-    enter(db);
+    enqueueOne(db);
     const claim = claimed(db, T0);
     db.run("DELETE FROM dispatch_outbox");
     expect(finish(db, claim, OK, T0 + 1).result).toBe("lost");
@@ -388,7 +397,7 @@ describe("settle()", () => {
 
   test("says so when the consumer was faster", () => {
     const db = memory();
-    enter(db, { ack_required: true });
+    enqueueOne(db, { ack_required: true });
     const claim = claimed(db, T0);
     expect(ack(db, { id: claim.id }, claim.ack_token ?? "", T0 + 1)).toBe("acked");
     expect(finish(db, claim, OK, T0 + 2).result).toBe("acked");
@@ -398,7 +407,7 @@ describe("settle()", () => {
 
 describe("ack()", () => {
   function sent(db: Database): Dispatch {
-    enter(db, { ack_required: true });
+    enqueueOne(db, { ack_required: true });
     finish(db, claimed(db, T0), OK, T0 + 1);
     return row(db, 1);
   }
@@ -419,7 +428,7 @@ describe("ack()", () => {
 
   test("takes the number too, and a row whose command still runs", () => {
     const db = memory();
-    enter(db, { ack_required: true });
+    enqueueOne(db, { ack_required: true });
     const { ack_token } = claimed(db, T0);
     expect(ack(db, { seq: 1 }, ack_token ?? "", T0 + 2)).toBe("acked");
     expect(row(db, 1)).toMatchObject({ status: "acked", lock_token: null, holder: null });
@@ -427,7 +436,7 @@ describe("ack()", () => {
 
   test("takes a row that was never sent: whoever has the token has the message", () => {
     const db = memory();
-    const { id, ack_token } = enter(db, { ack_required: true });
+    const { id, ack_token } = enqueueOne(db, { ack_required: true });
     expect(ack(db, { id }, ack_token ?? "", T0)).toBe("acked");
   });
 
@@ -465,7 +474,7 @@ describe("ack()", () => {
 
   test.each(["dead_letter", "expired"] as const)("answers wrong_status for %s", (status) => {
     const db = memory();
-    enter(db, {
+    enqueueOne(db, {
       ack_required: true,
       max_attempts: 1,
       ...(status === "expired" ? { expires_at: T0 + 9 } : {}),
@@ -477,7 +486,7 @@ describe("ack()", () => {
 
   test("answers not_found and not_requested", () => {
     const db = memory();
-    const { id } = enter(db);
+    const { id } = enqueueOne(db);
     expect(ack(db, { id: "0".repeat(32) }, "x", T0)).toBe("not_found");
     expect(ack(db, { seq: 2 }, "x", T0)).toBe("not_found");
     expect(ack(db, { id }, "x", T0)).toBe("not_requested");

@@ -15,7 +15,7 @@ import { SCHEMA_REVISION, SCHEMA_VERSION } from "../../src/store/sqlite/version.
 import { settle } from "../../src/store/sqlite/settle.ts";
 import { seqOf, STAGES, writeDatabase } from "../fixtures/store/stages.ts";
 import { openOptions } from "../fixtures/store/open_options.ts";
-import { enter, POLICY, row, scratch, take, T0 } from "../fixtures/world.ts";
+import { enqueueOne, POLICY, row, scratch, take, T0 } from "../fixtures/world.ts";
 import { MIGRATIONS } from "../../src/store/sqlite/schema.ts";
 import { SQLITE_REVISIONS } from "../fixtures/revisions.ts";
 
@@ -205,7 +205,7 @@ test("a step that fails leaves the file as it was, with its copy beside it", asy
 
 test("the stages show every status and every reason that there is", () => {
   const db = inMemory(SCHEMA_REVISION);
-  enter(db, { dedup_key: "once", on_duplicate: "replace" }); // no older schema has this stage
+  enqueueOne(db, { dedup_key: "once", on_duplicate: "replace" }); // no older schema has this stage
   expect(
     all(db, "SELECT DISTINCT status FROM dispatch_outbox")
       .map(({ status }) => String(status))

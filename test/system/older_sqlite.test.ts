@@ -3,13 +3,13 @@ import { join } from "node:path";
 import { openDatabase } from "../fixtures/store/open.ts";
 import { history, list } from "../../src/store/sqlite/read.ts";
 import { openOptions } from "../fixtures/store/open_options.ts";
-import { enter, scratch } from "../fixtures/world.ts";
+import { enqueueOne, scratch } from "../fixtures/world.ts";
 
 test("Python's older SQLite opens, inserts into and updates an outbox file, and is held to the lifecycle", async () => {
   using dir = scratch();
   const path = dir.file("a.db");
   const db = await openDatabase(openOptions(path));
-  enter(db);
+  enqueueOne(db);
   const python = Bun.spawnSync([
     "python3",
     join(import.meta.dir, "../fixtures/system/older_sqlite.py"),

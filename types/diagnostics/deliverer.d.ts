@@ -1,7 +1,7 @@
 /** Finds out who delivers from a database, by the entries of its runners. Pure. */
 import type { Standing } from "../core/clock.js";
 /** The entry that a runner makes. */
-interface Entered {
+interface Registered {
     readonly holder: string;
     /** Epoch seconds. */
     readonly since: number;
@@ -14,10 +14,10 @@ interface Entered {
     };
 }
 /** The entries of the runners of a database. */
-export interface EnteredRunners {
+export interface RegisteredRunners {
     /** Each `run` that has not noted its end, oldest first. Killed runners are among them. */
-    readonly running: readonly Entered[];
-    readonly ended: (Entered & {
+    readonly running: readonly Registered[];
+    readonly ended: (Registered & {
         readonly ended_at: number;
     }) | null;
     /**
@@ -25,7 +25,7 @@ export interface EnteredRunners {
      * only one.
      */
     readonly once: {
-        readonly latest: Entered;
+        readonly latest: Registered;
         readonly gap_s: number | null;
     } | null;
 }
@@ -62,9 +62,9 @@ export interface Processes {
 /** Cron starts nothing more often than once a minute. */
 export declare const CRON_TICK_S = 60;
 /** @param now epoch seconds */
-export declare function delivererOf({ running, ended, once }: EnteredRunners, now: number, { standingOf, parseHolder }: Processes): Deliverer;
+export declare function delivererOf({ running, ended, once }: RegisteredRunners, now: number, { standingOf, parseHolder }: Processes): Deliverer;
 /** Returns the host of each runner that gives signs of life. Only a server records those. */
-export declare function hostsAtWork({ running }: EnteredRunners, { standingOf, parseHolder }: Processes): readonly string[];
+export declare function hostsAtWork({ running }: RegisteredRunners, { standingOf, parseHolder }: Processes): readonly string[];
 /** Returns how many seconds a message may be due: twice the usual time between two looks. */
 export declare function pickupTimeoutS(deliverer: Deliverer): number;
 export {};

@@ -24,10 +24,10 @@ export interface SettleAndClaimOptions {
      * Registers the runner in the same transaction. Null or missing means that it is registered
      * already.
      */
-    readonly enter?: Entering | null;
+    readonly enter?: Registration | null;
 }
 /** How a runner registers itself in a database that it delivers from. */
-export interface Entering {
+export interface Registration {
     /** Whether the runner ends by itself, as `run --once` does. */
     readonly once: boolean;
     /** The version of outbox that the runner uses. */

@@ -7,7 +7,7 @@ import { isCut, mayBeStored } from "./connection/ask_again.ts";
 import { claimOptions, dispatchesOf, newSeed, type Taken } from "./claim.ts";
 import type { Client } from "./connection/client.ts";
 import { checkDedupSupport } from "./dedup.ts";
-import { toEnter } from "./enqueue.ts";
+import { prepareRequest } from "./enqueue.ts";
 import { claimStored } from "./fanout.ts";
 import { jsonOf } from "./queries.ts";
 
@@ -21,7 +21,7 @@ export async function enqueueClaimed(
 ): Promise<EnqueuedClaimed> {
   const isStored = "seq" in request;
   if (!isStored) await checkDedupSupport(db, [request]);
-  const entering = isStored ? null : jsonOf(toEnter(request, entropy));
+  const entering = isStored ? null : jsonOf(prepareRequest(request, entropy));
   const seed = newSeed(entropy);
   const one = { ...limits, atMost: 1, kinds: new Map(), fallbackLeaseS: leaseS, inFlight: [] };
   const options = jsonOf(claimOptions({ holder, circuit, dueBy: null, claim: one }, seed));

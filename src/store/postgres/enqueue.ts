@@ -6,7 +6,7 @@ import type { Client } from "./connection/client.ts";
 import { jsonOf, type Queries } from "./queries.ts";
 
 /** A request with its random values. It makes one dispatch, however often it is sent. */
-export interface RequestToEnter extends Omit<CheckedRequest, "asked"> {
+export interface PreparedRequest extends Omit<CheckedRequest, "asked"> {
   readonly id: string;
   readonly ack_token: string | null;
   readonly signal_id: string;
@@ -14,7 +14,7 @@ export interface RequestToEnter extends Omit<CheckedRequest, "asked"> {
 }
 
 /** Returns a request as `outbox.enter` takes it. */
-export function toEnter(request: CheckedRequest, entropy: Entropy): RequestToEnter {
+export function prepareRequest(request: CheckedRequest, entropy: Entropy): PreparedRequest {
   return {
     ...request,
     id: entropy.id(),
@@ -24,8 +24,8 @@ export function toEnter(request: CheckedRequest, entropy: Entropy): RequestToEnt
   };
 }
 
-/** Enters requests with one statement. */
-export function enterAll(db: Queries, requests: readonly RequestToEnter[]): Promise<Answer[]> {
+/** Enqueues requests with one statement. */
+export function enqueueAll(db: Queries, requests: readonly PreparedRequest[]): Promise<Answer[]> {
   return db.value(`SELECT outbox.enter_all($requests::jsonb)`, { requests: jsonOf(requests) });
 }
 
@@ -37,12 +37,12 @@ const TIDY_LOCKS = `SET CONSTRAINTS outbox.dispatch_unlocks IMMEDIATE;
   SET CONSTRAINTS outbox.dispatch_unlocks DEFERRED`;
 
 /**
- * Enters any number of requests in one transaction.
+ * Enqueues any number of requests in one transaction.
  * @param isKept says by the answers whether to commit
  */
-export function enterBatch(
+export function enqueueBatch(
   client: Client,
-  requests: readonly RequestToEnter[],
+  requests: readonly PreparedRequest[],
   isKept: (answers: readonly Answer[]) => boolean,
   onProgress?: (written: number) => void,
 ): Promise<Answer[]> {
@@ -55,7 +55,7 @@ export function enterBatch(
     }
     const answers: Answer[] = [];
     for (const portion of portions(requests, ({ body }) => body.length)) {
-      answers.push(...(await enterAll(db, portion)));
+      answers.push(...(await enqueueAll(db, portion)));
       onProgress?.(answers.length);
       await db.run(TIDY_LOCKS);
     }
@@ -68,7 +68,7 @@ export function enterBatch(
  * Returns what a batch locks first, in the order of `outbox.lock_keys`. Dedup keys count too: two
  * batches that insert them in opposite orders would wait for each other.
  */
-function keysOf(requests: readonly RequestToEnter[]): string[] {
+function keysOf(requests: readonly PreparedRequest[]): string[] {
   const keys = new Set<string>();
   for (const { ordering_key, dedup_key, replaces, deliver_to } of requests) {
     if (replaces === "seat") keys.add(`seat ${deliver_to}`);

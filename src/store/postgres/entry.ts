@@ -5,7 +5,7 @@ import type { AllNew, Ending, Entry, StoreDeps } from "../entry.ts";
 import { askAgainIfCut, mayBeStored } from "./connection/ask_again.ts";
 import type { Client } from "./connection/client.ts";
 import { checkDedupSupport } from "./dedup.ts";
-import { enterAll, enterBatch, toEnter } from "./enqueue.ts";
+import { enqueueAll, enqueueBatch, prepareRequest } from "./enqueue.ts";
 import { keyHolders } from "./fanout.ts";
 
 export function createEntry(client: Client, { entropy, onBatchProgress }: StoreDeps): Entry {
@@ -14,11 +14,11 @@ export function createEntry(client: Client, { entropy, onBatchProgress }: StoreD
     onlyNew: boolean,
   ): Promise<Answer[]> => {
     await checkDedupSupport(client, requests);
-    const entering = requests.map((request) => toEnter(request, entropy));
+    const entering = requests.map((request) => prepareRequest(request, entropy));
     const write = (): Promise<Answer[]> =>
       entering.length <= 1
-        ? enterAll(client, entering)
-        : enterBatch(
+        ? enqueueAll(client, entering)
+        : enqueueBatch(
             client,
             entering,
             (answers) => !(onlyNew && answers.some(isDuplicate)),

@@ -142,7 +142,7 @@ const MEANINGS: readonly Meaning[] = [
   { codes: /^(?:22|54|BODY_LIMIT)/, kind: "data", what: "rejected a value", hint: "" },
 ];
 
-/** @param URL has no password */
+/** @param address has no password */
 export function asOutboxError(error: unknown, address: string): OutboxError {
   if (error instanceof OutboxError) return error;
   const state = sqlState(error);

@@ -2,7 +2,7 @@
 import type { Answer } from "../../core/dispatch.ts";
 import type { ForHandlers } from "../handler_kinds.ts";
 import type { Client } from "./connection/client.ts";
-import type { RequestToEnter } from "./enqueue.ts";
+import type { PreparedRequest } from "./enqueue.ts";
 import { jsonOf, type Queries } from "./queries.ts";
 import { hasRevision, requireRevision } from "./version.ts";
 
@@ -39,7 +39,7 @@ export function forHandlers(db: Client): ForHandlers {
 
 export async function enqueueReserving(
   db: Queries,
-  request: RequestToEnter,
+  request: PreparedRequest,
   kinds: readonly string[],
 ): Promise<Answer> {
   const answers = await db.value<string>(

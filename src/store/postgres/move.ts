@@ -202,7 +202,7 @@ async function release(db: Queries, seqs: readonly number[]): Promise<void> {
 
 // The target database
 
-/** Enters dispatches of another database, in their order, and records a verdict for each token. */
+/** Imports dispatches of another database, in their order, and records a verdict for each token. */
 export async function importMove(
   db: Queries,
   moving: readonly Moving[],

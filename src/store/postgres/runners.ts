@@ -1,5 +1,5 @@
 /** Records and lists the runners of a database. */
-import type { Entering } from "../delivery.ts";
+import type { Registration } from "../delivery.ts";
 import { type RunnerRow, type Runners, runnersOf, STARTS } from "../runners.ts";
 import { WEEK_S } from "../samples.ts";
 import type { Queries } from "./queries.ts";
@@ -19,7 +19,7 @@ export async function runners(db: Queries): Promise<Runners> {
 export async function recordIdleRun(
   db: Queries,
   holder: string,
-  { version, path }: Entering,
+  { version, path }: Registration,
 ): Promise<void> {
   await db.run(
     `WITH added AS (

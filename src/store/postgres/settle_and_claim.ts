@@ -8,7 +8,7 @@ import { type Move, moveAfter } from "../../core/transition.ts";
 import {
   attemptMetadata,
   type CircuitChange,
-  type Entering,
+  type Registration,
   type SettleAndClaimOptions,
   type Settled,
   type SettledAndClaimed,
@@ -19,7 +19,7 @@ import {
 import { missingVersion } from "../schema_errors.ts";
 import { claimOptions, dispatchesOf, newSeed, type Taken } from "./claim.ts";
 import { withFinalMoves } from "./dedup.ts";
-import { toEnter } from "./enqueue.ts";
+import { prepareRequest } from "./enqueue.ts";
 import { jsonOf, type Queries } from "./queries.ts";
 import { hasRevision, SCHEMA_VERSION } from "./version.ts";
 import { OutboxError } from "../../core/errors.ts";
@@ -35,7 +35,7 @@ interface Call {
   readonly renew: readonly object[];
   /** The alerts for endings that may be recorded, by `seq`, and `on`; null if alerts are off. */
   readonly alerts: object | null;
-  readonly enter: Entering | null;
+  readonly enter: Registration | null;
   readonly unanswered: readonly string[];
   readonly walked_to: string;
   readonly short_pause_s: number;
@@ -184,7 +184,7 @@ export class Claimant {
         const { first, more } = alertsOf(each, now, options);
         return [
           each.seq,
-          { first: toEnter(first, this.entropy), more: toEnter(more, this.entropy) },
+          { first: prepareRequest(first, this.entropy), more: prepareRequest(more, this.entropy) },
         ];
       }),
     );

@@ -32,7 +32,7 @@ export function deadLettersOf(
  * alerts, and the rest of the transaction goes on.
  * @param dueBy when the alert must be due at the latest, so that a run that drains sends it too
  */
-export function enterAlerts(
+export function enqueueAlerts(
   db: Handle,
   dead: readonly Dead[],
   { options, dueBy }: { readonly options: AlertOptions; readonly dueBy: number | null },

@@ -17,10 +17,10 @@ import { type Handle, statement } from "./sqlite.ts";
 const STATE = ["seq", "status", "attempt", "reason_code"] as const;
 
 /** The part of an existing message with which a duplicate request is compared and answered. */
-export type Entered = Pick<Dispatch, FieldWith<"given"> | (typeof STATE)[number]>;
+export type Existing = Pick<Dispatch, FieldWith<"given"> | (typeof STATE)[number]>;
 
-export const ENTERED_FIELDS: readonly string[] = [...STATE, ...fieldsWith("given")];
-const ENTERED_COLUMNS = ENTERED_FIELDS.join(", ");
+export const EXISTING_FIELDS: readonly string[] = [...STATE, ...fieldsWith("given")];
+const EXISTING_COLUMNS = EXISTING_FIELDS.join(", ");
 
 /**
  * Enqueues one dispatch in the caller's transaction. If its dedup key exists, returns the dispatch
@@ -44,10 +44,10 @@ export function enqueue(
   return result;
 }
 
-function byDedupKey(db: Handle, dedupKey: string): Entered | null {
-  return statement<Entered>(
+function byDedupKey(db: Handle, dedupKey: string): Existing | null {
+  return statement<Existing>(
     db,
-    `SELECT ${ENTERED_COLUMNS}
+    `SELECT ${EXISTING_COLUMNS}
      FROM main.dispatch_outbox
      WHERE dedup_key = $dedup_key AND dedup_key IS NOT NULL AND dedup_released = 0`,
   ).get({ dedup_key: dedupKey });
@@ -134,7 +134,7 @@ function firstDue(notBefore: number | null, createdAt: number, expiresAt: number
  * Returns the fields in which the existing dispatch differs from the request. Fields that the
  * caller did not give do not count, except `ack_required`.
  */
-export function differences(first: Entered, request: CheckedRequest): string[] {
+export function differences(first: Existing, request: CheckedRequest): string[] {
   const emitterRole = (JSON.parse(first.payload) as { emitter_role: string | null }).emitter_role;
   const untouched =
     first.status === "pending" &&
@@ -170,7 +170,7 @@ export function differences(first: Entered, request: CheckedRequest): string[] {
 }
 
 export function answer(
-  row: Entered,
+  row: Existing,
   outcome: Answer["outcome"],
   differs: readonly string[],
 ): Answer {

@@ -5,7 +5,7 @@ import type { Answer } from "../../core/dispatch.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { type CheckedRequest, REQUEST_FIELDS } from "../../core/request.ts";
 import { hostEntropy } from "../../platform/host.ts";
-import { answer, differences, type Entered, ENTERED_FIELDS } from "./enqueue.ts";
+import { answer, differences, type Existing, EXISTING_FIELDS } from "./enqueue.ts";
 
 type Query = (sql: string, values: (string | null)[]) => Promise<{ readonly rows: object[] }>;
 
@@ -15,7 +15,7 @@ const FIELDS = ["id", ...REQUEST_FIELDS];
 const INSERT = `INSERT INTO main.dispatch_enqueue_dedup (${FIELDS.join()})
   SELECT ${FIELDS.map((field) => `request ->> '${field}'`).join()} FROM (SELECT ? AS request)`;
 
-const PAIRS = ENTERED_FIELDS.map((field) => `'${field}', ${field}`);
+const PAIRS = EXISTING_FIELDS.map((field) => `'${field}', ${field}`);
 const SELECT = `SELECT json_object(${PAIRS.join()}) AS entered
   FROM (SELECT ? AS request) CROSS JOIN main.dispatch_outbox
   WHERE id = request ->> 'id' OR (dedup_key = request ->> 'dedup_key' AND dedup_released = 0)
@@ -29,7 +29,7 @@ export async function enqueueThroughView(query: Query, request: CheckedRequest):
     .rows;
   if (found === undefined)
     throw new OutboxError("no", "the message was purged while enqueuing", "use a transaction");
-  const row = JSON.parse(String(Object.values(found)[0])) as Entered;
+  const row = JSON.parse(String(Object.values(found)[0])) as Existing;
   return row.id === id
     ? answer(row, "created", [])
     : answer(row, "duplicate", differences(row, request));

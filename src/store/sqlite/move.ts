@@ -214,7 +214,7 @@ export function bySeqs(db: Handle, seqs: readonly number[], now: number): Moving
 }
 
 /**
- * Deletes the dispatches that the other database has entered, and ends the move of those that it
+ * Deletes the dispatches that the other database has imported, and ends the move of those that it
  * refused. A dispatch that was acknowledged since it was read stays set aside, because the other
  * database has to learn of that first.
  * @returns the dispatches that this call handled; another process may have handled the others
@@ -260,7 +260,7 @@ function endEmptyHolds(db: Handle): void {
 // `outbox move` in the database where dispatches arrive. The caller opens the transactions.
 
 /**
- * Enters dispatches of another database, in their order. The verdict for a token is recorded and
+ * Imports dispatches of another database, in their order. The verdict for a token is recorded and
  * never changes. A second call with that token returns it, even if the dispatch was delivered and
  * deleted since.
  */
@@ -271,7 +271,9 @@ export function importMove(
   now: number,
 ): Decided[] {
   const earlier = earlierVerdicts(db, moving);
-  const decided = decideInTurn(moving, earlier, (each) => enter(db, each, route, { now, actor }));
+  const decided = decideInTurn(moving, earlier, (each) =>
+    importOne(db, each, route, { now, actor }),
+  );
   for (const each of decided) {
     const { row, token, verdict, isAcked } = each;
     if (!earlier.has(token)) record(db, arrivalEntry(each, route), { now, actor });
@@ -312,7 +314,7 @@ function twinOf(db: Handle, row: Dispatch): Twin | null {
   ).get({ id: row.id, dedup: row.dedup_key });
 }
 
-function enter(
+function importOne(
   db: Handle,
   moving: Moving,
   route: TransferRoute,

@@ -3,7 +3,7 @@
  * ends. Of the runs with --once, only the latest are listed. The usual time between them tells when
  * the next one is late, so a dead cron does not look like an idle one.
  */
-import type { Entering } from "../delivery.ts";
+import type { Registration } from "../delivery.ts";
 import { type RunnerRow, type Runners, runnersOf, STARTS } from "../runners.ts";
 import { WEEK_S } from "../samples.ts";
 import { type Handle, statement } from "./sqlite.ts";
@@ -17,9 +17,9 @@ const RUNNERS = 64;
  * Records a runner, in the transaction of its first claim. If nothing changes, nothing is written.
  * @param options `claimed`: whether anything was due; `now`: epoch seconds
  */
-export function enter(
+export function register(
   db: Handle,
-  { once, version, path, gone }: Entering,
+  { once, version, path, gone }: Registration,
   options: { readonly holder: string; readonly claimed: boolean; readonly now: number },
 ): void {
   const { holder, now } = options;

@@ -17,7 +17,7 @@ import {
   staysDue,
 } from "../delivery.ts";
 import { alignThrottles, hasThrottled, throttle, unthrottle } from "./throttle.ts";
-import { deadLettersOf, enterAlerts } from "./alerts.ts";
+import { deadLettersOf, enqueueAlerts } from "./alerts.ts";
 import { applyCircuitOptions, noteFailure, noteSuccess } from "./circuits.ts";
 import {
   type ClaimNextOptions,
@@ -34,7 +34,7 @@ import { kindsToSearch } from "./kinds.ts";
 import { alignLeases, momentOf, steadyTime } from "./lease_clock.ts";
 import { ownership } from "./file/ownership.ts";
 import { applyPace, noteStart } from "./pace.ts";
-import { enter } from "./runners.ts";
+import { register } from "./runners.ts";
 import { finalMove, renew, settle, settleDelivered } from "./settle.ts";
 import type { Handle } from "./sqlite.ts";
 import { SCHEMA_VERSION } from "./version.ts";
@@ -77,7 +77,7 @@ export function settleAndClaim(
   const claimed =
     outdated || options.claim === null ? NOTHING : take(db, options, options.claim, deps);
   if (options.enter != null && !outdated)
-    enter(db, options.enter, {
+    register(db, options.enter, {
       holder: options.holder,
       claimed: claimed.taken.length > 0,
       now: deps.clock.now(),
@@ -157,7 +157,7 @@ function report(
   { alerts = null, dueBy }: SettleAndClaimOptions,
   deps: SettleAndClaimDeps,
 ): void {
-  if (alerts !== null && dead.length > 0) enterAlerts(db, dead, { options: alerts, dueBy }, deps);
+  if (alerts !== null && dead.length > 0) enqueueAlerts(db, dead, { options: alerts, dueBy }, deps);
 }
 
 type Taken = Pick<SettledAndClaimed, "taken" | "nextInPaceMs">;

@@ -189,7 +189,7 @@ export function program(
   const place = { clock: process.clock, entropy, holder: () => process.name };
   const work = async (): Promise<void> => {
     await process.cross(undefined);
-    let claim: ReturnType<typeof production.enterClaimed>["claim"] = null;
+    let claim: ReturnType<typeof production.enqueueWithClaim>["claim"] = null;
     try {
       db.transaction(() => {
         const options = {
@@ -197,7 +197,7 @@ export function program(
           lease_seconds: leaseS,
           per_destination: PER_DESTINATION,
         } as const;
-        claim = production.enterClaimed(db, requestOf(host, letter), options, place).claim;
+        claim = production.enqueueWithClaim(db, requestOf(host, letter), options, place).claim;
         if (rollback) throw ROLLBACK;
       }).immediate();
     } catch (error) {

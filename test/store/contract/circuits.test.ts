@@ -44,7 +44,7 @@ forEachEngine((open) => {
       await using world = await open();
       const { attempts, claim } = await filled(world);
       await attempts(FAILED, 3);
-      await world.enter({ deliver_to: "seat-2" });
+      await world.enqueue({ deliver_to: "seat-2" });
       expect((await claim()).map((one) => one.deliver_to)).toEqual(["seat-2"]);
     });
 
@@ -98,9 +98,9 @@ forEachEngine((open) => {
     test("is closed by a success that the consumer acknowledged before it was settled", async () => {
       await using world = await open();
       const { attempts, claim, pass, store } = await filled(world, 0);
-      const acked = await world.enter({ ack_required: true });
+      const acked = await world.enqueue({ ack_required: true });
       const [first] = await claim(1);
-      for (let n = 0; n < 5; n++) await world.enter();
+      for (let n = 0; n < 5; n++) await world.enqueue();
       await attempts(FAILED, 3);
       expect(await store.ack({ id: acked.id }, acked.ack_token ?? "")).toBe("acked");
       await world.pass(1);
@@ -157,7 +157,7 @@ forEachEngine((open) => {
     test("keeps no row from expiring", async () => {
       await using world = await open();
       const { attempts, claim } = await filled(world, 3);
-      await world.enter({ expires_at: T0 + 5 });
+      await world.enqueue({ expires_at: T0 + 5 });
       await attempts(FAILED, 3);
       await world.pass(5);
       expect(await claim()).toMatchObject([{ seq: 4, status: "expired" }]);

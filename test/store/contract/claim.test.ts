@@ -8,7 +8,7 @@ import { POLICY, T0 } from "../../fixtures/world.ts";
 forEachEngine((open) => {
   test("a claim is the whole dispatch, with a lease and a token of its own", async () => {
     await using world = await open();
-    await world.enterAll([{ body: { text: 'é😀"\\\n' }, ack_required: true }, { kind: "slow" }]);
+    await world.enqueueAll([{ body: { text: 'é😀"\\\n' }, ack_required: true }, { kind: "slow" }]);
     await world.pass(0.125);
     const claims = await world.claim({ kinds: new Map([["slow", 90]]) });
     expect(claims).toEqual([await world.row(1), await world.row(2)]);
@@ -29,7 +29,7 @@ forEachEngine((open) => {
 
   test("takes nothing early, and first what has been due for longest", async () => {
     await using world = await open();
-    await world.enterAll([3, 1, 2, 1].map((inS) => ({ not_before: T0 + inS })));
+    await world.enqueueAll([3, 1, 2, 1].map((inS) => ({ not_before: T0 + inS })));
     await world.pass(0.875);
     expect(await world.claimSeqs()).toEqual([]);
     await world.pass(1.125);
@@ -38,7 +38,7 @@ forEachEngine((open) => {
 
   test("takes a claim over when its lease is over, and no sooner", async () => {
     await using world = await open();
-    await world.enter();
+    await world.enqueue();
     await world.claim();
     await world.pass(14.875);
     expect(await world.claim()).toEqual([]);
@@ -50,7 +50,7 @@ forEachEngine((open) => {
 
   test("takes only kinds that have a lease", async () => {
     await using world = await open();
-    await world.enterAll([{ kind: "a" }, { kind: "b" }, { kind: "c" }]);
+    await world.enqueueAll([{ kind: "a" }, { kind: "b" }, { kind: "c" }]);
     const kinds = new Map([
       ["a", null],
       ["b", 5],
@@ -61,7 +61,7 @@ forEachEngine((open) => {
 
   test("neither takes nor ends what the runner has in flight", async () => {
     await using world = await open();
-    await world.enterAll([{}, { max_attempts: 1 }, { expires_at: T0 + 5 }, {}]);
+    await world.enqueueAll([{}, { max_attempts: 1 }, { expires_at: T0 + 5 }, {}]);
     await world.claim();
     await world.pass(15);
     expect(await world.claimSeqs({ inFlight: [1, 2, 3] })).toEqual([4]);
@@ -70,9 +70,9 @@ forEachEngine((open) => {
 
   test("a drain takes what was due at its start, and what it has given back", async () => {
     await using world = await open();
-    await world.enterAll([{}, { not_before: T0 + 1 }]);
+    await world.enqueueAll([{}, { not_before: T0 + 1 }]);
     await world.pass(5);
-    await world.enter();
+    await world.enqueue();
     const drain = { dueBy: T0 };
     const released = { kind: "released", error: "no processes", exhausted: true } as const;
     await world.settle(only(await world.claim({}, drain)), released, drain);
@@ -81,7 +81,7 @@ forEachEngine((open) => {
 
   test("a drain takes nothing early after the clock was set back", async () => {
     await using world = await open();
-    await world.enter({ not_before: T0 + 5 });
+    await world.enqueue({ not_before: T0 + 5 });
     expect(await world.claim({}, { dueBy: T0 + 10 })).toEqual([]);
   });
 
@@ -95,7 +95,7 @@ forEachEngine((open) => {
   ])("under a hold of %j takes %j, and the others when its time is over", async (scope, free) => {
     await using world = await open();
     await hold(world, scope, 10);
-    await world.enterAll(
+    await world.enqueueAll(
       times(8, (n) => ({
         deliver_to: `seat-${n & 1}`,
         kind: `kind-${(n >> 1) & 1}`,
@@ -115,7 +115,7 @@ forEachEngine((open) => {
     const long = times(128, (n) => Bun.SHA256.hash(String(n), "hex"))
       .join("")
       .slice(1);
-    await world.enterAll(["a", "a", "b", "b"].map((last) => ({ deliver_to: long + last })));
+    await world.enqueueAll(["a", "a", "b", "b"].map((last) => ({ deliver_to: long + last })));
     const options = { circuit: { failures: 1, cooldownS: 60 } };
     const claims = await world.claim(STRICT);
     expect(claims.map((each) => each.deliver_to)).toEqual([`${long}a`, `${long}b`]);
@@ -126,7 +126,7 @@ forEachEngine((open) => {
   test("returns bodies of a megabyte whole, in the order of the claim", async () => {
     await using world = await open();
     const body = { text: "é".repeat(520_000) };
-    await world.enterAll([{ body, not_before: T0 + 1 }, {}, { body, expires_at: T0 + 1 }]);
+    await world.enqueueAll([{ body, not_before: T0 + 1 }, {}, { body, expires_at: T0 + 1 }]);
     await world.pass(1);
     const taken = await world.claim();
     expect(taken).toEqual([await world.row(3), await world.row(2), await world.row(1)]);
@@ -135,8 +135,8 @@ forEachEngine((open) => {
 
   test("finds one dispatch behind more than a thousand that came due before it", async () => {
     await using world = await open();
-    await world.enterAll(times(1_001, (n) => ({ ordering_key: `${n}`, not_before: T0 + 1 })));
-    const { seq } = await world.enter({ kind: "last", ordering_key: "z", not_before: T0 + 2 });
+    await world.enqueueAll(times(1_001, (n) => ({ ordering_key: `${n}`, not_before: T0 + 1 })));
+    const { seq } = await world.enqueue({ kind: "last", ordering_key: "z", not_before: T0 + 2 });
     await world.pass(2);
     expect(await world.claimSeqs({ kinds: new Map([["ping", null]]) })).toEqual([seq]);
   });

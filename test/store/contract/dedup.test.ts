@@ -28,10 +28,10 @@ async function revive({ store }: Pick<World, "store">, seat: string, inS: number
 forEachEngine((open, engine) => {
   test("the new message takes over the key and goes to the end of its ordering key", async () => {
     await using world = await open();
-    const older = await world.enter({ dedup_key: "k", ordering_key: "o" });
-    await world.enter({ ordering_key: "o" });
+    const older = await world.enqueue({ dedup_key: "k", ordering_key: "o" });
+    await world.enqueue({ ordering_key: "o" });
     await world.pass(5);
-    const newer = await world.enter({ ...REPLACE, ordering_key: "o" });
+    const newer = await world.enqueue({ ...REPLACE, ordering_key: "o" });
     expect(await history(world, older)).toBe("enqueued replaced");
     expect(await world.row(1)).toMatchObject({
       status: "expired",
@@ -39,16 +39,16 @@ forEachEngine((open, engine) => {
       reason_summary: `replaced by ${newer.id}`,
       updated_at: world.now,
     });
-    expect(await world.enter({ dedup_key: "k" })).toMatchObject({ outcome: "duplicate", seq: 3 });
+    expect(await world.enqueue({ dedup_key: "k" })).toMatchObject({ outcome: "duplicate", seq: 3 });
     expect(await world.claimSeqs()).toEqual([2]);
     expect(await world.breaches()).toEqual([]);
   });
 
   test("a finished message does not block, and the last one of a batch wins", async () => {
     await using world = await open();
-    await world.enter(REPLACE);
+    await world.enqueue(REPLACE);
     await world.settle(only(await world.claim()));
-    await world.enterAll([REPLACE, REPLACE, REPLACE]);
+    await world.enqueueAll([REPLACE, REPLACE, REPLACE]);
     expect(await reasons(world)).toBe("transport_ok replaced replaced enqueued");
   });
 
@@ -71,9 +71,9 @@ forEachEngine((open, engine) => {
     ],
   ])("a running attempt that %s is not repeated", async (_, fields, outcome, end) => {
     await using world = await open();
-    const older = await world.enter({ ...REPLACE, ...fields, ordering_key: "o" });
+    const older = await world.enqueue({ ...REPLACE, ...fields, ordering_key: "o" });
     const claim = only(await world.claim());
-    await world.enter({ ...REPLACE, ordering_key: "o" });
+    await world.enqueue({ ...REPLACE, ordering_key: "o" });
     await world.pass(1);
     expect(await world.claimSeqs()).toEqual([]);
     const settled = await world.settle(claim, outcome);
@@ -86,9 +86,9 @@ forEachEngine((open, engine) => {
 
   test("a replaced attempt whose runner crashed ends as replaced", async () => {
     await using world = await open();
-    await world.enter({ ...REPLACE, max_attempts: 1, expires_at: T0 + 10 });
+    await world.enqueue({ ...REPLACE, max_attempts: 1, expires_at: T0 + 10 });
     await world.claim();
-    await world.enter(REPLACE);
+    await world.enqueue(REPLACE);
     await world.pass(16);
     await world.claim();
     expect(await reasons(world)).toBe("replaced attempt");
@@ -96,11 +96,11 @@ forEachEngine((open, engine) => {
 
   test("a message retried by ID is retried as usual, and can be replaced again", async () => {
     await using world = await open();
-    await world.enterAll([REPLACE, { ...REPLACE, not_before: T0 + 99 }]);
+    await world.enqueueAll([REPLACE, { ...REPLACE, not_before: T0 + 99 }]);
     await world.store.retry({ seq: 1 }, { ...BY, dueInS: 0, expiresInS: null });
     await world.settle(only(await world.claim()), FAILED);
     expect(await reasons(world)).toBe("retry_backoff enqueued");
-    await world.enter(REPLACE);
+    await world.enqueue(REPLACE);
     expect(await reasons(world)).toBe("replaced replaced enqueued");
   });
 
@@ -125,10 +125,10 @@ forEachEngine((open, engine) => {
     const seqs: number[] = [];
     for (const waitS of [0, 3_599, 1, 3_599]) {
       await world.pass(waitS);
-      seqs.push((await world.enter(HOURLY)).seq);
+      seqs.push((await world.enqueue(HOURLY)).seq);
     }
     expect(seqs).toEqual([1, 1, 2, 2]);
-    await world.enter({ ...HOURLY, ...REPLACE });
+    await world.enqueue({ ...HOURLY, ...REPLACE });
     expect(await reasons(world)).toBe("enqueued replaced enqueued");
     expect((await world.claim()).map(({ dedup_key }) => dedup_key)).toEqual(["k", "k"]);
   });
@@ -159,7 +159,7 @@ forEachEngine((open, engine) => {
     "retention of %d s for delivered and %d s for dead keeps %s",
     async (deliveredS, deadLetterS, kept) => {
       await using world = await open();
-      await world.enterAll([REPLACE, REPLACE]);
+      await world.enqueueAll([REPLACE, REPLACE]);
       await world.store.cancel({ seq: 2 }, BY);
       await world.pass(11);
       await world.store.sweep({ deliveredS, deadLetterS, inboxS: 0 }, () => true);
@@ -180,7 +180,7 @@ forEachEngine((open, engine) => {
       );
     // The SQLite view reads the real clock, so the first message is old by both clocks.
     await world.pass(-1e9);
-    await world.enter({ dedup_key: "k" });
+    await world.enqueue({ dedup_key: "k" });
     await world.pass(1e9);
     await enqueue("'k'", "keep", "3600");
     for (const [key, mode, windowS, body, named] of [
@@ -202,14 +202,14 @@ forEachEngine((open, engine) => {
       await using here = await open();
       await using there = await open();
       for (let skipped = 0; skipped < 100; skipped += 1) there.deps.entropy.id();
-      await here.enterAll([REPLACE, REPLACE]);
+      await here.enqueueAll([REPLACE, REPLACE]);
       await here.pass(3_600);
-      const { id } = await here.enter(HOURLY);
+      const { id } = await here.enqueue(HOURLY);
       await finish(move(here, there));
       expect(await reasons(here)).toBe("replaced");
       await finish(move(there, here));
       expect(await reasons(here)).toBe("replaced enqueued enqueued");
-      expect(await here.enter(HOURLY)).toMatchObject({ outcome: "duplicate", id });
+      expect(await here.enqueue(HOURLY)).toMatchObject({ outcome: "duplicate", id });
     });
   });
 });

@@ -40,7 +40,7 @@ forEachEngine((open) => {
     ["duplicate", { dedup_key: "k" }],
   ])("is refused as %s", async (refusal, otherwise) => {
     await using world = await open();
-    await world.enter({ dedup_key: "k" });
+    await world.enqueue({ dedup_key: "k" });
     expect(await deliverNow(world, otherwise)).toMatchObject({ claim: null, refusal });
     expect(await world.count("dispatch_outbox WHERE status <> 'pending'")).toBe(0);
   });
@@ -49,7 +49,7 @@ forEachEngine((open) => {
     await using world = await open();
     await openCircuit(world);
     await hold(world, {}, 60);
-    await world.enter();
+    await world.enqueue();
     await world.pass(60);
     const wide = { perDestination: 4, paceS: 0 };
     expect((await deliverNow(world, {}, wide)).claim?.seq).toBe(3);
@@ -61,7 +61,7 @@ forEachEngine((open) => {
   test("counts for the pace", async () => {
     await using world = await open();
     await deliverNow(world);
-    await world.enter();
+    await world.enqueue();
     expect(await world.claim({ paceS: STRICT.paceS })).toEqual([]);
   });
 });

@@ -30,7 +30,7 @@ forEachEngine((open) => {
     await using world = await open();
     const { store } = world;
     await attempt(world, [{ ack_required: true, max_attempts: 1 }]);
-    await world.enterAll([
+    await world.enqueueAll([
       { ordering_key: "k" },
       { ordering_key: "k" },
       { expires_at: T0 + 1 },
@@ -59,10 +59,10 @@ forEachEngine((open) => {
   test("a dry run counts what stays, by cause", async () => {
     await using world = await open();
     await attempt(world, [{ deliver_to: "away" }], FAILED, TOUCHY);
-    await world.enter({ deliver_to: "busy", ordering_key: "k" });
+    await world.enqueue({ deliver_to: "busy", ordering_key: "k" });
     await world.claim();
     const { id } = await hold(world, { deliverTo: "bank" });
-    await world.enterAll([
+    await world.enqueueAll([
       ...many(2, () => ({ ordering_key: "k" })),
       ...["busy", "away", "away", "bank"].map((deliver_to) => ({ deliver_to })),
       { kind: "stopped" },

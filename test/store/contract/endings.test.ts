@@ -11,8 +11,8 @@ forEachEngine((open) => {
   test.each(GUARDS)("a row %s expires", async (why, guard) => {
     await using world = await open();
     await guard(world);
-    const { seq } = await world.enter({ ordering_key: "a", expires_at: T0 + 5 });
-    await world.enter({ ordering_key: "a", deliver_to: "seat-2" });
+    const { seq } = await world.enqueue({ ordering_key: "a", expires_at: T0 + 5 });
+    await world.enqueue({ ordering_key: "a", deliver_to: "seat-2" });
     await world.pass(4);
     expect(await world.claim(STRICT)).toEqual([]);
     await world.pass(1);
@@ -31,7 +31,7 @@ forEachEngine((open) => {
 
   test("a claim expires only when its lease is over", async () => {
     await using world = await open();
-    await world.enter({ expires_at: T0 + 5, max_attempts: 1 });
+    await world.enqueue({ expires_at: T0 + 5, max_attempts: 1 });
     await world.claim();
     await world.pass(14);
     expect(await world.claim()).toEqual([]);
@@ -46,7 +46,7 @@ forEachEngine((open) => {
 
   test("a dispatch whose runners all vanish dies after its last attempt", async () => {
     await using world = await open();
-    await world.enter({ max_attempts: 2 });
+    await world.enqueue({ max_attempts: 2 });
     for (const attempt of [1, 2]) {
       expect(await world.claim()).toMatchObject([{ status: "delivering", attempt }]);
       await world.pass(15);
@@ -60,8 +60,8 @@ forEachEngine((open) => {
 
   test("a held row that waited in vain for its acknowledgement dies", async () => {
     await using world = await open();
-    await world.enter({ ordering_key: "a", ack_required: true, max_attempts: 1 });
-    await world.enter({ ordering_key: "a" });
+    await world.enqueue({ ordering_key: "a", ack_required: true, max_attempts: 1 });
+    await world.enqueue({ ordering_key: "a" });
     await world.settle(only(await world.claim()));
     expect(await world.claim()).toEqual([]);
     await hold(world, { kind: "ping" });
@@ -74,7 +74,7 @@ forEachEngine((open) => {
 
   test("one pass ends only so many, and sends none of the others", async () => {
     await using world = await open();
-    await world.enterAll(times(260, () => ({ expires_at: T0 })));
+    await world.enqueueAll(times(260, () => ({ expires_at: T0 })));
     for (const count of [256, 4]) {
       const taken = await world.claim({ atMost: 1 });
       expect(taken.map(({ status }) => status)).toEqual(times(count, () => "expired"));
@@ -93,7 +93,7 @@ forEachEngine((open) => {
 
   test.each(["fail", "vanish"])("of three that %s, one alert tells at once", async (how) => {
     await using world = await open();
-    await world.enterAll(times(3, () => ({ max_attempts: 1 })));
+    await world.enqueueAll(times(3, () => ({ max_attempts: 1 })));
     const claims = await world.claim();
     await world.pass(20);
     const settle = how === "fail" ? claims.map((claim) => settlement(claim, FAILED)) : [];
@@ -107,13 +107,13 @@ forEachEngine((open) => {
 
   test("no alert tells of an expiry, a dead alert, or an outcome that came too late", async () => {
     await using world = await open();
-    await world.enter({ max_attempts: 1 });
+    await world.enqueue({ max_attempts: 1 });
     const late = only(await world.claim());
     await world.pass(15);
     await world.claim();
     await world.settle(late, FAILED, ALERTING);
-    await world.enterAll(times(2, () => ({ kind: "dead_letter", max_attempts: 1 })));
-    await world.enter({ expires_at: T0 + 20 });
+    await world.enqueueAll(times(2, () => ({ kind: "dead_letter", max_attempts: 1 })));
+    await world.enqueue({ expires_at: T0 + 20 });
     await world.settle(only(await world.claim({ atMost: 1 })), FAILED, ALERTING);
     await world.claim();
     await world.pass(15);

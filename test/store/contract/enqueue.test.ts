@@ -31,7 +31,7 @@ const FULL = {
 forEachEngine((open) => {
   test("every field is stored, with one row of history", async () => {
     await using world = await open();
-    const answer = await world.enter({ ...FULL, dedup_key: "k" });
+    const answer = await world.enqueue({ ...FULL, dedup_key: "k" });
     const row = await world.row(1);
     expect(row).toMatchObject({ ...STORED, dedup_key: "k", ack_required: 1, created_at: T0 });
     expect(answer).toEqual({
@@ -77,19 +77,19 @@ forEachEngine((open) => {
 
   test("a dispatch is not due before it exists, unless it has expired", async () => {
     await using world = await open();
-    const answers = await world.enterAll([{}, { not_before: 5 }, { expires_at: 5 }]);
+    const answers = await world.enqueueAll([{}, { not_before: 5 }, { expires_at: 5 }]);
     expect(answers.map((each) => each.next_attempt_at)).toEqual([T0, T0, 5]);
   });
 
   test("a duplicate gets the first answer, and uses up no number", async () => {
     await using world = await open();
-    const first = await world.enter({ ...FULL, dedup_key: "a" });
+    const first = await world.enqueue({ ...FULL, dedup_key: "a" });
     await world.pass(1);
-    expect(await world.enter({ ...FULL, dedup_key: "a" })).toEqual({
+    expect(await world.enqueue({ ...FULL, dedup_key: "a" })).toEqual({
       ...first,
       outcome: "duplicate",
     });
-    const batch = await world.enterAll(["b", "a", "b", "B"].map((dedup_key) => ({ dedup_key })));
+    const batch = await world.enqueueAll(["b", "a", "b", "B"].map((dedup_key) => ({ dedup_key })));
     expect(batch.map(({ seq, outcome }) => `${seq} ${outcome}`)).toEqual([
       "2 created",
       "1 duplicate",
@@ -101,7 +101,7 @@ forEachEngine((open) => {
   test("a duplicate names each field that differs, if it gave that field", async () => {
     await using world = await open();
     const first = { ...FULL, dedup_key: "k" };
-    await world.enter(first);
+    await world.enqueue(first);
     for (const [field, value] of Object.entries(FULL)) {
       const others: Record<string, unknown> = {
         string: "cash",
@@ -109,19 +109,19 @@ forEachEngine((open) => {
         boolean: false,
         object: {},
       };
-      expect((await world.enter({ ...first, [field]: others[typeof value] })).differs).toEqual([
+      expect((await world.enqueue({ ...first, [field]: others[typeof value] })).differs).toEqual([
         field,
       ]);
     }
-    const bare = await world.enter({ dedup_key: "k" });
+    const bare = await world.enqueue({ dedup_key: "k" });
     expect(bare.differs).toEqual(["kind", "deliver_to", "ack_required"]);
   });
 
   test("a field that the first lacks differs, but no start after a claim", async () => {
     await using world = await open();
-    await world.enter({ dedup_key: "k" });
+    await world.enqueue({ dedup_key: "k" });
     await world.claim();
-    const again = await world.enter({ dedup_key: "k", not_before: T0 + 5, user_id: "u" });
+    const again = await world.enqueue({ dedup_key: "k", not_before: T0 + 5, user_id: "u" });
     expect(again).toMatchObject({ status: "delivering", attempt: 1, differs: ["user_id"] });
   });
 
@@ -149,10 +149,10 @@ forEachEngine((open) => {
 
   test("endings are those of the duplicates that have ended", async () => {
     await using world = await open();
-    const { id } = await world.enter({ dedup_key: "a" });
+    const { id } = await world.enqueue({ dedup_key: "a" });
     await world.pass(2);
     await world.settle(only(await world.claim()));
-    const answers = await world.enterAll(["a", "b", "b"].map((dedup_key) => ({ dedup_key })));
+    const answers = await world.enqueueAll(["a", "b", "b"].map((dedup_key) => ({ dedup_key })));
     const ending = {
       seq: 1,
       id,

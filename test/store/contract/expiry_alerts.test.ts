@@ -20,13 +20,13 @@ async function alertsSent(world: World, on: AlertEvent[]): Promise<unknown[]> {
 }
 
 const MISSED: [string, (world: World) => Promise<unknown>][] = [
-  ["a ping that was never tried", (world) => world.enter(PING)],
-  ["a held ping", (world) => hold(world, { deliverTo: "seat-1" }).then(() => world.enter(PING))],
-  ["a ping whose runner was killed", (world) => world.enter(PING).then(() => world.claim())],
+  ["a ping that was never tried", (world) => world.enqueue(PING)],
+  ["a held ping", (world) => hold(world, { deliverTo: "seat-1" }).then(() => world.enqueue(PING))],
+  ["a ping whose runner was killed", (world) => world.enqueue(PING).then(() => world.claim())],
   [
     "a message that failed",
     async (world) => {
-      await world.enter(TTL);
+      await world.enqueue(TTL);
       await world.settle(only(await world.claim()), FAILED);
     },
   ],
@@ -43,9 +43,9 @@ forEachEngine((open) => {
 
   test("an untried message and a failed alert expire without an alert", async () => {
     await using world = await open();
-    await world.enter({ kind: "dead_letter", ...TTL });
+    await world.enqueue({ kind: "dead_letter", ...TTL });
     await world.settle(only(await world.claim()), FAILED);
-    await world.enter(TTL);
+    await world.enqueue(TTL);
     expect(await alertsSent(world, ["dead_letter", "expired"])).toEqual([]);
     expect(await world.count("dispatch_outbox WHERE status = 'expired'")).toBe(2);
   });
@@ -59,9 +59,9 @@ forEachEngine((open) => {
     ],
   ])("on %j, each event has one alert now and one after the hour", async (on, reasons) => {
     await using world = await open();
-    await world.enterAll(times(3, () => ({ max_attempts: 1 })));
+    await world.enqueueAll(times(3, () => ({ max_attempts: 1 })));
     await world.claim();
-    await world.enterAll([TTL, TTL, PING, PING, PING]);
+    await world.enqueueAll([TTL, TTL, PING, PING, PING]);
     const sent = await alertsSent(world, on);
     expect(sent).toHaveLength(reasons.length);
     for (const reason of reasons) expect(sent).toContainEqual(expect.objectContaining({ reason }));
@@ -72,9 +72,9 @@ forEachEngine((open) => {
     "a replaced ping whose attempt %s has no alert",
     async (how) => {
       await using world = await open();
-      await world.enter({ ...PING, dedup_key: "k", max_attempts: 1 });
+      await world.enqueue({ ...PING, dedup_key: "k", max_attempts: 1 });
       const claim = only(await world.claim());
-      await world.enter({ dedup_key: "k", on_duplicate: "replace" });
+      await world.enqueue({ dedup_key: "k", on_duplicate: "replace" });
       if (how === "fails") await world.settle(claim, FAILED, { alerts: OPTIONS });
       await alertsSent(world, ["dead_letter", "expired"]);
       expect((await world.row(1)).reason_code).toBe("dispatch.expired.replaced");
@@ -84,7 +84,7 @@ forEachEngine((open) => {
 
   test("on expired alone, a failed last attempt causes no alert", async () => {
     await using world = await open();
-    await world.enter({ max_attempts: 1 });
+    await world.enqueue({ max_attempts: 1 });
     await world.settle(only(await world.claim()), FAILED, {
       alerts: { ...OPTIONS, on: ["expired"] },
     });

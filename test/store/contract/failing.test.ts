@@ -107,8 +107,8 @@ forEachEngine((open) => {
     test("leaves the cooldown alone where something else keeps the message", async () => {
       await using world = await open();
       const here = await filled(world, 3);
-      await world.enter({ ordering_key: "k", not_before: T0 + 900 });
-      await world.enter({ ordering_key: "k" });
+      await world.enqueue({ ordering_key: "k", not_before: T0 + 900 });
+      await world.enqueue({ ordering_key: "k" });
       await here.attempts(FAILED, 3);
       await here.store.retry({ seq: 5 }, NOW);
       expect(await here.claim()).toEqual([]);

@@ -34,14 +34,14 @@ test("lists have the released keys in the released order", () => {
 forEachEngine((open, engine) => {
   test("every column of the table is a field or internal, and every field is a column", async () => {
     await using world = await open();
-    await world.enter();
+    await world.enqueue();
     const columns = Object.keys(only(await world.sql("SELECT * FROM dispatch_outbox")));
     expect(columns.toSorted()).toEqual([...MESSAGE_FIELDS, ...INTERNAL[engine]].toSorted());
   });
 
   test("a claimed message has every field", async () => {
     await using world = await open();
-    await world.enter({ traceparent: `00-${"1".repeat(32)}-${"2".repeat(16)}-01` });
+    await world.enqueue({ traceparent: `00-${"1".repeat(32)}-${"2".repeat(16)}-01` });
     expect(Object.keys(only(await world.claim()))).toContainValues([...MESSAGE_FIELDS]);
   });
 });

@@ -9,13 +9,13 @@ forEachEngine((open) => {
   test("a filter retries withdrawn messages only if it asks for them", async () => {
     await using world = await open();
     const { store } = world;
-    await world.enter({ max_attempts: 1 });
+    await world.enqueue({ max_attempts: 1 });
     await world.settle(only(await world.claim()), FAILED);
-    await world.enter({ dedup_key: "k" });
+    await world.enqueue({ dedup_key: "k" });
     await store.cancel({ seq: 2 }, BY);
     const later = { dedup_key: "r", on_duplicate: "replace", not_before: 4e9 } as const;
-    await world.enter(later);
-    await world.enter(later);
+    await world.enqueue(later);
+    await world.enqueue(later);
     const searcher = await store.searcher();
     const cases: readonly [Selection, number][] = [
       [{}, 1],
@@ -41,9 +41,9 @@ forEachEngine((open) => {
 
   test("a forced bulk retry skips a running message that was replaced", async () => {
     await using world = await open();
-    await world.enter({ dedup_key: "k" });
+    await world.enqueue({ dedup_key: "k" });
     only(await world.claim());
-    await world.enter({ dedup_key: "k", on_duplicate: "replace" });
+    await world.enqueue({ dedup_key: "k", on_duplicate: "replace" });
     const selection: Selection = { status: ["delivering"] };
     for (const expiresInS of [null, 3600]) {
       const change = { verb: "retry", force: true, gapS: 0, expiresInS } as const;
@@ -62,8 +62,8 @@ forEachEngine((open) => {
   ] as const)("a forced %s by %s revokes the lease", async (verb, by, next) => {
     await using world = await open();
     const { store } = world;
-    await world.enter({ ordering_key: "k" });
-    await world.enter({ ordering_key: "k" });
+    await world.enqueue({ ordering_key: "k" });
+    await world.enqueue({ ordering_key: "k" });
     const revoked = only(await world.claim());
     const changes = async (force: boolean): Promise<boolean> => {
       if (by === "ID") return (await store[verb](FIRST, { ...RETRY, force })).outcome === "changed";

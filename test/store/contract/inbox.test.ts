@@ -23,7 +23,7 @@ forEachEngine((open) => {
     await using world = await open();
     const inbox = await world.inbox();
     expect(await inbox.begin("mail", { seq: 1 }, worker("a"))).toBeNull();
-    const { id } = await world.enter();
+    const { id } = await world.enqueue();
     const claim = claimOf(await inbox.begin("mail", { seq: 1 }, worker("a")));
     expect(claim.dispatch_id).toBe(id);
     expect(await inbox.abandon(claim)).toBe("abandoned");

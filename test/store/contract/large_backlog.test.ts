@@ -40,13 +40,13 @@ test("a due count is exact unless both sides reach the limit, and then it is lab
 forEachEngine((open, engine) => {
   test("a rate-limited destination is a group of its own, with the end of its pause", async () => {
     await using world = await open();
-    await world.enter();
+    await world.enqueue();
     await world.settle(only(await world.claim()), {
       ...FAILED,
       throttled: true,
       retryAfterMs: 5_000,
     });
-    await world.enterAll([{}, { deliver_to: "other" }]);
+    await world.enqueueAll([{}, { deliver_to: "other" }]);
     expect(await world.store.waitingGroups(OPTIONS)).toMatchObject([
       { count: 1, first: { paced_until: null } },
       { count: 2, first: { paced_until: T0 + 5 } },
@@ -55,14 +55,14 @@ forEachEngine((open, engine) => {
 
   test("single problems are found among 10,000 healthy messages", async () => {
     await using world = await open();
-    await world.enter({ deliver_to: "failing", ordering_key: "o" });
+    await world.enqueue({ deliver_to: "failing", ordering_key: "o" });
     await world.settle(only(await world.claim()), FAILED);
-    await world.enter({ deliver_to: "open", max_attempts: 1 });
+    await world.enqueue({ deliver_to: "open", max_attempts: 1 });
     const circuit = { failures: 1, cooldownS: 60 };
     await world.settle(only(await world.claim()), FAILED, { circuit });
-    await world.enter({ deliver_to: "running" });
+    await world.enqueue({ deliver_to: "running" });
     await world.claim();
-    await world.enterAll([
+    await world.enqueueAll([
       { deliver_to: "behind", ordering_key: "o" },
       { deliver_to: "open" },
       { deliver_to: "held" },

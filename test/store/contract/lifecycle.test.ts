@@ -10,7 +10,7 @@ type Columns = Readonly<Record<string, string | number | null>>;
 
 /** Makes a dispatch with this status. It has had one attempt, and has no live lease. */
 async function dispatchThatIs(world: World, status: Status, ackRequired: boolean): Promise<void> {
-  const { ack_token } = await world.enter({ ack_required: ackRequired });
+  const { ack_token } = await world.enqueue({ ack_required: ackRequired });
   const claim = only(await world.claim());
   if (status === "delivered") await world.settle(claim);
   if (status === "pending") await world.settle(claim, FAILED);

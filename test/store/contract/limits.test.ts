@@ -7,7 +7,7 @@ import { claiming, settlement, type World } from "../../fixtures/store/world.ts"
 import { T0 } from "../../fixtures/world.ts";
 
 function backlog(world: World, deliverTo: string, count: number, inS = 0) {
-  return world.enterAll(
+  return world.enqueueAll(
     times(count, () => ({ deliver_to: deliverTo, not_before: T0 + inS, max_attempts: 100 })),
   );
 }
@@ -21,7 +21,7 @@ forEachEngine((open) => {
   describe("per_destination", () => {
     test("holds within one batch, over all kinds", async () => {
       await using world = await open();
-      await world.enterAll(times(20, (n) => ({ kind: `kind-${n % 3}` })));
+      await world.enqueueAll(times(20, (n) => ({ kind: `kind-${n % 3}` })));
       expect(await world.claimSeqs({ perDestination: 4 })).toEqual([1, 2, 3, 4]);
       expect(await batch(world, 64)).toEqual([]);
     });
@@ -88,28 +88,28 @@ forEachEngine((open) => {
 
     test("past any number of destinations whose rows wait for a route", async () => {
       await using world = await open();
-      await world.enterAll(times(100, (n) => ({ deliver_to: `a-${n}`, kind: "faulty" })));
-      await world.enterAll([{ deliver_to: "a-0" }, { deliver_to: "z" }]);
+      await world.enqueueAll(times(100, (n) => ({ deliver_to: `a-${n}`, kind: "faulty" })));
+      await world.enqueueAll([{ deliver_to: "a-0" }, { deliver_to: "z" }]);
       const kinds = new Map([["faulty", null]]);
       expect(await world.claimSeqs({ atMost: 3, kinds })).toEqual([101, 102]);
     });
 
     test("to the oldest dispatch of a destination, however many kinds it has", async () => {
       await using world = await open();
-      await world.enterAll(times(40, (n) => ({ kind: `kind-${99 - n}` })));
+      await world.enqueueAll(times(40, (n) => ({ kind: `kind-${99 - n}` })));
       expect(await world.claimSeqs({ atMost: 2 })).toEqual([1, 2]);
     });
 
     test("past a destination with many kinds", async () => {
       await using world = await open();
-      await world.enterAll(times(40, (n) => ({ deliver_to: "a", kind: `kind-${n}` })));
+      await world.enqueueAll(times(40, (n) => ({ deliver_to: "a", kind: `kind-${n}` })));
       await backlog(world, "b", 1);
       expect(await batch(world, 2)).toEqual(["a", "b"]);
     });
 
     test("to each of many destinations in turn, while all get new work", async () => {
       await using world = await open();
-      await world.enterAll(times(60, (n) => ({ deliver_to: `seat-${n}` })));
+      await world.enqueueAll(times(60, (n) => ({ deliver_to: `seat-${n}` })));
       const served = new Set<string>();
       let claims: readonly Dispatch[] = [];
       for (let round = 0; round < 30 && served.size < 60; round++) {
@@ -118,14 +118,14 @@ forEachEngine((open) => {
         claims = await world.claim({ atMost: 4 }, { settle });
         expect(claims).toHaveLength(4);
         for (const claim of claims) served.add(claim.deliver_to);
-        await world.enterAll(claims.map(({ deliver_to }) => ({ deliver_to })));
+        await world.enqueueAll(claims.map(({ deliver_to }) => ({ deliver_to })));
       }
       expect(served.size).toBe(60);
     });
 
     test("to a destination twice, when many have been served once", async () => {
       await using world = await open();
-      await world.enterAll(times(40, (n) => ({ deliver_to: `seat-${n % 20}` })));
+      await world.enqueueAll(times(40, (n) => ({ deliver_to: `seat-${n % 20}` })));
       expect(await world.claim({ atMost: 1, perDestination: 2 })).toHaveLength(1);
       expect(await world.claim({ atMost: 30, perDestination: 2 })).toHaveLength(30);
     });
@@ -136,7 +136,7 @@ forEachEngine((open) => {
 
     test("lies between two starts for a destination, over all kinds and runners", async () => {
       await using world = await open();
-      await world.enterAll([{}, { kind: "other" }, {}, { deliver_to: "seat-2" }]);
+      await world.enqueueAll([{}, { kind: "other" }, {}, { deliver_to: "seat-2" }]);
       expect(await world.claimSeqs(paced)).toEqual([1, 4]);
       await world.pass(2);
       expect((await (await world.connect()).settleAndClaim(claiming(paced))).taken).toEqual([]);
@@ -160,7 +160,7 @@ forEachEngine((open) => {
       await using world = await open();
       const drain = () =>
         world.store.settleAndClaim({ ...claiming({ ...paced, atMost: 1 }), dueBy: T0 });
-      await world.enterAll(["a", "b", "b", "a"].map((to) => ({ deliver_to: to })));
+      await world.enqueueAll(["a", "b", "b", "a"].map((to) => ({ deliver_to: to })));
       await drain();
       await world.pass(1);
       await drain();

@@ -62,7 +62,7 @@ forEachEngine((open) => {
 
   test("a vanished runner loses its attempt, and lag counts from its lease", async () => {
     await using world = await open();
-    await world.enter({ max_attempts: 2 });
+    await world.enqueue({ max_attempts: 2 });
     for (const seconds of [1, 15 + 2 * DAY_S, 15]) {
       await world.pass(seconds);
       await world.claim({}, { holder: `after ${seconds}` });
@@ -91,7 +91,7 @@ forEachEngine((open) => {
 
   test("samples leave out what was cancelled, and attempts that never started", async () => {
     await using world = await open();
-    await world.enterAll([{}, { expires_at: T0 + 1 }]);
+    await world.enqueueAll([{}, { expires_at: T0 + 1 }]);
     await world.store.cancel({ seq: 1 }, OPERATOR);
     await world.pass(60);
     await world.claim();
@@ -107,7 +107,7 @@ forEachEngine((open) => {
     await attempt(world, [{}]);
     await attempt(world, many(2), FAILED);
     await world.pass(3_600);
-    await world.enterAll(many(5));
+    await world.enqueueAll(many(5));
     const waiting = async () => (await samples(world)).series.map((each) => each.waiting);
     expect(await waiting()).toEqual([2]);
     await attempt(world, []);

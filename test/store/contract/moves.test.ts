@@ -41,7 +41,7 @@ function moves(from: () => Promise<World>, into: () => Promise<World>): void {
     });
 
   between("all goes along but the attempts", async (here, there) => {
-    await here.enterAll([
+    await here.enqueueAll([
       {
         ...KEYED,
         body: { z: '\0 \\ "ü" 🦆', a: 1 },
@@ -80,18 +80,23 @@ function moves(from: () => Promise<World>, into: () => Promise<World>): void {
 
   between("what is due stays due where the clock is an hour behind", async (here, there) => {
     await here.pass(3_600);
-    await here.enter();
+    await here.enqueue();
     await finish(move(here, there));
     expect(await claimed(there)).toEqual([1]);
   });
 
   between("each one that stays has its reason", async (here, there) => {
-    await here.enter({ ack_required: true });
+    await here.enqueue({ ack_required: true });
     await here.settle(only(await here.claim()));
-    await here.enterAll([KEYED, KEYED]);
+    await here.enqueueAll([KEYED, KEYED]);
     await here.claim();
-    await here.enterAll([{ dedup_key: "once", ordering_key: "l" }, { ordering_key: "l" }, {}, {}]);
-    await there.enter({ dedup_key: "once" });
+    await here.enqueueAll([
+      { dedup_key: "once", ordering_key: "l" },
+      { ordering_key: "l" },
+      {},
+      {},
+    ]);
+    await there.enqueue({ dedup_key: "once" });
     await here.store.cancel({ seq: 6 }, BY);
     const which = [1, 2, 3, 4, 5, 6, 7];
     const reasons = ["sent", "live", "live", "taken", "behind", "wrong_status", "moved"];
@@ -104,7 +109,7 @@ function moves(from: () => Promise<World>, into: () => Promise<World>): void {
   });
 
   between("none overtakes an earlier one of its key", async (here, there) => {
-    await here.enterAll([KEYED, KEYED, KEYED]);
+    await here.enqueueAll([KEYED, KEYED, KEYED]);
     const { refused } = await finish(move(here, there, { which: [2, 3] }));
     expect(Object.fromEntries(refused)).toEqual({ 2: "behind", 3: "behind" });
     expect((await finish(move(here, there, { which: [1, 2] }))).moved).toBe(2);
@@ -112,7 +117,7 @@ function moves(from: () => Promise<World>, into: () => Promise<World>): void {
   });
 
   between("none overtakes one that is put back meanwhile", async (here, there) => {
-    await here.enterAll([KEYED, KEYED]);
+    await here.enqueueAll([KEYED, KEYED]);
     await here.store.cancel(FIRST, BY);
     const moving = await advance(move(here, there), "set aside");
     await here.store.retry(FIRST, RETRY);
@@ -121,7 +126,7 @@ function moves(from: () => Promise<World>, into: () => Promise<World>): void {
   });
 
   between("the claims of a vanished runner move, also past their expiry", async (here, there) => {
-    await here.enterAll([{}, { expires_at: T0 + 5 }]);
+    await here.enqueueAll([{}, { expires_at: T0 + 5 }]);
     const claims = await here.claim();
     for (const world of [here, there]) await world.pass(15);
     const moving = await advance(move(here, there), "set aside");
@@ -132,7 +137,7 @@ function moves(from: () => Promise<World>, into: () => Promise<World>): void {
 
   for (const cut of ["set aside", "read", "entered", "let go"] as const)
     between(`a move that stalls at "${cut}" repeats nothing`, async (here, there) => {
-      const ids = (await here.enterAll([KEYED, KEYED])).map(({ id }) => id);
+      const ids = (await here.enqueueAll([KEYED, KEYED])).map(({ id }) => id);
       const stalled = await advance(move(here, there), cut);
       const sent: string[] = [];
       for (const next of [null, move(here, there, { which: null }), stalled]) {
@@ -144,7 +149,7 @@ function moves(from: () => Promise<World>, into: () => Promise<World>): void {
     });
 
   between("what comes back before it was let go is sent once", async (here, there) => {
-    const ids = (await here.enterAll([KEYED, KEYED])).map(({ id }) => id);
+    const ids = (await here.enqueueAll([KEYED, KEYED])).map(({ id }) => id);
     const stalled = await advance(move(here, there), "entered");
     expect((await finish(move(there, here))).moved).toBe(2);
     expect((await finish(stalled)).moved).toBe(0);
@@ -153,7 +158,7 @@ function moves(from: () => Promise<World>, into: () => Promise<World>): void {
 
   between("nobody else can end an interrupted move", async (here, there) => {
     const { store } = here;
-    await here.enter();
+    await here.enqueue();
     await advance(move(here, there), "set aside");
     expect((await store.cancel(FIRST, BY)).outcome).toBe("moving");
     expect((await store.purge(FIRST, PURGE)).outcome).toBe("moving");
@@ -170,7 +175,7 @@ function moves(from: () => Promise<World>, into: () => Promise<World>): void {
 
   between("another database that gets the name gets nothing", async (here, there) => {
     await using third = await into();
-    await here.enter();
+    await here.enqueue();
     await advance(move(here, there), "entered");
     const why = await finish(move(here, third)).then(({ refused }) => refused.get(1), String);
     expect(why).toMatch(here.engine === "sqlite" ? /move .* is unfinished/ : /^moving$/);
@@ -178,7 +183,7 @@ function moves(from: () => Promise<World>, into: () => Promise<World>): void {
   });
 
   between("an acknowledgement in between is passed on", async (here, there) => {
-    const { id, ack_token } = await here.enter({ ack_required: true });
+    const { id, ack_token } = await here.enqueue({ ack_required: true });
     const moving = await advance(move(here, there), "entered");
     await here.store.ack({ id }, ack_token ?? "");
     await finish(moving);

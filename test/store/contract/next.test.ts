@@ -10,7 +10,7 @@ forEachEngine((open) => {
     await using world = await open();
     const { store } = world;
     expect(await store.nextInMs()).toBeNull();
-    await world.enter();
+    await world.enqueue();
     const claim = only(await world.claim());
     expect(await store.nextInMs()).toBe(15_000);
     await world.settle(claim, { ...FAILED, retryAfterMs: 40_000 });
@@ -23,7 +23,7 @@ forEachEngine((open) => {
   test.each(GUARDS)("what is due and kept back lets a runner sleep: %s", async (_, guard) => {
     await using world = await open();
     await guard(world);
-    await world.enter({ ordering_key: "a" });
+    await world.enqueue({ ordering_key: "a" });
     await world.pass(1);
     expect(await world.claim(STRICT)).toEqual([]);
     expect((await world.store.nextInMs()) ?? Infinity).toBeGreaterThan(9_000);
@@ -67,7 +67,7 @@ forEachEngine((open) => {
     await using world = await open();
     const other = await world.connect();
     expect(await other.changed()).toBe(true);
-    await world.enter();
+    await world.enqueue();
     expect(await other.changed()).toBe(true);
     await hold(world, {});
     expect(await other.changed()).toBe(true);
@@ -78,7 +78,7 @@ forEachEngine((open) => {
     await openCircuit(world);
     await hold(world, { kind: "held" });
     await hold(world, { orderingKey: "held" });
-    await world.enter({ kind: "failing" });
+    await world.enqueue({ kind: "failing" });
     const waiting = [
       { kind: "first", ordering_key: "a" },
       { kind: "second", ordering_key: "a" },
@@ -88,7 +88,7 @@ forEachEngine((open) => {
       { kind: "soon", not_before: T0 + 1 },
       { kind: "later", not_before: T0 + 2 },
     ];
-    await world.enterAll(waiting.map((each) => ({ ...each, deliver_to: "seat-2" })));
+    await world.enqueueAll(waiting.map((each) => ({ ...each, deliver_to: "seat-2" })));
     await world.pass(1);
     await world.claim({ fallbackLeaseS: null });
     const due = (dueBy: number | null) => world.store.dueKinds({ except: ["known"], dueBy });

@@ -21,7 +21,7 @@ import { T0 } from "../../fixtures/world.ts";
 
 /** Leaves a dead letter, an open circuit and its notice. */
 async function openCircuit(world: World): Promise<void> {
-  await world.enter({ max_attempts: 1 });
+  await world.enqueue({ max_attempts: 1 });
   await world.settle(only(await world.claim()), FAILED, {
     circuit: { failures: 1, cooldownS: 60 },
   });
@@ -32,9 +32,9 @@ forEachEngine((open) => {
   test("an acknowledgement needs its token, counts once, and frees the key", async () => {
     await using world = await open();
     const { store } = world;
-    const { id, ack_token } = await world.enter({ ack_required: true, ordering_key: "k" });
+    const { id, ack_token } = await world.enqueue({ ack_required: true, ordering_key: "k" });
     const token = ack_token ?? "";
-    await world.enter({ ordering_key: "k" });
+    await world.enqueue({ ordering_key: "k" });
     const claim = only(await world.claim());
     expect(await store.ack({ seq: 9 }, token)).toBe("not_found");
     expect(await store.ack({ seq: 2 }, token)).toBe("not_requested");
@@ -44,7 +44,7 @@ forEachEngine((open) => {
     expect(await world.row(1)).toMatchObject({ source: "consumer", metadata: '{"attempt":1}' });
     expect((await world.settle(claim)).result).toBe("acked");
     expect(await claimed(world)).toEqual([2]);
-    const late = await world.enter({ ack_required: true });
+    const late = await world.enqueue({ ack_required: true });
     await store.cancel({ id: late.id }, BY);
     expect(await store.ack({ id: late.id }, late.ack_token ?? "")).toBe("wrong_status");
   });
@@ -58,7 +58,7 @@ forEachEngine((open) => {
       (await store.purge(FIRST, { ...PURGE, dryRun })).outcome,
     ];
     expect(await outcomes(false)).toEqual(["not_found", "not_found", "not_found"]);
-    await world.enter();
+    await world.enqueue();
     expect(await outcomes(true)).toEqual(["changed", "changed", "changed"]);
     const claim = only(await world.claim());
     expect(await outcomes(false)).toEqual(["live", "live", "live"]);
@@ -69,7 +69,7 @@ forEachEngine((open) => {
 
   test("a retry gives back all attempts and the place in the key", async () => {
     await using world = await open();
-    await world.enterAll([{ ordering_key: "k", max_attempts: 1 }, { ordering_key: "k" }]);
+    await world.enqueueAll([{ ordering_key: "k", max_attempts: 1 }, { ordering_key: "k" }]);
     await world.settle(only(await world.claim()), FAILED);
     const row = await world.row(1);
     expect(await world.store.retry(FIRST, { ...RETRY, dueInS: 5 })).toEqual({
@@ -93,7 +93,7 @@ forEachEngine((open) => {
   test("a retry respects the expiry, or gives a new one", async () => {
     await using world = await open();
     const { store } = world;
-    await world.enter({ expires_at: T0 + 10 });
+    await world.enqueue({ expires_at: T0 + 10 });
     expect((await store.retry(FIRST, { ...RETRY, dueInS: 10 })).outcome).toBe("expires_first");
     await world.pass(10);
     expect((await store.retry(FIRST, RETRY)).outcome).toBe("past_expiry");
@@ -109,7 +109,7 @@ forEachEngine((open) => {
     "%s takes a claim whose lease is over, and then %d of its key goes",
     async (verb, next) => {
       await using world = await open();
-      await world.enterAll([{ ordering_key: "k" }, { ordering_key: "k" }]);
+      await world.enqueueAll([{ ordering_key: "k" }, { ordering_key: "k" }]);
       const claim = only(await world.claim());
       await world.pass(15);
       await world.store[verb](FIRST, { ...RETRY, ...PURGE });
@@ -123,7 +123,7 @@ forEachEngine((open) => {
     await using world = await open();
     const { store } = world;
     await openCircuit(world);
-    await world.enterAll([{ ordering_key: "k" }, { ordering_key: "k" }, { kind: "held" }]);
+    await world.enqueueAll([{ ordering_key: "k" }, { ordering_key: "k" }, { kind: "held" }]);
     await store.hold({ ...SEAT, kind: "held" }, HOLD);
     await world.pass(1);
     await store.retry(FIRST, { ...RETRY, dueInS: 1 });
@@ -138,7 +138,7 @@ forEachEngine((open) => {
     await using world = await open();
     const { store } = world;
     await openCircuit(world);
-    await world.enter();
+    await world.enqueue();
     await store.retry(FIRST, RETRY);
     await world.claim();
     await store.purge(FIRST, { ...BY, force: true });
@@ -154,7 +154,7 @@ forEachEngine((open) => {
 
   test("a second hold of a scope changes the first, and ends by itself", async () => {
     await using world = await open();
-    await world.enterAll([{}, { deliver_to: "seat-2" }]);
+    await world.enqueueAll([{}, { deliver_to: "seat-2" }]);
     const first = await world.store.hold(SEAT, { ...HOLD, note: "why" });
     const second = await world.store.hold(SEAT, { ...HOLD, forS: 5 });
     expect(second).toEqual({ ...first, ends_at: T0 + 5 });
@@ -168,7 +168,7 @@ forEachEngine((open) => {
     await using world = await open();
     const { store } = world;
     await openCircuit(world);
-    await world.enter();
+    await world.enqueue();
     for (const kind of [null, "ping"]) await store.hold({ ...SEAT, kind }, HOLD);
     expect(await store.resume({ ...SEAT, kind: "other" }, BY)).toEqual({ holds: 0, circuit: null });
     expect(await store.resume(SEAT, BY)).toEqual({ holds: 1, circuit: "seat-1" });
@@ -186,7 +186,7 @@ forEachEngine((open) => {
   test("a retry by filter spreads what it changes, keeps errors, and counts the rest", async () => {
     await using world = await open();
     const requests = [{}, { expires_at: T0 + 5 }, {}, { kind: "other" }];
-    await world.enterAll(requests.map((each) => ({ ...each, max_attempts: 1 })));
+    await world.enqueueAll(requests.map((each) => ({ ...each, max_attempts: 1 })));
     for (const claim of await world.claim()) await world.settle(claim, FAILED);
     const selection = { kind: ["ping"] };
     const change = { verb: "retry", gapS: 10, expiresInS: null } as const;
@@ -208,11 +208,11 @@ forEachEngine((open) => {
   test("a change of a thousand has one audit row, and leaves live and newer ones", async () => {
     await using world = await open();
     const { store } = world;
-    await world.enterAll(Array.from({ length: 1_003 }, () => ({})));
+    await world.enqueueAll(Array.from({ length: 1_003 }, () => ({})));
     await world.claim({ atMost: 1 });
     const cancel = store.changeMany(CANCEL_ALL);
     await cancel.next();
-    await world.enter();
+    await world.enqueue();
     expect(await finish(cancel)).toMatchObject({ changed: 1_002, refused: { live: 1 } });
     expect((await finish(store.changeMany(PURGE_ALL))).statuses).toEqual({ expired: 1_002 });
     expect((await finish(store.changeMany(RETRY_ALL))).changed).toBe(0);

@@ -8,7 +8,7 @@ import { T0 } from "../../fixtures/world.ts";
 
 /** Enters a dispatch for each key. Each has its own destination, so only the key orders them. */
 function keyed(world: World, ...keys: (string | null)[]) {
-  return world.enterAll(keys.map((key, n) => ({ ordering_key: key, deliver_to: `to-${n}` })));
+  return world.enqueueAll(keys.map((key, n) => ({ ordering_key: key, deliver_to: `to-${n}` })));
 }
 
 /** Claims all that may go after so many seconds. */
@@ -31,7 +31,7 @@ async function overtake(world: World): Promise<Dispatch> {
 forEachEngine((open) => {
   test("is that of seq, one at a time, whatever the due times say", async () => {
     await using world = await open();
-    await world.enterAll(
+    await world.enqueueAll(
       [2, 1, 0].map((inS) => ({
         ordering_key: "a",
         deliver_to: `to-${inS}`,
@@ -56,7 +56,7 @@ forEachEngine((open) => {
     ["to be tried again", FAILED],
   ])("is blocked by a row that waits %s", async (_, outcome) => {
     await using world = await open();
-    await world.enter({ ordering_key: "a", ack_required: true });
+    await world.enqueue({ ordering_key: "a", ack_required: true });
     await keyed(world, "a");
     await world.settle(only(await world.claim()), outcome);
     expect([await after(world, 0), await after(world, 60)]).toEqual([[], [1]]);
@@ -64,7 +64,7 @@ forEachEngine((open) => {
 
   test("is blocked by a row that is held or has no route", async () => {
     await using world = await open();
-    await world.enter({ ordering_key: "a", kind: "odd" });
+    await world.enqueue({ ordering_key: "a", kind: "odd" });
     await keyed(world, "a");
     expect(await world.claim({ kinds: new Map([["odd", null]]) })).toEqual([]);
     await hold(world, { kind: "odd" });
@@ -76,7 +76,7 @@ forEachEngine((open) => {
     async (end) => {
       await using world = await open();
       const first = { ack_required: end === "acked", max_attempts: 1, expires_at: T0 + 60 };
-      const { id, ack_token } = await world.enter({ ordering_key: "a", ...first });
+      const { id, ack_token } = await world.enqueue({ ordering_key: "a", ...first });
       await keyed(world, "a");
       await world.claim({ fallbackLeaseS: null });
       if (end === "cancelled") await world.store.cancel({ id }, BY);

@@ -25,7 +25,7 @@ const throttled = (retryAfterMs: number | null): Outcome => ({
 const chat = (limits: RouteLimits) => ({ routeLimits: new Map([["chat", limits]]) });
 
 const fill = (world: World, kind: string, deliver_to = "seat-1") =>
-  world.enterAll(times(5, () => ({ kind, deliver_to })));
+  world.enqueueAll(times(5, () => ({ kind, deliver_to })));
 
 /** Claims until nothing is left to claim, and counts the claims of each lane. */
 async function lanes(world: World, claim: Partial<Claim> = {}): Promise<Record<string, number>> {

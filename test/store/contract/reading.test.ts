@@ -38,7 +38,7 @@ forEachEngine((open) => {
 
   test("a list has neither payloads nor tokens", async () => {
     await using world = await open();
-    await world.enter({ ack_required: true });
+    await world.enqueue({ ack_required: true });
     const row = only(await world.claim());
     const hidden = {
       payload: undefined,
@@ -55,11 +55,11 @@ forEachEngine((open) => {
     const odd = `it's "{$odd}", outbox.x\\${"é".repeat(300)}`;
     await attempt(world, [{ kind: "a" }]);
     await attempt(world, [{ deliver_to: odd }], REJECTED);
-    await world.enterAll([{ expires_at: T0 + 5 }, { dedup_key: "d" }]);
+    await world.enqueueAll([{ expires_at: T0 + 5 }, { dedup_key: "d" }]);
     await world.store.cancel({ seq: 4 }, OPERATOR);
     await world.pass(10);
     await world.claim();
-    await world.enter({ kind: "b", ordering_key: "k" });
+    await world.enqueue({ kind: "b", ordering_key: "k" });
     const cases: [Selection, number[]][] = [
       [{ status: [], kind: [] }, [1, 2, 3, 4, 5]],
       [{ status: ["expired"] }, [3, 4]],
@@ -80,7 +80,7 @@ forEachEngine((open) => {
 
   test("pages follow each other in both directions", async () => {
     await using world = await open();
-    await world.enterAll(many(5));
+    await world.enqueueAll(many(5));
     for (const selection of [{}, { status: ["pending" as const] }]) {
       const page = async (oldestFirst: boolean, after: number | null) =>
         seqsOf(await world.store.list({ selection, limit: 3, oldestFirst, after }));
@@ -95,7 +95,7 @@ forEachEngine((open) => {
     await using world = await open();
     await attempt(world, [{}]);
     await attempt(world, [{ ordering_key: "k" }], FAILED, TOUCHY);
-    await world.enter({ ordering_key: "k", deliver_to: "bank" });
+    await world.enqueue({ ordering_key: "k", deliver_to: "bank" });
     const { id } = await hold(world, { deliverTo: "bank" }, 10);
     expect(await world.store.list(ALL)).toMatchObject([
       FREE,
@@ -110,10 +110,10 @@ forEachEngine((open) => {
 
   test("what has moved comes once, as it is now, in the order of the latest moves", async () => {
     await using world = await open();
-    await world.enter();
+    await world.enqueue();
     const start = await world.store.moved({}, null);
     expect(start).toMatchObject({ rows: [], more: false });
-    await world.enterAll([{}, {}, { kind: "other" }]);
+    await world.enqueueAll([{}, {}, { kind: "other" }]);
     await world.store.cancel({ seq: 2 }, OPERATOR);
     const { rows, mark } = await world.store.moved({ kind: ["ping"], since: T0 }, start.mark);
     expect(rows.map(({ seq, status }) => `${seq} ${status}`)).toEqual(["3 pending", "2 expired"]);
@@ -124,10 +124,10 @@ forEachEngine((open) => {
   test("many moves come in parts, also those that are made meanwhile", async () => {
     await using world = await open();
     const { mark } = await world.store.moved({}, null);
-    const entered = await world.enterAll(many(1_001));
+    const entered = await world.enqueueAll(many(1_001));
     let part = await world.store.moved({}, mark);
     expect(part.rows).toHaveLength(1_000);
-    const last = await world.enter();
+    const last = await world.enqueue();
     const rows = [...part.rows];
     while (part.more) {
       part = await world.store.moved({}, part.mark);

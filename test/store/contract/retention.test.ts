@@ -27,10 +27,10 @@ forEachEngine((open) => {
     const { store } = world;
     await attempt(world, [{ dedup_key: "d" }]);
     await attempt(world, [{}], REJECTED);
-    const { seq, ack_token } = await world.enter({ ack_required: true });
+    const { seq, ack_token } = await world.enqueue({ ack_required: true });
     await world.claim();
     await store.ack({ seq }, ack_token ?? "");
-    await world.enterAll(many(2));
+    await world.enqueueAll(many(2));
     await store.cancel({ seq: 4 }, OPERATOR);
     const kept = { deliveredS: 10, deadLetterS: 20 };
     await world.pass(9);
@@ -46,7 +46,7 @@ forEachEngine((open) => {
     ]);
     expect(await world.count("status_transitions")).toBe(1);
     expect((await store.metrics()).status).toMatchObject({ pending: 1, delivered: 0, expired: 0 });
-    expect((await world.enter({ dedup_key: "d" })).outcome).toBe("created");
+    expect((await world.enqueue({ dedup_key: "d" })).outcome).toBe("created");
   });
 
   test("all batches of a sweep share one audit row, which is right after each", async () => {
@@ -73,7 +73,7 @@ forEachEngine((open) => {
 
   test("an inbox entry stays while its message may come, or work may go on", async () => {
     await using world = await open();
-    const { id } = await world.enter();
+    const { id } = await world.enqueue();
     const [other, old] = ["f".repeat(32), T0 - DAY_S];
     await world.sql(
       `INSERT INTO dispatch_inbox (consumer, dispatch_id, begun_at, done_at, holder, token) VALUES
@@ -102,7 +102,7 @@ forEachEngine((open) => {
     await world.pass(7 * DAY_S);
     await world.store.beginNotice("new", "text");
     await attempt(world, [{ deliver_to: "recent", max_attempts: 1 }], FAILED);
-    await world.enter({ deliver_to: "awaited", not_before: world.now + 9 });
+    await world.enqueue({ deliver_to: "awaited", not_before: world.now + 9 });
     await sweep(world.store, { deadLetterS: 1 });
     const failing = await world.store.failing();
     expect(failing.map(({ deliver_to }) => deliver_to)).toEqual(["awaited", "recent"]);

@@ -32,7 +32,7 @@ forEachEngine((open) => {
 
   test("every idle single run is recorded; the last busy one stays", async () => {
     await using world = await open();
-    await world.enter();
+    await world.enqueue();
     await world.settle(only(await world.claim({}, { holder: "busy", enter: ONCE })));
     for (let run = 1; run <= 23; run++) {
       await world.pass(300);

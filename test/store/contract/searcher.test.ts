@@ -20,12 +20,12 @@ async function fill(world: World): Promise<void> {
   await world.pass(10);
   await attempt(world, [{ deliver_to: "b" }], REJECTED);
   await attempt(world, [{ kind: "rare", dedup_key: "d" }]);
-  await world.enterAll(many(7));
+  await world.enqueueAll(many(7));
   await world.pass(10);
   await attempt(world, []);
-  await world.enter();
+  await world.enqueue();
   await world.claim();
-  await world.enterAll(many(3, () => ({ deliver_to: "b" })));
+  await world.enqueueAll(many(3, () => ({ deliver_to: "b" })));
   await world.store.cancel({ seq: 15 }, OPERATOR);
 }
 
@@ -137,7 +137,7 @@ forEachEngine((open) => {
     await using world = await open();
     await fill(world);
     const route = { from: "here", into: "there", name: "there" };
-    await world.enter({ expires_at: world.now + 1 });
+    await world.enqueue({ expires_at: world.now + 1 });
     await world.store.beginMove([17, 18], { ...OPERATOR, route, which: [17, 18] });
     await world.pass(1);
     const searcher = await world.store.searcher(SHORT);
@@ -180,7 +180,7 @@ forEachEngine((open) => {
     expect(await unreadOf({ status: ["delivered"], since: T0 + 20 })).toBe(7);
     expect(await unreadOf({ status: ["delivered"], before: T0 + 21 })).toBe(6);
     for (const selection of SELECTIONS.slice(1)) expect(await unreadOf(selection)).toBe(0);
-    await world.enter();
+    await world.enqueue();
     const route = { from: "here", into: "there", name: "there" };
     await world.store.beginMove([18], { ...OPERATOR, route, which: [18] });
     expect(await unreadOf({ status: STATUSES })).toBe(0);
@@ -203,10 +203,10 @@ forEachEngine((open) => {
 
   test("pending dispatches are counted by the minute in which they came", async () => {
     await using world = await open();
-    await world.enter();
+    await world.enqueue();
     await world.pass(600 - (T0 % 60));
     for (const seconds of [59, 1, 1, 1]) {
-      await world.enter();
+      await world.enqueue();
       await world.pass(seconds);
     }
     await world.store.cancel({ seq: 5 }, OPERATOR);

@@ -28,7 +28,7 @@ forEachEngine((open, engine) => {
     [{ kind: "released", error: "shut down", exhausted: false }, "pending.released", 0, 0],
   ])("$kind is written as the runner reports it (%#)", async (outcome, reason, attempt, waitS) => {
     await using world = await open();
-    await world.enter({ expires_at: T0 + 100 });
+    await world.enqueue({ expires_at: T0 + 100 });
     const claim = only(await world.claim());
     await world.pass(1);
     const { result, move } = await world.settle(claim, outcome);
@@ -53,7 +53,7 @@ forEachEngine((open, engine) => {
 
   test("the second attempt in a row without a route is the last, where faults fail", async () => {
     await using world = await open();
-    await world.enter();
+    await world.enqueue();
     const policy = { ...POLICY, onConfigError: "fail" } as const;
     const outcome = { kind: "unresolvable", error: "no route" } as const;
     for (const reason of ["pending.retry_backoff", "dead_letter.unresolvable"]) {
@@ -66,7 +66,7 @@ forEachEngine((open, engine) => {
 
   test("a late outcome counts, unless the claim was taken, acknowledged or purged", async () => {
     await using world = await open();
-    await world.enterAll([{}, {}, { ack_required: true }, {}]);
+    await world.enqueueAll([{}, {}, { ack_required: true }, {}]);
     const late = await world.claim();
     await world.pass(15);
     const taken = only(await world.claim({ atMost: 1 }));
@@ -80,7 +80,7 @@ forEachEngine((open, engine) => {
 
   test("an outcome is written whatever the command has printed", async () => {
     await using world = await open();
-    await world.enter({ max_attempts: 1 });
+    await world.enqueue({ max_attempts: 1 });
     const odd = "a\0b \\u0000 $seq outbox.clock() '\"";
     const outcome = { ...FAILED, error: odd, report: { ...REPORT, head: odd, tail: "\uD83D" } };
     const alerts = { to: "anna", maxAttempts: 3, naming: { source: null, flags: "" } };

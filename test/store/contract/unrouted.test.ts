@@ -10,7 +10,7 @@ const NULL_ROUTE = { kinds: new Map([["other", null]]) };
 const NO_ROUTE = { kinds: new Map(Object.entries({ ping: 15, note: 15 })), fallbackLeaseS: null };
 
 async function addBacklog(world: World): Promise<void> {
-  await world.enterAll(times(70, (n) => ({ kind: "other", deliver_to: `seat-${n % 35}` })));
+  await world.enqueueAll(times(70, (n) => ({ kind: "other", deliver_to: `seat-${n % 35}` })));
 }
 
 forEachEngine((open) => {
@@ -22,7 +22,7 @@ forEachEngine((open) => {
       await using world = await open();
       await addBacklog(world);
       for (const kind of ["ping", "note"])
-        await world.enterAll(times(30, (n) => ({ kind, deliver_to: `seat-${n}` })));
+        await world.enqueueAll(times(30, (n) => ({ kind, deliver_to: `seat-${n}` })));
       const sent: Dispatch[] = [];
       let taken: readonly Dispatch[] = [];
       do {
@@ -42,7 +42,7 @@ forEachEngine((open) => {
   test("beside an unrouted backlog, idle destinations go first and the pace holds", async () => {
     await using world = await open();
     await addBacklog(world);
-    await world.enterAll(["a", "a", "a", "b"].map((to) => ({ deliver_to: to })));
+    await world.enqueueAll(["a", "a", "a", "b"].map((to) => ({ deliver_to: to })));
     expect(await world.claimSeqs({ ...NULL_ROUTE, atMost: 2 })).toEqual([71, 74]);
     const paced = { ...claiming({ ...NULL_ROUTE, paceS: 2 }), dueBy: T0 };
     expect((await world.store.settleAndClaim(paced)).taken).toMatchObject([{ seq: 72 }]);
@@ -53,7 +53,7 @@ forEachEngine((open) => {
     await using world = await open();
     await guard(world);
     await addBacklog(world);
-    await world.enter({ ordering_key: "a" });
+    await world.enqueue({ ordering_key: "a" });
     expect(await world.claim({ ...STRICT, ...NULL_ROUTE })).toEqual([]);
   });
 });

@@ -17,7 +17,7 @@ forEachEngine((open) => {
   test("pending dispatches are counted, and claimed ones named", async () => {
     await using world = await open();
     expect(await world.store.waiting()).toEqual({ count: 0, due: 0, nextDueAt: null, claimed: [] });
-    await world.enterAll([{}, {}, { not_before: T0 + 9 }, { not_before: T0 + 5 }]);
+    await world.enqueueAll([{}, {}, { not_before: T0 + 9 }, { not_before: T0 + 5 }]);
     await world.claim({ atMost: 1 });
     const claimed = [{ holder: HOLDER, lease_ends_at: T0 + 15 }];
     expect(await world.store.waiting()).toEqual({ count: 3, due: 1, nextDueAt: T0 + 5, claimed });
@@ -32,10 +32,10 @@ forEachEngine((open) => {
     await attempt(world, [{}], FAILED);
     await attempt(world, [{ deliver_to: "away" }], FAILED, TOUCHY);
     await attempt(world, [{}], { kind: "fault", error: "no command" });
-    await world.enter({ deliver_to: "slow" });
+    await world.enqueue({ deliver_to: "slow" });
     await world.claim({ paceS: 10, inFlight: [5] });
     await hold(world, { kind: "held" });
-    await world.enterAll([
+    await world.enqueueAll([
       { deliver_to: "slow" },
       { kind: "held" },
       { kind: "broken" },
@@ -57,16 +57,16 @@ forEachEngine((open) => {
       many(3, () => ({ ordering_key: "failed" })),
       FAILED,
     );
-    await world.enterAll([{ ordering_key: "running" }, { ordering_key: "running" }]);
+    await world.enqueueAll([{ ordering_key: "running" }, { ordering_key: "running" }]);
     await world.claim();
     await hold(world, { kind: "held" });
-    await world.enterAll([{ ordering_key: "held", kind: "held" }, { ordering_key: "held" }]);
+    await world.enqueueAll([{ ordering_key: "held", kind: "held" }, { ordering_key: "held" }]);
     expect(await groups(world)).toEqual({ 1: 1, 2: 2, 4: 2, 6: 2 });
   });
 
   test("of many groups the largest are returned", async () => {
     await using world = await open();
-    await world.enterAll(many(61, (index) => ({ kind: `k${Math.min(index, 59)}` })));
+    await world.enqueueAll(many(61, (index) => ({ kind: `k${Math.min(index, 59)}` })));
     await world.pass(-1);
     const options = { faultyKinds: [], soundKinds: [], isFallbackFaulty: true };
     const all = await world.store.waitingGroups(options);
@@ -78,7 +78,7 @@ forEachEngine((open) => {
     await using world = await open();
     const deliver_to = "far".repeat(200);
     await attempt(world, [{ deliver_to, ordering_key: "k" }], FAILED, TOUCHY);
-    await world.enterAll([{ ordering_key: "k" }, {}]);
+    await world.enqueueAll([{ ordering_key: "k" }, {}]);
     const held = await hold(world, { kind: "other" });
     const rows = await world.store.list({ selection: {}, limit: 1, oldestFirst: true, after: 1 });
     expect(await world.store.blockers(rows)).toMatchObject({

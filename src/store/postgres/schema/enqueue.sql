@@ -205,9 +205,9 @@ BEGIN
   RETURN answer;
 END $$;
 
--- Enters a request of `toEnter` in ../enqueue.ts. It is due at `due_by` at the latest. A caller
--- that lost its answer may send the same request again, and still gets the outcome `created`.
--- The body is limited for a role that may only enqueue.
+-- Enqueues a request of `prepareRequest` in ../enqueue.ts. It is due at `due_by` at the latest. A
+-- caller that lost its answer may send the same request again, and still gets the outcome
+-- `created`. The body is limited for a role that may only enqueue.
 CREATE FUNCTION outbox.enter(request jsonb, due_by float8) RETURNS outbox.answer
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -238,7 +238,7 @@ BEGIN
   RETURN answer;
 END $$;
 
--- Enters a list of requests in its order, and returns the list of the answers.
+-- Enqueues a list of requests in its order, and returns the list of the answers.
 CREATE FUNCTION outbox.enter_all(requests jsonb) RETURNS json LANGUAGE plpgsql
 SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET extra_float_digits = 1
 SET enable_seqscan = off SET jit = off AS $$

@@ -1,6 +1,6 @@
 -- Records which runners deliver from this database, by the rules of ../../sqlite/runners.ts.
 
--- Records a runner. `entering` is an `Entering` of src/store/delivery.ts.
+-- Records a runner. `entering` is a `Registration` of src/store/delivery.ts.
 CREATE FUNCTION outbox.enter_runner(t outbox.claim_terms, entering jsonb, has_claimed boolean)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE

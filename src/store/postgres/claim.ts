@@ -6,19 +6,19 @@ import type { Queries } from "./queries.ts";
 import { WHOLE } from "./whole.ts";
 
 /** Draws the beginning of the lock tokens of one call. */
-export function newSeed(entropy: Entropy): string {
+export function newTokenPrefix(entropy: Entropy): string {
   return entropy.token().slice(-24);
 }
 
 /** Returns an `outbox.claim_terms`. Without `at_most`, nothing is claimed. */
 export function claimOptions(
   options: Pick<SettleAndClaimOptions, "holder" | "circuit" | "dueBy" | "claim">,
-  seed: string,
+  tokenPrefix: string,
 ): object {
   const { holder, circuit, dueBy, claim } = options;
   return {
     holder,
-    seed,
+    seed: tokenPrefix,
     due_by: dueBy,
     failures: circuit.failures,
     cooldown_s: circuit.cooldownS,
@@ -64,7 +64,7 @@ export interface Taken {
 export async function dispatchesOf(
   db: Queries,
   { taken, dispatches }: Taken,
-  { seed, holder }: { readonly seed: string; readonly holder: string },
+  { tokenPrefix, holder }: { readonly tokenPrefix: string; readonly holder: string },
 ): Promise<readonly Dispatch[]> {
   if (taken.length === 0) return [];
   const rows =
@@ -72,8 +72,8 @@ export async function dispatchesOf(
     (await db.all<Dispatch>(
       `SELECT * FROM ${WHOLE} o
        WHERE seq = ANY ($taken::bigint[]) AND actor = $holder
-         AND (starts_with(lock_token, $seed) OR status IN ('expired', 'dead_letter'))`,
-      { taken, seed, holder },
+         AND (starts_with(lock_token, $tokenPrefix) OR status IN ('expired', 'dead_letter'))`,
+      { taken, tokenPrefix, holder },
     ));
   const bySeq = new Map(rows.map((row) => [row.seq, row]));
   return taken.flatMap((seq) => bySeq.get(seq) ?? []);

@@ -4,7 +4,7 @@ import type { Answer } from "../../core/dispatch.ts";
 import type { CheckedRequest } from "../../core/request.ts";
 import type { EnqueueClaimedOptions, EnqueuedClaimed } from "../delivery.ts";
 import { isCut, mayBeStored } from "./connection/ask_again.ts";
-import { claimOptions, dispatchesOf, newSeed, type Taken } from "./claim.ts";
+import { claimOptions, dispatchesOf, newTokenPrefix, type Taken } from "./claim.ts";
 import type { Client } from "./connection/client.ts";
 import { checkDedupSupport } from "./dedup.ts";
 import { prepareRequest } from "./enqueue.ts";
@@ -22,9 +22,9 @@ export async function enqueueClaimed(
   const isStored = "seq" in request;
   if (!isStored) await checkDedupSupport(db, [request]);
   const entering = isStored ? null : jsonOf(prepareRequest(request, entropy));
-  const seed = newSeed(entropy);
+  const tokenPrefix = newTokenPrefix(entropy);
   const one = { ...limits, atMost: 1, kinds: new Map(), fallbackLeaseS: leaseS, inFlight: [] };
-  const options = jsonOf(claimOptions({ holder, circuit, dueBy: null, claim: one }, seed));
+  const options = jsonOf(claimOptions({ holder, circuit, dueBy: null, claim: one }, tokenPrefix));
   const reply = isStored
     ? claimStored(db, request, options)
     : db.value<Reply>(`SELECT outbox.enqueue_claimed($entering::jsonb, $options::jsonb)`, {
@@ -36,7 +36,7 @@ export async function enqueueClaimed(
   });
   if (refusal !== null) return { answer, claim: null, refusal };
   const taken = { taken: [answer.seq], dispatches };
-  const [claim] = await dispatchesOf(db, taken, { seed, holder }).catch((error: unknown) => {
+  const [claim] = await dispatchesOf(db, taken, { tokenPrefix, holder }).catch((error: unknown) => {
     throw mayBeStored(error);
   });
   if (claim === undefined) return { answer, claim: null, refusal: "taken" };

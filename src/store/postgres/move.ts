@@ -64,9 +64,9 @@ export async function beginMove(
   // Tokens differ by `seq`, so one random beginning serves the whole batch.
   await db.run(
     `UPDATE outbox.dispatch_outbox
-     SET moving_hold = ${HOLD_OF_ROUTE}, moving_token = $seed || to_hex(seq)
+     SET moving_hold = ${HOLD_OF_ROUTE}, moving_token = $tokenPrefix || to_hex(seq)
      WHERE ${AMONG_SEQS}`,
-    { seqs: seqsOf(leaving), into: route.into, seed: entropy.token() },
+    { seqs: seqsOf(leaving), into: route.into, tokenPrefix: entropy.token() },
   );
   return refused;
 }

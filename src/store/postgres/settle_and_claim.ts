@@ -17,7 +17,7 @@ import {
   staysDue,
 } from "../delivery.ts";
 import { missingVersion } from "../schema_errors.ts";
-import { claimOptions, dispatchesOf, newSeed, type Taken } from "./claim.ts";
+import { claimOptions, dispatchesOf, newTokenPrefix, type Taken } from "./claim.ts";
 import { withFinalMoves } from "./dedup.ts";
 import { prepareRequest } from "./enqueue.ts";
 import { jsonOf, type Queries } from "./queries.ts";
@@ -91,17 +91,20 @@ export class Claimant {
 
   /** If this throws, the outcomes may be written. Asking again is safe. */
   async settleAndClaim(options: SettleAndClaimOptions): Promise<SettledAndClaimed> {
-    const seed = newSeed(this.entropy);
+    const tokenPrefix = newTokenPrefix(this.entropy);
     try {
-      return await this.pass(options, seed);
+      return await this.pass(options, tokenPrefix);
     } catch (error) {
       if (options.claim !== null && this.unanswered.size < MOST_UNANSWERED)
-        this.unanswered.add(seed);
+        this.unanswered.add(tokenPrefix);
       throw error;
     }
   }
 
-  private async pass(options: SettleAndClaimOptions, seed: string): Promise<SettledAndClaimed> {
+  private async pass(
+    options: SettleAndClaimOptions,
+    tokenPrefix: string,
+  ): Promise<SettledAndClaimed> {
     const feature = featureNeedingMigration(options);
     const isSupported = feature === null || (await hasRevision(this.db, "delivery"));
     const decided = options.settle.map((each) => ({
@@ -114,12 +117,12 @@ export class Claimant {
     const dead = decided
       .flatMap(deadLetterOf)
       .filter((each) => alerts != null && needsAlert(each, alerts));
-    const first = await this.call(options, { seed, decided, dead });
+    const first = await this.call(options, { tokenPrefix, decided, dead });
     let last = first;
     for (let calls = 1; calls < CALLS && last.has_more && last.taken.length === 0; calls += 1)
       last = await this.call(
         { ...options, renew: [] },
-        { seed, decided: [], dead: last.dying ?? [] },
+        { tokenPrefix, decided: [], dead: last.dying ?? [] },
       );
     const nextInS = last.has_more && options.dueBy !== null ? 0 : last.next_in_pace_s;
     return {
@@ -134,7 +137,7 @@ export class Claimant {
       ),
       ...(decided.length > 0 && { settledAt: first.settled_at }),
       renewed: first.renewed ?? [],
-      taken: await dispatchesOf(this.db, last, { seed, holder: options.holder }),
+      taken: await dispatchesOf(this.db, last, { tokenPrefix, holder: options.holder }),
       nextInPaceMs: nextInS === null ? null : nextInS * 1_000,
       outdated: last.is_outdated === true,
       ...(!isSupported && { unsupported: feature }),
@@ -143,11 +146,11 @@ export class Claimant {
 
   private async call(
     options: SettleAndClaimOptions,
-    work: { seed: string; decided: readonly Decided[]; dead: readonly Dead[] },
+    work: { tokenPrefix: string; decided: readonly Decided[]; dead: readonly Dead[] },
   ): Promise<Reply> {
     const call: Call = {
       version: SCHEMA_VERSION,
-      terms: claimOptions(options, work.seed),
+      terms: claimOptions(options, work.tokenPrefix),
       settle: work.decided.map(toSettle),
       renew: options.renew.map(({ seq, lockToken, leaseS }) => ({
         seq,
@@ -166,7 +169,7 @@ export class Claimant {
     if (reply.is_outdated === null) throw missingVersion(this.db.address ?? this.db.schema);
     if (options.claim !== null) {
       // This call has had the lock of all claims, so the earlier ones have ended.
-      for (const seed of call.unanswered) this.unanswered.delete(seed);
+      for (const tokenPrefix of call.unanswered) this.unanswered.delete(tokenPrefix);
       this.claimedAt = reply.claimed_at;
       this.walkedTo = reply.walked_to;
       this.hasMore = reply.has_more;

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { delivererOf } from "../../src/diagnostics/deliverer.ts";
 import { delivererText } from "../../src/diagnostics/overview.ts";
 import { grant } from "../../src/store/postgres/grants.ts";
-import { FOLD_EVERY } from "../../src/store/postgres/retention.ts";
+import { AGGREGATE_EVERY } from "../../src/store/postgres/retention.ts";
 import { SCHEMA } from "../../src/store/postgres/schema.ts";
 import { freshRole } from "../fixtures/postgres/database.ts";
 import { PostgresWorld } from "../fixtures/postgres/world.ts";
@@ -33,7 +33,7 @@ test("a move that commits after a later one is not missed", async () => {
   expect(await next()).toEqual([]);
 });
 
-test("the series has how many waited, also if a move is folded late", async () => {
+test("the series has how many waited, also if a move is aggregated late", async () => {
   await using world = await PostgresWorld.open();
   const program = await world.begin();
   await program.run(ENQUEUE);
@@ -53,7 +53,7 @@ test("the series has how many waited, also if a move is folded late", async () =
   expect(await series()).toEqual(expected);
 });
 
-test("while one host folds, the others go on, and nothing counts twice", async () => {
+test("while one host aggregates, the others go on, and nothing counts twice", async () => {
   await using world = await PostgresWorld.open();
   await world.enqueueAll(many(2));
   const folder = await world.begin();
@@ -66,14 +66,14 @@ test("while one host folds, the others go on, and nothing counts twice", async (
   expect(await world.store.metrics()).toEqual(metrics);
 });
 
-test("a runner that never sweeps folds too, a batch with each pass", async () => {
+test("a runner that never sweeps aggregates too, a batch with each pass", async () => {
   await using world = await PostgresWorld.open();
   await world.sql(
     `INSERT INTO dispatch_uncounted (at, kind, status)
      SELECT ${T0}, 'ping', 'acked' FROM generate_series(1, 4000)`,
   );
-  await world.enqueueAll(many(FOLD_EVERY));
-  await world.claim({ atMost: FOLD_EVERY, perDestination: FOLD_EVERY });
+  await world.enqueueAll(many(AGGREGATE_EVERY));
+  await world.claim({ atMost: AGGREGATE_EVERY, perDestination: AGGREGATE_EVERY });
   for (const left of [1_000, 0]) {
     await world.claim();
     expect(await world.count("dispatch_uncounted")).toBe(left);
@@ -81,12 +81,12 @@ test("a runner that never sweeps folds too, a batch with each pass", async () =>
   expect((await world.store.metrics()).status).toMatchObject({ acked: 4_000, pending: 0 });
 });
 
-test("where messages are only sent at once, one of many senders folds", async () => {
+test("where messages are only sent at once, one of many senders aggregates", async () => {
   await using world = await PostgresWorld.open();
-  await world.sql(`SELECT setval('dispatch_outbox_seq_seq', ${FOLD_EVERY}, false)`);
+  await world.sql(`SELECT setval('dispatch_outbox_seq_seq', ${AGGREGATE_EVERY}, false)`);
   const options = { holder: HOLDER, leaseS: 15, perDestination: 1, ...TOUCHY };
   await world.store.enqueueClaimed(request(), options);
-  await world.settle(await world.row(FOLD_EVERY));
+  await world.settle(await world.row(AGGREGATE_EVERY));
   expect(await world.count("dispatch_uncounted")).toBe(1);
 });
 

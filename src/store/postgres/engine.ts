@@ -11,13 +11,13 @@ import { leave, recordIdleRun, runners } from "./runners.ts";
 import { Claimant, unlessLocked } from "./settle_and_claim.ts";
 import { beginNotice, endNotice, notices, noticeTopics } from "./notices.ts";
 import type { Queries } from "./queries.ts";
-import { FOLD_EVERY, Retention } from "./retention.ts";
+import { AGGREGATE_EVERY, Retention } from "./retention.ts";
 import { failing, find, holds, list, openCircuits, situated } from "./read.ts";
 import {
   deadLetters,
   seenAt,
   metrics,
-  foldBacklog,
+  aggregateBacklog,
   lagCounters,
   newDeadLetters,
   samples,
@@ -73,7 +73,7 @@ function forRunners(db: Client, { clock, entropy }: StoreDeps): ForRunners {
   let snapshot: string | null = null;
   return {
     settleAndClaim: async (options) => {
-      await retention.foldIfDue();
+      await retention.aggregateIfDue();
       passedMs = clock.monotonicMs();
       const passed = await unlessLocked(db, options.settle, () => claimant.settleAndClaim(options));
       retention.noteTaken(passed.taken.length);
@@ -83,8 +83,8 @@ function forRunners(db: Client, { clock, entropy }: StoreDeps): ForRunners {
     },
     enqueueClaimed: async (request, options) => {
       const enqueued = await enqueueClaimed(db, request, options, entropy);
-      // Where no runner works, one of many such processes folds for all of them.
-      if (enqueued.answer.seq % FOLD_EVERY === 0) retention.noteTaken(FOLD_EVERY);
+      // Where no runner works, one of many such processes aggregates for all of them.
+      if (enqueued.answer.seq % AGGREGATE_EVERY === 0) retention.noteTaken(AGGREGATE_EVERY);
       return enqueued;
     },
     sweep: (kept, isAlive) => retention.sweep(kept, isAlive),
@@ -124,7 +124,7 @@ function forReaders(client: Client, { entropy }: StoreDeps): ForReaders {
     waiting: () => read(waiting),
     names: (of) => read((db) => names(db, of)),
     waitingGroups: async (options) => {
-      await foldBacklog(client);
+      await aggregateBacklog(client);
       return read((db) => waitingGroups(db, options));
     },
     setBackS: () => read(setBackS),

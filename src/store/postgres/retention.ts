@@ -1,15 +1,15 @@
-/** Keeps the tables small: deletes what is old enough, and folds moves into the metrics. */
+/** Keeps the tables small: deletes what is old enough, and aggregates moves into the metrics. */
 import type { RetentionOptions, Swept } from "../delivery.ts";
 import type { Queries } from "./queries.ts";
 
-/** A runner folds after this many dispatches. Each has made about three moves. */
-export const FOLD_EVERY = 1_000;
+/** A runner aggregates after this many dispatches. Each has made about three moves. */
+export const AGGREGATE_EVERY = 1_000;
 
 export class Retention {
   private readonly db: Queries;
   /** The audit row of the current sweep; null while it has deleted nothing. */
   private auditId: number | null = null;
-  /** How many dispatches this store has taken since it last folded. */
+  /** How many dispatches this store has taken since it last aggregated. */
   private taken = 0;
 
   constructor(db: Queries) {
@@ -19,7 +19,7 @@ export class Retention {
   /** @see ForRunners.sweep */
   async sweep(kept: RetentionOptions, isAlive: (holder: string) => boolean): Promise<Swept> {
     // This comes first, so that an error in it loses no count.
-    const hasMoreMoves = await this.fold();
+    const hasMoreMoves = await this.aggregate();
     const holders = kept.inboxS === 0 ? [] : await this.oldHolders(kept.inboxS);
     const { auditId, ...batch } = await this.db.value<Swept & { auditId: number | null }>(
       `SELECT json_build_object(
@@ -40,16 +40,18 @@ export class Retention {
     this.taken += dispatches;
   }
 
-  /** Folds between sweeps. A failure must not keep outcomes back; the next sweep reports it. */
-  async foldIfDue(): Promise<void> {
-    if (this.taken >= FOLD_EVERY) await this.fold().catch(() => undefined);
+  /**
+   * Aggregates between sweeps. A failure must not keep outcomes back; the next sweep reports it.
+   */
+  async aggregateIfDue(): Promise<void> {
+    if (this.taken >= AGGREGATE_EVERY) await this.aggregate().catch(() => undefined);
   }
 
-  /** Returns whether more moves wait. Then the next fold is due at once. */
-  private async fold(): Promise<boolean> {
+  /** Returns whether more moves wait. Then the next batch is due at once. */
+  private async aggregate(): Promise<boolean> {
     this.taken = 0;
     const hasMore = await this.db.value<boolean>(`SELECT outbox.count_moves()`);
-    if (hasMore) this.taken = FOLD_EVERY;
+    if (hasMore) this.taken = AGGREGATE_EVERY;
     return hasMore;
   }
 

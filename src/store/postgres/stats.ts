@@ -86,20 +86,20 @@ export function countPending(db: Queries): Promise<number> {
 }
 
 /** Bounds the work of one call, in batches of 5,000 transitions. */
-const MAX_FOLDS = 400;
+const MAX_BATCHES = 400;
 
 /**
- * Folds the transitions that piled up while no runner was active, which every read of the counters
- * would otherwise add up again. Does nothing for a role or server that cannot write.
+ * Aggregates the transitions that piled up while no runner was active, which every read of the
+ * counters would otherwise add up again. Does nothing for a role or server that cannot write.
  */
-export async function foldBacklog(db: Queries): Promise<void> {
+export async function aggregateBacklog(db: Queries): Promise<void> {
   let hasMore = await db.value<boolean>(
     `SELECT has_table_privilege('outbox.dispatch_uncounted', 'DELETE')
        AND current_setting('transaction_read_only') = 'off'
        AND EXISTS (SELECT FROM outbox.dispatch_uncounted OFFSET ${EXACT_BACKLOG})`,
   );
-  for (let folds = 0; hasMore && folds < MAX_FOLDS; folds++)
-    // The counters are correct without folding, so a failure only costs time.
+  for (let batches = 0; hasMore && batches < MAX_BATCHES; batches++)
+    // The counters are correct without this, so a failure only costs time.
     hasMore = await db.value<boolean>(`SELECT outbox.count_moves()`).catch(() => false);
 }
 

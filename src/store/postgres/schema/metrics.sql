@@ -1,5 +1,5 @@
 -- Metrics that cost little to read. Triggers append each transition to dispatch_uncounted, and
--- runners fold those into counters and samples. The views add the rest, so they are exact.
+-- runners aggregate those into counters and samples. The views add the rest, so they are exact.
 
 CREATE FUNCTION outbox.lag_bounds() RETURNS float8[] LANGUAGE sql IMMUTABLE AS $$
   SELECT '{0.1, 0.5, 1, 5, 15, 60, 300, 900, 3600, 21600, 86400}'::float8[]
@@ -111,7 +111,7 @@ BEGIN
   ON CONFLICT (at, what) DO UPDATE SET n = s.n + excluded.n;
 END $$;
 
--- Folds a batch of moves, unless somebody else is doing so. Returns whether more may wait.
+-- Aggregates a batch of moves, unless somebody else is doing so. Returns whether more may wait.
 CREATE FUNCTION outbox.count_moves() RETURNS boolean LANGUAGE plpgsql
 SET jit = off SET plan_cache_mode = force_custom_plan SET max_parallel_workers_per_gather = 0 AS $$
 DECLARE

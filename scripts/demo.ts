@@ -1,5 +1,5 @@
 /**
- * Shows a dispatch from enqueue to delivery: `npm start` runs it after the build. It uses
+ * Shows a message from enqueue to delivery: `npm start` runs it after the build. It uses
  * dist/outbox in a temporary directory and prints each command with its output. It exits non-zero
  * if a result is wrong.
  */

@@ -36,7 +36,7 @@ export type { AckOutcome, Answer, Changed, ChangeFilter, Claim, ClaimedAnswer, C
  */
 export declare function install(db: Database): void;
 /**
- * Enqueues one dispatch. If its dedup key is known already, returns the existing dispatch instead
+ * Enqueues one message. If its dedup key is known already, returns the existing message instead
  * (docs/decisions.md#enqueue), unless `on_duplicate` or `dedup_window_seconds` says otherwise.
  * `max_attempts` is 8 by default.
  *
@@ -44,8 +44,8 @@ export declare function install(db: Database): void;
  * OUTBOX_TENANT_ID, OUTBOX_USER_ID, OUTBOX_USER_ROLES and OUTBOX_CORRELATION_ID. A command gets
  * these with its message. If it starts a long-lived program, that program should unset them.
  *
- * With `claim`, the program also claims the dispatch, and calls `deliver` after the commit. If the
- * dispatch could not be claimed, `claim` is null and `refusal` says why. A new dispatch then waits
+ * With `claim`, the program also claims the message, and calls `deliver` after the commit. If the
+ * message could not be claimed, `claim` is null and `refusal` says why. A new message then waits
  * for a runner.
  * @throws OutboxError `data` if the request is invalid, `no` if the tables are missing, `busy` if
  *   the database is locked
@@ -75,7 +75,7 @@ export interface RevivalOptions {
 }
 /**
  * Enqueues one `revival_ping` for each seat, all or none (docs/decisions.md#heartbeats). A second
- * call with the same seat and reset returns the existing dispatch.
+ * call with the same seat and reset returns the existing message.
  * @returns one answer for each seat, in the given order
  * @throws OutboxError as `enqueue`
  * @example revive(db, ["seat-1", "seat-2"], { reset_epoch: 1767225600 }).map((answer) => answer.id)
@@ -90,14 +90,14 @@ export declare function revive(db: Database, seats: readonly string[], options: 
  */
 export declare function ack(db: Database, id: Id, token: string): AckOutcome;
 /**
- * Returns one dispatch with its envelope (`payload`, JSON text) and its tokens; null if there is
+ * Returns one message with its envelope (`payload`, JSON text) and its tokens; null if there is
  * none.
  * @throws OutboxError `no` if the tables are missing
  * @example get(db, 417)?.status
  */
 export declare function get(db: Database, id: Id): Dispatch | null;
 /**
- * Lists dispatches in the order of their commits, newest first by default. Rows have no payload and
+ * Lists messages in the order of their commits, newest first by default. Rows have no payload and
  * no tokens.
  * @throws OutboxError `data` if a filter is unknown, invalid or an empty list, `no` if the tables
  *   are missing
@@ -105,7 +105,7 @@ export declare function get(db: Database, id: Id): Dispatch | null;
  */
 export declare function list(db: Database, filter?: ListFilter): Listed[];
 /**
- * Counts the dispatches that are pending or claimed (docs/decisions.md#counters). It reads a
+ * Counts the messages that are pending or claimed (docs/decisions.md#counters). It reads a
  * counter, so it takes microseconds for any number of rows. Inside a transaction, it includes that
  * transaction's changes.
  * @throws OutboxError `no` if the tables are missing

@@ -105,7 +105,7 @@ export async function benchPlace(): Promise<Place> {
 
 const TEXT = "x".repeat(300);
 
-/** Inserts a dispatch; a trigger adds its history row. */
+/** Inserts a message; a trigger adds its history row. */
 const OURS = `INSERT INTO dispatch_outbox (id, kind, deliver_to, payload, next_attempt_at, created_at, updated_at)
   VALUES (lower(hex(randomblob(16))), 'k', 't', '{"text":"${TEXT}"}', 1900000000, 1800000000, 1800000000)`;
 

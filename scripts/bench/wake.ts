@@ -13,7 +13,7 @@ import type { Line } from "./report.ts";
 import { quantile } from "./rounds.ts";
 
 /**
- * If a claim takes longer, the runner missed the event and found the dispatch with its own check,
+ * If a claim takes longer, the runner missed the event and found the message with its own check,
  * once a second.
  */
 const MISSED_MS = 900;

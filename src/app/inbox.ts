@@ -1,5 +1,5 @@
 /** Lets a consumer find the database of a message, and process the message only once. */
-import type { DispatchRef } from "../core/dispatch.ts";
+import type { MessageRef } from "../core/dispatch.ts";
 import { OutboxError } from "../core/errors.ts";
 import { relative } from "../core/format.ts";
 import { commandIn, type Naming } from "../core/ref.ts";
@@ -14,7 +14,7 @@ import { openOptions } from "./open.ts";
 import { lenientSettings } from "./settings.ts";
 
 export interface NamedMessage {
-  readonly ref: DispatchRef;
+  readonly ref: MessageRef;
   readonly source: string | null;
   /** The ID as the user wrote it. */
   readonly name: string;

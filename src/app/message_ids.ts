@@ -1,5 +1,5 @@
 /** Finds messages by ID, each in its database. */
-import type { DispatchRef } from "../core/dispatch.ts";
+import type { MessageRef } from "../core/dispatch.ts";
 import { OutboxError } from "../core/errors.ts";
 import { type GivenRef, type Naming, readRef, refOf } from "../core/ref.ts";
 import type { Store } from "../store/store.ts";
@@ -13,7 +13,7 @@ export interface MessageId {
   /** The ID as it was written. */
   readonly text: string;
   /** Null if no message can have this ID. */
-  readonly ref: DispatchRef | null;
+  readonly ref: MessageRef | null;
   readonly store: Store;
   readonly naming: Naming;
   /** The open sources in which `outbox move` may put it. Empty if its source was named. */
@@ -109,7 +109,7 @@ export interface StoredMessage extends Location {
 }
 
 export async function copiesOf(
-  ref: DispatchRef | null,
+  ref: MessageRef | null,
   sources: readonly Location[],
 ): Promise<StoredMessage[]> {
   const copies: StoredMessage[] = [];

@@ -2,7 +2,7 @@
  * Lists the messages of several databases by the time at which they were enqueued. Messages of the
  * same database keep the order in which they were stored, even if its clock was set back.
  */
-import type { DispatchRef } from "../core/dispatch.ts";
+import type { MessageRef } from "../core/dispatch.ts";
 import { OutboxError } from "../core/errors.ts";
 import type { Naming } from "../core/ref.ts";
 import { type Around, summarize, type Summary } from "../diagnostics/explain.ts";
@@ -33,7 +33,7 @@ export interface ExplainedListing extends Listing {
 export interface ListOptions extends Pick<Page, "limit" | "oldestFirst"> {
   readonly selection: Filter;
   /** The message after which the page begins. Requires a single source. */
-  readonly after: DispatchRef | null;
+  readonly after: MessageRef | null;
 }
 
 /** Returns a page of messages, each with the reason for its status. */
@@ -134,7 +134,7 @@ async function* rowsOf(source: OpenSource, page: ListOptions): AsyncGenerator<Li
   for await (const chunk of chunksOf(source, page)) yield* chunk;
 }
 
-async function seqOf(store: Store, ref: DispatchRef): Promise<number> {
+async function seqOf(store: Store, ref: MessageRef): Promise<number> {
   if ("seq" in ref) return ref.seq;
   const found = await store.find(ref);
   if (found !== null) return found.row.seq;

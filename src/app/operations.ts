@@ -1,6 +1,6 @@
 /** Changes by an operator, as plain data, and `apply`, which makes them in an open store. */
 import type { Clock } from "../core/clock.ts";
-import type { DispatchRef } from "../core/dispatch.ts";
+import type { MessageRef } from "../core/dispatch.ts";
 import { OutboxError } from "../core/errors.ts";
 import type { ChangeManyOptions, OperatorOutcome, Resumed, Step } from "../store/operations.ts";
 import type { Store } from "../store/store.ts";
@@ -11,7 +11,7 @@ import { clockAheadS } from "./database_clock.ts";
 import { beginChange } from "./search.ts";
 
 export type MessageChange = ChangeManyOptions["change"];
-export type ChangeByIds = MessageChange & { readonly refs: readonly DispatchRef[] };
+export type ChangeByIds = MessageChange & { readonly refs: readonly MessageRef[] };
 export type ChangeByFilter = MessageChange & { readonly filter: Filter };
 
 export interface HoldOperation {
@@ -109,7 +109,7 @@ export function gapOf(change: MessageChange): number {
 interface Target {
   readonly store: Store;
   /** Null for an ID that no message can have. */
-  readonly ref: DispatchRef | null;
+  readonly ref: MessageRef | null;
 }
 
 /** Changes messages one by one, in any number of stores. A message named twice is changed once. */

@@ -1,4 +1,4 @@
-/** Computes how long a failed dispatch waits for its next attempt. */
+/** Computes how long a failed message waits for its next attempt. */
 import { OutboxError } from "./errors.ts";
 
 export interface Backoff {
@@ -12,7 +12,7 @@ export interface Backoff {
 export const DEFAULT_BACKOFF: Backoff = { baseMs: 30_000, maxMs: 1_800_000, jitter: 0.2 };
 
 /**
- * The attempts of a dispatch for which neither the caller nor the settings name a number. The
+ * The attempts of a message for which neither the caller nor the settings name a number. The
  * library and the SQL view read no settings.
  */
 export const DEFAULT_MAX_ATTEMPTS = 8;

@@ -1,5 +1,5 @@
 /**
- * The stored form of a dispatch and of what happens to it. The library, JSON and SQL use the same
+ * The stored form of a message and of what happens to it. The library, JSON and SQL use the same
  * field names.
  */
 import type { Status } from "./lifecycle.ts";
@@ -78,13 +78,13 @@ export interface AdminEvent {
 }
 
 /** What people type to name a dispatch: its id, or the number that `ls` prints. */
-export type DispatchRef = { readonly id: string } | { readonly seq: number };
+export type MessageRef = { readonly id: string } | { readonly seq: number };
 
 /**
  * Reads an ID that a person typed. Null if the text is neither an id nor a number.
  * @example parseRef("417") // { seq: 417 }
  */
-export function parseRef(text: string): DispatchRef | null {
+export function parseRef(text: string): MessageRef | null {
   // An id may be written as a UUID, and may keep the padding of psql or the CR of a Windows file.
   const id = text.trim().replaceAll("-", "").toLowerCase();
   if (/^[0-9a-f]{32}$/.test(id)) return { id };

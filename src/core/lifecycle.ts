@@ -1,5 +1,5 @@
 /**
- * The statuses of a dispatch and the moves between them, as data. The database holds the same
+ * The statuses of a message and the moves between them, as data. The database holds the same
  * moves, and a trigger refuses all others. docs/guarantees.md is printed from here. `move.ts`
  * decides which move follows an outcome.
  */

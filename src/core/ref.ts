@@ -3,14 +3,14 @@
  * database counts from 1. So in every source but the default one, the name of the source comes
  * first: `shop:417`.
  */
-import { type DispatchRef, parseRef } from "./dispatch.ts";
+import { type MessageRef, parseRef } from "./dispatch.ts";
 
 /** An ID that somebody typed. */
 export interface GivenRef {
   /** The source before the colon; null if there is none. */
   readonly source: string | null;
   /** Null if no message can have this name. */
-  readonly ref: DispatchRef | null;
+  readonly ref: MessageRef | null;
 }
 
 /** @example readRef("shop:417") // { source: "shop", ref: { seq: 417 } } */

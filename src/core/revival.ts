@@ -39,7 +39,7 @@ const SEAT_LIMIT = 960;
 
 /**
  * Returns one request for each seat, in the given order. Requests for the same seat and reset have
- * the same dedup key, so they become one dispatch. A reset that is long past is no error, because
+ * the same dedup key, so they become one message. A reset that is long past is no error, because
  * cron jobs may run late. Such a heartbeat expires.
  * @throws OutboxError `data`
  * @example revivalRequests(["seat-1"], options)[0]?.dedup_key === "revival:seat-1:1767225600"

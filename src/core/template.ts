@@ -1,5 +1,5 @@
 /**
- * Makes the arguments, stdin and environment of a command from a dispatch
+ * Makes the arguments, stdin and environment of a command from a message
  * (docs/decisions.md#commands). Each value of the row becomes a whole argument, a whole variable or
  * all of stdin. No value is inserted into another text.
  */
@@ -39,7 +39,7 @@ export interface MessageSettings extends CommandTemplate {
   readonly config: string | null;
 }
 
-/** The fields of a dispatch that its command can get. */
+/** The fields of a message that its command can get. */
 export type CommandFields = Origin &
   Pick<
     Dispatch,
@@ -130,7 +130,7 @@ export function placeholderValue(dispatch: CommandFields, name: Placeholder): st
 /**
  * Returns the whole environment of the command. Settings override the runner's variables, and the
  * row overrides both. A variable is removed if the row lacks its field. Otherwise the command would
- * see the field of the dispatch that started its runner.
+ * see the field of the message that started its runner.
  */
 export function environmentOf(
   dispatch: CommandFields,

@@ -217,7 +217,7 @@ function afterNoRoute(error: string, options: TransitionOptions): Move {
 
 /**
  * Gives the attempt back, because the command never started.
- * @param lastError null when the dispatch is not the cause, so no error stays on its row
+ * @param lastError null when the message is not the cause, so no error stays on its row
  */
 function givenBack(
   reason: Reason,

@@ -2,7 +2,7 @@
  * Checks the arguments that a program passes. Types alone do not protect JavaScript callers, and a
  * wrong value must not silently become a default.
  */
-import { type DispatchRef, parseRef } from "../core/dispatch.ts";
+import { type MessageRef, parseRef } from "../core/dispatch.ts";
 import { OutboxError } from "../core/errors.ts";
 import { inheritedOrigin, ORIGIN_FIELDS } from "../core/origin.ts";
 import {
@@ -70,10 +70,10 @@ export function checkOptions(
 }
 
 /**
- * Parses an id; null if no dispatch can have it.
+ * Parses an id; null if no message can have it.
  * @throws OutboxError `data` if the id is neither a string nor a number
  */
-export function refOf(id: unknown): DispatchRef | null {
+export function refOf(id: unknown): MessageRef | null {
   if (typeof id !== "string" && typeof id !== "number")
     throw bad(`id must be a string or a number, not ${nameOf(id)}`);
   return parseRef(String(id));
@@ -121,7 +121,7 @@ export function requestOf(request: EnqueueRequest): CheckedRequest {
 }
 
 /** Checks the name of a consumer, and parses the ID of its message. */
-export function inboxRef(consumer: string, id: Id): DispatchRef {
+export function inboxRef(consumer: string, id: Id): MessageRef {
   const problem =
     typeof consumer === "string"
       ? consumerProblem(consumer)

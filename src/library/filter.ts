@@ -32,10 +32,10 @@ type FilterKeys = {
   readonly [K in keyof Filters]?: OneOrMany<FilterValues[Filters[K]["type"]]> | undefined;
 };
 
-/** Selects dispatches. All given filters must match; for a list, any of its values. */
+/** Selects messages. All given filters must match; for a list, any of its values. */
 export interface Filter extends FilterKeys {}
 
-/** Selects the dispatches to change. An empty filter is refused; `{ all: true }` selects all. */
+/** Selects the messages to change. An empty filter is refused; `{ all: true }` selects all. */
 export type ChangeFilter = (Filter & { readonly all?: undefined }) | { readonly all: true };
 
 /** The result of a change by filter. */
@@ -148,9 +148,9 @@ export function selectionToChange(filter: ChangeFilter, verb: Change["verb"]): S
   return selection;
 }
 
-/** Which dispatches `list` returns, and how many. */
+/** Which messages `list` returns, and how many. */
 export interface ListFilter extends Filter {
-  /** The most dispatches to return; 50 by default. 0 means all. */
+  /** The most messages to return; 50 by default. 0 means all. */
   readonly limit?: number | undefined;
   readonly oldest_first?: boolean | undefined;
   /** Continues after this `seq`: the last one of the previous page. */

@@ -28,7 +28,7 @@ interface Lease {
   readonly renewUntilMs: number;
 }
 
-/** A renewal that met a locked dispatch is tried again after this time. */
+/** A renewal that met a locked message is tried again after this time. */
 const LOCKED_AGAIN_MS = 1_000;
 
 /** Why a claim is given back. */
@@ -47,7 +47,7 @@ export class InFlight {
   lastFinishedMs = 0;
 
   private readonly deps: InFlightDeps;
-  /** The lease of each running attempt by the `seq` of its dispatch; null if the lease is lost. */
+  /** The lease of each running attempt by the `seq` of its message; null if the lease is lost. */
   private readonly leases = new Map<number, Lease | null>();
   /** When the latest jump of the wall clock was noticed; before the first one, the start. */
   private steadySince: Moment;
@@ -61,12 +61,12 @@ export class InFlight {
     return this.leases.size;
   }
 
-  /** `seq` of each dispatch whose attempt runs. */
+  /** `seq` of each message whose attempt runs. */
   get seqs(): readonly number[] {
     return [...this.leases.keys()];
   }
 
-  /** Starts the attempt of a claimed dispatch. Its outcome will appear in `finished`. */
+  /** Starts the attempt of a claimed message. Its outcome will appear in `finished`. */
   start(dispatch: Dispatch, plan: Routing): void {
     const route = routeOf(plan, dispatch.kind);
     const nowMs = this.deps.clock.monotonicMs();
@@ -80,7 +80,7 @@ export class InFlight {
     void this.send(dispatch, plan).then((outcome) => this.finish(dispatch, plan, outcome, start));
   }
 
-  /** Gives a claimed dispatch back without starting its attempt. */
+  /** Gives a claimed message back without starting its attempt. */
   release(dispatch: Dispatch, plan: Routing, { reason, busy }: Release): void {
     const error = `${reason} before delivery started`;
     this.finish(dispatch, plan, { kind: "released", error, exhausted: false, busy });
@@ -159,7 +159,7 @@ export class InFlight {
   }
 }
 
-/** Returns the renewal of a claimed dispatch. */
+/** Returns the renewal of a claimed message. */
 export function renewalOf({ seq, kind, lock_token }: Dispatch, plan: Routing): Renewal {
   return { seq, lockToken: lock_token ?? "", leaseS: leaseS(routeOf(plan, kind)) };
 }

@@ -18,7 +18,7 @@ const LEASE_MARGIN_MS = ABORT_MS + SETTLE_MS;
 
 /**
  * Returns the lease in seconds. Without a route it is only the margin: no attempt runs, and the
- * dispatch is settled at once.
+ * message is settled at once.
  */
 export function leaseS(route: Route | null): number {
   return route?.leaseS ?? ((route?.timeoutMs ?? 0) + LEASE_MARGIN_MS) / 1_000;

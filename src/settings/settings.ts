@@ -63,7 +63,7 @@ export interface RoutePolicy {
   /** These two are set only if the route overrides the limit in `dispatch`. */
   readonly perDestination?: number;
   readonly paceMs?: number;
-  /** Attempts of a dispatch that names no number. `retry_for` is already turned into a number. */
+  /** Attempts of a message that names no number. `retry_for` is already turned into a number. */
   readonly maxAttempts: number;
   readonly backoff: Backoff;
   readonly timeoutMs: number;

@@ -14,7 +14,7 @@ import type { Hold, HoldScope, Selection } from "./view.ts";
 /** A row of `admin_events`, without its time and its actor. */
 export interface AuditEntry {
   readonly action: string;
-  /** The id of the dispatch; null if the entry is not about a single one. */
+  /** The id of the message; null if the entry is not about a single one. */
   readonly target: string | null;
   readonly details: object;
 }

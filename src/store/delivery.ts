@@ -13,13 +13,13 @@ export interface SettleAndClaimOptions {
   /** How to report dead letters; null or missing means not at all. */
   readonly alerts?: AlertOptions | null;
   /**
-   * Considers only dispatches that were due at this time of the database; null means now. A run
+   * Considers only messages that were due at this time of the database; null means now. A run
    * that drains passes the time of its start.
    */
   readonly dueBy: number | null;
   readonly settle: readonly Settlement[];
   readonly renew: readonly Renewal[];
-  /** Which dispatches to claim; null claims none. */
+  /** Which messages to claim; null claims none. */
   readonly claim: ClaimLimits | null;
   /**
    * Registers the runner in the same transaction. Null or missing means that it is registered
@@ -55,7 +55,7 @@ export interface Lane {
   readonly deliverTo: string;
 }
 
-/** Which dispatches may be claimed, and how many. */
+/** Which messages may be claimed, and how many. */
 export interface ClaimLimits {
   readonly atMost: number;
   /** The most live claims for one destination, over all runners. */
@@ -64,18 +64,18 @@ export interface ClaimLimits {
   readonly paceS?: number;
   /** By kind. */
   readonly routeLimits?: ReadonlyMap<string, RouteLimits>;
-  /** Lanes that are not claimed. Their dispatches can still expire. */
+  /** Lanes that are not claimed. Their messages can still expire. */
   readonly skip?: readonly Lane[];
   /** Set by library workers. Only they may claim the kinds that belong to handlers. */
   readonly forHandlers?: boolean;
   /**
-   * The lease in seconds for each kind. Null means that the kind is not claimed; its dispatches can
+   * The lease in seconds for each kind. Null means that the kind is not claimed; its messages can
    * still expire or run out of attempts.
    */
   readonly kinds: ReadonlyMap<string, number | null>;
   /** The lease for all other kinds. Null means that they are not claimed. */
   readonly fallbackLeaseS: number | null;
-  /** `seq` of dispatches to leave out: this runner is sending them, or has sent them already. */
+  /** `seq` of messages to leave out: this runner is sending them, or has sent them already. */
   readonly inFlight: readonly number[];
 }
 
@@ -90,13 +90,13 @@ export interface SettledAndClaimed {
   readonly settledAt?: number;
   /**
    * For each renewal, in the same order: whether the claim still belongs to the runner. Null if
-   * that is unknown, because others have locked the dispatch.
+   * that is unknown, because others have locked the message.
    */
   readonly renewed: readonly (boolean | null)[];
-  /** Dispatches that were claimed (`delivering`) or ended (`expired`, `dead_letter`). */
+  /** Messages that were claimed (`delivering`) or ended (`expired`, `dead_letter`). */
   readonly taken: readonly Dispatch[];
   /**
-   * How long a run that drains has to wait for the next dispatch that only a pace or a short pause
+   * How long a run that drains has to wait for the next message that only a pace or a short pause
    * holds back; null if there is none.
    */
   readonly nextInPaceMs: number | null;
@@ -111,7 +111,7 @@ export interface SettledAndClaimed {
 
 /** A finished attempt whose outcome is to be written. */
 export interface Settlement {
-  /** The dispatch as it was claimed, with its lock token. */
+  /** The message as it was claimed, with its lock token. */
   readonly claim: Dispatch;
   readonly outcome: Outcome;
   readonly policy: Policy;
@@ -148,16 +148,16 @@ export type CircuitChange = "opened" | "closed" | "still open" | null;
 
 /** How many seconds to keep things after they ended. 0 means for ever. */
 export interface RetentionOptions {
-  /** For dispatches that are `delivered` or `acked`. */
+  /** For messages that are `delivered` or `acked`. */
   readonly deliveredS: number;
-  /** For dispatches that are `dead_letter` or `expired`. */
+  /** For messages that are `dead_letter` or `expired`. */
   readonly deadLetterS: number;
   /** For completed entries in the inboxes of consumers. */
   readonly inboxS: number;
 }
 
 export interface Swept {
-  /** How many dispatches and inbox entries this call deleted. */
+  /** How many messages and inbox entries this call deleted. */
   readonly removed: number;
   /** How many of them were dead letters. The runner warns about these. */
   readonly deadLetters: number;
@@ -165,7 +165,7 @@ export interface Swept {
   readonly more: boolean;
 }
 
-/** What keeps a dispatch from being claimed. */
+/** What keeps a message from being claimed. */
 export type Refusal =
   | "not due"
   | "expired"
@@ -178,7 +178,7 @@ export type Refusal =
   | "rate limited"
   | "taken";
 
-/** How to claim a dispatch in the transaction that enqueues it. */
+/** How to claim a message in the transaction that enqueues it. */
 export interface EnqueueClaimedOptions {
   /** The host, PID namespace, process ID and start time of this process. */
   readonly holder: string;
@@ -195,9 +195,9 @@ export interface EnqueueClaimedOptions {
 /** The result of an enqueue with a claim. */
 export interface EnqueuedClaimed {
   readonly answer: Answer;
-  /** The dispatch as it was claimed. Null if it was not; a new dispatch then waits for a runner. */
+  /** The message as it was claimed. Null if it was not; a new message then waits for a runner. */
   readonly claim: Dispatch | null;
-  /** Why the dispatch was not claimed; null if it was. */
+  /** Why the message was not claimed; null if it was. */
   readonly refusal: Refusal | "duplicate" | null;
 }
 

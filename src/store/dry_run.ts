@@ -9,23 +9,23 @@ export interface DryRunOptions extends Pick<
   readonly circuit: CircuitOptions;
   /** Whether some kinds cannot be sent, and so need to be treated apart. */
   readonly kindsDiffer: boolean;
-  /** Returns the assumed outcome of a claimed dispatch. */
+  /** Returns the assumed outcome of a claimed message. */
   readonly settlementOf: (claim: Dispatch) => Settlement;
 }
 
 export interface DryRun {
-  /** Dispatches that would be sent or would end, in the order of their due times. */
+  /** Messages that would be sent or would end, in the order of their due times. */
   readonly moves: readonly DryMove[];
-  /** Dispatches that are due or running, and would stay as they are. */
+  /** Messages that are due or running, and would stay as they are. */
   readonly left: readonly Left[];
   /**
    * Set if the claims were made in the database itself and rolled back, while other runners waited.
-   * Such a dry run stops after `atMost` dispatches; `isCut` says whether it did.
+   * Such a dry run stops after `atMost` messages; `isCut` says whether it did.
    */
   readonly rolledBack?: { readonly atMost: number; readonly isCut: boolean };
 }
 
-/** A dispatch as it is now, and what would happen to it. */
+/** A message as it is now, and what would happen to it. */
 export type DryMove = Pick<
   Dispatch,
   | "seq"
@@ -47,12 +47,12 @@ export type DryMove = Pick<
   readonly error: string | null;
 };
 
-/** How many dispatches would stay for the same cause. */
+/** How many messages would stay for the same cause. */
 export type Left = { readonly count: number } & (
   | { readonly why: "no route"; readonly kind: string }
   /** `hold` is the id of the hold. */
   | { readonly why: "held"; readonly hold: number }
-  /** `first` is the `seq` of the dispatch that must be sent first. */
+  /** `first` is the `seq` of the message that must be sent first. */
   | { readonly why: "behind its key"; readonly first: number }
   | {
       readonly why: "circuit open" | "rate limited" | "destination full";

@@ -18,8 +18,8 @@ export interface StoreDeps {
 export type AllNew =
   | { readonly outcome: "created"; readonly answers: readonly Answer[] }
   /**
-   * A request that is not new. `at` is its index, `answer` the dispatch with the same dedup key.
-   * That dispatch may come from an earlier request of the same call.
+   * A request that is not new. `at` is its index, `answer` the message with the same dedup key.
+   * That message may come from an earlier request of the same call.
    */
   | { readonly outcome: "known"; readonly at: number; readonly answer: Answer };
 
@@ -43,7 +43,7 @@ export interface Entry {
   close(): Promise<void>;
 }
 
-/** How and when a dispatch ended. */
+/** How and when a message ended. */
 export interface Ending extends Pick<
   Dispatch,
   "seq" | "id" | "reason_code" | "expires_at" | "updated_at"

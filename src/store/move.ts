@@ -1,8 +1,8 @@
 /**
- * Moves dispatches to another database. Each dispatch arrives exactly once, even if a process is
- * killed on the way. The old database first sets dispatches aside, so that its runners do not send
+ * Moves messages to another database. Each message arrives exactly once, even if a process is
+ * killed on the way. The old database first sets messages aside, so that its runners do not send
  * them. Then the new database decides about each one, and keeps that decision. Finally the old
- * database deletes the dispatches that the new one has. A killed process may leave dispatches set
+ * database deletes the messages that the new one has. A killed process may leave messages set
  * aside; the next move to the same database begins with them.
  */
 import type { Dispatch } from "../core/dispatch.ts";
@@ -13,43 +13,43 @@ import { isLive, type Operable } from "./operations.ts";
 import { connectionIdentity, isLocal, parseConnectionUrl } from "../core/connection_url.ts";
 import { isConnectionUrl } from "../core/text.ts";
 
-/** Why a dispatch stays where it is. */
+/** Why a message stays where it is. */
 export type StaysBecause =
   /** It has ended. */
   | "wrong_status"
-  /** Its command is running, or the command of another dispatch with the same ordering key. */
+  /** Its command is running, or the command of another message with the same ordering key. */
   | "live"
   /** It was sent, and waits for its acknowledgement. */
   | "sent"
-  /** An earlier dispatch with the same ordering key stays. */
+  /** An earlier message with the same ordering key stays. */
   | "behind"
   /** It is already on its way to a third database. */
   | "moving"
-  /** The other database has this dispatch already, or another one with the same dedup key. */
+  /** The other database has this message already, or another one with the same dedup key. */
   | "taken"
   /** A trigger or constraint in the other database does not let it in. */
   | "refused";
 
-/** A dispatch that is set aside. */
+/** A message that is set aside. */
 export interface Moving {
   readonly token: string;
   readonly row: Dispatch;
-  /** Whether an earlier dispatch with the same ordering key stays in the old database. */
+  /** Whether an earlier message with the same ordering key stays in the old database. */
   readonly isBehind: boolean;
   /** Whether it is due by the clock of the old database. The other clock may differ. */
   readonly isDue: boolean;
 }
 
 /**
- * What the other database decided about one dispatch. For the same token it always decides the
+ * What the other database decided about one message. For the same token it always decides the
  * same.
  */
 export interface Decided {
   readonly seq: number;
   readonly token: string;
-  /** `ended`: the dispatch was not pending. The others are explained at `StaysBecause`. */
+  /** `ended`: the message was not pending. The others are explained at `StaysBecause`. */
   readonly verdict: "entered" | "ended" | "taken" | "refused" | "behind";
-  /** Whether the other database knows that the dispatch is acknowledged. */
+  /** Whether the other database knows that the message is acknowledged. */
   readonly isAcked: boolean;
 }
 
@@ -64,7 +64,7 @@ export interface TransferRoute {
 export interface MoveOptions {
   readonly route: TransferRoute;
   /**
-   * The dispatches to move: a list of `seq`, or a filter. Null moves only those that are set aside
+   * The messages to move: a list of `seq`, or a filter. Null moves only those that are set aside
    * already.
    */
   readonly which: readonly number[] | Selection | null;
@@ -75,13 +75,13 @@ export interface MoveOptions {
 /** What a move has done so far. */
 export interface Moved {
   readonly moved: number;
-  /** Why dispatches stay, by `seq`. */
+  /** Why messages stay, by `seq`. */
   readonly refused: ReadonlyMap<number, StaysBecause>;
   readonly done: boolean;
 }
 
 /**
- * How many dispatches one transaction sets aside. It sets aside more if one ordering key has more.
+ * How many messages one transaction sets aside. It sets aside more if one ordering key has more.
  */
 const BATCH = 256;
 
@@ -93,7 +93,7 @@ export class Transfer {
   /** The batches that are still to be set aside; null until they have been read. */
   private batches: (readonly number[])[] | null = null;
   /**
-   * The dispatches that are set aside and not yet moved; null means that they must be read again.
+   * The messages that are set aside and not yet moved; null means that they must be read again.
    */
   private page: readonly Moving[] | null = null;
   /** The decisions of the other database about `page`; null until it has decided. */
@@ -169,7 +169,7 @@ export class Transfer {
 }
 
 /**
- * Splits dispatches into batches. All dispatches with the same ordering key go into one batch. If
+ * Splits messages into batches. All messages with the same ordering key go into one batch. If
  * the first of them left earlier than the others, a runner would send the others from here at once.
  */
 export function batchesOf(
@@ -190,20 +190,20 @@ export function batchesOf(
 
 export type Verdict = Decided["verdict"];
 
-/** A dispatch that is asked to move. */
+/** A message that is asked to move. */
 export interface Candidate extends Operable, Pick<Dispatch, "ordering_key"> {
   /** The database for which it is set aside; null if it is not set aside. */
   readonly moving_to: string | null;
   /** 1 if it was sent and needs an acknowledgement. */
   readonly is_sent: number;
-  /** 1 if a dispatch of its ordering key is live. */
+  /** 1 if a message of its ordering key is live. */
   readonly is_key_live: number;
 }
 
 /**
- * Decides which dispatches are set aside now, and why others stay.
- * @param candidates in their order, with all dispatches of an ordering key that are to move
- * @param isBehind whether an earlier dispatch of its key stays. Those up to `after` do not.
+ * Decides which messages are set aside now, and why others stay.
+ * @param candidates in their order, with all messages of an ordering key that are to move
+ * @param isBehind whether an earlier message of its key stays. Those up to `after` do not.
  */
 export function sortOut(
   candidates: readonly Candidate[],
@@ -213,7 +213,7 @@ export function sortOut(
 ): { readonly leaving: readonly Candidate[]; readonly refused: ReadonlyMap<number, StaysBecause> } {
   const leaving: Candidate[] = [];
   const refused = new Map<number, StaysBecause>();
-  /** By ordering key: the last dispatch that moves. */
+  /** By ordering key: the last message that moves. */
   const gone = new Map<string, number>();
   const staying = new Set<string>();
   for (const row of candidates) {
@@ -241,10 +241,10 @@ function againstMove(row: Candidate, now: number): StaysBecause | null {
   return row.is_key_live === 1 ? "live" : null;
 }
 
-/** The most that one transaction hands over: dispatches, and bytes of their envelopes. */
+/** The most that one transaction hands over: messages, and bytes of their envelopes. */
 export const AT_ONCE = { rows: 256, bytes: 4_194_304 };
 
-/** Returns the first dispatches that fit into one transaction, and at least one. */
+/** Returns the first messages that fit into one transaction, and at least one. */
 export function fitting(
   found: readonly { readonly seq: number; readonly bytes: number }[],
 ): number[] {
@@ -255,9 +255,9 @@ export function fitting(
 }
 
 /**
- * Decides about arriving dispatches in their order. None overtakes one of its key that stays.
+ * Decides about arriving messages in their order. None overtakes one of its key that stays.
  * @param earlier the recorded verdicts, by token. They never change.
- * @param admit decides about a dispatch that has no verdict yet and whose turn it is
+ * @param admit decides about a message that has no verdict yet and whose turn it is
  */
 export function decideInTurn(
   moving: readonly Moving[],
@@ -274,7 +274,7 @@ export function decideInTurn(
   });
 }
 
-/** What the new database has already: the arriving dispatch, or another one with its dedup key. */
+/** What the new database has already: the arriving message, or another one with its dedup key. */
 export type Twin = Operable & Pick<Candidate, "moving_to">;
 
 /** A twin is in the way, unless it was set aside for the database that now sends it back. */
@@ -284,10 +284,10 @@ export function verdictOn(row: Dispatch, twin: Twin | null, { from }: TransferRo
   return isBack ? "entered" : "taken";
 }
 
-/** Returns when a dispatch is due in the new database, whose time is `now`. */
+/** Returns when a message is due in the new database, whose time is `now`. */
 export function dueOnArrival({ row, isDue }: Moving, now: number): number {
   // Before the first attempt, the due time is the one that was asked for, and it stays. Later it
-  // only follows from a failure, so the dispatch is due now.
+  // only follows from a failure, so the message is due now.
   return row.attempt === 0 && !isDue ? row.next_attempt_at : Math.min(row.next_attempt_at, now);
 }
 
@@ -312,7 +312,7 @@ export function isList(which: readonly number[] | Selection): which is readonly 
 }
 
 // Names the two databases of a move. Two databases must never get one name: each would import what
-// is set aside for that name. Two names for one database only leave dispatches where they are.
+// is set aside for that name. Two names for one database only leave messages where they are.
 
 /**
  * @param route with URLs, or absolute paths without symbolic links

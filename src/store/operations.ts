@@ -8,11 +8,11 @@ import { invariant, OutboxError } from "../core/errors.ts";
 export interface OperationOptions {
   readonly actor: string;
   readonly dryRun: boolean;
-  /** Also changes a leased dispatch, whose command may still be running. */
+  /** Also changes a leased message, whose command may still be running. */
   readonly force?: boolean;
 }
 
-/** The result of a change of one dispatch. `row` is the dispatch before the change. */
+/** The result of a change of one message. `row` is the message before the change. */
 export type OperatorOutcome =
   | { readonly outcome: "changed"; readonly row: Dispatch }
   | { readonly outcome: "not_found" }
@@ -27,7 +27,7 @@ export type OperatorOutcome =
   /** It is on its way to another database. */
   | { readonly outcome: "moving"; readonly row: Dispatch };
 
-/** Why a dispatch was not changed. */
+/** Why a message was not changed. */
 export type Objection = Exclude<OperatorOutcome["outcome"], "changed" | "not_found">;
 
 /** The result of an acknowledgement. */
@@ -40,7 +40,7 @@ export type AckOutcome =
   | "wrong_status"
   | "lost_race";
 
-/** A change of many dispatches. Times are epoch seconds. */
+/** A change of many messages. Times are epoch seconds. */
 export type Change =
   | {
       readonly verb: "retry";
@@ -76,7 +76,7 @@ export const CHANGEABLE: Readonly<
   },
 };
 
-/** Reasons that lists and filters treat as statuses. Such dispatches are stored as `expired`. */
+/** Reasons that lists and filters treat as statuses. Such messages are stored as `expired`. */
 export const WITHDRAWN = ["cancelled", "replaced"] as const;
 export type Withdrawn = (typeof WITHDRAWN)[number];
 
@@ -88,7 +88,7 @@ export function storedStatus(status: Status | Withdrawn): Status {
   return isWithdrawn(status) ? "expired" : status;
 }
 
-/** How many dispatches changed, and how many did not, by cause. */
+/** How many messages changed, and how many did not, by cause. */
 export interface Tally {
   readonly changed: number;
   /** How many changed, by their status before the change. */
@@ -96,7 +96,7 @@ export interface Tally {
   readonly refused: Readonly<Record<Objection, number>>;
 }
 
-/** Adds up the dispatches that were not changed. */
+/** Adds up the messages that were not changed. */
 export function countRefused(refused: Tally["refused"]): number {
   return Object.values(refused).reduce((sum, each) => sum + each, 0);
 }
@@ -119,18 +119,18 @@ export interface ChangeManyOptions {
       };
   readonly actor: string;
   readonly dryRun: boolean;
-  /** In a dry run, called with the destination of each dispatch that would change. */
+  /** In a dry run, called with the destination of each message that would change. */
   readonly onWouldChange?: (deliverTo: string) => void;
 }
 
 /** The sums of all batches so far. */
 export interface Step extends Tally {
   readonly done: boolean;
-  /** When the last retried dispatch is due, epoch seconds; null if none was retried so far. */
+  /** When the last retried message is due, epoch seconds; null if none was retried so far. */
   readonly lastDueAt: number | null;
 }
 
-/** A change of many dispatches, in batches. */
+/** A change of many messages, in batches. */
 export interface Many {
   /** Changes the next batch. If this throws, the batch changed nothing and can be tried again. */
   next(): Promise<Step>;
@@ -149,7 +149,7 @@ export function destinationOf({ deliverTo, kind, orderingKey }: HoldScope): stri
   return kind === null && orderingKey === null ? deliverTo : null;
 }
 
-// Decides whether a dispatch can be retried, cancelled, purged or acknowledged.
+// Decides whether a message can be retried, cancelled, purged or acknowledged.
 
 export interface Operation {
   /** Epoch seconds. */
@@ -158,13 +158,13 @@ export interface Operation {
   readonly actor: string;
   /** Whether to change nothing and only return what would happen. */
   readonly dryRun?: boolean;
-  /** Also changes a leased dispatch. The outcome of its running attempt is then discarded. */
+  /** Also changes a leased message. The outcome of its running attempt is then discarded. */
   readonly force?: boolean;
 }
 
 export interface RetryRowOptions extends Operation {
   /**
-   * When it is due again, epoch seconds; at once by default. By default, a dispatch that is due
+   * When it is due again, epoch seconds; at once by default. By default, a message that is due
    * already keeps its due time, and so its place before later ones.
    */
   readonly dueAt?: number;
@@ -252,7 +252,7 @@ function sameToken(stored: string, given: string): boolean {
   return difference === 0;
 }
 
-/** The error for a dispatch that a DELETE has left in its place. */
+/** The error for a message that a DELETE has left in its place. */
 export function keptByTrigger(seq: number): OutboxError {
   return new OutboxError(
     "io",
@@ -262,7 +262,7 @@ export function keptByTrigger(seq: number): OutboxError {
   );
 }
 
-// Decides about each dispatch of a change by filter, and keeps the counts.
+// Decides about each message of a change by filter, and keeps the counts.
 
 export interface ChangeBatchOptions extends Omit<ChangeManyOptions, "change"> {
   readonly change: Change;
@@ -272,7 +272,7 @@ export interface ChangeBatchOptions extends Omit<ChangeManyOptions, "change"> {
  * How far a change has come. Nothing modifies it, so a failed transaction cannot leave it wrong.
  */
 export interface Progress extends Tally {
-  /** The `seq` of each dispatch that may match, in order. */
+  /** The `seq` of each message that may match, in order. */
   readonly candidates: readonly number[];
   /** How many candidates were examined so far. */
   readonly seen: number;
@@ -314,7 +314,7 @@ export function noProgress(candidates: readonly number[], startedAt: number): Pr
   return { candidates, seen: 0, changed: 0, statuses: {}, refused, startedAt, auditId: null };
 }
 
-/** Returns the options for the next dispatch that changes. */
+/** Returns the options for the next message that changes. */
 export function nextOptions(
   { change, actor }: ChangeBatchOptions,
   { changed, startedAt }: Progress,
@@ -345,7 +345,7 @@ export function against(
   }
 }
 
-/** Counts a dispatch as refused, or without an objection as changed. */
+/** Counts a message as refused, or without an objection as changed. */
 export function counted(
   progress: Progress,
   { status }: Operable,
@@ -372,7 +372,7 @@ export function stepOf({ change }: ChangeBatchOptions, progress: Progress): Step
   return { changed, statuses, refused, done, lastDueAt: lastDueAt(change, progress) };
 }
 
-/** Returns when the last retried dispatch is due, epoch seconds; null if none was retried. */
+/** Returns when the last retried message is due, epoch seconds; null if none was retried. */
 function lastDueAt(change: Change, { changed, startedAt }: Progress): number | null {
   return change.verb === "retry" && changed > 0
     ? (change.dueAt ?? startedAt) + (changed - 1) * change.gapS

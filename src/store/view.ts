@@ -5,16 +5,16 @@ import type { FailingDestination } from "../diagnostics/causes.ts";
 import type { Explainable, Situation } from "../diagnostics/explain.ts";
 import type { Status } from "../core/lifecycle.ts";
 
-/** A dispatch as lists show it: without payload and tokens. */
+/** A message as lists show it: without payload and tokens. */
 export type Listed = Omit<Dispatch, "payload" | "ack_token" | "lock_token" | "traceparent">;
 
 /** A filter. A store refuses `search`, which `app/search.ts` matches against the content. */
 export interface Selection extends FilterFields {
-  /** Leaves out dispatches whose latest reason ends in one of these words. */
+  /** Leaves out messages whose latest reason ends in one of these words. */
   readonly exceptReason?: readonly string[];
 }
 
-/** One page of a list. Dispatches are in the order in which they were committed. */
+/** One page of a list. Messages are in the order in which they were committed. */
 export interface Page {
   readonly selection: Selection;
   /** The most rows of the page; 0 means all. */
@@ -27,7 +27,7 @@ export interface Page {
 /** A place in the history. Only the store that returned it can read it. */
 export type Mark = number | string;
 
-/** The dispatches that had a transition between two calls. */
+/** The messages that had a transition between two calls. */
 export interface Moved {
   readonly rows: readonly (Listed & Situation)[];
   /** Pass this to the next call, which continues from here. */
@@ -36,17 +36,17 @@ export interface Moved {
   readonly more: boolean;
 }
 
-/** The dispatches that are pending or claimed. */
+/** The messages that are pending or claimed. */
 export interface Waiting {
-  /** How many dispatches are pending, for any cause. */
+  /** How many messages are pending, for any cause. */
   readonly count: number;
   /** How many of them are due. */
   readonly due: number;
   /** Set if there were too many to count, so that `due` is a lower bound. */
   readonly isDueLowerBound?: boolean;
-  /** When the next dispatch comes due that is not due yet, epoch seconds. Null if all are due. */
+  /** When the next message comes due that is not due yet, epoch seconds. Null if all are due. */
   readonly nextDueAt: number | null;
-  /** The dispatches that runners have claimed. */
+  /** The messages that runners have claimed. */
   readonly claimed: readonly Claimed[];
 }
 
@@ -70,7 +70,7 @@ export interface GroupOptions {
   readonly isFallbackFaulty: boolean;
 }
 
-/** Unfinished dispatches that wait for the same reason. */
+/** Unfinished messages that wait for the same reason. */
 export interface WaitingGroup {
   readonly count: number;
   /** How many of them are due. */
@@ -92,18 +92,18 @@ export interface DeadLetters {
   readonly newest: number;
 }
 
-/** What delays some dispatches. */
+/** What delays some messages. */
 export interface Blockers {
   readonly holds: readonly Hold[];
-  /** The first dispatch of each ordering key. */
+  /** The first message of each ordering key. */
   readonly firsts: readonly Explainable[];
   /** Destinations whose circuit is open. */
   readonly destinations: readonly FailingDestination[];
-  /** Whether any dispatch is claimed. */
+  /** Whether any message is claimed. */
   readonly isBusy: boolean;
 }
 
-/** Everything that is known about one dispatch. */
+/** Everything that is known about one message. */
 export interface Found {
   readonly row: Dispatch & Situation;
   /** The hold that keeps it back; null if there is none. */
@@ -148,7 +148,7 @@ export interface Hold {
   readonly ends_at: number | null;
   readonly actor: string;
   /**
-   * For a hold of `outbox move`: the path of the database to which the held dispatches go. Its name
+   * For a hold of `outbox move`: the path of the database to which the held messages go. Its name
    * is in `note`. Null for a hold that a person began.
    */
   readonly moving_to: string | null;
@@ -156,11 +156,11 @@ export interface Hold {
 
 /** The numbers that `stats` shows. */
 export interface Metrics {
-  /** How many dispatches are pending or claimed. */
+  /** How many messages are pending or claimed. */
   readonly depth: number;
-  /** For how many seconds the longest due dispatch has been due; 0 if none is due. */
+  /** For how many seconds the longest due message has been due; 0 if none is due. */
   readonly oldest_due_age: number;
-  /** How many dispatches have each status. */
+  /** How many messages have each status. */
   readonly status: Readonly<Record<Status, number>>;
   /** How many circuits are open, including those whose cooldown is over. */
   readonly open_circuits: number;
@@ -226,7 +226,7 @@ export interface Samples {
   /**
    * The last week in periods, oldest first: minutes for the last day, quarters of an hour before
    * that. Periods in which nothing happened are missing. `at` is the start of a period, epoch
-   * seconds. `waiting` is how many dispatches were pending at its end; in a file, after the last
+   * seconds. `waiting` is how many messages were pending at its end; in a file, after the last
    * change by a runner or an operator in it.
    */
   readonly series: readonly (Happened & { readonly at: number; readonly waiting: number })[];

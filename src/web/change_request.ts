@@ -11,7 +11,7 @@ import {
   parseScope,
 } from "../app/operation_input.ts";
 import type { Operation } from "../app/operations.ts";
-import type { DispatchRef } from "../core/dispatch.ts";
+import type { MessageRef } from "../core/dispatch.ts";
 import { OutboxError } from "../core/errors.ts";
 import { FILTER_LIST, isRepeatable } from "../core/filters.ts";
 import { commandIn, readRef, refOf } from "../core/ref.ts";
@@ -108,7 +108,7 @@ export function readChangeRequest(
 
 function operationOf(
   input: v.InferOutput<typeof REQUEST>,
-  refs: readonly DispatchRef[],
+  refs: readonly MessageRef[],
   query: URLSearchParams,
   context: Context,
 ): Operation {

@@ -30,7 +30,7 @@ function load(special: Record<string, string>, count = MANY): string {
     FROM generate_series(1, ${count}) n;`;
 }
 
-/** The rows and index entries of dispatches that the open transaction has read. */
+/** The rows and index entries of messages that the open transaction has read. */
 function readSoFar(db: Queries): Promise<number> {
   return db.value(
     `SELECT (pg_stat_get_xact_tuples_returned(indrelid)

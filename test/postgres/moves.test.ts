@@ -20,7 +20,7 @@ import { CLAIM, passOptions, request } from "../fixtures/store/world.ts";
 
 const KEYED = { ordering_key: "k" };
 
-/** Declares a test with two outboxes. The first has two dispatches of one key. */
+/** Declares a test with two outboxes. The first has two messages of one key. */
 function between(
   name: string,
   play: (here: PostgresWorld, there: PostgresWorld) => Promise<void>,

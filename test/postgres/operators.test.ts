@@ -112,7 +112,7 @@ test.each(["cut request", "cut answer"] as const)(
     const retry = (await world.connect(relay.address)).changeMany(RETRY_ALL);
     void relay.at("; COMMIT", mishap);
     expect(await retry.next().catch((error: unknown) => error)).toMatchObject({ kind: "busy" });
-    // If the batch was written, the dispatch dies again and matches the filter again.
+    // If the batch was written, the message dies again and matches the filter again.
     await fail();
     expect(await retry.next()).toMatchObject({ changed: 1, done: true });
     expect(await audit(world)).toMatchObject([["dispatch.retry", { changed: 1 }]]);

@@ -131,7 +131,7 @@ test("a runner of another host is at work until it has been silent for 90 second
   expect(await deliverer()).toMatchObject({ is: "running", since: T0 });
 });
 
-test("a dry run stops after a thousand dispatches, and says so", async () => {
+test("a dry run stops after a thousand messages, and says so", async () => {
   await using world = await PostgresWorld.open();
   await world.enqueueAll(many(1_001));
   const options = { ...CLAIM, ...TOUCHY, kindsDiffer: false };

@@ -1,4 +1,4 @@
-/** Reads do not walk through the delivered dispatches, whatever the statistics say. */
+/** Reads do not walk through the delivered messages, whatever the statistics say. */
 import { expect, test } from "bun:test";
 import { deadLetters, metrics, newDeadLetters, waiting } from "../../src/store/postgres/stats.ts";
 import { setBackS, waitingGroups } from "../../src/store/postgres/blockers.ts";

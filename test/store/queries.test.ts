@@ -147,7 +147,7 @@ test("byRef() finds by number and by id and answers null for neither", () => {
   expect([byRef(db, { id: "0".repeat(32) }), byRef(db, { seq: 2 })]).toEqual([null, null]);
 });
 
-test("history() and audit() tell one dispatch, oldest first", () => {
+test("history() and audit() tell one message, oldest first", () => {
   const db = memory();
   const { id } = enqueueOne(db);
   enqueueOne(db);

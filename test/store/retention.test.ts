@@ -127,7 +127,7 @@ describe("a sweep", () => {
     expect(left(db)).toEqual([]);
   });
 
-  test("takes the history of a dispatch along, with its dedup key, and leaves everything else", () => {
+  test("takes the history of a message along, with its dedup key, and leaves everything else", () => {
     const db = memory();
     ended(db, "delivered", 1, { dedup_key: "daily" });
     const kept = ended(db, "delivered", T0);

@@ -78,7 +78,7 @@ describe("the claim", () => {
 
   test("takes nothing from an empty table", () => expect(take(memory(), T0)).toBeNull());
 
-  test("skips a dispatch that is not yet due", () => {
+  test("skips a message that is not yet due", () => {
     const db = memory();
     enqueueOne(db, { not_before: T0 + 5 });
     expect(take(db, T0 + 4.999)).toBeNull();

@@ -29,7 +29,7 @@ function deliveringPlace(): Place {
 const RUN = ["--config", "settings.yaml", "run", "--once", "--json"];
 const NOTHING = '{"attempted":0,"delivered":0,"dead_letter":0,"expired":0,"retried":0}\n';
 
-test("a dispatch that is delayed by a day goes out on the next day and not before", async () => {
+test("a message that is delayed by a day goes out on the next day and not before", async () => {
   using place = deliveringPlace();
   await place.run(
     ["--config", "settings.yaml", "enqueue", "--kind", "ping", "--to", "seat-1", "--delay", "1d"],
@@ -43,7 +43,7 @@ test("a dispatch that is delayed by a day goes out on the next day and not befor
   );
 });
 
-test("a dispatch whose deadline passed while nothing ran expires and is not sent", async () => {
+test("a message whose deadline passed while nothing ran expires and is not sent", async () => {
   using place = deliveringPlace();
   await place.run(
     [
@@ -66,7 +66,7 @@ test("a dispatch whose deadline passed while nothing ran expires and is not sent
   );
 });
 
-test("a clock that is set back makes a due dispatch wait and loses nothing", async () => {
+test("a clock that is set back makes a due message wait and loses nothing", async () => {
   using place = deliveringPlace();
   await place.run(["--config", "settings.yaml", "enqueue", "--kind", "ping", "--to", "seat-1"], {
     stdout: /./,

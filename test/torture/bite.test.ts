@@ -126,7 +126,7 @@ test("an answer on a broken disk is a code, a sentence and a way out, and an id 
     });
 });
 
-test("two commands of one dispatch at one time are caught, one after the other are not", () => {
+test("two commands of one message at one time are caught, one after the other are not", () => {
   const id = "f".repeat(32);
   const notes = (text: string): string[] => overlapping(notesOf(text));
   expect(notes(`start ${id} 1 7\nend ${id} 1 7 1\nstart ${id} 2 8\nend ${id} 2 8 0\n`)).toEqual([]);

@@ -7,7 +7,7 @@ export interface Backoff {
 /** The waits without jitter are 60, 120, 240, 480, 960 and 1800 s (docs/decisions.md#backoff). */
 export declare const DEFAULT_BACKOFF: Backoff;
 /**
- * The attempts of a dispatch for which neither the caller nor the settings name a number. The
+ * The attempts of a message for which neither the caller nor the settings name a number. The
  * library and the SQL view read no settings.
  */
 export declare const DEFAULT_MAX_ATTEMPTS = 8;

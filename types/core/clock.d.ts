@@ -29,7 +29,7 @@ export interface Zone {
     utcOffsetS(epochS: number): number;
 }
 export interface Entropy {
-    /** A time-ordered UUID in 32 hex digits: the id of a dispatch. */
+    /** A time-ordered UUID in 32 hex digits: the id of a message. */
     id(): string;
     /** A random UUID with hyphens: the id of the envelope. */
     signalId(): string;

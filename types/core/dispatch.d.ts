@@ -1,5 +1,5 @@
 /**
- * The stored form of a dispatch and of what happens to it. The library, JSON and SQL use the same
+ * The stored form of a message and of what happens to it. The library, JSON and SQL use the same
  * field names.
  */
 import type { Status } from "./lifecycle.js";
@@ -74,7 +74,7 @@ export interface AdminEvent {
     readonly actor: string;
 }
 /** What people type to name a dispatch: its id, or the number that `ls` prints. */
-export type DispatchRef = {
+export type MessageRef = {
     readonly id: string;
 } | {
     readonly seq: number;
@@ -83,7 +83,7 @@ export type DispatchRef = {
  * Reads an ID that a person typed. Null if the text is neither an id nor a number.
  * @example parseRef("417") // { seq: 417 }
  */
-export declare function parseRef(text: string): DispatchRef | null;
+export declare function parseRef(text: string): MessageRef | null;
 /** What `enqueue` answers, in the library and as `enqueue --json`. */
 export interface Answer {
     readonly id: string;

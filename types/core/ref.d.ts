@@ -3,13 +3,13 @@
  * database counts from 1. So in every source but the default one, the name of the source comes
  * first: `shop:417`.
  */
-import { type DispatchRef } from "./dispatch.js";
+import { type MessageRef } from "./dispatch.js";
 /** An ID that somebody typed. */
 export interface GivenRef {
     /** The source before the colon; null if there is none. */
     readonly source: string | null;
     /** Null if no message can have this name. */
-    readonly ref: DispatchRef | null;
+    readonly ref: MessageRef | null;
 }
 /** @example readRef("shop:417") // { source: "shop", ref: { seq: 417 } } */
 export declare function readRef(text: string): GivenRef;

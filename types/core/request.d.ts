@@ -12,7 +12,7 @@ export interface EnqueueRequest {
     readonly on_duplicate?: "keep" | "replace" | null | undefined;
     /** A message that was enqueued at least this many seconds ago no longer counts as a duplicate. */
     readonly dedup_window_seconds?: number | null | undefined;
-    /** Dispatches with the same key are sent one after the other, in the order of their commits. */
+    /** Messages with the same key are sent one after the other, in the order of their commits. */
     readonly ordering_key?: string | null | undefined;
     readonly ack_required?: boolean | null | undefined;
     readonly max_attempts?: number | null | undefined;

@@ -2,7 +2,7 @@
  * Checks the arguments that a program passes. Types alone do not protect JavaScript callers, and a
  * wrong value must not silently become a default.
  */
-import { type DispatchRef } from "../core/dispatch.js";
+import { type MessageRef } from "../core/dispatch.js";
 import { OutboxError } from "../core/errors.js";
 import { type CheckedRequest, type EnqueueRequest } from "../core/request.js";
 import type { InboxClaim } from "../store/inbox.js";
@@ -28,10 +28,10 @@ export declare const signal: Check;
  */
 export declare function checkOptions(what: string, given: unknown, checks: Readonly<Record<string, Check>>): void;
 /**
- * Parses an id; null if no dispatch can have it.
+ * Parses an id; null if no message can have it.
  * @throws OutboxError `data` if the id is neither a string nor a number
  */
-export declare function refOf(id: unknown): DispatchRef | null;
+export declare function refOf(id: unknown): MessageRef | null;
 /** @throws OutboxError `data` if the token is not a string */
 export declare function checkToken(token: unknown): void;
 export declare function hasMethods<T extends object>(value: unknown, ...names: (keyof T)[]): value is T;
@@ -45,5 +45,5 @@ export declare function bad(message: string, hint?: string): OutboxError;
  */
 export declare function requestOf(request: EnqueueRequest): CheckedRequest;
 /** Checks the name of a consumer, and parses the ID of its message. */
-export declare function inboxRef(consumer: string, id: Id): DispatchRef;
+export declare function inboxRef(consumer: string, id: Id): MessageRef;
 export declare function checkClaim(claim: InboxClaim): void;

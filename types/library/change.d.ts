@@ -8,11 +8,11 @@ export interface OperatorOptions {
     readonly actor?: string | undefined;
     /** Return what would happen, and change nothing. */
     readonly dry_run?: boolean | undefined;
-    /** Also change a leased dispatch. A command that is still running is not stopped. */
+    /** Also change a leased message. A command that is still running is not stopped. */
     readonly force?: boolean | undefined;
 }
 export interface RetryOptions extends OperatorOptions {
-    /** When the dispatch is due again, epoch seconds; at once by default. */
+    /** When the message is due again, epoch seconds; at once by default. */
     readonly not_before?: number | undefined;
     /** A new expiry, epoch seconds. By default the old one stays, and must not have passed. */
     readonly expires_at?: number | undefined;
@@ -25,9 +25,9 @@ export declare const OPERATOR_OPTIONS: {
 /**
  * Sends a waiting, dead-lettered or expired message now: it becomes pending again, at attempt 0 and
  * without its error (docs/operations.md). With a filter, does so for all dead and
- * expired dispatches that match, and for pending ones if the filter names that status; oldest
+ * expired messages that match, and for pending ones if the filter names that status; oldest
  * first, in one transaction; they keep their errors. A filter skips cancelled and replaced
- * dispatches unless its `status` or `reason` asks for them. Writes an audit entry.
+ * messages unless its `status` or `reason` asks for them. Writes an audit entry.
  * @returns for an id: `changed` with the row as it was before, or why nothing changed (`live`: it
  *   is being sent); for a filter: how many changed
  * @throws OutboxError `data` if a filter or option is unknown or invalid, or the filter is empty;
@@ -38,7 +38,7 @@ export declare const OPERATOR_OPTIONS: {
 export declare function retry(db: Database, id: Id, options?: RetryOptions): OperatorOutcome;
 export declare function retry(db: Database, filter: ChangeFilter, options?: RetryOptions): Changed;
 /**
- * Ends a dispatch as expired. It must be pending, or claimed by a runner whose lease is over. With
+ * Ends a message as expired. It must be pending, or claimed by a runner whose lease is over. With
  * a filter, ends all that match. Writes an audit entry.
  * @returns for an id: `changed` with the row as it was before, or why nothing changed; for a
  *   filter: how many changed
@@ -49,11 +49,11 @@ export declare function retry(db: Database, filter: ChangeFilter, options?: Retr
 export declare function cancel(db: Database, id: Id, options?: OperatorOptions): OperatorOutcome;
 export declare function cancel(db: Database, filter: ChangeFilter, options?: OperatorOptions): Changed;
 export interface PurgeOptions extends OperatorOptions {
-    /** Also delete a dispatch whose command is running. */
+    /** Also delete a message whose command is running. */
     readonly force?: boolean | undefined;
 }
 /**
- * Deletes a dispatch of any status, with its history and its dedup key. With a filter, deletes all
+ * Deletes a message of any status, with its history and its dedup key. With a filter, deletes all
  * that match; without a status in the filter, only those that are delivered, acked, dead or
  * expired. Writes an audit entry.
  *

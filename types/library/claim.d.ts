@@ -13,17 +13,17 @@ export interface ClaimOptions {
      */
     readonly per_destination?: number | undefined;
 }
-/** A dispatch that this program has claimed, to pass to `deliver`. */
+/** A message that this program has claimed, to pass to `deliver`. */
 export interface Claim {
     readonly dispatch: Dispatch;
     readonly lease_seconds: number;
 }
 export interface ClaimedAnswer extends Answer {
     /**
-     * Pass it to `deliver` after the commit. Null if the dispatch was not claimed: a runner delivers
+     * Pass it to `deliver` after the commit. Null if the message was not claimed: a runner delivers
      * it, or it existed already.
      */
     readonly claim: Claim | null;
-    /** Why the dispatch was not claimed; null if it was. */
+    /** Why the message was not claimed; null if it was. */
     readonly refusal: Refusal | "duplicate" | null;
 }

@@ -1,5 +1,5 @@
 /**
- * Delivers a claimed dispatch with a function of the program (docs/decisions.md#claim-at-enqueue).
+ * Delivers a claimed message with a function of the program (docs/decisions.md#claim-at-enqueue).
  * The lease is renewed while the function runs. The result is written under the lock token, so a
  * program that lost its lease changes nothing.
  */
@@ -7,7 +7,7 @@ import type { Database } from "./database.js";
 import type { Dispatch } from "../core/dispatch.js";
 import type { Claim } from "./claim.js";
 export interface HandlerInput {
-    /** The dispatch to deliver; `payload` is the envelope. */
+    /** The message to deliver; `payload` is the envelope. */
     readonly dispatch: Dispatch;
     /**
      * Aborts if the lease is lost, because another process may send the message then. Also aborts
@@ -76,6 +76,6 @@ export type Delivery =
  * @throws OutboxError `data` if the claim or handler is invalid; `usage` inside a transaction,
  *   before the handler runs; `busy` or `io` if the database does not answer until the lease is
  *   over. If that happens after the handler, the message will be sent again.
- * @example await deliver(db, claim, ({ dispatch, signal }) => post(dispatch.payload, signal))
+ * @example await deliver(db, claim, ({ message, signal }) => post(dispatch.payload, signal))
  */
 export declare function deliver(db: Database, claim: Claim, handler: Handler, options?: DeliverOptions): Promise<Delivery>;

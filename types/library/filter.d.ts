@@ -7,10 +7,10 @@ type OneOrMany<T> = T extends readonly (infer Each)[] ? Each | T : T;
 type FilterKeys = {
     readonly [K in keyof Filters]?: OneOrMany<FilterValues[Filters[K]["type"]]> | undefined;
 };
-/** Selects dispatches. All given filters must match; for a list, any of its values. */
+/** Selects messages. All given filters must match; for a list, any of its values. */
 export interface Filter extends FilterKeys {
 }
-/** Selects the dispatches to change. An empty filter is refused; `{ all: true }` selects all. */
+/** Selects the messages to change. An empty filter is refused; `{ all: true }` selects all. */
 export type ChangeFilter = (Filter & {
     readonly all?: undefined;
 }) | {
@@ -35,9 +35,9 @@ export interface ChangeOptions {
 export declare function changeBy(db: Database, filter: ChangeFilter, change: Change, options: ChangeOptions): Changed;
 /** @throws OutboxError `data` if the filter is empty, invalid or unsuitable for the change */
 export declare function selectionToChange(filter: ChangeFilter, verb: Change["verb"]): Selection;
-/** Which dispatches `list` returns, and how many. */
+/** Which messages `list` returns, and how many. */
 export interface ListFilter extends Filter {
-    /** The most dispatches to return; 50 by default. 0 means all. */
+    /** The most messages to return; 50 by default. 0 means all. */
     readonly limit?: number | undefined;
     readonly oldest_first?: boolean | undefined;
     /** Continues after this `seq`: the last one of the previous page. */

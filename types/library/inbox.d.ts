@@ -34,11 +34,11 @@ export type { Begun, InboxClaim } from "../store/inbox.js";
  * day.
  * @param consumer names who handles the message, in at most 255 bytes. Each consumer handles each
  *   message once.
- * @param id the 32 hex digits of a dispatch, also of another database; or the `seq` of a dispatch
+ * @param id the 32 hex digits of a message, also of another database; or the `seq` of a message
  *   in this one
  * @returns `begun` with a claim; `duplicate` if the work was completed before; `held` if another
  *   call, in this process or another, has begun it
- * @throws OutboxError `data` if the consumer or id is invalid, `no` if there is no dispatch with
+ * @throws OutboxError `data` if the consumer or id is invalid, `no` if there is no message with
  *   this `seq` or the tables are missing, `busy` if the database is locked
  * @example if (inbox.begin(db, "billing", id).outcome === "duplicate") return;
  */

@@ -2,7 +2,7 @@
  * The inbox of a consumer. It remembers which messages were handled, so that each is handled once.
  */
 import type { Standing } from "../core/clock.js";
-import type { DispatchRef } from "../core/dispatch.js";
+import type { MessageRef } from "../core/dispatch.js";
 /**
  * The right to complete or abandon begun work. It is plain data, so it can be stored and passed on.
  */
@@ -43,8 +43,8 @@ export interface Worker {
     readonly standing: (holder: string) => Standing;
 }
 export interface Inbox {
-    /** Begins the work for a message. Returns null if no dispatch has this number. */
-    begin(consumer: string, ref: DispatchRef, worker: Worker): Promise<Begun | null>;
+    /** Begins the work for a message. Returns null if no message has this number. */
+    begin(consumer: string, ref: MessageRef, worker: Worker): Promise<Begun | null>;
     /**
      * Records that the work succeeded. This is durable when the promise resolves. `lost` means that
      * the claim is no longer valid, and nothing changed.

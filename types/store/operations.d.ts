@@ -7,10 +7,10 @@ import { OutboxError } from "../core/errors.js";
 export interface OperationOptions {
     readonly actor: string;
     readonly dryRun: boolean;
-    /** Also changes a leased dispatch, whose command may still be running. */
+    /** Also changes a leased message, whose command may still be running. */
     readonly force?: boolean;
 }
-/** The result of a change of one dispatch. `row` is the dispatch before the change. */
+/** The result of a change of one message. `row` is the message before the change. */
 export type OperatorOutcome = {
     readonly outcome: "changed";
     readonly row: Dispatch;
@@ -42,11 +42,11 @@ export type OperatorOutcome = {
     readonly outcome: "moving";
     readonly row: Dispatch;
 };
-/** Why a dispatch was not changed. */
+/** Why a message was not changed. */
 export type Objection = Exclude<OperatorOutcome["outcome"], "changed" | "not_found">;
 /** The result of an acknowledgement. */
 export type AckOutcome = "acked" | "already_acked" | "not_found" | "not_requested" | "mismatch" | "wrong_status" | "lost_race";
-/** A change of many dispatches. Times are epoch seconds. */
+/** A change of many messages. Times are epoch seconds. */
 export type Change = {
     readonly verb: "retry";
     /** When the first one is due; null means at once. */
@@ -71,19 +71,19 @@ export declare const CHANGEABLE: Readonly<Record<Change["verb"], {
     readonly allowed: readonly Status[];
     readonly byDefault: readonly Status[];
 }>>;
-/** Reasons that lists and filters treat as statuses. Such dispatches are stored as `expired`. */
+/** Reasons that lists and filters treat as statuses. Such messages are stored as `expired`. */
 export declare const WITHDRAWN: readonly ["cancelled", "replaced"];
 export type Withdrawn = (typeof WITHDRAWN)[number];
 export declare function isWithdrawn(status: string): status is Withdrawn;
 export declare function storedStatus(status: Status | Withdrawn): Status;
-/** How many dispatches changed, and how many did not, by cause. */
+/** How many messages changed, and how many did not, by cause. */
 export interface Tally {
     readonly changed: number;
     /** How many changed, by their status before the change. */
     readonly statuses: Readonly<Partial<Record<Status, number>>>;
     readonly refused: Readonly<Record<Objection, number>>;
 }
-/** Adds up the dispatches that were not changed. */
+/** Adds up the messages that were not changed. */
 export declare function countRefused(refused: Tally["refused"]): number;
 /**
  * A change by filter. For a retry, `gapS` is the time between two due times. `expiresInS` counts
@@ -103,16 +103,16 @@ export interface ChangeManyOptions {
     };
     readonly actor: string;
     readonly dryRun: boolean;
-    /** In a dry run, called with the destination of each dispatch that would change. */
+    /** In a dry run, called with the destination of each message that would change. */
     readonly onWouldChange?: (deliverTo: string) => void;
 }
 /** The sums of all batches so far. */
 export interface Step extends Tally {
     readonly done: boolean;
-    /** When the last retried dispatch is due, epoch seconds; null if none was retried so far. */
+    /** When the last retried message is due, epoch seconds; null if none was retried so far. */
     readonly lastDueAt: number | null;
 }
-/** A change of many dispatches, in batches. */
+/** A change of many messages, in batches. */
 export interface Many {
     /** Changes the next batch. If this throws, the batch changed nothing and can be tried again. */
     next(): Promise<Step>;
@@ -133,12 +133,12 @@ export interface Operation {
     readonly actor: string;
     /** Whether to change nothing and only return what would happen. */
     readonly dryRun?: boolean;
-    /** Also changes a leased dispatch. The outcome of its running attempt is then discarded. */
+    /** Also changes a leased message. The outcome of its running attempt is then discarded. */
     readonly force?: boolean;
 }
 export interface RetryRowOptions extends Operation {
     /**
-     * When it is due again, epoch seconds; at once by default. By default, a dispatch that is due
+     * When it is due again, epoch seconds; at once by default. By default, a message that is due
      * already keeps its due time, and so its place before later ones.
      */
     readonly dueAt?: number;
@@ -166,7 +166,7 @@ export declare function againstPurge(row: Operable, { now, force }: PurgeRowOpti
 /** Whether it is claimed and its lease is not over, so that its command may be running. */
 export declare function isLive(row: Operable, now: number): boolean;
 export declare function againstAck(row: Pick<Dispatch, "status" | "ack_token">, token: string): AckOutcome | null;
-/** The error for a dispatch that a DELETE has left in its place. */
+/** The error for a message that a DELETE has left in its place. */
 export declare function keptByTrigger(seq: number): OutboxError;
 export interface ChangeBatchOptions extends Omit<ChangeManyOptions, "change"> {
     readonly change: Change;
@@ -175,7 +175,7 @@ export interface ChangeBatchOptions extends Omit<ChangeManyOptions, "change"> {
  * How far a change has come. Nothing modifies it, so a failed transaction cannot leave it wrong.
  */
 export interface Progress extends Tally {
-    /** The `seq` of each dispatch that may match, in order. */
+    /** The `seq` of each message that may match, in order. */
     readonly candidates: readonly number[];
     /** How many candidates were examined so far. */
     readonly seen: number;
@@ -193,10 +193,10 @@ export type Targeted = Selection & {
  */
 export declare function targeted({ change, selection }: ChangeBatchOptions | ChangeManyOptions): Targeted;
 export declare function noProgress(candidates: readonly number[], startedAt: number): Progress;
-/** Returns the options for the next dispatch that changes. */
+/** Returns the options for the next message that changes. */
 export declare function nextOptions({ change, actor }: ChangeBatchOptions, { changed, startedAt }: Progress, now: number): RetryRowOptions;
 export declare function against(change: Change, row: Operable, options: RetryRowOptions, isMoving: boolean): Objection | null;
-/** Counts a dispatch as refused, or without an objection as changed. */
+/** Counts a message as refused, or without an objection as changed. */
 export declare function counted(progress: Progress, { status }: Operable, objection: Objection | null): Progress;
 /** Whether a batch has to write the audit row. A change that only refuses has none. */
 export declare function needsAudit(before: Progress, after: Progress): boolean;

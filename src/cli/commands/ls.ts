@@ -12,7 +12,7 @@ import {
 import type { OpenSource } from "../../app/open.ts";
 import { lenientSettings } from "../../app/settings.ts";
 import { type Inspector, createInspector } from "../../app/surroundings.ts";
-import type { DispatchRef } from "../../core/dispatch.ts";
+import type { MessageRef } from "../../core/dispatch.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { jsonLine } from "../../core/format.ts";
 import { type GivenRef, readRef } from "../../core/ref.ts";
@@ -155,7 +155,7 @@ function checkWatch(args: Args, io: Io): void {
 }
 
 /** Returns the message after which the page begins. Null for the first page. */
-function afterOf(args: Args): (GivenRef & { readonly ref: DispatchRef }) | null {
+function afterOf(args: Args): (GivenRef & { readonly ref: MessageRef }) | null {
   const text = args.text("after");
   if (text === undefined) return null;
   const { source, ref } = readRef(text);

@@ -1,5 +1,5 @@
 /**
- * Formats dispatches as JSON. The keys are column names. Columns with JSON are nested, except the
+ * Formats messages as JSON. The keys are column names. Columns with JSON are nested, except the
  * payload: it stays text, so that no byte of it changes.
  */
 import type { AdminEvent, Transition } from "../../core/dispatch.ts";
@@ -8,7 +8,7 @@ import { type Naming, refOf } from "../../core/ref.ts";
 import type { Situation } from "../../diagnostics/explain.ts";
 import type { Found, Listed } from "../../store/view.ts";
 
-/** `ref` is the ID that commands accept. The column `source` says who moved the dispatch last. */
+/** `ref` is the ID that commands accept. The column `source` says who moved the message last. */
 export function listedJson(row: Listed & Situation, naming: Naming): object {
   return { ...row, metadata: parseOrText(row.metadata), ref: refOf(row.seq, naming) };
 }

@@ -1,5 +1,5 @@
-/** Retries, cancels, purges and acknowledges dispatches, and manages holds. */
-import type { Dispatch, DispatchRef } from "../../core/dispatch.ts";
+/** Retries, cancels, purges and acknowledges messages, and manages holds. */
+import type { Dispatch, MessageRef } from "../../core/dispatch.ts";
 import {
   type AuditEntry,
   cancelEntry,
@@ -49,10 +49,10 @@ interface Target {
   readonly now: number;
 }
 
-/** Reads a dispatch; null if there is none. Except in a dry run, it first locks the dispatch. */
+/** Reads a message; null if there is none. Except in a dry run, it first locks the message. */
 export async function targetOf(
   db: Queries,
-  ref: DispatchRef,
+  ref: MessageRef,
   { dryRun }: { readonly dryRun: boolean },
 ): Promise<Target | null> {
   const where = "id" in ref ? `id = $id` : `seq = $seq::bigint`;
@@ -69,7 +69,7 @@ export async function targetOf(
   return { row, isMoving, now };
 }
 
-/** Without `dueAt`, a cooldown of its destination ends, and the dispatch is the probe. */
+/** Without `dueAt`, a cooldown of its destination ends, and the message is the probe. */
 export async function retry(db: Queries, row: Dispatch, options: RetryRowOptions): Promise<void> {
   const first = options.dueAt === undefined ? await dueAsProbe(db, row, options.now) : null;
   const times = first === null ? options : { ...options, dueAt: first };
@@ -89,8 +89,8 @@ export async function purge(db: Queries, row: Dispatch, options: PurgeRowOptions
   await forgetDestinations(db, [row]);
 }
 
-/** Acknowledges a dispatch (docs/decisions.md#acknowledgement). */
-export async function ack(db: Queries, ref: DispatchRef, token: string): Promise<AckOutcome> {
+/** Acknowledges a message (docs/decisions.md#acknowledgement). */
+export async function ack(db: Queries, ref: MessageRef, token: string): Promise<AckOutcome> {
   const target = await targetOf(db, ref, { dryRun: false });
   if (target === null) return "not_found";
   const { row, now } = target;
@@ -105,7 +105,7 @@ export async function ack(db: Queries, ref: DispatchRef, token: string): Promise
      WHERE seq = $seq::bigint`,
     { seq: row.seq, now },
   );
-  // The next dispatch of its key may go, and no audit row wakes the runners.
+  // The next message of its key may go, and no audit row wakes the runners.
   if (row.ordering_key !== null) {
     const wake = `SELECT pg_notify($schema, '') FROM outbox.dispatch_sleepers LIMIT 1`;
     await db.run(wake, { schema: db.schema });
@@ -113,9 +113,9 @@ export async function ack(db: Queries, ref: DispatchRef, token: string): Promise
   return changed === 1 ? "acked" : "lost_race";
 }
 
-// Retries, cancels or purges all dispatches that match a filter, oldest first, in batches.
+// Retries, cancels or purges all messages that match a filter, oldest first, in batches.
 
-/** How many dispatches one transaction changes. Its round trips do not grow with their number. */
+/** How many messages one transaction changes. Its round trips do not grow with their number. */
 const BATCH = 1_000;
 
 export class ChangeByFilter implements Many {
@@ -125,7 +125,7 @@ export class ChangeByFilter implements Many {
   private progress: Progress | null = null;
   /**
    * The batch whose commit got no answer. The audit row tells whether it was written. Retrying its
-   * dispatches once more could send them twice.
+   * messages once more could send them twice.
    */
   private inDoubt: { readonly progress: Progress; readonly entry: AuditEntry } | null = null;
 
@@ -172,7 +172,7 @@ export class ChangeByFilter implements Many {
   }
 }
 
-/** Reads the candidates once, so that the change ends even if new dispatches keep coming. */
+/** Reads the candidates once, so that the change ends even if new messages keep coming. */
 async function begin(db: Queries, asked: ChangeManyOptions): Promise<Progress> {
   const now = await db.now();
   if (asked.matches !== undefined) return noProgress(asked.matches, now);
@@ -219,13 +219,13 @@ async function decide(
   return { after, rows };
 }
 
-// The statements with which operators change dispatches, any number at once. The caller locks the
-// dispatches, then reads them and decides.
+// The statements with which operators change messages, any number at once. The caller locks the
+// messages, then reads them and decides.
 
-/** True for the dispatches in `$seqs`. The subquery makes the server parse the list only once. */
+/** True for the messages in `$seqs`. The subquery makes the server parse the list only once. */
 export const AMONG_SEQS = `seq = ANY ((SELECT $seqs::bigint[])::bigint[])`;
 
-/** Locks dispatches until the commit. Returns the time after the wait, epoch seconds. */
+/** Locks messages until the commit. Returns the time after the wait, epoch seconds. */
 export function lockDispatches(db: Queries, seqs: readonly number[]): Promise<number> {
   return db.value(`SELECT outbox.lock_dispatches($seqs::bigint[])`, { seqs });
 }
@@ -234,11 +234,11 @@ export function seqsOf(rows: readonly { readonly seq: number }[]): number[] {
   return rows.map(({ seq }) => seq);
 }
 
-/** A dispatch to put back, with its own times. */
+/** A message to put back, with its own times. */
 type Retried = Pick<Operable, "seq" | "status"> & Pick<RetryRowOptions, "dueAt" | "expiresAt">;
 
 /**
- * Makes dispatches pending again, with all their attempts. They keep their places in their ordering
+ * Makes messages pending again, with all their attempts. They keep their places in their ordering
  * keys, so this locks no key and waits for no program.
  */
 export async function putBack(
@@ -248,7 +248,7 @@ export async function putBack(
   error: "clear the error" | "keep the error",
 ): Promise<void> {
   if (rows.length === 0) return;
-  // The lifecycle cannot reset the attempts of a claimed dispatch. So it first expires.
+  // The lifecycle cannot reset the attempts of a claimed message. So it first expires.
   const claimed = rows.filter(({ status }) => status === "delivering");
   await cancelAll(db, seqsOf(claimed), { now, actor, force });
   await db.run(
@@ -278,7 +278,7 @@ export async function putBack(
   );
 }
 
-/** Ends dispatches as cancelled. */
+/** Ends messages as cancelled. */
 async function cancelAll(
   db: Queries,
   seqs: readonly number[],
@@ -304,8 +304,8 @@ async function cancelAll(
 }
 
 /**
- * Deletes dispatches, their history, and their last errors in audit rows.
- * @throws OutboxError `io` if a trigger of others keeps a dispatch
+ * Deletes messages, their history, and their last errors in audit rows.
+ * @throws OutboxError `io` if a trigger of others keeps a message
  */
 export async function remove(db: Queries, seqs: readonly number[]): Promise<void> {
   if (seqs.length === 0) return;
@@ -325,14 +325,14 @@ export async function remove(db: Queries, seqs: readonly number[]): Promise<void
 const END_NOTICES = `DELETE FROM outbox.dispatch_told
   WHERE substring(topic FROM '^circuit [^ ]+ (.*)') IN (SELECT deliver_to FROM closed)`;
 
-/** Neither a hold nor an earlier dispatch of its key keeps dispatch `o` back. */
+/** Neither a hold nor an earlier message of its key keeps message `o` back. */
 const MAY_GO = `o.moving_hold IS NULL
   AND outbox.hold_on(o.deliver_to, o.kind, o.ordering_key, $now::float8) IS NULL
   AND o.seq <= coalesce(outbox.first_of_key(o.ordering_key), o.seq)`;
 
 /**
- * Returns the due time that makes a dispatch the probe of its destination. Null if there is no
- * cooldown, or if a hold or an earlier dispatch of its key keeps this one back.
+ * Returns the due time that makes a message the probe of its destination. Null if there is no
+ * cooldown, or if a hold or an earlier message of its key keeps this one back.
  */
 async function dueAsProbe(db: Queries, { seq }: Dispatch, now: number): Promise<number | null> {
   const probe = await db.get<{ due_at: number }>(
@@ -389,7 +389,7 @@ async function closeCircuit(db: Queries, to: string): Promise<void> {
 
 /**
  * Deletes the record, the circuit and the notices of each of these destinations for which no
- * dispatch waits any more. One that a runner has locked is in use, and stays.
+ * message waits any more. One that a runner has locked is in use, and stays.
  */
 export async function forgetDestinations(
   db: Queries,

@@ -1,4 +1,4 @@
-/** What every call that claims sends to the server, and how it gets the dispatches. */
+/** What every call that claims sends to the server, and how it gets the messages. */
 import type { Entropy } from "../../core/clock.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import { claimGapS, type ClaimLimits, type SettleAndClaimOptions } from "../delivery.ts";
@@ -60,7 +60,7 @@ export interface Taken {
   readonly dispatches: readonly Dispatch[] | null;
 }
 
-/** Returns the dispatches of a call in their order, except those that others have taken since. */
+/** Returns the messages of a call in their order, except those that others have taken since. */
 export async function dispatchesOf(
   db: Queries,
   { taken, dispatches }: Taken,

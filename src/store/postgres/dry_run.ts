@@ -1,6 +1,6 @@
 /**
  * Finds out what a run that drains would do now. It makes the real claims, and rolls them back. The
- * runners of all hosts wait meanwhile, so it stops after a thousand dispatches.
+ * runners of all hosts wait meanwhile, so it stops after a thousand messages.
  */
 import type { Entropy } from "../../core/clock.ts";
 import type { Settlement } from "../delivery.ts";
@@ -77,7 +77,7 @@ function resultsOf(
   );
 }
 
-/** Adds to each result its dispatch as it really is. */
+/** Adds to each result its message as it really is. */
 function moves(db: Queries, results: readonly Result[]): Promise<DryMove[]> {
   return db.all(
     `SELECT o.seq, o.id, o.kind, o.deliver_to, o.ordering_key, o.status, o.attempt, o.max_attempts,

@@ -28,7 +28,7 @@ import { dryRun } from "./dry_run.ts";
 import { moved } from "./follow_history.ts";
 import { names, blockers, setBackS, waitingGroups } from "./blockers.ts";
 import { indexedRead, preferIndexes } from "./planner.ts";
-import type { Dispatch, DispatchRef } from "../../core/dispatch.ts";
+import type { Dispatch, MessageRef } from "../../core/dispatch.ts";
 import {
   againstCancel,
   againstPurge,
@@ -182,7 +182,7 @@ interface Verb<Options> {
 
 function changeOne<Options>(
   client: Client,
-  ref: DispatchRef,
+  ref: MessageRef,
   { dryRun }: OperationOptions,
   verb: Verb<Options>,
 ): Promise<OperatorOutcome> {

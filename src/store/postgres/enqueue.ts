@@ -5,7 +5,7 @@ import type { CheckedRequest } from "../../core/request.ts";
 import type { Client } from "./connection/client.ts";
 import { jsonOf, type Queries } from "./queries.ts";
 
-/** A request with its random values. It makes one dispatch, however often it is sent. */
+/** A request with its random values. It makes one message, however often it is sent. */
 export interface PreparedRequest extends Omit<CheckedRequest, "asked"> {
   readonly id: string;
   readonly ack_token: string | null;

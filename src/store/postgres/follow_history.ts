@@ -64,7 +64,7 @@ function writtenAfter(db: Queries, { since, until, after }: Place): Promise<Writ
   );
 }
 
-/** Reads the dispatches in the order of their latest transitions. */
+/** Reads the messages in the order of their latest transitions. */
 async function rowsOf(
   db: Queries,
   written: readonly Written[],

@@ -1,6 +1,6 @@
 /** The inbox of a consumer on PostgreSQL. Processes on several hosts may share it. */
 import type { Standing } from "../../core/clock.ts";
-import type { DispatchRef } from "../../core/dispatch.ts";
+import type { MessageRef } from "../../core/dispatch.ts";
 import type { StoreDeps } from "../entry.ts";
 import type { Begun, Inbox, InboxClaim } from "../inbox.ts";
 import { askAgainIfCut } from "./connection/ask_again.ts";
@@ -86,8 +86,8 @@ async function abandon(db: Queries, claim: InboxClaim): Promise<"abandoned" | "l
   return deleted === 1 ? "abandoned" : "lost";
 }
 
-/** The id of a dispatch. A number is looked up; null if there is no such dispatch. */
-async function idOf(db: Queries, ref: DispatchRef): Promise<string | null> {
+/** The id of a message. A number is looked up; null if there is no such message. */
+async function idOf(db: Queries, ref: MessageRef): Promise<string | null> {
   if ("id" in ref) return ref.id;
   return db.value(`SELECT (SELECT id FROM outbox.dispatch_outbox WHERE seq = $seq::bigint)`, {
     seq: ref.seq,

@@ -46,7 +46,7 @@ export function movable(db: Queries, which: readonly number[] | Selection): Prom
   return db.all(`${select} WHERE ${unfinished} AND ${where} ORDER BY seq`, params);
 }
 
-/** Sets dispatches aside, and returns why others stay. A dry run writes nothing. */
+/** Sets messages aside, and returns why others stay. A dry run writes nothing. */
 export async function beginMove(
   db: Queries,
   seqs: readonly number[],
@@ -85,7 +85,7 @@ function candidates(db: Queries, seqs: readonly number[], now: number): Promise<
 }
 
 /**
- * Returns a test for these rows: whether an earlier dispatch of the key is unfinished, and neither
+ * Returns a test for these rows: whether an earlier message of the key is unfinished, and neither
  * among them nor set aside for the route. What a program has not committed yet is never earlier,
  * because the program holds the lock of the key.
  */
@@ -96,7 +96,7 @@ async function whoIsBehind(
 ): Promise<(row: Keyed) => boolean> {
   const lastOfKey = new Map(rows.map(({ ordering_key, seq }) => [ordering_key, seq]));
   lastOfKey.delete(null);
-  // With a plain min(seq), the planner may walk the primary key past all finished dispatches.
+  // With a plain min(seq), the planner may walk the primary key past all finished messages.
   const staying = await db.all<{ key: string | null; first: number | null }>(
     `SELECT key, (
        SELECT min(seq + 0) FROM outbox.dispatch_outbox
@@ -123,7 +123,7 @@ async function beginHold(
   );
 }
 
-/** The first dispatches that are set aside for the route, as many as fit in one transaction. */
+/** The first messages that are set aside for the route, as many as fit in one transaction. */
 export async function movingTo(db: Queries, route: TransferRoute): Promise<Moving[]> {
   const found = await db.all<Keyed & { bytes: number }>(
     `SELECT seq, ordering_key, octet_length(payload) AS bytes FROM outbox.dispatch_outbox
@@ -136,7 +136,7 @@ export async function movingTo(db: Queries, route: TransferRoute): Promise<Movin
   return page.map((each) => ({ ...each, isBehind: isBehind(each.row) }));
 }
 
-/** These dispatches, with the tokens of those that are set aside. */
+/** These messages, with the tokens of those that are set aside. */
 export async function bySeqs(db: Queries, seqs: readonly number[]): Promise<Moving[]> {
   const rows = await db.all<Dispatch & { token: string; is_due: boolean; held_key: string | null }>(
     `SELECT *, next_attempt_at <= outbox.clock() AS is_due,
@@ -156,7 +156,7 @@ export async function bySeqs(db: Queries, seqs: readonly number[]): Promise<Movi
 }
 
 /**
- * Carries out decisions, and returns those. A dispatch that was acknowledged since it was read
+ * Carries out decisions, and returns those. A message that was acknowledged since it was read
  * stays set aside, because the other database has to learn of that first.
  * @param inDoubt the decisions of a commit that got no answer. They count if it went through.
  */
@@ -187,7 +187,7 @@ export async function finishMove(
   return own;
 }
 
-/** Ends the move of dispatches, which stay in this database, and the holds that are empty. */
+/** Ends the move of messages, which stay in this database, and the holds that are empty. */
 async function release(db: Queries, seqs: readonly number[]): Promise<void> {
   await db.run(
     `UPDATE outbox.dispatch_outbox SET moving_hold = NULL, moving_token = NULL WHERE ${AMONG_SEQS}`,
@@ -202,7 +202,7 @@ async function release(db: Queries, seqs: readonly number[]): Promise<void> {
 
 // The target database
 
-/** Imports dispatches of another database, in their order, and records a verdict for each token. */
+/** Imports messages of another database, in their order, and records a verdict for each token. */
 export async function importMove(
   db: Queries,
   moving: readonly Moving[],
@@ -264,7 +264,7 @@ async function earlierVerdicts(
   return new Map(found.map(({ token, verdict }) => [token, verdict]));
 }
 
-/** Finds the dispatches here with the id or dedup key of an arriving one, by the arriving id. */
+/** Finds the messages here with the id or dedup key of an arriving one, by the arriving id. */
 async function twinsOf(db: Queries, moving: readonly Moving[]): Promise<Map<string, Twin>> {
   const found = await db.all<Twin & { arriving: string }>(
     `SELECT arriving, twin.*

@@ -1,5 +1,5 @@
-/** Reads single dispatches with their history, and lists of dispatches. */
-import type { AdminEvent, Dispatch, DispatchRef, Transition } from "../../core/dispatch.ts";
+/** Reads single messages with their history, and lists of messages. */
+import type { AdminEvent, Dispatch, MessageRef, Transition } from "../../core/dispatch.ts";
 import { FREE, type Situation } from "../../diagnostics/explain.ts";
 import { STATUSES } from "../../core/lifecycle.ts";
 import { LISTED } from "../columns.ts";
@@ -9,7 +9,7 @@ import { whereOf } from "./selection.ts";
 import { hasRevision } from "./version.ts";
 import { WHOLE } from "./whole.ts";
 
-export async function find(db: Queries, ref: DispatchRef): Promise<Found | null> {
+export async function find(db: Queries, ref: MessageRef): Promise<Found | null> {
   const which = "id" in ref ? "id = $id" : "seq = $seq::bigint";
   const rows = await db.all<Dispatch>(`SELECT * FROM ${WHOLE} o WHERE ${which}`, ref);
   const [row] = await situated(db, rows);
@@ -44,12 +44,12 @@ export function holds(db: Queries): Promise<Hold[]> {
   return db.all(`SELECT * FROM outbox.dispatch_holds ORDER BY id`);
 }
 
-/** Among how many dispatches a list looks for its page before it asks another index. */
+/** Among how many messages a list looks for its page before it asks another index. */
 const NEAR = 5_000;
 
 /**
  * Reads a page. The planner assumes that statuses are spread evenly, and would walk past a million
- * delivered dispatches to find old dead letters. So this function chooses the way.
+ * delivered messages to find old dead letters. So this function chooses the way.
  */
 export async function list(db: Queries, page: Page): Promise<Listed[]> {
   const { status = [], dedupKey = [], since } = page.selection;

@@ -2,14 +2,14 @@
 import type { RetentionOptions, Swept } from "../delivery.ts";
 import type { Queries } from "./queries.ts";
 
-/** A runner aggregates after this many dispatches. Each has made about three moves. */
+/** A runner aggregates after this many messages. Each has made about three moves. */
 export const AGGREGATE_EVERY = 1_000;
 
 export class Retention {
   private readonly db: Queries;
   /** The audit row of the current sweep; null while it has deleted nothing. */
   private auditId: number | null = null;
-  /** How many dispatches this store has taken since it last aggregated. */
+  /** How many messages this store has taken since it last aggregated. */
   private taken = 0;
 
   constructor(db: Queries) {

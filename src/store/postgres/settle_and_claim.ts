@@ -51,7 +51,7 @@ interface Reply extends Taken {
   readonly is_outdated: boolean | null;
   readonly claimed_at: number;
   readonly walked_to: string;
-  /** Dispatches that the next call ends, if it brings their alerts. */
+  /** Messages that the next call ends, if it brings their alerts. */
   readonly dying: readonly Dead[] | null;
   /** Whether another call may find more at once. */
   readonly has_more: boolean;
@@ -71,14 +71,16 @@ const CALLS = 16;
 const MOST_UNANSWERED = 64;
 
 export class Claimant {
-  /** When the latest claim looked for due dispatches, epoch seconds; null if none did. */
+  /** When the latest claim looked for due messages, epoch seconds; null if none did. */
   claimedAt: number | null = null;
   /** Whether the latest claim stopped before it had looked at everything. */
   hasMore = false;
 
   private readonly db: Queries & { readonly address?: string };
   private readonly entropy: Entropy;
-  /** The seeds of calls that may have claimed something of which the runner does not know. */
+  /**
+   * The token prefixes of calls that may have claimed something of which the runner does not know.
+   */
   private readonly unanswered: Set<string>;
   /** The destination after which the next claim begins to look. */
   private walkedTo = "";
@@ -253,7 +255,7 @@ function toSettle({ claim, outcome, move, waitsInPause }: Decided): object {
   };
 }
 
-// Tells a locked dispatch from a locked database. Somebody may leave a transaction open on one row
+// Tells a locked message from a locked database. Somebody may leave a transaction open on one row
 // for hours. Only its outcome is then refused, and the runner goes on with the others.
 
 const LOCK_TIMEOUT = "55P03";
@@ -263,7 +265,7 @@ const WAITED = new WeakSet<Settlement>();
 
 /**
  * Runs the call that writes these outcomes.
- * @throws OutboxError limited to this write, if others keep one of the dispatches locked
+ * @throws OutboxError limited to this write, if others keep one of the messages locked
  */
 export async function unlessLocked<T>(
   db: Client,

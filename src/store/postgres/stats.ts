@@ -49,7 +49,7 @@ export async function metrics(db: Queries): Promise<Metrics> {
   };
 }
 
-/** A claimed dispatch is due again when its lease ends. */
+/** A claimed message is due again when its lease ends. */
 function oldestDueAge(db: Queries, now: number): Promise<number> {
   return db.value(
     `SELECT greatest(0, $now::float8 - least(

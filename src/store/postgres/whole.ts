@@ -1,4 +1,4 @@
-/** Selects whole dispatches on every schema revision. */
+/** Selects whole messages on every schema revision. */
 import { fieldsWith } from "../../core/fields.ts";
 import { LISTED } from "../columns.ts";
 

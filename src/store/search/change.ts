@@ -9,10 +9,10 @@ import { BETWEEN, topBelow } from "./messages.ts";
 import { filterOf, measured, type Part, type Reach, statusesOf, type Tables } from "./tables.ts";
 import type { Selection } from "../view.ts";
 
-/** Dispatches to one destination, counted by all that an objection depends on. */
+/** Messages to one destination, counted by all that an objection depends on. */
 interface Group {
   readonly deliver_to: string;
-  /** Of claimed dispatches; 0 for the others. */
+  /** Of claimed messages; 0 for the others. */
   readonly lease_ends_at: number;
   readonly n: number;
   /** How many are past their expiry. */
@@ -118,7 +118,7 @@ function groupsOf(
   );
 }
 
-// Counts a purge of very many delivered dispatches by their total, and reads only the latest.
+// Counts a purge of very many delivered messages by their total, and reads only the latest.
 
 interface Sample {
   readonly latest: readonly { readonly deliver_to: string; readonly n: number }[];

@@ -1,4 +1,4 @@
-/** Finds and counts the dispatches of a selection, and reads a limited number of rows for it. */
+/** Finds and counts the messages of a selection, and reads a limited number of rows for it. */
 import { isWithdrawn } from "../operations.ts";
 import { filtersIn } from "../../core/filters.ts";
 import { type Status, STATUSES } from "../../core/lifecycle.ts";

@@ -1,5 +1,5 @@
 /**
- * Questions about many dispatches, for a page that asks again and again. Finished dispatches have
+ * Questions about many messages, for a page that asks again and again. Finished messages have
  * no index by kind, destination or key, because each delivery would pay for it. So the answers
  * read a limited number of rows, and say when they stopped early.
  */
@@ -10,7 +10,7 @@ import type { ChangeManyOptions, Tally } from "../operations.ts";
 import type { Listed, Page, Selection } from "../view.ts";
 
 export interface Searcher {
-  /** Returns the newest dispatches of a selection. */
+  /** Returns the newest messages of a selection. */
   search(options: SearchOptions): Promise<Searched>;
   /** Reads one step of a content search. */
   scan(options: ScanOptions): Promise<ScanStep>;
@@ -18,13 +18,13 @@ export interface Searcher {
   contents(seqs: readonly number[], extent: "head" | "whole"): Promise<readonly Content[]>;
   /** Returns these messages, oldest first. */
   listed(seqs: readonly number[]): Promise<Searched["rows"]>;
-  /** Counts a selection by status. `expired` includes cancelled dispatches. */
+  /** Counts a selection by status. `expired` includes cancelled messages. */
   counts(selection: Selection): Promise<Readonly<Record<Status, Count>>>;
-  /** Returns the highest `seq`; 0 if there is no dispatch. */
+  /** Returns the highest `seq`; 0 if there is no message. */
   top(): Promise<number>;
-  /** Counts the dispatches of a selection that have a higher `seq`. */
+  /** Counts the messages of a selection that have a higher `seq`. */
   newer(selection: Selection, than: number): Promise<Count>;
-  /** Returns the destinations with unfinished or recent dispatches, the most waiting first. */
+  /** Returns the destinations with unfinished or recent messages, the most waiting first. */
   destinations(options: {
     readonly withinS: number;
     readonly atMost: number;
@@ -44,14 +44,14 @@ export interface Searcher {
   shifts(): Promise<readonly Shift[]>;
   /** Returns the expiries after `since` (epoch seconds) that need attention. */
   missed(since: number): Promise<readonly Missed[]>;
-  /** Counts the pending dispatches of a recent period by when they were enqueued, oldest first. */
+  /** Counts the pending messages of a recent period by when they were enqueued, oldest first. */
   arrivals(period: {
     readonly spanS: number;
     readonly stepS: number;
   }): Promise<readonly Arrivals[]>;
 }
 
-/** The dispatches that were enqueued in one step of time and are pending now. */
+/** The messages that were enqueued in one step of time and are pending now. */
 export interface Arrivals {
   /** When the last of them was enqueued. */
   readonly at: number;
@@ -62,14 +62,14 @@ export interface SearchOptions {
   readonly selection: Selection;
   /** The most rows; at least 1. */
   readonly limit: number;
-  /** Only dispatches with a lower `seq`; null means all. */
+  /** Only messages with a lower `seq`; null means all. */
   readonly after: number | null;
 }
 
 export interface Searched {
   readonly rows: readonly (Listed & Situation)[];
   /**
-   * Set if the search stopped before it had `limit` rows or reached the oldest dispatch. Pass it as
+   * Set if the search stopped before it had `limit` rows or reached the oldest message. Pass it as
    * `after` to go on.
    */
   readonly stoppedAt: number | null;
@@ -100,29 +100,29 @@ export interface Count {
   readonly isMore: boolean;
 }
 
-/** What goes to one destination. Of finished dispatches, the latest 2,000 of each status count. */
+/** What goes to one destination. Of finished messages, the latest 2,000 of each status count. */
 export interface Traffic {
   readonly deliver_to: string;
-  /** Pending dispatches. */
+  /** Pending messages. */
   readonly waiting: number;
   readonly running: number;
   readonly delivered: number;
   readonly dead: number;
   /** The dead letters that the destination permanently rejected. */
   readonly rejected: number;
-  /** The failed attempts of the dispatches that changed in the period. */
+  /** The failed attempts of the messages that changed in the period. */
   readonly failed: number;
   /** The median seconds from enqueueing to delivery; null if none was delivered. */
   readonly delay_s: number | null;
 }
 
 export interface ForeseeOptions extends Pick<ChangeManyOptions, "selection" | "change"> {
-  /** Whether dispatches may stay unread if counters tell their number. */
+  /** Whether messages may stay unread if counters tell their number. */
   readonly maySample?: boolean;
 }
 
 export interface Foreseen extends Pick<Tally, "refused"> {
-  /** How many dispatches would change, by destination. */
+  /** How many messages would change, by destination. */
   readonly changed: ReadonlyMap<string, number>;
   /** How many more would change, whose destinations were not read. */
   readonly unread: number;

@@ -17,7 +17,7 @@ export interface Tables {
   by(index: string | null): string;
   /** The column that stands for the destination in indexes. */
   readonly destination: string;
-  /** Selects the `seq` of the dispatches that are on their way to another database. */
+  /** Selects the `seq` of the messages that are on their way to another database. */
   readonly moving: string;
   /** The condition that `seq` is in the JSON array `$seqs`. */
   readonly inSeqs: string;
@@ -27,9 +27,9 @@ export interface Tables {
   caseless(text: string): string;
   whereOf(selection: Selection): Where;
   all<Row>(sql: string, params?: Params): Promise<Row[]>;
-  /** Like `all`, for dispatches as lists show them. */
+  /** Like `all`, for messages as lists show them. */
   listed(sql: string, params: Params): Promise<Searched["rows"]>;
-  /** Reads from counters how many dispatches have each status. */
+  /** Reads from counters how many messages have each status. */
   totals(): Promise<Readonly<Record<Status, number>>>;
   /** Selects one of these totals, for a statement that must see it together with the rows. */
   totalOf(status: Status): string;
@@ -49,7 +49,7 @@ export const REACH = {
 };
 export type Reach = typeof REACH;
 
-/** The dispatches of one status that may match a selection. */
+/** The messages of one status that may match a selection. */
 export interface Part {
   readonly status: Status;
   /** What follows FROM, up to the end of a WHERE. */

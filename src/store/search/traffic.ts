@@ -10,7 +10,7 @@ const FAILED = `CASE
   WHEN reason_code IN ('dispatch.delivered.transport_ok', 'dispatch.dead_letter.ack_timeout') THEN 0
   ELSE attempt END`;
 
-/** A finished dispatch, or the unfinished ones of a destination. */
+/** A finished message, or the unfinished ones of a destination. */
 type Row = Omit<Traffic, "delivered">;
 
 export async function destinations(

@@ -1,14 +1,14 @@
 /** Records that a consumer acknowledges a message. */
 import { type AckOutcome, againstAck } from "../operations.ts";
-import type { DispatchRef } from "../../core/dispatch.ts";
+import type { MessageRef } from "../../core/dispatch.ts";
 import { type Handle, statement } from "./sqlite.ts";
 import { byRef } from "./read.ts";
 
 /**
- * Acknowledges a dispatch (docs/decisions.md#acknowledgement). A second call with the right token
+ * Acknowledges a message (docs/decisions.md#acknowledgement). A second call with the right token
  * returns `already_acked`.
  */
-export function ack(db: Handle, ref: DispatchRef, token: string, now: number): AckOutcome {
+export function ack(db: Handle, ref: MessageRef, token: string, now: number): AckOutcome {
   const row = byRef(db, ref);
   if (row === null) return "not_found";
   const objection = againstAck(row, token);

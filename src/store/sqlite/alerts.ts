@@ -15,7 +15,7 @@ import { enqueue } from "./enqueue.ts";
 import type { SettleAndClaimDeps } from "./settle_and_claim.ts";
 import type { Handle } from "./sqlite.ts";
 
-/** Returns the dispatches that became dead letters with these settlements. */
+/** Returns the messages that became dead letters with these settlements. */
 export function deadLettersOf(
   settlements: readonly Settlement[],
   settled: SettledAndClaimed["settled"],
@@ -28,7 +28,7 @@ export function deadLettersOf(
 }
 
 /**
- * Enqueues alerts for the ended dispatches that need one. An error undoes only the
+ * Enqueues alerts for the ended messages that need one. An error undoes only the
  * alerts, and the rest of the transaction goes on.
  * @param dueBy when the alert must be due at the latest, so that a run that drains sends it too
  */
@@ -38,7 +38,7 @@ export function enqueueAlerts(
   { options, dueBy }: { readonly options: AlertOptions; readonly dueBy: number | null },
   { clock, entropy }: SettleAndClaimDeps,
 ): void {
-  // There are at most two alerts an hour for each event, so two dispatches are enough.
+  // There are at most two alerts an hour for each event, so two messages are enough.
   const reported = ALERT_EVENTS.flatMap((event) =>
     dead.filter((each) => alertEventOf(each) === event && needsAlert(each, options)).slice(0, 2),
   );

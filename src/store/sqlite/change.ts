@@ -30,7 +30,7 @@ import {
   type Targeted,
   targeted,
 } from "../operations.ts";
-import type { Dispatch, DispatchRef } from "../../core/dispatch.ts";
+import type { Dispatch, MessageRef } from "../../core/dispatch.ts";
 import { amend, record } from "./audit.ts";
 import { byRef } from "./read.ts";
 import { whereOf } from "./selection.ts";
@@ -39,11 +39,11 @@ import type { Clock } from "../../core/clock.ts";
 import type { Status } from "../../core/lifecycle.ts";
 
 /**
- * Makes a dispatch pending again, with all its attempts and without its error
+ * Makes a message pending again, with all its attempts and without its error
  * (docs/operations.md). It keeps its place in its ordering key. If its destination
- * has a cooldown, this ends, and the dispatch is the probe. With `dueAt` the cooldown stays.
+ * has a cooldown, this ends, and the message is the probe. With `dueAt` the cooldown stays.
  */
-export function retry(db: Handle, ref: DispatchRef, options: RetryRowOptions): OperatorOutcome {
+export function retry(db: Handle, ref: MessageRef, options: RetryRowOptions): OperatorOutcome {
   const row = byRef(db, ref);
   if (row === null) return { outcome: "not_found" };
   const objection = againstRetry(row, options);
@@ -56,7 +56,7 @@ export function retry(db: Handle, ref: DispatchRef, options: RetryRowOptions): O
 }
 
 /**
- * Makes a dispatch pending again, without an audit row. A change of many dispatches keeps their
+ * Makes a message pending again, without an audit row. A change of many messages keeps their
  * errors, so that people can still see what they had in common.
  */
 export function putBack(
@@ -65,7 +65,7 @@ export function putBack(
   options: RetryRowOptions,
   error: "clear the error" | "keep the error",
 ): void {
-  // The lifecycle cannot reset the attempts of a claimed dispatch. So it first expires.
+  // The lifecycle cannot reset the attempts of a claimed message. So it first expires.
   if (row.status === "delivering") end(db, row, options);
   statement(
     db,
@@ -93,8 +93,8 @@ export function putBack(
 }
 
 /**
- * Ends the cooldown of a destination, so that this dispatch is the probe. The circuit stays open.
- * Does nothing if a hold or an earlier dispatch of its key keeps this one back.
+ * Ends the cooldown of a destination, so that this message is the probe. The circuit stays open.
+ * Does nothing if a hold or an earlier message of its key keeps this one back.
  * @returns the due time that puts it before all others for its destination; null if no cooldown
  *   ended
  */
@@ -117,8 +117,8 @@ function becomeProbe(db: Handle, { seq, deliver_to }: Dispatch, now: number): nu
   return Math.min(now, (first?.at ?? now) - 0.001);
 }
 
-/** Ends a pending dispatch, or one whose runner vanished, as expired. */
-export function cancel(db: Handle, ref: DispatchRef, options: Operation): OperatorOutcome {
+/** Ends a pending message, or one whose runner vanished, as expired. */
+export function cancel(db: Handle, ref: MessageRef, options: Operation): OperatorOutcome {
   const row = byRef(db, ref);
   if (row === null) return { outcome: "not_found" };
   const objection = againstCancel(row, options, isMoving(db, row));
@@ -149,10 +149,10 @@ function end(db: Handle, row: Operable, options: Operation): void {
 }
 
 /**
- * Deletes a dispatch and its history, so that its dedup key is free again. If nothing else waits
+ * Deletes a message and its history, so that its dedup key is free again. If nothing else waits
  * for its destination, that is forgotten too. The audit row stays.
  */
-export function purge(db: Handle, ref: DispatchRef, options: PurgeRowOptions): OperatorOutcome {
+export function purge(db: Handle, ref: MessageRef, options: PurgeRowOptions): OperatorOutcome {
   const row = byRef(db, ref);
   if (row === null) return { outcome: "not_found" };
   const objection = againstPurge(row, options, isMoving(db, row));
@@ -171,8 +171,8 @@ export function isMoving(db: Handle, { seq }: Operable): boolean {
 }
 
 /**
- * Deletes a dispatch, its history, and its last error in audit rows.
- * @throws OutboxError `io` if a trigger of others keeps the dispatch
+ * Deletes a message, its history, and its last error in audit rows.
+ * @throws OutboxError `io` if a trigger of others keeps the message
  */
 export function removeDispatch(
   db: Handle,
@@ -195,7 +195,7 @@ export function removeDispatch(
 
 /**
  * Deletes the record, the circuit and the notices of each of these destinations for which no
- * dispatch waits any more.
+ * message waits any more.
  */
 export function forgetDestinations(db: Handle, destinations: readonly string[]): void {
   const idle = statement<{ deliver_to: string }>(
@@ -223,7 +223,7 @@ export function forgetDestinations(db: Handle, destinations: readonly string[]):
   }
 }
 
-// Runs the transactions of a change of many dispatches. The first one finds the candidates. Then
+// Runs the transactions of a change of many messages. The first one finds the candidates. Then
 // each step skips those that do not match, and changes one batch.
 
 interface Seams {
@@ -327,7 +327,7 @@ function isUnfinished(status: Status): boolean {
   return status === "pending" || status === "delivering";
 }
 
-// Retries, cancels or purges all dispatches that match a filter, oldest first, in short
+// Retries, cancels or purges all messages that match a filter, oldest first, in short
 // transactions. One audit row holds the filter and the counts. Each transaction that changes
 // something updates it, so that it is right even after a crash.
 
@@ -375,7 +375,7 @@ function go(
   const { change, dryRun, actor } = options;
   let next = progress;
   let { seen } = progress;
-  /** The destinations of the deleted dispatches. */
+  /** The destinations of the deleted messages. */
   const gone = new Set<string>();
   // Each batch takes at least one row. Otherwise a slow machine would never finish.
   while (seen < progress.candidates.length && (seen === progress.seen || !isLate())) {

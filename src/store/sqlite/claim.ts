@@ -1,5 +1,5 @@
 /**
- * Claims dispatches: decides which one may be sent now, and which destination gets the next free
+ * Claims messages: decides which one may be sent now, and which destination gets the next free
  * slot. The statement checks every condition for each row, so they hold within a batch too. Rows
  * that cannot be claimed cost nothing: they are not `ready`, or their destination is not due. Rows
  * without a route are the exception; `claim_by_kind.ts` takes over if there are many, and for kinds
@@ -44,7 +44,7 @@ export interface ClaimNextOptions extends Pick<ClaimLimits, "routeLimits" | "ski
   readonly paceS: number;
   /** Whether the settings have circuits. */
   readonly circuits: boolean;
-  /** The `seq` of dispatches that this runner is handling. It never claims them again. */
+  /** The `seq` of messages that this runner is handling. It never claims them again. */
   readonly inFlight: readonly number[];
   /** The time of `now` on the machine's own clock. The end of a lease is stored for both clocks. */
   readonly machine: MachineTime | null;
@@ -157,7 +157,7 @@ export function claimParams(options: ClaimNextOptions): Params {
 
 /**
  * Ends one due row that has expired or has no attempt left. It does so even if a hold, an earlier
- * dispatch of the key, or the destination keeps the row back. Call it until it returns null.
+ * message of the key, or the destination keeps the row back. Call it until it returns null.
  */
 export function endNext(db: Handle, options: ClaimNextOptions): Dispatch | null {
   return statement<Dispatch>(
@@ -205,7 +205,7 @@ export function endNext(db: Handle, options: ClaimNextOptions): Dispatch | null 
   ).get(params(options));
 }
 
-/** Adds to the count of expired dispatches. Only `endNext` lets dispatches expire. */
+/** Adds to the count of expired messages. Only `endNext` lets messages expire. */
 export function countExpired(db: Handle, count: number): void {
   if (count === 0) return;
   statement(

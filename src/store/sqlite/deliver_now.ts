@@ -1,5 +1,5 @@
 /**
- * Enqueues a dispatch and claims it at once, so that the same program can send it
+ * Enqueues a message and claims it at once, so that the same program can send it
  * (docs/decisions.md#claim-at-enqueue).
  */
 import type { EnqueuedClaimed } from "../delivery.ts";
@@ -15,8 +15,8 @@ import { byRef } from "./read.ts";
 import type { Handle } from "./sqlite.ts";
 
 /**
- * Enqueues one dispatch and claims it if possible, in the caller's transaction. The claim has the
- * same conditions as every other. So it takes no turn, slot or probe from another dispatch.
+ * Enqueues one message and claims it if possible, in the caller's transaction. The claim has the
+ * same conditions as every other. So it takes no turn, slot or probe from another message.
  * @param request or the result of an earlier enqueue, which is then only claimed
  */
 export function enqueueClaimed(

@@ -1,5 +1,5 @@
 /**
- * Finds out what a run that drains would do now. It copies the unfinished dispatches into a
+ * Finds out what a run that drains would do now. It copies the unfinished messages into a
  * database in memory, and runs the real claim there. The real database is only read, in one short
  * transaction.
  */
@@ -15,7 +15,7 @@ import { driverOf, type Handle, inWriteTransaction, statement } from "./sqlite.t
 const HOLDER = "dry run";
 /**
  * The claims in the copy happen this long after the start of the run. What the run puts back is due
- * later than its start, so no dispatch is claimed twice.
+ * later than its start, so no message is claimed twice.
  */
 const MOMENT_S = 0.001;
 
@@ -62,7 +62,7 @@ const WHOLE = [
 ] as const;
 
 /**
- * Destinations with an open circuit, a pause, a hold or a claim. Dispatches for them are alike only
+ * Destinations with an open circuit, a pause, a hold or a claim. Messages for them are alike only
  * if the destination is the same.
  */
 const APART = `SELECT deliver_to FROM main.dispatch_destinations
@@ -83,7 +83,7 @@ const ALIKE = `json_array(
 const LINE = `PARTITION BY ordering_key, iif(ordering_key IS NULL, alike, NULL) ORDER BY seq`;
 
 /**
- * Returns the unfinished dispatches as the bytes of a database; null if nothing is due or claimed.
+ * Returns the unfinished messages as the bytes of a database; null if nothing is due or claimed.
  * They are collected in temporary tables, which even a read-only handle can have.
  *
  * `played_as` is the row that is played for this one. Of rows that are alike, only the first is

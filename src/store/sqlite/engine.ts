@@ -116,7 +116,7 @@ function forRunners(
   { read, write, end }: Transactions,
   cleanup: Cleanup,
 ): ForRunners {
-  /** When the latest claim looked for due dispatches, epoch seconds; null if none did. */
+  /** When the latest claim looked for due messages, epoch seconds; null if none did. */
   let claimedAt: number | null = null;
   /**
    * The pace of the latest claim, in seconds. Null if unknown: an earlier runner may have had one.
@@ -124,7 +124,7 @@ function forRunners(
   let paceS: number | null = null;
   let dataVersion: number | null = null;
   /**
-   * Notes the pace of the settings. If they have none, an older one must stop holding dispatches
+   * Notes the pace of the settings. If they have none, an older one must stop holding messages
    * back.
    */
   const followPace = (newPaceS: number): void => {

@@ -23,7 +23,7 @@ export const EXISTING_FIELDS: readonly string[] = [...STATE, ...fieldsWith("give
 const EXISTING_COLUMNS = EXISTING_FIELDS.join(", ");
 
 /**
- * Enqueues one dispatch in the caller's transaction. If its dedup key exists, returns the dispatch
+ * Enqueues one message in the caller's transaction. If its dedup key exists, returns the message
  * that has it, unless the request may take the key over.
  * @param now epoch seconds
  * @param dueBy when it must be due at the latest; in the past for a run that drains
@@ -53,7 +53,7 @@ function byDedupKey(db: Handle, dedupKey: string): Existing | null {
   ).get({ dedup_key: dedupKey });
 }
 
-/** Returns those of these dispatches that have ended. */
+/** Returns those of these messages that have ended. */
 export function endings(db: Handle, seqs: readonly number[]): Ending[] {
   return statement<Ending>(
     db,
@@ -123,7 +123,7 @@ function insert(
 }
 
 /**
- * Returns when a new dispatch is due, which is never later than its expiry. One that has expired
+ * Returns when a new message is due, which is never later than its expiry. One that has expired
  * already is due at once, and a runner then ends it.
  */
 function firstDue(notBefore: number | null, createdAt: number, expiresAt: number | null): number {
@@ -131,7 +131,7 @@ function firstDue(notBefore: number | null, createdAt: number, expiresAt: number
 }
 
 /**
- * Returns the fields in which the existing dispatch differs from the request. Fields that the
+ * Returns the fields in which the existing message differs from the request. Fields that the
  * caller did not give do not count, except `ack_required`.
  */
 export function differences(first: Existing, request: CheckedRequest): string[] {
@@ -147,7 +147,7 @@ export function differences(first: Existing, request: CheckedRequest): string[] 
     // Older versions kept the white space of a body, and the SQL view still does.
     body: hasBody(first.payload, request.body) || hasBody(compactJson(first.payload), request.body),
     // This counts even if the caller did not give it. Such a caller expects no acknowledgement, but
-    // the existing dispatch may need one.
+    // the existing message may need one.
     ack_required: (first.ack_required === 1) === request.ack_required,
     max_attempts: first.max_attempts === request.max_attempts,
     expires_at: first.expires_at === request.expires_at,

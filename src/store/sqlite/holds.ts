@@ -1,4 +1,4 @@
-/** Holds. A hold keeps back all dispatches that match it until it ends, including later ones. */
+/** Holds. A hold keeps back all messages that match it until it ends, including later ones. */
 import { invariant } from "../../core/errors.ts";
 import { holdEntry, resumeEntry } from "../audit.ts";
 import { destinationOf, type Resumed } from "../operations.ts";
@@ -56,7 +56,7 @@ export function resume(
 ): Resumed {
   const removed =
     scope === "all"
-      ? // Only a move ends its hold: the held dispatches may be in the other database already.
+      ? // Only a move ends its hold: the held messages may be in the other database already.
         statement(db, `DELETE FROM main.dispatch_holds WHERE moving_to IS NULL`).run({})
       : statement(
           db,
@@ -75,7 +75,7 @@ export function resume(
   return resumed;
 }
 
-/** Ends the holds whose time is over, so that their dispatches can be claimed. */
+/** Ends the holds whose time is over, so that their messages can be claimed. */
 export function endHolds(db: Handle, now: number): void {
   statement(
     db,

@@ -9,7 +9,7 @@
 import type { Begun, Inbox, InboxClaim } from "../inbox.ts";
 import type { StoreDeps } from "../entry.ts";
 import type { Standing } from "../../core/clock.ts";
-import type { DispatchRef } from "../../core/dispatch.ts";
+import type { MessageRef } from "../../core/dispatch.ts";
 import { invariant } from "../../core/errors.ts";
 import { machineParams, type Moment, momentOf } from "./lease_clock.ts";
 import { openDatabase, type OpenOptions } from "./open.ts";
@@ -33,7 +33,7 @@ export const TAKE_OVER_UNKNOWN_S = 86_400;
 
 interface Key {
   readonly consumer: string;
-  /** 32 hex digits. The dispatch may belong to another database. */
+  /** 32 hex digits. The message may belong to another database. */
   readonly id: string;
 }
 
@@ -139,9 +139,9 @@ function named({ consumer, dispatch_id, token }: InboxClaim): Params {
 }
 
 /**
- * The ID of a dispatch. A number is looked up in this database; null if there is no such dispatch.
+ * The ID of a message. A number is looked up in this database; null if there is no such message.
  */
-export function idOf(db: Handle, ref: DispatchRef): string | null {
+export function idOf(db: Handle, ref: MessageRef): string | null {
   if ("id" in ref) return ref.id;
   return (
     statement<{ id: string }>(db, `SELECT id FROM main.dispatch_outbox WHERE seq = $seq`).get({

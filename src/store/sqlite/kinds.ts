@@ -1,11 +1,11 @@
-/** Reads waiting dispatches by kind, at a cost that does not grow with the size of a backlog. */
+/** Reads waiting messages by kind, at a cost that does not grow with the size of a backlog. */
 import type { ClaimLimits } from "../delivery.ts";
 import { type Handle, type Params, statement } from "./sqlite.ts";
 
 export const READY_BY_KIND = `FROM main.dispatch_outbox o INDEXED BY dispatch_ready_kind
   WHERE o.status IN ('pending', 'delivering') AND o.ready = 1`;
 
-/** The kinds that have ready dispatches, then null. Each kind costs one index search. */
+/** The kinds that have ready messages, then null. Each kind costs one index search. */
 const KINDS = `WITH RECURSIVE kinds (kind) AS (
   SELECT min(o.kind) ${READY_BY_KIND}
   UNION ALL
@@ -16,7 +16,7 @@ const KINDS = `WITH RECURSIVE kinds (kind) AS (
 const MAX_REPORTED_KINDS = 10;
 
 /**
- * The kinds of dispatches that are due and may go, without those of `except`. Destinations whose
+ * The kinds of messages that are due and may go, without those of `except`. Destinations whose
  * circuit keeps them waiting are left out, because no kind is to blame for that.
  */
 export function dueKinds(db: Handle, except: readonly string[], dueBy: number): string[] {
@@ -42,7 +42,7 @@ const BACKLOG_SIZES = [64, 512, 4_096];
 
 /**
  * Returns the waiting kinds that have a route if claims should search by kind, otherwise null. The
- * usual search has to step over unrouted dispatches, and a search by kind over those due later.
+ * usual search has to step over unrouted messages, and a search by kind over those due later.
  * Only the search by kind knows the limits of routes, and skipped lanes.
  */
 export function kindsToSearch(

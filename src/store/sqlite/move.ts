@@ -31,7 +31,7 @@ import type { Operation } from "../operations.ts";
 import { ack } from "./acknowledge.ts";
 
 /**
- * The dispatches to move, in their order: those with the given numbers, or all unfinished ones of a
+ * The messages to move, in their order: those with the given numbers, or all unfinished ones of a
  * selection.
  */
 export function movable(
@@ -53,10 +53,10 @@ export function movable(
 }
 
 /**
- * Sets dispatches aside for another database. From then on no runner claims them, and later
- * dispatches of their ordering keys wait. A dry run writes nothing.
- * @param seqs in their order, with all dispatches of an ordering key that are to move
- * @returns why a dispatch stays, by its number
+ * Sets messages aside for another database. From then on no runner claims them, and later
+ * messages of their ordering keys wait. A dry run writes nothing.
+ * @param seqs in their order, with all messages of an ordering key that are to move
+ * @returns why a message stays, by its number
  */
 export function beginMove(
   db: Handle,
@@ -106,7 +106,7 @@ function candidate(db: Handle, seq: number, now: number): Candidate | null {
 }
 
 /**
- * Whether an unfinished dispatch of the same ordering key stands between `after` and this row, and
+ * Whether an unfinished message of the same ordering key stands between `after` and this row, and
  * does not move to the same database.
  */
 function isBehind(
@@ -132,8 +132,8 @@ function isBehind(
 }
 
 /**
- * Finds or creates the hold for all dispatches that move to this database. Its filters are empty
- * texts, which match no dispatch; `dispatch_moving` lists what it holds.
+ * Finds or creates the hold for all messages that move to this database. Its filters are empty
+ * texts, which match no message; `dispatch_moving` lists what it holds.
  */
 function holdFor(db: Handle, { into, name }: TransferRoute, actor: string, now: number): number {
   const hold =
@@ -170,7 +170,7 @@ export function redirect(db: Handle, paths: readonly string[], { into }: Transfe
   ).run({ into, paths: JSON.stringify(paths) });
 }
 
-/** The first dispatches that are set aside for this database, as many as fit in one transaction. */
+/** The first messages that are set aside for this database, as many as fit in one transaction. */
 export function movingTo(db: Handle, into: string, now: number): Moving[] {
   const found = statement<{ seq: number; bytes: number }>(
     db,
@@ -189,7 +189,7 @@ export function movingTo(db: Handle, into: string, now: number): Moving[] {
   }));
 }
 
-/** These dispatches, with the tokens of those that are set aside. */
+/** These messages, with the tokens of those that are set aside. */
 export function bySeqs(db: Handle, seqs: readonly number[], now: number): Moving[] {
   const params = { seqs: JSON.stringify(seqs) };
   const tokens = statement<{ seq: number; token: string }>(
@@ -214,10 +214,10 @@ export function bySeqs(db: Handle, seqs: readonly number[], now: number): Moving
 }
 
 /**
- * Deletes the dispatches that the other database has imported, and ends the move of those that it
- * refused. A dispatch that was acknowledged since it was read stays set aside, because the other
+ * Deletes the messages that the other database has imported, and ends the move of those that it
+ * refused. A message that was acknowledged since it was read stays set aside, because the other
  * database has to learn of that first.
- * @returns the dispatches that this call handled; another process may have handled the others
+ * @returns the messages that this call handled; another process may have handled the others
  */
 export function finishMove(
   db: Handle,
@@ -242,7 +242,7 @@ export function finishMove(
   return own;
 }
 
-/** Ends the move of a dispatch, which stays in this database. */
+/** Ends the move of a message, which stays in this database. */
 export function release(db: Handle, seq: number): void {
   statement(db, `DELETE FROM main.dispatch_moving WHERE seq = $seq`).run({ seq });
   endEmptyHolds(db);
@@ -257,11 +257,11 @@ function endEmptyHolds(db: Handle): void {
   ).run({});
 }
 
-// `outbox move` in the database where dispatches arrive. The caller opens the transactions.
+// `outbox move` in the database where messages arrive. The caller opens the transactions.
 
 /**
- * Imports dispatches of another database, in their order. The verdict for a token is recorded and
- * never changes. A second call with that token returns it, even if the dispatch was delivered and
+ * Imports messages of another database, in their order. The verdict for a token is recorded and
+ * never changes. A second call with that token returns it, even if the message was delivered and
  * deleted since.
  */
 export function importMove(

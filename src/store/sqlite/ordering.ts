@@ -1,17 +1,17 @@
 /**
- * SQL conditions that keep the dispatches of an ordering key in order. In each of them, `o` is the
- * row of the dispatch.
+ * SQL conditions that keep the messages of an ordering key in order. In each of them, `o` is the
+ * row of the message.
  *
- * A dispatch waits while an earlier one of its key is unfinished. The view `dispatch_turn` in
- * migration 0007 has this rule, and also says whether a hold stops the dispatch. The column `ready`
+ * A message waits while an earlier one of its key is unfinished. The view `dispatch_turn` in
+ * migration 0007 has this rule, and also says whether a hold stops the message. The column `ready`
  * caches the answer, so that a claim skips waiting rows by index. The claim then asks the view
- * again. So a wrong cache delays a dispatch, but cannot break the order.
+ * again. So a wrong cache delays a message, but cannot break the order.
  */
 
-/** True if nothing holds the dispatch, and no earlier one of its key is unfinished. */
+/** True if nothing holds the message, and no earlier one of its key is unfinished. */
 export const ITS_TURN = `(SELECT t.may_go FROM main.dispatch_turn t WHERE t.seq = o.seq)`;
 
-/** Selects a live dispatch `p` with the same key. */
+/** Selects a live message `p` with the same key. */
 export const BESIDE = `FROM main.dispatch_outbox p INDEXED BY dispatch_key_flight
   WHERE p.ordering_key = o.ordering_key
     AND p.status = 'delivering'
@@ -20,7 +20,7 @@ export const BESIDE = `FROM main.dispatch_outbox p INDEXED BY dispatch_key_fligh
     AND p.seq <> o.seq`;
 
 /**
- * True if no other dispatch of its key is live. An operator may put back a dispatch while a later
+ * True if no other message of its key is live. An operator may put back a message while a later
  * one of its key runs; the two must not run side by side. A claim whose lease is over does not
  * count, or the two would wait for each other for ever.
  */

@@ -51,7 +51,7 @@ export const LIMIT_ENDS = `
   SELECT min(${nextLaneStart("$present")}) FROM main.dispatch_lanes l
   WHERE ${nextLaneStart("$present")} > $now`;
 
-/** Records that the attempt of this dispatch starts now. */
+/** Records that the attempt of this message starts now. */
 export function noteStart(
   db: Handle,
   { kind, deliver_to: to }: Pick<Dispatch, "kind" | "deliver_to">,

@@ -1,8 +1,8 @@
 /**
- * Reads single dispatches with their history, lists of dispatches, and the time of the next event.
+ * Reads single messages with their history, lists of messages, and the time of the next event.
  */
 import type { Claimed, Listed, Page, Selection, Waiting } from "../view.ts";
-import type { AdminEvent, Dispatch, DispatchRef, Transition } from "../../core/dispatch.ts";
+import type { AdminEvent, Dispatch, MessageRef, Transition } from "../../core/dispatch.ts";
 import { fieldsWith } from "../../core/fields.ts";
 import { FREE, type Situation } from "../../diagnostics/explain.ts";
 import { LISTED } from "../columns.ts";
@@ -12,7 +12,7 @@ import { whereOf } from "./selection.ts";
 import { BASELINE_COLUMNS, COLUMNS, type Handle, statement } from "./sqlite.ts";
 
 /** Also reads a released schema, because a read-only database cannot be migrated. */
-export function byRef(db: Handle, ref: DispatchRef): Dispatch | null {
+export function byRef(db: Handle, ref: MessageRef): Dispatch | null {
   const [key, value] = "id" in ref ? ["id", ref.id] : ["seq", ref.seq];
   const select = (columns: string): Dispatch | null =>
     statement<Dispatch>(
@@ -28,7 +28,7 @@ export function byRef(db: Handle, ref: DispatchRef): Dispatch | null {
   }
 }
 
-/** The history of one dispatch, oldest first. */
+/** The history of one message, oldest first. */
 export function history(db: Handle, id: string): Transition[] {
   return statement<Transition>(
     db,
@@ -40,7 +40,7 @@ export function history(db: Handle, id: string): Transition[] {
   ).all({ id });
 }
 
-/** The actions of operators on one dispatch, oldest first. */
+/** The actions of operators on one message, oldest first. */
 export function audit(db: Handle, id: string): AdminEvent[] {
   return statement<AdminEvent>(
     db,
@@ -51,7 +51,7 @@ export function audit(db: Handle, id: string): AdminEvent[] {
   ).all({ id });
 }
 
-/** A page of dispatches in the order of `seq`, in which they were committed. */
+/** A page of messages in the order of `seq`, in which they were committed. */
 export function list(
   db: Handle,
   page: Page,
@@ -77,7 +77,7 @@ export function list(
 const MOVES_AT_ONCE = 1_000;
 
 /**
- * The dispatches of a selection that have moved since the last call. The history tells which: times
+ * The messages of a selection that have moved since the last call. The history tells which: times
  * would not, since somebody may have set the clock.
  * @param since the `mark` of the last call; null: only return a mark
  */
@@ -134,7 +134,7 @@ export function waiting(db: Handle, now: number): Waiting {
 
 /**
  * How many destinations that are already due `nextMoment` looks into. Something else keeps their
- * first dispatch, so it looks for a later one.
+ * first message, so it looks for a later one.
  */
 const LOOKED_AT = 64;
 
@@ -149,8 +149,8 @@ END`;
 
 /**
  * The time of the next event that needs no commit, in epoch seconds; null if there is none. Such
- * events are: a dispatch comes due, a cooldown ends, a pace allows the next start, a lease ends, a
- * dispatch expires or has no attempt left, a hold ends. A full destination has no such time: it
+ * events are: a message comes due, a cooldown ends, a pace allows the next start, a lease ends, a
+ * message expires or has no attempt left, a hold ends. A full destination has no such time: it
  * waits until an attempt is settled.
  * @param since epoch seconds; only later events count
  */
@@ -222,7 +222,7 @@ type Placed = Pick<Dispatch, "seq" | "status">;
 
 /**
  * Adds to each row what keeps it from being claimed, apart from its due time. This costs some index
- * look-ups for each unfinished dispatch, and nothing for finished ones.
+ * look-ups for each unfinished message, and nothing for finished ones.
  * @param now epoch seconds; holds that ended before do not count
  */
 export function situated<Row extends Placed>(

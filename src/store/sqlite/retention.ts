@@ -11,7 +11,7 @@ import type { Moment } from "./lease_clock.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
 /**
- * The shorter of the times for which finished dispatches are kept, in seconds. Infinity if all are
+ * The shorter of the times for which finished messages are kept, in seconds. Infinity if all are
  * kept for ever, which the settings write as 0.
  */
 export function shortest({ deliveredS, deadLetterS }: RetentionOptions): number {
@@ -51,7 +51,7 @@ export interface SweepProgress {
  */
 const AT_ONCE = { rows: 200, bytes: 1_048_576 };
 /**
- * How long to remember a destination without dispatches after its last failure, and a topic after
+ * How long to remember a destination without messages after its last failure, and a topic after
  * it was last logged. In seconds.
  */
 const FORGET_AFTER_S = { destination: 86_400, topic: 7 * 86_400 };
@@ -104,7 +104,7 @@ export function sweep(
   const before = options.progress ?? { auditId: null, kept: 0 };
   const entries = isFull() ? null : removeEntries(db, before.kept, options);
   const inbox = entries?.removed ?? 0;
-  // Only if dispatches were deleted, because only those leave unused destinations. An idle outbox
+  // Only if messages were deleted, because only those leave unused destinations. An idle outbox
   // must not write at each tick.
   if (removed.length > 0) forget(db, options.now);
   const auditId =
@@ -140,7 +140,7 @@ function removeEntries(
 }
 
 /**
- * Deletes the oldest dispatch of a status, with its history and its dedup key. A SELECT looks for
+ * Deletes the oldest message of a status, with its history and its dedup key. A SELECT looks for
  * it first, because a DELETE that finds nothing costs as much as one that deletes.
  */
 function removeOldest(db: Handle, status: Status, before: number, reason?: Reason): Removed | null {
@@ -213,7 +213,7 @@ function account(db: Handle, { removed, inbox, auditId, now }: Account): number 
 }
 
 /**
- * Deletes destinations without unfinished dispatches whose failures, circuit and pace no longer
+ * Deletes destinations without unfinished messages whose failures, circuit and pace no longer
  * matter, and topics that were not logged for long.
  */
 function forget(db: Handle, now: number): void {

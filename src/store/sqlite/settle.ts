@@ -10,7 +10,7 @@ import { endReplaced, replacedBy } from "./dedup.ts";
 import { machineParams, type Moment } from "./lease_clock.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
-/** Identifies a claim: the dispatch, the attempt, and the lock token as proof. */
+/** Identifies a claim: the message, the attempt, and the lock token as proof. */
 export interface Held {
   readonly seq: number;
   readonly attempt: number;
@@ -19,7 +19,7 @@ export interface Held {
 
 /**
  * Writes the outcome of an attempt. Only the lock token has to match: a claim whose lease is over
- * still settles if nobody else has claimed the dispatch. The next attempt is never due after
+ * still settles if nobody else has claimed the message. The next attempt is never due after
  * `expires_at`, which an operator may have changed meanwhile.
  */
 export function settle(db: Handle, claim: Held, move: Move, now: number, holder: string): Settled {

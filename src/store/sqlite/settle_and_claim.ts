@@ -44,7 +44,7 @@ export interface SettleAndClaimDeps {
   readonly entropy: Entropy;
 }
 
-/** How many expired or exhausted dispatches one transaction ends, so that it stays short. */
+/** How many expired or exhausted messages one transaction ends, so that it stays short. */
 const ENDED_AT_ONCE = 256;
 
 /**
@@ -132,7 +132,7 @@ function settleOne(
 
 /**
  * Updates the circuit of the destination. A success also counts if the consumer acknowledged the
- * dispatch first. A failure counts only if the claim was still ours.
+ * message first. A failure counts only if the claim was still ours.
  */
 function noteOutcome(
   db: Handle,
@@ -163,7 +163,7 @@ function report(
 type Taken = Pick<SettledAndClaimed, "taken" | "nextInPaceMs">;
 const NOTHING: Taken = { taken: [], nextInPaceMs: null };
 
-/** Ends dispatches that have expired or have no attempt left, and claims those that may be sent. */
+/** Ends messages that have expired or have no attempt left, and claims those that may be sent. */
 function take(
   db: Handle,
   options: SettleAndClaimOptions,
@@ -198,7 +198,7 @@ function take(
   }
   countExpired(db, ended.filter((row) => row.reason_code === "dispatch.expired.deadline").length);
   report(db, ended, options, deps);
-  // This must come after the ends. When a dispatch ends, triggers update the next one of its key
+  // This must come after the ends. When a message ends, triggers update the next one of its key
   // and count its destination's live claims anew. They count by an old time, so leases that have
   // ended since count as live.
   countLive(db, began);

@@ -98,11 +98,11 @@ export function extendedCode(error: unknown): number | null {
   return typeof errno === "number" ? errno : null;
 }
 
-/** The columns of a dispatch that every released schema has. */
+/** The columns of a message that every released schema has. */
 export const BASELINE_COLUMNS: string = fieldsWithout("added").join(", ");
 
 /**
- * The columns of a dispatch that code outside of this directory gets. `ready` is not among them: it
+ * The columns of a message that code outside of this directory gets. `ready` is not among them: it
  * is a cache for claims.
  */
 export const COLUMNS: string = MESSAGE_FIELDS.join(", ");

@@ -3,7 +3,7 @@
  *
  * Reads the metrics for `stats`: what waits and for how long, how attempts ended, what is stopped.
  * They come from counters that triggers keep, and from the ends of indexes. So reading takes the
- * same time however many dispatches there are.
+ * same time however many messages there are.
  */
 import type { DeadLetters, DeadLetterGroup, Metrics, Happened, Samples } from "../view.ts";
 import { shortReason, type Status, STATUSES } from "../../core/lifecycle.ts";
@@ -79,13 +79,13 @@ export function lagCounters(db: Handle): LagCounter[] {
   ).all({});
 }
 
-/** How many dispatches are unfinished, including claimed ones. */
+/** How many messages are unfinished, including claimed ones. */
 export function countPending(db: Handle): number {
   const { pending, delivering } = counts(db);
   return pending + delivering;
 }
 
-/** How many dispatches are claimed. */
+/** How many messages are claimed. */
 export function countClaimed(db: Handle): number {
   return counts(db).delivering;
 }
@@ -104,7 +104,7 @@ function counts(db: Handle): Counts {
 }
 
 /**
- * For how long the oldest due dispatch has been due, in seconds. A claimed dispatch is due again
+ * For how long the oldest due message has been due, in seconds. A claimed message is due again
  * when its lease ends.
  */
 function oldestDueAge(db: Handle, now: number): number {

@@ -3,7 +3,7 @@
  * and runs in the caller's write transaction.
  */
 import type { Clock } from "../../core/clock.ts";
-import type { DispatchRef } from "../../core/dispatch.ts";
+import type { MessageRef } from "../../core/dispatch.ts";
 import type { AckOutcome, Change, OperatorOutcome, RetryRowOptions } from "../operations.ts";
 import { ack } from "./acknowledge.ts";
 import { cancel, purge, retry } from "./change.ts";
@@ -11,7 +11,7 @@ import { alignLeases, momentOf } from "./lease_clock.ts";
 import { sampled } from "./stats.ts";
 import type { Handle } from "./sqlite.ts";
 
-export function acknowledge(db: Handle, clock: Clock, ref: DispatchRef, token: string): AckOutcome {
+export function acknowledge(db: Handle, clock: Clock, ref: MessageRef, token: string): AckOutcome {
   const now = clock.now();
   return sampled(db, now, () => ack(db, ref, token, now));
 }
@@ -21,7 +21,7 @@ export function changeOne(
   db: Handle,
   clock: Clock,
   verb: Change["verb"],
-  ref: DispatchRef,
+  ref: MessageRef,
   options: Omit<RetryRowOptions, "now">,
 ): OperatorOutcome {
   const change = { retry, cancel, purge }[verb];

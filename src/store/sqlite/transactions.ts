@@ -12,7 +12,7 @@ export interface Transactions {
   /** For bodies that only read. */
   readonly read: Transaction;
   readonly write: Transaction;
-  /** For changes that may end attempts or dispatches. It also records them for `samples()`. */
+  /** For changes that may end attempts or messages. It also records them for `samples()`. */
   readonly end: Transaction;
   /** For changes that depend on whether a lease is over. @see asOperator */
   readonly change: Transaction;

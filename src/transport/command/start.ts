@@ -1,4 +1,4 @@
-/** Starts a command. If that fails, says what the failure means for the dispatch. */
+/** Starts a command. If that fails, says what the failure means for the message. */
 import { accessSync, constants, statSync } from "node:fs";
 import { ELEMENT_LIMIT } from "../../core/template.ts";
 import type { Outcome } from "../../core/dispatch.ts";
@@ -67,7 +67,7 @@ function startFile(path: string, job: Job): Child | Outcome {
 
 /**
  * Says why these values can never be passed to a program; null if they can. A bad value of the
- * dispatch rejects that dispatch. A bad value of the settings is a fault of the route.
+ * message rejects that message. A bad value of the settings is a fault of the route.
  */
 function unpassable(job: Job): Outcome | null {
   for (const [index, element] of job.argv.entries()) {
@@ -108,7 +108,7 @@ function problemWithVariable(name: string, value: string): string | null {
 const USE_STDIN = "remove {payload}, {body} and {text} from the template to use stdin";
 
 /**
- * Says what an error at the start means for the dispatch. Exported for a test with a table of
+ * Says what an error at the start means for the message. Exported for a test with a table of
  * errors, because most of them cannot be provoked.
  */
 export function notStarted(error: unknown, path: string): Outcome {

@@ -1,5 +1,5 @@
 /**
- * Turns the end of a command into an outcome for its dispatch, from exit code, signal and output.
+ * Turns the end of a command into an outcome for its message, from exit code, signal and output.
  */
 import { timeoutError } from "../../core/stored_text.ts";
 import { truncateError } from "../../core/error_line.ts";

@@ -85,7 +85,7 @@ export type Action =
   | { readonly do: "send now"; readonly row: number }
   | { readonly do: "cancel"; readonly row: number }
   | { readonly do: "purge"; readonly row: number; readonly force: boolean }
-  /** Changes all dispatches for this destination; null means all. */
+  /** Changes all messages for this destination; null means all. */
   | {
       readonly do: "change many";
       readonly verb: "retry" | "cancel" | "purge";

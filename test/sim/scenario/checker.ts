@@ -234,7 +234,7 @@ export function createChecker(db: Database, clock: VirtualClock, rules?: Rules):
       check(wrongSamples(db, seen.entries), "the minutes");
       for (const { what, deliver_to, seq } of breaches(db, clock.now()))
         // Live claims are counted by the time of their moves. After the clock was set back, the
-        // count may be too low, which keeps no dispatch waiting.
+        // count may be too low, which keeps no message waiting.
         if (what !== "flight is not between" || !state.setBack)
           accuse(`cache of ${deliver_to}, row ${seq}: ${what}`);
     },

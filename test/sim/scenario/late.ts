@@ -1,13 +1,13 @@
 /**
- * Finds dispatches that an idle runner should have taken long ago: they are due, and nothing keeps
+ * Finds messages that an idle runner should have taken long ago: they are due, and nothing keeps
  * them back.
  */
 import type { State } from "./state.ts";
 import { CIRCUIT, sends } from "./settings.ts";
 
 /**
- * How late a dispatch may be taken. An idle runner checks once a second. Its interval is 5 s, so a
- * dispatch that had to wait for the interval is found.
+ * How late a message may be taken. An idle runner checks once a second. Its interval is 5 s, so a
+ * message that had to wait for the interval is found.
  */
 const SOON_MS = 2_500;
 /**
@@ -54,7 +54,7 @@ export function wrongWait(
       ordering_key !== null ||
       !isLongAgo(startsMs) ||
       (circuits.get(deliver_to)?.open_until ?? null) !== null;
-    // A runner never claims a dispatch whose earlier command it could not end.
+    // A runner never claims a message whose earlier command it could not end.
     const isInFlight = state.commands.some(
       (command) => command.seq === seq && command.endedMs === null,
     );

@@ -1,6 +1,6 @@
 /**
  * Plays a scenario: its actions one after the other, then an end without faults, in which every
- * dispatch must end.
+ * message must end.
  */
 import type { Database } from "bun:sqlite";
 import type { Production } from "../production.ts";
@@ -21,7 +21,7 @@ import { type SimulatedHost, host } from "./host.ts";
 import type { Action, Scope, Scenario } from "./actions.ts";
 
 const RUNNERS = 3;
-/** How many seconds it may take until every dispatch has ended. */
+/** How many seconds it may take until every message has ended. */
 const REST_S = 600;
 /** How many seconds a runner may take to end, including its commands. */
 const ENDS_S = 90;
@@ -207,7 +207,7 @@ function scopeOf({ to, kind, key }: Scope) {
   return { deliverTo: to ?? null, kind: kind ?? null, orderingKey: key ?? null };
 }
 
-/** Ends all faults and lets time pass until every dispatch has ended. */
+/** Ends all faults and lets time pass until every message has ended. */
 async function rest(
   place: SimulatedHost,
   cast: Living[],

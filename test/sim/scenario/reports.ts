@@ -25,8 +25,8 @@ interface Sample {
 const GIVEN_BACK = ["dispatch.pending.released", "dispatch.pending.config_fault"];
 
 /**
- * When an attempt or a dispatch ends, its minute must have a sample. The oldest sample must be
- * zero. It was written when the first attempt or dispatch ended, with the counts from before.
+ * When an attempt or a message ends, its minute must have a sample. The oldest sample must be
+ * zero. It was written when the first attempt or message ended, with the counts from before.
  * @returns what is wrong; null if nothing is
  */
 export function wrongSamples(db: Database, entries: readonly Entry[]): string | null {

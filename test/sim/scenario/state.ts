@@ -36,7 +36,7 @@ export interface State {
   readonly failures: Map<string, number>;
   readonly processes: Map<string, Process>;
   /**
-   * When a dispatch was last claimed for each destination, on the monotonic clock. Only kept in
+   * When a message was last claimed for each destination, on the monotonic clock. Only kept in
    * scenarios with a pace.
    */
   readonly claimedAtMs: Map<string, number>;

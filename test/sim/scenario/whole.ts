@@ -47,7 +47,7 @@ function wrongRows(db: Database, state: State): string | null {
 
 /**
  * Checks the history of the moved rows. There must be one row for each move, and each must begin
- * where the previous one ended. The last one must agree with the dispatch.
+ * where the previous one ended. The last one must agree with the message.
  */
 function wrongHistory(db: Database, state: State, touched: ReadonlySet<number>): string | null {
   for (const seq of touched) {

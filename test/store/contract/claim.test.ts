@@ -6,7 +6,7 @@ import { claiming, FAILED, HOLDER, OK, only, REPORT, request } from "../../fixtu
 import { POLICY, T0 } from "../../fixtures/world.ts";
 
 forEachEngine((open) => {
-  test("a claim is the whole dispatch, with a lease and a token of its own", async () => {
+  test("a claim is the whole message, with a lease and a token of its own", async () => {
     await using world = await open();
     await world.enqueueAll([{ body: { text: 'é😀"\\\n' }, ack_required: true }, { kind: "slow" }]);
     await world.pass(0.125);
@@ -133,7 +133,7 @@ forEachEngine((open) => {
     expect(taken[2]?.payload.includes(body.text)).toBe(true);
   });
 
-  test("finds one dispatch behind more than a thousand that came due before it", async () => {
+  test("finds one message behind more than a thousand that came due before it", async () => {
     await using world = await open();
     await world.enqueueAll(times(1_001, (n) => ({ ordering_key: `${n}`, not_before: T0 + 1 })));
     const { seq } = await world.enqueue({ kind: "last", ordering_key: "z", not_before: T0 + 2 });

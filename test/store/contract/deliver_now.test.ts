@@ -1,4 +1,4 @@
-/** An enqueue that claims its dispatch in the same commit. */
+/** An enqueue that claims its message in the same commit. */
 import { expect, test } from "bun:test";
 import { forEachEngine } from "../../fixtures/store/engines.ts";
 import { GUARDS, hold, openCircuit, STRICT } from "../../fixtures/store/guards.ts";

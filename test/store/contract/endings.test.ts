@@ -1,4 +1,4 @@
-/** Dispatches that a claim ends, and the alerts that tell of deaths. */
+/** Messages that a claim ends, and the alerts that tell of deaths. */
 import { expect, test } from "bun:test";
 import { forEachEngine } from "../../fixtures/store/engines.ts";
 import { BY, GUARDS, hold, STRICT, times } from "../../fixtures/store/guards.ts";
@@ -44,7 +44,7 @@ forEachEngine((open) => {
     ]);
   });
 
-  test("a dispatch whose runners all vanish dies after its last attempt", async () => {
+  test("a message whose runners all vanish dies after its last attempt", async () => {
     await using world = await open();
     await world.enqueue({ max_attempts: 2 });
     for (const attempt of [1, 2]) {

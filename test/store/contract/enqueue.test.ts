@@ -75,7 +75,7 @@ forEachEngine((open) => {
     }
   });
 
-  test("a dispatch is not due before it exists, unless it has expired", async () => {
+  test("a message is not due before it exists, unless it has expired", async () => {
     await using world = await open();
     const answers = await world.enqueueAll([{}, { not_before: 5 }, { expires_at: 5 }]);
     expect(answers.map((each) => each.next_attempt_at)).toEqual([T0, T0, 5]);

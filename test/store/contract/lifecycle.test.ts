@@ -8,7 +8,7 @@ import { T0 } from "../../fixtures/world.ts";
 
 type Columns = Readonly<Record<string, string | number | null>>;
 
-/** Makes a dispatch with this status. It has had one attempt, and has no live lease. */
+/** Makes a message with this status. It has had one attempt, and has no live lease. */
 async function dispatchThatIs(world: World, status: Status, ackRequired: boolean): Promise<void> {
   const { ack_token } = await world.enqueue({ ack_required: ackRequired });
   const claim = only(await world.claim());
@@ -70,7 +70,7 @@ forEachEngine((open) => {
     expect(accepted).toEqual(new Set(listed.filter((edge) => edge !== needsAck)));
   });
 
-  test("a success leaves a dispatch pending that needs an acknowledgement", async () => {
+  test("a success leaves a message pending that needs an acknowledgement", async () => {
     await using world = await open();
     await dispatchThatIs(world, "delivering", true);
     const reason = "dispatch.delivered.transport_ok";
@@ -99,7 +99,7 @@ forEachEngine((open) => {
     },
   );
 
-  test("the content of a dispatch is written once", async () => {
+  test("the content of a message is written once", async () => {
     await using world = await open();
     await dispatchThatIs(world, "pending", true);
     const move = moveTo("expired", "dispatch.expired.cancelled");

@@ -94,7 +94,7 @@ forEachEngine((open) => {
       expect(await world.claimSeqs({ atMost: 3, kinds })).toEqual([101, 102]);
     });
 
-    test("to the oldest dispatch of a destination, however many kinds it has", async () => {
+    test("to the oldest message of a destination, however many kinds it has", async () => {
       await using world = await open();
       await world.enqueueAll(times(40, (n) => ({ kind: `kind-${99 - n}` })));
       expect(await world.claimSeqs({ atMost: 2 })).toEqual([1, 2]);

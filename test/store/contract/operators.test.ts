@@ -119,7 +119,7 @@ forEachEngine((open) => {
     },
   );
 
-  test("a retried dispatch is the probe, unless it is later, held or behind", async () => {
+  test("a retried message is the probe, unless it is later, held or behind", async () => {
     await using world = await open();
     const { store } = world;
     await openCircuit(world);

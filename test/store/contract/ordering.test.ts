@@ -6,7 +6,7 @@ import { AT_ONCE, BY, hold } from "../../fixtures/store/guards.ts";
 import { FAILED, OK, only, settlement, type World } from "../../fixtures/store/world.ts";
 import { T0 } from "../../fixtures/world.ts";
 
-/** Enters a dispatch for each key. Each has its own destination, so only the key orders them. */
+/** Enters a message for each key. Each has its own destination, so only the key orders them. */
 function keyed(world: World, ...keys: (string | null)[]) {
   return world.enqueueAll(keys.map((key, n) => ({ ordering_key: key, deliver_to: `to-${n}` })));
 }

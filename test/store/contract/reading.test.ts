@@ -1,4 +1,4 @@
-/** Finding, listing and following dispatches. */
+/** Finding, listing and following messages. */
 import { expect, test } from "bun:test";
 import { FREE } from "../../../src/diagnostics/explain.ts";
 import type { Page, Selection } from "../../../src/store/view.ts";
@@ -19,7 +19,7 @@ import { T0 } from "../../fixtures/world.ts";
 const ALL: Page = { selection: {}, limit: 0, oldestFirst: true, after: null };
 
 forEachEngine((open) => {
-  test("a dispatch is found by id and by number, with its hold, history and audit", async () => {
+  test("a message is found by id and by number, with its hold, history and audit", async () => {
     await using world = await open();
     await attempt(world, [{}], REJECTED);
     await world.store.retry({ seq: 1 }, RETRY);
@@ -91,7 +91,7 @@ forEachEngine((open) => {
     }
   });
 
-  test("a list says what keeps each unfinished dispatch back", async () => {
+  test("a list says what keeps each unfinished message back", async () => {
     await using world = await open();
     await attempt(world, [{}]);
     await attempt(world, [{ ordering_key: "k" }], FAILED, TOUCHY);

@@ -22,7 +22,7 @@ async function audit(world: World, action: string): Promise<unknown[]> {
 }
 
 forEachEngine((open) => {
-  test("an old finished dispatch goes, with its history and its dedup key", async () => {
+  test("an old finished message goes, with its history and its dedup key", async () => {
     await using world = await open();
     const { store } = world;
     await attempt(world, [{ dedup_key: "d" }]);
@@ -60,7 +60,7 @@ forEachEngine((open) => {
     expect(await audit(world, "sweep")).toMatchObject([{ delivered: 201 }]);
   });
 
-  test("the audit of a swept dispatch stays, without the output of its command", async () => {
+  test("the audit of a swept message stays, without the output of its command", async () => {
     await using world = await open();
     await attempt(world, [{}], REJECTED);
     await world.store.retry({ seq: 1 }, RETRY);

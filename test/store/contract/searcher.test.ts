@@ -1,4 +1,4 @@
-/** What the page asks about many dispatches. A short reach stands for a large database. */
+/** What the page asks about many messages. A short reach stands for a large database. */
 import { expect, test } from "bun:test";
 import { OutboxError } from "../../../src/core/errors.ts";
 import { STATUSES } from "../../../src/core/lifecycle.ts";
@@ -186,7 +186,7 @@ forEachEngine((open) => {
     expect(await unreadOf({ status: STATUSES })).toBe(0);
   });
 
-  test("a dispatch with the longest names can die, and is counted", async () => {
+  test("a message with the longest names can die, and is counted", async () => {
     await using world = await open();
     // Characters of four bytes in no order, which an index cannot compress.
     const noise = (length: number): string =>
@@ -201,7 +201,7 @@ forEachEngine((open) => {
     expect(await world.store.newDeadLetters(60)).toMatchObject([{ deliver_to: names.deliver_to }]);
   });
 
-  test("pending dispatches are counted by the minute in which they came", async () => {
+  test("pending messages are counted by the minute in which they came", async () => {
     await using world = await open();
     await world.enqueue();
     await world.pass(600 - (T0 % 60));

@@ -6,7 +6,7 @@ import { attempt, hold, many, TOUCHY } from "../../fixtures/store/reading.ts";
 import { FAILED, HOLDER, type World } from "../../fixtures/store/world.ts";
 import { T0 } from "../../fixtures/world.ts";
 
-/** Returns the size of each group by the `seq` of its first dispatch. */
+/** Returns the size of each group by the `seq` of its first message. */
 async function groups({ store }: World, options: Partial<GroupOptions> = {}) {
   const sound = { faultyKinds: [], soundKinds: [], isFallbackFaulty: false };
   const all = await store.waitingGroups({ ...sound, ...options });
@@ -14,7 +14,7 @@ async function groups({ store }: World, options: Partial<GroupOptions> = {}) {
 }
 
 forEachEngine((open) => {
-  test("pending dispatches are counted, and claimed ones named", async () => {
+  test("pending messages are counted, and claimed ones named", async () => {
     await using world = await open();
     expect(await world.store.waiting()).toEqual({ count: 0, due: 0, nextDueAt: null, claimed: [] });
     await world.enqueueAll([{}, {}, { not_before: T0 + 9 }, { not_before: T0 + 5 }]);
@@ -50,7 +50,7 @@ forEachEngine((open) => {
     expect(await groups(world, { soundKinds: ["ping"], isFallbackFaulty: true })).toEqual(sizes);
   });
 
-  test("a key shares the reason of its first dispatch, unless that one failed", async () => {
+  test("a key shares the reason of its first message, unless that one failed", async () => {
     await using world = await open();
     await attempt(
       world,
@@ -74,7 +74,7 @@ forEachEngine((open) => {
     expect(all[0]).toMatchObject({ count: 2, due: 0, ahead: 2, first: { seq: 60 } });
   });
 
-  test("the blockers of a dispatch include those of the first of its key", async () => {
+  test("the blockers of a message include those of the first of its key", async () => {
     await using world = await open();
     const deliver_to = "far".repeat(200);
     await attempt(world, [{ deliver_to, ordering_key: "k" }], FAILED, TOUCHY);

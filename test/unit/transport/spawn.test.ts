@@ -433,7 +433,7 @@ describe("a command that cannot start", () => {
       "fault",
       "NAME is too long (131077 bytes",
     ],
-  ])("because of %s costs its dispatch no more than it must", async (_, change, kind, why) => {
+  ])("because of %s costs its message no more than it must", async (_, change, kind, why) => {
     const outcome = await run(change);
     expect<string>(outcome.kind).toBe(kind);
     expect("error" in outcome && outcome.error).toContain(why);

@@ -1,7 +1,7 @@
--- Decides which dispatches may be sent now, and claims them.
+-- Decides which messages may be sent now, and claims them.
 --
 -- One claim runs at a time, under an advisory lock. So limits, the order of keys and single probes
--- hold over all hosts. A claim waits for no dispatch that others have locked.
+-- hold over all hosts. A claim waits for no message that others have locked.
 
 -- Takes the lock of all claims until the commit, and then reads the clock. At a stricter isolation
 -- level the claim would not see what the one before it did.
@@ -23,7 +23,7 @@ LANGUAGE sql IMMUTABLE AS $$
 $$;
 
 -- The destination of each live claim, and the ordering keys that have one. An operator may put back
--- a dispatch while a later one of its key runs, and the two must not run side by side.
+-- a message while a later one of its key runs, and the two must not run side by side.
 CREATE FUNCTION outbox.live_claims(at float8, OUT to_keys text[], OUT ordering_keys text[])
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -36,8 +36,8 @@ BEGIN
     ORDER BY next_attempt_at) live;
 END $$;
 
--- Chooses the dispatches for the free slots. Each slot goes to the destination with the fewest live
--- claims, and among those to the dispatch that has been due for longest.
+-- Chooses the messages for the free slots. Each slot goes to the destination with the fewest live
+-- claims, and among those to the message that has been due for longest.
 --
 -- Lanes that are held, full, without a route or behind an open circuit are passed over whole. Of
 -- the destinations that are left it compares only some more than it needs, each with all its lanes.
@@ -137,7 +137,7 @@ BEGIN
 END $$;
 
 -- Chooses by the same rule, but reads less where many destinations wait. There, those without a
--- live claim fill all slots with one dispatch each.
+-- live claim fill all slots with one message each.
 CREATE FUNCTION outbox.choose_quickly(
   t outbox.claim_terms, INOUT walked_to text, OUT chosen bigint[]
 ) LANGUAGE plpgsql STABLE AS $$
@@ -158,7 +158,7 @@ BEGIN
   chosen := choice.chosen;
 END $$;
 
--- Chooses dispatches and locks them. If others have locked or changed some, it chooses again
+-- Chooses messages and locks them. If others have locked or changed some, it chooses again
 -- without those. Each choice is twice as wide, to get past a destination whose rows are all locked.
 CREATE FUNCTION outbox.choose_and_lock(
   t outbox.claim_terms, INOUT walked_to text, OUT chosen bigint[]
@@ -184,7 +184,7 @@ BEGIN
   walked_to := choice.walked_to;
 END $$;
 
--- Claims dispatches that the caller has chosen and locked.
+-- Claims messages that the caller has chosen and locked.
 CREATE FUNCTION outbox.claim(t outbox.claim_terms, chosen bigint[]) RETURNS void
 LANGUAGE plpgsql AS $$
 DECLARE

@@ -66,7 +66,7 @@ BEGIN
   END LOOP;
 END $$;
 
--- Records that the commands of these dispatches start now.
+-- Records that the commands of these messages start now.
 CREATE FUNCTION outbox.note_starts(t outbox.claim_terms, seqs bigint[]) RETURNS void
 LANGUAGE plpgsql AS $$
 BEGIN

@@ -1,7 +1,7 @@
--- Ends dispatches that have expired or have no attempt left, even if a hold, a key or a circuit
+-- Ends messages that have expired or have no attempt left, even if a hold, a key or a circuit
 -- keeps them back. Enqueues the alerts that report them.
 
--- Locks and returns some due dispatches that have come to their end.
+-- Locks and returns some due messages that have come to their end.
 CREATE FUNCTION outbox.overdue(t outbox.claim_terms) RETURNS bigint[] LANGUAGE plpgsql AS $$
 DECLARE
   at_most constant integer := 256;

@@ -1,5 +1,5 @@
--- Enqueues dispatches. The functions with SECURITY DEFINER serve a role that may only enqueue. It
--- has no right on any table, and none of them returns the content of a dispatch.
+-- Enqueues messages. The functions with SECURITY DEFINER serve a role that may only enqueue. It
+-- has no right on any table, and none of them returns the content of a message.
 
 -- Writes the envelope as src/core/envelope.ts does; a test compares the bytes.
 CREATE FUNCTION outbox.envelope(r outbox.request, created_at float8) RETURNS text
@@ -13,7 +13,7 @@ BEGIN
     to_json(r.kind), to_json(r.deliver_to), coalesce(to_json(r.ack_token), 'null'), r.body::json);
 END $$;
 
--- The fields in which a dispatch differs from a request, by the rules of ../../sqlite/enqueue.ts.
+-- The fields in which a message differs from a request, by the rules of ../../sqlite/enqueue.ts.
 -- The envelope is cut and not parsed, because PostgreSQL cannot read every escape of JSON.
 CREATE FUNCTION outbox.differences(o outbox.dispatch_outbox, r outbox.request) RETURNS text[]
 LANGUAGE plpgsql STABLE AS $$
@@ -251,7 +251,7 @@ BEGIN
   RETURN to_json(answers);
 END $$;
 
--- The `Ending` (src/store/entry.ts) of each of these dispatches that has ended. It takes ids, which
+-- The `Ending` (src/store/entry.ts) of each of these messages that has ended. It takes ids, which
 -- nobody can guess.
 CREATE FUNCTION outbox.endings_of(ids text[])
 RETURNS TABLE (

@@ -14,7 +14,7 @@ BEGIN
     || '7' || right(encode(uuid_send(gen_random_uuid()), 'hex'), 19);
 END $$;
 
--- Enqueues a dispatch. Null means that a field is not given. The types spare the caller casts:
+-- Enqueues a message. Null means that a field is not given. The types spare the caller casts:
 -- `anycompatible` takes text, json and jsonb, and float8 takes every kind of number.
 CREATE FUNCTION outbox.enqueue(
   kind text,

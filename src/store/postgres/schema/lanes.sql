@@ -1,13 +1,13 @@
 -- Finds lanes in the index dispatch_lane. A lane is the due messages of one destination and kind.
 
--- The dispatches in the index dispatch_lane.
+-- The messages in the index dispatch_lane.
 CREATE VIEW outbox.dispatch_in_lane AS
 SELECT seq, to_key, deliver_to, kind, ordering_key, next_attempt_at, attempt, max_attempts,
   expires_at
 FROM outbox.dispatch_outbox
 WHERE status IN ('pending', 'delivering') AND ready AND NOT is_later AND moving_hold IS NULL;
 
--- Puts dispatches that have come due into their lanes. Returns whether more of them wait.
+-- Puts messages that have come due into their lanes. Returns whether more of them wait.
 CREATE FUNCTION outbox.fill_lanes(at float8) RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
   at_most constant integer := 1000;
@@ -99,7 +99,7 @@ RETURNS TABLE (to_key text, deliver_to text, kind text, due_at float8) LANGUAGE 
   WHERE kinds IS NOT NULL AND w.to_key > after_key
 $$;
 
--- The first claimable dispatches of a lane. The planner inlines this function.
+-- The first claimable messages of a lane. The planner inlines this function.
 CREATE FUNCTION outbox.due_in_lane(
   t outbox.claim_terms, key text, lane_kind text, first_due_at float8, live_keys text[],
   has_holds boolean, room integer

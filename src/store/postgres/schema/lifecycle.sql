@@ -6,7 +6,7 @@ BEGIN
   RAISE EXCEPTION 'dispatch: %', why USING ERRCODE = 'OX001';
 END $$;
 
--- A new dispatch is pending, and gets its first row of history.
+-- A new message is pending, and gets its first row of history.
 CREATE FUNCTION outbox.dispatch_enters() RETURNS trigger LANGUAGE plpgsql AS $$
 DECLARE
   wrong constant text := CASE
@@ -41,7 +41,7 @@ END $$;
 CREATE TRIGGER dispatch_enters AFTER INSERT ON outbox.dispatch_outbox
 FOR EACH ROW EXECUTE FUNCTION outbox.dispatch_enters();
 
--- A dispatch moves only as `EDGES` in src/core/lifecycle.ts allows; a test compares the two. Each
+-- A message moves only as `EDGES` in src/core/lifecycle.ts allows; a test compares the two. Each
 -- move adds a row of history. Setting one of the trigger's columns counts as a move.
 CREATE FUNCTION outbox.dispatch_moves() RETURNS trigger LANGUAGE plpgsql AS $$
 DECLARE
@@ -162,7 +162,7 @@ CREATE TRIGGER dispatch_replaced_ends AFTER UPDATE OF status, replaced_by ON out
 FOR EACH ROW WHEN (NEW.replaced_by IS NOT NULL AND NEW.status = 'pending')
 EXECUTE FUNCTION outbox.dispatch_replaced_ends();
 
--- A dispatch is deleted, so the next one of its key may go.
+-- A message is deleted, so the next one of its key may go.
 CREATE FUNCTION outbox.dispatch_leaves() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
   INSERT INTO outbox.dispatch_uncounted (at, kind, old_status, old_reason_code, is_lost)
@@ -175,7 +175,7 @@ END $$;
 CREATE TRIGGER dispatch_leaves AFTER DELETE ON outbox.dispatch_outbox
 FOR EACH ROW EXECUTE FUNCTION outbox.dispatch_leaves();
 
--- The content of a dispatch never changes.
+-- The content of a message never changes.
 CREATE FUNCTION outbox.dispatch_written_once() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
   IF (OLD.seq, OLD.id, OLD.kind, OLD.deliver_to, OLD.payload, OLD.dedup_key, OLD.ordering_key,

@@ -8,7 +8,7 @@ BEGIN
   IF current_setting('synchronous_commit') = 'off' THEN SET LOCAL synchronous_commit = on; END IF;
 END $$;
 
--- Imports dispatches of another database in their order. The caller has locked their keys. Returns
+-- Imports messages of another database in their order. The caller has locked their keys. Returns
 -- the verdicts of those that do not get in, by id, and leaves out the later ones of their keys.
 CREATE FUNCTION outbox.take_in(arrivals json) RETURNS jsonb LANGUAGE plpgsql AS $$
 DECLARE

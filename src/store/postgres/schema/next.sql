@@ -1,6 +1,6 @@
 -- What a runner asks when it has found nothing to claim.
 
--- The seconds until something changes without a commit: a dispatch comes due or expires, or a
+-- The seconds until something changes without a commit: a message comes due or expires, or a
 -- lease, a cooldown, a pace or a hold ends. Only what lies after `since` counts.
 CREATE FUNCTION outbox.next_in_s(since float8) RETURNS float8 LANGUAGE plpgsql
 SET jit = off SET plan_cache_mode = force_generic_plan
@@ -23,7 +23,7 @@ BEGIN
     (SELECT min(ends_at) FROM outbox.dispatch_holds WHERE ends_at > since)) - present;
 END $$;
 
--- Ten kinds at most, other than these, whose due dispatches wait for neither a hold nor a circuit.
+-- Ten kinds at most, other than these, whose due messages wait for neither a hold nor a circuit.
 CREATE FUNCTION outbox.due_kinds(known text[], due_by float8) RETURNS text[] LANGUAGE plpgsql
 SET jit = off SET plan_cache_mode = force_generic_plan
 SET enable_seqscan = off SET enable_bitmapscan = off SET enable_sort = off AS $$

@@ -1,4 +1,4 @@
--- Keeps the dispatches of an ordering key in order.
+-- Keeps the messages of an ordering key in order.
 
 -- The commit deletes the row. Under SERIALIZABLE, finding it by its key would conflict with the
 -- locks of other keys. This also sends the notification that `dispatch_wakes` has deferred.
@@ -32,8 +32,8 @@ BEGIN
   PERFORM outbox.lock_key(key) FROM unnest(keys) key ORDER BY key COLLATE "C";
 END $$;
 
--- The `seq` of the first unfinished dispatch of a key; null if there is none. Only dispatch_line
--- has this order. With `=`, the planner may walk the primary key past all finished dispatches.
+-- The `seq` of the first unfinished message of a key; null if there is none. Only dispatch_line
+-- has this order. With `=`, the planner may walk the primary key past all finished messages.
 CREATE FUNCTION outbox.first_of_key(key text) RETURNS bigint LANGUAGE plpgsql STABLE STRICT AS $$
 BEGIN
   RETURN (
@@ -64,7 +64,7 @@ BEGIN
     SELECT id FROM outbox.dispatch_holds WHERE ends_at <= at FOR UPDATE SKIP LOCKED));
 END $$;
 
--- Makes the first dispatch of each marked key ready. If somebody has locked that dispatch, its key
+-- Makes the first message of each marked key ready. If somebody has locked that message, its key
 -- is marked again. Returns whether more marks wait.
 CREATE FUNCTION outbox.read_marks() RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE

@@ -1,7 +1,7 @@
 -- Deletes what is old enough, by the rules of ../../sqlite/retention.ts. Locked rows are passed
 -- over, so several hosts can sweep at once, and no open transaction holds a sweep up.
 
--- Deletes dispatches, their history, and their last errors in the audit. Returns those that are
+-- Deletes messages, their history, and their last errors in the audit. Returns those that are
 -- gone: a trigger of others may keep some.
 CREATE FUNCTION outbox.remove_dispatches(seqs bigint[], OUT removed bigint[]) LANGUAGE plpgsql
 SET jit = off SET enable_seqscan = off AS $$
@@ -16,7 +16,7 @@ BEGIN
     AND details::jsonb ->> 'last_error' IS NOT NULL;
 END $$;
 
--- Deletes the oldest dispatches of a status, and returns how many.
+-- Deletes the oldest messages of a status, and returns how many.
 CREATE FUNCTION outbox.sweep_status(ended_as text, before float8, at_most integer) RETURNS integer
 LANGUAGE plpgsql AS $$
 DECLARE

@@ -1,5 +1,5 @@
 -- Settles, renews and releases claims. Only the lock token has to match: a claim whose lease is
--- over still counts if nobody else has claimed the dispatch.
+-- over still counts if nobody else has claimed the message.
 
 -- Writes outcomes, and returns the lock tokens of those that it wrote. A message that was released,
 -- or has no `wait_s`, stays due for a run that drains.
@@ -55,7 +55,7 @@ BEGIN
     'lost');
 END $$;
 
--- Tells the circuits of outcomes. A success also counts if the consumer acknowledged the dispatch
+-- Tells the circuits of outcomes. A success also counts if the consumer acknowledged the message
 -- first. Returns the result and the change of the circuit for each outcome.
 CREATE FUNCTION outbox.note_outcomes(
   t outbox.claim_terms, settlements outbox.settlement[], written text[],
@@ -88,7 +88,7 @@ BEGIN
 END $$;
 
 -- Renews leases. Returns for each whether the claim still belongs to the caller; null if others
--- have locked the dispatch. Nobody can take it over meanwhile.
+-- have locked the message. Nobody can take it over meanwhile.
 CREATE FUNCTION outbox.renew(renewals jsonb) RETURNS boolean[] LANGUAGE plpgsql AS $$
 DECLARE
   r record;

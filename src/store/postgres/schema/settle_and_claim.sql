@@ -13,7 +13,7 @@ SELECT seq, id, kind, deliver_to, payload, dedup_key, ordering_key, status, atte
   expires_at, updated_at, reason_code, reason_summary, source, actor, metadata
 FROM outbox.dispatch_outbox;
 
--- These dispatches as JSON; null if that is long. The server sends an answer before it commits. If
+-- These messages as JSON; null if that is long. The server sends an answer before it commits. If
 -- the answer did not fit into the buffers of the connection, a frozen host would keep the lock.
 -- A message takes about 1 kB as JSON, so larger batches are not encoded only to be discarded.
 CREATE FUNCTION outbox.if_short(seqs bigint[]) RETURNS json LANGUAGE plpgsql STABLE AS $$
@@ -132,7 +132,7 @@ BEGIN
     'has_more', has_more, 'next_in_pace_s', next_in_pace_s);
 END $$;
 
--- Enqueues a dispatch, and claims it if nothing is in its way.
+-- Enqueues a message, and claims it if nothing is in its way.
 CREATE FUNCTION outbox.enqueue_claimed(request jsonb, terms jsonb) RETURNS json LANGUAGE plpgsql
 SET jit = off SET plan_cache_mode = force_generic_plan SET extra_float_digits = 1
 SET enable_seqscan = off SET enable_bitmapscan = off SET enable_sort = off AS $$

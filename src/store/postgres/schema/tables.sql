@@ -23,17 +23,17 @@ BEGIN
   RETURN left(whole, 256) || encode(sha256(convert_to(whole, 'UTF8')), 'hex');
 END $$;
 
--- One row for each dispatch.
+-- One row for each message.
 --
 --   to_key          the destination as indexes have it
---   ready           false while an earlier dispatch of its ordering key may be unfinished
+--   ready           false while an earlier message of its ordering key may be unfinished
 --   is_later        true while it may not be due
 --   settled_token   the lock token of the latest settled claim
 --   moving_hold     the hold with which `outbox move` has set it aside
 --   moving_token    new each time it is set aside; the other database decides once for each token
 --   enqueued_by     the role that enqueued it
 --
--- `ready` and `is_later` keep dispatches out of the way of the claim, which updates both and checks
+-- `ready` and `is_later` keep messages out of the way of the claim, which updates both and checks
 -- every condition again. So their defaults are always safe, and only cost time.
 --
 -- PostgreSQL prepares every CHECK anew for each UPDATE. So the trigger dispatch_enters checks the
@@ -102,7 +102,7 @@ CREATE INDEX dispatch_released ON outbox.dispatch_outbox (dedup_key)
 CREATE INDEX dispatch_pings ON outbox.dispatch_outbox (to_key)
   WHERE kind = 'revival_ping' AND status IN ('pending', 'delivering');
 
--- The lanes of the claim. A lane is the due dispatches of one destination and one kind.
+-- The lanes of the claim. A lane is the due messages of one destination and one kind.
 CREATE INDEX dispatch_lane ON outbox.dispatch_outbox (to_key, kind, next_attempt_at, seq)
   WHERE status IN ('pending', 'delivering') AND ready AND NOT is_later AND moving_hold IS NULL;
 
@@ -111,15 +111,15 @@ CREATE INDEX dispatch_lane ON outbox.dispatch_outbox (to_key, kind, next_attempt
 CREATE INDEX dispatch_lane_by_kind ON outbox.dispatch_outbox ((kind || ''), to_key)
   WHERE status IN ('pending', 'delivering') AND ready AND NOT is_later AND moving_hold IS NULL;
 
--- This finds the dispatches that have come due and are not in their lanes yet.
+-- This finds the messages that have come due and are not in their lanes yet.
 CREATE INDEX dispatch_later ON outbox.dispatch_outbox (next_attempt_at)
   WHERE status IN ('pending', 'delivering') AND is_later;
 
--- This finds the unfinished dispatches of an ordering key, in their order.
+-- This finds the unfinished messages of an ordering key, in their order.
 CREATE INDEX dispatch_line ON outbox.dispatch_outbox (ordering_key, seq)
   WHERE ordering_key IS NOT NULL AND status IN ('pending', 'delivering');
 
--- These find dispatches that are due or claimed, that have expired, and that have no attempt left.
+-- These find messages that are due or claimed, that have expired, and that have no attempt left.
 CREATE INDEX dispatch_due ON outbox.dispatch_outbox (status, next_attempt_at)
   WHERE status IN ('pending', 'delivering');
 CREATE INDEX dispatch_expiry ON outbox.dispatch_outbox (expires_at)
@@ -127,7 +127,7 @@ CREATE INDEX dispatch_expiry ON outbox.dispatch_outbox (expires_at)
 CREATE INDEX dispatch_spent ON outbox.dispatch_outbox (next_attempt_at)
   WHERE status IN ('pending', 'delivering') AND attempt >= max_attempts;
 
--- These let `status` find failing and blocked dispatches without reading a large backlog.
+-- These let `status` find failing and blocked messages without reading a large backlog.
 CREATE INDEX dispatch_tried ON outbox.dispatch_outbox (reason_code, attempt, to_key)
   WHERE status = 'pending' AND reason_code <> 'dispatch.pending.enqueued';
 CREATE INDEX dispatch_parked ON outbox.dispatch_outbox (kind, to_key, next_attempt_at)
@@ -181,7 +181,7 @@ CREATE TABLE outbox.admin_events (
 CREATE INDEX admin_events_of_target ON outbox.admin_events (target_id, id)
   WHERE target_id IS NOT NULL;
 
--- Ordering keys whose first unfinished dispatch may have changed. A trigger cannot say which one is
+-- Ordering keys whose first unfinished message may have changed. A trigger cannot say which one is
 -- first now, because other transactions on the key may be open. So it leaves a mark, which the
 -- claim sees exactly when it sees the change.
 CREATE TABLE outbox.dispatch_marks (ordering_key text COLLATE "C" NOT NULL);
@@ -244,7 +244,7 @@ CREATE TABLE outbox.dispatch_handler_kinds (
 CREATE INDEX dispatch_handler_kind ON outbox.dispatch_handler_kinds (kind);
 
 -- Moves that the metrics do not have yet. A shared counter would make every enqueue wait for the
--- commit of the one before. A new dispatch has no `old_status`, a deleted one no `status`.
+-- commit of the one before. A new message has no `old_status`, a deleted one no `status`.
 --
 --   lag_s     of a claim: how late it was
 --   is_lost   whether an attempt ended without an outcome
@@ -261,7 +261,7 @@ CREATE TABLE outbox.dispatch_uncounted (
 
 -- The counters. All but `status` and `dead` have a kind.
 --
---   status         the dispatches that there are now; `reason` is their status
+--   status         the messages that there are now; `reason` is their status
 --   dead           the dead letters that there are now
 --   attempts       the attempts that have ended
 --   dead_letters   the messages that were dead-lettered
@@ -276,7 +276,7 @@ CREATE TABLE outbox.dispatch_counters (
 );
 
 -- What happened in the minute that begins `at`; after a day, in the quarter of an hour. `what` is a
--- field of `Happened` in src/store/view.ts, or `waiting`: by how many the pending dispatches rose.
+-- field of `Happened` in src/store/view.ts, or `waiting`: by how many the pending messages rose.
 -- Unlike a total, a rise stays right when a move commits minutes after it was made.
 CREATE TABLE outbox.dispatch_samples (
   at bigint,
@@ -289,7 +289,7 @@ CREATE TABLE outbox.dispatch_samples (
 CREATE TABLE outbox.dispatch_seen (one boolean PRIMARY KEY CHECK (one), seen_until float8);
 INSERT INTO outbox.dispatch_seen (one) VALUES (true);
 
--- Runners that wait for new dispatches. A runner renews its row before `ends_at`.
+-- Runners that wait for new messages. A runner renews its row before `ends_at`.
 CREATE UNLOGGED TABLE outbox.dispatch_sleepers (holder text PRIMARY KEY, ends_at float8 NOT NULL);
 
 -- Each `run` since its first commit, and the latest `run --once`. No host sees the processes of
@@ -315,7 +315,7 @@ CREATE TABLE outbox.dispatch_told (
   told_at float8 NOT NULL
 );
 
--- What each consumer has handled, or works on. The dispatch may belong to another database.
+-- What each consumer has handled, or works on. The message may belong to another database.
 CREATE TABLE outbox.dispatch_inbox (
   consumer text COLLATE "C" NOT NULL,
   dispatch_id text COLLATE "C" NOT NULL,

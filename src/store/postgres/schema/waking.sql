@@ -40,7 +40,7 @@ BEGIN
   RETURN NULL;
 END $$;
 
--- A dispatch is enqueued, or an operator changes something.
+-- A message is enqueued, or an operator changes something.
 CREATE TRIGGER dispatch_wakes AFTER INSERT ON outbox.dispatch_outbox
 FOR EACH STATEMENT EXECUTE FUNCTION outbox.dispatch_wakes();
 CREATE TRIGGER dispatch_wakes AFTER INSERT OR UPDATE ON outbox.admin_events

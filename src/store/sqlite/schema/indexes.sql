@@ -1,11 +1,11 @@
 -- Every index. An upgrade builds those that are new or changed, so no migration names them.
 
--- These find the history and the audit of one dispatch.
+-- These find the history and the audit of one message.
 CREATE INDEX main.status_transitions_of_entity ON status_transitions (entity_id, id);
 CREATE INDEX main.admin_events_of_target ON admin_events (target_id, id)
   WHERE target_id IS NOT NULL;
 
--- These find dispatches that are due, that have expired, and that have no attempt left.
+-- These find messages that are due, that have expired, and that have no attempt left.
 CREATE INDEX main.dispatch_due ON dispatch_outbox (status, next_attempt_at)
   WHERE status IN ('pending', 'delivering');
 CREATE INDEX main.dispatch_expiry ON dispatch_outbox (expires_at)
@@ -13,7 +13,7 @@ CREATE INDEX main.dispatch_expiry ON dispatch_outbox (expires_at)
 CREATE INDEX main.dispatch_spent ON dispatch_outbox (next_attempt_at)
   WHERE status IN ('pending', 'delivering') AND attempt >= max_attempts;
 
--- This finds the oldest finished dispatches, for retention.
+-- This finds the oldest finished messages, for retention.
 CREATE INDEX main.dispatch_finished ON dispatch_outbox (status, updated_at)
   WHERE status NOT IN ('pending', 'delivering');
 
@@ -29,7 +29,7 @@ CREATE INDEX main.dispatch_dead_to
 CREATE INDEX main.dispatch_hold_ends ON dispatch_holds (ends_at)
   WHERE ends_at IS NOT NULL;
 
--- These find the unfinished dispatches of an ordering key, in their order, and the claimed ones.
+-- These find the unfinished messages of an ordering key, in their order, and the claimed ones.
 CREATE INDEX main.dispatch_line ON dispatch_outbox (ordering_key, seq)
   WHERE ordering_key IS NOT NULL AND status IN ('pending', 'delivering');
 CREATE INDEX main.dispatch_key_flight ON dispatch_outbox (ordering_key, next_attempt_at)

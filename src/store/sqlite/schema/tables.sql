@@ -25,9 +25,9 @@ CREATE TABLE main.dispatch_edges (
 ) STRICT, WITHOUT ROWID;
 
 
--- 2. Dispatches, their history, and what operators did
+-- 2. Messages, their history, and what operators did
 
--- One row for each dispatch. Times are epoch seconds, except `lease_ends_s`.
+-- One row for each message. Times are epoch seconds, except `lease_ends_s`.
 --
 --   next_attempt_at   pending: when it is due; delivering: when its lease ends
 --   ready             a cache of `may_go` in the view dispatch_turn
@@ -110,7 +110,7 @@ CREATE TABLE main.dispatch_outbox (
   CONSTRAINT ready_is_0_or_1 CHECK (ready IN (0, 1))
 ) STRICT;
 
--- The history: one row for each move of a dispatch.
+-- The history: one row for each move of a message.
 CREATE TABLE main.status_transitions (
   id INTEGER PRIMARY KEY,
   entity_type TEXT NOT NULL,
@@ -149,11 +149,11 @@ CREATE TABLE main.admin_events (
 -- Kinds that belong to an application's handlers. Other runners do not claim them.
 CREATE TABLE main.dispatch_handler_kinds (kind TEXT NOT NULL PRIMARY KEY) STRICT, WITHOUT ROWID;
 
--- Holds: an operator stops dispatches. A hold stops those that match all of its filters; one
+-- Holds: an operator stops messages. A hold stops those that match all of its filters; one
 -- without filters stops all. `ends_at` is null if it lasts until an operator resumes.
 --
 -- A hold with `moving_to` belongs to `outbox move`. Its filters are empty texts, which match no
--- dispatch; it stops those in dispatch_moving.
+-- message; it stops those in dispatch_moving.
 CREATE TABLE main.dispatch_holds (
   id INTEGER PRIMARY KEY,
   deliver_to TEXT,
@@ -169,10 +169,10 @@ CREATE TABLE main.dispatch_holds (
   CONSTRAINT ends_at_is_finite CHECK (abs(ends_at) <= 1e15)
 ) STRICT;
 
--- Dispatches that `outbox move` has set aside for another database, which may have them already.
+-- Messages that `outbox move` has set aside for another database, which may have them already.
 --
 --   hold    the row of dispatch_holds that names the other database
---   token   new each time a dispatch is set aside; the other database decides once for each token
+--   token   new each time a message is set aside; the other database decides once for each token
 CREATE TABLE main.dispatch_moving (
   seq INTEGER PRIMARY KEY,
   hold INTEGER NOT NULL,
@@ -184,7 +184,7 @@ CREATE TABLE main.dispatch_moving (
 
 -- One row for each destination.
 --
---   due_at         when its first ready dispatch is due; null if it has none
+--   due_at         when its first ready message is due; null if it has none
 --   flight         how many live claims it has, as of its last move. The next claim subtracts those
 --                  whose leases have ended since
 --   failures       how many attempts have failed since the last success
@@ -193,7 +193,7 @@ CREATE TABLE main.dispatch_moving (
 --   opened_at      when its circuit opened, which may be many cooldowns ago
 --   open_until     when the cooldown ends; null if the circuit is closed. After the cooldown, the
 --                  circuit lets one claim at a time through, as a probe
---   wake_at        when its first ready dispatch is due and the cooldown is over
+--   wake_at        when its first ready message is due and the cooldown is over
 --   paced_until    with `dispatch.pace`: the earliest time of the next start
 --   paced_s        the last start on the machine's monotonic clock, which nobody can set
 --   paced_boot     the boot from which that clock counts
@@ -234,12 +234,12 @@ CREATE TABLE main.dispatch_lanes (
 
 -- One row of numbers.
 --
---   pending ... expired   how many dispatches have this status now
+--   pending ... expired   how many messages have this status now
 --   open_circuits         how many circuits are open now, including those after their cooldown
 --   claims                how many claims there have been
 --   lag_sum_s             the sum of their delays after the due time, in seconds
 --   lag_100ms ... lag_1d  how many claims were at most this late
---   expired_ever          how many dispatches have expired; the runner that ends them counts them
+--   expired_ever          how many messages have expired; the runner that ends them counts them
 --   seen_until            all dead letters until then were seen, so `status` does not report them
 --   pending_sampled       how many were pending at the end of the latest minute in dispatch_samples
 CREATE TABLE main.dispatch_figures (
@@ -334,8 +334,8 @@ CREATE TABLE main.dispatch_runners (
 --   delivered   attempts that succeeded
 --   failed      attempts that failed
 --   died        messages that were dead-lettered
---   expired     dispatches that were not delivered in time
---   waiting     dispatches that were pending at the end of the previous row's period
+--   expired     messages that were not delivered in time
+--   waiting     messages that were pending at the end of the previous row's period
 CREATE TABLE main.dispatch_samples (
   at INTEGER NOT NULL PRIMARY KEY,
   delivered INTEGER NOT NULL,
@@ -360,7 +360,7 @@ CREATE TABLE main.dispatch_told (
 -- The messages that a consumer has handled, so that it handles each only once. A failure deletes
 -- the entry. If the process of an unfinished entry has ended, another one may take it over.
 --
---   dispatch_id   a dispatch of this database or of another one
+--   dispatch_id   a message of this database or of another one
 --   begun_boot    with `begun_s`: when the work began, on the machine's monotonic clock
 --   holder        the process at work: host, PID namespace, PID and start time
 --   token         the random proof of being at work, new with every beginning

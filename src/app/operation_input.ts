@@ -37,9 +37,7 @@ function gapOfRate(text: string): number {
   return parseDuration(`1${unit}`) / 1_000 / Number(number);
 }
 
-/**
- * @throws OutboxError `usage` unless messages are selected in exactly one way that fits the command
- */
+/** @throws OutboxError `usage` unless messages are selected in exactly one way that fits the command */
 export function checkSelection(
   command: MessageChange["verb"] | "move",
   filter: Filter,

@@ -373,9 +373,7 @@ function blocked(row: Explainable, around: Around): Cause | null {
   return cutOff(row.seq, row.open_until, destination, around);
 }
 
-/**
- * For how many seconds after a pause that `dispatch.pace` asks for the next start counts as near.
- */
+/** For how many seconds after a pause that `dispatch.pace` asks for the next start counts as near. */
 export const PACED_S = 60;
 
 /** For a due message without a blocker. */

@@ -13,9 +13,7 @@ export interface Fix {
    * The arguments of the operation: `id`, or filters by flag name. A flag without a value has "".
    */
   readonly params: Readonly<Record<string, string>>;
-  /**
-   * `runner`: starts or configures a runner. `list`: lists messages. `seen`: marks them as seen.
-   */
+  /** `runner`: starts or configures a runner. `list`: lists messages. `seen`: marks them as seen. */
   readonly purpose?: "runner" | "list" | "seen" | undefined;
   /** The label with the message's ID, for places where the message is not evident. */
   readonly namedLabel?: string;
@@ -42,9 +40,7 @@ export function onMessage(
   return { label, command, verb, params: { id, ...flags }, namedLabel: named(`message ${id}`) };
 }
 
-/**
- * @example byFilter("Resume", "resume", { to: "me" }, naming).command === "outbox resume --to me"
- */
+/** @example byFilter("Resume", "resume", { to: "me" }, naming).command === "outbox resume --to me" */
 export function byFilter(
   label: string,
   verb: "retry" | "cancel" | "resume",

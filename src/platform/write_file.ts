@@ -49,9 +49,7 @@ export function replaceFile(path: string, text: string | Uint8Array, suffix: str
   });
 }
 
-/**
- * Only root and members of a group may give a file to it. For others the file changes its group.
- */
+/** Only root and members of a group may give a file to it. For others the file changes its group. */
 function keepGroup(descriptor: number, group: number): void {
   const { uid, gid } = fstatSync(descriptor);
   if (gid === group) return;

@@ -34,9 +34,7 @@ const LOCKED_AGAIN_MS = 1_000;
 /** Why a claim is given back. */
 interface Release {
   readonly reason: string;
-  /**
-   * Whether the runner or the database was only briefly too busy, so the attempt may start again.
-   */
+  /** Whether the runner or the database was only briefly too busy, so the attempt may start again. */
   readonly busy: boolean;
 }
 

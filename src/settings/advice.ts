@@ -39,9 +39,7 @@ function aboutKinds({ settings }: Loaded, lineOf: LineOf): Advice[] {
   return warnings;
 }
 
-/**
- * Warns about `env` values that look as if they were expanded. Values are secret, so none is shown.
- */
+/** Warns about `env` values that look as if they were expanded. Values are secret, so none is shown. */
 function aboutEnvironment({ settings: { dispatch } }: Loaded, lineOf: LineOf): Advice[] {
   const check = (env: Readonly<Record<string, string>>, ...section: string[]): Advice[] =>
     Object.entries(env).flatMap(([name, value]) => {

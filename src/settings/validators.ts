@@ -103,9 +103,7 @@ function parsedBy<Input extends string | number, Output>(parse: (text: string) =
   });
 }
 
-/**
- * A section with all its lines commented out is null. The message omits a possibly secret value.
- */
+/** A section with all its lines commented out is null. The message omits a possibly secret value. */
 const mapping = v.nullable(
   v.custom<Readonly<Record<string, unknown>>>(isMapping, "must be a mapping of key: value pairs"),
   {},

@@ -1,6 +1,4 @@
-/**
- * Chooses the engine for a file path or a connection URL, and loads only the part that is needed.
- */
+/** Chooses the engine for a file path or a connection URL, and loads only the part that is needed. */
 import { isConnectionUrl } from "../core/text.ts";
 import type { Entry, StoreDeps } from "./entry.ts";
 import type { Inbox } from "./inbox.ts";

@@ -294,9 +294,7 @@ export function changeAt(
 /** A selection that names its statuses. */
 export type Targeted = Selection & { readonly status: NonNullable<Selection["status"]> };
 
-/**
- * Applies the defaults of a verb. A retry skips withdrawn messages unless the filter names them.
- */
+/** Applies the defaults of a verb. A retry skips withdrawn messages unless the filter names them. */
 export function targeted({ change, selection }: ChangeBatchOptions | ChangeManyOptions): Targeted {
   const { allowed, byDefault } = CHANGEABLE[change.verb];
   const named = selection.status ?? [];

@@ -1,6 +1,4 @@
-/**
- * The examples of docs/dashboard.md, with a real nginx and a real ssh. Only ports and paths differ.
- */
+/** The examples of docs/dashboard.md, with a real nginx and a real ssh. Only ports and paths differ. */
 import { expect, test } from "bun:test";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { BINARY } from "../cli/outbox.ts";

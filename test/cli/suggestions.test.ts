@@ -1,6 +1,4 @@
-/**
- * Pastes every command that `status`, `ls` and `show` suggest, each into a fresh copy of the state.
- */
+/** Pastes every command that `status`, `ls` and `show` suggest, each into a fresh copy of the state. */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { hostClock } from "../../src/platform/host.ts";
 import { inProcess } from "./in_process.ts";

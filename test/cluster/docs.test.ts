@@ -1,6 +1,4 @@
-/**
- * The page for programs with the psql, the python3 (python3-psycopg) and the Node of the machine.
- */
+/** The page for programs with the psql, the python3 (python3-psycopg) and the Node of the machine. */
 import { expect, test } from "bun:test";
 import { rmSync } from "node:fs";
 import { readerOf } from "../docs/pages.ts";

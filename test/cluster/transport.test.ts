@@ -1,6 +1,4 @@
-/**
- * The ways to a server: a socket, IPv6, and TLS with and without checks. Needs openssl and psql.
- */
+/** The ways to a server: a socket, IPv6, and TLS with and without checks. Needs openssl and psql. */
 import { afterAll, expect, test } from "bun:test";
 import { chownSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import pg from "pg";

@@ -77,9 +77,7 @@ test("the container file unpacks what its sum names, and refuses all else", () =
   expect(build()).not.toBe(0);
 });
 
-/**
- * What is left of a program by this name: one letter for each process, Z for one that has ended.
- */
+/** What is left of a program by this name: one letter for each process, Z for one that has ended. */
 function statesOf(name: string): string {
   return run(["ps", "-C", name, "-o", "stat="]).text.replaceAll(/(.).*\n/g, "$1");
 }

@@ -1,6 +1,4 @@
-/**
- * Splits the input of `--batch` into JSON objects: one per line, pretty-printed, or in an array.
- */
+/** Splits the input of `--batch` into JSON objects: one per line, pretty-printed, or in an array. */
 import { OutboxError } from "../../core/errors.ts";
 import { type InputLimit, joined, readUnicode, utf8 } from "../terminal/input.ts";
 import type { Io } from "../terminal/io.ts";

@@ -13,9 +13,7 @@ export async function runners(db: Queries): Promise<Runners> {
   return runnersOf(rows, await db.now());
 }
 
-/**
- * Records a `run --once` that found nothing due. `enter_runner` records only one in ten minutes.
- */
+/** Records a `run --once` that found nothing due. `enter_runner` records only one in ten minutes. */
 export async function recordIdleRun(
   db: Queries,
   holder: string,

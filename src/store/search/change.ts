@@ -1,6 +1,4 @@
-/**
- * Counts what a change by filter would do. A dry run decides row by row; this decides by groups.
- */
+/** Counts what a change by filter would do. A dry run decides row by row; this decides by groups. */
 import { filtersIn } from "../../core/filters.ts";
 import type { Status } from "../../core/lifecycle.ts";
 import { against, changeAt, nextOptions, noProgress, targeted } from "../operations.ts";

@@ -1,6 +1,4 @@
-/**
- * Enqueues over an asynchronous SQLite client. One INSERT does all the writing, so it is atomic.
- */
+/** Enqueues over an asynchronous SQLite client. One INSERT does all the writing, so it is atomic. */
 import type { Answer } from "../../core/dispatch.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { type CheckedRequest, REQUEST_FIELDS } from "../../core/request.ts";

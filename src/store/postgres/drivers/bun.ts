@@ -75,9 +75,7 @@ function openSession(config: SessionConfig, sslMode: string, login: Options): Se
   };
 }
 
-/**
- * Hides PGOPTIONS from Bun. An empty `options` would override it too, but PgBouncer refuses that.
- */
+/** Hides PGOPTIONS from Bun. An empty `options` would override it too, but PgBouncer refuses that. */
 function createPool(options: Options): SQL {
   const inherited = process.env["PGOPTIONS"];
   delete process.env["PGOPTIONS"];

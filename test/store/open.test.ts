@@ -36,7 +36,7 @@ const open = (
   path: string,
   otherwise: Partial<OpenOptions> = {},
   steps?: readonly string[],
-): Promise<Database> => openDatabase(openOptions(path, otherwise), steps);
+): Promise<Database> => openDatabase(openOptions(path, { ...otherwise, migrations: steps }));
 
 /** Makes a file of another program. */
 function foreign(path: string, more = ""): string {

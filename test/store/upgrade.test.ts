@@ -189,7 +189,10 @@ test("a step that fails leaves the file as it was, with its copy beside it", asy
     "INSERT INTO main.dispatch_outbox (id) VALUES (1);",
   ]) {
     expect(
-      await openDatabase(openOptions(path), [...MIGRATIONS, step]).then(() => "opened", String),
+      await openDatabase(openOptions(path, { migrations: [...MIGRATIONS, step] })).then(
+        () => "opened",
+        String,
+      ),
     ).toContain("Error");
     const db = new Database(path, { readwrite: true });
     expect(ownership(db)).toEqual({

@@ -133,9 +133,7 @@ export type Outcome =
     readonly report: Report;
     readonly error: string;
     readonly retryAfterMs: number | null;
-    /**
-     * The receiver is rate limiting: the whole destination waits, and its circuit stays as is.
-     */
+    /** The receiver is rate limiting: the whole destination waits, and its circuit stays as is. */
     readonly throttled?: boolean;
 }
 /**

@@ -19,9 +19,7 @@ export interface Cause {
     readonly brief: string;
     /** For a sentence about one message: `circuit breaker is open for its destination`. */
     readonly why: string;
-    /**
-     * For a sentence about several messages: `circuit breaker is open for https://erp.example.com`.
-     */
+    /** For a sentence about several messages: `circuit breaker is open for https://erp.example.com`. */
     readonly named: string;
     /** The last error, or the note of a hold. Null if there is none. */
     readonly said: string | null;

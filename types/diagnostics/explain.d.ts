@@ -74,7 +74,5 @@ export declare function summarize(row: Explainable, around: Around): Summary;
 export declare function causeOf(row: Explainable, around: Around): Cause;
 /** Whether a message expires before it can be sent again. Its due time is then its expiry. */
 export declare function expiresFirst(row: Pick<Explainable, "expires_at" | "next_attempt_at">): boolean;
-/**
- * For how many seconds after a pause that `dispatch.pace` asks for the next start counts as near.
- */
+/** For how many seconds after a pause that `dispatch.pace` asks for the next start counts as near. */
 export declare const PACED_S = 60;

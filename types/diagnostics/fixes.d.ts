@@ -11,9 +11,7 @@ export interface Fix {
      * The arguments of the operation: `id`, or filters by flag name. A flag without a value has "".
      */
     readonly params: Readonly<Record<string, string>>;
-    /**
-     * `runner`: starts or configures a runner. `list`: lists messages. `seen`: marks them as seen.
-     */
+    /** `runner`: starts or configures a runner. `list`: lists messages. `seen`: marks them as seen. */
     readonly purpose?: "runner" | "list" | "seen" | undefined;
     /** The label with the message's ID, for places where the message is not evident. */
     readonly namedLabel?: string;
@@ -25,9 +23,7 @@ type Labels = readonly [plain: string, named: (message: string) => string];
  * @example onMessage("Retry", "retry", 417, naming).command === "outbox retry 417"
  */
 export declare function onMessage(labels: string | Labels, verb: "retry" | "cancel", seq: number, naming: Naming, flags?: Fix["params"]): Fix;
-/**
- * @example byFilter("Resume", "resume", { to: "me" }, naming).command === "outbox resume --to me"
- */
+/** @example byFilter("Resume", "resume", { to: "me" }, naming).command === "outbox resume --to me" */
 export declare function byFilter(label: string, verb: "retry" | "cancel" | "resume", params: Fix["params"], naming: Naming): Fix;
 export declare function inShell(label: string, command: string, purpose?: Fix["purpose"]): Fix;
 /** @example flagsOf({ to: "my seat", all: "" }) === " --to 'my seat' --all" */

@@ -188,9 +188,7 @@ export declare function changeAt(now: number, { change, ...options }: ChangeMany
 export type Targeted = Selection & {
     readonly status: NonNullable<Selection["status"]>;
 };
-/**
- * Applies the defaults of a verb. A retry skips withdrawn messages unless the filter names them.
- */
+/** Applies the defaults of a verb. A retry skips withdrawn messages unless the filter names them. */
 export declare function targeted({ change, selection }: ChangeBatchOptions | ChangeManyOptions): Targeted;
 export declare function noProgress(candidates: readonly number[], startedAt: number): Progress;
 /** Returns the options for the next message that changes. */

@@ -40,26 +40,22 @@ export interface OpenOptions extends CommonOptions, DriverOption {
   readonly onForeignCode?: (name: string, longestS: number) => Promise<() => void>;
   /** The user ID of this process. */
   readonly uid: number;
+  /** Today's migrations and later ones, with which tests play a future release. */
+  readonly migrations?: readonly string[] | undefined;
 }
 
 /**
  * Opens an outbox database, or creates it.
- * @param migrations the migrations that make the wanted schema; by default, that of this binary
  * @throws OutboxError
  */
-export async function openDatabase(
-  options: OpenOptions,
-  migrations?: readonly string[],
-): Promise<Handle> {
+export async function openDatabase(options: OpenOptions): Promise<Handle> {
   const db = await openAny(options);
   try {
     const state = await checkSchema(db, options);
-    if (
-      state?.version !== SCHEMA_VERSION ||
-      state.revision < (migrations?.length ?? SCHEMA_REVISION)
-    ) {
+    const wanted = options.migrations?.length ?? SCHEMA_REVISION;
+    if (state?.version !== SCHEMA_VERSION || state.revision < wanted) {
       const { prepare } = await import("./upgrade.ts");
-      const ready = await prepare(db, options, migrations);
+      const ready = await prepare(db, options);
       if (ready !== db) db.close();
       return ready;
     }

@@ -44,11 +44,8 @@ export async function installInto(
  * @returns what `keepLog` returns
  * @throws OutboxError
  */
-export async function migrate(
-  options: OpenOptions,
-  migrations?: readonly string[],
-): Promise<"kept" | "in use"> {
-  const db = await openDatabase(options, migrations);
+export async function migrate(options: OpenOptions): Promise<"kept" | "in use"> {
+  const db = await openDatabase(options);
   const model = openAside(db);
   try {
     if (db.filename !== options.path)
@@ -57,7 +54,7 @@ export async function migrate(
         `database ${options.path} is read-only and cannot be migrated`,
         "make the file writable, or migrate a copy",
       );
-    install(model, migrations);
+    install(model);
     const has = new Set(parts(db));
     const lost = parts(model).filter((part) => !has.has(part));
     const hasLostColumns = lost.some((part) => part.includes("."));

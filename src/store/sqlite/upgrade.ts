@@ -21,45 +21,39 @@ import { SCHEMA_REVISION } from "./version.ts";
 
 /**
  * Upgrades an outbox database, creates the tables in an empty file, and refuses any other.
- * @param migrations the migrations that make the wanted schema; by default, that of this binary
  * @returns `db`, or a migrated snapshot in memory if the file must not or cannot be written
  * @throws OutboxError, or a SQLite error
  */
-export async function prepare(
-  db: Handle,
-  options: OpenOptions,
-  migrations?: readonly string[],
-): Promise<Handle> {
+export async function prepare(db: Handle, options: OpenOptions): Promise<Handle> {
   refuseImpostor(db);
   const owner = ownership(db);
   if (owner.whose === "foreign") throw foreign(options.path);
-  if (owner.whose === "nobody") await fill(db, options, migrations);
+  if (owner.whose === "nobody") await fill(db, options);
   else {
-    const wanted = migrations?.length ?? SCHEMA_REVISION;
+    const wanted = options.migrations?.length ?? SCHEMA_REVISION;
     refuseNewer(owner.version, options.path);
     if (owner.revision >= wanted) return db;
     const { readOnly, ...writable } = options;
-    if (readOnly === true && sizeOf(db) <= LARGEST_SNAPSHOT)
-      return migratedSnapshot(db, migrations);
+    if (readOnly === true && sizeOf(db) <= LARGEST_SNAPSHOT) return migratedSnapshot(db, options);
     try {
       using writer = readOnly === true ? await openAny(writable) : null;
-      upgrade(writer ?? db, options, wanted, migrations);
+      upgrade(writer ?? db, options, wanted);
     } catch (error) {
       if (sqliteCode(error) !== READONLY || options.missing === "make") throw error;
-      const snapshot = migratedSnapshot(db, migrations);
+      const snapshot = migratedSnapshot(db, options);
       // A write must fail as it would in the file.
       if (readOnly !== true) snapshot.run("PRAGMA query_only = ON");
       return snapshot;
     }
   }
-  return prepare(db, options, migrations); // checks again: another process may have changed the file first
+  return prepare(db, options); // checks again: another process may have changed the file first
 }
 
 /** In bytes. A larger file is migrated once, even by a reader, instead of at every read. */
 const LARGEST_SNAPSHOT = 64 * 2 ** 20;
 const READONLY = 8;
 
-function migratedSnapshot(db: Handle, migrations?: readonly string[]): Handle {
+function migratedSnapshot(db: Handle, { migrations }: OpenOptions): Handle {
   // Bytes 18 and 19 of the header select WAL mode, which a database in memory cannot have.
   const snapshot = driverOf(db).deserialize(db.serialize().fill(1, 18, 20));
   try {
@@ -73,17 +67,13 @@ function migratedSnapshot(db: Handle, migrations?: readonly string[]): Handle {
 }
 
 /** Sets the WAL mode of an empty file, and creates the tables in one transaction. */
-async function fill(
-  db: Handle,
-  options: OpenOptions,
-  migrations?: readonly string[],
-): Promise<void> {
+async function fill(db: Handle, options: OpenOptions): Promise<void> {
   if (options.missing === "refuse") throw missing(options.path);
   await checkSite({ ...options, checkFileSystem: true });
   closeToOthers(options.path);
   await switchToWal(db, options.lockTimeoutMs);
   inWriteTransaction(db, () => {
-    if (ownership(db).whose === "nobody") install(db, migrations);
+    if (ownership(db).whose === "nobody") install(db, options.migrations);
   });
 }
 
@@ -108,18 +98,13 @@ const WAL_AGAIN_MS = 20;
 const BUSY = 5;
 
 /** Upgrades an outbox database. If it has no tables but ours, a copy is made first. */
-function upgrade(
-  db: Handle,
-  options: OpenOptions,
-  wanted: number,
-  migrations?: readonly string[],
-): void {
+function upgrade(db: Handle, options: OpenOptions, wanted: number): void {
   const copy = inWriteTransaction(db, () => {
     const found = ownership(db);
     // Another process has upgraded it.
     if (found.whose !== "ours" || found.revision >= wanted) return null;
     const made = isOurOwn(db) ? copyBeside(options, found.revision) : null;
-    upgradeSchema(db, migrations);
+    upgradeSchema(db, options.migrations);
     return made;
   });
   if (copy !== null) options.onCopy?.(copy);

@@ -9,7 +9,6 @@ import endings from "./schema/endings.sql" with { type: "text" };
 import enqueue from "./schema/enqueue.sql" with { type: "text" };
 import forPrograms from "./schema/for_programs.sql" with { type: "text" };
 import handlers from "./schema/handlers.sql" with { type: "text" };
-import inbox from "./schema/inbox.sql" with { type: "text" };
 import lanes from "./schema/lanes.sql" with { type: "text" };
 import lifecycle from "./schema/lifecycle.sql" with { type: "text" };
 import limits from "./schema/limits.sql" with { type: "text" };
@@ -52,7 +51,6 @@ const DEFINITIONS: string = [
   operators,
   moves,
   metrics,
-  inbox,
   retention,
   released,
 ].join("\n");

@@ -1,4 +1,5 @@
 /** The current schema, and the migrations that lead to it from earlier revisions. */
+import { EDGES } from "../../core/lifecycle.ts";
 import migration2 from "./migrations/0002_ordering.sql" with { type: "text" };
 import migration3 from "./migrations/0003_counters.sql" with { type: "text" };
 import migration4 from "./migrations/0004_inbox.sql" with { type: "text" };
@@ -12,7 +13,6 @@ import migration13 from "./migrations/0013_lag.sql" with { type: "text" };
 import counters from "./schema/counters.sql" with { type: "text" };
 import dedup from "./schema/dedup.sql" with { type: "text" };
 import destinations from "./schema/destinations.sql" with { type: "text" };
-import edges from "./schema/edges.sql" with { type: "text" };
 import enqueue from "./schema/enqueue.sql" with { type: "text" };
 import guards from "./schema/guards.sql" with { type: "text" };
 import inbox from "./schema/inbox.sql" with { type: "text" };
@@ -51,6 +51,11 @@ export const MIGRATIONS: readonly string[] = [
   "",
   migration13,
 ];
+
+/** Every upgrade writes the allowed transitions again. A new message has the previous status ''. */
+const edges = `DELETE FROM main.dispatch_edges;
+INSERT INTO main.dispatch_edges (from_status, to_status, reason_code) VALUES
+${EDGES.map(({ from, to, reason }) => `  ('${from ?? ""}', '${to}', '${reason}')`).join(",\n")};`;
 
 /** The order in which triggers are created decides the order in which they fire. */
 const TRIGGERS = [lifecycle, ordering, destinations, counters, guards, enqueue, dedup, inbox, lag];

@@ -16,7 +16,7 @@
 CREATE TABLE main.dispatch_schema (version INTEGER NOT NULL, revision INTEGER NOT NULL DEFAULT 8) STRICT;
 INSERT INTO main.dispatch_schema (version) VALUES (7);
 
--- The allowed transitions. edges.sql fills this table.
+-- The allowed transitions, filled from `EDGES` in src/core/lifecycle.ts.
 CREATE TABLE main.dispatch_edges (
   from_status TEXT NOT NULL,
   to_status TEXT NOT NULL,

@@ -3,29 +3,19 @@
 -- Whether an unfinished message may be claimed. `waits_for` is the first earlier unfinished message
 -- with the same ordering key, and `held_by` is a matching hold. `may_go` is true if both are null.
 CREATE VIEW main.dispatch_turn AS
-SELECT seq, waits_for, held_by, waits_for IS NULL AND held_by IS NULL AS may_go
-FROM (
-  SELECT
-    o.seq,
-    (
-      SELECT p.seq FROM dispatch_outbox p INDEXED BY dispatch_line
-      WHERE p.ordering_key = o.ordering_key
-        AND p.ordering_key IS NOT NULL
-        AND p.status IN ('pending', 'delivering')
-        AND p.seq < o.seq
-      ORDER BY p.seq
-      LIMIT 1
-    ) AS waits_for,
+SELECT seq, waits_for, held_by, waits_for IS NULL AND held_by IS NULL AS may_go FROM (
+  SELECT o.seq,
+    ( SELECT p.seq FROM dispatch_outbox p INDEXED BY dispatch_line
+      WHERE p.ordering_key = o.ordering_key AND p.ordering_key IS NOT NULL
+        AND p.status IN ('pending', 'delivering') AND p.seq < o.seq
+      ORDER BY p.seq LIMIT 1 ) AS waits_for,
     coalesce(
       (SELECT m.hold FROM dispatch_moving m WHERE m.seq = o.seq),
-      (
-        SELECT h.id FROM dispatch_holds h
+      ( SELECT h.id FROM dispatch_holds h
         WHERE (h.deliver_to IS NULL OR h.deliver_to = o.deliver_to)
           AND (h.kind IS NULL OR h.kind = o.kind)
           AND (h.ordering_key IS NULL OR h.ordering_key = o.ordering_key)
-        ORDER BY h.id
-        LIMIT 1
-      )) AS held_by
+        ORDER BY h.id LIMIT 1 )) AS held_by
   FROM dispatch_outbox o);
 
 -- The SQL interface for enqueuing; see enqueue.sql. A SELECT shows messages as they were requested,

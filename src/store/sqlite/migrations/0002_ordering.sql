@@ -7,7 +7,7 @@ CREATE TABLE main.dispatch_holds (
   ordering_key TEXT,
   note TEXT,
   created_at REAL NOT NULL,
-  ends_at REAL,                                        -- null: until somebody resumes
+  ends_at REAL,
   actor TEXT NOT NULL,
   CONSTRAINT created_at_is_finite CHECK (abs(created_at) <= 1e15),
   CONSTRAINT ends_at_is_finite CHECK (abs(ends_at) <= 1e15)
@@ -15,11 +15,11 @@ CREATE TABLE main.dispatch_holds (
 
 CREATE TABLE main.dispatch_destinations (
   deliver_to TEXT NOT NULL PRIMARY KEY,
-  due_at REAL,                                         -- null: no row is ready
+  due_at REAL,
   flight INTEGER NOT NULL DEFAULT 0,
-  failures INTEGER NOT NULL DEFAULT 0,                 -- in a row
-  failed_at REAL,                                      -- the last of them
-  open_until REAL,                                     -- null: the circuit is closed; past: one live claim at a time, the probe
+  failures INTEGER NOT NULL DEFAULT 0,
+  failed_at REAL,
+  open_until REAL,
   wake_at REAL AS (max(due_at, coalesce(open_until, due_at))),
   CONSTRAINT failures_is_not_negative CHECK (failures >= 0)
 ) STRICT, WITHOUT ROWID;

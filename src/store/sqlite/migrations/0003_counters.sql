@@ -1,15 +1,12 @@
 CREATE TABLE main.dispatch_figures (
   one INTEGER PRIMARY KEY DEFAULT 1,
-  -- how many dispatches there are now, by status
   pending INTEGER NOT NULL DEFAULT 0,
   delivering INTEGER NOT NULL DEFAULT 0,
   delivered INTEGER NOT NULL DEFAULT 0,
   acked INTEGER NOT NULL DEFAULT 0,
   dead_letter INTEGER NOT NULL DEFAULT 0,
   expired INTEGER NOT NULL DEFAULT 0,
-  -- circuits that are open now, those past their cooldown included
   open_circuits INTEGER NOT NULL DEFAULT 0,
-  -- claims since the counters were made, how many seconds they were late together, and how many of them were at most so late
   claims INTEGER NOT NULL DEFAULT 0,
   lag_sum_s REAL NOT NULL DEFAULT 0,
   lag_100ms INTEGER NOT NULL DEFAULT 0,
@@ -27,15 +24,12 @@ CREATE TABLE main.dispatch_figures (
 ) STRICT;
 
 CREATE TABLE main.dispatch_counters (
-  kind TEXT NOT NULL,                                  -- '' for all kinds past the first hundred, and where the counter asks for none
+  kind TEXT NOT NULL,
   name TEXT NOT NULL,
-  reason TEXT NOT NULL,                                -- a reason code; of attempts also 'lost'
+  reason TEXT NOT NULL,
   n INTEGER NOT NULL,
   PRIMARY KEY (kind, name, reason),
-  CONSTRAINT name_is_known CHECK (name IN (
-    'attempts',                                        -- how many have ended: never falls
-    'dead_letters',                                    -- how many have died: never falls
-    'dead'))                                           -- how many dead letters there are now, of all kinds
+  CONSTRAINT name_is_known CHECK (name IN ('attempts', 'dead_letters', 'dead'))
 ) STRICT, WITHOUT ROWID;
 
 CREATE TABLE main.dispatch_kinds (kind TEXT NOT NULL PRIMARY KEY) STRICT, WITHOUT ROWID;

@@ -1,10 +1,10 @@
 CREATE TABLE main.dispatch_inbox (
   consumer TEXT NOT NULL,
-  dispatch_id TEXT NOT NULL,                           -- of this database or of another one
+  dispatch_id TEXT NOT NULL,
   begun_at REAL NOT NULL,
-  holder TEXT,                                         -- host, pid and process start time of whoever works at it
-  token TEXT,                                          -- random proof of working at it, new with every beginning
-  done_at REAL,                                        -- when its success was recorded; null: somebody works at it, or died
+  holder TEXT,
+  token TEXT,
+  done_at REAL,
   PRIMARY KEY (consumer, dispatch_id),
   CONSTRAINT consumer_is_not_empty CHECK (consumer <> ''),
   CONSTRAINT consumer_has_no_nul CHECK (instr(consumer, char(0)) = 0),

@@ -7,27 +7,28 @@ import type { Dispatch } from "./dispatch.ts";
 /**
  * - `given`: the producer supplies the value, and `outbox move` carries it to the other database.
  * - `unlisted`: lists omit the field.
+ * - `explained`: the field is needed to explain why the message is waiting or has ended.
  * - `added`: the field is missing from a database that has not been migrated.
  */
-type Trait = "given" | "unlisted" | "added";
+type Trait = "given" | "unlisted" | "explained" | "added";
 
 /** The order is public: JSON output has its keys in this order. */
 const FIELDS = {
-  seq: [],
+  seq: ["explained"],
   id: ["given"],
-  kind: ["given"],
-  deliver_to: ["given"],
+  kind: ["given", "explained"],
+  deliver_to: ["given", "explained"],
   payload: ["given", "unlisted"],
   dedup_key: ["given"],
   ordering_key: ["given"],
-  status: [],
-  attempt: [],
-  max_attempts: ["given"],
-  next_attempt_at: ["given"],
-  ack_required: ["given"],
+  status: ["explained"],
+  attempt: ["explained"],
+  max_attempts: ["given", "explained"],
+  next_attempt_at: ["given", "explained"],
+  ack_required: ["given", "explained"],
   ack_token: ["given", "unlisted"],
   lock_token: ["unlisted"],
-  holder: [],
+  holder: ["explained"],
   unresolved: [],
   session_id: ["given"],
   schedule_run_id: ["given"],
@@ -35,14 +36,14 @@ const FIELDS = {
   user_id: ["given"],
   user_roles: ["given"],
   correlation_id: ["given"],
-  last_error: [],
+  last_error: ["explained"],
   created_at: ["given"],
-  expires_at: ["given"],
-  updated_at: [],
-  reason_code: [],
+  expires_at: ["given", "explained"],
+  updated_at: ["explained"],
+  reason_code: ["explained"],
   reason_summary: [],
   source: [],
-  actor: [],
+  actor: ["explained"],
   metadata: [],
   traceparent: ["given", "unlisted", "added"],
 } as const satisfies Record<keyof Dispatch, readonly Trait[]>;

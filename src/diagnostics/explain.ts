@@ -27,6 +27,7 @@ import {
 } from "./causes.ts";
 import { CRON_TICK_S, type Deliverer, pickupTimeoutS } from "./deliverer.ts";
 import { inShell, NEW_EXPIRY, onMessage, type Fix, sendAgain } from "./fixes.ts";
+import type { FieldWith } from "../core/fields.ts";
 import { count } from "../core/format.ts";
 import { isTimeout } from "../core/stored_text.ts";
 
@@ -60,23 +61,7 @@ export const FREE: Situation = {
 };
 
 export type Explainable = Situation &
-  Pick<
-    Dispatch,
-    | "seq"
-    | "kind"
-    | "deliver_to"
-    | "status"
-    | "attempt"
-    | "max_attempts"
-    | "next_attempt_at"
-    | "ack_required"
-    | "expires_at"
-    | "reason_code"
-    | "last_error"
-    | "updated_at"
-    | "actor"
-    | "holder"
-  > &
+  Pick<Dispatch, FieldWith<"explained">> &
   // Not every list selects these.
   Partial<Pick<Dispatch, "ack_token" | "unresolved">>;
 

@@ -1,13 +1,12 @@
 /** The columns that readers get. They have the same names in every engine. */
-import { fieldsWithout } from "../core/fields.ts";
+import { fieldsWith, fieldsWithout } from "../core/fields.ts";
 import { REASONS, shortReason } from "../core/lifecycle.ts";
 
 /** Of a `Listed`. */
 export const LISTED: string = fieldsWithout("unlisted").join(", ");
 
 /** Of an `Explainable`, without its situation. */
-export const EXPLAINABLE = `seq, kind, deliver_to, status, attempt, max_attempts, next_attempt_at,
-  ack_required, expires_at, reason_code, last_error, updated_at, actor, holder`;
+export const EXPLAINABLE: string = fieldsWith("explained").join(", ");
 
 /** Returns the values of `reason_code` with these last words. An unknown word matches no row. */
 export function reasonCodes(words: readonly string[] = []): string[] {

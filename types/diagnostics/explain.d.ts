@@ -3,6 +3,7 @@ import type { Dispatch } from "../core/dispatch.js";
 import { type Cause, type FailingDestination, type Held, type Tone, type View } from "./causes.js";
 import { type Deliverer } from "./deliverer.js";
 import { type Fix } from "./fixes.js";
+import type { FieldWith } from "../core/fields.js";
 /**
  * The blockers that keep a row from being claimed, apart from its due time. Null: no such
  * blocker.
@@ -25,7 +26,7 @@ export interface Situation {
 }
 /** No blocker. */
 export declare const FREE: Situation;
-export type Explainable = Situation & Pick<Dispatch, "seq" | "kind" | "deliver_to" | "status" | "attempt" | "max_attempts" | "next_attempt_at" | "ack_required" | "expires_at" | "reason_code" | "last_error" | "updated_at" | "actor" | "holder"> & Partial<Pick<Dispatch, "ack_token" | "unresolved">>;
+export type Explainable = Situation & Pick<Dispatch, FieldWith<"explained">> & Partial<Pick<Dispatch, "ack_token" | "unresolved">>;
 /** What the explanation depends on, besides the message. */
 export interface Around extends View {
     /** Who delivers the kinds that have no handler. */

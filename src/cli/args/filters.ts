@@ -2,6 +2,7 @@
 import { FILTER_LIST, isRepeatable } from "../../core/filters.ts";
 import type { Args } from "./args.ts";
 import type { Arguments, Flag } from "./command.ts";
+import { DRY_RUN, IDS, JSON_FLAG } from "./flags.ts";
 
 export const FILTER_FLAGS: Arguments = Object.fromEntries(
   FILTER_LIST.map(({ flag, type, valueHint, description }): [string, Flag] => [
@@ -16,11 +17,9 @@ export const FILTER_FLAGS: Arguments = Object.fromEntries(
   ]),
 );
 
-/**
- * The flags that choose messages without IDs. A command without IDs and without these flags changes
- * nothing.
- */
-export const FILTERS_OR_ALL = {
+/** The ways to select messages. A command that gets none of them changes nothing. */
+export const IDS_OR_FILTERS = {
+  ID: { ...IDS, required: false },
   ...FILTER_FLAGS,
   source: {
     type: "string",
@@ -31,6 +30,20 @@ export const FILTERS_OR_ALL = {
   },
   all: { type: "boolean", description: "Select all eligible messages", group: "Filters" },
 } as const satisfies Arguments;
+
+export const FILTER_HELP = [
+  "Filters apply to the messages that exist when the command starts. Changes are made in small batches, so delivery continues and interrupting is safe. Exits 0 if nothing matches, and 1 if a matching message could not be changed.",
+];
+
+/** The flags of `retry`, `cancel` and `purge`, besides the filters. */
+export const CHANGE_FLAGS = {
+  force: { type: "boolean", description: "Include messages that are leased to a runner" },
+  ...DRY_RUN,
+  ...JSON_FLAG,
+} as const satisfies Arguments;
+
+export const LEASE_HELP =
+  "A message stays leased for a while after its runner is killed. --force revokes the lease. It does not stop a command that is still running, and that command's result is discarded.";
 
 /** Returns the input of `parseFilter`. */
 export function filterInput(args: Args): (readonly [flag: string, value: string])[] {

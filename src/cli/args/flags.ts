@@ -48,9 +48,6 @@ export const ID_HELP = "Message number (417, shop:417) or 32-digit hex ID";
 
 export const IDS: Positional = { type: "positional", description: ID_HELP, max: Infinity };
 
-/** The IDs of a command that also accepts a filter instead. */
-export const IDS_OR_FILTER: Positional = { ...IDS, required: false };
-
 export const ACK_FLAG = {
   type: "boolean",
   description: "Redeliver until the consumer runs `outbox ack`",
@@ -61,17 +58,6 @@ export const ENQUEUE_OUTPUT = {
   quiet: { type: "boolean", description: "Print only warnings and errors" },
   ...JSON_FLAG,
 } as const satisfies Arguments;
-
-export const FILTER_HELP = [
-  "Filters apply to the messages that exist when the command starts. Changes are made in small batches, so delivery continues and interrupting is safe. Exits 0 if nothing matches, and 1 if a matching message could not be changed.",
-];
-
-export const FORCE = {
-  force: { type: "boolean", description: "Include messages that are leased to a runner" },
-} as const satisfies Arguments;
-
-export const LEASE_HELP =
-  "A message stays leased for a while after its runner is killed. --force revokes the lease. It does not stop a command that is still running, and that command's result is discarded.";
 
 export const HOLD_SCOPE = {
   to: {

@@ -36,8 +36,8 @@ import { printNotes } from "../screens/problem_text.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
 import { type Arguments, handler } from "../args/command.ts";
-import { filterInput, FILTERS_OR_ALL } from "../args/filters.ts";
-import { DRY_RUN, IDS_OR_FILTER, JSON_FLAG } from "../args/flags.ts";
+import { filterInput, IDS_OR_FILTERS } from "../args/filters.ts";
+import { DRY_RUN, JSON_FLAG } from "../args/flags.ts";
 
 export default defineCommand<Arguments>({
   meta: {
@@ -60,8 +60,7 @@ export default defineCommand<Arguments>({
     exits: [1, 65, 74, 75, 77, 78, 130, 143],
   },
   args: {
-    ID: IDS_OR_FILTER,
-    ...FILTERS_OR_ALL,
+    ...IDS_OR_FILTERS,
     into: {
       type: "string",
       valueHint: "SOURCE",

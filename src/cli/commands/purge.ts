@@ -4,8 +4,7 @@ import type { Args } from "../args/args.ts";
 import { changeMessages } from "../screens/change.ts";
 import type { Io } from "../terminal/io.ts";
 import { type Arguments, handler } from "../args/command.ts";
-import { FILTERS_OR_ALL } from "../args/filters.ts";
-import { DRY_RUN, FILTER_HELP, FORCE, IDS_OR_FILTER, JSON_FLAG } from "../args/flags.ts";
+import { CHANGE_FLAGS, FILTER_HELP, IDS_OR_FILTERS } from "../args/filters.ts";
 
 export default defineCommand<Arguments>({
   meta: {
@@ -27,7 +26,7 @@ export default defineCommand<Arguments>({
     ],
     exits: [1, 65, 74, 75, 77, 78, 130, 143],
   },
-  args: { ID: IDS_OR_FILTER, ...FILTERS_OR_ALL, ...FORCE, ...DRY_RUN, ...JSON_FLAG },
+  args: { ...IDS_OR_FILTERS, ...CHANGE_FLAGS },
   run: handler(run),
 });
 

@@ -5,15 +5,7 @@ import type { Args } from "../args/args.ts";
 import { changeMessages } from "../screens/change.ts";
 import type { Io } from "../terminal/io.ts";
 import { type Arguments, handler } from "../args/command.ts";
-import { FILTERS_OR_ALL } from "../args/filters.ts";
-import {
-  DRY_RUN,
-  FILTER_HELP,
-  FORCE,
-  IDS_OR_FILTER,
-  JSON_FLAG,
-  LEASE_HELP,
-} from "../args/flags.ts";
+import { CHANGE_FLAGS, FILTER_HELP, IDS_OR_FILTERS, LEASE_HELP } from "../args/filters.ts";
 
 export default defineCommand<Arguments>({
   meta: {
@@ -45,8 +37,7 @@ export default defineCommand<Arguments>({
     exits: [1, 65, 74, 75, 77, 78, 130, 143],
   },
   args: {
-    ID: IDS_OR_FILTER,
-    ...FILTERS_OR_ALL,
+    ...IDS_OR_FILTERS,
     "expires-in": {
       type: "string",
       valueHint: "DURATION",
@@ -57,9 +48,7 @@ export default defineCommand<Arguments>({
       valueHint: "N/UNIT",
       description: "Rate limit, oldest first: 5/s, 10/m, 100/h",
     },
-    ...FORCE,
-    ...DRY_RUN,
-    ...JSON_FLAG,
+    ...CHANGE_FLAGS,
   },
   run: handler(run),
 });

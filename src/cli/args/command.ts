@@ -33,6 +33,11 @@ export interface Flag {
   readonly allowEmpty?: true;
 }
 
+/** Defines a flag that takes one value. */
+export function valueFlag(valueHint: string, description: string, group?: string): Flag {
+  return { type: "string", valueHint, description, ...(group !== undefined && { group }) };
+}
+
 export interface Positional {
   readonly type: "positional";
   readonly description: string;

@@ -1,26 +1,15 @@
 /** Flags and words that several commands take, so that each means the same everywhere. */
-import type { Arguments, Flag, Positional } from "./command.ts";
+import { type Arguments, type Flag, type Positional, valueFlag } from "./command.ts";
 
 /** The flags that every command takes, before or after its name. */
 export const COMMON: Readonly<Record<string, Flag>> = {
-  config: {
-    type: "string",
-    valueHint: "FILE",
-    description: "Settings file (overrides $OUTBOX_CONFIG)",
-    group: "Common",
-  },
-  db: {
-    type: "string",
-    valueHint: "PATH",
-    description: "SQLite file or PostgreSQL connection URL (overrides $OUTBOX_DB and the settings)",
-    group: "Common",
-  },
-  source: {
-    type: "string",
-    valueHint: "NAME",
-    description: "Use a database from `sources` in the settings",
-    group: "Common",
-  },
+  config: valueFlag("FILE", "Settings file (overrides $OUTBOX_CONFIG)", "Common"),
+  db: valueFlag(
+    "PATH",
+    "SQLite file or PostgreSQL connection URL (overrides $OUTBOX_DB and the settings)",
+    "Common",
+  ),
+  source: valueFlag("NAME", "Use a database from `sources` in the settings", "Common"),
   "allow-shared-dir": {
     type: "boolean",
     description: "Allow a database directory that others can write to",
@@ -60,19 +49,9 @@ export const ENQUEUE_OUTPUT = {
 } as const satisfies Arguments;
 
 export const HOLD_SCOPE = {
-  to: {
-    type: "string",
-    valueHint: "DEST",
-    description: "Messages to this destination",
-    group: "Scope",
-  },
-  kind: { type: "string", valueHint: "KIND", description: "Messages of this kind", group: "Scope" },
-  "ordering-key": {
-    type: "string",
-    valueHint: "KEY",
-    description: "Messages with this ordering key",
-    group: "Scope",
-  },
+  to: valueFlag("DEST", "Messages to this destination", "Scope"),
+  kind: valueFlag("KIND", "Messages of this kind", "Scope"),
+  "ordering-key": valueFlag("KEY", "Messages with this ordering key", "Scope"),
 } as const satisfies Arguments;
 
 const LIMITS = "Limits for --check";
@@ -83,24 +62,9 @@ export const METRICS_FLAGS = {
     description: "Output metrics in the Prometheus text format",
   },
   check: { type: "boolean", description: "Print only problems or exceeded limits" },
-  "max-age": {
-    type: "string",
-    valueHint: "DURATION",
-    description: "Maximum time that a message may be overdue",
-    group: LIMITS,
-  },
-  "max-dead": {
-    type: "string",
-    valueHint: "N",
-    description: "Maximum number of dead letters",
-    group: LIMITS,
-  },
-  "max-pending": {
-    type: "string",
-    valueHint: "N",
-    description: "Maximum number of unfinished messages",
-    group: LIMITS,
-  },
+  "max-age": valueFlag("DURATION", "Maximum time that a message may be overdue", LIMITS),
+  "max-dead": valueFlag("N", "Maximum number of dead letters", LIMITS),
+  "max-pending": valueFlag("N", "Maximum number of unfinished messages", LIMITS),
 } as const satisfies Arguments;
 
 export const METRICS_HELP = [

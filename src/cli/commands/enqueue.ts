@@ -4,7 +4,7 @@ import { enqueue } from "../../app/enqueue.ts";
 import { lenientSettings } from "../../app/settings.ts";
 import { invariant, OutboxError } from "../../core/errors.ts";
 import type { Args } from "../args/args.ts";
-import { type Arguments, handler } from "../args/command.ts";
+import { type Arguments, handler, valueFlag } from "../args/command.ts";
 import { contextOf } from "../args/context.ts";
 import { ACK_FLAG, ENQUEUE_OUTPUT, NETWORK_FS } from "../args/flags.ts";
 import { requestsOf } from "../args/request.ts";
@@ -52,12 +52,7 @@ export default defineCommand<Arguments>({
     exits: [1, 65, 74, 75, 77, 78, 130, 143],
   },
   args: {
-    kind: {
-      type: "string",
-      valueHint: "KIND",
-      description: "Message type, which selects the route",
-      group: "Message",
-    },
+    kind: valueFlag("KIND", "Message type, which selects the route", "Message"),
     to: {
       type: "string",
       multiple: true,
@@ -65,18 +60,8 @@ export default defineCommand<Arguments>({
       description: "Destination, such as a name or URL",
       group: "Message",
     },
-    body: {
-      type: "string",
-      valueHint: "JSON",
-      description: "Message body, as a JSON object",
-      group: "Message",
-    },
-    "body-file": {
-      type: "string",
-      valueHint: "FILE",
-      description: "Read the body from a file (- for stdin)",
-      group: "Message",
-    },
+    body: valueFlag("JSON", "Message body, as a JSON object", "Message"),
+    "body-file": valueFlag("FILE", "Read the body from a file (- for stdin)", "Message"),
     text: {
       type: "string",
       valueHint: "TEXT",
@@ -84,127 +69,55 @@ export default defineCommand<Arguments>({
       group: "Message",
       allowEmpty: true,
     },
-    "text-file": {
-      type: "string",
-      valueHint: "FILE",
-      description: "Read the text from a file (- for stdin)",
-      group: "Message",
-    },
-    "emitter-role": {
-      type: "string",
-      valueHint: "ROLE",
-      description: "Sender's role, stored in the envelope",
-      group: "Message",
-    },
-    "session-id": {
-      type: "string",
-      valueHint: "ID",
-      description: "ID of the sending session",
-      group: "Message",
-    },
-    "schedule-run-id": {
-      type: "string",
-      valueHint: "ID",
-      description: "ID of the scheduled run",
-      group: "Message",
-    },
-    batch: {
-      type: "string",
-      valueHint: "FILE",
-      description: "Enqueue JSON Lines or a JSON array in a single transaction (- for stdin)",
-      group: "Message",
-    },
-    "dedup-key": {
-      type: "string",
-      valueHint: "KEY",
-      description: "Idempotency key: a repeat returns the existing message's ID",
-      group: "Deduplication",
-    },
-    "on-duplicate": {
-      type: "string",
-      valueHint: "keep|fail|replace",
-      description:
-        "Print the existing ID (keep, the default), exit 1 (fail), or supersede the older message (replace)",
-      group: "Deduplication",
-    },
-    "dedup-window": {
-      type: "string",
-      valueHint: "DURATION",
-      description: "Deduplicate only against messages this recent",
-      group: "Deduplication",
-    },
-    "ordering-key": {
-      type: "string",
-      valueHint: "KEY",
-      description: "Deliver messages that share this key one at a time, in order (FIFO)",
-      group: "Delivery",
-    },
+    "text-file": valueFlag("FILE", "Read the text from a file (- for stdin)", "Message"),
+    "emitter-role": valueFlag("ROLE", "Sender's role, stored in the envelope", "Message"),
+    "session-id": valueFlag("ID", "ID of the sending session", "Message"),
+    "schedule-run-id": valueFlag("ID", "ID of the scheduled run", "Message"),
+    batch: valueFlag(
+      "FILE",
+      "Enqueue JSON Lines or a JSON array in a single transaction (- for stdin)",
+      "Message",
+    ),
+    "dedup-key": valueFlag(
+      "KEY",
+      "Idempotency key: a repeat returns the existing message's ID",
+      "Deduplication",
+    ),
+    "on-duplicate": valueFlag(
+      "keep|fail|replace",
+      "Print the existing ID (keep, the default), exit 1 (fail), or supersede the older message (replace)",
+      "Deduplication",
+    ),
+    "dedup-window": valueFlag(
+      "DURATION",
+      "Deduplicate only against messages this recent",
+      "Deduplication",
+    ),
+    "ordering-key": valueFlag(
+      "KEY",
+      "Deliver messages that share this key one at a time, in order (FIFO)",
+      "Delivery",
+    ),
     now: {
       type: "boolean",
       description: "Deliver immediately, without waiting for a runner",
       group: "Delivery",
     },
     ack: ACK_FLAG,
-    "max-attempts": {
-      type: "string",
-      valueHint: "N",
-      description: "Maximum number of delivery attempts",
-      group: "Delivery",
-    },
-    "retry-for": {
-      type: "string",
-      valueHint: "DURATION",
-      description: "Keep retrying for about this long",
-      group: "Delivery",
-    },
-    "expires-in": {
-      type: "string",
-      valueHint: "DURATION",
-      description: "Expire if not delivered within this long",
-      group: "Scheduling",
-    },
-    "expires-at": {
-      type: "string",
-      valueHint: "TIME",
-      description: "Expire if not delivered by this time",
-      group: "Scheduling",
-    },
-    delay: {
-      type: "string",
-      valueHint: "DURATION",
-      description: "Delay delivery by this long",
-      group: "Scheduling",
-    },
-    "not-before": {
-      type: "string",
-      valueHint: "TIME",
-      description: "Delay delivery until this time",
-      group: "Scheduling",
-    },
-    "tenant-id": {
-      type: "string",
-      valueHint: "ID",
-      description: "Tenant ID (default: $OUTBOX_TENANT_ID)",
-      group: "Origin",
-    },
-    "user-id": {
-      type: "string",
-      valueHint: "ID",
-      description: "User ID (default: $OUTBOX_USER_ID)",
-      group: "Origin",
-    },
-    "user-roles": {
-      type: "string",
-      valueHint: "LIST",
-      description: "Comma-separated roles (default: $OUTBOX_USER_ROLES)",
-      group: "Origin",
-    },
-    "correlation-id": {
-      type: "string",
-      valueHint: "ID",
-      description: "Correlation ID (default: $OUTBOX_CORRELATION_ID)",
-      group: "Origin",
-    },
+    "max-attempts": valueFlag("N", "Maximum number of delivery attempts", "Delivery"),
+    "retry-for": valueFlag("DURATION", "Keep retrying for about this long", "Delivery"),
+    "expires-in": valueFlag("DURATION", "Expire if not delivered within this long", "Scheduling"),
+    "expires-at": valueFlag("TIME", "Expire if not delivered by this time", "Scheduling"),
+    delay: valueFlag("DURATION", "Delay delivery by this long", "Scheduling"),
+    "not-before": valueFlag("TIME", "Delay delivery until this time", "Scheduling"),
+    "tenant-id": valueFlag("ID", "Tenant ID (default: $OUTBOX_TENANT_ID)", "Origin"),
+    "user-id": valueFlag("ID", "User ID (default: $OUTBOX_USER_ID)", "Origin"),
+    "user-roles": valueFlag(
+      "LIST",
+      "Comma-separated roles (default: $OUTBOX_USER_ROLES)",
+      "Origin",
+    ),
+    "correlation-id": valueFlag("ID", "Correlation ID (default: $OUTBOX_CORRELATION_ID)", "Origin"),
     ...ENQUEUE_OUTPUT,
     ...NETWORK_FS,
   },

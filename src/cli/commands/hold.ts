@@ -20,7 +20,7 @@ import { scopeCommand, scopeOf, reportOtherSources } from "../screens/holds.ts";
 import { type Column, table } from "../screens/text_table.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
-import { type Arguments, handler } from "../args/command.ts";
+import { type Arguments, handler, valueFlag } from "../args/command.ts";
 import { DRY_RUN, HOLD_SCOPE, JSON_FLAG } from "../args/flags.ts";
 
 export default defineCommand<Arguments>({
@@ -50,16 +50,8 @@ export default defineCommand<Arguments>({
   args: {
     ...HOLD_SCOPE,
     all: { type: "boolean", description: "All messages", group: "Scope" },
-    for: {
-      type: "string",
-      valueHint: "DURATION",
-      description: "Resume automatically after this long",
-    },
-    note: {
-      type: "string",
-      valueHint: "TEXT",
-      description: "Reason for the hold, shown in the list",
-    },
+    for: valueFlag("DURATION", "Resume automatically after this long"),
+    note: valueFlag("TEXT", "Reason for the hold, shown in the list"),
     ...DRY_RUN,
     ...JSON_FLAG,
   },

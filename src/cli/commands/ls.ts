@@ -17,7 +17,7 @@ import { OutboxError } from "../../core/errors.ts";
 import { jsonLine } from "../../core/format.ts";
 import { type GivenRef, readRef } from "../../core/ref.ts";
 import type { Args } from "../args/args.ts";
-import { type Arguments, handler } from "../args/command.ts";
+import { type Arguments, handler, valueFlag } from "../args/command.ts";
 import { contextOf } from "../args/context.ts";
 import { FILTER_FLAGS, filterInput } from "../args/filters.ts";
 import { JSON_FLAG } from "../args/flags.ts";
@@ -59,16 +59,8 @@ export default defineCommand<Arguments>({
   },
   args: {
     ...FILTER_FLAGS,
-    limit: {
-      type: "string",
-      valueHint: "N",
-      description: "Maximum number to list, or 0 for all (default: 50)",
-    },
-    after: {
-      type: "string",
-      valueHint: "ID",
-      description: "Start after this message, for pagination",
-    },
+    limit: valueFlag("N", "Maximum number to list, or 0 for all (default: 50)"),
+    after: valueFlag("ID", "Start after this message, for pagination"),
     oldest: { type: "boolean", description: "List the oldest messages first" },
     watch: {
       type: "boolean",

@@ -10,7 +10,7 @@ import { OutboxError } from "../../core/errors.ts";
 import { jsonLine } from "../../core/format.ts";
 import { escapeControls } from "../../core/text.ts";
 import type { Args } from "../args/args.ts";
-import { type Arguments, handler } from "../args/command.ts";
+import { type Arguments, handler, valueFlag } from "../args/command.ts";
 import { contextOf } from "../args/context.ts";
 import { JSON_FLAG } from "../args/flags.ts";
 import { wholeNumber } from "../args/values.ts";
@@ -47,18 +47,10 @@ export default defineCommand<Arguments>({
       choices: ["enqueue", "run", "look"],
     },
     install: { type: "boolean", description: "Add the outbox tables to an application's database" },
-    grant: { type: "string", valueHint: "ROLE", description: "Grant access to a PostgreSQL role" },
-    revoke: {
-      type: "string",
-      valueHint: "ROLE",
-      description: "Revoke access from a PostgreSQL role",
-    },
+    grant: valueFlag("ROLE", "Grant access to a PostgreSQL role"),
+    revoke: valueFlag("ROLE", "Revoke access from a PostgreSQL role"),
     sql: { type: "boolean", description: "Print the pending SQL instead of running it" },
-    from: {
-      type: "string",
-      valueHint: "N",
-      description: "With --sql: start at revision N (0 installs), offline",
-    },
+    from: valueFlag("N", "With --sql: start at revision N (0 installs), offline"),
     ...JSON_FLAG,
   },
   run: handler(run),

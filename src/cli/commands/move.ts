@@ -35,7 +35,7 @@ import { scopeCommand } from "../screens/holds.ts";
 import { printNotes } from "../screens/problem_text.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
-import { type Arguments, handler } from "../args/command.ts";
+import { type Arguments, handler, valueFlag } from "../args/command.ts";
 import { filterInput, IDS_OR_FILTERS } from "../args/filters.ts";
 import { DRY_RUN, JSON_FLAG } from "../args/flags.ts";
 
@@ -61,11 +61,7 @@ export default defineCommand<Arguments>({
   },
   args: {
     ...IDS_OR_FILTERS,
-    into: {
-      type: "string",
-      valueHint: "SOURCE",
-      description: "Target source, as named in the settings",
-    },
+    into: valueFlag("SOURCE", "Target source, as named in the settings"),
     ...DRY_RUN,
     ...JSON_FLAG,
   },

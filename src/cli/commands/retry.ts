@@ -4,7 +4,7 @@ import { parseChange } from "../../app/operation_input.ts";
 import type { Args } from "../args/args.ts";
 import { changeMessages } from "../screens/change.ts";
 import type { Io } from "../terminal/io.ts";
-import { type Arguments, handler } from "../args/command.ts";
+import { type Arguments, handler, valueFlag } from "../args/command.ts";
 import { CHANGE_FLAGS, FILTER_HELP, IDS_OR_FILTERS, LEASE_HELP } from "../args/filters.ts";
 
 export default defineCommand<Arguments>({
@@ -38,16 +38,11 @@ export default defineCommand<Arguments>({
   },
   args: {
     ...IDS_OR_FILTERS,
-    "expires-in": {
-      type: "string",
-      valueHint: "DURATION",
-      description: "Set a new expiry; messages that --rate would schedule after it are not retried",
-    },
-    rate: {
-      type: "string",
-      valueHint: "N/UNIT",
-      description: "Rate limit, oldest first: 5/s, 10/m, 100/h",
-    },
+    "expires-in": valueFlag(
+      "DURATION",
+      "Set a new expiry; messages that --rate would schedule after it are not retried",
+    ),
+    rate: valueFlag("N/UNIT", "Rate limit, oldest first: 5/s, 10/m, 100/h"),
     ...CHANGE_FLAGS,
   },
   run: handler(run),

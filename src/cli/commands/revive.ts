@@ -16,7 +16,7 @@ import {
 } from "../../core/revival.ts";
 import { policyFor } from "../../settings/settings.ts";
 import type { Args } from "../args/args.ts";
-import { type Arguments, handler } from "../args/command.ts";
+import { type Arguments, handler, valueFlag } from "../args/command.ts";
 import { contextOf } from "../args/context.ts";
 import { ACK_FLAG, ENQUEUE_OUTPUT, NETWORK_FS } from "../args/flags.ts";
 import { maxAttempts } from "../args/request.ts";
@@ -58,18 +58,12 @@ export default defineCommand<Arguments>({
   },
   args: {
     SEAT: { type: "positional", description: "Destination to wake", max: Infinity },
-    "reset-epoch": {
-      type: "string",
-      valueHint: "TIME",
-      description: "When the rate limit resets",
-      group: "Heartbeat",
-    },
-    "reset-in": {
-      type: "string",
-      valueHint: "DURATION",
-      description: "Time until the reset, instead of --reset-epoch",
-      group: "Heartbeat",
-    },
+    "reset-epoch": valueFlag("TIME", "When the rate limit resets", "Heartbeat"),
+    "reset-in": valueFlag(
+      "DURATION",
+      "Time until the reset, instead of --reset-epoch",
+      "Heartbeat",
+    ),
     replace: {
       type: "boolean",
       description: "Replace the seat's other pending heartbeats",
@@ -82,31 +76,11 @@ export default defineCommand<Arguments>({
       group: "Heartbeat",
       allowEmpty: true,
     },
-    ttl: {
-      type: "string",
-      valueHint: "DURATION",
-      description: "Expire this long after the reset (default: 1h)",
-      group: "Scheduling",
-    },
-    delay: {
-      type: "string",
-      valueHint: "DURATION",
-      description: "Deliver after this delay instead of at the reset",
-      group: "Scheduling",
-    },
-    "not-before": {
-      type: "string",
-      valueHint: "TIME",
-      description: "Deliver at this time instead of at the reset",
-      group: "Scheduling",
-    },
+    ttl: valueFlag("DURATION", "Expire this long after the reset (default: 1h)", "Scheduling"),
+    delay: valueFlag("DURATION", "Deliver after this delay instead of at the reset", "Scheduling"),
+    "not-before": valueFlag("TIME", "Deliver at this time instead of at the reset", "Scheduling"),
     ack: ACK_FLAG,
-    "max-attempts": {
-      type: "string",
-      valueHint: "N",
-      description: "Maximum number of delivery attempts",
-      group: "Delivery",
-    },
+    "max-attempts": valueFlag("N", "Maximum number of delivery attempts", "Delivery"),
     ...ENQUEUE_OUTPUT,
     ...NETWORK_FS,
   },

@@ -8,7 +8,7 @@ import { OutboxError } from "../../core/errors.ts";
 import { quoted } from "../../core/text.ts";
 import { lookUp } from "../../transport/command/look_up.ts";
 import type { Args } from "../args/args.ts";
-import { type Arguments, handler } from "../args/command.ts";
+import { type Arguments, handler, valueFlag } from "../args/command.ts";
 import { contextOf } from "../args/context.ts";
 import { NETWORK_FS } from "../args/flags.ts";
 import { OK } from "../exit.ts";
@@ -49,11 +49,7 @@ export default defineCommand<Arguments>({
       description: "cron, systemd or launchd",
       choices: ["cron", "systemd", "launchd"],
     },
-    ping: {
-      type: "string",
-      valueHint: "URL",
-      description: "Request this URL after each successful run (cron only)",
-    },
+    ping: valueFlag("URL", "Request this URL after each successful run (cron only)"),
     ...NETWORK_FS,
   },
   run: handler(run),

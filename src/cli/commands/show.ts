@@ -13,7 +13,7 @@ import { jsonLine, jsonText, shortened } from "../../core/format.ts";
 import { nearest } from "../../core/text.ts";
 import type { Found } from "../../store/view.ts";
 import type { Args } from "../args/args.ts";
-import { type Arguments, handler } from "../args/command.ts";
+import { type Arguments, handler, valueFlag } from "../args/command.ts";
 import { contextOf } from "../args/context.ts";
 import { IDS, JSON_FLAG } from "../args/flags.ts";
 import { withMessageIds } from "../args/message_ids.ts";
@@ -50,12 +50,8 @@ export default defineCommand<Arguments>({
   },
   args: {
     ID: IDS,
-    wait: {
-      type: "string",
-      valueHint: "delivered|acked",
-      description: "Wait until the messages are delivered or acknowledged",
-    },
-    timeout: { type: "string", valueHint: "DURATION", description: "Maximum time to wait" },
+    wait: valueFlag("delivered|acked", "Wait until the messages are delivered or acknowledged"),
+    timeout: valueFlag("DURATION", "Maximum time to wait"),
     body: { type: "boolean", description: "Print only the body, exactly as stored" },
     ...JSON_FLAG,
   },

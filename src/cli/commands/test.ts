@@ -8,7 +8,7 @@ import { testDelivery } from "../../app/test_delivery.ts";
 import { notUtf8 } from "../../app/values.ts";
 import { jsonLine } from "../../core/format.ts";
 import type { Args } from "../args/args.ts";
-import { type Arguments, handler } from "../args/command.ts";
+import { type Arguments, handler, valueFlag } from "../args/command.ts";
 import { contextOf } from "../args/context.ts";
 import { JSON_FLAG } from "../args/flags.ts";
 import { exactText, freeText } from "../args/values.ts";
@@ -38,11 +38,7 @@ export default defineCommand<Arguments>({
   },
   args: {
     DEST: { type: "positional", description: "Destination of the test message" },
-    kind: {
-      type: "string",
-      valueHint: "KIND",
-      description: "Message type, which selects the route (default: test)",
-    },
+    kind: valueFlag("KIND", "Message type, which selects the route (default: test)"),
     text: { type: "string", valueHint: "TEXT", description: "Message text", allowEmpty: true },
     ...JSON_FLAG,
   },

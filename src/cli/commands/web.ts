@@ -20,7 +20,7 @@ import { exactText, wholeNumber } from "../args/values.ts";
 import { OK } from "../exit.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
-import { type Arguments, handler } from "../args/command.ts";
+import { type Arguments, handler, valueFlag } from "../args/command.ts";
 import { NETWORK_FS } from "../args/flags.ts";
 
 export default defineCommand<Arguments>({
@@ -48,26 +48,10 @@ export default defineCommand<Arguments>({
     exits: [65, 74, 75, 77, 78],
   },
   args: {
-    host: {
-      type: "string",
-      valueHint: "HOST",
-      description: "Address to listen on, such as 0.0.0.0 (default: 127.0.0.1)",
-    },
-    port: {
-      type: "string",
-      valueHint: "N",
-      description: "Port to listen on (default: any free port)",
-    },
-    socket: {
-      type: "string",
-      valueHint: "PATH",
-      description: "Listen on a Unix socket that only you can access",
-    },
-    origin: {
-      type: "string",
-      valueHint: "URL",
-      description: "Public URL of the dashboard behind a reverse proxy",
-    },
+    host: valueFlag("HOST", "Address to listen on, such as 0.0.0.0 (default: 127.0.0.1)"),
+    port: valueFlag("N", "Port to listen on (default: any free port)"),
+    socket: valueFlag("PATH", "Listen on a Unix socket that only you can access"),
+    origin: valueFlag("URL", "Public URL of the dashboard behind a reverse proxy"),
     open: { type: "boolean", description: "Open the dashboard in a browser" },
     "read-only": { type: "boolean", description: "Disable all changes" },
     ...NETWORK_FS,

@@ -391,7 +391,7 @@ export function whoDelivers(read: readonly Content[]): readonly string[] {
   return [escapeControls(delivererText(deliverer, { now }))];
 }
 
-/** Whether a runner was at work that has ended. */
+/** Whether a runner was active and has ended. */
 function hadRunner({ deliverer }: Content): boolean {
   return deliverer.is === "none" && deliverer.last !== null;
 }

@@ -84,7 +84,7 @@ export interface Metrics {
   /** When the first bucket begins. */
   readonly from: number;
   readonly stepS: number;
-  /** Null is a gap: nothing was recorded, and no runner is known to have been at work. */
+  /** Null is a gap: nothing was recorded, and no runner is known to have been active. */
   readonly buckets: readonly (Bucket | null)[];
   /** In a gap that lasts until now: how many of the waiting messages were there. Else null. */
   readonly backlog: readonly (number | null)[];

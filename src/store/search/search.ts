@@ -38,7 +38,7 @@ export interface Searcher {
   /** Returns the newest dead letter of each reason. */
   deadExamples(): Promise<readonly DeadExample[]>;
   /**
-   * Returns when runners were at work that have ended, oldest first. A killed runner leaves no
+   * Returns when past runners were active, oldest first. A killed runner leaves no
    * end, and is missing. Of `run --once`, only the latest starts are known.
    */
   shifts(): Promise<readonly Shift[]>;

@@ -14,7 +14,7 @@ export interface Timed extends Content {
   /** By how many seconds the clock of its database is ahead. */
   readonly aheadS: number;
   readonly shifts: readonly Shift[];
-  /** Empty while a runner is at work, which records what waits. */
+  /** Empty while a runner is active, which records what waits. */
   readonly arrivals: readonly Arrivals[];
 }
 

@@ -6,7 +6,7 @@ import type { Fault } from "./faults.ts";
 
 const SRC = join(import.meta.dir, "../../../src");
 /** The parts of src/ that a world runs. Nothing else is copied. */
-const ROOMS = ["core", "library", "runner", "store", "transport", "platform", "diagnostics"];
+const MODULES = ["core", "library", "runner", "store", "transport", "platform", "diagnostics"];
 
 /**
  * Makes a directory with the changed sources. It is removed when the test ends: `using copy =
@@ -16,7 +16,7 @@ export function plant(edits: Fault["edits"]): { readonly src: string; [Symbol.di
   using copy = new DisposableStack();
   const src = mkdtempSync(join(tmpdir(), "outbox-planted-"));
   copy.defer(() => rmSync(src, { recursive: true, force: true }));
-  for (const room of ROOMS) cpSync(join(SRC, room), join(src, room), { recursive: true });
+  for (const module of MODULES) cpSync(join(SRC, module), join(src, module), { recursive: true });
   for (const [file, text] of editedFiles(edits)) writeFileSync(join(src, file), text);
   const planted = copy.move();
   return { src, [Symbol.dispose]: () => planted.dispose() };

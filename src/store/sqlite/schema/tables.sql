@@ -362,8 +362,8 @@ CREATE TABLE main.dispatch_told (
 --
 --   dispatch_id   a message of this database or of another one
 --   begun_boot    with `begun_s`: when the work began, on the machine's monotonic clock
---   holder        the process at work: host, PID namespace, PID and start time
---   token         the random proof of being at work, new with every beginning
+--   holder        the process that handles it: host, PID namespace, PID and start time
+--   token         the random proof of handling it, new with every beginning
 --   done_at       when the work succeeded; null if a process is running, or crashed
 CREATE TABLE main.dispatch_inbox (
   consumer TEXT NOT NULL,

@@ -32,9 +32,10 @@ export function changesSince(db: Database, revision: number): Record<string, str
   return Object.fromEntries(entries.filter(([, checksum]) => !known.has(checksum)));
 }
 
-/** The comments between statements are not stored, so they do not count. */
+/** Neither the order of statements nor the comments between them are stored, so neither counts. */
 export function postgresChecksum(schema: string = postgres.SCHEMA): string {
-  return sha256(schema.replace(/^(?:--.*)?\n/gm, ""));
+  const statements = schema.replace(/^(?:--.*)?\n/gm, "").split(/^(?=CREATE )/m);
+  return sha256(statements.toSorted().join(""));
 }
 
 function write(path: string, value: unknown): Promise<number> {

@@ -8,13 +8,18 @@ const SEPARATE = /^test\/(?:system|release|cluster|browser|integrations)\/|\/nod
 
 /** Directories and files under test/. They start many processes, or wait for real time to pass. */
 export const SLOW: readonly string[] = [
-  // Planted faults
+  // Planted faults, and long random runs
+  "sim/worlds.test.ts",
+  "store/crowd.test.ts",
+  "unit/settings/fuzz.test.ts",
   "sim/planted.test.ts",
   "postgres/planted/found.test.ts",
   // Upgrades and crashes
   "cli/upgrade.test.ts",
   "store/upgrade.test.ts",
+  "store/open.test.ts",
   "compatibility/sqlite.test.ts",
+  "compatibility/in_flight.test.ts",
   "crash/",
   // Packaging and the manual
   "install/",
@@ -25,11 +30,19 @@ export const SLOW: readonly string[] = [
   // Every command, or every kind of bad input, in turn
   "hostile/",
   "postgres/hidden_passwords.test.ts",
+  "postgres/commands.test.ts",
+  "postgres/neighbours.test.ts",
+  "web/change.test.ts",
+  "cli/all_sources.test.ts",
   "cli/filters.test.ts",
+  "cli/screens.test.ts",
+  "cli/verdict.test.ts",
   "cli/settings.test.ts",
   "cli/suggestions.test.ts",
   // Runners and locks in real time
   "cli/backup.test.ts",
+  "cli/enqueue_now.test.ts",
+  "cli/sources.test.ts",
   "cli/unopenable.test.ts",
   "cli/waking.test.ts",
   "cli/watching.test.ts",

@@ -1,5 +1,6 @@
 /** An enqueue adds no serialization failure of its own to the application's transaction. */
 import { expect, test } from "bun:test";
+import { SCHEMA } from "../../src/store/postgres/schema.ts";
 import { type Arguments, callEnqueue } from "../fixtures/postgres/program.ts";
 import { PostgresWorld } from "../fixtures/postgres/world.ts";
 
@@ -12,7 +13,8 @@ test.each([
   "dedup_key => $key, on_duplicate => 'replace'",
   "dedup_key => $key, dedup_window_seconds => 60",
 ])("overlapping transactions with distinct keys all commit: %s", async (options) => {
-  await using world = await PostgresWorld.open();
+  // Statistics that other tests leave in a shared schema can lead the planner to a wider index.
+  await using world = await PostgresWorld.open(SCHEMA);
   const programs = [await world.begin(), await world.begin(), await world.begin()];
   for (const program of programs) await program.run(SERIALIZABLE);
   for (const [key, program] of [...programs, ...programs].entries()) {

@@ -39,6 +39,10 @@ const GRANTS = `
     UNION ALL SELECT nspname, nspacl FROM pg_namespace WHERE nspname = $schema
     UNION ALL SELECT defaclobjtype::text, defaclacl FROM pg_default_acl) o (name, acl), aclexplode(acl)`;
 
+/** Between equal costs, the planner chooses by the order in which indexes were created. */
+const INDEX_ORDER = `SELECT string_agg(relname, ' ' ORDER BY oid)
+  FROM relations JOIN pg_index ON indexrelid = oid GROUP BY indrelid`;
+
 const NAMES = `SELECT relname::text FROM relations UNION SELECT proname FROM functions
   UNION SELECT tgname FROM relations r JOIN pg_trigger ON tgrelid = r.oid`;
 
@@ -107,6 +111,7 @@ test.each(POSTGRES_STEPS.map((_, at) => at + 1))(
     await using old = await freshSchema(postgresRevision(from));
     await old.db.run(`${installSql("postgres", { from, schema: old.name })} SELECT`);
     expect(await describeWith(old, CATALOG)).toEqual(await describeWith(fresh, CATALOG));
+    expect(await describeWith(old, INDEX_ORDER)).toEqual(await describeWith(fresh, INDEX_ORDER));
   },
 );
 

@@ -92,23 +92,11 @@ CREATE TABLE outbox.dispatch_outbox (
     greatest(abs(next_attempt_at), abs(created_at), abs(updated_at), abs(expires_at)) <= '1e15')
 ) WITH (autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 20000);
 
--- One message at a time holds a dedup key.
-CREATE UNIQUE INDEX dispatch_dedup ON outbox.dispatch_outbox (dedup_key, dedup_released)
-  WHERE dedup_key IS NOT NULL;
-
--- These find the unfinished messages that a new one may replace: by key, and by seat.
-CREATE INDEX dispatch_released ON outbox.dispatch_outbox (dedup_key)
-  WHERE dedup_released <> 0 AND status IN ('pending', 'delivering');
-CREATE INDEX dispatch_pings ON outbox.dispatch_outbox (to_key)
-  WHERE kind = 'revival_ping' AND status IN ('pending', 'delivering');
+-- Between equal costs, the planner chooses by the order in which indexes were created. So new ones
+-- go last, as in a migrated database.
 
 -- The lanes of the claim. A lane is the due messages of one destination and one kind.
 CREATE INDEX dispatch_lane ON outbox.dispatch_outbox (to_key, kind, next_attempt_at, seq)
-  WHERE status IN ('pending', 'delivering') AND ready AND NOT is_later AND moving_hold IS NULL;
-
--- Lets claims skip destinations that have only kinds without a route. The expression keeps the
--- planner from choosing this index where dispatch_lane is meant.
-CREATE INDEX dispatch_lane_by_kind ON outbox.dispatch_outbox ((kind || ''), to_key)
   WHERE status IN ('pending', 'delivering') AND ready AND NOT is_later AND moving_hold IS NULL;
 
 -- This finds the messages that have come due and are not in their lanes yet.
@@ -127,17 +115,9 @@ CREATE INDEX dispatch_expiry ON outbox.dispatch_outbox (expires_at)
 CREATE INDEX dispatch_spent ON outbox.dispatch_outbox (next_attempt_at)
   WHERE status IN ('pending', 'delivering') AND attempt >= max_attempts;
 
--- These let `status` find failing and blocked messages without reading a large backlog.
-CREATE INDEX dispatch_tried ON outbox.dispatch_outbox (reason_code, attempt, to_key)
-  WHERE status = 'pending' AND reason_code <> 'dispatch.pending.enqueued';
-CREATE INDEX dispatch_parked ON outbox.dispatch_outbox (kind, to_key, next_attempt_at)
-  WHERE status = 'pending' AND (is_later OR NOT ready);
-
--- These find the oldest finished and expired messages, and those that are being moved.
+-- These find the oldest finished messages, and those that are being moved.
 CREATE INDEX dispatch_finished ON outbox.dispatch_outbox (status, updated_at)
   WHERE status NOT IN ('pending', 'delivering');
-CREATE INDEX dispatch_expired ON outbox.dispatch_outbox (reason_code, updated_at)
-  WHERE status = 'expired';
 CREATE INDEX dispatch_moving ON outbox.dispatch_outbox (moving_hold, seq)
   WHERE moving_hold IS NOT NULL;
 
@@ -146,6 +126,31 @@ CREATE INDEX dispatch_moving ON outbox.dispatch_outbox (moving_hold, seq)
 CREATE INDEX dispatch_dead ON outbox.dispatch_outbox (reason_code, updated_at)
   INCLUDE (seq, expires_at, status, to_key, kind, ordering_key)
   WHERE status = 'dead_letter';
+
+-- One message at a time holds a dedup key.
+CREATE UNIQUE INDEX dispatch_dedup ON outbox.dispatch_outbox (dedup_key, dedup_released)
+  WHERE dedup_key IS NOT NULL;
+
+-- These find the unfinished messages that a new one may replace: by key, and by seat.
+CREATE INDEX dispatch_released ON outbox.dispatch_outbox (dedup_key)
+  WHERE dedup_released <> 0 AND status IN ('pending', 'delivering');
+CREATE INDEX dispatch_pings ON outbox.dispatch_outbox (to_key)
+  WHERE kind = 'revival_ping' AND status IN ('pending', 'delivering');
+
+-- The retention of an expired message depends on its reason.
+CREATE INDEX dispatch_expired ON outbox.dispatch_outbox (reason_code, updated_at)
+  WHERE status = 'expired';
+
+-- Lets claims skip destinations that have only kinds without a route. The expression keeps the
+-- planner from choosing this index where dispatch_lane is meant.
+CREATE INDEX dispatch_lane_by_kind ON outbox.dispatch_outbox ((kind || ''), to_key)
+  WHERE status IN ('pending', 'delivering') AND ready AND NOT is_later AND moving_hold IS NULL;
+
+-- These let `status` find failing and blocked messages without reading a large backlog.
+CREATE INDEX dispatch_tried ON outbox.dispatch_outbox (reason_code, attempt, to_key)
+  WHERE status = 'pending' AND reason_code <> 'dispatch.pending.enqueued';
+CREATE INDEX dispatch_parked ON outbox.dispatch_outbox (kind, to_key, next_attempt_at)
+  WHERE status = 'pending' AND (is_later OR NOT ready);
 
 -- The history: one row for each move. With `settled_token`, a runner whose connection broke during
 -- a commit finds out whether its outcome was written. Rows do not commit in the order of `id`, so

@@ -6,10 +6,12 @@ export type Group = "quick" | "slow" | "separate";
 /** These need root, browsers, packages or a release. */
 const SEPARATE = /^test\/(?:system|release|cluster|browser|integrations)\/|\/node_modules\//;
 
-/** Directories and files under test/. They start many processes, or wait for real time to pass. */
+/** Directories and files under test/. Each takes seconds, for the reason that heads its group. */
 export const SLOW: readonly string[] = [
   // Planted faults, and long random runs
   "sim/worlds.test.ts",
+  "sim/guards.test.ts",
+  "sim/schedules.test.ts",
   "store/crowd.test.ts",
   "unit/settings/fuzz.test.ts",
   "sim/planted.test.ts",
@@ -32,7 +34,10 @@ export const SLOW: readonly string[] = [
   "postgres/hidden_passwords.test.ts",
   "postgres/commands.test.ts",
   "postgres/neighbours.test.ts",
+  "store/lifecycle.test.ts",
   "web/change.test.ts",
+  "web/search.test.ts",
+  "web/views.test.ts",
   "cli/all_sources.test.ts",
   "cli/filters.test.ts",
   "cli/screens.test.ts",
@@ -42,6 +47,7 @@ export const SLOW: readonly string[] = [
   // Runners and locks in real time
   "cli/backup.test.ts",
   "cli/enqueue_now.test.ts",
+  "cli/inbox.test.ts",
   "cli/sources.test.ts",
   "cli/unopenable.test.ts",
   "cli/waking.test.ts",

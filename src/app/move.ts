@@ -15,7 +15,7 @@ export interface MoveOperation extends Pick<MoveOptions, "which"> {
 }
 
 interface MoveResult extends Moved {
-  /** Other databases of the same name for which a move on another machine set messages aside. */
+  /** Other databases of the same name to which another machine began to move messages. */
   readonly unfinished: readonly string[];
 }
 

@@ -169,7 +169,7 @@ export function heldBy(hold: Held, view: View): Cause {
   });
 }
 
-/** For messages that an interrupted `outbox move` has set aside for another source. */
+/** For messages that an interrupted `outbox move` began to move to another source. */
 function onItsWay({ note, created_at }: Held, view: View): Cause {
   const goOn = commandIn(`move --into ${quoted(note ?? "")}`, view.naming);
   return cause({

@@ -16,7 +16,7 @@ export interface SampleDialect {
   readonly faultyTo: string;
   /** Two indexes by kind and destination that together cover the pending messages. */
   readonly lanes: readonly Lanes[];
-  /** Selects the messages that hold `x.id` has set aside for a move. */
+  /** Selects the messages that are moving under hold `x.id`. */
   readonly moving: string;
   /** The table of messages, to be read through this index. */
   readonly by: (index: string) => string;

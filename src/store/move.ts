@@ -1,9 +1,9 @@
 /**
  * Moves messages to another database. Each message arrives exactly once, even if a process is
- * killed on the way. The old database first sets messages aside, so that its runners do not send
- * them. Then the new database decides about each one, and keeps that decision. Finally the old
- * database deletes the messages that the new one has. A killed process may leave messages set
- * aside; the next move to the same database begins with them.
+ * killed on the way. The old database begins the move, so that its runners do not send them. Then
+ * the new database decides about each one, imports it, and keeps that decision. Finally the old
+ * database finishes the move by deleting what was imported. A killed process may leave a move
+ * unfinished; the next move to the same database continues it.
  */
 import type { Dispatch } from "../core/dispatch.ts";
 import type { Store } from "./store.ts";
@@ -30,7 +30,7 @@ export type StaysBecause =
   /** A trigger or constraint in the other database does not let it in. */
   | "refused";
 
-/** A message that is set aside. */
+/** A message whose move has begun. */
 export interface Moving {
   readonly token: string;
   readonly row: Dispatch;
@@ -64,7 +64,7 @@ export interface TransferRoute {
 export interface MoveOptions {
   readonly route: TransferRoute;
   /**
-   * The messages to move: a list of `seq`, or a filter. Null moves only those that are set aside
+   * The messages to move: a list of `seq`, or a filter. Null moves only those that are moving
    * already.
    */
   readonly which: readonly number[] | Selection | null;
@@ -81,7 +81,7 @@ export interface Moved {
 }
 
 /**
- * How many messages one transaction sets aside. It sets aside more if one ordering key has more.
+ * How many messages one transaction begins to move. It takes more if one ordering key has more.
  */
 const BATCH = 256;
 
@@ -90,10 +90,10 @@ export class Transfer {
   private readonly from: Store;
   private readonly into: Store;
   private readonly options: MoveOptions;
-  /** The batches that are still to be set aside; null until they have been read. */
+  /** The batches whose move has not begun; null until they have been read. */
   private batches: (readonly number[])[] | null = null;
   /**
-   * The messages that are set aside and not yet moved; null means that they must be read again.
+   * The messages whose move has begun and not finished; null means that they must be read again.
    */
   private page: readonly Moving[] | null = null;
   /** The decisions of the other database about `page`; null until it has decided. */
@@ -115,7 +115,7 @@ export class Transfer {
     return { moved: this.moved, refused: this.refused, done: isDone };
   }
 
-  /** Whether nothing is set aside at the moment, so that the caller can stop here. */
+  /** Whether nothing is moving at the moment, so that the caller can stop here. */
   get isBetween(): boolean {
     return this.options.dryRun || this.page?.length === 0;
   }
@@ -192,7 +192,7 @@ export type Verdict = Decided["verdict"];
 
 /** A message that is asked to move. */
 export interface Candidate extends Operable, Pick<Dispatch, "ordering_key"> {
-  /** The database for which it is set aside; null if it is not set aside. */
+  /** The database to which it is moving; null if it is not moving. */
   readonly moving_to: string | null;
   /** 1 if it was sent and needs an acknowledgement. */
   readonly is_sent: number;
@@ -201,7 +201,7 @@ export interface Candidate extends Operable, Pick<Dispatch, "ordering_key"> {
 }
 
 /**
- * Decides which messages are set aside now, and why others stay.
+ * Decides which messages begin to move now, and why others stay.
  * @param candidates in their order, with all messages of an ordering key that are to move
  * @param isBehind whether an earlier message of its key stays. Those up to `after` do not.
  */
@@ -277,7 +277,7 @@ export function decideInTurn(
 /** What the new database has already: the arriving message, or another one with its dedup key. */
 export type Twin = Operable & Pick<Candidate, "moving_to">;
 
-/** A twin is in the way, unless it was set aside for the database that now sends it back. */
+/** A twin is in the way, unless it was moving to the database that now sends it back. */
 export function verdictOn(row: Dispatch, twin: Twin | null, { from }: TransferRoute): Verdict {
   if (twin === null) return "entered";
   const isBack = twin.id === row.id && twin.moving_to === from && twin.status === "pending";
@@ -312,7 +312,7 @@ export function isList(which: readonly number[] | Selection): which is readonly 
 }
 
 // Names the two databases of a move. Two databases must never get one name: each would import what
-// is set aside for that name. Two names for one database only leave messages where they are.
+// is moving to that name. Two names for one database only leave messages where they are.
 
 /**
  * @param route with URLs, or absolute paths without symbolic links

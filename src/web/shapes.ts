@@ -7,6 +7,9 @@
  *
  * FILTER is `source` and the flags in `core/filters.ts`, by name. They repeat as they do in `ls`.
  *
+ * The keys are public, so problems are under `troubles`, fixes under `remedies`, their parameters
+ * under `terms`, and metrics under `figures`.
+ *
  * Times are epoch seconds by the clock of the server's machine. In all text, control characters
  * are written out. Only parameters and choices have exact values, because they go back to the
  * server.

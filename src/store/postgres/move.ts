@@ -46,7 +46,7 @@ export function movable(db: Queries, which: readonly number[] | Selection): Prom
   return db.all(`${select} WHERE ${unfinished} AND ${where} ORDER BY seq`, params);
 }
 
-/** Sets messages aside, and returns why others stay. A dry run writes nothing. */
+/** Begins to move messages, and returns why others stay. A dry run writes nothing. */
 export async function beginMove(
   db: Queries,
   seqs: readonly number[],
@@ -86,7 +86,7 @@ function candidates(db: Queries, seqs: readonly number[], now: number): Promise<
 
 /**
  * Returns a test for these rows: whether an earlier message of the key is unfinished, and neither
- * among them nor set aside for the route. What a program has not committed yet is never earlier,
+ * among them nor moving on the route. What a program has not committed yet is never earlier,
  * because the program holds the lock of the key.
  */
 async function whoIsBehind(
@@ -123,7 +123,7 @@ async function beginHold(
   );
 }
 
-/** The first messages that are set aside for the route, as many as fit in one transaction. */
+/** The first messages that are moving on the route, as many as fit in one transaction. */
 export async function movingTo(db: Queries, route: TransferRoute): Promise<Moving[]> {
   const found = await db.all<Keyed & { bytes: number }>(
     `SELECT seq, ordering_key, octet_length(payload) AS bytes FROM outbox.dispatch_outbox
@@ -136,7 +136,7 @@ export async function movingTo(db: Queries, route: TransferRoute): Promise<Movin
   return page.map((each) => ({ ...each, isBehind: isBehind(each.row) }));
 }
 
-/** These messages, with the tokens of those that are set aside. */
+/** These messages, with the tokens of those that are moving. */
 export async function bySeqs(db: Queries, seqs: readonly number[]): Promise<Moving[]> {
   const rows = await db.all<Dispatch & { token: string; is_due: boolean; held_key: string | null }>(
     `SELECT *, next_attempt_at <= outbox.clock() AS is_due,
@@ -157,7 +157,7 @@ export async function bySeqs(db: Queries, seqs: readonly number[]): Promise<Movi
 
 /**
  * Carries out decisions, and returns those. A message that was acknowledged since it was read
- * stays set aside, because the other database has to learn of that first.
+ * stays marked as moving, because the other database has to learn of that first.
  * @param inDoubt the decisions of a commit that got no answer. They count if it went through.
  */
 export async function finishMove(

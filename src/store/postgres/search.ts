@@ -1,4 +1,4 @@
-/** The search over PostgreSQL. */
+/** The `Searcher` for PostgreSQL. */
 import { STATUSES, type Status } from "../../core/lifecycle.ts";
 import type { Searcher } from "../search/search.ts";
 import type { Reach, Tables } from "../search/tables.ts";

@@ -1,4 +1,4 @@
-/** Builds a search from its parts. */
+/** Builds a `Searcher` from its parts. */
 import { shortReason } from "../../core/lifecycle.ts";
 import { missedSince } from "./missed.ts";
 import type { DeadExample, Searcher } from "./search.ts";

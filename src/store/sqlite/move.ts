@@ -53,7 +53,7 @@ export function movable(
 }
 
 /**
- * Sets messages aside for another database. From then on no runner claims them, and later
+ * Begins to move messages to another database. From then on no runner claims them, and later
  * messages of their ordering keys wait. A dry run writes nothing.
  * @param seqs in their order, with all messages of an ordering key that are to move
  * @returns why a message stays, by its number
@@ -170,7 +170,7 @@ export function redirect(db: Handle, paths: readonly string[], { into }: Transfe
   ).run({ into, paths: JSON.stringify(paths) });
 }
 
-/** The first messages that are set aside for this database, as many as fit in one transaction. */
+/** The first messages that are moving to this database, as many as fit in one transaction. */
 export function movingTo(db: Handle, into: string, now: number): Moving[] {
   const found = statement<{ seq: number; bytes: number }>(
     db,
@@ -189,7 +189,7 @@ export function movingTo(db: Handle, into: string, now: number): Moving[] {
   }));
 }
 
-/** These messages, with the tokens of those that are set aside. */
+/** These messages, with the tokens of those that are moving. */
 export function bySeqs(db: Handle, seqs: readonly number[], now: number): Moving[] {
   const params = { seqs: JSON.stringify(seqs) };
   const tokens = statement<{ seq: number; token: string }>(
@@ -215,8 +215,8 @@ export function bySeqs(db: Handle, seqs: readonly number[], now: number): Moving
 
 /**
  * Deletes the messages that the other database has imported, and ends the move of those that it
- * refused. A message that was acknowledged since it was read stays set aside, because the other
- * database has to learn of that first.
+ * refused. A message that was acknowledged since it was read stays marked as moving, because the
+ * other database has to learn of that first.
  * @returns the messages that this call handled; another process may have handled the others
  */
 export function finishMove(

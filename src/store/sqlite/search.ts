@@ -1,4 +1,4 @@
-/** The search over SQLite. Each statement is a transaction of its own. */
+/** The `Searcher` for SQLite. Each statement is a transaction of its own. */
 import type { Clock } from "../../core/clock.ts";
 import type { Searcher } from "../search/search.ts";
 import type { Params, Reach, Tables } from "../search/tables.ts";

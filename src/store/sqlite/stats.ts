@@ -151,7 +151,7 @@ export function sampled<T>(db: Handle, now: number, body: () => T): T {
     keep(db, minute, before);
     forgetAhead(db, now);
   }
-  // Each move writes the page of the metrics anyway. A body that changed nothing writes nothing.
+  // Each move writes the page of the counters anyway. A body that changed nothing writes nothing.
   statement(
     db,
     `UPDATE main.dispatch_figures SET pending_sampled = pending

@@ -1,4 +1,4 @@
-/** Writes metrics and times. Times are epoch seconds, and show in the reader's own zone. */
+/** Formats counts and times. Times are epoch seconds, and show in the reader's own zone. */
 import { shortDuration } from "../../core/duration.ts";
 import type { Count } from "../shapes.ts";
 

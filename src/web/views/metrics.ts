@@ -68,7 +68,7 @@ function bucketsOf(content: Timed, { range, from, stepS, length }: Axis): (Bucke
   const { deliverer, now, totals } = content;
   const present = deliverer.is === "none" ? [] : [{ from: deliverer.since, until: now }];
   const shifts = [...content.shifts, ...present];
-  // An idle runner records no sample, so the last metric stands until a gap.
+  // An idle runner records no sample, so the last value stands until a gap.
   let waiting: number | null = null;
   return Array.from({ length }, (_, at) => {
     const own = samples.get(at) ?? [];

@@ -29,8 +29,8 @@ END $$;
 --   ready           false while an earlier message of its ordering key may be unfinished
 --   is_later        true while it may not be due
 --   settled_token   the lock token of the latest settled claim
---   moving_hold     the hold with which `outbox move` has set it aside
---   moving_token    new each time it is set aside; the other database decides once for each token
+--   moving_hold     the hold with which `outbox move` began to move it
+--   moving_token    new each time its move begins; the other database decides once for each token
 --   enqueued_by     the role that enqueued it
 --
 -- `ready` and `is_later` keep messages out of the way of the claim, which updates both and checks

@@ -169,10 +169,10 @@ CREATE TABLE main.dispatch_holds (
   CONSTRAINT ends_at_is_finite CHECK (abs(ends_at) <= 1e15)
 ) STRICT;
 
--- Messages that `outbox move` has set aside for another database, which may have them already.
+-- Messages that `outbox move` has begun to move to another database, which may have them already.
 --
 --   hold    the row of dispatch_holds that names the other database
---   token   new each time a message is set aside; the other database decides once for each token
+--   token   new each time a move begins; the other database decides once for each token
 CREATE TABLE main.dispatch_moving (
   seq INTEGER PRIMARY KEY,
   hold INTEGER NOT NULL,

@@ -9,7 +9,7 @@ const LOWEST_MARK = 8;
 
 type Drawn = Pick<Metrics, "buckets" | "backlog">;
 
-/** Returns the metric of a strip at one time; null if it is unknown. */
+/** Returns the value of a strip at one time; null if it is unknown. */
 export function countAt({ buckets, backlog }: Drawn, series: Series, index: number): number | null {
   return buckets[index]?.[series] ?? (series === "waiting" ? backlog[index] : null) ?? null;
 }

@@ -45,7 +45,7 @@ export function Destinations({ of, hasMore }: { of: readonly Destination[]; hasM
 }
 
 function DestinationRow({ row, url }: { row: Destination; url: string | undefined }) {
-  // Zero is a dash, so that the other metrics stand out.
+  // Zero is a dash, so that the other numbers stand out.
   const dash = <span class="soft">–</span>;
   const cell = (count: number) => (count === 0 ? dash : formatCount(count));
   return (

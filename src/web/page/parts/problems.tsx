@@ -16,7 +16,7 @@ export function Problems({ of }: { of: readonly Problem[] }) {
   );
 }
 
-/** The sentence changes with its metrics. If it were the key, a button would lose the focus. */
+/** The sentence changes with its numbers. If it were the key, a button would lose the focus. */
 function identityOf({ look, why }: Problem): string {
   return JSON.stringify([look, why.replaceAll(/\d[\w.]*/g, "")]);
 }

@@ -1,5 +1,9 @@
 /** Predicts what a drain would do now, assuming that every attempt that can start succeeds. */
 import { type Dispatch, type Outcome, plainReport } from "../core/dispatch.ts";
+import type { CheckedRequest } from "../core/request.ts";
+import { dueOf, requestFor, type Schedule } from "../core/schedule.ts";
+import { needsMigration } from "../store/schema_errors.ts";
+import type { Store } from "../store/store.ts";
 import type { DryMove, DryRun, DryRunOptions } from "../store/dry_run.ts";
 import type { Settlement } from "../store/delivery.ts";
 import {
@@ -20,6 +24,7 @@ import type { Context } from "./context.ts";
 import type { Source } from "./databases.ts";
 import { readOnlyOptions, withStore } from "./open.ts";
 import { runnerPlan } from "./plan.ts";
+import { schedulesIn } from "./schedules.ts";
 
 export type DryRunResult =
   | Extract<Event, { kind: "fault" | "outage" }>
@@ -28,6 +33,8 @@ export type DryRunResult =
       readonly source: Source;
       /** The kinds that library handlers deliver. */
       readonly reserved: ReadonlySet<string>;
+      /** The messages that schedules would enqueue first. */
+      readonly scheduled: readonly CheckedRequest[];
     });
 
 /** Yields the problems that a drain would report, and a prediction for each readable database. */
@@ -44,21 +51,40 @@ export async function* dryRun(
   for (const source of sources) {
     try {
       const options = readOnlyOptions(source, context, allowNetworkFs);
-      const { found, reserved } = await withStore(options, context, async (store) => ({
+      const { found, reserved, due } = await withStore(options, context, async (store) => ({
         found: await store.dryRun(planned),
         reserved: new Set(await store.handlerKinds()),
+        due: await dueSchedules(schedulesIn(context, loaded.settings, source.path), store),
       }));
       for (const left of found.left)
         if (left.why === "no route" && lacksRoute(plan, left.kind) && !reserved.has(left.kind))
           unrouted.add(left.kind);
-      const checked = yield* checkDestinations(found, plan);
-      yield { ...checked, kind: "prediction", source, reserved };
+      const moves = found.moves.filter(({ id }) => !due.some(({ replaced }) => replaced === id));
+      const checked = yield* checkDestinations({ ...found, moves }, plan);
+      const scheduled = due.map(({ request }) => request);
+      yield { ...checked, kind: "prediction", source, reserved, scheduled };
     } catch (error) {
       if (!(error instanceof OutboxError)) throw error;
       yield { kind: "outage", source: source.name, error };
     }
   }
   for (const route of unrouted) yield { kind: "fault", route, error: NO_ROUTE };
+}
+
+/** Returns each due message, and the ID of the one that it would replace. */
+async function dueSchedules(
+  schedules: readonly Schedule[],
+  store: Store,
+): Promise<{ readonly request: CheckedRequest; readonly replaced: string | null }[]> {
+  if (schedules.length === 0) return [];
+  const [stored, now] = [await store.schedules(), await store.now()];
+  if (stored === null) throw needsMigration(store.path, "a schedule");
+  return schedules.flatMap((schedule) => {
+    const row = stored.get(schedule.name);
+    const at = row === undefined ? null : dueOf(schedule.timing, row, now);
+    const request = at === null ? null : requestFor(schedule, at, now);
+    return request ? { request, replaced: schedule.replace ? (row?.last_id ?? null) : null } : [];
+  });
 }
 
 /** The store predicts by kind. This corrects the moves whose destination has a fault of its own. */

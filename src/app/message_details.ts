@@ -3,6 +3,7 @@ import { errorLine } from "../core/error_line.ts";
 import { relative } from "../core/format.ts";
 import { indentJson, parseOrText } from "../core/json.ts";
 import { refOf } from "../core/ref.ts";
+import { occurrenceOf } from "../core/stored_text.ts";
 import { escapeControls } from "../core/text.ts";
 import { formatTime } from "../core/time.ts";
 import type { View } from "../diagnostics/causes.ts";
@@ -39,6 +40,7 @@ export function fieldsOf(
   const { row, hold } = found;
   const at = (epochS: number): string =>
     `${formatTime(epochS, view.zone)}, ${relative(epochS, view.now)}`;
+  const occurrence = occurrenceOf(row);
   const isOpen = row.status === "pending" || row.status === "delivering";
   const text = (label: string, value: string | null, filter?: string): Field[] =>
     value === null ? [] : [{ label, value, filter }];
@@ -59,7 +61,12 @@ export function fieldsOf(
     text("dedup key", row.dedup_key, "dedup-key"),
     text("ordering key", row.ordering_key, "ordering-key"),
     text("session", row.session_id),
-    text("schedule run", row.schedule_run_id),
+    occurrence === null
+      ? text("schedule run", row.schedule_run_id)
+      : [
+          ...text("schedule", occurrence.schedule),
+          ...time("scheduled for", occurrence.scheduled_at),
+        ],
     text("tenant", row.tenant_id, "tenant-id"),
     text("user", row.user_id),
     text("roles", row.user_roles),

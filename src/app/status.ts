@@ -33,6 +33,7 @@ import {
   type Totals,
   withClaimed,
 } from "../diagnostics/overview.ts";
+import { scheduleProblems, type ScheduleState } from "../diagnostics/schedules.ts";
 import { type Uptime, unattendedProblems } from "../diagnostics/unattended.ts";
 import { SettingsFileError } from "../settings/file_error.ts";
 import { SettingsError } from "../settings/mistakes.ts";
@@ -43,6 +44,7 @@ import type { Context } from "./context.ts";
 import { type Source, sourcesOf } from "./databases.ts";
 import { byOwnClock } from "./database_clock.ts";
 import { openOptions, withStore } from "./open.ts";
+import { scheduleStates } from "./schedules.ts";
 import { isDatabaseKnown } from "./settings.ts";
 import { inspectSource, type Inspector, createInspector } from "./surroundings.ts";
 import { NEW_DEAD_LETTER_S, unseenMissed } from "./unseen.ts";
@@ -71,6 +73,7 @@ export interface SourceStatus {
   readonly error: OutboxError | null;
   /** The problems of this source alone. */
   readonly problems: readonly Problem[];
+  readonly schedules?: readonly ScheduleState[];
 }
 
 export interface Content {
@@ -102,6 +105,7 @@ export interface StatusOptions {
 interface Read {
   readonly content: Content;
   readonly problems: readonly Problem[];
+  readonly schedules: readonly ScheduleState[];
 }
 
 export async function getStatus(context: Context, options: StatusOptions): Promise<StatusReport> {
@@ -115,8 +119,8 @@ export async function getStatus(context: Context, options: StatusOptions): Promi
   const looked = await Promise.all(
     all.map((source) => factsOf(source, inspector, all.length === 1, options)),
   );
-  const isMissing = ({ source, error }: SourceStatus): boolean =>
-    error?.kind === "no" && !isConnectionUrl(source.path);
+  const isMissing = ({ source, error, schedules }: SourceStatus): boolean =>
+    error?.kind === "no" && !isConnectionUrl(source.path) && schedules === undefined;
   // The default database is not shown beside other sources until somebody uses it.
   const isUnused = (each: SourceStatus): boolean => each.source.isDefault && isMissing(each);
   const used = looked.length > 1 ? looked.filter((each) => !isUnused(each)) : looked;
@@ -207,17 +211,28 @@ async function factsOf(
   } as const;
   const work = (store: Store): Promise<Read> => contentOf(store, source, inspector, isOnly);
   try {
-    const { content, problems } = await (read?.(source, work) ?? withStore(options, context, work));
+    const { problems, ...rest } = await (read?.(source, work) ?? withStore(options, context, work));
     // Little space matters only if it can explain why nothing is sent.
     const isHarmless = disk?.is === "almost full" && !problems.some(({ isSymptom }) => isSymptom);
     const own = isUnwritable ? withoutSymptoms(problems) : problems;
-    return { source, content, error: null, problems: isHarmless ? own : [...diskProblems, ...own] };
+    return { ...rest, source, error: null, problems: isHarmless ? own : [...diskProblems, ...own] };
   } catch (caught) {
     if (!(caught instanceof OutboxError)) throw caught;
     const error = unmounted(caught, source) ?? caught;
     // SQLite cannot even read on a full disk. Then the disk is the only problem.
     if (isUnwritable && error.kind === "io")
       return { source, content: null, error, problems: diskProblems };
+    if (error.kind === "no") {
+      const schedules = await scheduleStates(
+        context,
+        (await inspector.reading()).settings,
+        source,
+        null,
+      );
+      const deliverer = { is: "none", last: null, path: null } as const;
+      const problems = scheduleProblems(schedules, { ...view, deliverer });
+      if (problems.length > 0) return { source, content: null, error, problems, schedules };
+    }
     const own = unopenedProblem(error, { ...view, path, source: isOnly ? null : source.name });
     return { source, content: null, error, problems: [...diskProblems, own] };
   }
@@ -236,10 +251,11 @@ export function unmounted({ kind }: OutboxError, { path, isDefault }: Source): O
 
 async function contentOf(
   store: Store,
-  { naming, name, path }: Source,
+  source: Source,
   inspector: Inspector,
   isOnly: boolean,
 ): Promise<Read> {
+  const { naming, name, path } = source;
   const { view, runners, deliverer, faults, around } = await inspectSource(
     store,
     naming,
@@ -268,6 +284,8 @@ async function contentOf(
   const isNoticed = delays.some(({ cause }) => cause?.is === "no runner");
   // The runners of a server may be on other machines.
   const machine = isConnectionUrl(path) ? null : uptimeOf(inspector.context);
+  const { settings } = await inspector.reading();
+  const schedules = await scheduleStates(inspector.context, settings, source, store);
   const problems = [
     ...(isNoticed ? [] : unattendedProblems(groups, runners.once, machine, surroundings)),
     ...(setBackS > MOST_SKEW_S ? [clockProblem(setBackS, timeCommand())] : []),
@@ -275,6 +293,7 @@ async function contentOf(
     ...(metrics.status.expired > 0 ? missedProblems(await unseenMissed(store), isOnly, view) : []),
     ...overdueProblems((await store.notices(OVERDUE_TOPIC)).values(), surroundings),
     ...delays,
+    ...scheduleProblems(schedules, surroundings),
     ...idle.map((hold) => idleHold(hold, surroundings)),
   ];
   const held = groups.filter(({ first }) => surroundings.holds.has(first.held_by ?? 0));
@@ -306,6 +325,7 @@ async function contentOf(
       totals,
     },
     problems: [...problems, ...server],
+    schedules,
   };
 }
 

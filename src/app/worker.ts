@@ -4,6 +4,7 @@ import { isConnectionUrl } from "../core/text.ts";
 import { hostHolders, hostName } from "../platform/host.ts";
 import type { RunnerDeps, SourceSpec } from "../runner/deps.ts";
 import { runForever, runOnce } from "../runner/loop.ts";
+import type { Plan } from "../runner/plan.ts";
 import type { RunResult } from "../runner/runner.ts";
 import { namedFile, userFile } from "../settings/file.ts";
 import { readSettings } from "../settings/load.ts";
@@ -16,6 +17,7 @@ import { type Source, sourcesOf } from "./databases.ts";
 import { type Health, HealthMonitor } from "./health.ts";
 import { createOptions } from "./open.ts";
 import { RUNNER_BUSY_MS, runnerPlan } from "./plan.ts";
+import { schedulesIn } from "./schedules.ts";
 import { SettingsReloader } from "./settings_reloader.ts";
 
 export interface WorkerOptions extends Pick<RunnerDeps, "stop" | "now" | "isWatched" | "onEvent"> {
@@ -44,8 +46,15 @@ export function createWorker(context: Context, loaded: Loaded, options: WorkerOp
   const spawn = createSpawn(clock);
   const file = namedFile(context)?.path ?? userFile(env);
   const specOf = sourceOpener(context, options);
-  let plan = runnerPlan(loaded, context, spawn);
-  let sources = sourcesOf(context, loaded.settings);
+  const configured = (read: Loaded): [Plan, readonly Source[]] => {
+    const all = sourcesOf(context, read.settings);
+    const byPath = new Map(
+      all.map(({ path }) => [path, schedulesIn(context, read.settings, path)]),
+    );
+    const schedules = { owner: `${hostName()} ${file}`, byPath };
+    return [{ ...runnerPlan(read, context, spawn), schedules }, all];
+  };
+  let [plan, sources] = configured(loaded);
   let onPlanChange: (() => void) | undefined;
   const reloader = new SettingsReloader(loaded, {
     clock,
@@ -54,7 +63,7 @@ export function createWorker(context: Context, loaded: Loaded, options: WorkerOp
     log: options.log,
     onChange(fresh) {
       // One assignment, so that neither changes if the other throws.
-      [plan, sources] = [runnerPlan(fresh, context, spawn), sourcesOf(context, fresh.settings)];
+      [plan, sources] = configured(fresh);
       options.onSettingsChange(fresh.settings);
       onPlanChange?.();
     },

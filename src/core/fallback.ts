@@ -2,7 +2,7 @@
 import type { Dispatch } from "./dispatch.ts";
 import { rawBody } from "./envelope.ts";
 import { type CheckedRequest, checkRequest } from "./request.ts";
-import { FALLBACK_OF } from "./stored_text.ts";
+import { FALLBACK_OF, occurrenceOf } from "./stored_text.ts";
 
 export interface Fallback {
   /** The kind of the copy, which selects its route. */
@@ -16,7 +16,7 @@ export interface Fallback {
 }
 
 /**
- * The copy keeps the body, the origin and the expiry. It has no ordering key, or it would wait
+ * The copy keeps the body, origin, schedule and expiry. It has no ordering key, or it would wait
  * behind its original.
  * @returns null if the copy would reach the same receiver
  */
@@ -40,6 +40,7 @@ export function copyOf(original: Dispatch, fallback: Fallback): CheckedRequest |
     tenant_id,
     user_id,
     user_roles,
+    ...(occurrenceOf(original) !== null && { schedule_run_id: original.schedule_run_id }),
     ...(traceparent != null && { traceparent }),
   };
 }

@@ -57,3 +57,17 @@ export function vanishedAttemptIn(summary: string): string | null {
   const [, short, long] = new RegExp(`\\b(?:${forms.join("|")})$`).exec(summary) ?? [];
   return short ?? long ?? null;
 }
+
+/** The `schedule_run_id` of a schedule's message: `standup@2026-12-28T08:00:00.000Z`. */
+export function scheduleRunId(name: string, at: number): string {
+  return `${name}@${new Date(Math.round(at * 1_000)).toISOString()}`;
+}
+
+/** Returns the schedule of a message and the time that it stands for; null if it has none. */
+export function occurrenceOf(message: {
+  readonly schedule_run_id: string | null;
+}): { readonly schedule: string; readonly scheduled_at: number } | null {
+  const [, schedule, time = ""] = /^([\w.-]+)@(.{23}Z)$/.exec(message.schedule_run_id ?? "") ?? [];
+  const ms = Date.parse(time);
+  return schedule === undefined || Number.isNaN(ms) ? null : { schedule, scheduled_at: ms / 1_000 };
+}

@@ -10,6 +10,7 @@ import { envelopeBytes, rawBody, textOf } from "./envelope.ts";
 import type { Origin } from "./origin.ts";
 import { OutboxError } from "./errors.ts";
 import type { CheckedRequest } from "./request.ts";
+import { occurrenceOf } from "./stored_text.ts";
 import { bytesOf, isConnectionUrl, splitPassword } from "./text.ts";
 import { validTraceparent } from "./traceparent.ts";
 
@@ -54,6 +55,7 @@ export type CommandFields = Origin &
     | "ordering_key"
     | "traceparent"
     | "created_at"
+    | "schedule_run_id"
   >;
 
 /** Arguments, environment and stdin of one command. */
@@ -118,6 +120,12 @@ export function placeholderValue(dispatch: CommandFields, name: Placeholder): st
     case "created_at":
       // A row from SQL may have a time that no date can hold.
       return new Date(Math.round(dispatch.created_at * 1_000)).toJSON() ?? "";
+    case "schedule":
+      return occurrenceOf(dispatch)?.schedule ?? "";
+    case "scheduled_at":
+      return (
+        new Date(Math.round((occurrenceOf(dispatch)?.scheduled_at ?? NaN) * 1_000)).toJSON() ?? ""
+      );
     case "ack_token":
     case "dedup_key":
     case "correlation_id":
@@ -147,6 +155,8 @@ export function environmentOf(
     OUTBOX_ATTEMPT: String(dispatch.attempt),
     OUTBOX_MAX_ATTEMPTS: String(dispatch.max_attempts),
     OUTBOX_CREATED_AT: placeholderValue(dispatch, "created_at"),
+    OUTBOX_SCHEDULE: placeholderValue(dispatch, "schedule") || null,
+    OUTBOX_SCHEDULED_AT: placeholderValue(dispatch, "scheduled_at") || null,
     OUTBOX_ACK_TOKEN: dispatch.ack_token,
     OUTBOX_DEDUP_KEY: dispatch.dedup_key,
     OUTBOX_ORDERING_KEY: dispatch.ordering_key,
@@ -208,6 +218,8 @@ export const PLACEHOLDERS = [
   "dedup_key",
   "correlation_id",
   "created_at",
+  "schedule",
+  "scheduled_at",
 ] as const;
 export type Placeholder = (typeof PLACEHOLDERS)[number];
 
@@ -223,12 +235,12 @@ export function placeholderOf(element: string): Placeholder | null {
   return PLACEHOLDERS.find((known) => known === name) ?? null;
 }
 
-/**
- * Whether the settings refuse this text where it is not replaced. They accept `{created_at}`,
- * because released versions took it literally.
- */
+/** The placeholders that released versions took literally. */
+export const WAS_LITERAL: RegExp = /^\{(?:created_at|schedule|scheduled_at)\}$/;
+
+/** Whether the settings refuse this text where it is not replaced. */
 export function isReserved(braced: string): boolean {
-  return placeholderOf(braced) !== null && braced !== "{created_at}";
+  return placeholderOf(braced) !== null && !WAS_LITERAL.test(braced);
 }
 
 /** Whether an argument holds the message. */

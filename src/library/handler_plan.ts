@@ -1,6 +1,7 @@
 /** Builds a runner's plan from handlers and their options. */
 import { DEFAULT_BACKOFF } from "../core/backoff.ts";
 import { parseDuration } from "../core/duration.ts";
+import { occurrenceOf } from "../core/stored_text.ts";
 import type { Plan, Route } from "../runner/plan.ts";
 import { Permanent } from "../transport/handler_errors.ts";
 import type { Transport } from "../transport/transport.ts";
@@ -22,6 +23,7 @@ export const WORK_OPTIONS: Readonly<Record<keyof WorkOptions, Check>> = {
     dead_letter: duration(),
     inbox: duration(),
   }),
+  schedules: object,
   on_event: callback,
   around: callback,
 };
@@ -57,7 +59,16 @@ export async function callHandler(
   if (schema !== undefined)
     body = await validateBody(kind, schema, body, (text) => new Invalid(text));
   const traceparent = dispatch.traceparent ?? undefined;
-  const message = { id, kind, attempt, body, signal, traceparent, dispatch };
+  const message = {
+    id,
+    kind,
+    attempt,
+    body,
+    signal,
+    traceparent,
+    dispatch,
+    ...occurrenceOf(dispatch),
+  };
   if (around === undefined) return run(message);
   // The attempt lasts as long as the handler, even if the hook does not wait for it.
   let running: Promise<unknown> | undefined;

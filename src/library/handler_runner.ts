@@ -64,8 +64,14 @@ export class HandlerRunner {
   }
 
   /** @param dueBy for a drain: the time of its start in the database, if that is known */
-  async run(mode: "once" | "forever", dueBy?: number): Promise<WorkCounts> {
+  async run(
+    mode: "once" | "forever",
+    planned: Plan["schedules"] | Promise<Plan["schedules"]>,
+    dueBy?: number,
+  ): Promise<WorkCounts> {
     const { backend } = this;
+    const schedules = await planned;
+    this.plan = { ...this.plan, schedules };
     const holders = await hostHolders();
     const isWorker = mode === "forever";
     const naming = { source: null, flags: "" };

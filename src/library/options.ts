@@ -16,10 +16,11 @@ export function countUpTo(max: number): Check {
       : `must be an integer from 1 to ${max}`;
 }
 
-export function duration(minMs = 0): Check {
+export function duration(minMs = 0, maxMs = Infinity): Check {
   return (value) => {
     try {
       const ms = parseDuration(typeof value === "string" ? value : "");
+      if (ms > maxMs) return `must be at most ${formatDuration(maxMs)}`;
       return ms >= minMs ? null : `must be at least ${formatDuration(minMs)}`;
     } catch {
       return 'must be a duration such as "500ms" or "1h30m"';

@@ -50,8 +50,9 @@ export function createOutbox<K extends Kinds = Kinds>(
     install: () => backend.install(reserved),
     enqueue: one as Outbox<K>["enqueue"],
     enqueueMany: many as Outbox<K>["enqueueMany"],
-    work: (handlers, given = {}) => work(backend, handledKinds(kinds, handlers), given),
-    drain: async (handlers, given = {}) => drain(backend, handledKinds(kinds, handlers), given),
+    work: (handlers, given = {}) => work(backend, handledKinds(kinds, handlers), given, kinds),
+    drain: async (handlers, given = {}) =>
+      drain(backend, handledKinds(kinds, handlers), given, kinds),
   };
 }
 

@@ -5,7 +5,8 @@ import { isConnectionUrl } from "../core/text.ts";
 import { hostClock } from "../platform/host.ts";
 import { hasRealTimers } from "../platform/timers.ts";
 import { newCounters } from "../runner/events.ts";
-import type { DrainOptions, WorkCounts, Worker, WorkOptions } from "./api.ts";
+import type { Plan } from "../runner/plan.ts";
+import type { DrainOptions, Kinds, WorkCounts, Worker, WorkOptions } from "./api.ts";
 import { boolean, checkOptions, signal } from "./arguments.ts";
 import { type Backend, onDemand } from "./backend.ts";
 import { atFrozenTime } from "./frozen_time.ts";
@@ -13,11 +14,17 @@ import { HERE } from "./handle.ts";
 import { type Handled, WORK_OPTIONS } from "./handler_plan.ts";
 import { HandlerRunner } from "./handler_runner.ts";
 import { duration } from "./options.ts";
+import { schedulePlans } from "./schedules.ts";
 
-export function work(backend: Backend, handled: Handled, options: WorkOptions): Worker {
+export function work(
+  backend: Backend,
+  handled: Handled,
+  options: WorkOptions,
+  declared: Kinds | undefined,
+): Worker {
   checkOptions("work() options", options, WORK_OPTIONS);
   const runner = new HandlerRunner(backend, handled, options);
-  const done = runner.run("forever");
+  const done = runner.run("forever", schedulePlans(options.schedules, declared, backend.path));
   done.catch((cause: unknown) => runner.reporter.fatal(cause));
   return {
     done,
@@ -35,8 +42,10 @@ export async function drain(
   backend: Backend,
   kinds: Handled,
   options: DrainOptions,
+  declared: Kinds | undefined,
 ): Promise<WorkCounts> {
   checkOptions("drain() options", options, DRAIN_OPTIONS);
+  const schedules = await schedulePlans(options.schedules, declared, backend.path);
   const skipsWaits = options.skip_waits === true;
   const handled = new Map(kinds);
   if (skipsWaits) for (const [name, kind] of kinds) handled.set(name, { ...kind, pace: undefined });
@@ -47,7 +56,12 @@ export async function drain(
     const waits = total.attempted === 0 ? "all" : "retries";
     if (skipsWaits)
       await whenUnlocked(HERE, () => use((store) => store.skipWaits([...handled.keys()], waits)));
-    const counts = await drainOnce(backend, handled, options);
+    const counts = await drainOnce(
+      backend,
+      handled,
+      options,
+      waits === "all" ? schedules : undefined,
+    );
     for (const name of Object.keys(total) as (keyof WorkCounts)[]) total[name] += counts[name];
     if (!skipsWaits || counts.attempted === 0) break;
   }
@@ -61,6 +75,7 @@ async function drainOnce(
   backend: Backend,
   handled: Handled,
   options: DrainOptions,
+  schedules: Plan["schedules"],
 ): Promise<WorkCounts> {
   const before = hostClock.now();
   await hostClock.sleep(hasRealTimers() ? ROUNDING_MS : 0);
@@ -72,6 +87,6 @@ async function drainOnce(
   if (abort?.aborted === true) stop();
   abort?.addEventListener("abort", stop);
   return runner
-    .run("once", isFrozen ? before : undefined)
+    .run("once", schedules, isFrozen ? before : undefined)
     .finally(() => abort?.removeEventListener("abort", stop));
 }

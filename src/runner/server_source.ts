@@ -50,7 +50,10 @@ export class ServerSource extends RunnerSource {
 
   override async pass(plan: Plan, slots: number): Promise<PassResult> {
     this.isBack = false;
-    const hasWork = this.unwritten.length > 0 || this.running.dueRenewals().length > 0;
+    const hasWork =
+      this.unwritten.length > 0 ||
+      this.running.dueRenewals().length > 0 ||
+      this.scheduler.isDue(plan);
     if (!hasWork && this.nowMs < this.restsUntilMs) return { result: "skipped" };
     const waitMs = this.isSlow ? 0 : MOMENT_MS;
     const passed = await this.background.run(() => this.timedPass(plan, slots), waitMs);

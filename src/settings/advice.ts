@@ -1,12 +1,12 @@
 /** Warns of settings that are allowed but probably not meant. */
 import { ALERT_KIND } from "../core/alert.ts";
-import { placeholdersOf } from "../core/http.ts";
+import { placeholdersOf, undeliverable } from "../core/http.ts";
 import { fieldOf } from "../core/http_text.ts";
 import { type Placeholder, placeholderOf } from "../core/template.ts";
 import { nearest } from "../core/text.ts";
 import { bracesIn } from "./http_values.ts";
-import { endpointsOf, hasTransport, type Key, type Loaded } from "./settings.ts";
-import { settingName } from "./validators.ts";
+import { endpointsOf, hasTransport, type Key, type Loaded, policyFor } from "./settings.ts";
+import { excerpt, settingName } from "./validators.ts";
 
 export interface Advice {
   /** The line of the setting; null if the warning is about a missing one. */
@@ -21,6 +21,7 @@ export function advice(loaded: Loaded, lineOf: LineOf): Advice[] {
   return [
     ...aboutKinds(loaded, lineOf),
     ...aboutBuiltInKinds(loaded, lineOf),
+    ...aboutSchedules(loaded, lineOf),
     ...aboutTemplates(loaded, lineOf),
     ...aboutEndpoints(loaded, lineOf),
     ...aboutTextLimits(loaded, lineOf),
@@ -45,6 +46,18 @@ function aboutKinds({ settings }: Loaded, lineOf: LineOf): Advice[] {
     warnings.push({ line: lineOf(path), message });
   }
   return warnings;
+}
+
+/** Warns of schedules whose messages these settings cannot deliver. */
+function aboutSchedules({ settings }: Loaded, lineOf: LineOf): Advice[] {
+  return settings.schedules.flatMap(({ name, request: { kind, deliver_to } }) => {
+    const policy = policyFor(settings, kind);
+    const isRouted = hasTransport(policy) || settings.dispatch.routes.get(kind) === null;
+    const problem = policy?.http === undefined ? null : undeliverable(policy.http, deliver_to);
+    const why = isRouted ? problem : `no command is set for kind "${excerpt(kind)}"`;
+    const message = `${settingName(["schedules", name])} cannot be delivered: ${why}`;
+    return why === null ? [] : [{ line: lineOf(["schedules", name]), message }];
+  });
 }
 
 /** The kinds that outbox itself enqueues, and what for. */

@@ -28,7 +28,8 @@ export function effectiveSettings(
   explained: Explained,
   override: Override | null,
 ): EffectiveSetting[] {
-  const { dispatch, run, alerts, retention, limits, log, ...databases } = explained.settings;
+  const { dispatch, schedules, run, alerts, retention, limits, log, ...databases } =
+    explained.settings;
   const one = (value: EffectiveSetting["value"], ...path: Key[]): EffectiveSetting => ({
     name: settingName(path),
     value,
@@ -53,6 +54,17 @@ export function effectiveSettings(
       route === null
         ? one(null, "dispatch", "routes", kind)
         : policy(explained, route, [["dispatch", "routes", kind], ["dispatch"]]),
+    ),
+    ...schedules.flatMap(({ name, request: _, ...written }) =>
+      Object.entries(written).map(([key, value]) => {
+        const text = typeof value === "number" ? formatDuration(value) : "a mapping";
+        return one(
+          typeof value === "string" || typeof value === "boolean" ? value : text,
+          "schedules",
+          name,
+          key,
+        );
+      }),
     ),
     one(formatDuration(run.intervalMs), "run", "interval"),
     one(formatDuration(run.shutdownGraceMs), "run", "shutdown_grace"),

@@ -5,7 +5,7 @@
 import { describeVariables, parseHttpUrl, type Secret, type Value } from "../core/http.ts";
 import { fieldOf, formEncoded, type Part } from "../core/http_text.ts";
 import { placementProblem } from "../core/http_url.ts";
-import { isReserved, PLACEHOLDERS } from "../core/template.ts";
+import { isReserved, PLACEHOLDERS, WAS_LITERAL } from "../core/template.ts";
 import { nearest } from "../core/text.ts";
 import { absolute, type Place } from "./file.ts";
 import type { Key } from "./settings.ts";
@@ -92,8 +92,8 @@ export function valueOf(written: Written, path: readonly Key[], scope: Scope): V
   const whole = fieldOf(written);
   if (whole !== null) return whole;
   if (is.BRACED_WORD.test(written)) scope.report(path, is.unknownPlaceholder(written));
-  // Released versions send {created_at} literally inside other text.
-  const isFilled = bracesIn(written).some(([text]) => text !== "{created_at}" && fieldOf(text));
+  // Released versions send {created_at} literally inside other text, like the later placeholders.
+  const isFilled = bracesIn(written).some(([text]) => !WAS_LITERAL.test(text) && fieldOf(text));
   warnOfBraces(written, isFilled, path, scope);
   const secret = secretOf(written, path, scope);
   return isFilled ? { ...secret, parts: partsOf(written, scope.place) } : secret;

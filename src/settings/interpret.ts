@@ -10,6 +10,7 @@ import { isConnectionUrl, splitPassword } from "../core/text.ts";
 import { type Policies, withFallbacks } from "./fallback.ts";
 import { absolute, type Place } from "./file.ts";
 import { httpRouteOf } from "./http.ts";
+import { schedulesOf } from "./schedules.ts";
 import { FILE, type File, type RouteSettings } from "./schema.ts";
 import type { DatabaseSetting, Problem, Reading, RoutePolicy, Settings } from "./settings.ts";
 import { isUnknownKey } from "./validators.ts";
@@ -27,9 +28,12 @@ export function interpret(raw: unknown, place: Place): Interpreted {
     return { databases, problems: [...problems, ...result.issues.map(problemOf)] };
   if (problems.length > 0) return { databases, problems };
   const policies = policiesOf(result.output.dispatch, place);
-  return "problems" in policies
-    ? { databases, problems: policies.problems }
-    : { settings: settingsOf(result.output, policies, place), databases };
+  if ("problems" in policies) return { databases, problems: policies.problems };
+  const settings = settingsOf(result.output, policies, place);
+  const { schedules, problems: wrong } = schedulesOf(result.output.schedules, settings);
+  return wrong.length > 0
+    ? { databases, problems: wrong }
+    : { settings: { ...settings, schedules }, databases };
 }
 
 function problemOf(issue: v.BaseIssue<unknown>): Problem {
@@ -73,7 +77,7 @@ function settingsOf(
   { database, sources, dispatch, run, alerts, retention, limits, log }: File,
   policies: Policies,
   place: Place,
-): Settings {
+): Omit<Settings, "schedules"> {
   return {
     ...databasesOf(database, sources, place),
     dispatch: {

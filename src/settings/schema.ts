@@ -7,7 +7,9 @@ import { DEFAULT_BACKOFF, DEFAULT_MAX_ATTEMPTS, MAX_ATTEMPTS_LIMIT } from "../co
 import { STDIN_CONTENTS } from "../core/template.ts";
 import { formatDuration, MAX_DURATION_MS } from "../core/duration.ts";
 import { DEFAULT_LIMITS } from "../core/request.ts";
+import { BAD_NAME, SCHEDULE_NAME } from "../core/schedule.ts";
 import { httpSchema } from "./http.ts";
+import { scheduleSchema } from "./schedules.ts";
 import { ALERT_STATUSES, LOG_FORMATS, LOG_LEVELS } from "./settings.ts";
 import * as is from "./validators.ts";
 
@@ -246,6 +248,15 @@ export const FILE = is.section({
     { example: "{ shop: /srv/shop/state.db }" },
   ),
   dispatch: setting(dispatch, "How messages are delivered.", {}),
+  schedules: setting(
+    is.dictionary(
+      v.pipe(v.string(), v.regex(SCHEDULE_NAME, BAD_NAME)),
+      v.pipe(v.lazy(scheduleSchema), v.metadata({ details: scheduleSchema })),
+    ),
+    "Recurring messages, by name. When: cron (with timezone) or every. What: kind, to, and text or body. Optional: source, expires_in, ordering_key, replace (true keeps only the newest waiting message) and missed (skip sends nothing that is over 5m late; by default one message stands for the latest missed time).",
+    {},
+    { example: '{ standup: { cron: "0 9 * * mon-fri", kind: reminder, to: me, text: stand-up } }' },
+  ),
   run: setting(run, "Runner options.", {}),
   alerts: setting(alerts, "Alerts about undelivered messages.", {}),
   retention: setting(retention, "How long finished messages are kept after their last update.", {}),

@@ -5,6 +5,7 @@
 import type { Backoff } from "../core/backoff.ts";
 import type { Fallback } from "../core/fallback.ts";
 import type { Endpoint, HttpRoute } from "../core/http.ts";
+import type { ScheduleFields } from "../core/schedule.ts";
 import type { StdinContent } from "../core/template.ts";
 import type { OutboxError } from "../core/errors.ts";
 
@@ -35,6 +36,7 @@ export interface Settings {
     readonly circuit: { readonly failures: number; readonly cooldownMs: number };
     readonly catchUp: boolean;
   };
+  readonly schedules: readonly (ScheduleFields & { readonly source: string })[];
   readonly run: { readonly intervalMs: number; readonly shutdownGraceMs: number };
   /** The destination of alerts (null disables them) and the statuses that trigger one. */
   readonly alerts: { readonly to: string | null; readonly on: readonly AlertStatus[] };

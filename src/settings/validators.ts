@@ -91,7 +91,7 @@ function quotePlaceholder(input: unknown): string {
 }
 
 /** Adapts a parser that the command line also uses. */
-function parsedBy<Input extends string | number, Output>(parse: (text: string) => Output) {
+export function parsedBy<Input extends string | number, Output>(parse: (text: string) => Output) {
   return v.rawTransform<Input, Output>(({ dataset, addIssue, NEVER }) => {
     try {
       return parse(String(dataset.value));
@@ -266,7 +266,7 @@ export function formatSize(bytes: number): string {
 }
 
 /** A string that reaches a command or the file system unchanged. It may be a secret. */
-const text = v.pipe(
+export const text = v.pipe(
   v.string(({ input }) =>
     typeof input === "object"
       ? mustBe("a string", quotePlaceholder)({ input })

@@ -71,6 +71,21 @@ export interface Overview extends Frame {
   readonly destinations: readonly Destination[];
   readonly hasMoreDestinations: boolean;
   readonly dead: readonly Dead[];
+  readonly schedules: readonly Schedule[];
+}
+
+export interface Schedule {
+  readonly name: string;
+  /** Null if there is only one source. */
+  readonly source: string | null;
+  /** `0 9 * * mon-fri Europe/Berlin`, `every 5m`. */
+  readonly when: string;
+  /** Null if an occurrence is waiting for a runner. */
+  readonly nextAt: number | null;
+  /** `delivered, 2h ago`. Empty before the first occurrence. */
+  readonly last: string;
+  /** Its latest message, if that still exists. */
+  readonly look: Params | null;
 }
 
 export interface Bucket {

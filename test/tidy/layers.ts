@@ -26,6 +26,12 @@ const POSTGRES = folders("store/postgres");
 const SETTINGS = [...BASE, folders("settings"), /^valibot$/];
 
 const LAYERS: readonly Layer[] = [
+  {
+    files: /^src\/core\/recurrence\.ts$/,
+    may: [folders("core")],
+    types: [/^croner$/],
+    why: "the cron parser is loaded only when it is needed",
+  },
   { files: folders("core"), may: [folders("core")], why: "core is pure logic" },
   {
     files: folders("diagnostics"),

@@ -5,6 +5,7 @@
 import type { AdminEvent, Transition } from "../../core/dispatch.ts";
 import { parseOrText } from "../../core/json.ts";
 import { type Naming, refOf } from "../../core/ref.ts";
+import { occurrenceOf } from "../../core/stored_text.ts";
 import type { Situation } from "../../diagnostics/explain.ts";
 import type { Found, Listed } from "../../store/view.ts";
 
@@ -19,6 +20,7 @@ export function dispatchJson(
 ): object {
   return {
     ...listedJson(row, naming),
+    ...occurrenceOf(row),
     ...(copy && { fallback_copy: copy.id }),
     ...(original && { fallback_of: original.id }),
     history: history.map(transitionJson),

@@ -6,6 +6,8 @@ import type { OutboxError } from "../../core/errors.ts";
 import { endpointFor } from "../../core/http.ts";
 import { shortReason } from "../../core/lifecycle.ts";
 import { refOf } from "../../core/ref.ts";
+import type { CheckedRequest } from "../../core/request.ts";
+import { occurrenceOf } from "../../core/stored_text.ts";
 import { type Loaded, policyFor } from "../../settings/settings.ts";
 import type { DryMove, DryRun, Left } from "../../store/dry_run.ts";
 import type { Args } from "../args/args.ts";
@@ -20,11 +22,32 @@ import { type Source, sourcesOf } from "../../app/databases.ts";
 import { dryRun } from "../../app/dry_run.ts";
 import { runnerLog } from "./run.ts";
 
+/** The message of a schedule does not exist yet, so it has no ID. */
+type Move = DryMove | ReturnType<typeof enqueueOf>;
+
+function enqueueOf(request: CheckedRequest) {
+  const { kind, deliver_to, ordering_key, max_attempts, expires_at } = request;
+  const row = { seq: null, id: null, kind, deliver_to, ordering_key, status: null, attempt: 0 };
+  const move = {
+    action: "enqueue",
+    reason_code: "dispatch.pending.enqueued",
+    error: null,
+  } as const;
+  return {
+    ...row,
+    max_attempts,
+    next_attempt_at: null,
+    expires_at,
+    ...occurrenceOf(request),
+    ...move,
+  };
+}
+
 /** A row of the list. */
 interface Shown {
-  readonly move: DryMove;
+  readonly move: Move;
   readonly source: string;
-  readonly ref: string;
+  readonly ref: string | null;
   /** The program that would run, or a method as in `HTTP POST`. Null if there is neither. */
   readonly command: string | null;
 }
@@ -39,7 +62,7 @@ export async function printDryRun(
   const sources = sourcesOf(context, loaded.settings);
   const log = runnerLog("cron", io);
   const print = args.on("json") ? printJson : printTable();
-  const commandOf = ({ kind, deliver_to: to }: DryMove): string | null => {
+  const commandOf = ({ kind, deliver_to: to }: Move): string | null => {
     const policy = policyFor(loaded.settings, kind);
     if (policy?.http === undefined) return policy?.notifyTemplate?.[0] ?? null;
     return `HTTP ${endpointFor(policy.http, to)?.method ?? "POST"}`;
@@ -67,9 +90,10 @@ export async function printDryRun(
     // A script must learn that a list is cut, too.
     if (found.rolledBack !== undefined && (found.rolledBack.isCut || !args.on("json")))
       rollbacks.push(rollbackText(found.rolledBack, sources.length > 1 ? source.name : null));
-    listed += found.moves.length;
-    for (let from = 0; from < found.moves.length; from += PAGE)
-      print(shownOf(found.moves.slice(from, from + PAGE), source, commandOf), io);
+    const moves = [...found.moves, ...found.scheduled.map(enqueueOf)];
+    listed += moves.length;
+    for (let from = 0; from < moves.length; from += PAGE)
+      print(shownOf(moves.slice(from, from + PAGE), source, commandOf), io);
   }
   const hasOutput = listed > 0 || firstError !== null;
   if (!args.on("json")) for (const line of remarks(hasOutput, left, delegated)) warn(io, line);
@@ -89,14 +113,14 @@ function rollbackText(
 }
 
 function shownOf(
-  moves: readonly DryMove[],
+  moves: readonly Move[],
   { name, naming }: Source,
-  commandOf: (move: DryMove) => string | null,
+  commandOf: (move: Move) => string | null,
 ): readonly Shown[] {
   return moves.map((move) => ({
     move,
     source: name,
-    ref: refOf(move.seq, naming),
+    ref: move.seq === null ? null : refOf(move.seq, naming),
     command: commandOf(move),
   }));
 }
@@ -133,14 +157,20 @@ function printTable(): (shown: readonly Shown[], io: Io) => void {
     const picked = <T>(cells: readonly T[]): readonly T[] =>
       cells.filter((_, at) => isKeyed === true || COLUMNS[at] !== KEY);
     const rows = shown.map(({ move, ref, command }) =>
-      picked([ref, move.kind, move.deliver_to, move.ordering_key ?? "", inWords(move, command)]),
+      picked([
+        ref ?? "-",
+        move.kind,
+        move.deliver_to,
+        move.ordering_key ?? "",
+        inWords(move, command),
+      ]),
     );
     const text = table(picked(COLUMNS), rows, io.terminal());
     io.out(isFirst ? text : text.slice(text.indexOf("\n") + 1));
   };
 }
 
-function inWords(move: DryMove, command: string | null): string {
+function inWords(move: Move, command: string | null): string {
   const { action, error } = move;
   const attempt = `attempt ${move.attempt + 1}/${move.max_attempts}`;
   switch (action) {
@@ -148,6 +178,8 @@ function inWords(move: DryMove, command: string | null): string {
       return `send ${attempt} with ${command ?? "no command"}`;
     case "fail":
       return `fail ${attempt}: ${error ?? "the command cannot start"}`;
+    case "enqueue":
+      return `enqueue for schedule ${move.schedule}`;
     case "expire":
       return "expire";
     case "die":

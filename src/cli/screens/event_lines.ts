@@ -54,6 +54,8 @@ export function lineFor(event: Event, sources: Sources): Line {
       return circuitLine(event, sources);
     case "fallback":
       return fallbackLine(event, sources);
+    case "scheduled":
+      return scheduledLine(event, sources);
     default:
       return event satisfies never;
   }
@@ -205,6 +207,14 @@ function fallbackLine({ source, original, copy }: EventOf<"fallback">, sources: 
   const to = loggedDestination(copy.deliver_to);
   const text = `${name} ${why}; enqueued its fallback, message ${ref} (${copy.kind} to ${to})`;
   return { level: "warn", text, fields: { ...fields, fallback_copy: copy.id } };
+}
+
+function scheduledLine({ source, name, at, seq }: EventOf<"scheduled">, sources: Sources): Line {
+  const time = new Date(at * 1_000).toISOString();
+  const ref = seq === null ? null : refOf(seq, namingOf(source, sources));
+  const what = ref === null ? "skipped its missed occurrence at" : `enqueued message ${ref} for`;
+  const fields = { source, schedule: name, scheduled_at: at, ref, seq };
+  return { level: "info", text: `schedule ${name} ${what} ${time}`, fields };
 }
 
 /**

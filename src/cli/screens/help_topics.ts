@@ -139,7 +139,8 @@ function settings(terminal: Style): string {
   const page = new Page(terminal);
   const sections = Map.groupBy(
     SETTINGS.filter(({ path, section }) => !path.includes("*") && (!section || isNamed(path))),
-    ({ path: [first = "", ...rest] }) => (rest.length === 0 ? "Databases" : `${first}:`),
+    ({ path: [first = "", ...rest] }) =>
+      rest.length > 0 ? `${first}:` : first === "schedules" ? "Schedules" : "Databases",
   );
   return page.text([
     page.paragraph(

@@ -28,6 +28,12 @@ export const GIVEN: readonly Given[] = [
   given("attempt", "OUTBOX_ATTEMPT", "Attempt number, starting at 1"),
   given(null, "OUTBOX_MAX_ATTEMPTS", "Maximum number of attempts"),
   given("created_at", "OUTBOX_CREATED_AT", "When the message was enqueued (ISO 8601, UTC)"),
+  given("schedule", "OUTBOX_SCHEDULE", "Name of the schedule that enqueued the message"),
+  given(
+    "scheduled_at",
+    "OUTBOX_SCHEDULED_AT",
+    "The scheduled time that it stands for (ISO 8601, UTC)",
+  ),
   given("ack_token", "OUTBOX_ACK_TOKEN", "Token for `outbox ack`"),
   given("dedup_key", "OUTBOX_DEDUP_KEY", "Dedup key"),
   given(null, "OUTBOX_ORDERING_KEY", "Ordering key"),

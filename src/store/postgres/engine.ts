@@ -25,6 +25,7 @@ import {
   waiting,
 } from "./stats.ts";
 import { forRoutes } from "./routes.ts";
+import { forSchedules } from "./schedules.ts";
 import { dryRun } from "./dry_run.ts";
 import { moved } from "./follow_history.ts";
 import { names, blockers, setBackS, waitingGroups } from "./blockers.ts";
@@ -58,6 +59,7 @@ export function createStore(client: Client, deps: StoreDeps): Store {
     ...forHandlers(client),
     ...forRoutes(client),
     ...forFallbacks(client, deps),
+    ...forSchedules(client, deps),
     path: client.address,
     health: () => serverHealth(client),
     isOverwritten: async () => false,

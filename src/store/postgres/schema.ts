@@ -3,6 +3,7 @@ import migration2 from "./migrations/0002_revision.sql" with { type: "text" };
 import migration3 from "./migrations/0003_dedup.sql" with { type: "text" };
 import migration4 from "./migrations/0004_delivery.sql" with { type: "text" };
 import migration8 from "./migrations/0008_routes.sql" with { type: "text" };
+import migration10 from "./migrations/0010_schedules.sql" with { type: "text" };
 import circuits from "./schema/circuits.sql" with { type: "text" };
 import claim from "./schema/claim.sql" with { type: "text" };
 import clock from "./schema/clock.sql" with { type: "text" };
@@ -25,6 +26,7 @@ import request from "./schema/request.sql" with { type: "text" };
 import retention from "./schema/retention.sql" with { type: "text" };
 import roles from "./schema/roles.sql" with { type: "text" };
 import runners from "./schema/runners.sql" with { type: "text" };
+import schedules from "./schema/schedules.sql" with { type: "text" };
 import settle from "./schema/settle.sql" with { type: "text" };
 import settleAndClaim from "./schema/settle_and_claim.sql" with { type: "text" };
 import tables from "./schema/tables.sql" with { type: "text" };
@@ -47,6 +49,7 @@ const DEFINITIONS: string = [
   destinations,
   circuits,
   fallbacks,
+  schedules,
   settle,
   endings,
   runners,
@@ -74,6 +77,7 @@ export const MIGRATIONS: readonly string[] = [
   "",
   migration8,
   "",
+  migration10,
 ];
 
 /** Returns the SQL that leads from a revision to the latest one. Revision 0 is an empty schema. */

@@ -10,7 +10,14 @@ import type { Queries } from "./queries.ts";
 export const SCHEMA_VERSION = 1;
 
 /** The revision that added each feature. */
-const REVISIONS = { dedup: 3, handlers: 3, tracing: 3, delivery: 4, routes: 8 } as const;
+const REVISIONS = {
+  dedup: 3,
+  handlers: 3,
+  tracing: 3,
+  delivery: 4,
+  routes: 8,
+  schedules: 10,
+} as const;
 type Migration = keyof typeof REVISIONS;
 
 export interface SchemaState {

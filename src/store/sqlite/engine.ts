@@ -21,6 +21,7 @@ import { endPace } from "./pace.ts";
 import { audit, byRef, history, list, moved, nextMoment, situated, waiting } from "./read.ts";
 import { fallbackLinks, forFallbacks } from "./fallbacks.ts";
 import { forRoutes } from "./routes.ts";
+import { forSchedules } from "./schedules.ts";
 import { leave, runners } from "./runners.ts";
 import { settleAndClaim } from "./settle_and_claim.ts";
 import {
@@ -95,6 +96,7 @@ export function createStore(
     ...forHandlers(db, deps.clock, transactions),
     ...forRoutes(db, transactions),
     ...forFallbacks(db, deps, transactions),
+    ...forSchedules(db, deps, transactions),
     path,
     health: async () => null,
     isOverwritten: async () => companions?.areLost() === true,

@@ -11,6 +11,7 @@ import migration10 from "./migrations/0010_delivery.sql" with { type: "text" };
 import migration11 from "./migrations/0011_handlers.sql" with { type: "text" };
 import migration13 from "./migrations/0013_lag.sql" with { type: "text" };
 import migration14 from "./migrations/0014_routes.sql" with { type: "text" };
+import migration15 from "./migrations/0015_schedules.sql" with { type: "text" };
 import counters from "./schema/counters.sql" with { type: "text" };
 import dedup from "./schema/dedup.sql" with { type: "text" };
 import destinations from "./schema/destinations.sql" with { type: "text" };
@@ -53,6 +54,7 @@ export const MIGRATIONS: readonly string[] = [
   "",
   migration13,
   migration14,
+  migration15,
 ];
 
 /** Every upgrade writes the allowed transitions again. A new message has the previous status ''. */

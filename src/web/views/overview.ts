@@ -14,6 +14,7 @@ import { createInspector } from "../../app/surroundings.ts";
 import { shortened } from "../../core/format.ts";
 import { escapeControls } from "../../core/text.ts";
 import { needsAttention } from "../../diagnostics/problems.ts";
+import { scheduleWords } from "../../diagnostics/schedules.ts";
 import type { DeadExample } from "../../store/search/search.ts";
 import type { Dead, Destination, Overview } from "../shapes.ts";
 import { busiest, destinationsOf } from "./destinations.ts";
@@ -43,7 +44,8 @@ export async function overviewView(reader: Reader, query: URLSearchParams): Prom
     allowNetworkFs: reader.options.allowNetworkFs,
     read: (source, work) =>
       reader.read(source, async (open) => {
-        const { content, problems } = await work(open.store);
+        const found = await work(open.store);
+        const { content } = found;
         const searcher = await open.store.searcher();
         details.set(content, {
           ...content,
@@ -59,7 +61,7 @@ export async function overviewView(reader: Reader, query: URLSearchParams): Prom
           ),
           examples: await searcher.deadExamples(),
         });
-        return { content, problems };
+        return found;
       }),
   });
   const read = facts.sources.flatMap(({ content }) => details.get(content) ?? []);
@@ -75,6 +77,20 @@ export async function overviewView(reader: Reader, query: URLSearchParams): Prom
     figures: read.length === 0 ? null : metricsOf(read, range, frame.now),
     ...busiest(read.flatMap(({ destinations }) => destinations)),
     dead: deadOf(read),
+    schedules: facts.sources.flatMap(({ schedules = [], content }) =>
+      schedules.map((state) => {
+        const aheadS = details.get(content)?.aheadS ?? 0;
+        const { when, last } = scheduleWords(state, frame.now + aheadS);
+        return {
+          name: escapeControls(state.name),
+          source: facts.sources.length > 1 ? state.source : null,
+          when: escapeControls(when),
+          nextAt: state.due_at === null ? state.next_at - aheadS : null,
+          last,
+          look: state.last_ref === null ? null : { id: state.last_ref },
+        };
+      }),
+    ),
   };
 }
 

@@ -254,6 +254,14 @@ CREATE TABLE outbox.dispatch_routes (
   applied_to bigint
 );
 
+-- The position of each schedule.
+CREATE TABLE outbox.dispatch_schedules (
+  name text COLLATE "C" PRIMARY KEY,
+  last_at float8,
+  last_id text COLLATE "C",
+  served text NOT NULL
+);
+
 -- The messages that may need a fallback copy, or have had one.
 CREATE TABLE outbox.dispatch_fallbacks (
   seq bigint PRIMARY KEY,

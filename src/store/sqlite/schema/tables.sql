@@ -247,6 +247,14 @@ CREATE TABLE main.dispatch_routes (
   applied_to INTEGER
 ) STRICT, WITHOUT ROWID;
 
+-- The position of each schedule: a `StoredSchedule` of src/store/schedules.ts.
+CREATE TABLE main.dispatch_schedules (
+  name TEXT NOT NULL PRIMARY KEY,
+  last_at REAL,
+  last_id TEXT,
+  served TEXT NOT NULL
+) STRICT, WITHOUT ROWID;
+
 -- The messages that may need a fallback copy, or have had one.
 --
 --   due_at    when the message was first due

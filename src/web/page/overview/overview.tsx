@@ -8,6 +8,7 @@ import { Problems } from "../parts/problems.tsx";
 import { Section, View } from "../parts/view.tsx";
 import { useLive } from "../server/hooks.ts";
 import { Chart } from "./chart.tsx";
+import { Schedules } from "./schedules.tsx";
 import { DeadLetters, Destinations } from "./tables.tsx";
 
 export function OverviewView({ range }: { range: Range }) {
@@ -42,6 +43,7 @@ function Content(overview: Overview) {
           </div>
         </>
       )}
+      <Schedules of={overview.schedules} now={overview.now} />
     </>
   );
 }

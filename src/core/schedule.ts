@@ -1,0 +1,128 @@
+/** Decides which occurrence of a schedule becomes a message (docs/decisions.md#schedules). */
+import { recurrenceOf, type Timing } from "./recurrence.ts";
+import type { CheckedRequest } from "./request.ts";
+import { scheduleRunId } from "./stored_text.ts";
+import { isConnectionUrl } from "./text.ts";
+
+export const SCHEDULE_NAME: RegExp = /^[A-Za-z0-9][\w.-]{0,63}$/;
+export const BAD_NAME = "is not a valid name; use up to 64 letters, digits, '_', '-' and '.'";
+export const MAX_SCHEDULES = 1_000;
+export const EVERY_MS = { min: 1_000, max: 366 * 86_400_000 } as const;
+
+/** A schedule as the settings or a program give it. Durations are in milliseconds. */
+export interface ScheduleFields {
+  readonly name: string;
+  readonly cron?: string | undefined;
+  readonly timezone?: string | undefined;
+  readonly every?: number | undefined;
+  readonly missed?: "latest" | "skip" | undefined;
+  readonly replace?: boolean | undefined;
+  readonly expires_in?: number | undefined;
+  /** What the messages of all occurrences have in common. */
+  readonly request: CheckedRequest;
+}
+
+export interface Schedule extends ScheduleFields {
+  readonly timing: Timing;
+}
+
+/** Returns what is wrong with the timing, or null. */
+export function conflictIn({ cron, every, timezone }: Partial<ScheduleFields>): string | null {
+  if (every === undefined) return cron === undefined ? "needs cron or every" : null;
+  if (cron !== undefined) return "has both cron and every; remove one";
+  return timezone === undefined
+    ? null
+    : "has a timezone, which every ignores; remove it, or use cron";
+}
+
+/** The hosts of a server may be in different zones, so its default is UTC. */
+export function scheduleIn(fields: ScheduleFields, database: string): Schedule {
+  const { cron, every = 0, timezone = isConnectionUrl(database) ? "UTC" : null } = fields;
+  return { ...fields, timing: cron === undefined ? { every_ms: every } : { cron, timezone } };
+}
+
+/** Who serves a schedule. This is stored as JSON, so its keys must stay. */
+export interface Served {
+  /** The host and its settings file; null for library workers. */
+  readonly owner: string | null;
+  readonly timing: Timing;
+  readonly kind: string;
+  readonly deliver_to: string;
+  /** The occurrences up to this time are done, or came before the schedule was known. */
+  readonly at: number;
+}
+
+/** What a database knows of a schedule. */
+export interface Position {
+  /** The latest occurrence that was enqueued or skipped; null if there is none yet. */
+  readonly last_at: number | null;
+  readonly served: readonly Served[];
+}
+
+export const NEW: Position = { last_at: null, served: [] };
+
+/** How often a runner records that it still serves a schedule. */
+export const REFRESH_S = 600;
+const SKIP_AFTER_S = 300;
+/** How long the entry of another runner is kept: beside an equal one, and otherwise. */
+const KEPT_S = { equal: 86_400, other: 90 * 86_400 };
+const MOST_OWNERS = 16;
+
+export function isSameTiming(one: { timing: Timing }, other: { timing: Timing }): boolean {
+  return JSON.stringify(one.timing) === JSON.stringify(other.timing);
+}
+
+/** Returns the latest occurrence that still needs a message; null if there is none. */
+export function dueOf(timing: Timing, { last_at, served }: Position, now: number): number | null {
+  const since = Math.max(last_at ?? 0, Math.min(now, ...served.map(({ at }) => at)));
+  if (recurrenceOf(timing).next(since) > now) return null;
+  const due = recurrenceOf(timing).latest(now);
+  // A new timing has no past of its own, but takes over an occurrence of the old one.
+  const isOwed = served.some((by) => by.at < due && recurrenceOf(by.timing).latest(due) === due);
+  return isOwed && due > since ? due : null;
+}
+
+/** Returns the first occurrence after now that will need a message. */
+export function nextOf(timing: Timing, { last_at, served }: Position, now: number): number {
+  const known = served.length === 0 ? now : Math.min(...served.map(({ at }) => at));
+  return recurrenceOf(timing).next(Math.max(now, known, last_at ?? 0));
+}
+
+/** Returns the message for an occurrence; null if it is skipped. */
+export function requestFor(schedule: Schedule, at: number, now: number): CheckedRequest | null {
+  const { name, request, replace, expires_in: ms } = schedule;
+  if (schedule.missed === "skip" && now - at > SKIP_AFTER_S) return null;
+  const id = scheduleRunId(name, at);
+  return {
+    ...request,
+    schedule_run_id: id,
+    dedup_key: `schedule:${replace ? name : id}`,
+    replaces: replace ? "key" : undefined,
+    ...(ms !== undefined && { expires_at: now + ms / 1_000, expires_in_s: ms / 1_000 }),
+  };
+}
+
+/**
+ * Returns the position to store after a runner has looked at it; null if it can stay. A runner
+ * removes only its own entry, and others that have long been silent.
+ * @param schedule undefined if this runner has none of that name
+ */
+export function advance(
+  schedule: Schedule | undefined,
+  position: Position,
+  { owner, now }: { readonly owner: string | null; readonly now: number },
+): Position | null {
+  const isEqual = (by: Served): boolean => schedule !== undefined && isSameTiming(by, schedule);
+  const own = position.served.find((by) => by.owner === owner && (owner !== null || isEqual(by)));
+  const others = position.served.filter(
+    (by) => by !== own && now - by.at < KEPT_S[isEqual(by) ? "equal" : "other"],
+  );
+  if (schedule === undefined)
+    return others.length < position.served.length ? { ...position, served: others } : null;
+  const { timing, request } = schedule;
+  const due = dueOf(timing, position, now);
+  if (due === null && own !== undefined && isEqual(own) && now - own.at < REFRESH_S) return null;
+  const at = Math.max(now, own?.at ?? now);
+  const served = [{ owner, timing, kind: request.kind, deliver_to: request.deliver_to, at }];
+  return { last_at: due ?? position.last_at, served: [...served, ...others].slice(0, MOST_OWNERS) };
+}

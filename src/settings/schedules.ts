@@ -1,0 +1,79 @@
+/** The setting `schedules`: its schema, and what follows from it. */
+import * as v from "valibot";
+import { MAX_DURATION_MS } from "../core/duration.ts";
+import { OutboxError } from "../core/errors.ts";
+import { errorText } from "../core/format.ts";
+import { checkCron, checkZone } from "../core/recurrence.ts";
+import { checkRequest } from "../core/request.ts";
+import { conflictIn, EVERY_MS, MAX_SCHEDULES } from "../core/schedule.ts";
+import { nearest } from "../core/text.ts";
+import type { Problem, Settings } from "./settings.ts";
+import * as is from "./validators.ts";
+import { isMapping } from "./yaml.ts";
+
+export const scheduleSchema = () =>
+  is.section({
+    cron: v.optional(v.pipe(is.text, is.parsedBy(checkCron))),
+    every: v.optional(is.duration(EVERY_MS.min, EVERY_MS.max)),
+    timezone: v.optional(v.pipe(is.text, is.parsedBy(checkZone))),
+    kind: v.optional(is.kindName),
+    to: v.optional(is.destination),
+    text: v.optional(is.text),
+    body: v.optional(
+      v.pipe(
+        v.custom<object>(isMapping, "must be a mapping such as { report: daily }"),
+        v.check(
+          (body) => isExact(body),
+          "has a number that JSON cannot hold exactly; put it in quotes",
+        ),
+        v.metadata({ json: { type: "object" } }),
+      ),
+    ),
+    source: v.optional(is.text, "default"),
+    missed: v.optional(is.oneOf(["latest", "skip"]), "latest"),
+    replace: v.optional(is.boolean, false),
+    expires_in: v.optional(is.duration(1, MAX_DURATION_MS / 2)),
+    ordering_key: v.optional(is.text),
+  });
+
+function isExact(value: unknown): boolean {
+  if (typeof value === "number") return Math.abs(value) <= Number.MAX_SAFE_INTEGER;
+  return typeof value !== "object" || Object.values(value ?? {}).every(isExact);
+}
+
+export type WrittenSchedule = v.InferOutput<ReturnType<typeof scheduleSchema>>;
+
+/** Returns the schedules with their messages, and what is wrong with them. */
+export function schedulesOf(
+  written: ReadonlyMap<string, WrittenSchedule>,
+  { sources, dispatch, limits }: Omit<Settings, "schedules">,
+): { readonly schedules: Settings["schedules"]; readonly problems: readonly Problem[] } {
+  const problems: Problem[] = [];
+  const refuse = (message: string, ...path: string[]): [] => {
+    problems.push({ path: ["schedules", ...path], of: "key", message });
+    return [];
+  };
+  if (written.size > MAX_SCHEDULES) refuse(`has more than ${MAX_SCHEDULES} entries`);
+  const schedules = [...written].flatMap(([name, each]) => {
+    const { kind, text, source, ordering_key } = each;
+    const conflict = conflictIn(each);
+    if (conflict !== null) return refuse(conflict, name);
+    if (kind === undefined) return refuse("needs a kind", name);
+    if (!sources.has(source)) {
+      const meant = nearest(source, sources.keys());
+      const hint = meant === null ? "add it there" : `did you mean ${meant}?`;
+      return refuse(`is not listed under sources; ${hint}`, name, "source");
+    }
+    try {
+      const body = text === undefined ? each.body : { ...each.body, text };
+      const { maxAttempts } = dispatch.routes.get(kind) ?? dispatch.default;
+      const fields = { kind, deliver_to: each.to ?? kind, body, ordering_key };
+      const request = checkRequest(fields, { ...limits, maxAttempts });
+      return { ...each, name, request };
+    } catch (error) {
+      if (!(error instanceof OutboxError)) throw error;
+      return refuse(`is invalid: ${errorText(error)}`, name);
+    }
+  });
+  return { schedules, problems };
+}

@@ -13,6 +13,7 @@ export const SLOW: readonly string[] = [
   "sim/guards.test.ts",
   "sim/schedules.test.ts",
   "sim/outage.test.ts",
+  "sim/prefetch.test.ts",
   "store/crowd.test.ts",
   "store/contract/fallback.test.ts",
   "unit/settings/fuzz.test.ts",
@@ -57,6 +58,9 @@ export const SLOW: readonly string[] = [
   "cli/watching.test.ts",
   "postgres/out_of_reach.test.ts",
   "library/failures.test.ts",
+  "library/schedules.test.ts",
+  "library/prefetch.test.ts",
+  "cli/schedules.test.ts",
 ];
 
 /** @param file a path from the root of the repository */

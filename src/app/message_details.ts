@@ -63,10 +63,7 @@ export function fieldsOf(
     text("session", row.session_id),
     occurrence === null
       ? text("schedule run", row.schedule_run_id)
-      : [
-          ...text("schedule", occurrence.schedule),
-          ...time("scheduled for", occurrence.scheduled_at),
-        ],
+      : [...text("schedule", occurrence.schedule), ...time("scheduled", occurrence.scheduled_at)],
     text("tenant", row.tenant_id, "tenant-id"),
     text("user", row.user_id),
     text("roles", row.user_roles),

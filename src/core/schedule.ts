@@ -27,12 +27,9 @@ export interface Schedule extends ScheduleFields {
 }
 
 /** Returns what is wrong with the timing, or null. */
-export function conflictIn({ cron, every, timezone }: Partial<ScheduleFields>): string | null {
+export function conflictIn({ cron, every }: Partial<ScheduleFields>): string | null {
   if (every === undefined) return cron === undefined ? "needs cron or every" : null;
-  if (cron !== undefined) return "has both cron and every; remove one";
-  return timezone === undefined
-    ? null
-    : "has a timezone, which every ignores; remove it, or use cron";
+  return cron === undefined ? null : "has both cron and every; remove one";
 }
 
 /** The hosts of a server may be in different zones, so its default is UTC. */
@@ -74,8 +71,8 @@ export function isSameTiming(one: { timing: Timing }, other: { timing: Timing })
 
 /** Returns the latest occurrence that still needs a message; null if there is none. */
 export function dueOf(timing: Timing, { last_at, served }: Position, now: number): number | null {
-  const since = Math.max(last_at ?? 0, Math.min(now, ...served.map(({ at }) => at)));
-  if (recurrenceOf(timing).next(since) > now) return null;
+  const since = Math.max(last_at ?? 0, knownSince(served));
+  if (served.length === 0 || recurrenceOf(timing).next(since) > now) return null;
   const due = recurrenceOf(timing).latest(now);
   // A new timing has no past of its own, but takes over an occurrence of the old one.
   const isOwed = served.some((by) => by.at < due && recurrenceOf(by.timing).latest(due) === due);
@@ -84,8 +81,12 @@ export function dueOf(timing: Timing, { last_at, served }: Position, now: number
 
 /** Returns the first occurrence after now that will need a message. */
 export function nextOf(timing: Timing, { last_at, served }: Position, now: number): number {
-  const known = served.length === 0 ? now : Math.min(...served.map(({ at }) => at));
-  return recurrenceOf(timing).next(Math.max(now, known, last_at ?? 0));
+  return recurrenceOf(timing).next(Math.max(now, knownSince(served), last_at ?? 0));
+}
+
+/** This lies ahead if the clock was set back. It is 0 for a new schedule. */
+function knownSince(served: readonly Served[]): number {
+  return served.length === 0 ? 0 : Math.min(...served.map(({ at }) => at));
 }
 
 /** Returns the message for an occurrence; null if it is skipped. */
@@ -122,7 +123,7 @@ export function advance(
   const { timing, request } = schedule;
   const due = dueOf(timing, position, now);
   if (due === null && own !== undefined && isEqual(own) && now - own.at < REFRESH_S) return null;
-  const at = Math.max(now, own?.at ?? now);
+  const at = Math.max(now, own?.at ?? knownSince(position.served));
   const served = [{ owner, timing, kind: request.kind, deliver_to: request.deliver_to, at }];
   return { last_at: due ?? position.last_at, served: [...served, ...others].slice(0, MOST_OWNERS) };
 }

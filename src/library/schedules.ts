@@ -4,35 +4,35 @@ import { OutboxError } from "../core/errors.ts";
 import { checkCron, checkZone } from "../core/recurrence.ts";
 import { checkRequest } from "../core/request.ts";
 import { BAD_NAME, conflictIn, EVERY_MS, MAX_SCHEDULES } from "../core/schedule.ts";
-import { type Schedule, SCHEDULE_NAME, scheduleIn } from "../core/schedule.ts";
+import { type Schedule, SCHEDULE_NAME, type ScheduleFields, scheduleIn } from "../core/schedule.ts";
 import type { Plan } from "../runner/plan.ts";
 import type { Kinds, ScheduleOptions, WorkOptions } from "./api.ts";
 import { bad, boolean, type Check, checkOptions } from "./arguments.ts";
 import { kindOf, validateBody } from "./kinds.ts";
 import { duration, object } from "./options.ts";
 
-const text =
+const string =
   (check?: (value: string) => unknown): Check =>
   (value) =>
     typeof value === "string" ? (check?.(value), null) : "must be a string";
 
 const SCHEDULE_OPTIONS: Readonly<Record<keyof ScheduleOptions, Check>> = {
-  cron: text(checkCron),
+  cron: string(checkCron),
   every: duration(EVERY_MS.min, EVERY_MS.max),
-  timezone: text(checkZone),
-  kind: text(),
+  timezone: string(checkZone),
+  kind: string(),
   body: object,
-  text: text(),
-  deliver_to: text(),
-  to: text(),
+  text: string(),
+  deliver_to: string(),
+  to: string(),
   missed: (value) => (value === "latest" || value === "skip" ? null : 'must be "latest" or "skip"'),
   replace: boolean,
   expires_in: duration(1, 10 * EVERY_MS.max),
-  ordering_key: text(),
+  ordering_key: string(),
 };
 
 /**
- * Returns a promise if the schema of a body is asynchronous.
+ * Throws at once for a mistake, but rejects if an asynchronous schema refuses a body.
  * @throws OutboxError `data`, with the name of the schedule
  */
 export function schedulePlans(
@@ -47,30 +47,38 @@ export function schedulePlans(
   const schedules = entries.map(([name, options]): Schedule => {
     if (!SCHEDULE_NAME.test(name)) throw bad(`schedule "${name}" ${BAD_NAME}`);
     const fail = (why: string, hint?: string): Error => bad(`schedule "${name}": ${why}`, hint);
+    let schedule: Schedule;
     try {
-      checkOptions("its options", options, SCHEDULE_OPTIONS);
-      const { kind, to = kind, deliver_to = to, text: words, ordering_key } = options;
-      const body = words === undefined ? options.body : { ...options.body, text: words };
-      const msOf = (it?: string): number | undefined => (it ? parseDuration(it) : undefined);
-      const fields = {
-        ...options,
-        every: msOf(options.every),
-        expires_in: msOf(options.expires_in),
-      };
-      const conflict = conflictIn(fields);
-      if (conflict !== null) throw bad(`it ${conflict}`);
-      const { body: schema, max_attempts } = kindOf(kinds, kind);
-      const request = checkRequest({ kind, body, deliver_to, ordering_key, max_attempts });
-      const validation = schema && validateBody(kind, schema, JSON.parse(request.body), bad);
-      if (validation instanceof Promise) validation.catch(() => {}); // awaited below
-      validations.push(validation);
-      return scheduleIn({ ...fields, name, request }, path);
+      schedule = scheduleIn({ ...fieldsOf(options, kinds), name }, path);
     } catch (error) {
-      throw error instanceof OutboxError
-        ? fail(error.message, error.libraryHint ?? error.hint)
-        : error;
+      if (!(error instanceof OutboxError)) throw error;
+      throw fail(error.message, error.libraryHint ?? error.hint);
     }
+    const schema = kindOf(kinds, options.kind).body;
+    const result =
+      schema && validateBody(options.kind, schema, JSON.parse(schedule.request.body), fail);
+    if (result instanceof Promise) result.catch(() => {}); // a later schedule may throw first
+    validations.push(result);
+    return schedule;
   });
   const plans = { owner: null, byPath: new Map([[path, schedules]]) };
   return Promise.all(validations).then(() => (schedules.length === 0 ? undefined : plans));
+}
+
+function fieldsOf(
+  options: ScheduleOptions,
+  kinds: Kinds | undefined,
+): Omit<ScheduleFields, "name"> {
+  checkOptions("its options", options, SCHEDULE_OPTIONS);
+  const { kind, to = kind, deliver_to = to, text, ordering_key } = options;
+  const msOf = (it?: string): number | undefined => (it ? parseDuration(it) : undefined);
+  const fields = { ...options, every: msOf(options.every), expires_in: msOf(options.expires_in) };
+  const conflict = conflictIn(fields);
+  if (conflict !== null) throw bad(`it ${conflict}`);
+  const body = text === undefined ? options.body : { ...options.body, text };
+  const { max_attempts } = kindOf(kinds, kind);
+  return {
+    ...fields,
+    request: checkRequest({ kind, body, deliver_to, ordering_key, max_attempts }),
+  };
 }

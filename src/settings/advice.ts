@@ -48,15 +48,17 @@ function aboutKinds({ settings }: Loaded, lineOf: LineOf): Advice[] {
   return warnings;
 }
 
-/** Warns of schedules whose messages these settings cannot deliver. */
 function aboutSchedules({ settings }: Loaded, lineOf: LineOf): Advice[] {
-  return settings.schedules.flatMap(({ name, request: { kind, deliver_to } }) => {
+  return settings.schedules.flatMap(({ name, every, timezone, request: { kind, deliver_to } }) => {
     const policy = policyFor(settings, kind);
     const isRouted = hasTransport(policy) || settings.dispatch.routes.get(kind) === null;
     const problem = policy?.http === undefined ? null : undeliverable(policy.http, deliver_to);
     const why = isRouted ? problem : `no command is set for kind "${excerpt(kind)}"`;
-    const message = `${settingName(["schedules", name])} cannot be delivered: ${why}`;
-    return why === null ? [] : [{ line: lineOf(["schedules", name]), message }];
+    const path = ["schedules", name];
+    return [
+      ...(why === null ? [] : [`cannot be delivered: ${why}`]),
+      ...(every && timezone ? ["ignores its timezone; use cron for a local time of day"] : []),
+    ].map((text) => ({ line: lineOf(path), message: `${settingName(path)} ${text}` }));
   });
 }
 

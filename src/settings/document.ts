@@ -159,6 +159,7 @@ function syntaxMistake(error: YAMLError, text: string): string {
   const line = /^[^\r\n]*/.exec(text.slice(start))?.[0] ?? "";
   if (/: [^"'{:]{0,40}(?::\/\/[^\s"'{]{0,200})?\$\{\w+\}/.test(line) && /[:-] [[{]/.test(line))
     return "invalid YAML: inside { } or [ ], a value with ${VARIABLE} must be in quotes";
+  if (/\bcron: +[*@]/.test(line)) return "invalid YAML: a cron expression must be in quotes";
   const placeholder = /(?<!["'{])\{[A-Za-z_]+\}(?!["'}])/.exec(line)?.[0];
   const hint = placeholder === undefined ? "" : `; write ${excerpt(placeholder)} in quotes`;
   return `invalid YAML: ${excerpt((error.message.split("\n")[0] ?? "").replace(/:$/, ""), 120)}${hint}`;

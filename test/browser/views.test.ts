@@ -37,3 +37,23 @@ test("planted flaws are found", async () => {
   ]);
   expect((await barriers(shown.tab)).join()).toContain("image-alt");
 });
+
+test("schedules are listed without a flaw, and link to their last message", async () => {
+  await using shown = await scene(browser);
+  const { home, tab } = shown;
+  const standup = {
+    cron: "0 9 * * mon-fri",
+    timezone: "America/Argentina/Buenos_Aires",
+    kind: "k",
+  };
+  const schedules = { ["long-".repeat(12)]: standup, pulse: { every: "1s", kind: "k" } };
+  home.settings({ dispatch: { notify_template: ["true"] }, schedules });
+  await home.start(["run", "--once"]);
+  await Bun.sleep(1_000);
+  await home.start(["run", "--once"]);
+  const link = await tab.page.waitForSelector(".schedules a");
+  expect([...(await flaws(tab)), ...(await barriers(tab))]).toEqual([]);
+  expect(await link?.evaluate((a) => `${a.textContent} ${a.search}`)).toMatch(
+    /^delivered.* \?id=6$/,
+  );
+});

@@ -125,6 +125,23 @@ describe.each(PAIRS)("%s on %s", (release, engine) => {
     });
   });
 
+  test("an old runner delivers the message of a schedule, and leaves its position alone", () =>
+    withBoth({ dispatch: { notify_template: sh(LOG) } }, async (old, current, place) => {
+      await succeed(current, "migrate");
+      const settings = Bun.YAML.parse(await Bun.file(place.settingsFile).text()) as object;
+      const schedules = { s: { every: "1s", kind: "k" } };
+      const newer = { ...settings, schedules, dispatch: { routes: { k: null } } };
+      await Bun.write(place.file("new.yaml"), JSON.stringify(newer));
+      for (const waitMs of [1_000, 0]) {
+        await succeed(current, "run --once --config new.yaml");
+        await succeed(old, "run --once");
+        await Bun.sleep(waitMs);
+      }
+      expect(place.lines("log")).not.toEqual([]);
+      const listed = await succeed(current, "schedules --json --config new.yaml");
+      expect(JSON.parse(listed)).toMatchObject({ last_result: "delivered" });
+    }));
+
   test("an old runner and old producers keep working during the migration", () =>
     withBoth({ dispatch: { notify_template: sh(LOG) } }, async (old, current, place) => {
       const command = [await binaryOf(release), "run"];

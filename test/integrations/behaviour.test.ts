@@ -8,7 +8,7 @@ import { MODULES, run } from "./project.ts";
 const VITEST = ["node", join(MODULES, "vitest/vitest.mjs"), "run"];
 const OUTBOX_BIN = join(import.meta.dir, "../../dist/outbox");
 
-test.each(["failures", "enqueue", "limits", "fake_time", "connections"])(
+test.each(["failures", "enqueue", "limits", "fake_time", "connections", "schedules", "prefetch"])(
   "test/library/%s.test.ts passes under Vitest",
   async (name) => {
     await using db = await freshDatabase();

@@ -105,6 +105,9 @@ export interface Message<Body = unknown> {
     readonly signal: AbortSignal;
     /** The producer's W3C trace context. The message can serve as an OpenTelemetry carrier. */
     readonly traceparent?: string | undefined;
+    /** For the message of a schedule: its name, and the time that it stands for in epoch seconds. */
+    readonly schedule?: string | undefined;
+    readonly scheduled_at?: number | undefined;
     /** The stored row, with the destination, keys and origin. */
     readonly dispatch: Dispatch;
 }
@@ -128,7 +131,32 @@ export type WorkerEvent = {
     readonly type: "error";
     readonly error: Error;
 };
+/** A recurring message. It needs either `cron` or `every`. */
+export interface ScheduleOptions {
+    /** Five fields such as `"0 9 * * mon-fri"`, six with seconds first, or `"@daily"` and the like. */
+    readonly cron?: string | undefined;
+    /** The zone of `cron`. By default it is the machine's on SQLite, and UTC on PostgreSQL. */
+    readonly timezone?: string | undefined;
+    /** An interval of at least a second. */
+    readonly every?: Duration | undefined;
+    readonly kind: string;
+    readonly body?: object | undefined;
+    /** The destination; the kind by default. */
+    readonly deliver_to?: string | undefined;
+    /** As in the settings file: short for `deliver_to`, and for the field `text` of the body. */
+    readonly to?: string | undefined;
+    readonly text?: string | undefined;
+    /** After downtime, `latest` (the default) sends one message; `skip` none that is over 5m late. */
+    readonly missed?: "latest" | "skip" | undefined;
+    /** Keeps only the newest waiting message. */
+    readonly replace?: boolean | undefined;
+    /** Counts from the enqueue. */
+    readonly expires_in?: Duration | undefined;
+    readonly ordering_key?: string | undefined;
+}
 export interface WorkOptions {
+    /** Recurring messages by name. Each occurrence is enqueued once, however many workers have it. */
+    readonly schedules?: Readonly<Record<string, ScheduleOptions>> | undefined;
     /** How many handlers run at once in this worker; 8 by default. */
     readonly concurrency?: number | undefined;
     /** The same limit per destination, across all workers. Unlimited by default. */

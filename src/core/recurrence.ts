@@ -10,9 +10,9 @@ export type Timing =
 
 export interface Recurrence {
   /** The first occurrence after this time. */
-  next(after: number): number;
+  readonly next: (after: number) => number;
   /** The last occurrence that is not after this time. */
-  latest(at: number): number;
+  readonly latest: (at: number) => number;
 }
 
 const known = new Map<string, Recurrence>();

@@ -68,6 +68,6 @@ export function occurrenceOf(message: {
   readonly schedule_run_id: string | null;
 }): { readonly schedule: string; readonly scheduled_at: number } | null {
   const [, schedule, time = ""] = /^([\w.-]+)@(.{23}Z)$/.exec(message.schedule_run_id ?? "") ?? [];
-  const ms = Date.parse(time);
+  const ms = new Date(time).getTime();
   return schedule === undefined || Number.isNaN(ms) ? null : { schedule, scheduled_at: ms / 1_000 };
 }

@@ -55,6 +55,7 @@ export function effectiveSettings(
         ? one(null, "dispatch", "routes", kind)
         : policy(explained, route, [["dispatch", "routes", kind], ["dispatch"]]),
     ),
+    ...(schedules.length === 0 ? [one(null, "schedules")] : []),
     ...schedules.flatMap(({ name, request: _, ...written }) =>
       Object.entries(written).map(([key, value]) => {
         const text = typeof value === "number" ? formatDuration(value) : "a mapping";

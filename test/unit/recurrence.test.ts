@@ -42,11 +42,25 @@ test("an interval keeps its length when the clocks change", () => {
 
 test("latest and next agree, also around clock changes", () => {
   const cron = fc.constantFrom(
-    ...["30 2 * * *", "0,30 1-3 * * *", "*/20 * * * *", "@daily", "30 23 * * *", "*/7 5 * * * *"],
-    ...["0 0 L * *", "0 2 15W * *", "0 2 * * sun#L", "0 0 29 2 *", "15 2 1 * sun", "@weekly"],
+    "30 2 * * *",
+    "0,30 1-3 * * *",
+    "*/20 * * * *",
+    "@daily",
+    "30 23 * * *",
+    "*/7 5 * * * *",
+    "0 0 L * *",
+    "0 2 15W * *",
+    "0 2 * * sun#L",
+    "0 0 29 2 *",
+    "15 2 1 * sun",
+    "@weekly",
   );
   const timezone = fc.constantFrom(
-    ...["UTC", "Europe/Berlin", "America/Santiago", "Australia/Lord_Howe", "America/Nuuk"],
+    "UTC",
+    "Europe/Berlin",
+    "America/Santiago",
+    "Australia/Lord_Howe",
+    "America/Nuuk",
   );
   const timing = fc.oneof(
     { weight: 9, arbitrary: fc.record({ cron, timezone }) },

@@ -124,14 +124,17 @@ describe("placeholderValue()", () => {
     dedup_key: "day-1",
     correlation_id: "corr",
     created_at: "1970-01-01T00:00:01.000Z",
+    schedule: "standup",
+    scheduled_at: "2026-12-28T08:00:00.000Z",
   } as const;
   test("a creation time that no date can hold is empty", () => {
     expect(placeholderValue(row({ created_at: 1e15 }), "created_at")).toBe("");
   });
   test.each([...PLACEHOLDERS])("replaces {%s}", (name) => {
-    expect(placeholderValue(row(), name)).toBe(expected[name]);
+    const scheduled = row({ schedule_run_id: "standup@2026-12-28T08:00:00.000Z" });
+    expect(placeholderValue(scheduled, name)).toBe(expected[name]);
   });
-  test.each(["ack_token", "dedup_key", "correlation_id"] as const)(
+  test.each(["ack_token", "dedup_key", "correlation_id", "schedule", "scheduled_at"] as const)(
     "leaves {%s} empty where the row lacks it",
     (name) => {
       expect(placeholderValue(row(lacking), name)).toBe("");

@@ -32,6 +32,7 @@ test("the licences name every package of which something is in the program, and 
     "@valibot/to-json-schema",
     "citty",
     "consola",
+    "croner",
     "preact",
     "valibot",
     "yaml",

@@ -179,6 +179,7 @@ describe("without a settings file", () => {
           deadLetterMs: 2_592_000_000,
           inboxMs: 2_592_000_000,
         },
+        schedules: [],
         limits: { payloadBytes: 1_048_576, outputBytes: 8_192 },
         log: { level: "info", format: "text" },
       },

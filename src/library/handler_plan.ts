@@ -10,10 +10,15 @@ import { backoffOf, kindOf, validateBody } from "./kinds.ts";
 import { callback, countUpTo, duration, nested, object, seconds } from "./options.ts";
 
 const UNLIMITED = 1_000_000;
+const MAX_PREFETCH = 1_000;
 export const DEFAULT_LEASE = "15s";
 
 export const WORK_OPTIONS: Readonly<Record<keyof WorkOptions, Check>> = {
   concurrency: countUpTo(10_000),
+  prefetch: (value) =>
+    value === 0 || countUpTo(MAX_PREFETCH)(value) === null
+      ? null
+      : `must be an integer from 0 to ${MAX_PREFETCH}`,
   per_destination: countUpTo(UNLIMITED),
   circuit: nested("circuit", { failures: wholeNumber, cooldown: duration(1) }),
   lease: duration(1_000),
@@ -93,6 +98,7 @@ export function handlerPlan(
     fallback: null,
     policy: { backoff: DEFAULT_BACKOFF, onConfigError: "wait" },
     concurrency: options.concurrency ?? 8,
+    prefetch: options.prefetch,
     perDestination: options.per_destination ?? UNLIMITED,
     paceS: 0,
     circuit: {

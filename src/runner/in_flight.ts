@@ -18,6 +18,8 @@ export interface InFlightDeps {
   readonly signals: Pick<Signals, "kill" | "now" | "wake">;
   /** Null for `enqueue --now`, which runs a single attempt. */
   readonly capacity: Capacity | null;
+  /** Called when an attempt has ended, with the time of its start on the monotonic clock. */
+  readonly onAttemptEnd?: (startedMs: number) => void;
 }
 
 interface Lease {
@@ -32,11 +34,13 @@ interface Lease {
 const LOCKED_AGAIN_MS = 1_000;
 
 /** Why a claim is given back. */
-interface Release {
+export interface Release {
   readonly reason: string;
   /** Whether the runner or the database was only briefly too busy, so the attempt may start again. */
   readonly busy: boolean;
 }
+
+export const STOPPED: Release = { reason: "the runner was stopped", busy: false };
 
 export class InFlight {
   /** Outcomes to write, oldest first. A pass takes them out when it writes them. */
@@ -45,8 +49,10 @@ export class InFlight {
   lastFinishedMs = 0;
 
   private readonly deps: InFlightDeps;
-  /** The lease of each running attempt by the `seq` of its message; null if the lease is lost. */
+  /** The lease of each claim by the `seq` of its message; null if the lease is lost. */
   private readonly leases = new Map<number, Lease | null>();
+  /** `seq` of the claims among them whose attempts have not started. */
+  private readonly waiting = new Set<number>();
   /** `seq` of the running attempts that may outlive their timeout. */
   private readonly unkillable = new Set<number>();
   /** When the latest jump of the wall clock was noticed; before the first one, the start. */
@@ -57,13 +63,22 @@ export class InFlight {
     this.steadySince = momentOf(deps.clock);
   }
 
+  /** The number of running attempts. */
   get count(): number {
-    return this.leases.size;
+    return this.leases.size - this.waiting.size;
   }
 
-  /** `seq` of each message whose attempt runs. */
+  /** `seq` of each message whose attempt runs or waits for a slot. */
   get seqs(): readonly number[] {
     return [...this.leases.keys()];
+  }
+
+  /** Renews the lease of a claim until it is started or released. */
+  keepWaiting(dispatch: Dispatch, plan: Routing, beforeLease: Moment): void {
+    const renewal = renewalOf(dispatch, plan);
+    const renewAtMs = beforeLease.monotonicMs + renewAfterMs(renewal);
+    this.leases.set(dispatch.seq, { renewal, renewAtMs, renewUntilMs: Infinity });
+    this.waiting.add(dispatch.seq);
   }
 
   /** Starts the attempt of a claimed message. Its outcome will appear in `finished`. */
@@ -71,14 +86,18 @@ export class InFlight {
     const route = routeOf(plan, dispatch.kind);
     const nowMs = this.deps.clock.monotonicMs();
     const renewal = renewalOf(dispatch, plan);
+    const kept = this.waiting.delete(dispatch.seq) ? this.leases.get(dispatch.seq) : null;
     this.leases.set(dispatch.seq, {
       renewal,
-      renewAtMs: nowMs + renewAfterMs(renewal),
+      renewAtMs: kept?.renewAtMs ?? nowMs + renewAfterMs(renewal),
       renewUntilMs: nowMs + longestRunMs(route),
     });
     if (route?.transport.mayOutliveTimeout === true) this.unkillable.add(dispatch.seq);
     const start = this.deps.capacity?.started(route);
-    void this.send(dispatch, plan).then((outcome) => this.finish(dispatch, plan, outcome, start));
+    void this.send(dispatch, plan).then((outcome) => {
+      this.finish(dispatch, plan, outcome, start);
+      return this.deps.onAttemptEnd?.(nowMs);
+    });
   }
 
   /** Stops waiting for the attempts that cannot be killed. Their leases run out. */
@@ -152,6 +171,7 @@ export class InFlight {
 
   private finish(claim: Dispatch, plan: Routing, outcome: Outcome, start?: Start): void {
     this.leases.delete(claim.seq);
+    this.waiting.delete(claim.seq);
     this.unkillable.delete(claim.seq);
     if (start !== undefined) this.deps.capacity?.ended(start, outcome);
     this.finished.push({ claim, outcome, policy: policyOf(plan, claim.kind) });

@@ -1,4 +1,5 @@
 /** How long the lease of a claim lasts: a little longer than its attempt can run. */
+import type { Clock, Moment } from "../core/clock.ts";
 import type { Plan, Route } from "./plan.ts";
 
 /** The longest time that a transport may take to end an attempt after its timeout. */
@@ -22,6 +23,11 @@ const LEASE_MARGIN_MS = ABORT_MS + SETTLE_MS;
  */
 export function leaseS(route: Route | null): number {
   return route?.leaseS ?? ((route?.timeoutMs ?? 0) + LEASE_MARGIN_MS) / 1_000;
+}
+
+/** Seconds since a moment. Asks both clocks, because the machine may sleep or its clock be set. */
+export function ageS(clock: Clock, { epochS, monotonicMs }: Moment): number {
+  return Math.max(Math.abs(clock.now() - epochS), (clock.monotonicMs() - monotonicMs) / 1_000);
 }
 
 /** The lease in seconds for each kind. Null means that the kind is not claimed now. */

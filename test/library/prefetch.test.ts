@@ -1,5 +1,5 @@
 /** Workers that claim ahead of their slots. test:integrations runs this on Node too. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect, setSystemTime, test } from "bun:test";
 import type { Kinds, Message, WorkerEvent, WorkOptions } from "../../src/index.ts";
 import { application, ENGINES, until } from "../fixtures/library.ts";
 import { latch, sleep } from "../fixtures/output.ts";
@@ -194,6 +194,19 @@ describe.each([...ENGINES])("%s", (engine) => {
     await worker.stop();
     expect(order.indexOf("other work")).toBe(1);
   });
+});
+
+test("on PostgreSQL, a host whose clock is ahead lets no waiting claim expire", async () => {
+  await using app = await application("postgres");
+  const outbox = app.outbox();
+  await outbox.enqueueMany(
+    app.db,
+    batch(2, () => ({ expires_in: "1h" })),
+  );
+  setSystemTime(new Date(Date.now() + 86_400_000));
+  await outbox.drain({ k() {} }, { concurrency: 1, prefetch: 1 }).finally(() => setSystemTime());
+  const statuses = (await outbox.get(2))?.history.map(({ status }) => status);
+  expect(statuses).toEqual(["pending", "delivering", "delivered"]);
 });
 
 test("prefetch is an integer from 0 to 1,000", async () => {

@@ -134,6 +134,15 @@ describe("a waiting claim whose lease may be over", () => {
     expect(lost).toHaveLength(2);
   });
 
+  test("does not start once a renewal has found it lost", async () => {
+    const place = filled(2, () => 1_500);
+    place.runner("forever", { ...AHEAD, fallback: route({ leaseS: 4 }) });
+    await place.pass(0.1);
+    place.db.run("DELETE FROM dispatch_outbox WHERE seq = 2");
+    await place.pass(2);
+    expect(place.starts()).toEqual([[1, 0]]);
+  });
+
   test("starts after an outage once it is renewed", async () => {
     const place = filled(2, () => 600);
     const runner = place.runner("forever", SHORT_LEASE);

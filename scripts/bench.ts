@@ -12,12 +12,14 @@
  *   npm run bench -- --growth           growth to 5 million rows: takes minutes more, and 15 GB
  *   npm run bench -- --only 6 --growth --sizes 1000,100000
  *   npm run bench -- postgres           the goals of PostgreSQL, on servers that it starts itself
+ *   npm run bench -- postgres --only 10 several workers on a slow disk; 11 is one on a fast disk
  *   npm run bench -- web                the page with a million messages: 1 SQLite, 2 PostgreSQL
  *
  * Other options: --rounds N (30; 15 for postgres, 7 for web), --json, --save FILE (the output of
- * --json), --svg FILE (dist/growth.svg).
+ * --json; with --only, the other goals in FILE stay), --svg FILE (dist/growth.svg). To tune one
+ * workload on PostgreSQL, use bench/postgres/cell.ts.
  */
-import { writeFileSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { arch, cpus, loadavg, totalmem } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
@@ -39,8 +41,9 @@ import {
 } from "./bench/postgres/flat.ts";
 import { batchRate, drainRates, enqueueRates } from "./bench/postgres/rates.ts";
 import { idleToStart, takeover } from "./bench/postgres/runners.ts";
+import { oneWorker, severalWorkers } from "./bench/postgres/workers.ts";
 import { againstRelease } from "./bench/release.ts";
-import { isMet, type Line, table } from "./bench/report.ts";
+import { isMet, type Line, type Results, table, updated } from "./bench/report.ts";
 import { starts } from "./bench/start.ts";
 import { statusOfFile, statusOfServer } from "./bench/status.ts";
 import { unrouted } from "./bench/unrouted.ts";
@@ -99,6 +102,8 @@ const ON_POSTGRES: readonly Measurement[] = [
   { goals: [7], measure: idleToStart },
   { goals: [8], measure: takeover },
   { goals: [9], measure: () => batchRate(ROUNDS) },
+  { goals: [10], measure: () => severalWorkers(Math.ceil(ROUNDS / 5)) },
+  { goals: [11], measure: () => oneWorker(Math.ceil(ROUNDS / 5)) },
   { goals: [20], measure: (place) => statusOfServer(place, 20) },
 ];
 
@@ -111,6 +116,11 @@ const MEASUREMENTS = isPostgres ? ON_POSTGRES : isWeb ? OF_THE_PAGE : ON_SQLITE;
 
 let curves: Growth | null = null;
 const asked = values.only?.split(",").map(Number) ?? MEASUREMENTS.flatMap(({ goals }) => goals);
+// It is read first, so that a damaged file does not waste a measurement.
+const stored: Results | null =
+  values.only !== undefined && values.save !== undefined && existsSync(values.save)
+    ? await Bun.file(values.save).json()
+    : null;
 const lines: Line[] = [];
 using place = await benchPlace();
 for (const { goals, measure } of MEASUREMENTS) {
@@ -121,25 +131,21 @@ for (const { goals, measure } of MEASUREMENTS) {
   );
 }
 lines.sort((one, other) => one.goal - other.goal);
-const raw = JSON.stringify(
-  {
-    ...where(),
-    ...((isPostgres || isWeb) && {
-      server: (await findPrograms()).description,
-      load: loadavg()[1],
-    }),
-    rounds: ROUNDS,
-    lines: lines.map((line) => ({ ...line, met: isMet(line) })),
-    ...(curves === null ? {} : { growth: curves }),
-  },
-  null,
-  1,
-);
-if (values.save !== undefined) writeFileSync(values.save, `${raw}\n`);
-console.log(values.json ? raw : `\n${table(lines)}`);
+const results: Results = {
+  ...where(),
+  ...((isPostgres || isWeb) && { server: (await findPrograms()).description, load: loadavg()[1] }),
+  rounds: ROUNDS,
+  lines: lines.map((line) => ({ ...line, met: isMet(line) })),
+  ...(curves === null ? {} : { growth: curves }),
+};
+console.log(values.json ? JSON.stringify(results, null, 1) : `\n${table(lines)}`);
+if (values.save !== undefined) {
+  const saved = stored === null ? results : updated(stored, results);
+  writeFileSync(values.save, `${JSON.stringify(saved, null, 1)}\n`);
+}
 
 /** The date, the machine and the version of Bun, so that later runs can be compared. */
-function where(): object {
+function where(): Pick<Results, "date" | "machine" | "bun"> {
   const processors = cpus();
   const machine =
     `${processors.length} x ${processors[0]?.model ?? "unknown"} ` +

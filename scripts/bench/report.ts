@@ -1,4 +1,4 @@
-/** The results of a benchmark, and how they are printed. */
+/** The results of a benchmark, and how they are printed and stored. */
 
 /** One result. `goal` is the number by which `npm run bench -- --only` selects it. */
 export interface Line {
@@ -12,6 +12,44 @@ export interface Line {
   readonly atLeast?: number;
   /** Both sides of a ratio, the spread, or what is missing. */
   readonly note: string;
+}
+
+/** Where and when a benchmark ran. */
+export interface Conditions {
+  readonly date: string;
+  readonly machine: string;
+  readonly bun: string;
+  readonly server?: string;
+  readonly load?: number | undefined;
+  readonly rounds: number;
+}
+
+export interface Results extends Conditions {
+  readonly lines: readonly Line[];
+  readonly growth?: unknown;
+  /** The goals that were measured in later runs than the rest. */
+  readonly updates?: readonly (Conditions & { readonly goals: readonly number[] })[];
+}
+
+/** Replaces the goals that `fresh` measured. Every goal keeps the conditions of its own run. */
+export function updated(stored: Results, fresh: Results): Results {
+  const { lines, growth, ...conditions } = fresh;
+  const goals = [...new Set(lines.map(({ goal }) => goal))];
+  const isKept = (goal: number): boolean => !goals.includes(goal);
+  const kept = stored.lines.filter(({ goal }) => isKept(goal));
+  if (kept.length === 0) return fresh;
+  return {
+    ...stored,
+    lines: [...kept, ...lines].toSorted((one, other) => one.goal - other.goal),
+    ...(growth !== undefined && { growth }),
+    updates: [
+      ...(stored.updates ?? []).map((update) => ({
+        ...update,
+        goals: update.goals.filter(isKept),
+      })),
+      { goals, ...conditions },
+    ].filter((update) => update.goals.length > 0),
+  };
 }
 
 export function isMet({ value, atMost, atLeast }: Line): boolean | null {

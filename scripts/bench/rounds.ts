@@ -51,6 +51,18 @@ export function ratio(
   };
 }
 
+/** Returns the geometric mean of the ratios of many pairs, and its 95% confidence interval. */
+export function meanRatio(
+  one: readonly number[],
+  other: readonly number[],
+): { readonly mean: number; readonly low: number; readonly high: number } {
+  const logs = one.map((value, at) => Math.log(value / (other[at] ?? Number.NaN)));
+  const mean = logs.reduce((sum, log) => sum + log, 0) / logs.length;
+  const variance = logs.reduce((sum, log) => sum + (log - mean) ** 2, 0) / (logs.length - 1);
+  const margin = 2 * Math.sqrt(variance / logs.length);
+  return { mean: Math.exp(mean), low: Math.exp(mean - margin), high: Math.exp(mean + margin) };
+}
+
 export function quantile(values: readonly number[], share: number): number {
   const sorted = values.toSorted((a, b) => a - b);
   return sorted[Math.min(sorted.length - 1, Math.floor(share * sorted.length))] ?? Number.NaN;

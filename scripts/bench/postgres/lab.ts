@@ -1,6 +1,7 @@
 /** A durable server for one measurement, and rounds in which the sides take turns on it. */
 import { connectTo, startServer } from "../../../test/fixtures/postgres/server.ts";
 import { median, ratio, shuffled } from "../rounds.ts";
+import { checkDelay, slowPrograms } from "./slow_disk.ts";
 
 export interface Lab extends AsyncDisposable {
   /** Makes an empty database, and returns its address. */
@@ -9,10 +10,19 @@ export interface Lab extends AsyncDisposable {
   keep<T extends AsyncDisposable>(resource: T): T;
 }
 
-export async function startLab(settings: Readonly<Record<string, string>> = {}): Promise<Lab> {
-  const kept = new AsyncDisposableStack();
+/** @param syncMs a delay that is added to each `fdatasync` of the server */
+export async function startLab(
+  settings: Readonly<Record<string, string>> = {},
+  syncMs = 0,
+): Promise<Lab> {
+  await using starting = new AsyncDisposableStack();
   const durable = { fsync: "on", full_page_writes: "on" };
-  const { url } = kept.use(await startServer({ settings: { ...durable, ...settings } }));
+  const slow = syncMs > 0 ? { bin: starting.use(await slowPrograms(syncMs)).path } : {};
+  const { url } = starting.use(
+    await startServer({ ...slow, settings: { ...durable, ...settings } }),
+  );
+  if (syncMs > 0) await checkDelay(`${url}/postgres`, syncMs);
+  const kept = starting.move();
   let count = 0;
   return {
     database: async () => {
@@ -34,16 +44,17 @@ export async function execute(address: string, text: string): Promise<void> {
 /** Messages a second, for each round. */
 export type Rates = readonly number[];
 
-/** Measures each side once a round, in a new order. A round before those warms them up. */
+/** Measures each side once a round, in a new order, after rounds that only warm them up. */
 export async function inTurns<Side>(
   sides: readonly Side[],
   rounds: number,
   measure: (side: Side) => Promise<number>,
+  warmUps = 1,
 ): Promise<(side: Side) => Rates> {
   const rates = new Map(sides.map((side) => [side, [] as number[]]));
-  for (let round = 0; round <= rounds; round += 1)
+  for (let round = 0; round < warmUps + rounds; round += 1)
     for (const side of shuffled(sides)) rates.get(side)?.push(await measure(side));
-  return (side) => rates.get(side)?.slice(1) ?? [];
+  return (side) => rates.get(side)?.slice(warmUps) ?? [];
 }
 
 /** Returns the fields of a `Line` that compares two sides. */

@@ -3,6 +3,7 @@ import { cpSync, existsSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
+import { buildRelease } from "../../../test/compatibility/releases.ts";
 import { findPrograms, installPackages } from "../../../test/fixtures/postgres/programs.ts";
 import { buildLibrary } from "../../library.ts";
 import { execute, type Lab } from "./lab.ts";
@@ -12,10 +13,31 @@ const HOME = join(import.meta.dir, "..", "..", "..", "dist", "postgres-peers");
 const OLDEST_NODE = 22;
 const PEER_TIMEOUT_MS = 600_000;
 
+/** The workers of one round. They all run in the peer's process. */
+export interface Workload {
+  readonly workers: number;
+  readonly concurrency: number;
+  /** Handlers wait between half and one and a half times this. */
+  readonly handlerMs: number;
+  /** Whether `VACUUM ANALYZE` runs after the jobs are added. */
+  readonly vacuum: boolean;
+}
+
+const ONE_WORKER: Workload = { workers: 1, concurrency: BATCH, handlerMs: 0, vacuum: false };
+
 export interface Peer extends Queue {
   readonly address: string;
-  /** Adds jobs, which is not timed, and works them off. Returns jobs a second. */
-  drain(count: number, concurrency?: number): Promise<number>;
+  /**
+   * Adds jobs, which is not timed, and works them off. Returns jobs a second.
+   * @throws Error unless each job was handled once
+   */
+  drain(count: number, workload?: Partial<Workload>): Promise<number>;
+  /** Like `drain`, but the handlers wait for `resume`. */
+  pause(count: number, workload: Partial<Workload>): Promise<unknown>;
+  /** Works off so many of the jobs of `pause`. Returns jobs a second. */
+  resume(count: number): Promise<number>;
+  /** Stops the workers after the last `resume`, and checks their jobs as `drain` does. */
+  finish(): Promise<unknown>;
   /** Puts so many jobs behind one busy key. */
   block(count: number): Promise<unknown>;
   /** For outbox: enqueues in one transaction, with a call each or with `enqueueMany`. */
@@ -23,40 +45,54 @@ export interface Peer extends Queue {
 }
 
 /**
- * Starts a queue that peers/peer.mjs knows, in a database of its own.
+ * Starts a queue that peers/peer.mjs knows, in a database of its own. `outbox COMMIT` is the
+ * library of that commit, with its own schema.
+ * @param kinds how many kinds the jobs have; in outbox, each kind has its own destination
  * @throws Error if Node or the packages cannot be had
  */
-export async function startPeer(lab: Lab, name: string): Promise<Peer> {
+export async function startPeer(lab: Lab, name: string, kinds = 1): Promise<Peer> {
   cpSync(join(import.meta.dir, "peers"), HOME, { recursive: true });
-  if (name === "outbox") await buildLibrary(join(HOME, "outbox"));
+  const commit = /^outbox ([\da-f]{7,40})\b/.exec(name)?.[1];
+  const queue = commit === undefined ? name : name.replace(` ${commit}`, "");
+  const library = queue.startsWith("outbox") ? [await libraryOf(commit)] : [];
   const node = await findNode();
   if (!existsSync(join(HOME, "node_modules", ".package-lock.json"))) await installPackages(HOME);
   const address = await lab.database();
   const child = lab.keep(
-    Bun.spawn([node, join(HOME, "peer.mjs"), name, address], {
+    Bun.spawn([node, join(HOME, "peer.mjs"), queue, address, String(kinds), ...library], {
       env: { NODE_NO_WARNINGS: "1" },
       stdio: ["pipe", "pipe", "inherit"],
       timeout: PEER_TIMEOUT_MS,
     }),
   );
   const answers = createInterface({ input: Readable.from(child.stdout) })[Symbol.asyncIterator]();
-  const ask =
-    (verb: string) =>
-    async (count: number, concurrency = BATCH) => {
-      await child.stdin.write(`${verb} ${count} ${concurrency}\n`);
-      await child.stdin.flush();
-      const rate = Number((await answers.next()).value);
-      if (Number.isNaN(rate)) throw new Error(`${name} did not ${verb}`);
-      return rate;
-    };
+  const ask = (verb: string) => async (count?: number, workload?: Partial<Workload>) => {
+    await child.stdin.write(`${JSON.stringify([verb, count, { ...ONE_WORKER, ...workload }])}\n`);
+    await child.stdin.flush();
+    const rate = Number((await answers.next()).value);
+    if (Number.isNaN(rate)) throw new Error(`${name} did not ${verb}`);
+    return rate;
+  };
+  // The next peer overwrites the files that this one is loading.
+  await ask("start")();
   return {
     name,
     address,
     enqueue: ask("enqueue"),
     drain: ask("drain"),
+    pause: ask("pause"),
+    resume: ask("resume"),
+    finish: ask("finish"),
     block: ask("block"),
     inTransaction: (how, count) => ask(how)(count),
   };
+}
+
+async function libraryOf(commit: string | undefined): Promise<string> {
+  if (commit === undefined) return buildLibrary(join(HOME, "outbox"));
+  const checkout = await buildRelease(commit);
+  await Bun.$`${process.execPath} scripts/library.ts`.cwd(checkout).quiet();
+  return join(checkout, "lib", "index.cjs");
 }
 
 async function findNode(): Promise<string> {

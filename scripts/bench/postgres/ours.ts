@@ -10,6 +10,8 @@ import { passOptions, settlement } from "../../../test/fixtures/store/world.ts";
 import type { Lab } from "./lab.ts";
 
 export const BATCH = 8;
+/** The kinds and destinations of a drain. A single one would take a faster path in outbox. */
+export const KINDS = 5;
 export const BODY = { text: "x".repeat(200) };
 const DESTINATIONS = 50;
 /** Longer than the benchmark, so that a claim or an open circuit stays in the way. */

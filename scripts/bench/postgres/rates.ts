@@ -3,7 +3,7 @@ import { connectTo } from "../../../test/fixtures/postgres/server.ts";
 import type { Line } from "../report.ts";
 import { compared, inTurns, type Lab, startLab } from "./lab.ts";
 import { startFloor, startPeer } from "./others.ts";
-import { BODY, Ours, perSecond, type Queue } from "./ours.ts";
+import { BODY, KINDS, Ours, perSecond, type Queue } from "./ours.ts";
 
 export async function enqueueRates(rounds: number): Promise<readonly Line[]> {
   await using lab = await startLab();
@@ -40,25 +40,26 @@ const WORKLOADS = [
 /** Every queue runs a no-op handler through its public API, on Node with `pg`. */
 export async function drainRates(rounds: number): Promise<readonly Line[]> {
   await using lab = await startLab();
-  const ours = await startPeer(lab, "outbox");
-  const graphile = await startPeer(lab, "graphile-worker");
+  const start = (name: string) => startPeer(lab, name, KINDS);
+  const ours = await start("outbox");
+  const graphile = await start("graphile-worker");
   const peers = [
     graphile,
-    await startPeer(lab, "graphile-worker in batches"),
-    await startPeer(lab, "pg-boss in batches"),
+    await start("graphile-worker in batches"),
+    await start("pg-boss in batches"),
   ];
-  const polling = await startPeer(lab, "pg-boss");
+  const polling = await start("pg-boss");
   const lines: Line[] = [];
   for (const { concurrency, count, atLeast } of WORKLOADS) {
     const ratesOf = await inTurns([ours, ...peers], rounds, (side) =>
-      side.drain(count, concurrency),
+      side.drain(count, { concurrency }),
     );
     // Default pg-boss is bound by its polling interval, so one short round is enough.
-    const polled = await polling.drain(2 * concurrency, concurrency);
+    const polled = await polling.drain(2 * concurrency, { concurrency });
     for (const peer of [polling, ...peers])
       lines.push({
         goal: 2,
-        what: `handlers, ${concurrency} at a time: of ${peer.name}`,
+        what: `handlers of ${KINDS} kinds, ${concurrency} at a time: of ${peer.name}`,
         ...compared(
           ratesOf(ours),
           peer === polling ? ratesOf(ours).map(() => polled) : ratesOf(peer),

@@ -1,29 +1,38 @@
 /**
- * Drives a queue through its own API: `node peer.mjs NAME ADDRESS`. Each line of the input is
- * a verb, a count and a concurrency. The answer is a line with the jobs a second.
+ * Drives a queue through its own API: `node peer.mjs NAME ADDRESS KINDS [LIBRARY]`, where LIBRARY
+ * is a build of outbox. Each line of the input is a JSON array of a verb and its arguments. The
+ * answer is a line with the jobs a second.
  */
 import { createInterface } from "node:readline";
 import { Logger, makeWorkerUtils, run } from "graphile-worker";
 import pg from "pg";
 import { PgBoss } from "pg-boss";
+import { Handlers } from "./handlers.mjs";
 
-const [name, connectionString] = process.argv.slice(2);
+const [name, connectionString, kindCount, library] = process.argv.slice(2);
 const BODY = { text: "x".repeat(200) };
+/** Jobs take these in turn. Each is a kind and destination, a task, or a queue of pg-boss. */
+const KINDS = Array.from({ length: Number(kindCount) }, (_, at) => `k${at}`);
+const [KIND] = KINDS;
 const pool = new pg.Pool({ connectionString, idleTimeoutMillis: 0 });
 
-async function ours() {
-  const { createOutbox } = await import("./outbox/index.cjs");
-  const outbox = createOutbox(pool, { kinds: { q: {} } });
+const forEachKind = (value) => Object.fromEntries(KINDS.map((kind) => [kind, value]));
+
+async function ours(options) {
+  const { createOutbox } = await import(library);
+  const outbox = createOutbox(pool, { kinds: forEachKind({}) });
   await outbox.install();
   return {
     unfinished: () => "outbox.dispatch_outbox WHERE status IN ('pending', 'delivering')",
     addMany: ({ length }) =>
-      pool.query("SELECT count(outbox.enqueue('q', 'q', $1::text)) FROM generate_series(1, $2)", [
-        JSON.stringify(BODY),
-        length,
-      ]),
-    work: (q, concurrency) => {
-      const worker = outbox.work({ q }, { concurrency });
+      pool.query(
+        `SELECT count(outbox.enqueue('k' || n % $3, 'k' || n % $3, $1::text))
+        FROM generate_series(1, $2) n`,
+        [JSON.stringify(BODY), length, KINDS.length],
+      ),
+    work: (onJob, concurrency) => {
+      const handlers = forEachKind(({ id }) => onJob(id));
+      const worker = outbox.work(handlers, { concurrency, ...options });
       return () => worker.stop();
     },
     outbox,
@@ -32,21 +41,32 @@ async function ours() {
 
 async function pgBoss(policy, optionsFor) {
   const boss = new PgBoss({ connectionString, schedule: false, supervise: false });
-  let lastId;
+  const lastIds = new Map();
   await boss.start();
-  await boss.createQueue("q", { policy });
+  for (const kind of KINDS) await boss.createQueue(kind, { policy });
   const job = (key) => ({
     data: BODY,
     ...(policy !== "standard" && { singletonKey: key ?? crypto.randomUUID() }),
   });
   return {
-    unfinished: () => `pgboss.job WHERE name = 'q' AND id = '${lastId}' AND state < 'completed'`,
-    add: () => boss.send("q", BODY),
-    addMany: (keys) => boss.insert("q", keys.map(job)),
-    keepOne: () => boss.fetch("q"),
+    unfinished: () => {
+      const last = Array.from(lastIds, ([kind, id]) => `(name = '${kind}' AND id = '${id}')`);
+      return `pgboss.job WHERE (${last.join(" OR ")}) AND state < 'completed'`;
+    },
+    add: () => boss.send(KIND, BODY),
+    addMany: async (keys) => {
+      for (const [kind, share] of Map.groupBy(keys, (_, at) => KINDS[at % KINDS.length]))
+        await boss.insert(kind, share.map(job));
+    },
+    keepOne: () => boss.fetch(KIND),
+    // A worker of pg-boss serves one queue, so each gets its share of the concurrency.
     work: async (onJob, concurrency) => {
-      await boss.work("q", optionsFor(concurrency), async (jobs) => { lastId = jobs[0].id; jobs.forEach(onJob); });
-      return () => boss.offWork("q", { wait: true });
+      for (const kind of KINDS)
+        await boss.work(kind, optionsFor(Math.ceil(concurrency / KINDS.length)), async (jobs) => {
+          lastIds.set(kind, jobs[0].id);
+          await Promise.all(jobs.map(({ id }) => onJob(id)));
+        });
+      return () => Promise.all(KINDS.map((kind) => boss.offWork(kind, { wait: true })));
     },
   };
 }
@@ -55,19 +75,24 @@ async function graphile(optionsFor) {
   const logger = new Logger(() => () => {});
   const utils = await makeWorkerUtils({ connectionString, logger });
   await utils.migrate();
-  const start = (worker, q) => {
+  const start = (worker, task) => {
     const preset = { worker: { connectionString, ...worker } };
-    return run({ preset, logger, noHandleSignals: true, taskList: { q } });
+    return run({ preset, logger, noHandleSignals: true, taskList: forEachKind(task) });
   };
-  const job = (queueName) => ({ identifier: "q", payload: BODY, queueName });
+  const job = (queueName, at) => ({
+    identifier: KINDS[at % KINDS.length],
+    payload: BODY,
+    queueName,
+  });
   return {
     unfinished: () => "graphile_worker._private_jobs",
-    add: () => utils.addJob("q", BODY),
+    add: () => utils.addJob(KIND, BODY),
     addMany: (keys) => utils.addJobs(keys.map(job)),
     keepOne: () =>
       new Promise((kept) => void start({ concurrentJobs: 1 }, () => new Promise(() => kept()))),
     work: async (onJob, concurrentJobs) => {
-      const runner = await start({ concurrentJobs, ...optionsFor(concurrentJobs) }, onJob);
+      const options = { concurrentJobs, ...optionsFor(concurrentJobs) };
+      const runner = await start(options, (_, { job }) => onJob(job.id));
       return () => runner.stop();
     },
   };
@@ -75,17 +100,21 @@ async function graphile(optionsFor) {
 
 const bursts = (batchSize) => ({ batchSize, pollingIntervalSeconds: 0.5, burstWhenBatchFull: true });
 
-const queue = await {
-  outbox: ours,
+const QUEUES = {
+  outbox: () => ours({}),
+  "outbox with prefetch": () => ours({ prefetch: 24 }),
   "pg-boss": () => pgBoss("standard", (localConcurrency) => ({ localConcurrency })),
   "pg-boss in batches": () => pgBoss("standard", bursts),
   "pg-boss with keys": () => pgBoss("key_strict_fifo", bursts),
   "graphile-worker": () => graphile(() => ({})),
   "graphile-worker in batches": () =>
     graphile((size) => ({ localQueue: { size }, completeJobBatchDelay: 0, failJobBatchDelay: 0 })),
-}[name]();
+};
+if (!Object.hasOwn(QUEUES, name))
+  throw new Error(`unknown queue "${name}"; use one of: ${Object.keys(QUEUES).join(", ")}`);
+const queue = await QUEUES[name]();
 
-const perSecond = (count, began) => (count / (performance.now() - began)) * 1_000;
+const perSecond = (count, began, ended = performance.now()) => (count / (ended - began)) * 1_000;
 
 /** Times one transaction with its commit. */
 async function inTransaction(count, work) {
@@ -99,8 +128,31 @@ async function inTransaction(count, work) {
 }
 
 let isBlocked = false;
+/** The workers that `pause` started. */
+let paused;
+
+/** Adds jobs and starts workers. `finish` returns the time at which every outcome was written. */
+async function startWorkers(handlers, { workers, concurrency, vacuum }) {
+  await queue.addMany(Array.from({ length: handlers.total }));
+  if (vacuum) await pool.query("VACUUM ANALYZE");
+  const stops = await Promise.all(
+    Array.from({ length: workers }, () => queue.work((id) => handlers.run(id), concurrency)),
+  );
+  const finish = async () => {
+    await handlers.untilFinished(handlers.total);
+    if (!isBlocked)
+      while ((await pool.query(`SELECT FROM ${queue.unfinished()} LIMIT 1`)).rowCount > 0);
+    const ended = performance.now();
+    await Promise.all(stops.map((stop) => stop()));
+    handlers.check();
+    return ended;
+  };
+  return { handlers, finish };
+}
 
 const VERBS = {
+  start: () => 0,
+
   async enqueue(count) {
     const began = performance.now();
     for (let done = 0; done < count; done += 1) await queue.add();
@@ -109,34 +161,48 @@ const VERBS = {
 
   calls: (count) =>
     inTransaction(count, async (tx) => {
-      for (let done = 0; done < count; done += 1) await queue.outbox.enqueue(tx, "q", BODY);
+      for (let done = 0; done < count; done += 1) await queue.outbox.enqueue(tx, KIND, BODY);
     }),
 
   batch: (length) =>
     inTransaction(length, (tx) =>
       queue.outbox.enqueueMany(
         tx,
-        Array.from({ length }, () => ({ kind: "q", body: BODY })),
+        Array.from({ length }, () => ({ kind: KIND, body: BODY })),
       ),
     ),
 
-  /** Times until every outcome is written. The first jobs, which open connections, are not timed. */
-  async drain(count, concurrency) {
-    const untimed = Math.ceil(count / 4 / concurrency) * concurrency;
-    await queue.addMany(Array.from({ length: untimed + count }));
-    const { promise, resolve } = Promise.withResolvers();
-    let [seen, began] = [0, 0];
-    const stop = await queue.work(() => {
-      seen += 1;
-      if (seen === untimed) began = performance.now();
-      if (seen === untimed + count) resolve();
-    }, concurrency);
-    await promise;
-    if (!isBlocked)
-      while ((await pool.query(`SELECT FROM ${queue.unfinished()} LIMIT 1`)).rowCount > 0);
-    const rate = perSecond(count, began);
-    await stop();
-    return rate;
+  /** Times until every outcome is written. The first jobs open connections, and are not timed. */
+  async drain(count, workload) {
+    const slots = workload.workers * workload.concurrency;
+    const untimed = Math.ceil(count / 4 / slots) * slots;
+    const handlers = new Handlers(untimed + count, workload.handlerMs);
+    const [began, { finish }] = await Promise.all([
+      handlers.untilFinished(untimed),
+      startWorkers(handlers, workload),
+    ]);
+    return perSecond(count, began, await finish());
+  },
+
+  /** Starts workers whose handlers wait for `resume`, with enough jobs to resume for `count`. */
+  async pause(count, workload) {
+    const slots = workload.workers * workload.concurrency;
+    const handlers = new Handlers(count + slots, workload.handlerMs, 0);
+    paused = { slots, ...(await startWorkers(handlers, workload)) };
+    await handlers.allow(0, slots);
+    return 0;
+  },
+
+  /** Times until so many more jobs are handled, and every slot waits again. */
+  async resume(count) {
+    const began = performance.now();
+    return perSecond(count, began, await paused.handlers.allow(count, paused.slots));
+  },
+
+  async finish() {
+    await paused.handlers.allow(paused.slots, 0);
+    await paused.finish();
+    return 0;
   },
 
   /** Puts jobs behind one that never ends. */
@@ -151,7 +217,7 @@ const VERBS = {
 };
 
 for await (const line of createInterface({ input: process.stdin })) {
-  const [verb, ...numbers] = line.split(" ");
-  console.log(String(await VERBS[verb](...numbers.map(Number))));
+  const [verb, ...values] = JSON.parse(line);
+  console.log(String(await VERBS[verb](...values)));
 }
 process.exit(0);

@@ -1,0 +1,60 @@
+/**
+ * Measures one workload for tuning, and compares the first queue with each of the others:
+ *
+ *   bun scripts/bench/postgres/cell.ts outbox "outbox a25a2cf"
+ *   bun scripts/bench/postgres/cell.ts --workers 1 --sync-ms 0 --handler-ms 0 --turns 45 QUEUE...
+ *
+ * A queue is a name in peers/peer.mjs. "outbox" is the working tree, and "outbox COMMIT" is a hash
+ * from the history; "with prefetch" may follow either. The defaults are goal 10 with eight workers.
+ * With `--turns`, a round is so many short turns as in goal 11, and not a drain of `--count`.
+ */
+import { parseArgs } from "node:util";
+import { median } from "../rounds.ts";
+import { compared, inTurns, startLab } from "./lab.ts";
+import { type Peer, startPeer } from "./others.ts";
+import { BATCH, KINDS } from "./ours.ts";
+import { HANDLER_MS, inShortTurns, paired, QUIET, SYNC_MS, TURN } from "./workers.ts";
+
+const DEFAULTS = {
+  workers: 8,
+  concurrency: BATCH,
+  kinds: KINDS,
+  "handler-ms": HANDLER_MS,
+  "sync-ms": SYNC_MS,
+  count: 4_800,
+  rounds: 3,
+  turns: 0,
+};
+
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: Object.fromEntries(Object.keys(DEFAULTS).map((name) => [name, { type: "string" }])),
+});
+
+function option(name: keyof typeof DEFAULTS): number {
+  const value = Number(values[name] ?? DEFAULTS[name]);
+  const least = name.endsWith("-ms") || name === "turns" ? 0 : 1;
+  if (Number.isInteger(value) && value >= least) return value;
+  throw new Error(`--${name} must be a whole number of at least ${least}`);
+}
+
+const [count, rounds, turns] = [option("count"), option("rounds"), option("turns")];
+const [workers, concurrency] = [option("workers"), option("concurrency")];
+const workload = { workers, concurrency, handlerMs: option("handler-ms"), vacuum: true };
+if (turns > 0 && workers * concurrency > TURN / 8)
+  throw new Error(`a turn of ${TURN} messages is too short for so many handlers; omit --turns`);
+
+await using lab = await startLab(QUIET, option("sync-ms"));
+const peers: Peer[] = [];
+for (const name of positionals.length > 0 ? positionals : ["outbox"])
+  peers.push(await startPeer(lab, name, option("kinds")));
+const rates =
+  turns > 0
+    ? await inShortTurns(peers, rounds, turns, workload)
+    : peers.map(await inTurns(peers, rounds, (peer) => peer.drain(count, workload)));
+for (const [at, { name }] of peers.entries()) {
+  const [first = [], own = []] = [rates[0], rates[at]];
+  const { value, note } = (turns > 0 ? paired : compared)(first, own);
+  const comparison = at === 0 ? "" : `; ${peers[0]?.name} is ${value.toFixed(2)}x (${note})`;
+  console.log(`${name}: ${median(own).toFixed(0)}/s${comparison}`);
+}

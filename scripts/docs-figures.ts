@@ -1,17 +1,12 @@
 /** Generates the manual's figures from stored results of `npm run bench` and `npm run torture`. */
-import { figure, type Line } from "./bench/report.ts";
+import { type Conditions, figure, type Line, type Results } from "./bench/report.ts";
 import { table } from "./docs-sections.ts";
 import postgres from "../test/fixtures/bench/postgres.json" with { type: "json" };
 import sqlite from "../test/fixtures/bench/results.json" with { type: "json" };
 import web from "../test/fixtures/bench/web.json" with { type: "json" };
 import torture from "../test/fixtures/torture/results.json" with { type: "json" };
 
-interface Benchmark {
-  readonly date: string;
-  readonly machine: string;
-  readonly server?: string;
-  readonly bun: string;
-  readonly rounds: number;
+interface Benchmark extends Omit<Results, "lines"> {
   readonly lines: readonly { readonly what: string }[];
 }
 
@@ -19,7 +14,10 @@ interface Benchmark {
 function result({ lines }: Benchmark, prefix: string): Line {
   const line = lines.find(({ what }) => what.startsWith(prefix)) as Line | undefined;
   if (line === undefined || line.value === null)
-    throw new Error(`docs: the stored benchmark has no result for "${prefix}"`);
+    throw new Error(
+      `docs: the stored benchmark has no result for "${prefix}"; ` +
+        "measure its part with `npm run bench`, `--only` and `--save`",
+    );
   return line;
 }
 
@@ -42,9 +40,22 @@ function grouped(number: unknown): string {
   return Number(number).toLocaleString("en-US");
 }
 
-function conditions({ date, machine, server, bun, rounds }: Benchmark, command: string): string {
-  const setup = [`${machine}, Bun ${bun}`, server].filter((part) => part !== undefined).join(",\n");
-  return `\`${command}\`, medians of up to ${rounds} rounds on ${date}:\n${setup}.`;
+/** The command, date and machine of the whole run, and of each later run of some parts. */
+function conditions(benchmark: Benchmark, command: string): string {
+  const of = ({ date, machine, server, bun, rounds }: Conditions, line: string): string => {
+    const setup = [`${machine}, Bun ${bun}`, server].filter((part) => part !== undefined);
+    return `\`${line}\`, medians of up to ${rounds} rounds on ${date}:\n${setup.join(",\n")}.`;
+  };
+  const later = (benchmark.updates ?? [])
+    .filter((update) => of(update, command) !== of(benchmark, command))
+    .map((update) => of(update, `${command} --only ${update.goals.join()}`));
+  return [of(benchmark, command), ...later].join("\n\n");
+}
+
+/** The rate of a queue with so many workers on a slow disk. */
+function onSlowDisk(queue: string, workers: number): string {
+  const { value } = result(postgres, `slow disk, ${queue}: ${workers} x 8`);
+  return `${grouped(value?.toFixed(0))}/s`;
 }
 
 /** A table with one measured value per row. `rows` maps each label to the prefix of its results. */
@@ -58,12 +69,18 @@ function values(benchmark: Benchmark, head: string[], rows: Record<string, strin
 export function headlineFigures(): string {
   const [enqueue] = sides(sqlite, "enqueue, a run");
   const [deliveries] = sides(sqlite, "run --once:");
-  const [ours, peer] = sides(postgres, "handlers, 8 at a time: of graphile-worker");
-  const [, batched] = sides(postgres, "handlers, 8 at a time: of graphile-worker in batches");
+  const handled = "handlers of 5 kinds, 8 at a time: of graphile-worker";
+  const [ours, peer] = sides(postgres, handled);
+  const [, batched] = sides(postgres, `${handled} in batches`);
+  const eight = (mode: string): string => onSlowDisk(`outbox${mode}`, 8);
+  const eightPeers = (mode: string): string => onSlowDisk(`graphile-worker${mode}`, 8);
   const [requests] = sides(sqlite, "HTTP at 8:");
   return [
     `- SQLite: \`enqueue\` takes ${enqueue}; a runner delivers ${deliveries} by command or ${requests} by HTTP.`,
-    `- PostgreSQL: a worker handles ${ours} (graphile-worker: ${peer}, or ${batched} batched).`,
+    `- PostgreSQL, five kinds and destinations: a worker with no-op handlers handles ${ours}`,
+    `  (graphile-worker: ${peer}, or ${batched} batched). On a slow disk, with 20 ms handlers,`,
+    `  eight workers handle ${eight("")}, or ${eight(" with prefetch")} with \`prefetch\``,
+    `  (graphile-worker: ${eightPeers("")}, or ${eightPeers(" in batches")} batched).`,
   ].join("\n");
 }
 
@@ -116,10 +133,44 @@ export function performanceTable(): string {
   ].join("\n\n");
 }
 
+function workerTables(): string {
+  const queues = {
+    "Limit set by the handlers": "limit",
+    "outbox a25a2cf": "outbox a25a2cf",
+    outbox: "outbox",
+    "outbox, `prefetch: 24`": "outbox with prefetch",
+    "graphile-worker": "graphile-worker",
+    "graphile-worker, batched": "graphile-worker in batches",
+  };
+  const workloads = {
+    "No-op, five kinds": "no-op handlers of 5",
+    "No-op, one kind": "no-op handlers of 1",
+    "10 to 30 ms, five kinds": "waiting handlers of 5",
+  };
+  return [
+    table(
+      ["Slow disk, 10 to 30 ms handlers", "1 worker", "4 workers", "8 workers"],
+      Object.entries(queues).map(([label, queue]) => [
+        label,
+        ...[1, 4, 8].map((workers) => onSlowDisk(queue, workers)),
+      ]),
+    ),
+    table(
+      ["One worker on a fast disk", "Rate relative to a25a2cf", "95% confidence interval"],
+      Object.entries(workloads).map(([label, workload]) => {
+        const line = result(postgres, `fast disk, 1 worker, ${workload}`);
+        return [label, figure(line), line.note.replace(/^.* interval (.*)-/, "$1 to ")];
+      }),
+    ),
+  ].join("\n\n");
+}
+
 export function postgresTable(): string {
   const enqueue = (peer: string): string[] => sides(postgres, `enqueue, a commit each: of ${peer}`);
   const handled = (peer: string, side = 1): string[] =>
-    [8, 64].map((slots) => sides(postgres, `handlers, ${slots} at a time: of ${peer}`)[side] ?? "");
+    [8, 64].map(
+      (slots) => sides(postgres, `handlers of 5 kinds, ${slots} at a time: of ${peer}`)[side] ?? "",
+    );
   const row = (label: string, peer: string, side: number): string[] => [
     label,
     enqueue(peer)[side] ?? "",
@@ -141,6 +192,7 @@ export function postgresTable(): string {
         ["Bare table in pgbench", enqueue("a bare table")[1] ?? "", "", ""],
       ],
     ),
+    workerTables(),
     table(
       ["2,000 messages in one transaction", "Enqueue"],
       [

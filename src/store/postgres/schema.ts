@@ -3,6 +3,7 @@ import migration2 from "./migrations/0002_revision.sql" with { type: "text" };
 import migration3 from "./migrations/0003_dedup.sql" with { type: "text" };
 import migration4 from "./migrations/0004_delivery.sql" with { type: "text" };
 import migration8 from "./migrations/0008_routes.sql" with { type: "text" };
+import migration10 from "./migrations/0010_passes.sql" with { type: "text" };
 import circuits from "./schema/circuits.sql" with { type: "text" };
 import claim from "./schema/claim.sql" with { type: "text" };
 import clock from "./schema/clock.sql" with { type: "text" };
@@ -74,6 +75,7 @@ export const MIGRATIONS: readonly string[] = [
   "",
   migration8,
   "",
+  migration10,
 ];
 
 /** Returns the SQL that leads from a revision to the latest one. Revision 0 is an empty schema. */

@@ -25,8 +25,7 @@ import { prepareRequest } from "./enqueue.ts";
 import { jsonOf, type Queries } from "./queries.ts";
 import { hasRevision, SCHEMA_VERSION } from "./version.ts";
 import { OutboxError } from "../../core/errors.ts";
-import type { Client } from "./connection/client.ts";
-import { sqlState } from "./errors.ts";
+import { Client } from "./connection/client.ts";
 
 /** The argument of `outbox.settle_and_claim`. */
 interface Call {
@@ -42,6 +41,8 @@ interface Call {
   readonly unanswered: readonly string[];
   readonly walked_to: string;
   readonly short_pause_s: number;
+  /** Whether the call may commit without waiting for the disk. Revisions before 10 ignore this. */
+  readonly skip_sync: boolean;
 }
 
 /** Its result. An empty list may be null. */
@@ -59,6 +60,10 @@ interface Reply extends Taken {
   /** Whether another call may find more at once. */
   readonly has_more: boolean;
   readonly next_in_pace_s: number | null;
+  /** Whether the call had to wait for the lock of all claims. */
+  readonly has_waited?: boolean;
+  /** If the call skipped the sync, the token to confirm before anything else here is used. */
+  readonly unconfirmed?: string | null;
 }
 
 /** A settlement with its move. The time in the move counts from 0, so it is the wait. */
@@ -72,6 +77,11 @@ type Decided = Settlement & {
 const CALLS = 16;
 /** How many unanswered calls are remembered. The leases of the others run out. */
 const MOST_UNANSWERED = 64;
+/**
+ * How many calls count as contended after one that waited for the lock. Waits become rarer once all
+ * runners skip the sync, so a short memory would switch back and forth.
+ */
+const CONTENDED_CALLS = 32;
 
 export class Claimant {
   /** When the latest claim looked for due messages, epoch seconds; null if none did. */
@@ -87,11 +97,18 @@ export class Claimant {
   private readonly unanswered: Set<string>;
   /** The destination after which the next claim begins to look. */
   private walkedTo = "";
+  /** How many more calls count as contended. */
+  private contendedCalls = 0;
 
   constructor(db: Queries, entropy: Entropy, unanswered = new Set<string>()) {
     this.db = db;
     this.entropy = entropy;
     this.unanswered = unanswered;
+  }
+
+  /** Whether a recent call had to wait for the lock of all claims, and none has failed since. */
+  get isContended(): boolean {
+    return this.contendedCalls > 0;
   }
 
   /** If this throws, the outcomes may be written. Asking again is safe. */
@@ -100,6 +117,9 @@ export class Claimant {
     try {
       return await this.pass(options, tokenPrefix);
     } catch (error) {
+      // While a synchronous standby is away, every confirmation would leave a session waiting on
+      // the server. A synchronous pass waits with the lock, which keeps further ones out.
+      this.contendedCalls = 0;
       if (options.claim !== null && this.unanswered.size < MOST_UNANSWERED)
         this.unanswered.add(tokenPrefix);
       throw error;
@@ -169,11 +189,15 @@ export class Claimant {
       unanswered: [...this.unanswered],
       walked_to: this.walkedTo,
       short_pause_s: SHORT_PAUSE_S,
+      // Only a client commits each statement. Other `Queries` belong to their caller's transaction.
+      skip_sync: this.isContended && this.db instanceof Client,
     };
     const reply = await this.db.value<Reply>(`SELECT outbox.settle_and_claim($call::jsonb)`, {
       call: jsonOf(call),
     });
     if (reply.is_outdated === null) throw missingVersion(this.db.address ?? this.db.schema);
+    if (reply.unconfirmed != null) await this.confirm(reply.unconfirmed);
+    this.contendedCalls = reply.has_waited ? CONTENDED_CALLS : Math.max(0, this.contendedCalls - 1);
     if (options.claim !== null) {
       // This call has had the lock of all claims, so the earlier ones have ended.
       for (const tokenPrefix of call.unanswered) this.unanswered.delete(tokenPrefix);
@@ -182,6 +206,19 @@ export class Claimant {
       this.hasMore = reply.has_more;
     }
     return reply;
+  }
+
+  /**
+   * Waits until a call that skipped the sync is durable (docs/decisions.md#syncing-a-pass).
+   * @throws OutboxError `busy` if a crash or a failover has undone the call
+   */
+  private async confirm(token: string): Promise<void> {
+    if (await this.db.value<boolean>(`SELECT outbox.confirm_pass($token::uuid)`, { token })) return;
+    throw new OutboxError(
+      "busy",
+      `database ${this.db.address} lost an unconfirmed transaction in a crash or failover`,
+      "try again",
+    );
   }
 
   /**
@@ -281,46 +318,4 @@ function toSettle({ claim, outcome, move, waitsInPause }: Decided): object {
     metadata: attemptMetadata(claim.attempt, move),
     is_success: countsForCircuit ? outcome.kind === "ok" : null,
   };
-}
-
-// Tells a locked message from a locked database. Somebody may leave a transaction open on one row
-// for hours. Only its outcome is then refused, and the runner goes on with the others.
-
-const LOCK_TIMEOUT = "55P03";
-
-/** Outcomes that have waited for a lock in vain. They do not wait for their rows again. */
-const WAITED = new WeakSet<Settlement>();
-
-/**
- * Runs the call that writes these outcomes.
- * @throws OutboxError limited to this write, if others keep one of the messages locked
- */
-export async function unlessLocked<T>(
-  db: Client,
-  outcomes: readonly Settlement[],
-  write: () => Promise<T>,
-): Promise<T> {
-  if (outcomes.some((each) => WAITED.has(each))) await refuseLocked(db, outcomes);
-  try {
-    return await write();
-  } catch (error) {
-    if (sqlState(error) !== LOCK_TIMEOUT || outcomes.length === 0) throw error;
-    for (const each of outcomes) WAITED.add(each);
-    await refuseLocked(db, outcomes);
-    throw error;
-  }
-}
-
-async function refuseLocked(db: Client, outcomes: readonly Settlement[]): Promise<void> {
-  const rows = `SELECT seq FROM outbox.dispatch_outbox WHERE seq = ANY ($seqs::bigint[])`;
-  const locked = await db.get(`${rows} AND seq NOT IN (${rows} FOR UPDATE SKIP LOCKED)`, {
-    seqs: outcomes.map(({ claim }) => claim.seq),
-  });
-  if (locked === null) return;
-  throw new OutboxError(
-    "busy",
-    `an open transaction has locked a message in database ${db.address}`,
-    "find the transaction in pg_stat_activity and end it",
-    { limitedTo: "this write" },
-  );
 }

@@ -59,8 +59,8 @@ BEGIN
   RETURN cardinality(entries);
 END $$;
 
--- Deletes notices that were not logged for a week, and destinations without unfinished messages
--- whose failures, circuit, pace and pause are a day old.
+-- Deletes notices that were not logged for a week, passes that were not confirmed within a day, and
+-- destinations without unfinished messages whose failures, circuit, pace and pause are a day old.
 CREATE FUNCTION outbox.forget_idle(now float8) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
   idle tid[];
@@ -68,6 +68,10 @@ BEGIN
   DELETE FROM outbox.dispatch_told WHERE topic_key = ANY (ARRAY(
     SELECT topic_key FROM outbox.dispatch_told WHERE told_at <= now - 7 * 86400
     FOR UPDATE SKIP LOCKED));
+  IF has_table_privilege('outbox.dispatch_passes'::regclass, 'DELETE') THEN
+    DELETE FROM outbox.dispatch_passes WHERE token = ANY (ARRAY(
+      SELECT token FROM outbox.dispatch_passes WHERE at <= now - 86400 FOR UPDATE SKIP LOCKED));
+  END IF;
   -- A claim waits for these rows, so the search comes before the lock. A row that changes
   -- meanwhile gets another `ctid`, and stays.
   idle := ARRAY(

@@ -70,6 +70,15 @@ BEGIN
   taken := ended || choice.chosen;
 END $$;
 
+-- Returns whether this server has the pass that recorded the token. If so, the deletion follows that
+-- pass in the WAL, and a synchronous commit waits for both, also on a synchronous standby.
+CREATE FUNCTION outbox.confirm_pass(pass uuid) RETURNS boolean LANGUAGE plpgsql
+SET enable_seqscan = off AS $$
+BEGIN
+  DELETE FROM outbox.dispatch_passes WHERE token = pass;
+  RETURN FOUND;
+END $$;
+
 -- The transaction of a runner's pass. `Call` and `Reply` in ../settle_and_claim.ts describe the
 -- argument and the result.
 CREATE FUNCTION outbox.settle_and_claim(call jsonb) RETURNS json LANGUAGE plpgsql
@@ -91,13 +100,19 @@ DECLARE
   dying json;
   has_more boolean := false;
   next_in_pace_s float8;
+  has_waited boolean := false;
+  skips_sync boolean;
+  unconfirmed uuid;
 BEGIN
   -- An outcome may wait for a row that others have locked, so it comes before the lock.
   t.now := settled_at;
   IF cardinality(settlements) > 0 THEN written := outbox.settle(t, settlements); END IF;
   IF call -> 'renew' <> '[]' THEN renewed := outbox.renew(call -> 'renew'); END IF;
 
-  IF cardinality(settlements) > 0 OR t.at_most IS NOT NULL THEN t := outbox.begin_claim(t); END IF;
+  IF cardinality(settlements) > 0 OR t.at_most IS NOT NULL THEN
+    has_waited := NOT pg_try_advisory_xact_lock('outbox.dispatch_outbox'::regclass::oid::integer, 0);
+    t := outbox.begin_claim(t);
+  END IF;
   noted := outbox.note_outcomes(t, settlements, written);
   IF noted.results IS NOT NULL THEN
     PERFORM outbox.note_pauses(t, call -> 'settle', noted.results);
@@ -129,11 +144,31 @@ BEGIN
   END IF;
   PERFORM outbox.note_seen(t);
 
+  -- An earlier pass may have written these outcomes or releases without becoming durable. Only a
+  -- commit that has written something waits for the disk, so this pass then records a token too.
+  skips_sync := call @> '{"skip_sync": true}';
+  IF (skips_sync AND pg_current_xact_id_if_assigned() IS NOT NULL)
+    OR cardinality(written) < cardinality(settlements) OR call -> 'unanswered' <> '[]'
+  THEN
+    -- A role whose privileges were granted by hand may lack these. Its passes stay synchronous.
+    IF has_table_privilege('outbox.dispatch_passes'::regclass, 'INSERT')
+      AND has_function_privilege('outbox.confirm_pass'::regproc, 'EXECUTE')
+    THEN
+      INSERT INTO outbox.dispatch_passes (at) VALUES (t.now) RETURNING token INTO unconfirmed;
+      IF skips_sync THEN
+        SET LOCAL synchronous_commit = off;
+      ELSIF outbox.confirm_pass(unconfirmed) THEN
+        unconfirmed := NULL;
+      END IF;
+    END IF;
+  END IF;
+
   RETURN json_build_object(
     'settled_at', settled_at, 'results', noted.results, 'circuits', noted.circuits,
     'renewed', renewed, 'is_outdated', is_outdated, 'claimed_at', t.now, 'taken', taken,
     'dispatches', outbox.if_short(taken), 'walked_to', walked_to, 'dying', dying,
-    'has_more', has_more, 'next_in_pace_s', next_in_pace_s);
+    'has_more', has_more, 'next_in_pace_s', next_in_pace_s, 'has_waited', has_waited,
+    'unconfirmed', unconfirmed);
 END $$;
 
 -- Enqueues a message, and claims it if nothing is in its way.

@@ -332,6 +332,13 @@ CREATE TABLE outbox.dispatch_runners (
   path text NOT NULL
 );
 
+-- Passes that committed without waiting for the disk, until their runners confirm them. The token
+-- is random, because a crash or a promotion lets transaction IDs and WAL positions be used again.
+CREATE TABLE outbox.dispatch_passes (
+  token uuid PRIMARY KEY DEFAULT gen_random_uuid(),
+  at float8 NOT NULL
+);
+
 -- The notices that people got, for all runners together.
 CREATE TABLE outbox.dispatch_told (
   topic_key text COLLATE "C" PRIMARY KEY,

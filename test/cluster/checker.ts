@@ -26,7 +26,13 @@ export const JOURNAL = `
   CREATE TRIGGER record AFTER INSERT OR UPDATE OF status, next_attempt_at ON outbox.dispatch_outbox
   FOR EACH ROW EXECUTE FUNCTION public.record('row');
   CREATE TRIGGER record AFTER DELETE OR UPDATE OF open_until ON outbox.dispatch_destinations
-  FOR EACH ROW EXECUTE FUNCTION public.record('circuit')`;
+  FOR EACH ROW EXECUTE FUNCTION public.record('circuit');
+  CREATE TRIGGER record AFTER DELETE ON outbox.dispatch_passes
+  FOR EACH ROW WHEN (OLD.xmin <> pg_current_xact_id()::xid)
+  EXECUTE FUNCTION public.record('confirmation')`;
+
+/** The condition that runners have skipped the sync, and confirmed their passes. */
+export const HAS_CONFIRMED = `(SELECT count(*) >= 10 FROM public.journal WHERE what = 'confirmation')`;
 
 /** No wait in these tests is so long, and the clocks of hosts are further off. */
 const NEAR_S = 600;

@@ -3,7 +3,7 @@
  * frozen link even an asynchronous standby would lose nothing, and the test would prove nothing.
  */
 import { expect, test } from "bun:test";
-import { evidenceOf, verdict } from "./checker.ts";
+import { evidenceOf, HAS_CONFIRMED, verdict } from "./checker.ts";
 import { Network, until } from "./network.ts";
 import { Server } from "./server.ts";
 import { drained, Team } from "./team.ts";
@@ -12,7 +12,11 @@ import { Traffic } from "./traffic.ts";
 /** How long the primary lives on without its standby. */
 const FROZEN_MS = 1_000;
 
-async function failOver(mode: "sync" | "async", deadLetterReason: "crashes" | "vanishes") {
+async function failOver(
+  mode: "sync" | "async",
+  deadLetterReason: "crashes" | "vanishes",
+  isContended = false,
+) {
   await using network = new Network();
   const primary = await Server.on(await network.add("primary"));
   const standby = await Server.on(await network.add("standby"), primary);
@@ -29,7 +33,9 @@ async function failOver(mode: "sync" | "async", deadLetterReason: "crashes" | "v
   for (const member of members) member.start();
   await using traffic = new Traffic();
   for (let count = 0; count < 4; count += 1) traffic.produce(primary, ["plain"], 60);
+  if (isContended) traffic.contend(primary);
   await team.sends(40);
+  if (isContended) await until("passes skip the sync", () => primary.is(HAS_CONFIRMED));
 
   await primary.host.sh(`ip route add blackhole ${standby.host.ip}`);
   await Bun.sleep(FROZEN_MS);
@@ -62,6 +68,10 @@ test.each(["crashes", "vanishes", "crashes"] as const)(
     expect(await failOver("sync", deadLetterReason)).toEqual({ wrong: [], lost: 0, twice: 0 });
   },
 );
+
+test("nor is anything lost or sent twice by runners whose passes skip the sync", async () => {
+  expect(await failOver("sync", "crashes", true)).toEqual({ wrong: [], lost: 0, twice: 0 });
+});
 
 test("with an asynchronous standby, messages are lost and others are sent twice", async () => {
   const { lost, twice } = await failOver("async", "crashes");

@@ -1,42 +1,15 @@
 /** An address with a standby and its primary: which host is used, and what `status` says. */
 import { expect, test } from "bun:test";
-import { rmSync } from "node:fs";
 import { bunDriver } from "../../src/store/postgres/drivers/bun.ts";
 import { serverHealth } from "../../src/store/postgres/health.ts";
 import { ServerWatcher } from "../../src/store/postgres/watcher.ts";
 import { ID, Place } from "../cli/outbox.ts";
 import { until } from "../cli/running.ts";
-import { clientAt, logIn } from "../fixtures/postgres/connecting.ts";
-import { uniqueName } from "../fixtures/postgres/database.ts";
-import { findPrograms, SERVER_USER } from "../fixtures/postgres/programs.ts";
-import { freePort, startServer } from "../fixtures/postgres/server.ts";
+import { clientAt } from "../fixtures/postgres/connecting.ts";
+import { startServer } from "../fixtures/postgres/server.ts";
+import { standbyOf } from "./standby.ts";
 
 const ENQUEUE = ["enqueue", "--kind", "k", "--to", "d", "--db"];
-
-/** Starts a standby, and returns its address. */
-async function standbyOf(primary: string, stack: AsyncDisposableStack): Promise<string> {
-  await using client = clientAt(primary);
-  const rules = Bun.file(await client.value<string>(`SHOW hba_file`));
-  await rules.write("host all,replication all 127.0.0.1/32 trust\n");
-  await client.run(`SELECT pg_reload_conf()`);
-  const { bin } = await findPrograms();
-  const [data, port] = [`/tmp/outbox-standby-${uniqueName()}`, String(freePort())];
-  stack.defer(() => rmSync(data, { recursive: true, force: true }));
-  const start = (program: string, ...args: string[]): Bun.Subprocess =>
-    Bun.spawn([`${bin}/${program}`, "-D", data, ...args], {
-      cwd: "/",
-      stderr: "ignore",
-      ...SERVER_USER,
-    });
-  expect(await start("pg_basebackup", "-d", primary, "-RN", "-c", "fast").exited).toBe(0);
-  const server = stack.use(
-    start("postgres", "-h", "127.0.0.1", "-p", port, "-k", "", "-N", "300", "-F"),
-  );
-  stack.defer(() => server.kill("SIGQUIT"));
-  const address = `postgres://postgres@127.0.0.1:${port}/postgres`;
-  await until(async () => (await logIn(address)) === "ok");
-  return address;
-}
 
 test("writers and the watcher pass a standby over, until it is promoted", async () => {
   await using stack = new AsyncDisposableStack();

@@ -1,7 +1,7 @@
 /** Runners on three hosts, whose clocks are an hour apart, meet everything that can go wrong. */
 import { expect, test } from "bun:test";
 import { LEASE_S, TIMEOUT_MS } from "../sim/scenario/settings.ts";
-import { evidenceOf, verdict } from "./checker.ts";
+import { evidenceOf, HAS_CONFIRMED, verdict } from "./checker.ts";
 import { Network, until } from "./network.ts";
 import { Server } from "./server.ts";
 import { drained, type Member, Team } from "./team.ts";
@@ -102,6 +102,29 @@ function hoursAhead({ host }: Member): number {
   const logged = /\d{4}-\d\d-\d\dT[\d:.]+Z/.exec(host.log)?.[0] ?? "";
   return Math.floor((Date.parse(logged) - Date.now()) / 3_600_000 + 0.5);
 }
+
+test("server crashes undo no attempt or outcome of runners whose passes skip the sync", async () => {
+  await using network = new Network();
+  const { server, team, members } = await threeHosts(network);
+  // Nobody else commits, so only the runners' confirmations bring the WAL to the disk.
+  await server.set("wal_writer_delay", "10s");
+  await server.all(
+    "SELECT outbox.enqueue('plain', 'seat-' || n % 9) FROM generate_series(1, 600) n",
+  );
+  for (const member of members) member.start();
+  await using traffic = new Traffic();
+  traffic.contend(server);
+  for (let crashes = 0; crashes < 5; crashes += 1) {
+    await team.sends(60);
+    await server.stop("SIGQUIT");
+    await server.start();
+  }
+  await traffic.stop();
+  await drained(server);
+  expect(verdict(await evidenceOf(server, team.notes, traffic))).toEqual([]);
+  expect(team.notes.filter(({ what }) => what === "start")).toHaveLength(600);
+  expect(await server.is(HAS_CONFIRMED)).toBeTrue();
+});
 
 test("after kill -9, another host takes the message over when its lease ends", async () => {
   await using network = new Network();

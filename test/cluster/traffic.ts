@@ -1,5 +1,6 @@
 /** Programs and an operator who use an outbox, and remember what they were answered. */
 import type { SQL } from "bun";
+import { CLAIM_LOCK } from "../fixtures/postgres/contention.ts";
 import type { Answers, Held } from "./checker.ts";
 import type { Server } from "./server.ts";
 import type { Member } from "./team.ts";
@@ -24,17 +25,15 @@ export class Traffic implements Answers, AsyncDisposable {
 
   /** Starts a program that enqueues in transactions which stay open for up to `openMs`. */
   produce(server: Server, kinds: readonly string[], openMs: number): void {
-    let sql = server.connect();
-    const loop = this.repeat(async () => {
-      try {
-        await this.transaction(sql, pick(kinds), openMs);
-      } catch {
-        await sql.close({ timeout: 0 });
-        await Bun.sleep(200);
-        sql = server.connect();
-      }
+    this.repeatOn(server, (sql) => this.transaction(sql, pick(kinds), openMs));
+  }
+
+  /** Holds the lock of all claims half of the time, so that the runners skip the sync. */
+  contend(server: Server): void {
+    this.repeatOn(server, async (sql) => {
+      await sql.unsafe(`SELECT pg_sleep(0.03) FROM ${CLAIM_LOCK}`);
+      await Bun.sleep(30);
     });
-    this.loops.push(loop.then(() => sql.close({ timeout: 0 })));
   }
 
   /** Starts a person who enqueues, holds, retries, cancels and looks, from any of these hosts. */
@@ -71,6 +70,20 @@ export class Traffic implements Answers, AsyncDisposable {
   /** Does not wait, because a test that failed may have left a commit waiting for a standby. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.isOver = true;
+  }
+
+  private repeatOn(server: Server, round: (sql: SQL) => Promise<void>): void {
+    let sql = server.connect();
+    const loop = this.repeat(async () => {
+      try {
+        await round(sql);
+      } catch {
+        await sql.close({ timeout: 0 });
+        await Bun.sleep(200);
+        sql = server.connect();
+      }
+    });
+    this.loops.push(loop.then(() => sql.close({ timeout: 0 })));
   }
 
   private async repeat(round: () => Promise<void>): Promise<void> {

@@ -66,6 +66,24 @@ export const FAULTS: readonly Fault[] = [
     foundBy: ["store/contract/settle.test.ts", "under its token"],
   },
   {
+    name: "a pass skips the sync without asking for a confirmation",
+    text: "'unconfirmed', unconfirmed",
+    becomes: "'unconfirmed', NULL",
+    foundBy: ["postgres/confirmation.test.ts", "confirmed by a synchronous write: directly"],
+  },
+  {
+    name: "a confirmation accepts any token",
+    text: "DELETE FROM outbox.dispatch_passes WHERE token = pass;",
+    becomes: "DELETE FROM outbox.dispatch_passes;",
+    foundBy: ["postgres/confirmation.test.ts", "does not have its token"],
+  },
+  {
+    name: "an outcome that is already written is reported without a sync",
+    text: "OR cardinality(written) < cardinality(settlements)",
+    becomes: "",
+    foundBy: ["postgres/confirmation.test.ts", "is synced before it is reported"],
+  },
+  {
     name: "an enqueue does not lock its ordering key",
     text: "IF r.ordering_key IS NOT NULL THEN PERFORM outbox.lock_key(r.ordering_key); END IF;",
     becomes: "",

@@ -32,7 +32,8 @@ export const JOURNAL = `
   EXECUTE FUNCTION public.record('confirmation')`;
 
 /** The condition that runners have skipped the sync, and confirmed their passes. */
-export const HAS_CONFIRMED = `(SELECT count(*) >= 10 FROM public.journal WHERE what = 'confirmation')`;
+export const HAS_CONFIRMED = `(
+  SELECT count(*) >= 10 FROM public.journal WHERE what = 'confirmation')`;
 
 /** No wait in these tests is so long, and the clocks of hosts are further off. */
 const NEAR_S = 600;

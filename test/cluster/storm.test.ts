@@ -103,7 +103,7 @@ function hoursAhead({ host }: Member): number {
   return Math.floor((Date.parse(logged) - Date.now()) / 3_600_000 + 0.5);
 }
 
-test("server crashes undo no attempt or outcome of runners whose passes skip the sync", async () => {
+test("server crashes undo no attempt or outcome while passes skip the sync", async () => {
   await using network = new Network();
   const { server, team, members } = await threeHosts(network);
   // Nobody else commits, so only the runners' confirmations bring the WAL to the disk.

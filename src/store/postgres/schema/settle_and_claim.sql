@@ -70,7 +70,7 @@ BEGIN
   taken := ended || choice.chosen;
 END $$;
 
--- Returns whether this server has the pass that recorded the token. If so, the deletion follows that
+-- Returns whether this server has the pass that recorded the token. If so, the deletion follows the
 -- pass in the WAL, and a synchronous commit waits for both, also on a synchronous standby.
 CREATE FUNCTION outbox.confirm_pass(pass uuid) RETURNS boolean LANGUAGE plpgsql
 SET enable_seqscan = off AS $$
@@ -110,7 +110,8 @@ BEGIN
   IF call -> 'renew' <> '[]' THEN renewed := outbox.renew(call -> 'renew'); END IF;
 
   IF cardinality(settlements) > 0 OR t.at_most IS NOT NULL THEN
-    has_waited := NOT pg_try_advisory_xact_lock('outbox.dispatch_outbox'::regclass::oid::integer, 0);
+    has_waited :=
+      NOT pg_try_advisory_xact_lock('outbox.dispatch_outbox'::regclass::oid::integer, 0);
     t := outbox.begin_claim(t);
   END IF;
   noted := outbox.note_outcomes(t, settlements, written);

@@ -9,6 +9,7 @@
  *   npm run bench -- --only 11          enqueue and run --once against a release
  *   npm run bench -- --only 12,13       HTTP delivery: rate and memory
  *   npm run bench -- --only 14          HTTP delivery against a release
+ *   npm run bench -- --only 15          what schedules cost
  *   npm run bench -- --growth           growth to 5 million rows: takes minutes more, and 15 GB
  *   npm run bench -- --only 6 --growth --sizes 1000,100000
  *   npm run bench -- postgres           the goals of PostgreSQL, on servers that it starts itself
@@ -44,6 +45,7 @@ import { idleToStart, takeover } from "./bench/postgres/runners.ts";
 import { oneWorker, severalWorkers } from "./bench/postgres/workers.ts";
 import { againstRelease } from "./bench/release.ts";
 import { isMet, type Line, type Results, table, updated } from "./bench/report.ts";
+import { scheduleCosts } from "./bench/schedules.ts";
 import { starts } from "./bench/start.ts";
 import { statusOfFile, statusOfServer } from "./bench/status.ts";
 import { unrouted } from "./bench/unrouted.ts";
@@ -89,6 +91,7 @@ const ON_SQLITE: readonly Measurement[] = [
   { goals: [12], measure: (place) => httpRates(place, Math.ceil(ROUNDS / 6)) },
   { goals: [13], measure: httpMemory },
   { goals: [14], measure: (place) => httpAgainstRelease(place, Math.ceil(ROUNDS / 3)) },
+  { goals: [15], measure: (place) => scheduleCosts(place, ROUNDS) },
   { goals: [20], measure: (place) => statusOfFile(place, 20) },
 ];
 

@@ -57,6 +57,7 @@ export const SLOW: readonly string[] = [
   "cli/waking.test.ts",
   "cli/watching.test.ts",
   "postgres/out_of_reach.test.ts",
+  "postgres/confirmation.test.ts",
   "library/failures.test.ts",
   "library/schedules.test.ts",
   "library/prefetch.test.ts",

@@ -60,7 +60,7 @@ function beforeMarks(statement: string): string {
 const FAULTS: [fault: string, schema: string, foundBy: keyof typeof INTERLEAVINGS][] = [
   [
     "no claim lock",
-    SCHEMA.replaceAll("pg_advisory_xact_lock(", "pg_advisory_xact_lock_shared("),
+    SCHEMA.replaceAll("_advisory_xact_lock(", "_advisory_xact_lock_shared("),
     "two claims keep one limit",
   ],
   [

@@ -2,7 +2,14 @@
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
-import { freshSchema } from "../fixtures/postgres/database.ts";
+import { installSql } from "../../src/index.ts";
+import {
+  admin,
+  freshSchema,
+  SERVER_URL,
+  Session,
+  uniqueName,
+} from "../fixtures/postgres/database.ts";
 import { resultOf } from "../fixtures/postgres/program.ts";
 import { DISPATCH, Host } from "./team.ts";
 import { BASELINE, installRevision } from "../fixtures/revisions.ts";
@@ -27,6 +34,13 @@ test.each([0, 1])("PostgreSQL, from revision %d", async (from) => {
   await schema.db.run("COMMIT");
   expect(await resultOf(schema.db.run(sql))).toContain(from === 0 ? "exists" : "revision 1");
   await expectUpToDate(host);
+});
+
+test.each(["LATIN1", "SQL_ASCII"])("the script does not install into %s", async (encoding) => {
+  const name = uniqueName();
+  await admin.run(`CREATE DATABASE ${name} TEMPLATE template0 ENCODING ${encoding} LOCALE 'C'`);
+  await using db = new Session(`${SERVER_URL}/${name}`);
+  expect(await resultOf(db.run(installSql("postgres")))).toMatch(new RegExp(`UTF8.*${encoding}`));
 });
 
 test.each([0, 5, 7, 8])("SQLite, from revision %d", async (from) => {

@@ -1,5 +1,6 @@
 /** Builds the SQL that `outbox migrate` runs and `outbox migrate --sql` prints. */
 import { keepingGrants, LOCK_SCHEMA } from "./grants.ts";
+import { lockTables } from "./lock_tables.ts";
 import { inSchema } from "./queries.ts";
 import { RESTORE_VERSION } from "./repair.ts";
 import { MIGRATIONS, migrationSql } from "./schema.ts";
@@ -32,6 +33,9 @@ END $MIGRATION$;
 /** IF NOT EXISTS needs the right to create schemas. An owner who was given one may lack that. */
 function createSchema(schema: string): string {
   return `DO $$ BEGIN
+  IF getdatabaseencoding() <> 'UTF8' THEN
+    RAISE 'outbox requires a database with UTF8 encoding, not %', getdatabaseencoding();
+  END IF;
   IF to_regnamespace('"${schema}"') IS NULL THEN CREATE SCHEMA "${schema}"; END IF;
 END $$`;
 }
@@ -51,28 +55,5 @@ BEGIN
       USING HINT = 'Generate it again with: outbox migrate --sql --from ' || actual;
   END IF;
 END $$;
-${LOCK_TABLES}`;
+${lockTables()}`;
 }
-
-/**
- * Locks all tables before anything changes. Each wait is shorter than the deadlock timeout,
- * and a failed attempt frees its locks. So no other transaction is aborted, and nobody queues for
- * long behind a migration that is itself waiting. Gives up after about 30 s.
- */
-const LOCK_TABLES = `DO $$
-  DECLARE main regclass := 'outbox.dispatch_outbox';
-  BEGIN
-    SET LOCAL lock_timeout = '200ms';
-    FOR attempt IN 1..75 LOOP
-      BEGIN
-        EXECUTE (
-          SELECT 'LOCK ' || string_agg(oid::regclass::text, ', ' ORDER BY oid <> main, oid)
-          FROM pg_class WHERE relkind = 'r' AND (relnamespace, relowner) =
-            (SELECT relnamespace, relowner FROM pg_class WHERE oid = main));
-        RETURN;
-      EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
-        IF attempt = 75 THEN RAISE; END IF;
-        PERFORM pg_sleep(0.2);
-      END;
-    END LOOP;
-  END $$`;

@@ -1,6 +1,11 @@
 /** An outbox behind PgBouncer in transaction mode. Needs `pgbouncer`. */
 import { afterAll, expect, test } from "bun:test";
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import pg from "pg";
+import { createOutbox } from "../../src/index.ts";
+import { ownConnections } from "../../src/store/postgres/drivers/application.ts";
+import { bunDriver } from "../../src/store/postgres/drivers/bun.ts";
+import { ServerWatcher } from "../../src/store/postgres/watcher.ts";
 import { BINARY } from "../cli/outbox.ts";
 import { sh, until, Workstation } from "../cli/running.ts";
 import { clientAt, logIn } from "../fixtures/postgres/connecting.ts";
@@ -24,6 +29,11 @@ writeFileSync(
   `[databases]
    app = ${target} pool_size=3
    single = ${target} pool_size=1
+   cli = ${target} pool_size=1
+   library = ${target} pool_size=1
+   session = ${target} pool_mode=session
+   left = ${target} pool_size=1
+   right = ${target} pool_size=1
    [pgbouncer]
    listen_addr = 127.0.0.1
    listen_port = ${port}
@@ -80,4 +90,80 @@ test("a runner says once that it hears nothing, and delivers each message once",
   await place.here(["status"], { stdout: /connection\s+pooler/ });
   runner.kill();
   expect([await runner.exited, place.lines("sent").length, notes().length]).toEqual([0, 20, 1]);
+});
+
+/** What a client finds in the only session of a pool. PgBouncer manages `application_name`. */
+async function stateOf(pool: string): Promise<unknown> {
+  await using other = new Session(`${POOLER}/${pool}`);
+  return await other.get(`SELECT pg_backend_pid() AS pid,
+    (SELECT count(*) FROM pg_listening_channels()) AS channels,
+    (SELECT count(*) FROM pg_prepared_statements) AS statements,
+    (SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid()) AS locks,
+    (SELECT json_object_agg(name, setting) FROM pg_settings
+      WHERE setting <> reset_val AND name <> 'application_name') AS settings`);
+}
+
+test("a runner leaves nothing in a pooled session, even if it is killed", async () => {
+  const before = await stateOf("cli");
+  using place = new Workstation().settings({
+    database: `${POOLER}/cli?schema=cli`,
+    dispatch: { notify_template: sh(`echo "$1" >> "$HOME/sent"`) },
+  });
+  await place.here(["migrate", "--install"], { stdout: /schema/ });
+  const runner = place.background("run");
+  await until(() => runner.said().includes("pooler"));
+  await place.enqueue({});
+  await until(() => place.lines("sent").length === 1);
+  expect(await stateOf("cli")).toEqual(before);
+  runner.kill("SIGKILL");
+  await runner.exited;
+  expect(await stateOf("cli")).toMatchObject({ channels: 0, statements: 0, locks: 0 });
+});
+
+test("nor does a library worker", async () => {
+  const before = await stateOf("library");
+  const pool = new pg.Pool({ connectionString: `${POOLER}/library` });
+  const outbox = createOutbox(pool, { schema: "library" });
+  await outbox.install();
+  let handled = 0;
+  const worker = outbox.work({ k: () => void (handled += 1) });
+  for (const count of [1, 2, 3]) {
+    await outbox.enqueue(pool, "k", {});
+    await until(() => handled === count);
+  }
+  const during = await stateOf("library");
+  await worker.stop();
+  await pool.end();
+  expect([during, await stateOf("library")]).toEqual([before, before]);
+});
+
+/** Returns a driver whose connections go to these pools in turn, as through a load balancer. */
+function driverFor(client: string, pools: readonly string[]): typeof bunDriver {
+  let logins = 0;
+  return {
+    connect(config) {
+      // Each connection logs in twice: once to detect the pooler, and once to work.
+      const pool = pools[Math.floor(logins++ / 2) % pools.length] ?? "";
+      const own = ownConnections(new pg.Pool({ connectionString: `${POOLER}/${pool}` }));
+      const driver = client === "pg" && own !== null ? own.postgresDriver : bunDriver;
+      return driver.connect({ ...config, database: pool });
+    },
+  };
+}
+
+test.each([
+  ["Bun", ["session"], true],
+  ["pg", ["session"], true],
+  ["Bun", ["left", "right"], false],
+  ["pg", ["left", "right"], false],
+])("a watcher of %s on the pools %j listens: %p", async (client, pools, listens) => {
+  let polls = false;
+  const watcher = new ServerWatcher(driverFor(client, pools), `${POOLER}/app`, () => {}, {
+    credentials: () => ({ password: "secret" }),
+    onPollingFallback: () => void (polls = true),
+  });
+  await until(() => polls || watcher.isListening);
+  expect(watcher.isListening).toBe(listens);
+  watcher.close();
+  for (const pool of pools) expect(await stateOf(pool)).toMatchObject({ channels: 0 });
 });

@@ -7,6 +7,7 @@ import type { ListenOptions } from "../watcher.ts";
 import type { PostgresDriver } from "./driver.ts";
 import type { Connection } from "./connection/connection.ts";
 import { connect } from "./connection/hosts.ts";
+import { hasOwnSession } from "./connection/pooler.ts";
 import { within } from "./connection/timeouts.ts";
 
 const LOOK_MS = 250;
@@ -92,13 +93,17 @@ export class ServerWatcher {
         url: this.address,
         lockTimeoutMs: 0,
       };
-      this.connection = await connect(server, this.closing.signal);
+      const open = (): Promise<Connection> => connect(server, this.closing.signal);
+      this.connection = await open();
+      if (!this.connection.takesWrites) return "away";
+      // A LISTEN in a shared session would outlive us, and send notifications to other clients.
+      if (this.connection.isPooled && !(await hasOwnSession(this.connection, await open())))
+        return "swallowed";
       await this.connection.listen(schema, (payload) => {
         if (payload === "") this.onChange();
         else this.onEcho(); // another runner's echo also proves that notifications arrive
       });
     }
-    if (!this.connection.takesWrites) return "away";
     const echo = new Promise<"heard">((resolve) => {
       this.onEcho = () => resolve("heard");
     });

@@ -1,5 +1,5 @@
 /** Migrates and backs up a database, on either engine. */
-import { existsSync, realpathSync, statSync } from "node:fs";
+import { realpathSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { parseConnectionUrl, withoutSchema } from "../core/connection_url.ts";
 import { OutboxError } from "../core/errors.ts";
@@ -8,10 +8,9 @@ import { DEFAULT_LIMITS } from "../core/request.ts";
 import { isConnectionUrl, quoted } from "../core/text.ts";
 import { postgresClient } from "../store/open.ts";
 import type { Right } from "../store/postgres/grants.ts";
-import { openAny, errorOf } from "../store/sqlite/connection.ts";
-import { ownership, refuseImpostor, refuseNewer } from "../store/sqlite/file/ownership.ts";
 import { backUp } from "../store/sqlite/file/backup_file.ts";
 import { companionsOf } from "../store/sqlite/file/site.ts";
+import { type FileState, fileState } from "../store/sqlite/file/state.ts";
 import { installInto, migrate } from "../store/sqlite/prepare.ts";
 import { SCHEMA_REVISION, SCHEMA_VERSION } from "../store/sqlite/version.ts";
 import type { OpenOptions } from "../store/options.ts";
@@ -37,7 +36,11 @@ interface MigrateResult {
   readonly path: string;
   readonly schema: number;
   readonly revision: number;
+  /** 0 if the schema was installed. */
+  readonly previous_revision: number;
   readonly repaired?: readonly string[];
+  /** The new limit in bytes, if it was raised. */
+  readonly max_body_bytes?: number;
 }
 
 /** Upgrades the schema. On PostgreSQL, also repairs it and changes the access of a role. */
@@ -58,6 +61,11 @@ export async function migrateDatabase(
       `${granted ? "--grant" : "--revoke"} requires PostgreSQL, but ${path} is a SQLite database`,
       "use --db postgres://USER@HOST/DATABASE",
     );
+  // If the file cannot be read, the migration has the better error.
+  const before = await fileState(toOpen).catch((error: unknown): FileState => {
+    if (error instanceof OutboxError && error.kind === "busy") throw error;
+    return { revision: SCHEMA_REVISION };
+  });
   const log = await (install ? installInto(toOpen, context.warn) : migrate(toOpen));
   if (log === "in use") {
     const again = commandIn("migrate", namingOf(context, settings, path));
@@ -66,7 +74,18 @@ export async function migrateDatabase(
         `run ${again} again when it is not in use, or let outbox run fix it`,
     );
   }
-  return { path, schema: SCHEMA_VERSION, revision: SCHEMA_REVISION };
+  const hasRegainedWal = before.isWal === false && (await fileState(toOpen)).isWal === true;
+  const repaired = [
+    ...(before.lacksParts === true ? ["missing parts"] : []),
+    ...(hasRegainedWal ? ["WAL mode"] : []),
+  ];
+  return {
+    path,
+    schema: SCHEMA_VERSION,
+    revision: SCHEMA_REVISION,
+    previous_revision: before.revision,
+    ...(repaired.length > 0 && { repaired }),
+  };
 }
 
 /** Building an index on a large table takes longer than any other statement may. */
@@ -82,12 +101,13 @@ async function migrateServer(
   const server = await import("../store/postgres/migrate.ts");
   const client = await postgresClient({ ...options, lockTimeoutMs: MIGRATION_MS });
   try {
-    const { version, revision, repaired } = await server.migrate(
+    const { version, revision, previous, repaired } = await server.migrate(
       client,
       install ? "install" : "refuse",
     );
-    if (payloadBytes > DEFAULT_LIMITS.payloadBytes)
-      await server.raiseBodyLimit(client, payloadBytes);
+    const isRaised =
+      payloadBytes > DEFAULT_LIMITS.payloadBytes &&
+      (await server.raiseBodyLimit(client, payloadBytes));
     if (granted !== undefined) await grant(client, granted.role, granted.right);
     if (revoked !== undefined && (await revoke(client, revoked.role, revoked.right)))
       context.warn(
@@ -101,7 +121,9 @@ async function migrateServer(
       path: options.path,
       schema: version,
       revision,
+      previous_revision: previous,
       ...(repaired.length > 0 && { repaired }),
+      ...(isRaised && { max_body_bytes: payloadBytes }),
     };
   } finally {
     await client.close();
@@ -114,25 +136,11 @@ export async function pendingSql(context: Context, from?: number): Promise<strin
   const options = openOptions(databaseOf(context, settings), context);
   if (!isConnectionUrl(options.path)) {
     const { sqliteInstallSql } = await import("../store/sqlite/install_sql.ts");
-    return sqliteInstallSql(from ?? (await fileRevision(options)));
+    return sqliteInstallSql(from ?? (await fileState(options)).revision);
   }
   const { postgresInstallSql } = await import("../store/postgres/install_sql.ts");
   const { schema } = parseConnectionUrl(options.path);
   return postgresInstallSql(from ?? (await serverRevision(options)), schema);
-}
-
-async function fileRevision(options: OpenOptions): Promise<number> {
-  if (!existsSync(options.path) || statSync(options.path).size === 0) return 0;
-  using db = await openAny({ ...options, readOnly: true });
-  try {
-    refuseImpostor(db);
-    const owner = ownership(db);
-    if (owner.whose !== "ours") return 0;
-    refuseNewer(owner.version, options.path);
-    return Math.min(owner.revision, SCHEMA_REVISION);
-  } catch (error) {
-    throw await errorOf(error, options.path, options);
-  }
 }
 
 async function serverRevision(options: OpenOptions): Promise<number> {

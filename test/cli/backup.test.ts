@@ -97,7 +97,11 @@ describe("a copy", () => {
     later.close();
     copyFileSync(`${db}-wal.kept`, `${db}-wal`);
     const restored = await place.sh(stdout.split("\n").slice(2).join("\n"));
-    expect(restored).toEqual({ code: 0, stdout: `${db} is at schema 7\n`, stderr: "" });
+    expect(restored).toEqual({
+      code: 0,
+      stdout: expect.stringContaining(`${db} is at schema 7, `),
+      stderr: "",
+    });
     expect((await place.look(["ls", "--db", db])).map((row) => row["id"])).toEqual([id]);
     expect(statSync(db).mode & 0o777).toBe(0o600);
   });

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { Database } from "bun:sqlite";
 import { join } from "node:path";
-import { SCHEMA_VERSION } from "../../src/store/sqlite/version.ts";
+import { SCHEMA_REVISION, SCHEMA_VERSION } from "../../src/store/sqlite/version.ts";
 import { ID, Place } from "./outbox.ts";
 
 const enqueue = (place: Place, ...flags: string[]): Promise<string> =>
@@ -212,7 +212,7 @@ test("migrate gives a database its write-ahead log again, or says who has to", a
   await place.here(["migrate"], said);
   db.run("COMMIT");
   expect(mode()).toBe("delete");
-  await place.here(["migrate"], { stdout: /is at schema/ });
+  await place.here(["migrate"], { stdout: /is at schema.*repaired WAL mode/ });
   expect(mode()).toBe("wal");
 });
 
@@ -227,15 +227,16 @@ test("migrate --install adds the tables to a program's own database", async () =
     code: 74,
     stderr: /no outbox tables.*migrate --install/,
   });
+  const current = `${path} is at schema ${SCHEMA_VERSION}, revision ${SCHEMA_REVISION}`;
   await place.run(["migrate", "--install", "--db", path], {
-    stdout: `${path} is at schema ${SCHEMA_VERSION}\n`,
+    stdout: `${current}; installed\n`,
   });
   await place.here(["enqueue", "--kind", "k", "--to", "d", "--db", path], { stdout: ID });
   // A script may do it at each start.
   await place.here(["migrate", "--install", "--db", path], {
-    stdout: `${path} is at schema ${SCHEMA_VERSION}\n`,
+    stdout: `${current}; already up to date\n`,
   });
   await place.run(["migrate", "--db", path], {
-    stdout: `${path} is at schema ${SCHEMA_VERSION}\n`,
+    stdout: `${current}; already up to date\n`,
   });
 });

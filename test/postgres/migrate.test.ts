@@ -23,7 +23,7 @@ test("only an empty database gets an outbox without being asked, and only once",
   await place.here([...ENQUEUE, ...second], { code: 74, stderr: /other tables.*--install/s });
   await place.here(["status", ...second], { code: 1, stdout: /outbox migrate --install/ });
   await place.here(["migrate", "--install", ...second], {
-    stdout: new RegExp(`^${RegExp.escape(String(second[1]))} .*schema 1\n$`),
+    stdout: new RegExp(`^${RegExp.escape(String(second[1]))} .*schema 1, .*; installed\n$`),
   });
   await place.here([...ENQUEUE, ...second], { stdout: ID });
   expect(await place.look(["ls", ...second])).toHaveLength(1);

@@ -68,14 +68,21 @@ async function run(args: Args, io: Io): Promise<number> {
   const install = args.on("install");
   await io.progress?.("Migrating the database");
   const result = await migrateDatabase(contextOf(args, io), { install, granted, revoked });
+  const { revision, previous_revision: previous, repaired, max_body_bytes: bytes } = result;
+  const changes = [
+    previous < revision && (previous === 0 ? "installed" : `migrated from revision ${previous}`),
+    repaired !== undefined && `repaired ${repaired.join(", ")}`,
+    bytes !== undefined && `raised the body limit to ${bytes} bytes`,
+  ].filter((change) => change !== false);
+  const changed = changes.length > 0;
   const parts = [
-    `${result.path} is at schema ${result.schema}`,
-    result.repaired && `repaired ${result.repaired.join(", ")}`,
+    `${result.path} is at schema ${result.schema}, revision ${revision}`,
+    ...(changed ? changes : ["already up to date"]),
     granted && `granted ${granted.right} to ${granted.role}`,
     revoked && `revoked ${revoked.right ?? "all access"} from ${revoked.role}`,
   ];
   const text = escapeControls(parts.filter((part) => part !== undefined).join("; "));
-  io.out(args.on("json") ? jsonLine({ ...result, granted, revoked }) : `${text}\n`);
+  io.out(args.on("json") ? jsonLine({ ...result, changed, granted, revoked }) : `${text}\n`);
   return OK;
 }
 

@@ -15,18 +15,27 @@ import { readSchemaState, SCHEMA_VERSION, type SchemaState } from "./version.ts"
 /** `make` installs only into a database without tables of others, `install` into any. */
 type IfMissing = CommonOptions["missing"] | "install";
 
-export interface Migrated extends SchemaState {
+interface Prepared extends SchemaState {
+  /** The revision that was found; 0 if the schema was missing. */
+  readonly previous: number;
+}
+
+export interface Migrated extends Prepared {
   /** The names of the parts that were repaired. */
   readonly repaired: readonly string[];
 }
 
-/** Installs, upgrades or repairs the schema, whatever other schemas the database has. */
+/** Installs or upgrades the schema beside any others. On a current one, it reads no messages. */
 export async function install(client: Client): Promise<void> {
-  await migrate(client, "install");
+  await migrate(client, "install", "if changed");
 }
 
-/** Upgrades the schema and checks that no part is missing. The owner also repairs its data. */
-export async function migrate(client: Client, missing: IfMissing): Promise<Migrated> {
+/** Upgrades the schema and checks that no part is missing. The owner also repairs it. */
+export async function migrate(
+  client: Client,
+  missing: IfMissing,
+  repairData: "always" | "if changed" = "always",
+): Promise<Migrated> {
   const restored = await asOwner(client, async (db) =>
     (await db.run(RESTORE_VERSION)) > 0 ? ["schema version"] : [],
   );
@@ -34,19 +43,25 @@ export async function migrate(client: Client, missing: IfMissing): Promise<Migra
   const has = new Set(await namesIn(client));
   const lost = SCHEMA.match(PART)?.find((name) => !has.has(name));
   if (lost !== undefined) throw invalidSchema(client.address, `${lost} is missing`);
-  return { ...state, repaired: [...restored, ...(await asOwner(client, repair))] };
+  const hasChanged = restored.length > 0 || state.previous < state.revision;
+  const repaired = await asOwner(client, (db) => repair(db, hasChanged || repairData === "always"));
+  return { ...state, repaired: [...restored, ...repaired] };
 }
 
-/** Lets roles that may only enqueue store bodies of this size. Only the owner's call counts. */
-export async function raiseBodyLimit(client: Client, bytes: number): Promise<void> {
-  await asOwner(client, async (db) => {
-    await db.run(
+/**
+ * Lets roles that may only enqueue store bodies of this size. Only the owner's call counts.
+ * @returns whether the limit was lower
+ */
+export async function raiseBodyLimit(client: Client, bytes: number): Promise<boolean> {
+  const raised = await asOwner(client, async (db) => {
+    const rows = await db.run(
       `UPDATE outbox.dispatch_schema SET max_body_bytes = $bytes::bigint
        WHERE max_body_bytes < $bytes::bigint`,
       { bytes },
     );
-    return [];
+    return rows > 0 ? ["body limit"] : [];
   });
+  return raised.length > 0;
 }
 
 /** Runs a repair, unless the schema is missing, read-only or owned by another role. */
@@ -74,16 +89,17 @@ export function prepare(
   client: Client,
   missing: IfMissing,
   migrations: readonly string[] = MIGRATIONS,
-): Promise<SchemaState> {
+): Promise<Prepared> {
   const { address } = client;
   return client.write(async (db) => {
     await db.run(LOCK_SCHEMA);
     const found = await stateOf(db, address);
     if (found === null) await checkInstall(db, address, missing);
-    else if (found.revision >= migrations.length) return found;
+    else if (found.revision >= migrations.length) return { ...found, previous: found.revision };
     else await requireOwner(db, address, "run migrations");
-    await db.run(migrationScript(db.schema, found?.revision ?? 0, migrations));
-    return { version: SCHEMA_VERSION, revision: migrations.length };
+    const previous = found?.revision ?? 0;
+    await db.run(migrationScript(db.schema, previous, migrations));
+    return { version: SCHEMA_VERSION, revision: migrations.length, previous };
   });
 }
 

@@ -19,14 +19,15 @@ const RESTORE_MARKS = `INSERT INTO outbox.dispatch_marks (ordering_key)
 
 /**
  * Repairs a schema of the latest revision. On a healthy one, it writes nothing and blocks nobody.
+ * @param withData whether to make the repairs that read every message
  * @returns the names of the repaired parts
  */
-export async function repair(db: Queries): Promise<string[]> {
+export async function repair(db: Queries, withData: boolean): Promise<string[]> {
   await db.run(RESTORE_SEEN);
   const repairs = {
-    sequences: await advanceSequences(db),
-    "ordering keys": (await db.run(RESTORE_MARKS)) > 0,
-    counters: await db.value<boolean>(`SELECT outbox.recount()`),
+    sequences: withData && (await advanceSequences(db)),
+    "ordering keys": withData && (await db.run(RESTORE_MARKS)) > 0,
+    counters: withData && (await db.value<boolean>(`SELECT outbox.recount()`)),
     privileges: await closeToPublic(db),
   };
   return Object.entries(repairs).flatMap(([part, isRepaired]) => (isRepaired ? [part] : []));

@@ -33,6 +33,7 @@ import {
   type Totals,
   withClaimed,
 } from "../diagnostics/overview.ts";
+import { migrationProblem } from "../diagnostics/pending_migration.ts";
 import { type Uptime, unattendedProblems } from "../diagnostics/unattended.ts";
 import { SettingsFileError } from "../settings/file_error.ts";
 import { SettingsError } from "../settings/mistakes.ts";
@@ -291,8 +292,13 @@ async function contentOf(
   };
   const deadLetters = await store.deadLetters();
   const health = await store.health();
-  const server =
-    health === null ? [] : serverProblems(health, { path, source: isOnly ? null : name });
+  const source = isOnly ? null : name;
+  const server = [
+    ...(health === null ? [] : serverProblems(health, { path, source })),
+    ...(health?.pendingMigration
+      ? [migrationProblem(health.pendingMigration, { path, naming }, source)]
+      : []),
+  ];
   return {
     content: {
       metrics,
@@ -305,7 +311,7 @@ async function contentOf(
       now: view.now,
       totals,
     },
-    problems: [...problems, ...server],
+    problems: [...(health?.missingStandbys ? withoutSymptoms(problems) : problems), ...server],
   };
 }
 

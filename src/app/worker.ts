@@ -1,6 +1,7 @@
 /** Runs a runner with the routes and databases of the settings, and follows changes to them. */
 import { existsSync } from "node:fs";
 import { isConnectionUrl } from "../core/text.ts";
+import { migrateCommand, migrationLine } from "../diagnostics/pending_migration.ts";
 import { hostHolders, hostName } from "../platform/host.ts";
 import type { RunnerDeps, SourceSpec } from "../runner/deps.ts";
 import { runForever, runOnce } from "../runner/loop.ts";
@@ -27,7 +28,11 @@ export interface WorkerOptions extends Pick<RunnerDeps, "stop" | "now" | "isWatc
   readonly onSettingsChange: (settings: Settings) => void;
   /** Called when a configured database file was missing, perhaps by mistake, and was created. */
   readonly onDatabaseCreated: (source: Source) => void;
-  readonly log: (level: "info" | "error", text: string, fields?: Record<string, string>) => void;
+  readonly log: (
+    level: "info" | "warn" | "error",
+    text: string,
+    fields?: Record<string, string>,
+  ) => void;
 }
 
 export interface Worker {
@@ -118,10 +123,31 @@ function sourceOpener(context: Context, options: WorkerOptions): (source: Source
         isInterrupted: undefined, // the runner decides how long to wait after a signal
       } as const;
       const store = await openStore(opening, context);
-      if (isConnectionUrl(path)) openedUrls.add(path);
+      if (isConnectionUrl(path) && !openedUrls.has(path)) {
+        openedUrls.add(path);
+        // This is only advice. If the server fails, the first pass reports why.
+        await reportPendingMigration(store, source, options).catch(() => {});
+      }
       if (isUnexpected) options.onDatabaseCreated(source);
       return store;
     };
     return { name, path, naming, open };
   };
+}
+
+/** Cron mails every line, so all its runs together report this once an hour. */
+async function reportPendingMigration(
+  store: Store,
+  source: Source,
+  { once, isWatched, log }: WorkerOptions,
+): Promise<void> {
+  const health = await store.health();
+  // Storing a notice would wait for the standbys too.
+  if (!health?.pendingMigration || health.missingStandbys !== null) return;
+  const { pendingMigration: pending } = health;
+  const isCron = once && !isWatched;
+  if (isCron && (await store.beginNotice("migration", `${pending.from}`)) === "quiet") return;
+  const { name, path } = source;
+  const text = `${migrationLine(pending, path)}; run: ${migrateCommand(pending, source)}`;
+  log("warn", text, { source: name, path });
 }

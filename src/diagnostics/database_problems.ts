@@ -6,6 +6,7 @@ import { editSettings, type View } from "./causes.ts";
 import type { OutboxError } from "../core/errors.ts";
 import { inShell, type Fix } from "./fixes.ts";
 import { quoted } from "../core/text.ts";
+import type { PendingMigration } from "./pending_migration.ts";
 import { type Problem, problem } from "./problems.ts";
 import { withoutSchema } from "../core/connection_url.ts";
 import { shortDuration } from "../core/duration.ts";
@@ -183,7 +184,15 @@ export interface ServerHealth {
   /** Whether there are standbys, and a commit waits for none of them. */
   readonly hasAsynchronousStandby: boolean;
   readonly oldSnapshot: OldSnapshot | null;
+  readonly missingStandbys: MissingStandbys | null;
+  readonly pendingMigration: PendingMigration | null;
   readonly advice: Advice;
+}
+
+/** Each commit waits for more synchronous standbys than are connected. */
+export interface MissingStandbys {
+  readonly required: number;
+  readonly connected: number;
 }
 
 /** The statements that a person can run to look into a problem, or to end it. */
@@ -191,6 +200,7 @@ export interface Advice {
   readonly commitDurably: string;
   readonly readCommitted: string;
   readonly standbys: string;
+  readonly stopWaiting: readonly string[];
   readonly primary: string;
   readonly whyReadOnly: string;
   readonly activityOf: (pid: number) => string;
@@ -217,6 +227,7 @@ export function serverProblems(health: ServerHealth, where: Where): readonly Pro
   const { advice } = health;
   return [
     health.isReadOnly && readOnlyProblem(health, where),
+    health.missingStandbys !== null && standbyProblem(health.missingStandbys, advice, where),
     health.oldSnapshot !== null && snapshotProblem(health.oldSnapshot, advice, where),
     health.commitsEarly &&
       problem({
@@ -265,6 +276,24 @@ function readOnlyProblem({ isStandby, advice }: ServerHealth, where: Where): Pro
   });
 }
 
+function standbyProblem(
+  { required, connected }: MissingStandbys,
+  advice: Advice,
+  where: Where,
+): Problem {
+  const what = `is waiting for a synchronous standby (${connected} of ${required} connected)`;
+  return problem({
+    weight: where.source === null ? "stops" : "source",
+    tone: "lost",
+    why: `Cannot commit: ${serverOf(where)} ${what}`,
+    then: "Start a standby listed in synchronous_standby_names, or let a superuser clear the list.",
+    fixes: [
+      inPsql("List standbys", advice.standbys, where),
+      inPsql("Commit without standbys", advice.stopWaiting, where),
+    ],
+  });
+}
+
 function snapshotProblem(
   { pid, role, program, openS }: OldSnapshot,
   advice: Advice,
@@ -287,6 +316,7 @@ function serverOf({ source }: Where): string {
   return source === null ? "the server" : `the server of ${source}`;
 }
 
-function inPsql(what: string, statement: string, { path }: Where): Fix {
-  return inShell(what, `psql ${quoted(withoutSchema(path))} -c ${quoted(statement)}`);
+function inPsql(what: string, statements: string | readonly string[], { path }: Where): Fix {
+  const flags = [statements].flat().map((statement) => ` -c ${quoted(statement)}`);
+  return inShell(what, `psql ${quoted(withoutSchema(path))}${flags.join("")}`);
 }

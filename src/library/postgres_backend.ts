@@ -1,5 +1,6 @@
 /** Connects `createOutbox` to the application's PostgreSQL database. */
 import { invariant, OutboxError } from "../core/errors.ts";
+import { migrationLine } from "../diagnostics/pending_migration.ts";
 import { standingOf } from "../platform/host.ts";
 import { openInbox, openStore, postgresClient, watchDatabase } from "../store/open.ts";
 import type { ServerOptions } from "../store/options.ts";
@@ -11,6 +12,7 @@ import { Queries } from "../store/postgres/queries.ts";
 import { bad } from "./arguments.ts";
 import { type Backend, inProgress, onDemand, OPEN_EXISTING } from "./backend.ts";
 import { HERE } from "./handle.ts";
+import { log } from "./log.ts";
 import { adapt } from "./transaction.ts";
 
 const LOCK_TIMEOUT_MS = { worker: 100, admin: 30_000, install: 600_000 };
@@ -27,6 +29,7 @@ export function postgresBackend(
     postgresClient({ ...options, lockTimeoutMs: LOCK_TIMEOUT_MS.install }),
   );
   const useInbox = onDemand(() => openInbox(options, HERE), IDLE_MS);
+  let hasCheckedRevision = false;
   return {
     path,
     idleMs: IDLE_MS,
@@ -35,7 +38,16 @@ export function postgresBackend(
         await install(client);
         await forHandlers(client).reserveKinds(kinds);
       }),
-    open: (purpose) => openStore({ ...options, lockTimeoutMs: LOCK_TIMEOUT_MS[purpose] }, HERE),
+    async open(purpose) {
+      const store = await openStore({ ...options, lockTimeoutMs: LOCK_TIMEOUT_MS[purpose] }, HERE);
+      if (purpose !== "worker" || hasCheckedRevision) return store;
+      hasCheckedRevision = true;
+      // This is only advice. If the server fails, the worker's next call reports why.
+      const pending = (await store.health().catch(() => null))?.pendingMigration;
+      if (pending)
+        log(`${migrationLine(pending, path)}; call outbox.install() as the schema owner`);
+      return store;
+    },
     watch: (onChange) => watchDatabase(path, onChange, { ...server, credentials: () => server }),
     join(tx) {
       const adapted = adapt(tx);

@@ -1,7 +1,10 @@
 /** Asks a server for what `status` should say about it. Any role may ask. */
 import type { Advice, OldSnapshot, ServerHealth } from "../../diagnostics/database_problems.ts";
+import type { PendingMigration } from "../../diagnostics/pending_migration.ts";
 import type { Client } from "./connection/client.ts";
+import { missingStandbys } from "./connection/standbys.ts";
 import type { Queries } from "./queries.ts";
+import { readSchemaState } from "./version.ts";
 
 const OLD_S = 300;
 /** The server hides since when other roles work, but not how many transactions began since. */
@@ -11,16 +14,19 @@ const ADVICE: Advice = {
   commitDurably: `ALTER ROLE CURRENT_USER SET synchronous_commit = on`,
   readCommitted: `ALTER ROLE CURRENT_USER SET default_transaction_isolation = "read committed"`,
   standbys: `SELECT application_name, client_addr, sync_state FROM pg_stat_replication`,
+  stopWaiting: [`ALTER SYSTEM SET synchronous_standby_names = ''`, `SELECT pg_reload_conf()`],
   primary: `SELECT sender_host, sender_port FROM pg_stat_wal_receiver`,
   whyReadOnly: `SELECT name, setting, source FROM pg_settings WHERE name ~ $$_read_only$$`,
   activityOf: (pid) => `SELECT query FROM pg_stat_activity WHERE pid = ${pid}`,
   terminate: (pid) => `SELECT pg_terminate_backend(${pid})`,
 };
 
+type Separate = "isPooled" | "oldSnapshot" | "missingStandbys" | "pendingMigration" | "advice";
+
 /** @param oldS the age from which a snapshot counts as old */
 export async function serverHealth(client: Client, oldS = OLD_S): Promise<ServerHealth> {
   // `reset_val` is the default that programs get, and that our own connection has overridden.
-  const settings = await client.value<Omit<ServerHealth, "isPooled" | "oldSnapshot" | "advice">>(
+  const settings = await client.value<Omit<ServerHealth, Separate>>(
     `SELECT json_build_object(
        'isStandby', pg_is_in_recovery(),
        'isReadOnly', current_setting('transaction_read_only') = 'on',
@@ -39,8 +45,26 @@ export async function serverHealth(client: Client, oldS = OLD_S): Promise<Server
     ...settings,
     isPooled: client.isPooled,
     oldSnapshot: await oldSnapshot(client, oldS),
+    missingStandbys: await missingStandbys(client),
+    pendingMigration: await pendingMigration(client),
     advice: ADVICE,
   };
+}
+
+async function pendingMigration(db: Queries): Promise<PendingMigration | null> {
+  const to = (await import("./schema.ts")).MIGRATIONS.length;
+  const schema = `to_regclass('outbox.dispatch_schema')`;
+  if (!(await db.value<boolean>(`SELECT ${schema} IS NOT NULL`))) return null;
+  const from = (await readSchemaState(db))?.revision ?? to;
+  if (from >= to) return null;
+  // The owner may be a group, which cannot log in.
+  const other = await db.get<{ login: string }>(
+    `SELECT rolname::text AS login FROM pg_class c, pg_roles r
+     WHERE c.oid = ${schema} AND NOT pg_has_role(relowner, 'USAGE')
+       AND pg_has_role(r.oid, relowner, 'USAGE')
+     ORDER BY NOT rolcanlogin, r.oid <> relowner, rolsuper, rolname LIMIT 1`,
+  );
+  return { from, to, login: other?.login ?? null };
 }
 
 /** A vacuum has a snapshot too, but keeps no rows with it. */

@@ -7,6 +7,7 @@ import { splitPassword } from "../../../core/text.ts";
 import type { Connection } from "./connection.ts";
 import { sqlState } from "../errors.ts";
 import { connect, type ClientOptions } from "./hosts.ts";
+import { explainTimeout } from "./standbys.ts";
 import type { QueryResult } from "../driver.ts";
 import { Queries } from "../queries.ts";
 
@@ -67,7 +68,9 @@ export class Client extends Queries {
     const answer = this.idle.then(async () => {
       if (this.connection?.isOpen !== true)
         this.connection = await connect(this.options, this.closing.signal);
-      return call(this.connection);
+      return call(this.connection).catch(async (error: unknown) => {
+        throw await explainTimeout(this.options, error, this.closing.signal);
+      });
     });
     this.idle = answer.catch(() => {});
     return answer;

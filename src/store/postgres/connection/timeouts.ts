@@ -28,6 +28,9 @@ export function limitsFor(lockTimeoutMs: number): Limits {
 /** After a signal, an answer may take about this long. A commit that is under way can finish. */
 const AFTER_SIGNAL_S = 3;
 
+/** The `code` of the error for an answer that took too long. */
+export const NO_RESPONSE = "NO_RESPONSE";
+
 /** Rejects if the answer takes longer. A driver alone would wait for ever. */
 export async function within<T>(
   ms: number,
@@ -35,7 +38,9 @@ export async function within<T>(
   isInterrupted?: () => boolean,
 ): Promise<T> {
   const { promise: late, reject } = Promise.withResolvers<never>();
-  const timer = real.setTimeout(() => reject(new Error(`no response within ${ms / 1_000}s`)), ms);
+  const timer = real.setTimeout(() => {
+    reject(Object.assign(new Error(`no response within ${ms / 1_000}s`), { code: NO_RESPONSE }));
+  }, ms);
   let leftS = AFTER_SIGNAL_S;
   const countDown = (): void => {
     if (isInterrupted?.() === true) leftS -= 1;

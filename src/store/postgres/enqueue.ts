@@ -30,11 +30,15 @@ export function enqueueAll(db: Queries, requests: readonly PreparedRequest[]): P
 }
 
 /**
- * Deletes the rows of the key locks now, so that the commit of a long batch ends within its
- * deadline. A deleted row makes others wait as before, until the transaction ends.
+ * Deletes the rows of the key locks and confirms provisional holders now, so that the commit of a
+ * long batch ends within its deadline. A deleted row makes others wait as before, until the
+ * transaction ends.
  */
 const TIDY_LOCKS = `SET CONSTRAINTS outbox.dispatch_unlocks IMMEDIATE;
   SET CONSTRAINTS outbox.dispatch_unlocks DEFERRED`;
+
+/** In requests. Each tidying leaves index entries that later requests of the same key must read. */
+const TIDY_EVERY = 20_000;
 
 /**
  * Enqueues any number of requests in one transaction.
@@ -54,10 +58,13 @@ export function enqueueBatch(
       await db.run(TIDY_LOCKS);
     }
     const answers: Answer[] = [];
+    let tidied = 0;
     for (const portion of portions(requests, ({ body }) => body.length)) {
       answers.push(...(await enqueueAll(db, portion)));
       onProgress?.(answers.length);
+      if (answers.length - tidied < TIDY_EVERY) continue;
       await db.run(TIDY_LOCKS);
+      tidied = answers.length;
     }
     if (!isKept(answers)) await db.run(`ROLLBACK TO batch`);
     return answers;

@@ -56,8 +56,9 @@ BEGIN
 END $$;
 
 -- Inserts a checked request. Returns null if a unique value exists.
-CREATE FUNCTION outbox.try_insert(r outbox.request, now float8, due_at float8, traceparent text)
-RETURNS outbox.answer LANGUAGE plpgsql AS $$
+CREATE FUNCTION outbox.insert_row(
+  r outbox.request, now float8, due_at float8, traceparent text, released bigint
+) RETURNS outbox.answer LANGUAGE plpgsql AS $$
 DECLARE
   answer outbox.answer;
 BEGIN
@@ -66,19 +67,24 @@ BEGIN
     id, kind, deliver_to, payload, dedup_key, ordering_key, max_attempts, next_attempt_at,
     ack_required, ack_token, session_id, schedule_run_id, tenant_id, user_id, user_roles,
     correlation_id, created_at, updated_at, expires_at, reason_summary, ready, is_later,
-    enqueued_by, traceparent)
+    enqueued_by, traceparent, dedup_released)
   VALUES (
     r.id, r.kind, r.deliver_to, outbox.envelope(r, now), r.dedup_key, r.ordering_key,
     r.max_attempts, due_at, (r.ack_token IS NOT NULL)::integer, r.ack_token, r.session_id,
     r.schedule_run_id, r.tenant_id, r.user_id, r.user_roles, r.correlation_id, now, now,
     r.expires_at, 'enqueued kind=' || r.kind, r.ordering_key IS NULL, due_at > now,
-    outbox.caller(), outbox.valid_traceparent(traceparent))
+    outbox.caller(), outbox.valid_traceparent(traceparent), released)
   ON CONFLICT DO NOTHING
   RETURNING id, seq, 'created', status, attempt, next_attempt_at, expires_at, ack_token,
     '{}'::text[]
   INTO answer;
   RETURN answer;
 END $$;
+
+-- The same for a request that takes its dedup key at once. The planner inlines this function.
+CREATE FUNCTION outbox.try_insert(r outbox.request, now float8, due_at float8, traceparent text)
+RETURNS outbox.answer
+LANGUAGE sql AS $$ SELECT outbox.insert_row(r, now, due_at, traceparent, 0) $$;
 
 -- Refuses an invalid request, and turns its durations into times.
 CREATE FUNCTION outbox.checked(r outbox.request, now float8) RETURNS outbox.request
@@ -113,8 +119,10 @@ BEGIN
   r := outbox.checked(r, now);
   due_at := least(greatest(r.not_before, now), r.expires_at, due_by);
   -- Looking first saves a `seq` for each duplicate. Under SERIALIZABLE, that read would conflict
-  -- with every concurrent insert of a nearby key.
-  IF r.dedup_key IS NOT NULL AND current_setting('transaction_isolation') = 'serializable' THEN
+  -- with every concurrent insert of a nearby key. But only a read finds a provisional holder.
+  IF r.dedup_key IS NOT NULL AND current_setting('transaction_isolation') = 'serializable'
+    AND current_setting('outbox_dedup.has_provisional', true) IS DISTINCT FROM 'on'
+  THEN
     BEGIN
       answer := outbox.try_insert(r, now, due_at, traceparent);
       IF answer.id IS NOT NULL THEN RETURN answer; END IF;
@@ -128,7 +136,7 @@ BEGIN
   FOR round IN 1..10 LOOP
     IF r.dedup_key IS NOT NULL THEN
       SELECT * INTO o FROM outbox.dispatch_outbox
-      WHERE dedup_key = r.dedup_key AND dedup_released = 0;
+      WHERE dedup_key = r.dedup_key AND dedup_released <= 0 ORDER BY dedup_released LIMIT 1;
     END IF;
     IF round > 1 AND o.id IS NULL THEN
       SELECT * INTO o FROM outbox.dispatch_outbox WHERE id = r.id;
@@ -144,6 +152,11 @@ END $$;
 
 -- `insert_or_find` with the rules of ../../sqlite/dedup.ts. `replaces` is 'key', 'seat' or null.
 -- The caller replaces only messages of its own role, unless it may update the table.
+--
+-- Until a transaction ends, its old row versions stay in the indexes, and a search for a value
+-- reads all of them. So a message that takes the key from one of the same transaction becomes a
+-- provisional holder: its `dedup_released` is negative, and lower than that of any before it. Other
+-- transactions wait for the first holder's entry in dispatch_dedup.
 CREATE FUNCTION outbox.insert_deduplicated(
   r outbox.request, due_by float8, replaces text, window_s float8, traceparent text
 ) RETURNS outbox.answer LANGUAGE plpgsql AS $$
@@ -152,6 +165,9 @@ DECLARE
   now float8;
   since float8;
   older bigint[] := '{}';
+  older_seq bigint;
+  held record;
+  entered_at float8;
   o outbox.dispatch_outbox;
   answer outbox.answer;
 BEGIN
@@ -184,35 +200,70 @@ BEGIN
     -- A caller that lost its answer sends the request again. It must not replace a newer message.
     SELECT * INTO o FROM outbox.dispatch_outbox WHERE id = r.id;
     IF FOUND THEN RETURN outbox.duplicate_of(o, r); END IF;
-    UPDATE outbox.dispatch_outbox SET dedup_released = seq
+    -- A later transaction's row also has no positive age, and is safe to treat as our own.
+    SELECT seq, enqueued_by, age(xmin) <= 0 AS is_own,
+      replaces = 'key' AND status IN ('pending', 'delivering') AND created_at > since AS is_replaced
+    INTO held FROM outbox.dispatch_outbox
     WHERE seq = answer.seq AND (
       replaces = 'key' OR created_at <= since
-      OR (older <> '{}' AND status IN ('expired', 'dead_letter')))
-    RETURNING * INTO o;
+      OR (older <> '{}' AND status IN ('expired', 'dead_letter'))) IS TRUE
+    FOR NO KEY UPDATE;
     EXIT WHEN NOT FOUND AND replaces IS DISTINCT FROM 'key';
-    IF replaces = 'key' AND o.status IN ('pending', 'delivering') AND o.created_at > since
-      AND NOT outbox.caller_may('UPDATE', o.enqueued_by)
-    THEN
+    IF held.is_replaced AND NOT outbox.caller_may('UPDATE', held.enqueued_by) THEN
       RAISE insufficient_privilege USING
         MESSAGE = 'dispatch: permission denied to replace a message that another role enqueued',
         HINT = 'Use another dedup key, or a role with run access.';
     END IF;
+    IF held.is_own THEN
+      PERFORM set_config('outbox_dedup.has_provisional', 'on', true);
+      entered_at := round(outbox.clock() * 1000) / 1000;
+      r := outbox.checked(r, entered_at);
+      answer := outbox.insert_row(
+        r, entered_at, least(greatest(r.not_before, entered_at), r.expires_at, due_by), traceparent,
+        -held.seq);
+    END IF;
+    IF answer.outcome = 'created' AND held.is_replaced THEN
+      -- Releasing it first would leave an entry in dispatch_released.
+      older := ARRAY[held.seq];
+    ELSE
+      UPDATE outbox.dispatch_outbox SET dedup_released = seq WHERE seq = held.seq;
+    END IF;
+    EXIT WHEN answer.outcome = 'created';
   END LOOP;
   IF replaces = 'key' THEN
-    older := ARRAY(
+    older := older || ARRAY(
       SELECT seq FROM outbox.dispatch_outbox
-      WHERE dedup_key = r.dedup_key AND dedup_released <> 0 AND status IN ('pending', 'delivering')
+      WHERE dedup_key = r.dedup_key
+        AND (dedup_released > 0 AND status IN ('pending', 'delivering')) IS TRUE
         AND replaced_by IS NULL AND created_at > since
-        AND outbox.caller_may('UPDATE', enqueued_by));
+        AND outbox.caller_may('UPDATE', enqueued_by)
+      ORDER BY created_at);
   END IF;
-  IF older = '{}' THEN RETURN answer; END IF;
-  UPDATE outbox.dispatch_outbox
-  SET replaced_by = answer.id, dedup_released = seq,
-    expires_at = CASE status WHEN 'delivering' THEN least(expires_at, now) ELSE expires_at END,
-    updated_at = CASE status WHEN 'pending' THEN outbox.clock() ELSE updated_at END
-  WHERE seq = ANY (older) AND seq <> answer.seq AND status IN ('pending', 'delivering');
+  FOR older_seq IN SELECT unnest(older) ORDER BY 1 LOOP
+    -- IS TRUE keeps the planner from reading all unfinished messages in dispatch_due.
+    UPDATE outbox.dispatch_outbox
+    SET replaced_by = answer.id, dedup_released = seq,
+      expires_at = CASE status WHEN 'delivering' THEN least(expires_at, now) ELSE expires_at END,
+      updated_at = CASE status WHEN 'pending' THEN outbox.clock() ELSE updated_at END
+    WHERE seq = older_seq AND seq <> answer.seq AND (status IN ('pending', 'delivering')) IS TRUE;
+  END LOOP;
   RETURN answer;
 END $$;
+
+-- The commit gives a dedup key to its last provisional holder. The trigger has the name of the one
+-- that deletes key locks, so that a long batch runs both early with one SET CONSTRAINTS.
+CREATE FUNCTION outbox.dispatch_holds_key() RETURNS trigger LANGUAGE plpgsql
+SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
+BEGIN
+  UPDATE outbox.dispatch_outbox SET dedup_released = 0
+  WHERE seq = (
+    SELECT seq FROM outbox.dispatch_outbox
+    WHERE dedup_key = NEW.dedup_key AND dedup_released < 0 ORDER BY dedup_released LIMIT 1);
+  RETURN NULL;
+END $$;
+CREATE CONSTRAINT TRIGGER dispatch_unlocks AFTER UPDATE OF dedup_released ON outbox.dispatch_outbox
+INITIALLY DEFERRED FOR EACH ROW WHEN (OLD.dedup_released = 0 AND age(OLD.xmin) <= 0)
+EXECUTE FUNCTION outbox.dispatch_holds_key();
 
 -- Refuses a body that is too large for a role that may only enqueue.
 CREATE FUNCTION outbox.limit_body(body text) RETURNS void LANGUAGE plpgsql AS $$

@@ -9,12 +9,14 @@ DECLARE
     SELECT seq FROM outbox.dispatch_outbox
     WHERE status IN ('pending', 'delivering') AND expires_at <= t.now
       AND next_attempt_at <= t.due_by AND seq <> ALL (t.in_hand)
+      AND (outbox.renewed_until(lock_token) > t.now) IS NOT TRUE
     ORDER BY expires_at LIMIT at_most FOR UPDATE SKIP LOCKED);
 BEGIN
   RETURN expired || ARRAY(
     SELECT seq FROM outbox.dispatch_outbox
     WHERE status IN ('pending', 'delivering') AND attempt >= max_attempts
       AND next_attempt_at <= t.due_by AND seq <> ALL (t.in_hand || expired)
+      AND (outbox.renewed_until(lock_token) > t.now) IS NOT TRUE
     ORDER BY next_attempt_at LIMIT at_most - cardinality(expired) FOR UPDATE SKIP LOCKED);
 END $$;
 

@@ -7,7 +7,8 @@ SELECT seq, to_key, deliver_to, kind, ordering_key, next_attempt_at, attempt, ma
 FROM outbox.dispatch_outbox
 WHERE status IN ('pending', 'delivering') AND ready AND NOT is_later AND moving_hold IS NULL;
 
--- Puts messages that have come due into their lanes. Returns whether more of them wait.
+-- Puts messages that have come due into their lanes. Returns whether more of them wait. A claim
+-- that was renewed while its message was locked gets that lease instead.
 CREATE FUNCTION outbox.fill_lanes(at float8) RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
   at_most constant integer := 1000;
@@ -19,7 +20,10 @@ DECLARE
     FOR UPDATE SKIP LOCKED);
 BEGIN
   IF due <> '{}' THEN
-    UPDATE outbox.dispatch_outbox SET is_later = false WHERE seq = ANY (due);
+    UPDATE outbox.dispatch_outbox
+    SET is_later = (outbox.renewed_until(lock_token) > at) IS TRUE,
+      next_attempt_at = greatest(next_attempt_at, outbox.renewed_until(lock_token))
+    WHERE seq = ANY (due);
   END IF;
   RETURN cardinality(due) = at_most;
 END $$;

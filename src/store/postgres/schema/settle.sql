@@ -92,24 +92,53 @@ BEGIN
   END LOOP;
 END $$;
 
+-- Records the renewal of a claim whose message is locked. A runner tries such a message only once
+-- a second, so the renewal lasts for at least three.
+CREATE FUNCTION outbox.renew_locked(token text, lease_s float8) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+  now constant float8 := outbox.clock();
+BEGIN
+  DELETE FROM outbox.dispatch_renewals WHERE ctid = ANY (ARRAY(
+    SELECT ctid FROM outbox.dispatch_renewals WHERE lock_token = token OR ends_at <= now
+    FOR UPDATE SKIP LOCKED));
+  INSERT INTO outbox.dispatch_renewals (lock_token, ends_at)
+  VALUES (token, now + greatest(lease_s, 3)) ON CONFLICT DO NOTHING;
+END $$;
+
+-- The end of the lease that `renew_locked` has recorded; null if there is none. A role whose
+-- privileges were granted by hand may lack the table.
+CREATE FUNCTION outbox.renewed_until(token text) RETURNS float8 LANGUAGE plpgsql STABLE STRICT AS $$
+BEGIN
+  IF NOT has_table_privilege('outbox.dispatch_renewals'::regclass, 'SELECT') THEN
+    RETURN NULL;
+  END IF;
+  RETURN (SELECT max(ends_at) FROM outbox.dispatch_renewals WHERE lock_token = token);
+END $$;
+
 -- Renews leases. Returns for each whether the claim still belongs to the caller; null if others
--- have locked the message. Nobody can take it over meanwhile.
+-- have locked the message. Such a renewal counts all the same: a claim is lost only through
+-- `overdue` or `fill_lanes`, and both ask `renewed_until`.
 CREATE FUNCTION outbox.renew(renewals jsonb) RETURNS boolean[] LANGUAGE plpgsql AS $$
 DECLARE
   r record;
+  is_held boolean;
   renewed boolean[];
 BEGIN
   FOR r IN SELECT * FROM jsonb_to_recordset(renewals) AS (seq bigint, token text, lease_s float8)
   LOOP
-    UPDATE outbox.dispatch_outbox SET next_attempt_at = outbox.clock() + r.lease_s
+    UPDATE outbox.dispatch_outbox SET next_attempt_at = outbox.clock() + r.lease_s, is_later = true
     WHERE seq = (
       SELECT seq FROM outbox.dispatch_outbox WHERE seq = r.seq AND lock_token = r.token
       FOR NO KEY UPDATE SKIP LOCKED);
-    renewed := array_append(renewed, CASE
+    is_held := CASE
       WHEN FOUND THEN true
       WHEN NOT EXISTS (
         SELECT FROM outbox.dispatch_outbox WHERE seq = r.seq AND lock_token = r.token) THEN false
-      END);
+      END;
+    IF is_held IS NULL AND has_table_privilege('outbox.dispatch_renewals'::regclass, 'INSERT') THEN
+      PERFORM outbox.renew_locked(r.token, r.lease_s);
+    END IF;
+    renewed := array_append(renewed, is_held);
   END LOOP;
   RETURN renewed;
 END $$;

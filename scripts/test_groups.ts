@@ -58,6 +58,7 @@ export const SLOW: readonly string[] = [
   "cli/watching.test.ts",
   "postgres/out_of_reach.test.ts",
   "postgres/confirmation.test.ts",
+  "postgres/repeated_keys.test.ts",
   "postgres/pending_migration.test.ts",
   "library/failures.test.ts",
   "library/schedules.test.ts",

@@ -42,7 +42,8 @@ SELECT set_config('outbox_migration.grants', coalesce(json_agg(kept), '[]')::tex
 FROM (
   SELECT proname AS name, grantee, is_grantable,
     count(*) FILTER (WHERE only_reads) OVER (PARTITION BY grantee)
-      >= (SELECT count(*) FROM ${functions} f WHERE only_reads) AS is_reader
+      >= (SELECT count(*) FROM ${functions} f WHERE only_reads) AS is_reader,
+    count(*) OVER (PARTITION BY grantee) >= (SELECT count(*) FROM ${functions} f) AS has_all
   FROM ${functions} f, aclexplode(proacl)
   WHERE grantee <> proowner AND NOT (grantee = 0 AND ${IS_OPEN})) kept;
 ${migration}
@@ -55,8 +56,9 @@ BEGIN
       CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END,
       CASE WHEN is_grantable AND proname = name THEN 'WITH GRANT OPTION' END)
     FROM json_to_recordset(current_setting('outbox_migration.grants')::json)
-      AS kept (name text, grantee oid, is_grantable boolean, is_reader boolean)
+      AS kept (name text, grantee oid, is_grantable boolean, is_reader boolean, has_all boolean)
     JOIN ${functions} f ON proname = name OR (is_reader AND only_reads)
+      OR (name = 'dispatch_enters' AND has_all)
       OR (name = 'enter_all' AND ${FOR_PRODUCERS})
     UNION
     -- Default privileges apply only to the objects of the role that set them.

@@ -4,7 +4,7 @@ import migration3 from "./migrations/0003_dedup.sql" with { type: "text" };
 import migration4 from "./migrations/0004_delivery.sql" with { type: "text" };
 import migration8 from "./migrations/0008_routes.sql" with { type: "text" };
 import migration10 from "./migrations/0010_schedules.sql" with { type: "text" };
-import migration11 from "./migrations/0011_passes.sql" with { type: "text" };
+import migration11 from "./migrations/0011_throughput.sql" with { type: "text" };
 import circuits from "./schema/circuits.sql" with { type: "text" };
 import claim from "./schema/claim.sql" with { type: "text" };
 import clock from "./schema/clock.sql" with { type: "text" };

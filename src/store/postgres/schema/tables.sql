@@ -31,6 +31,7 @@ END $$;
 --   settled_token   the lock token of the latest settled claim
 --   moving_hold     the hold with which `outbox move` began to move it
 --   moving_token    new each time its move begins; the other database decides once for each token
+--   dedup_released  negative for a provisional holder (enqueue.sql), and only until the commit
 --   enqueued_by     the role that enqueued it
 --
 -- `ready` and `is_later` keep messages out of the way of the claim, which updates both and checks
@@ -132,9 +133,7 @@ CREATE INDEX dispatch_dead ON outbox.dispatch_outbox (reason_code, updated_at)
 CREATE UNIQUE INDEX dispatch_dedup ON outbox.dispatch_outbox (dedup_key, dedup_released)
   WHERE dedup_key IS NOT NULL;
 
--- These find the unfinished messages that a new one may replace: by key, and by seat.
-CREATE INDEX dispatch_released ON outbox.dispatch_outbox (dedup_key)
-  WHERE dedup_released <> 0 AND status IN ('pending', 'delivering');
+-- This finds the unfinished pings of a seat, which a new one may replace.
 CREATE INDEX dispatch_pings ON outbox.dispatch_outbox (to_key)
   WHERE kind = 'revival_ping' AND status IN ('pending', 'delivering');
 
@@ -152,6 +151,12 @@ CREATE INDEX dispatch_tried ON outbox.dispatch_outbox (reason_code, attempt, to_
   WHERE status = 'pending' AND reason_code <> 'dispatch.pending.enqueued';
 CREATE INDEX dispatch_parked ON outbox.dispatch_outbox (kind, to_key, next_attempt_at)
   WHERE status = 'pending' AND (is_later OR NOT ready);
+
+-- This finds the unfinished messages that have released their dedup key, and may be replaced.
+-- With IS TRUE, a search for them cannot use the other indexes of unfinished messages.
+CREATE INDEX dispatch_released ON outbox.dispatch_outbox (dedup_key, created_at)
+  WHERE (dedup_released > 0 AND status IN ('pending', 'delivering')) IS TRUE
+    AND replaced_by IS NULL;
 
 -- The history: one row for each move. With `settled_token`, a runner whose connection broke during
 -- a commit finds out whether its outcome was written. Rows do not commit in the order of `id`, so
@@ -195,6 +200,13 @@ CREATE TABLE outbox.dispatch_marks (ordering_key text COLLATE "C" NOT NULL);
 -- The keys that open transactions have locked. A second INSERT of a key waits for the transaction
 -- of the first. Advisory locks would not do: a server has room for only some thousands of them.
 CREATE UNLOGGED TABLE outbox.dispatch_key_locks (key text COLLATE "C" PRIMARY KEY);
+
+-- The renewals that could not be written to their messages, because others had locked those.
+CREATE TABLE outbox.dispatch_renewals (
+  lock_token text COLLATE "C",
+  ends_at float8,
+  PRIMARY KEY (lock_token, ends_at)
+);
 
 -- Holds. A hold changes no dispatch: the claim passes over the lanes that it matches. The filters
 -- of a hold with `moving_to` are empty texts, which match nothing.

@@ -311,11 +311,11 @@ async function contentOf(
   };
   const deadLetters = await store.deadLetters();
   const health = await store.health();
-  const source = isOnly ? null : name;
+  const named = isOnly ? null : name;
   const server = [
-    ...(health === null ? [] : serverProblems(health, { path, source })),
+    ...(health === null ? [] : serverProblems(health, { path, source: named })),
     ...(health?.pendingMigration
-      ? [migrationProblem(health.pendingMigration, { path, naming }, source)]
+      ? [migrationProblem(health.pendingMigration, { path, naming }, named)]
       : []),
   ];
   return {

@@ -57,6 +57,11 @@ export class Prefetched {
     return (room > 0 && (this.skipsLimited || !hasLimited(plan)) ? room : 0) - this.count;
   }
 
+  /** Whether the waiting claims may run out before a pass brings more. */
+  runsLow({ prefetch = 0 }: Plan): boolean {
+    return this.count < prefetch / 3;
+  }
+
   /** Whether the next claim must leave out this route. */
   skips(route: Route | null): boolean {
     return this.skipsLimited && isLimited(route);

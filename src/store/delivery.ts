@@ -114,6 +114,8 @@ export interface SettledAndClaimed {
    * claims nothing.
    */
   readonly outdated: boolean;
+  /** While runners queue for the claim lock: how long outcomes should wait to share a pass. */
+  readonly gatherMs?: number;
   /** A setting that was ignored, because it needs a migration that the database lacks. */
   readonly unsupported?: string;
 }

@@ -91,6 +91,15 @@ test("a runner skips the sync only for a while after it has waited for the lock"
   expect(await box.commits()).toEqual(["on"]);
 });
 
+test("a runner gathers outcomes after a long wait for the lock, and stops again", async () => {
+  await using box = await outbox();
+  const { runner } = await box.contended();
+  await contend(runner, box.address, 0.3);
+  const asked: (number | undefined)[] = [];
+  while (asked.length < 33) asked.push((await runner.settleAndClaim(passOptions())).gatherMs);
+  expect([asked[0], asked.at(-1)]).toEqual([30, undefined]);
+});
+
 test("a pass in its caller's transaction leaves that synchronous", async () => {
   await using box = await outbox();
   await using session = new Session(box.address);

@@ -13,6 +13,8 @@ export class Link {
   isSilent = false;
   /** The link falls silent at the next call of this name. */
   breaksAt: string | null = null;
+  /** How long the server asks runners to gather outcomes. */
+  gatherMs = 0;
   /** The names of all calls. */
   readonly calls: string[] = [];
 
@@ -28,7 +30,12 @@ export class Link {
     return { ...file, path, open: async () => this.behind(await this.call("open", file.open)) };
   }
 
-  private behind(store: Store): Store {
+  private behind(plain: Store): Store {
+    const settleAndClaim: Store["settleAndClaim"] = async (options) => ({
+      ...(await plain.settleAndClaim(options)),
+      gatherMs: this.gatherMs,
+    });
+    const store = { ...plain, settleAndClaim };
     return new Proxy(store, {
       get: (_, name: string) => {
         const member: unknown = Reflect.get(store, name);

@@ -161,6 +161,11 @@ export interface WorkOptions {
     readonly concurrency?: number | undefined;
     /** The same limit per destination, across all workers. Unlimited by default. */
     readonly per_destination?: number | undefined;
+    /**
+     * How many more messages the worker claims, which then wait in this process for a free slot. Up
+     * to 1,000; 0 by default. A crash costs each waiting message an attempt.
+     */
+    readonly prefetch?: number | undefined;
     /** Pauses a destination after consecutive failures. Off unless set; `{}` means 5 and 1m. */
     readonly circuit?: {
         readonly failures?: number;

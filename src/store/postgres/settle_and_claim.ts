@@ -60,8 +60,10 @@ interface Reply extends Taken {
   /** Whether another call may find more at once. */
   readonly has_more: boolean;
   readonly next_in_pace_s: number | null;
-  /** Whether the call had to wait for the lock of all claims. */
-  readonly has_waited?: boolean;
+  /** How long the call waited for the lock of all claims; null if that was free. */
+  readonly waited_ms?: number | null;
+  /** How long it then worked under the lock. */
+  readonly held_ms?: number | null;
   /** If the call skipped the sync, the token to confirm before anything else here is used. */
   readonly unconfirmed?: string | null;
 }
@@ -83,6 +85,11 @@ const MOST_UNANSWERED = 64;
  */
 const CONTENDED_CALLS = 32;
 
+/** The longest time for which an outcome waits for others. */
+const LONGEST_GATHER_MS = 30;
+/** The mean wait for the lock that gathering aims at, in passes. Less would leave the lock idle. */
+const BEST_WAIT = 2 / 3;
+
 export class Claimant {
   /** When the latest claim looked for due messages, epoch seconds; null if none did. */
   claimedAt: number | null = null;
@@ -99,6 +106,7 @@ export class Claimant {
   private walkedTo = "";
   /** How many more calls count as contended. */
   private contendedCalls = 0;
+  private gatherMs = 0;
 
   constructor(db: Queries, entropy: Entropy, unanswered = new Set<string>()) {
     this.db = db;
@@ -166,6 +174,7 @@ export class Claimant {
       taken: await dispatchesOf(this.db, last, { tokenPrefix, holder: options.holder }),
       nextInPaceMs: nextInS === null ? null : nextInS * 1_000,
       outdated: last.is_outdated === true,
+      ...(this.gatherMs >= 1 && { gatherMs: this.gatherMs }),
       ...(!isSupported && { unsupported: feature }),
     };
   }
@@ -197,7 +206,7 @@ export class Claimant {
     });
     if (reply.is_outdated === null) throw missingVersion(this.db.address ?? this.db.schema);
     if (reply.unconfirmed != null) await this.confirm(reply.unconfirmed);
-    this.contendedCalls = reply.has_waited ? CONTENDED_CALLS : Math.max(0, this.contendedCalls - 1);
+    this.noteWait(reply);
     if (options.claim !== null) {
       // This call has had the lock of all claims, so the earlier ones have ended.
       for (const tokenPrefix of call.unanswered) this.unanswered.delete(tokenPrefix);
@@ -206,6 +215,13 @@ export class Claimant {
       this.hasMore = reply.has_more;
     }
     return reply;
+  }
+
+  /** Time in the queue for the lock is better spent gathering outcomes, which shortens the queue. */
+  private noteWait({ waited_ms: waited = null, held_ms: held = null }: Reply): void {
+    this.contendedCalls = waited === null ? Math.max(0, this.contendedCalls - 1) : CONTENDED_CALLS;
+    const next = this.gatherMs + (waited ?? 0) - (held ?? 0) * BEST_WAIT;
+    this.gatherMs = this.isContended ? Math.min(Math.max(0, next), LONGEST_GATHER_MS) : 0;
   }
 
   /**

@@ -29,8 +29,8 @@ export const FAULTS: readonly Fault[] = [
     foundBy: ["store/contract/claim.test.ts", "with a lease and a token of its own"],
   },
   {
-    name: "a claim in the only lane ignores holds",
-    text: "AND NOT EXISTS (SELECT FROM outbox.dispatch_holds)",
+    name: "a claim in a few lanes ignores holds",
+    text: "IF EXISTS (SELECT FROM outbox.dispatch_holds) THEN RETURN NULL; END IF;",
     becomes: "",
     foundBy: ["store/contract/ordering.test.ts", "is blocked by a row that is held"],
   },

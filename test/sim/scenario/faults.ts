@@ -494,8 +494,8 @@ export const FAULTS: readonly Fault[] = [
       ],
       [
         "runner/source.ts",
-        "return this.running.count === 0 && this.unwritten.length === 0;",
-        "return this.running.count === 0;",
+        "this.prefetched.count === 0 && this.unwritten.length === 0;",
+        "this.prefetched.count === 0;",
       ],
     ],
     scenario: "192",

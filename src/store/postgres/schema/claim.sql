@@ -107,35 +107,42 @@ BEGIN
   END IF;
 END $$;
 
--- If there is at most one lane, without a hold, pace, circuit or pause, there is nothing to
--- compare, and starting the query in `choose` would be the main cost. Otherwise returns null.
-CREATE FUNCTION outbox.choose_in_only_lane(t outbox.claim_terms) RETURNS bigint[]
+-- If there are only a few lanes, without a hold, pace, circuit or pause, all of them can be
+-- compared, and starting the query in `choose` would be the main cost. Otherwise returns null.
+CREATE FUNCTION outbox.choose_in_few_lanes(t outbox.claim_terms) RETURNS bigint[]
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
-  lane record;
+  few constant integer := 16;
+  lanes record;
   live record;
-  room integer;
 BEGIN
   IF t.pace_s > 0 OR num_nonnulls(t.route_limits, t.route_paces, t.skip) > 0 THEN RETURN NULL; END IF;
-  SELECT *,
-    (to_key, kind) = (
-      SELECT to_key, kind FROM outbox.dispatch_in_lane ORDER BY to_key DESC, kind DESC LIMIT 1)
-    AND NOT EXISTS (SELECT FROM outbox.dispatch_holds)
-    AND (
+  IF EXISTS (SELECT FROM outbox.dispatch_holds) THEN RETURN NULL; END IF;
+  SELECT array_agg(to_key) AS keys, array_agg(kind) AS kinds, array_agg(due_at) AS due_ats
+  INTO lanes FROM (SELECT * FROM outbox.all_lanes() LIMIT few + 1) first;
+  IF lanes.keys IS NULL THEN RETURN '{}'; END IF;
+  IF cardinality(lanes.keys) > few THEN RETURN NULL; END IF;
+  IF EXISTS (SELECT FROM outbox.dispatch_destinations) THEN
+    PERFORM FROM unnest(lanes.keys, lanes.kinds) l (key, kind)
+    WHERE (
       SELECT coalesce(open_until, throttled_until) FROM outbox.dispatch_destinations
-      WHERE to_key = (SELECT outbox.circuit_key(first.to_key, first.kind))) IS NULL AS is_simple
-  INTO lane
-  FROM (
-    SELECT to_key, kind, next_attempt_at FROM outbox.dispatch_in_lane
-    ORDER BY to_key, kind, next_attempt_at LIMIT 1) first;
-  IF NOT FOUND THEN RETURN '{}'; END IF;
-  IF NOT lane.is_simple OR outbox.lease_of(t, lane.kind) IS NULL THEN RETURN NULL; END IF;
+      WHERE to_key = (SELECT outbox.circuit_key(l.key, l.kind))) IS NOT NULL;
+    IF FOUND THEN RETURN NULL; END IF;
+  END IF;
   live := outbox.live_claims(t.now);
-  room := t.per_destination - cardinality(array_positions(live.to_keys, lane.to_key));
   RETURN ARRAY(
-    SELECT seq FROM outbox.due_in_lane(
-      t, lane.to_key, lane.kind, lane.next_attempt_at, live.ordering_keys, false,
-      greatest(0, least(room, t.at_most))));
+    SELECT seq FROM (
+      SELECT o.*, l.flight
+        + row_number() OVER (PARTITION BY l.key ORDER BY o.next_attempt_at, o.seq) AS slot
+      FROM (
+        SELECT *, cardinality(array_positions(live.to_keys, key)) AS flight
+        FROM unnest(lanes.keys, lanes.kinds, lanes.due_ats) lane (key, kind, due_at)
+        WHERE outbox.lease_of(t, kind) IS NOT NULL OFFSET 0) l
+      CROSS JOIN outbox.due_in_lane(
+        t, l.key, l.kind, l.due_at, live.ordering_keys, false,
+        least(t.at_most, greatest(0, t.per_destination - l.flight))) o) offered
+    WHERE slot <= t.per_destination
+    ORDER BY slot, next_attempt_at, seq LIMIT t.at_most);
 END $$;
 
 -- Chooses by the same rule, but reads less where many destinations wait. There, those without a
@@ -148,7 +155,7 @@ DECLARE
   choice record;
 BEGIN
   t.leases := outbox.allowed_leases(t);
-  IF walked_to = '' THEN chosen := outbox.choose_in_only_lane(t); END IF;
+  IF walked_to = '' THEN chosen := outbox.choose_in_few_lanes(t); END IF;
   IF chosen IS NOT NULL THEN RETURN; END IF;
   one_each := t;
   IF walked_to <> '' THEN one_each.per_destination := 1; END IF;

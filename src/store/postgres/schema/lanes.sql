@@ -44,6 +44,20 @@ RETURNS TABLE (to_key text, deliver_to text, kind text, due_at float8) LANGUAGE 
   SELECT * FROM lane
 $$;
 
+-- All lanes in order, each at the cost of one step. The planner inlines this function too.
+CREATE FUNCTION outbox.all_lanes()
+RETURNS TABLE (to_key text, kind text, due_at float8) LANGUAGE sql STABLE AS $$
+  WITH RECURSIVE lane AS (
+    (SELECT o.to_key, o.kind, o.next_attempt_at FROM outbox.dispatch_in_lane o
+     ORDER BY o.to_key, o.kind, o.next_attempt_at LIMIT 1)
+    UNION ALL
+    SELECT n.* FROM lane l CROSS JOIN LATERAL (
+      SELECT o.to_key, o.kind, o.next_attempt_at FROM outbox.dispatch_in_lane o
+      WHERE (o.to_key, o.kind) > (l.to_key, l.kind)
+      ORDER BY o.to_key, o.kind, o.next_attempt_at LIMIT 1) n)
+  SELECT * FROM lane
+$$;
+
 -- All lanes of a destination, given its first. Each costs one step, however long it is.
 CREATE FUNCTION outbox.lanes_of(key text, first_kind text, first_due_at float8)
 RETURNS TABLE (kind text, due_at float8) LANGUAGE sql STABLE AS $$

@@ -10,6 +10,9 @@ LANGUAGE sql IMMUTABLE AS $$
     ELSE 0 END
 $$;
 
+CREATE FUNCTION outbox.choose_in_only_lane(t outbox.claim_terms) RETURNS bigint[]
+LANGUAGE sql STABLE AS $$ SELECT outbox.choose_in_few_lanes(t) $$;
+
 CREATE FUNCTION outbox.note_failure(t outbox.claim_terms, destination text) RETURNS text
 LANGUAGE sql AS $$ SELECT outbox.count_failure(t, destination, NULL) $$;
 

@@ -100,7 +100,8 @@ DECLARE
   dying json;
   has_more boolean := false;
   next_in_pace_s float8;
-  has_waited boolean := false;
+  waits_since timestamptz;
+  locked_at timestamptz;
   skips_sync boolean;
   unconfirmed uuid;
 BEGIN
@@ -110,9 +111,11 @@ BEGIN
   IF call -> 'renew' <> '[]' THEN renewed := outbox.renew(call -> 'renew'); END IF;
 
   IF cardinality(settlements) > 0 OR t.at_most IS NOT NULL THEN
-    has_waited :=
-      NOT pg_try_advisory_xact_lock('outbox.dispatch_outbox'::regclass::oid::integer, 0);
+    IF NOT pg_try_advisory_xact_lock('outbox.dispatch_outbox'::regclass::oid::integer, 0) THEN
+      waits_since := clock_timestamp();
+    END IF;
     t := outbox.begin_claim(t);
+    locked_at := clock_timestamp();
   END IF;
   noted := outbox.note_outcomes(t, settlements, written);
   IF noted.results IS NOT NULL THEN
@@ -168,8 +171,9 @@ BEGIN
     'settled_at', settled_at, 'results', noted.results, 'circuits', noted.circuits,
     'renewed', renewed, 'is_outdated', is_outdated, 'claimed_at', t.now, 'taken', taken,
     'dispatches', outbox.if_short(taken), 'walked_to', walked_to, 'dying', dying,
-    'has_more', has_more, 'next_in_pace_s', next_in_pace_s, 'has_waited', has_waited,
-    'unconfirmed', unconfirmed);
+    'has_more', has_more, 'next_in_pace_s', next_in_pace_s, 'unconfirmed', unconfirmed,
+    'waited_ms', date_part('epoch', locked_at - waits_since) * 1000,
+    'held_ms', date_part('epoch', clock_timestamp() - locked_at) * 1000);
 END $$;
 
 -- Enqueues a message, and claims it if nothing is in its way.

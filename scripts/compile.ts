@@ -41,6 +41,19 @@ export const CITTY_WITHOUT_UTIL: Bun.BunPlugin = {
   },
 };
 
+/**
+ * Gives croner an entry point of its own, which `require` loads on demand. The bundler splits only
+ * at `import()`, and every command would start 1% later with croner in its chunk.
+ */
+const CRONER_APART: Bun.BunPlugin = {
+  name: "croner apart",
+  setup(bundler) {
+    bundler.onResolve({ filter: /^croner$/ }, ({ kind }) =>
+      kind === "require-call" ? { path: "./cron_parser.js", external: true } : undefined,
+    );
+  },
+};
+
 /** The origin that an executable reports (`outbox version --json`). */
 export interface Origin {
   readonly version: string;
@@ -70,15 +83,18 @@ const THREADS: readonly string[] = [
  * @throws Error with the message of the bundler
  */
 export function compileOutbox(outfile: string, origin: Origin, runtime?: Runtime): Promise<void> {
-  const entries = ["src/main.ts", ...THREADS, "src/built_ins.js"];
+  const entries = ["src/main.ts", ...THREADS, "src/built_ins.js", "src/cron_parser.js"];
   return build({
     entrypoints: entries.map((path) => join(root, path)),
-    files: { [join(root, "src/built_ins.js")]: BUILT_INS },
+    files: {
+      [join(root, "src/built_ins.js")]: BUILT_INS,
+      [join(root, "src/cron_parser.js")]: `export { Cron } from "croner";`,
+    },
     // Without this, everything behind an import() would load at the start.
     splitting: true,
     // Bundled code resolves the URL of a thread against the root of the bundle.
     naming: { entry: "[name].[ext]", chunk: "[name]-[hash].[ext]" },
-    plugins: [CITTY_WITHOUT_UTIL],
+    plugins: [CITTY_WITHOUT_UTIL, CRONER_APART],
     define: {
       "process.env.NODE_ENV": '"production"',
       OUTBOX_VERSION: JSON.stringify(origin.version),

@@ -130,6 +130,13 @@ export function performanceTable(): string {
       "Delivery CPU beside 100,000 without a route": "run --once beside",
       "`status`, from 1,000 to 1,000,000 waiting": "status with",
     }),
+    values(sqlite, ["Schedules", "CPU time"], {
+      "None: `enqueue`, relative to 0.2.0": "no schedules, CPU of enqueue",
+      "None: idle `run --once`, relative to 0.2.0": "no schedules, CPU of an idle run",
+      "100 in four zones: added to `enqueue`": "100 schedules, CPU added to enqueue",
+      "100 in four zones: added to an idle run": "100 schedules, CPU added to an idle run",
+      "The same with extended syntax, such as `L`": "100 schedules, CPU added to a run that",
+    }),
   ].join("\n\n");
 }
 

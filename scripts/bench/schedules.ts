@@ -11,10 +11,10 @@ const ZONES = ["Europe/Berlin", "America/New_York", "Asia/Tokyo", "Australia/Syd
 const DISPATCH = 'dispatch: { notify_template: ["true"] }\n';
 
 /** Each has its own expression, and none is due within months, so that every run is idle. */
-function hundred(): string {
+function hundred(day: string): string {
   const month = ((new Date().getMonth() + 6) % 12) + 1;
   const lines = Array.from({ length: 100 }, (_, n) => {
-    const when = `cron: "${n % 60} ${n % 23} * ${month} mon-fri", timezone: ${ZONES[n % 4]}`;
+    const when = `cron: "${n % 60} ${n % 23} ${day} ${month} mon-fri", timezone: ${ZONES[n % 4]}`;
     return `  s${n}: { ${when}, kind: k, to: t, text: hello }\n`;
   });
   return `schedules:\n${lines.join("")}`;
@@ -40,14 +40,18 @@ export async function scheduleCosts(place: Place, count: number): Promise<readon
     const value = ratio(one, other).median;
     return { goal: 15, what, value, unit: "x", atMost: 1.05, note: noteOf(one, other) };
   };
-  const added = (name: string, line: string): Line => {
-    const [one = [], other = []] = measure(side(ours, line, hundred()), side(ours, line));
+  const added = (name: string, line: string, day = "*"): Line => {
+    const [one = [], other = []] = measure(side(ours, line, hundred(day)), side(ours, line));
     const what = `100 schedules, CPU added to ${name}`;
     const value = median(one.map((ms, at) => ms - (other[at] ?? NaN)));
     return { goal: 15, what, value, unit: "ms", atMost: 50, note: noteOf(one, other) };
   };
-  return [without, added].flatMap((line) => [
-    line("enqueue", ENQUEUE),
-    line("an idle run", "run --once"),
-  ]);
+  return [
+    without("enqueue", ENQUEUE),
+    without("an idle run", "run --once"),
+    added("enqueue", ENQUEUE),
+    added("an idle run", "run --once"),
+    // Only the parser can check an expression with `L`.
+    added("a run that parses each", "run --once", "L"),
+  ];
 }

@@ -25,6 +25,8 @@ export interface Context extends Host {
   readonly source?: string | undefined;
   /** Accepts a database in a directory that other users can write to. */
   readonly allowSharedDir: boolean;
+  /** As in the `Choice` of settings. */
+  readonly skipsSchedules?: boolean;
   /** The author of changes, as recorded in the history and the audit log. */
   readonly actor: string;
   /** How long SQLite may block the thread while it waits for a lock. Defaults to 30 seconds. */

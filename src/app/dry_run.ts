@@ -23,8 +23,7 @@ import type { Loaded } from "../settings/settings.ts";
 import type { Context } from "./context.ts";
 import type { Source } from "./databases.ts";
 import { readOnlyOptions, withStore } from "./open.ts";
-import { runnerPlan } from "./plan.ts";
-import { schedulesIn } from "./schedules.ts";
+import { runnerPlan, schedulesIn } from "./plan.ts";
 
 export type DryRunResult =
   | Extract<Event, { kind: "fault" | "outage" }>

@@ -2,15 +2,17 @@
 import { statSync } from "node:fs";
 import { ALERT_KIND } from "../core/alert.ts";
 import type { Fallback } from "../core/fallback.ts";
+import { type Schedule, scheduleIn } from "../core/schedule.ts";
 import type { Policy } from "../core/transition.ts";
 import { securityVariables } from "../core/url_parameters.ts";
 import type { Plan, Route } from "../runner/plan.ts";
 import { homeOf } from "../settings/file.ts";
-import { type Loaded, policyFor, type RoutePolicy } from "../settings/settings.ts";
+import { type Loaded, policyFor, type RoutePolicy, type Settings } from "../settings/settings.ts";
 import { CommandTransport } from "../transport/command/command.ts";
 import { createSpawn } from "../transport/command/spawn.ts";
 import { HttpTransport } from "../transport/http/http.ts";
-import { type Host, pathFrom } from "./context.ts";
+import { type Context, type Host, pathFrom } from "./context.ts";
+import { identityOf, namedDatabase, sourceAt } from "./databases.ts";
 import { VERSION } from "./version.ts";
 
 /**
@@ -64,6 +66,18 @@ export function runnerPlan(loaded: Loaded, host: Host, spawn = createSpawn(host.
     intervalMs: run.intervalMs,
     shutdownGraceMs: run.shutdownGraceMs,
   };
+}
+
+/** `--db` and `OUTBOX_DB` replace the default database, unless they name one of the sources. */
+export function schedulesIn(context: Context, settings: Settings, path: string): Schedule[] {
+  if (settings.schedules.length === 0) return [];
+  const named = namedDatabase(context);
+  const paths = new Map(settings.sources);
+  if (named !== null && sourceAt(settings, named) === undefined) paths.set("default", named);
+  const here = [...paths].filter(([, each]) => identityOf(each) === identityOf(path));
+  return settings.schedules
+    .filter(({ source }) => here.some(([name]) => name === source))
+    .map((fields) => scheduleIn(fields, path));
 }
 
 function fallbackOf({ fallback }: RoutePolicy, { settings }: Loaded): Fallback | undefined {

@@ -1,27 +1,15 @@
-/** Assigns the schedules in the settings to databases, and describes their state. */
+/** Describes the state of schedules, for `outbox schedules`, `status` and the dashboard. */
 import { shortReason } from "../core/lifecycle.ts";
 import { refOf } from "../core/ref.ts";
 import { dueOf, isSameTiming, NEW, nextOf, REFRESH_S } from "../core/schedule.ts";
-import { type Schedule, scheduleIn } from "../core/schedule.ts";
 import { CRON_TICK_S } from "../diagnostics/deliverer.ts";
 import type { ScheduleState } from "../diagnostics/schedules.ts";
 import type { Settings } from "../settings/settings.ts";
 import type { StoredSchedule } from "../store/schedules.ts";
 import type { Store } from "../store/store.ts";
 import type { Context } from "./context.ts";
-import { identityOf, namedDatabase, type Source, sourceAt } from "./databases.ts";
-
-/** `--db` and `OUTBOX_DB` replace the default database, unless they name one of the sources. */
-export function schedulesIn(context: Context, settings: Settings, path: string): Schedule[] {
-  if (settings.schedules.length === 0) return [];
-  const named = namedDatabase(context);
-  const paths = new Map(settings.sources);
-  if (named !== null && sourceAt(settings, named) === undefined) paths.set("default", named);
-  const here = [...paths].filter(([, each]) => identityOf(each) === identityOf(path));
-  return settings.schedules
-    .filter(({ source }) => here.some(([name]) => name === source))
-    .map((fields) => scheduleIn(fields, path));
-}
+import type { Source } from "./databases.ts";
+import { schedulesIn } from "./plan.ts";
 
 /**
  * Lists the schedules in the settings, and those that other runners are serving.

@@ -1,7 +1,6 @@
 /** Runs a runner with the routes and databases of the settings, and follows changes to them. */
 import { existsSync } from "node:fs";
 import { isConnectionUrl } from "../core/text.ts";
-import { migrateCommand, migrationLine } from "../diagnostics/pending_migration.ts";
 import { hostHolders, hostName } from "../platform/host.ts";
 import type { RunnerDeps, SourceSpec } from "../runner/deps.ts";
 import { runForever, runOnce } from "../runner/loop.ts";
@@ -17,8 +16,7 @@ import type { Context } from "./context.ts";
 import { type Source, sourcesOf } from "./databases.ts";
 import { type Health, HealthMonitor } from "./health.ts";
 import { createOptions } from "./open.ts";
-import { RUNNER_BUSY_MS, runnerPlan } from "./plan.ts";
-import { schedulesIn } from "./schedules.ts";
+import { RUNNER_BUSY_MS, runnerPlan, schedulesIn } from "./plan.ts";
 import { SettingsReloader } from "./settings_reloader.ts";
 
 export interface WorkerOptions extends Pick<RunnerDeps, "stop" | "now" | "isWatched" | "onEvent"> {
@@ -156,6 +154,7 @@ async function reportPendingMigration(
   const { pendingMigration: pending } = health;
   const isCron = once && !isWatched;
   if (isCron && (await store.beginNotice("migration", `${pending.from}`)) === "quiet") return;
+  const { migrateCommand, migrationLine } = await import("../diagnostics/pending_migration.ts");
   const { name, path } = source;
   const text = `${migrationLine(pending, path)}; run: ${migrateCommand(pending, source)}`;
   log("warn", text, { source: name, path });

@@ -57,6 +57,7 @@ const FIELDS = 'write minute, hour, day, month and weekday, as in "0 9 * * mon-f
 export function checkCron(cron: string): string {
   const bad = (why: string, hint = FIELDS): Error => new OutboxError("data", why, hint);
   if (cron.length > 255) throw bad("the expression has more than 255 characters");
+  if (isPlain(cron)) return cron;
   if (/^\s*@every\b/i.test(cron)) throw bad("@every is not supported", "use every instead of cron");
   // The parser takes a text with a colon for a single date.
   if (!/^(?:@\w+|[^\s:]+(?:\s+[^\s:]+){4,5})$/.test(cron.trim()))
@@ -72,12 +73,44 @@ export function checkCron(cron: string): string {
   return cron;
 }
 
+const WEEKDAYS = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"];
+/** The values of each field that every month has. */
+const PLAIN = [
+  [0, 59],
+  [0, 23],
+  [1, 28],
+  [1, 12],
+  [0, 6],
+] as const;
+
+/** Whether the expression surely fires. Asking the parser costs every run 0.3 ms per schedule. */
+function isPlain(cron: string): boolean {
+  const fields = cron.split(" ");
+  fields[4] &&= fields[4].replace(
+    /(?<!\/)\b[a-z]{3}\b/g,
+    (day) => `${WEEKDAYS.includes(day) ? WEEKDAYS.indexOf(day) : day}`,
+  );
+  return (
+    fields.length === 5 &&
+    PLAIN.every(([min, max], at) =>
+      fields[at]?.split(",").every((item, _, { length }) => {
+        const [, from, to = from] = /^(\d\d?)(?:-(\d\d?))?$/.exec(item) ?? [];
+        const [, step] = /^\*\/([1-9]\d?)$/.exec(item) ?? [];
+        if (from === undefined) return length === 1 && (item === "*" || Number(step) <= max);
+        return min <= Number(from) && Number(from) <= Number(to) && Number(to) <= max;
+      }),
+    )
+  );
+}
+
+let zones: readonly string[] | undefined;
+
 /** @throws OutboxError `data` unless this names a time zone */
 export function checkZone(name: string): string {
+  if (name === "UTC" || (zones ??= Intl.supportedValuesOf("timeZone")).includes(name)) return name;
   // The runtime accepts some abbreviations, and takes BST for Bangladesh.
   const isAmbiguous = /^(?!UTC|GMT|[CEMW]ET)[a-z]{3}$/i.test(name);
-  if (name === "UTC" || (!isAmbiguous && namedZone(name) !== null)) return name;
-  const zones = Intl.supportedValuesOf("timeZone");
+  if (!isAmbiguous && namedZone(name) !== null) return name;
   const city = `/${name.toLowerCase().replaceAll(" ", "_")}`;
   const meant =
     colloquialZoneName(name.toUpperCase()) ??

@@ -47,6 +47,8 @@ export interface Served {
   readonly deliver_to: string;
   /** The occurrences up to this time are done, or came before the schedule was known. */
   readonly at: number;
+  /** The first occurrence after `at`, which saves an idle run the calculation. */
+  readonly next: number;
 }
 
 /** What a database knows of a schedule. */
@@ -121,9 +123,12 @@ export function advance(
   if (schedule === undefined)
     return others.length < position.served.length ? { ...position, served: others } : null;
   const { timing, request } = schedule;
+  const isFresh = own !== undefined && isEqual(own) && now - own.at < REFRESH_S;
+  if (isFresh && now < own.next) return null;
   const due = dueOf(timing, position, now);
-  if (due === null && own !== undefined && isEqual(own) && now - own.at < REFRESH_S) return null;
+  if (isFresh && due === null) return null;
   const at = Math.max(now, own?.at ?? knownSince(position.served));
-  const served = [{ owner, timing, kind: request.kind, deliver_to: request.deliver_to, at }];
+  const next = recurrenceOf(timing).next(at);
+  const served = [{ owner, timing, kind: request.kind, deliver_to: request.deliver_to, at, next }];
   return { last_at: due ?? position.last_at, served: [...served, ...others].slice(0, MOST_OWNERS) };
 }

@@ -3,12 +3,12 @@ import { OutboxError } from "../core/errors.ts";
 import { builtInSource, openSource, type SettingsFile } from "./file.ts";
 import { interpret } from "./interpret.ts";
 import type { Choice, Reading } from "./settings.ts";
-import { parsePlain } from "./yaml.ts";
+import { isMapping, parsePlain } from "./yaml.ts";
 
 /** Does not throw for a bad file: `wrong` has the error, and the caller decides if it matters. */
 export async function readSettings(choice: Choice): Promise<Reading> {
   try {
-    return await read(openSource(choice));
+    return await read(openSource(choice), choice.skipsSchedules);
   } catch (error) {
     if (!(error instanceof OutboxError)) throw error;
     const defaults = await read(builtInSource(choice.env));
@@ -16,10 +16,11 @@ export async function readSettings(choice: Choice): Promise<Reading> {
   }
 }
 
-async function read(source: SettingsFile): Promise<Reading> {
+async function read(source: SettingsFile, skipsSchedules = false): Promise<Reading> {
   const { file, origin, text, place } = source;
   const value = text === null ? {} : parsePlain(text);
-  const result = value === null ? null : interpret(value, place);
+  const needed = skipsSchedules && isMapping(value) ? { ...value, schedules: null } : value;
+  const result = needed === null ? null : interpret(needed, place);
   if (result !== null && "settings" in result)
     return { ...result, file, origin, wrong: null, knowsDatabase: true, knowsSources: true };
   const { explain } = await import("./mistakes.ts");

@@ -11,7 +11,12 @@ import type { Problem, Settings } from "./settings.ts";
 import * as is from "./validators.ts";
 import { isMapping } from "./yaml.ts";
 
-export const scheduleSchema = () =>
+let built: ReturnType<typeof build> | undefined;
+
+/** Builds the schema at its first use, so that settings without schedules do not pay for it. */
+export const scheduleSchema = (): ReturnType<typeof build> => (built ??= build());
+
+const build = () =>
   is.section({
     cron: v.optional(v.pipe(is.text, is.parsedBy(checkCron))),
     every: v.optional(is.duration(EVERY_MS.min, EVERY_MS.max)),

@@ -120,6 +120,8 @@ export interface Choice {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** User id of the caller. Only this user and root may own the settings file. */
   readonly uid: number;
+  /** Allows leaving out `schedules`, whose check takes half as long as an enqueue. */
+  readonly skipsSchedules?: boolean;
 }
 
 /**

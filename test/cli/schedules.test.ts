@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { hostClock } from "../../src/platform/host.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
-import { Host } from "../postgres/team.ts";
+import { Host, TERMINAL } from "../postgres/team.ts";
 import { Looking } from "../web/looking.ts";
 import { sh, until } from "./running.ts";
 
@@ -250,9 +250,10 @@ describe("config check", () => {
 
   test("a mistake in a schedule does not stop enqueue", async () => {
     using host = new Host().settings({ dispatch, schedules: { s: { ...PULSE, every: "0s" } } });
-    expect(await host.type("enqueue --kind k --to me")).toContain(
+    expect(await host.type("enqueue --kind k --to me", { terminal: TERMINAL })).toContain(
       "runners cannot start until this is fixed",
     );
-    expect(host.rows()).toHaveLength(1);
+    expect(await host.type("enqueue --kind k --to me")).toMatch(/^\w{32}$/);
+    expect(host.rows()).toHaveLength(2);
   });
 });

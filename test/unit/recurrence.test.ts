@@ -100,6 +100,48 @@ test.each([
   expect(await refusal(() => checkCron(cron))).toContain(why);
 });
 
+test("the parser can use every expression that is accepted", async () => {
+  const number = fc.constantFrom(
+    "0",
+    "1",
+    "06",
+    "6",
+    "7",
+    "12",
+    "13",
+    "23",
+    "24",
+    "28",
+    "30",
+    "59",
+    "60",
+  );
+  const value = fc.oneof(
+    { weight: 5, arbitrary: number },
+    fc.constantFrom("mon", "sun", "fri", "1sat", ""),
+  );
+  const item = fc.oneof(
+    value,
+    value.map((step) => `*/${step}`),
+    fc.tuple(value, value).map((ends) => ends.join("-")),
+  );
+  const list = fc.array(item, { minLength: 1, maxLength: 2 }).map((items) => items.join());
+  let accepted = 0;
+  const property = fc.asyncProperty(
+    list,
+    fc.nat(4),
+    fc.constantFrom("*", "2"),
+    async (field, at, month) => {
+      const cron = ["0", "0", "*", month, "*"].with(at, field).join(" ");
+      if ((await refusal(() => checkCron(cron))) !== "accepted") return;
+      accepted += 1;
+      expect(recurrenceOf({ cron, timezone: "UTC" }).next(0)).toBeFinite();
+    },
+  );
+  await fc.assert(property, { numRuns: 1_000 });
+  expect(accepted).toBeGreaterThan(100);
+});
+
 test.each([
   ["Europe/Berln", "did you mean Europe/Berlin?"],
   ["new york", "did you mean America/New_York?"],

@@ -139,7 +139,7 @@ async function run(args: Args, io: Io): Promise<number> {
   const mustBeNew = onDuplicate === "fail";
   const windowMs = duration(args, "dedup-window");
   const context = contextOf(args, io);
-  const loaded = await lenientSettings(context);
+  const loaded = await lenientSettings({ ...context, skipsSchedules: !io.terminal().stderr });
   const { settings } = loaded;
   if ((windowMs ?? 0) > (settings.retention.deliveredMs || Infinity))
     context.warn(

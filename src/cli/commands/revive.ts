@@ -121,7 +121,7 @@ async function run(args: Args, io: Io): Promise<number> {
     context.warn(
       'stdin is not read; use --text "$(cat)" for a text, or --reset-epoch - for a notice',
     );
-  const { settings } = await lenientSettings(context);
+  const { settings } = await lenientSettings({ ...context, skipsSchedules: !io.terminal().stderr });
   const requests = heartbeats.map((heartbeat): CheckedRequest => {
     const policy = policyFor(settings, heartbeat.kind) ?? settings.dispatch.default;
     const checked = checkRequest(

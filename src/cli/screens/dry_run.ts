@@ -13,14 +13,13 @@ import type { DryMove, DryRun, Left } from "../../store/dry_run.ts";
 import type { Args } from "../args/args.ts";
 import { exitCode, OK } from "../exit.ts";
 import type { Io } from "../terminal/io.ts";
-import { lineFor } from "./event_lines.ts";
+import { lineFor, runnerLog } from "./event_lines.ts";
 import { type Column, table } from "./text_table.ts";
 import { jsonLine } from "../../core/format.ts";
 import { warn } from "../terminal/output.ts";
 import type { Context } from "../../app/context.ts";
 import { type Source, sourcesOf } from "../../app/databases.ts";
 import { dryRun } from "../../app/dry_run.ts";
-import { runnerLog } from "./run.ts";
 
 /** The message of a schedule does not exist yet, so it has no ID. */
 type Move = DryMove | ReturnType<typeof enqueueOf>;

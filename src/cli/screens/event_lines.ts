@@ -14,6 +14,8 @@ import { PAUSED_BY_FAULT } from "../../runner/plan.ts";
 import { namingByPath, type Source } from "../../app/databases.ts";
 import { count, shortened } from "../../core/format.ts";
 import { NO_TEMPLATE } from "../../transport/command/command.ts";
+import type { Io } from "../terminal/io.ts";
+import { createLog, type LogStyle } from "../terminal/log.ts";
 
 export interface Line {
   readonly level: "error" | "warn" | "info" | "debug";
@@ -26,6 +28,15 @@ export interface Line {
 export type Sources = readonly Pick<Source, "name" | "naming">[];
 
 type EventOf<Kind extends Event["kind"]> = Extract<Event, { readonly kind: Kind }>;
+
+/** @param style `cron` logs only warnings and errors, because cron mails every line */
+export function runnerLog(style: LogStyle | "cron", io: Io): (line: Line) => void {
+  return createLog(
+    style === "cron" ? { level: "warn", format: "plain" } : style,
+    () => io.clock.now(),
+    (line, gapLine) => io.err(line, gapLine),
+  );
+}
 
 export function lineFor(event: Event, sources: Sources): Line {
   switch (event.kind) {

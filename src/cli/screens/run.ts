@@ -13,7 +13,6 @@ import type { Event } from "../../runner/events.ts";
 import type { Loaded } from "../../settings/settings.ts";
 import { namingByPath, type Source } from "../../app/databases.ts";
 import type { Backlog } from "../../app/backlog.ts";
-import { createLog, type LogStyle } from "../terminal/log.ts";
 import { type Line, lineFor } from "./event_lines.ts";
 import type { Io } from "../terminal/io.ts";
 import { cut } from "./text_table.ts";
@@ -25,16 +24,6 @@ export function startLine(backlog: Backlog, now: number): string {
   return `${[count, dueText(backlog, { now })].filter(Boolean).join(", ")}. Press Ctrl-C to stop.`;
 }
 
-/** @param style `cron` logs only warnings and errors, because cron mails every line */
-export function runnerLog(style: LogStyle | "cron" | "screen", io: Io): (line: Line) => void {
-  if (style === "screen") return (line) => io.err(screenLine(line, io));
-  return createLog(
-    style === "cron" ? { level: "warn", format: "plain" } : style,
-    () => io.clock.now(),
-    (line, gapLine) => io.err(line, gapLine),
-  );
-}
-
 /** Whether `run` prints events this way: on a terminal, unless the settings change the log. */
 export function isOnScreen({ settings }: Loaded, io: Io): boolean {
   const { level, format } = settings.log;
@@ -42,7 +31,7 @@ export function isOnScreen({ settings }: Loaded, io: Io): boolean {
 }
 
 /** Returns a line that is not about a message. */
-function screenLine(
+export function screenLine(
   { level, text }: Pick<Line, "level" | "text">,
   io: Pick<Io, "clock" | "zone" | "terminal">,
 ): string {

@@ -34,7 +34,11 @@ test("for any messages and limits", async () => {
   const { db } = schema;
   await db.run("ALTER TABLE outbox.dispatch_outbox DISABLE TRIGGER USER");
   let chosen = 0;
-  const messages = fc.array(message, { maxLength: 30, size: "max" });
+  const mixed = fc.array(message, { maxLength: 30, size: "max" });
+  const oneLane = mixed.map((rows) =>
+    rows.map((row) => ({ ...row, deliver_to: "a", kind: rows[0]?.kind })),
+  );
+  const messages = fc.oneof(mixed, oneLane);
   const property = fc.asyncProperty(messages, limits, async (rows, claim) => {
     await db.run("DELETE FROM outbox.dispatch_outbox");
     await db.run(LOAD, { rows: JSON.stringify(rows.map((row, at) => ({ ...row, seq: at + 1 }))) });
@@ -44,6 +48,6 @@ test("for any messages and limits", async () => {
     expect(short).toEqual(general);
     chosen += short?.length ?? 0;
   });
-  await fc.assert(property, { numRuns: 80 });
+  await fc.assert(property, { numRuns: 120 });
   expect(chosen).toBeGreaterThan(80);
 });

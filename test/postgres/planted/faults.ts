@@ -30,7 +30,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: "a claim in a few lanes ignores holds",
-    text: "IF EXISTS (SELECT FROM outbox.dispatch_holds) THEN RETURN NULL; END IF;",
+    text: " OR lanes.has_holds",
     becomes: "",
     foundBy: ["store/contract/ordering.test.ts", "is blocked by a row that is held"],
   },

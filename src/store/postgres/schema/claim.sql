@@ -115,14 +115,16 @@ DECLARE
   few constant integer := 16;
   lanes record;
   live record;
+  room integer;
 BEGIN
   IF t.pace_s > 0 OR num_nonnulls(t.route_limits, t.route_paces, t.skip) > 0 THEN RETURN NULL; END IF;
-  IF EXISTS (SELECT FROM outbox.dispatch_holds) THEN RETURN NULL; END IF;
-  SELECT array_agg(to_key) AS keys, array_agg(kind) AS kinds, array_agg(due_at) AS due_ats
+  SELECT array_agg(to_key) AS keys, array_agg(kind) AS kinds, array_agg(due_at) AS due_ats,
+    EXISTS (SELECT FROM outbox.dispatch_holds) AS has_holds,
+    EXISTS (SELECT FROM outbox.dispatch_destinations) AS has_circuits
   INTO lanes FROM (SELECT * FROM outbox.all_lanes() LIMIT few + 1) first;
   IF lanes.keys IS NULL THEN RETURN '{}'; END IF;
-  IF cardinality(lanes.keys) > few THEN RETURN NULL; END IF;
-  IF EXISTS (SELECT FROM outbox.dispatch_destinations) THEN
+  IF cardinality(lanes.keys) > few OR lanes.has_holds THEN RETURN NULL; END IF;
+  IF lanes.has_circuits THEN
     PERFORM FROM unnest(lanes.keys, lanes.kinds) l (key, kind)
     WHERE (
       SELECT coalesce(open_until, throttled_until) FROM outbox.dispatch_destinations
@@ -130,6 +132,13 @@ BEGIN
     IF FOUND THEN RETURN NULL; END IF;
   END IF;
   live := outbox.live_claims(t.now);
+  IF cardinality(lanes.keys) = 1 AND outbox.lease_of(t, lanes.kinds[1]) IS NOT NULL THEN
+    room := t.per_destination - cardinality(array_positions(live.to_keys, lanes.keys[1]));
+    RETURN ARRAY(
+      SELECT seq FROM outbox.due_in_lane(
+        t, lanes.keys[1], lanes.kinds[1], lanes.due_ats[1], live.ordering_keys, false,
+        greatest(0, least(room, t.at_most))));
+  END IF;
   RETURN ARRAY(
     SELECT seq FROM (
       SELECT o.*, l.flight

@@ -116,6 +116,14 @@ test("status reports a schedule that the active runner does not have", async () 
   expect(await host.type("status --config other.yaml")).toContain("All is well");
 });
 
+test("a schedule counts as unserved as soon as an occurrence is overdue", async () => {
+  using host = new Host().settings({ dispatch, schedules: { pulse: PULSE } });
+  await host.type("run --once");
+  expect(await listed(host)).toMatchObject([{ served: true }]);
+  host.aheadS = 180;
+  expect(await listed(host)).toMatchObject([{ served: false }]);
+});
+
 test("the dry run leaves out the message that would be replaced", async () => {
   const schedules = { pulse: { ...PULSE, every: "1h", replace: true } };
   using host = new Host().settings({ dispatch: { notify_template: ["false"] }, schedules });
@@ -141,6 +149,7 @@ test("source names the database, under any of its names", async () => {
   for (const [flags, env] of [
     ["", {}],
     ["", { OUTBOX_DB: shop }],
+    [" --db shop.db", {}],
     [" --source default", {}],
     [" --db new.db", {}],
     [" --db new.db", {}],

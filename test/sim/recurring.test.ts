@@ -145,6 +145,16 @@ test.each(["once", "forever"] as const)(
   },
 );
 
+test("a drain that loses the race to a runner with other times looks again", async () => {
+  const place = world();
+  const fired = record(place);
+  await place.clock.until(place.runner("once", PLANS[0]).ran);
+  await pass(place, PERIOD_S);
+  const plans = [planOf("daily", { every: 86_400_000 }), PLANS[0]];
+  await place.clock.until(Promise.all(plans.map((plan) => place.runner("once", plan).ran)));
+  expect(fired()).toEqual([PERIOD_S]);
+});
+
 test("a drain ends although its schedule is faster than its command", async () => {
   const place = world({ acts: () => ({ outcome: "ok", ms: 3_000 }) });
   const plan = planOf("a", { every: 1_000 });

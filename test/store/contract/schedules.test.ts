@@ -186,6 +186,15 @@ forEachEngine((open) => {
       expect(sent).toEqual(["01T09:00", "01T10:00", "01T12:00"]);
     });
 
+    test("a sleeping host does not make the other repeat an occurrence", async () => {
+      await using world = await open();
+      const replaced = daily(9, { replace: true });
+      await start(world, replaced, "asleep");
+      const awake = await start(world, replaced, "awake");
+      expect(await after(world, 9 * HOUR, awake)).toEqual(["01T09:00"]);
+      expect(await after(world, HOUR, awake)).toEqual([]);
+    });
+
     test("a host that removes it first leaves it to the other host", async () => {
       await using world = await open();
       const [old, fresh] = [

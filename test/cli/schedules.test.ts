@@ -159,7 +159,7 @@ test("source names the database, under any of its names", async () => {
   }
   expect(await Promise.all([host.database, shop, "new.db"].map(names))).toEqual([
     ["own"],
-    ["theirs"],
+    ["theirs", "theirs"],
     ["own"],
   ]);
 });

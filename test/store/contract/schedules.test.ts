@@ -186,13 +186,14 @@ forEachEngine((open) => {
       expect(sent).toEqual(["01T09:00", "01T10:00", "01T12:00"]);
     });
 
-    test("a sleeping host does not make the other repeat an occurrence", async () => {
+    test("a host that slept repeats nothing after the clock is set back", async () => {
       await using world = await open();
       const replaced = daily(9, { replace: true });
-      await start(world, replaced, "asleep");
+      const asleep = await start(world, daily("9,21", { replace: true }), "asleep");
       const awake = await start(world, replaced, "awake");
       expect(await after(world, 9 * HOUR, awake)).toEqual(["01T09:00"]);
-      expect(await after(world, HOUR, awake)).toEqual([]);
+      expect(await after(world, DAY, awake)).toEqual(["02T09:00"]);
+      expect(await after(world, -20 * HOUR, asleep, awake)).toEqual([]);
     });
 
     test("a host that removes it first leaves it to the other host", async () => {

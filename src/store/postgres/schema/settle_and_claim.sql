@@ -34,6 +34,24 @@ BEGIN
   RETURN CASE WHEN octet_length(dispatches::text) <= most_bytes THEN dispatches END;
 END $$;
 
+-- Whether `overdue`, `end_holds`, `read_marks` or `fill_lanes` may find anything. As a rule they do
+-- not, and one query is faster than theirs. Each ORDER BY selects an index.
+CREATE FUNCTION outbox.needs_upkeep(at float8) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+  RETURN EXISTS (SELECT FROM outbox.dispatch_marks) OR EXISTS (SELECT FROM outbox.dispatch_holds)
+    OR coalesce(
+      (SELECT true FROM outbox.dispatch_outbox
+       WHERE status IN ('pending', 'delivering') AND is_later AND next_attempt_at <= at
+       ORDER BY next_attempt_at LIMIT 1),
+      (SELECT true FROM outbox.dispatch_outbox
+       WHERE status IN ('pending', 'delivering') AND expires_at <= at ORDER BY expires_at LIMIT 1),
+      (SELECT true FROM outbox.dispatch_outbox
+       WHERE status IN ('pending', 'delivering') AND attempt >= max_attempts
+         AND next_attempt_at <= at
+       ORDER BY next_attempt_at LIMIT 1),
+      false);
+END $$;
+
 -- Ends what is overdue, and claims what may be sent.
 --
 --   dying       messages that need an alert first; then nothing was ended or claimed
@@ -47,7 +65,8 @@ CREATE FUNCTION outbox.take(
 ) LANGUAGE plpgsql AS $$
 DECLARE
   t constant outbox.claim_terms := (SELECT take.t);
-  ended constant bigint[] := outbox.overdue(t);
+  needs_upkeep constant boolean := outbox.needs_upkeep(t.now);
+  ended constant bigint[] := CASE WHEN needs_upkeep THEN outbox.overdue(t) ELSE '{}' END;
   choice record;
 BEGIN
   IF ended <> '{}' THEN
@@ -60,10 +79,13 @@ BEGIN
     PERFORM outbox.end_overdue(t, ended);
     IF alerts <> '{}' THEN PERFORM outbox.enter_alerts(t, ended, alerts); END IF;
   END IF;
-  PERFORM outbox.end_holds(t.now);
   PERFORM outbox.apply_terms(t);
-  has_more := outbox.read_marks();
-  has_more := outbox.fill_lanes(t.now) OR has_more;
+  has_more := false;
+  IF needs_upkeep THEN
+    PERFORM outbox.end_holds(t.now);
+    has_more := outbox.read_marks();
+    has_more := outbox.fill_lanes(t.now) OR has_more;
+  END IF;
   choice := outbox.choose_and_lock(t, walked_to);
   IF choice.chosen <> '{}' THEN PERFORM outbox.claim(t, choice.chosen); END IF;
   walked_to := choice.walked_to;
@@ -93,7 +115,8 @@ DECLARE
   settled_at constant float8 := outbox.clock();
   written text[] := '{}';
   renewed boolean[];
-  noted record;
+  results text[];
+  circuits text[];
   is_outdated boolean;
   walked_to text := call ->> 'walked_to';
   taken bigint[] := '{}';
@@ -117,13 +140,19 @@ BEGIN
     t := outbox.begin_claim(t);
     locked_at := clock_timestamp();
   END IF;
-  noted := outbox.note_outcomes(t, settlements, written);
-  IF noted.results IS NOT NULL THEN
-    PERFORM outbox.note_pauses(t, call -> 'settle', noted.results);
+  -- As a rule every attempt has succeeded, and no destination has ever failed.
+  IF cardinality(written) = cardinality(settlements)
+    AND NOT call @? '$.settle[*] ? (@.is_success != true)'
+    AND NOT EXISTS (SELECT FROM outbox.dispatch_destinations)
+  THEN
+    results := array_fill('applied'::text, ARRAY[cardinality(written)]);
+  ELSIF cardinality(settlements) > 0 THEN
+    SELECT * INTO results, circuits FROM outbox.note_outcomes(t, settlements, written);
+    PERFORM outbox.note_pauses(t, call -> 'settle', results);
   END IF;
-  IF 'closed' = ANY (noted.circuits) AND call ? 'catch_up' THEN
+  IF 'closed' = ANY (circuits) AND call ? 'catch_up' THEN
     PERFORM outbox.catch_up(t.now, (settlements[place]).seq, call -> 'catch_up')
-    FROM unnest(array_positions(noted.circuits, 'closed')) place;
+    FROM unnest(array_positions(circuits, 'closed')) place;
   END IF;
   SELECT version > (call ->> 'version')::integer INTO is_outdated FROM outbox.dispatch_schema;
   IF alerts <> '{}' AND NOT is_outdated THEN
@@ -168,7 +197,7 @@ BEGIN
   END IF;
 
   RETURN json_build_object(
-    'settled_at', settled_at, 'results', noted.results, 'circuits', noted.circuits,
+    'settled_at', settled_at, 'results', results, 'circuits', circuits,
     'renewed', renewed, 'is_outdated', is_outdated, 'claimed_at', t.now, 'taken', taken,
     'dispatches', outbox.if_short(taken), 'walked_to', walked_to, 'dying', dying,
     'has_more', has_more, 'next_in_pace_s', next_in_pace_s, 'unconfirmed', unconfirmed,

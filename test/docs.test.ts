@@ -341,7 +341,9 @@ test("docs/transports.md names every placeholder and every variable that a comma
     "~/.config/outbox/settings.yaml",
     'dispatch: { notify_template: [sh, -c, "env > env.txt"] }\n',
   );
-  const origin = "--tenant-id e --user-id f --user-roles g --correlation-id h";
+  const origin =
+    "--tenant-id e --user-id f --user-roles g --correlation-id h" +
+    " --schedule-run-id s@2026-01-01T00:00:00.000Z";
   expect(
     reader.sh(
       `outbox enqueue --kind a --to b --ack --dedup-key c --ordering-key d ${origin} && outbox run --once`,

@@ -83,7 +83,8 @@ test.concurrent(
       place.settings({ database: schema.address, dispatch: { routes: { chat, sms }, ...more } });
     configure({});
     await place.enqueue(message("sms"));
-    expect(await place.drain()).toMatchObject({ delivered: 1 });
+    const advice = { stdout: /"delivered":1/, stderr: /^outbox: a migration is pending.*\n$/ };
+    await place.run(["run", "--once", "--json"], advice);
     configure({ catch_up: true });
     await place.enqueue(message("sms"));
     await place.run(["run", "--once"], { code: 78, stderr: /catch_up.*outbox migrate/ });

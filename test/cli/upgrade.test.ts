@@ -34,6 +34,7 @@ const OPENS: Readonly<Record<string, readonly (readonly string[])[] | null>> = {
     ["status", "--prometheus"],
     ["status", "--check"],
   ],
+  schedules: [["schedules"]],
   stats: [
     ["stats", "--json"],
     ["stats", "--prometheus"],

@@ -42,9 +42,10 @@ export function blockWith(page: string, text: string): Block {
 export function readerOf(page: string, machine = false): Reader {
   const reader = new Reader(machine);
   if (page === "docs/install.md") writeFirstRelease(reader);
-  if (page === "docs/library.md") mkdirSync(reader.path("~/shop"), { mode: 0o700 });
+  if (page === "docs/library.md" || page === "docs/schedules.md")
+    mkdirSync(reader.path("~/shop"), { mode: 0o700 });
   // These pages import npm packages.
-  if (page === "docs/library.md" || page === "docs/monitoring.md")
+  if (["docs/library.md", "docs/monitoring.md", "docs/schedules.md"].includes(page))
     symlinkSync(join(ROOT, "node_modules"), reader.path("~/node_modules"));
   mkdirSync(reader.path("~/.local/bin"), { recursive: true, mode: 0o700 });
   symlinkSync(join(ROOT, "dist/outbox"), reader.path("~/.local/bin/outbox"));

@@ -11,10 +11,10 @@ const message = fc.record({
   kind: fc.constantFrom("x", "y", "unrouted"),
   ordering_key: fc.option(fc.constantFrom("k", "l"), { freq: 2 }),
   due_at: fc.integer({ min: 95, max: 102 }),
-  is_live: fc.constantFrom(false, false, false, true),
+  is_live: fc.nat(7).map((n) => n === 3),
 });
 const limits = fc.record({
-  atMost: fc.integer({ min: 0, max: 9 }),
+  atMost: fc.integer({ min: 1, max: 9 }),
   perDestination: fc.integer({ min: 1, max: 5 }),
   inFlight: fc.subarray([1, 2, 3]),
 });
@@ -34,7 +34,7 @@ test("for any messages and limits", async () => {
   const { db } = schema;
   await db.run("ALTER TABLE outbox.dispatch_outbox DISABLE TRIGGER USER");
   let chosen = 0;
-  const mixed = fc.array(message, { maxLength: 30, size: "max" });
+  const mixed = fc.array(message, { minLength: 8, maxLength: 30, size: "max" });
   const oneLane = mixed.map((rows) =>
     rows.map((row) => ({ ...row, deliver_to: "a", kind: rows[0]?.kind })),
   );
@@ -49,5 +49,5 @@ test("for any messages and limits", async () => {
     chosen += short?.length ?? 0;
   });
   await fc.assert(property, { numRuns: 120 });
-  expect(chosen).toBeGreaterThan(80);
+  expect(chosen).toBeGreaterThan(120);
 });

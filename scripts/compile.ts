@@ -88,7 +88,7 @@ export function compileOutbox(outfile: string, origin: Origin, runtime?: Runtime
     entrypoints: entries.map((path) => join(root, path)),
     files: {
       [join(root, "src/built_ins.js")]: BUILT_INS,
-      [join(root, "src/cron_parser.js")]: `export { Cron } from "croner";`,
+      [join(root, "src/cron_parser.js")]: `export { Cron, CronPattern } from "croner";`,
     },
     // Without this, everything behind an import() would load at the start.
     splitting: true,

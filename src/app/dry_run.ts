@@ -53,7 +53,7 @@ export async function* dryRun(
       const { found, reserved, due } = await withStore(options, context, async (store) => ({
         found: await store.dryRun(planned),
         reserved: new Set(await store.handlerKinds()),
-        due: await dueSchedules(schedulesIn(context, loaded.settings, source.path), store),
+        due: await dueSchedules(schedulesIn(context, loaded.settings, source.path), store, context),
       }));
       for (const left of found.left)
         if (left.why === "no route" && lacksRoute(plan, left.kind) && !reserved.has(left.kind))
@@ -74,13 +74,14 @@ export async function* dryRun(
 async function dueSchedules(
   schedules: readonly Schedule[],
   store: Store,
+  { zone }: Context,
 ): Promise<{ readonly request: CheckedRequest; readonly replaced: string | null }[]> {
   if (schedules.length === 0) return [];
   const [stored, now] = [await store.schedules(), await store.now()];
   if (stored === null) throw needsMigration(store.path, "a schedule");
   return schedules.flatMap((schedule) => {
     const row = stored.get(schedule.name);
-    const at = row === undefined ? null : dueOf(schedule.timing, row, now);
+    const at = row === undefined ? null : dueOf(schedule.timing, row, { now, zone });
     const request = at === null ? null : requestFor(schedule, at, now);
     return request ? { request, replaced: schedule.replace ? (row?.last_id ?? null) : null } : [];
   });

@@ -25,6 +25,7 @@ export async function scheduleStates(
   const own = schedulesIn(context, settings, source.path);
   if (own.length + stored.size === 0) return [];
   const now = (await store?.now()) ?? context.clock.now();
+  const { zone } = context;
   const slackS = 2 * ((await store?.runners())?.once?.gap_s ?? CRON_TICK_S);
   const others = [...stored]
     .filter(([name]) => !own.some((each) => each.name === name))
@@ -39,7 +40,7 @@ export async function scheduleStates(
     const seenAt = Math.max(
       ...position.served.map((by) => (isSameTiming(by, { timing }) ? by.at : 0)),
     );
-    const isOverdue = dueOf(timing, position, now - slackS) !== null;
+    const isOverdue = dueOf(timing, position, { now: now - slackS, zone }) !== null;
     return {
       name,
       source: source.name,
@@ -51,8 +52,8 @@ export async function scheduleStates(
       deliver_to,
       in_settings: index < own.length,
       served: !isOverdue && now - seenAt <= REFRESH_S + slackS,
-      due_at: dueOf(timing, position, now),
-      next_at: nextOf(timing, position, now),
+      due_at: dueOf(timing, position, { now, zone }),
+      next_at: nextOf(timing, position, { now, zone }),
       last_at: position.last_at,
       last_result: row?.last_at == null ? null : resultOf(row),
       last_ref: row?.message ? refOf(row.message.seq, source.naming) : null,

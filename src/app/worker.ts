@@ -54,7 +54,7 @@ export function createWorker(context: Context, loaded: Loaded, options: WorkerOp
     const byPath = new Map(
       all.map(({ path }) => [path, schedulesIn(context, read.settings, path)]),
     );
-    const schedules = { owner: `${hostName()} ${file}`, byPath };
+    const schedules = { owner: `${hostName()} ${file}`, zone: context.zone, byPath };
     return [{ ...runnerPlan(read, context, spawn), schedules }, all];
   };
   let [plan, sources] = configured(loaded);

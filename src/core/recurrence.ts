@@ -1,7 +1,9 @@
 /** Computes when a schedule fires. Times are epoch seconds. */
 import type * as Croner from "croner";
+import type { Zone } from "./clock.ts";
 import { OutboxError } from "./errors.ts";
 import { nearest } from "./text.ts";
+import { firstInstantOf, offsetsOf } from "./time.ts";
 import { colloquialZoneName, namedZone } from "./time_zones.ts";
 
 /** A null `timezone` is the machine's. This is stored as JSON, so its keys must stay. */
@@ -15,13 +17,17 @@ export interface Recurrence {
   readonly latest: (at: number) => number;
 }
 
-const known = new Map<string, Recurrence>();
+const known = new WeakMap<Zone, Map<string, Recurrence>>();
 
-/** @throws OutboxError `data` if the expression is invalid */
-export function recurrenceOf(timing: Timing): Recurrence {
-  const key = JSON.stringify(timing);
-  const found = known.get(key) ?? ("cron" in timing ? byCron(timing) : byInterval(timing.every_ms));
-  known.set(key, found);
+/** @param local the machine's zone */
+export function recurrenceOf(timing: Timing, local: Zone): Recurrence {
+  if ("every_ms" in timing) return byInterval(timing.every_ms);
+  const { cron, timezone } = timing;
+  if (timezone === "UTC") return onClock(cron);
+  const zone = (timezone === null ? null : namedZone(timezone)) ?? local;
+  const byCron = known.get(zone) ?? new Map<string, Recurrence>();
+  const found = byCron.get(cron) ?? inZone(cron, zone);
+  known.set(zone, byCron.set(cron, found));
   return found;
 }
 
@@ -34,20 +40,73 @@ function byInterval(ms: number): Recurrence {
   };
 }
 
-function byCron({ cron, timezone }: Extract<Timing, { cron: string }>): Recurrence {
-  // Settings are validated synchronously, and only those with a cron expression pay for the parser.
-  const { Cron } = require("croner") as typeof Croner;
-  const zone = timezone === "UTC" ? { utcOffset: 0 } : timezone === null ? {} : { timezone };
-  const job = new Cron(cron, { ...zone, mode: "5-or-6-parts", fixedTimeRule: "no-wildcard" });
+const SYNTAX = { mode: "5-or-6-parts", fixedTimeRule: "no-wildcard" } as const;
+// Settings are validated synchronously, and only those with a cron expression pay for the parser.
+const parser = (): typeof Croner => require("croner") as typeof Croner;
+const parsed = new Map<string, Recurrence>();
+
+/** The readings of a clock that match an expression. In UTC, these are its occurrences. */
+function onClock(cron: string): Recurrence {
+  const found = parsed.get(cron);
+  if (found !== undefined) return found;
+  const job = new (parser().Cron)(cron, { ...SYNTAX, utcOffset: 0 });
   const dateOf = (at: number): Date => new Date(Math.floor(at) * 1_000);
-  let gap = { from: Infinity, next: 0 };
-  return {
-    next(after) {
-      if (after < gap.from || after >= gap.next)
-        gap = { from: after, next: (job.nextRun(dateOf(after))?.getTime() ?? Infinity) / 1_000 };
-      return gap.next;
-    },
+  const readings: Recurrence = {
+    next: remembering((after) => (job.nextRun(dateOf(after))?.getTime() ?? Infinity) / 1_000),
     latest: (at) => (job.previousRuns(1, dateOf(at + 1))[0]?.getTime() ?? -Infinity) / 1_000,
+  };
+  parsed.set(cron, readings);
+  return readings;
+}
+
+/**
+ * The parser's own conversion knows only IANA names, and loses a skipped time before midnight.
+ * A fixed time fires when the clock first reaches it, and others whenever the clock shows them.
+ */
+function inZone(cron: string, zone: Zone): Recurrence {
+  const readings = onClock(cron);
+  let isFixed: boolean | undefined;
+  const instantsOf = (shown: number): number[] => {
+    const instants = offsetsOf(shown, zone).map((offset) => shown - offset);
+    if (instants.length === 1) return instants;
+    isFixed ??= new (parser().CronPattern)(cron, undefined, SYNTAX).isFixedTime;
+    const first = firstInstantOf(shown, zone);
+    if (isFixed) return [first];
+    if (instants.length > 0) return instants;
+    // An expression that names only skipped times would never fire, and the search would not end.
+    const afterGap = readings.next(first + zone.utcOffsetS(first) - 1);
+    return offsetsOf(afterGap, zone).length === 0 ? [first] : [];
+  };
+  /** Steps through the readings from `shown` until one has instants on the wanted side. */
+  const search = (shown: number, step: Recurrence["next"], isWanted: (at: number) => boolean) => {
+    for (let each = step(shown); Number.isFinite(each); each = step(each)) {
+      const found = instantsOf(each).filter(isWanted);
+      if (found.length > 0) return found;
+    }
+    return [];
+  };
+  /** The clock's reading. Within a repeated hour, a search starts from both of its offsets. */
+  const startsAt = (at: number): number[] =>
+    offsetsOf(at + zone.utcOffsetS(at), zone).map((offset) => at + offset);
+  const previous = (shown: number): number => readings.latest(shown - 1);
+  return {
+    next: remembering((after) => {
+      const starts = startsAt(Math.floor(after));
+      return Math.min(...starts.flatMap((each) => search(each, readings.next, (t) => t > after)));
+    }),
+    latest(at) {
+      const starts = startsAt(Math.floor(at));
+      return Math.max(...starts.flatMap((each) => search(each + 1, previous, (t) => t <= at)));
+    },
+  };
+}
+
+/** A runner asks for the same next occurrence until it has come. */
+function remembering(next: Recurrence["next"]): Recurrence["next"] {
+  let gap = { from: Infinity, next: 0 };
+  return (after) => {
+    if (after < gap.from || after >= gap.next) gap = { from: after, next: next(after) };
+    return gap.next;
   };
 }
 
@@ -64,7 +123,7 @@ export function checkCron(cron: string): string {
     throw bad(`"${cron}" is not a cron expression`);
   let first: number;
   try {
-    first = recurrenceOf({ cron, timezone: "UTC" }).next(0);
+    first = onClock(cron).next(0);
   } catch (error) {
     if (cron.includes("@")) throw bad(`"${cron}" is not a supported nickname`);
     throw bad((error as Error).message.replace(/^\w+: (.)|\.$/g, (_, c = "") => c.toLowerCase()));

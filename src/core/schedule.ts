@@ -1,4 +1,5 @@
 /** Decides which occurrence of a schedule becomes a message (docs/decisions.md#schedules). */
+import type { Zone } from "./clock.ts";
 import { recurrenceOf, type Timing } from "./recurrence.ts";
 import type { CheckedRequest } from "./request.ts";
 import { scheduleRunId } from "./stored_text.ts";
@@ -58,6 +59,12 @@ export interface Position {
   readonly served: readonly Served[];
 }
 
+/** The time in epoch seconds, and the machine's zone. */
+interface Present {
+  readonly now: number;
+  readonly zone: Zone;
+}
+
 export const NEW: Position = { last_at: null, served: [] };
 
 /** How often a runner records that it still serves a schedule. */
@@ -72,18 +79,22 @@ export function isSameTiming(one: { timing: Timing }, other: { timing: Timing })
 }
 
 /** Returns the latest occurrence that still needs a message; null if there is none. */
-export function dueOf(timing: Timing, { last_at, served }: Position, now: number): number | null {
+export function dueOf(timing: Timing, position: Position, { now, zone }: Present): number | null {
+  const { last_at, served } = position;
   const since = Math.max(last_at ?? 0, knownSince(served));
-  if (served.length === 0 || recurrenceOf(timing).next(since) > now) return null;
-  const due = recurrenceOf(timing).latest(now);
+  if (served.length === 0 || recurrenceOf(timing, zone).next(since) > now) return null;
+  const due = recurrenceOf(timing, zone).latest(now);
   // A new timing has no past of its own, but takes over an occurrence of the old one.
-  const isOwed = served.some((by) => by.at < due && recurrenceOf(by.timing).latest(due) === due);
+  const isOwed = served.some(
+    (by) => by.at < due && recurrenceOf(by.timing, zone).latest(due) === due,
+  );
   return isOwed && due > since ? due : null;
 }
 
 /** Returns the first occurrence after now that will need a message. */
-export function nextOf(timing: Timing, { last_at, served }: Position, now: number): number {
-  return recurrenceOf(timing).next(Math.max(now, knownSince(served), last_at ?? 0));
+export function nextOf(timing: Timing, position: Position, { now, zone }: Present): number {
+  const { last_at, served } = position;
+  return recurrenceOf(timing, zone).next(Math.max(now, knownSince(served), last_at ?? 0));
 }
 
 /** This lies ahead if the clock was set back. It is 0 for a new schedule. */
@@ -113,7 +124,7 @@ export function requestFor(schedule: Schedule, at: number, now: number): Checked
 export function advance(
   schedule: Schedule | undefined,
   position: Position,
-  { owner, now }: { readonly owner: string | null; readonly now: number },
+  { owner, now, zone }: Present & { readonly owner: string | null },
 ): Position | null {
   const isEqual = (by: Served): boolean => schedule !== undefined && isSameTiming(by, schedule);
   const own = position.served.find((by) => by.owner === owner && (owner !== null || isEqual(by)));
@@ -125,10 +136,10 @@ export function advance(
   const { timing, request } = schedule;
   const isFresh = own !== undefined && isEqual(own) && now - own.at < REFRESH_S;
   if (isFresh && now < own.next) return null;
-  const due = dueOf(timing, position, now);
+  const due = dueOf(timing, position, { now, zone });
   if (isFresh && due === null) return null;
   const at = Math.max(now, own?.at ?? knownSince(position.served));
-  const next = recurrenceOf(timing).next(at);
+  const next = recurrenceOf(timing, zone).next(at);
   const served = [{ owner, timing, kind: request.kind, deliver_to: request.deliver_to, at, next }];
   return { last_at: due ?? position.last_at, served: [...served, ...others].slice(0, MOST_OWNERS) };
 }

@@ -285,7 +285,7 @@ function nearestDay(
  * Returns the first instant at which the local clock shows `shown`. If the clock skips that time,
  * returns the end of the gap.
  */
-function firstInstantOf(shown: number, zone: Zone): number {
+export function firstInstantOf(shown: number, zone: Zone): number {
   const [offset] = offsetsOf(shown, zone);
   if (offset !== undefined) return shown - offset;
   // The clock is put forward between these two instants. The loop finds the exact second.
@@ -323,7 +323,7 @@ function instantOf(shown: number, typed: string, zone: Zone): number {
  * Returns the offsets at which the local clock shows `shown`, that of the earlier instant first.
  * There is none if the clock skips this time, and there are two if it shows the time twice.
  */
-function offsetsOf(shown: number, zone: Zone): readonly number[] {
+export function offsetsOf(shown: number, zone: Zone): readonly number[] {
   // Two changes within these two days would hide the offset between them. So the offsets at the
   // candidate instants are tried too.
   const nearby = offsetsAround(shown, zone);

@@ -49,7 +49,7 @@ export function scheduleProblems(
   const unserved = states.filter((each) => each.in_settings && (isUnattended || !each.served));
   const ahead = states.filter(({ cron, timezone, every_ms, next_at }) => {
     const timing = cron === null ? { every_ms: every_ms ?? 0 } : { cron, timezone };
-    return next_at > recurrenceOf(timing).next(view.now + 60);
+    return next_at > recurrenceOf(timing, view.zone).next(view.now + 60);
   });
   const problems: Problem[] = [];
   if (unserved.length > 0)

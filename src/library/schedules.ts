@@ -5,6 +5,7 @@ import { checkCron, checkZone } from "../core/recurrence.ts";
 import { checkRequest } from "../core/request.ts";
 import { BAD_NAME, conflictIn, EVERY_MS, MAX_SCHEDULES } from "../core/schedule.ts";
 import { type Schedule, SCHEDULE_NAME, type ScheduleFields, scheduleIn } from "../core/schedule.ts";
+import { hostZone } from "../platform/host.ts";
 import type { Plan } from "../runner/plan.ts";
 import type { Kinds, ScheduleOptions, WorkOptions } from "./api.ts";
 import { bad, boolean, type Check, checkOptions } from "./arguments.ts";
@@ -61,7 +62,7 @@ export function schedulePlans(
     validations.push(result);
     return schedule;
   });
-  const plans = { owner: null, byPath: new Map([[path, schedules]]) };
+  const plans = { owner: null, zone: hostZone, byPath: new Map([[path, schedules]]) };
   return Promise.all(validations).then(() => (schedules.length === 0 ? undefined : plans));
 }
 

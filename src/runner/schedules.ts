@@ -43,7 +43,9 @@ export class Scheduler {
     { name: source, path }: { readonly name: string; readonly path: string },
     dueBy: number | null,
   ): Promise<void> {
-    const mine = new Map(plans?.byPath.get(path)?.map((each) => [each.name, each]));
+    if (plans === undefined) return;
+    const { owner, zone, byPath } = plans;
+    const mine = new Map(byPath.get(path)?.map((each) => [each.name, each]));
     const stored = await store.schedules();
     if (stored === null && mine.size > 0) throw needsMigration(path, "a schedule");
     if (mine.size + (stored?.size ?? 0) === 0) return this.lookAgain(plans, Infinity);
@@ -54,9 +56,9 @@ export class Scheduler {
     let nextAt = Infinity;
     for (const name of new Set([...mine.keys(), ...(stored?.keys() ?? [])])) {
       const [schedule, old] = [mine.get(name), stored?.get(name)];
-      const next = advance(schedule, old ?? NEW, { owner: plans?.owner ?? null, now });
+      const next = advance(schedule, old ?? NEW, { owner, now, zone });
       if (schedule !== undefined && dueBy === null)
-        nextAt = Math.min(nextAt, nextOf(schedule.timing, next ?? old ?? NEW, now));
+        nextAt = Math.min(nextAt, nextOf(schedule.timing, next ?? old ?? NEW, { now, zone }));
       if (next === null) continue;
       const { last_at } = next;
       const isDue = schedule !== undefined && last_at !== null && last_at !== old?.last_at;

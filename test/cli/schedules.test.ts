@@ -179,17 +179,24 @@ describe.each(["SQLite", "PostgreSQL"])("on %s", (engine) => {
     expect(runner.said()).toMatch(/schedule pulse enqueued message 1 for \d/);
   });
 
-  test("the default zone", async () => {
+  test.each(["Asia/Kolkata", "IST-5:30"])("the default zone with TZ=%s", async (TZ) => {
     await using schema = engine === "SQLite" ? null : await freshSchema();
     const schedules = { s: { cron: "0 9 * * *", kind: "k" } };
     using host = new Host().settings({ database: schema?.address, dispatch, schedules });
-    const env = { TZ: "Asia/Kolkata" };
+    const env = { TZ };
     await host.run(["run", "--once"], {}, { env });
     const { next_at } = JSON.parse(
       await host.run(["schedules", "--json"], { stdout: /./ }, { env }),
     );
     expect(next_at % (24 * HOUR)).toBe((engine === "SQLite" ? 3.5 : 9) * HOUR);
   });
+});
+
+test("the executable moves a skipped time to the end of the gap", async () => {
+  const s = { cron: "30 2 * mar sun#L", timezone: "Europe/Berlin", kind: "k" };
+  using host = new Host().settings({ dispatch, schedules: { s } });
+  const { next_at } = JSON.parse(await host.run(["schedules", "--json"], { stdout: /./ }));
+  expect(next_at % (24 * HOUR)).toBe(HOUR);
 });
 
 test("before the migration, a runner says so and still delivers", async () => {

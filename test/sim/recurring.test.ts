@@ -4,6 +4,7 @@ import fc from "fast-check";
 import { checkRequest } from "../../src/core/request.ts";
 import { scheduleIn, type ScheduleFields } from "../../src/core/schedule.ts";
 import { occurrenceOf } from "../../src/core/stored_text.ts";
+import { fixedZone } from "../../src/core/time_zones.ts";
 import type { Plan } from "../../src/runner/plan.ts";
 import { enqueueOne, T0 } from "../fixtures/world.ts";
 import { type Runner, type World, world } from "./world.ts";
@@ -16,7 +17,7 @@ function planOf(owner: string, ...all: Partial<ScheduleFields>[]): Partial<Plan>
   const schedules = all.map((each) =>
     scheduleIn({ name: "s", request, replace: true, ...each }, ""),
   );
-  return { schedules: { owner, byPath: new Map([[":memory:", schedules]]) } };
+  return { schedules: { owner, zone: fixedZone(0), byPath: new Map([[":memory:", schedules]]) } };
 }
 
 /** The first two write the same times in different ways, as in a rolling deploy. */

@@ -4,13 +4,15 @@ import fc from "fast-check";
 import { errorText } from "../../src/core/format.ts";
 import { checkCron, checkZone, recurrenceOf, type Timing } from "../../src/core/recurrence.ts";
 import { occurrenceOf, scheduleRunId } from "../../src/core/stored_text.ts";
+import { fixedZone } from "../../src/core/time_zones.ts";
 
+const LOCAL = fixedZone(5.5 * 3_600);
 const at = (time: string) => Date.parse(`${time}Z`) / 1_000;
 
 function upcoming(timing: Timing, from: string, count: number): string[] {
   let time = at(from);
   return Array.from({ length: count }, () => {
-    time = recurrenceOf(timing).next(time);
+    time = recurrenceOf(timing, LOCAL).next(time);
     return new Date(time * 1_000).toISOString().slice(5, 16);
   });
 }
@@ -21,6 +23,11 @@ test.each([
   ["30 2,14 * * *", "Europe/Berlin", "2026-03-29", ["03-29T01:00", "03-29T12:30", "03-30T00:30"]],
   ["30 2,14 * * *", "Europe/Berlin", "2026-10-25", ["10-25T00:30", "10-25T13:30", "10-26T01:30"]],
   ["30 * * * *", "Europe/Berlin", "2026-10-25", ["10-25T00:30", "10-25T01:30", "10-25T02:30"]],
+  ["30 23 * * *", "America/Nuuk", "2026-03-28", ["03-28T01:30", "03-29T01:00", "03-30T00:30"]],
+  ["30 23 * * sat", "America/Nuuk", "2026-03-28", ["03-29T01:00", "04-05T00:30", "04-12T00:30"]],
+  ["*/10 2 * 3 sun#L", "CET", "2026-01-01", ["03-29T01:00", "03-28T01:00", "03-26T01:00"]],
+  ["*/10 2 * * *", "CET", "2026-03-29", ["03-30T00:00", "03-30T00:10", "03-30T00:20"]],
+  ["0 9 * * *", null, "2026-03-28", ["03-28T03:30", "03-29T03:30", "03-30T03:30"]],
   ["@daily", "America/Santiago", "2026-09-05", ["09-05T04:00", "09-06T04:00", "09-07T03:00"]],
   [
     "45 1 * * *",
@@ -38,6 +45,53 @@ test.each([
 test("an interval keeps its length when the clocks change", () => {
   const days = upcoming({ every_ms: 86_400_000 }, "2026-10-23T12:00", 3);
   expect(days).toEqual(["10-24T00:00", "10-25T00:00", "10-26T00:00"]);
+});
+
+/** Each expression, the clock readings that it names, and whether these are fixed times. */
+const READINGS = [
+  ["30 23 * * *", /23:30/, true],
+  ["0,30 0-2 * * *", /0[0-2]:[03]0/, true],
+  ["45 1,2 * * *", /0[12]:45/, true],
+  ["@daily", /00:00/, true],
+  ["@hourly", /:00/, false],
+  ["*/15 2,23 * * *", /(02|23):/, false],
+] as const;
+
+test.each([
+  "Europe/Berlin",
+  "America/Havana",
+  "America/Nuuk",
+  "America/Santiago",
+  "Antarctica/Troll",
+  "Australia/Lord_Howe",
+  "Pacific/Chatham",
+])("occurrences in %s agree with watching the clock through its changes", (timezone) => {
+  let change = Temporal.Instant.from("2026-01-01T00:00Z").toZonedDateTimeISO(timezone);
+  for (let count = 0; count < 2; count++) {
+    change = change.getTimeZoneTransition("next") as Temporal.ZonedDateTime;
+    const ticks = Array.from({ length: 240 }, (_, n) => change.add({ minutes: (n - 120) * 15 }));
+    const times = ticks.map((tick) => tick.epochMilliseconds / 1_000);
+    for (const [cron, names, isFixed] of READINGS) {
+      const isNamed = (shown: Temporal.PlainDateTime) => names.test(`${shown}`.slice(11, 16));
+      let unseen = ticks[0].toPlainDateTime();
+      const fired = times.filter((_, n) => {
+        const shown = ticks[n].toPlainDateTime();
+        let isReached = false;
+        for (; Temporal.PlainDateTime.compare(unseen, shown) <= 0; unseen = unseen.add("PT15M"))
+          isReached ||= isNamed(unseen);
+        return isFixed ? isReached : isNamed(shown);
+      });
+      const { next, latest } = recurrenceOf({ cron, timezone }, LOCAL);
+      const around = times.slice(105, 135);
+      expect({ cron, found: around.map((now) => [latest(now), next(now)]) }).toEqual({
+        cron,
+        found: around.map((now) => [
+          fired.findLast((time) => time <= now),
+          fired.find((time) => time > now),
+        ]),
+      });
+    }
+  }
 });
 
 test("latest and next agree, also around clock changes", () => {
@@ -71,7 +125,7 @@ test("latest and next agree, also around clock changes", () => {
     .tuple(fc.constantFrom(...changes), fc.integer({ min: -7_200_000, max: 90_000_000 }))
     .map(([hour, ms]) => at(`2026-${hour}:00`) + ms / 1_000);
   const agree = fc.property(timing, time, (each, now) => {
-    const { next, latest } = recurrenceOf(each);
+    const { next, latest } = recurrenceOf(each, LOCAL);
     const last = latest(now);
     expect(last).toBeLessThanOrEqual(now);
     expect(next(last)).toBeGreaterThan(now);
@@ -135,7 +189,7 @@ test("the parser can use every expression that is accepted", async () => {
       const cron = ["0", "0", "*", month, "*"].with(at, field).join(" ");
       if ((await refusal(() => checkCron(cron))) !== "accepted") return;
       accepted += 1;
-      expect(recurrenceOf({ cron, timezone: "UTC" }).next(0)).toBeFinite();
+      expect(recurrenceOf({ cron, timezone: "UTC" }, LOCAL).next(0)).toBeFinite();
     },
   );
   await fc.assert(property, { numRuns: 1_000 });

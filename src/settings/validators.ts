@@ -123,15 +123,18 @@ export function dictionary<Value extends v.GenericSchema>(
   );
 }
 
+/** Words that people write for a key, such as `tz` for `timezone`. */
+type Synonyms = Readonly<Record<string, string>>;
+
 /** Reports a key that is not among `names`. The issue's `expected` is the nearest name, or null. */
-function knownKey(names: readonly string[]): v.GenericSchema<string> {
+function knownKey(names: readonly string[], synonyms: Synonyms): v.GenericSchema<string> {
   return v.pipe(
     v.string(),
     v.rawCheck(({ dataset: { value }, addIssue }) => {
       const key = String(value);
       if (names.includes(key)) return;
-      const expected = nearest(key, names);
-      const message = `is not a known setting${suggest(key, names)}`;
+      const expected = (Object.hasOwn(synonyms, key) ? synonyms[key] : null) ?? nearest(key, names);
+      const message = `is not a known setting${expected === null ? "" : `; did you mean ${expected}?`}`;
       addIssue(expected === null ? { message } : { message, expected });
     }),
   );
@@ -143,12 +146,15 @@ export function isUnknownKey({ type, path }: v.BaseIssue<unknown>): boolean {
 }
 
 /** A mapping with fixed keys. `v.strictObject` would report only the first unknown key. */
-export function section<const Entries extends v.ObjectEntries>(entries: Entries) {
+export function section<const Entries extends v.ObjectEntries>(
+  entries: Entries,
+  synonyms: Synonyms = {},
+) {
   const names = Object.keys(entries);
   const object = v.object(entries);
   const knownKeys = () =>
     v.pipe(
-      dictionary(knownKey(names), v.unknown()),
+      dictionary(knownKey(names, synonyms), v.unknown()),
       v.transform(() => ({})),
     );
   return v.pipe(

@@ -72,7 +72,7 @@ test.each([
     const ticks = Array.from({ length: 240 }, (_, n) => change.add({ minutes: (n - 120) * 15 }));
     const times = ticks.map((tick) => tick.epochMilliseconds / 1_000);
     for (const [cron, names, isFixed] of READINGS) {
-      const isNamed = (shown: Temporal.PlainDateTime) => names.test(`${shown}`.slice(11, 16));
+      const isNamed = (shown: Temporal.PlainDateTime) => names.test(shown.toString().slice(11, 16));
       let unseen = ticks[0].toPlainDateTime();
       const fired = times.filter((_, n) => {
         const shown = ticks[n].toPlainDateTime();

@@ -1,149 +1,70 @@
 /**
- * Shows a message from enqueue to delivery: `npm start` runs it after the build. It uses
- * dist/outbox in a temporary directory and prints each command with its output. It exits non-zero
- * if a result is wrong.
+ * Tells the README's story: a message fails, waits, and arrives once its receiver is back.
+ * `npm start` runs it after the build, with dist/outbox in a temporary home directory. It exits
+ * non-zero if a result is wrong.
  */
-import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { onTerminal } from "./terminal.ts";
 
-const outbox = join(import.meta.dir, "..", "dist", "outbox");
-const dir = mkdtempSync(join(tmpdir(), "outbox-demo-"));
+const SETTINGS = `dispatch:
+  notify_template: [sh, -c, "awk 1 | tee -a nas/alerts.txt"]   # exit 0 means delivered
+  stdin: text
+  retry_for: 3d
+  backoff: { base: 2s }   # first retry after about 4 s instead of a minute
+`;
 
-const SETTINGS = `database: ./outbox.db
-dispatch:
-  notify_template: [./deliver, "{deliver_to}"]   # reads the message from stdin
-  routes:
-    pager_alert: { notify_template: [./fail, "{deliver_to}"] }
-`;
-/** A working command. Its exit 0 means that it took the message. */
-const DELIVER = `#!/bin/sh
-{ printf '%s <- ' "$1"; cat; echo; } >>"$(dirname "$0")/delivered.txt"
-`;
-const FAIL = `#!/bin/sh
-echo "no route to $1" >&2
-exit 1
-`;
+const home = realpathSync(mkdtempSync(join(tmpdir(), "outbox-demo-")));
+// A minimal environment, so that the demo cannot find the person's own outbox.
+const env = {
+  PATH: `${join(import.meta.dir, "..", "dist")}:${process.env["PATH"] ?? ""}`,
+  HOME: home,
+  TZ: process.env["TZ"],
+};
 
 try {
-  process.exitCode = demo();
+  await demo();
 } finally {
-  rmSync(dir, { recursive: true, force: true });
+  rmSync(home, { recursive: true, force: true });
 }
 
-function demo(): number {
-  write("settings.yaml", SETTINGS, 0o600);
-  write("deliver", DELIVER, 0o700);
-  write("fail", FAIL, 0o700);
-  say("These settings deliver to a file, except for pager_alert, which always fails:\n");
-  say(indent(SETTINGS));
+async function demo(): Promise<void> {
+  mkdirSync(join(home, ".config/outbox"), { recursive: true, mode: 0o700 });
+  writeFileSync(join(home, ".config/outbox/settings.yaml"), SETTINGS, { mode: 0o600 });
+  console.log("These settings append each message to a file on a network drive, ~/nas:\n");
+  console.log(indent(SETTINGS));
 
-  const heartbeat = [
-    "enqueue",
-    "--kind",
-    "heartbeat",
-    "--to",
-    "seat-1",
-    "--text",
-    "still here",
-    "--dedup-key",
-    "heartbeat:seat-1:09h",
-  ];
-  const first = show(heartbeat);
-  say("Enqueueing is idempotent: the same dedup key returns the existing ID.\n");
-  const again = show(heartbeat);
-  const alert = show([
-    "enqueue",
-    "--kind",
-    "pager_alert",
-    "--to",
-    "seat-2",
-    "--text",
-    "disk is full",
-    "--dedup-key",
-    "alert:disk:09h",
-  ]);
-  show(["run", "--once"]);
-  show(["ls"]);
+  console.log("The drive is not mounted, so the first attempt fails and the message waits.\n");
+  await show("outbox enqueue --kind alert --to ops --text 'disk is full'");
+  await show("outbox run --once");
+  await show("outbox ls");
+  await expectStatus("pending");
 
-  const delivered = existsSync(join(dir, "delivered.txt"))
-    ? readFileSync(join(dir, "delivered.txt"), "utf8")
-    : "";
-  say(`The delivery command received:\n\n${indent(delivered)}`);
-  say("The alert failed. A later `outbox run` retries it after a backoff delay.\n");
-
-  const rows = new Map(ask(["ls", "--json"]).map((row) => [row["id"], row]));
-  return report([
-    ["the duplicate returns the existing ID", /^[0-9a-f]{32}$/.test(first) && again === first],
-    ["two messages are stored", rows.size === 2],
-    ["the heartbeat is delivered", rows.get(first)?.["status"] === "delivered"],
-    [
-      "its command received it once",
-      delivered.split("still here").length === 2 && delivered.startsWith("seat-1 <- {"),
-    ],
-    [
-      "the alert is waiting for its second attempt",
-      rows.get(alert)?.["status"] === "pending" && rows.get(alert)?.["attempt"] === 1,
-    ],
-  ]);
+  console.log("\nThe drive comes back, and the next run delivers the message.\n");
+  await show("mkdir ~/nas && sleep 5");
+  await show("outbox run --once");
+  const received = await show("cat ~/nas/alerts.txt");
+  await expectStatus("delivered");
+  if (received !== "disk is full\n") throw new Error("demo: the message did not arrive once");
+  console.log("\nThe message survived the outage and arrived once the receiver was back.");
 }
 
-/** Runs a command, prints it with its output, and returns its stdout. */
-function show(args: readonly string[]): string {
-  say(`$ outbox ${args.map(quoted).join(" ")}`);
-  const { stdout, stderr, exitCode } = run(args);
-  say(indent(stdout + stderr));
-  if (exitCode !== 0) throw new Error(`demo: outbox ${args[0]} exited with code ${exitCode}`);
-  return stdout.trim();
+/** Runs a command, prints it with its output, and returns that output. */
+async function show(command: string): Promise<string> {
+  console.log(indent(`$ ${command}`));
+  const { code, text } = await onTerminal(command, home, env);
+  process.stdout.write(indent(text));
+  if (code !== 0) throw new Error(`demo: ${command} exited with code ${code}`);
+  return text;
 }
 
-function ask(args: readonly string[]): Readonly<Record<string, unknown>>[] {
-  const lines = run(args).stdout.trim().split("\n");
-  return lines.filter((line) => line !== "").map((line) => JSON.parse(line));
-}
-
-function run(args: readonly string[]): { stdout: string; stderr: string; exitCode: number } {
-  // A minimal environment, so that the demo cannot find the person's own outbox.
-  const env = {
-    PATH: process.env["PATH"] ?? "",
-    HOME: dir,
-    TZ: process.env["TZ"] ?? "",
-    OUTBOX_CONFIG: join(dir, "settings.yaml"),
-  };
-  const done = Bun.spawnSync([outbox, ...args], {
-    cwd: dir,
-    env,
-    stdin: "ignore",
-    stdout: "pipe",
-    stderr: "pipe",
-  });
-  return {
-    stdout: done.stdout.toString(),
-    stderr: done.stderr.toString(),
-    exitCode: done.exitCode,
-  };
-}
-
-function report(expected: readonly (readonly [sentence: string, holds: boolean])[]): number {
-  const wrong = expected.filter(([, holds]) => !holds);
-  for (const [sentence] of wrong) console.error(`demo: check failed: ${sentence}`);
-  return wrong.length === 0 ? 0 : 1;
-}
-
-function write(name: string, text: string, mode: number): void {
-  writeFileSync(join(dir, name), text);
-  // The program refuses files that others may write, and the person's umask may allow that.
-  chmodSync(join(dir, name), mode);
-}
-
-function say(text: string): void {
-  console.log(text);
+async function expectStatus(expected: string): Promise<void> {
+  const { text } = await onTerminal("outbox ls --json", home, env);
+  const { status } = JSON.parse(text) as { readonly status: string };
+  if (status !== expected) throw new Error(`demo: the message is ${status}, not ${expected}`);
 }
 
 function indent(text: string): string {
   return text.replace(/^(?=.)/gm, "  ");
-}
-
-function quoted(word: string): string {
-  return /^[\w:./-]+$/.test(word) ? word : `'${word}'`;
 }

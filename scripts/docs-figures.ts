@@ -66,21 +66,23 @@ function values(benchmark: Benchmark, head: string[], rows: Record<string, strin
   );
 }
 
+/** A figure such as `1,123/s` or `48.6 ms`, without its unit and rounded to two digits. */
+function rounded(measured: string): string {
+  return grouped(Number.parseFloat(measured.replaceAll(",", "")).toPrecision(2));
+}
+
 export function headlineFigures(): string {
-  const [enqueue] = sides(sqlite, "enqueue, a run");
-  const [deliveries] = sides(sqlite, "run --once:");
+  const [enqueue] = sides(sqlite, "enqueue, a run").map(rounded);
+  const [commands] = sides(sqlite, "run --once:").map(rounded);
+  const [requests] = sides(sqlite, "HTTP at 8:").map(rounded);
   const handled = "handlers of 5 kinds, 8 at a time: of graphile-worker";
-  const [ours, peer] = sides(postgres, handled);
-  const [, batched] = sides(postgres, `${handled} in batches`);
-  const eight = (mode: string): string => onSlowDisk(`outbox${mode}`, 8);
-  const eightPeers = (mode: string): string => onSlowDisk(`graphile-worker${mode}`, 8);
-  const [requests] = sides(sqlite, "HTTP at 8:");
+  const [ours, peer] = sides(postgres, handled).map(rounded);
+  const [, batched] = sides(postgres, `${handled} in batches`).map(rounded);
   return [
-    `- SQLite: \`enqueue\` takes ${enqueue}; a runner delivers ${deliveries} by command or ${requests} by HTTP.`,
-    `- PostgreSQL, five kinds and destinations: a worker with no-op handlers handles ${ours}`,
-    `  (graphile-worker: ${peer}, or ${batched} batched). On a slow disk, with 20 ms handlers,`,
-    `  eight workers handle ${eight("")}, or ${eight(" with prefetch")} with \`prefetch\``,
-    `  (graphile-worker: ${eightPeers("")}, or ${eightPeers(" in batches")} batched).`,
+    `- On SQLite, \`outbox enqueue\` takes about ${enqueue} ms. A runner delivers about ${commands} messages a second by`,
+    `  command, or ${requests} by HTTP.`,
+    `- On PostgreSQL, a library worker with empty handlers handles about ${ours} messages a second, where`,
+    `  graphile-worker handles ${peer}, or ${batched} with batching.`,
   ].join("\n");
 }
 
@@ -143,7 +145,7 @@ export function performanceTable(): string {
 function workerTables(): string {
   const queues = {
     "Limit set by the handlers": "limit",
-    "outbox a25a2cf": "outbox a25a2cf",
+    "outbox 0.2.0": "outbox a25a2cf",
     outbox: "outbox",
     "outbox, `prefetch: 24`": "outbox with prefetch",
     "graphile-worker": "graphile-worker",
@@ -163,7 +165,7 @@ function workerTables(): string {
       ]),
     ),
     table(
-      ["One worker on a fast disk", "Rate relative to a25a2cf", "95% confidence interval"],
+      ["One worker on a fast disk", "Rate relative to 0.2.0", "95% confidence interval"],
       Object.entries(workloads).map(([label, workload]) => {
         const line = result(postgres, `fast disk, 1 worker, ${workload}`);
         return [label, figure(line), line.note.replace(/^.* interval (.*)-/, "$1 to ")];

@@ -15,12 +15,14 @@ import { hostClock } from "../src/platform/host.ts";
 import { install } from "../src/index.ts";
 import { REASONS, shortReason, STATUSES } from "../src/core/lifecycle.ts";
 import { PLACEHOLDERS } from "../src/core/template.ts";
+import { quoted } from "../src/core/text.ts";
 import {
   type Block,
   blocksOf,
   brokenLinks,
   longLines,
   namedFiles,
+  screens,
   stepsOf,
   strangers,
 } from "./docs/markdown.ts";
@@ -45,7 +47,10 @@ const block = (language: string, text: string, file: string | null = null): Bloc
  * were given what they should.
  */
 const LEFT: Readonly<Record<string, readonly (readonly [file: string, text: string])[]>> = {
-  "README.md": [["~/messages.txt", "main is green"]],
+  "README.md": [
+    ["~/nas/alerts.txt", "disk is full"],
+    ["~/crontab.txt", " run --once"],
+  ],
   "docs/cron.md": [
     ["~/crontab.txt", " run --once"],
     ["~/asked.txt", "systemctl --user enable --now outbox.service"],
@@ -104,6 +109,7 @@ test("every kind of example is there, and every page of those that leave somethi
     "nginx",
     "python",
     "sh",
+    "text",
     "ts",
     "yaml",
   ]);
@@ -542,6 +548,19 @@ test("every page that the code names is there, with its heading", () => {
   );
   expect(links.length).toBeGreaterThan(0);
   expect(brokenLinks(links.map((link) => `[x](${link})`).join(" "), read)).toEqual([]);
+});
+
+test("npm start prints the README's story, and ends with the recovery", () => {
+  using reader = new Reader();
+  const demo = reader.sh(`bun ${quoted(join(ROOT, "scripts/demo.ts"))}`);
+  expect(demo.code, demo.text).toBe(0);
+  // Settings, commands and output are indented, and the narration is not.
+  const shown = demo.text.replaceAll(/^(?! {2}).*\n/gm, "");
+  const [, ...settings] = blockWith("README.md", "notify_template").text.split("\n");
+  const story = settings.join("\n") + blockWith("README.md", "$ outbox enqueue").text;
+  const { documented, seen } = screens();
+  expect(seen(shown)).toBe(documented(story));
+  expect(demo.text).toMatch(/disk is full\n\n.*arrived.*\n$/);
 });
 
 test("the README is short, and leads to every page", () => {

@@ -62,7 +62,7 @@ export function follower(reader: Reader): Follow {
           : failure(reader.sh(`sh -n ${reader.path(file)}`));
       case "console": {
         for (const { command, shown } of stepsOf(text)) {
-          const screen = reader.sh(command);
+          const screen = reader.type(command);
           const [wanted, got] = [
             documented(shown),
             seen(screen.text.replaceAll(reader.home, "/home/me")),
@@ -102,6 +102,7 @@ export function follower(reader: Reader): Follow {
         JSON.parse(text);
         return null;
       case "mermaid":
+      case "text":
         return null;
       default:
         return `nobody knows what to do with a block of ${language || "no language"}`;

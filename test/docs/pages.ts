@@ -41,6 +41,7 @@ export function blockWith(page: string, text: string): Block {
 /** Creates a reader who has installed outbox, but has no settings and no database. */
 export function readerOf(page: string, machine = false): Reader {
   const reader = new Reader(machine);
+  if (page === "README.md") reader.hasTerminal = true;
   if (page === "docs/install.md") writeFirstRelease(reader);
   if (page === "docs/library.md" || page === "docs/schedules.md")
     mkdirSync(reader.path("~/shop"), { mode: 0o700 });

@@ -16,6 +16,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { quoted } from "../../src/core/text.ts";
 
 export const ROOT = join(import.meta.dir, "../..");
 const TSC = join(ROOT, "node_modules/typescript/bin/tsc");
@@ -85,6 +86,8 @@ export class Reader implements Disposable {
   readonly machine: boolean;
   /** The directory in which the reader works. */
   readonly clone = join(this.home, "src/outbox");
+  /** Whether console blocks show what a terminal shows. Otherwise they show what a pipe gets. */
+  hasTerminal = false;
   readonly #env: Record<string, string>;
 
   /**
@@ -134,6 +137,12 @@ export class Reader implements Disposable {
       stderr: "pipe",
     });
     return { code: child.exitCode, text: child.stdout.toString() + child.stderr.toString() };
+  }
+
+  /** Runs a line of a console block, on a terminal if the reader has one. */
+  type(line: string): Screen {
+    if (!this.hasTerminal) return this.sh(line);
+    return this.sh(`bun ${quoted(join(ROOT, "scripts/terminal.ts"))} ${quoted(line)}`);
   }
 
   /**

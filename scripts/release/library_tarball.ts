@@ -29,6 +29,14 @@ const MANIFEST = {
   exports: { ".": { types: full.types, default: full.main } },
 };
 
+/** The manual and every file that it links to. `files` in package.json has the same. */
+const MANUAL = [
+  "{README,ARCHITECTURE,CHANGELOG,CONTRIBUTING}.md",
+  "docs/*",
+  "examples/README.md",
+  "examples/*/{*.conf,*.js,*.jsonl,*.md,package.json}",
+];
+
 /** Writes the tarball into the directory, and returns its path. Equal sources give equal bytes. */
 export async function packLibrary(directory: string): Promise<string> {
   const work = mkdtempSync(join(tmpdir(), "outbox-library-"));
@@ -38,7 +46,7 @@ export async function packLibrary(directory: string): Promise<string> {
     const members: Member[] = [
       { name: "package.json", content: `${JSON.stringify(MANIFEST, null, 2)}\n` },
       ...(licences === null ? [] : [{ name: LICENSES, content: licences }]),
-      ...["LICENSE", "README.md", "docs/*.md"].flatMap((pattern) => filesOf(root, pattern)),
+      ...["LICENSE", ...MANUAL].flatMap((pattern) => filesOf(root, pattern)),
       ...filesOf(work, "lib/*"),
       ...[...declarations()].map(([name, content]) => ({ name: `types/${name}`, content })),
     ];

@@ -1,8 +1,11 @@
 /** Installs the package tarball. test/release/package_managers.test.ts covers git and clones. */
 import { afterAll, expect, test } from "bun:test";
-import { existsSync, readdirSync, statSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { version } from "../../package.json" with { type: "json" };
+import { packLibrary } from "../../scripts/release/library_tarball.ts";
 import { quoted } from "../../src/core/text.ts";
+import { brokenLinks } from "../docs/markdown.ts";
 import { startRegistry } from "./registry.ts";
 import { ROOT, User } from "./user.ts";
 
@@ -29,6 +32,23 @@ test("a global install delivers, and its cron line survives an update", async ()
   const line = await user.sh("PATH=/usr/bin:/bin .local/bin/outbox service cron");
   expect(line).toEndWith(` ${quoted(user.file(".local/bin/outbox"))} run --once\n`);
   expect(await user.sh("outbox --no-such-flag 2>/dev/null || echo $?")).toBe("2\n");
+});
+
+test.each([
+  ["the full package", async () => tarball],
+  ["the library", () => packLibrary(publisher.home)],
+])("every link in the manual of %s leads to a file in it", async (_, pack) => {
+  using user = newUser();
+  await user.sh(`tar -xzf ${quoted(await pack())}`);
+  const read = (file: string) => (existsSync(file) ? readFileSync(file, "utf8") : null);
+  const pages = [...new Bun.Glob("package/**/*.md").scanSync(user.home)];
+  expect(pages).toContain("package/docs/library.md");
+  const broken = pages.flatMap((page) =>
+    brokenLinks(read(user.file(page)) ?? "", (to) => read(user.file(join(dirname(page), to)))).map(
+      (link) => `${page}: ${link}`,
+    ),
+  );
+  expect(broken).toEqual([]);
 });
 
 test("with hoisted dependencies, concurrent first calls build the complete program", async () => {

@@ -48,7 +48,8 @@ function conditions(benchmark: Benchmark, command: string): string {
   };
   const later = (benchmark.updates ?? [])
     .filter((update) => of(update, command) !== of(benchmark, command))
-    .map((update) => of(update, `${command} --only ${update.goals.join()}`));
+    .map((update) => of(update, `${command} --only ${update.goals.join()}`))
+    .map((text) => `Some rows come from a separate run:\n${text}`);
   return [of(benchmark, command), ...later].join("\n\n");
 }
 
@@ -106,19 +107,39 @@ export function performanceTable(): string {
           "enqueue: of sqlite3, the same",
           "same SQL in `sqlite3`",
         ),
-        compare("`enqueue` alone", "enqueue, nobody else", "minimal Bun program"),
+        compare("`enqueue` with no runner", "enqueue, nobody else", "minimal Bun program"),
         compare("`enqueue` peak memory", "enqueue: peak memory", "empty Bun program"),
         compare("`ls`", "outbox ls", "empty Bun program"),
         ["`show`", sides(sqlite, "outbox show")[0], ""],
         compare("Command deliveries", "run --once:", "spawning only"),
         compare("HTTP deliveries, 8 at a time", "HTTP at 8:", "a curl script"),
         compare("HTTP deliveries, 64 at a time", "HTTP at 64: of bare", "`fetch` only"),
-        compare("Peak memory, 100,000 requests", "HTTP peak memory, 100,000", "20,000 requests"),
-        ["Peak memory, endless responses", sides(sqlite, "HTTP peak memory, 1,000")[0], ""],
-        ["Library enqueue, synced", sides(sqlite, "library, a commit")[0], peers.join("; ")],
-        compare("Library, 100 per commit", "library, 100", "synced 4 KiB writes"),
-        ["Syncs per enqueue", value("fsyncs, a run"), `no runner: ${value("fsyncs, nobody")}`],
-        ["Commit to claim", value("commit to claim"), `worst case: ${value("the longest of")}`],
+        compare(
+          "Peak memory, 100,000 HTTP deliveries",
+          "HTTP peak memory, 100,000",
+          "20,000 deliveries",
+        ),
+        [
+          "Peak memory, HTTP responses that never end",
+          sides(sqlite, "HTTP peak memory, 1,000")[0],
+          "",
+        ],
+        [
+          "Library enqueue, one per commit",
+          sides(sqlite, "library, a commit")[0],
+          peers.join("; "),
+        ],
+        compare("Library enqueue, 100 per commit", "library, 100", "synced 4 KiB writes"),
+        [
+          "Disk syncs per `enqueue`, beside a runner",
+          value("fsyncs, a run"),
+          `no runner: ${value("fsyncs, nobody")}`,
+        ],
+        [
+          "From a commit until an idle runner claims it",
+          value("commit to claim"),
+          `worst case: ${value("the longest of")}`,
+        ],
         ["Idle runner CPU", value("idle run:"), ""],
       ],
     ),
@@ -127,17 +148,21 @@ export function performanceTable(): string {
       "Duplicate enqueue, same range": "enqueue of a known key",
       "Claim, same range": "claim of 8,",
       "List, same range": "newest page",
-      "Claim beside 100,000 rows behind one key": "claim behind 100000 rows of one failing",
-      "Claim beside 100,000 for a busy destination": "claim behind 100000 rows of one saturated",
-      "Delivery CPU beside 100,000 without a route": "run --once beside",
-      "`status`, from 1,000 to 1,000,000 waiting": "status with",
+      "Claim, with 100,000 messages behind one ordering key":
+        "claim behind 100000 rows of one failing",
+      "Claim, with 100,000 messages for a busy destination":
+        "claim behind 100000 rows of one saturated",
+      "Delivery CPU, with 100,000 messages that have no route": "run --once beside",
+      "`status`, from 1,000 to 1,000,000 pending messages": "status with",
     }),
     values(sqlite, ["Schedules", "CPU time"], {
-      "None: `enqueue`, relative to 0.2.0": "no schedules, CPU of enqueue",
-      "None: idle `run --once`, relative to 0.2.0": "no schedules, CPU of an idle run",
-      "100 in four zones: added to `enqueue`": "100 schedules, CPU added to enqueue",
-      "100 in four zones: added to an idle run": "100 schedules, CPU added to an idle run",
-      "The same with extended syntax, such as `L`": "100 schedules, CPU added to a run that",
+      "No schedules: `enqueue`, relative to 0.2.0": "no schedules, CPU of enqueue",
+      "No schedules: idle `run --once`, relative to 0.2.0": "no schedules, CPU of an idle run",
+      "100 schedules in four time zones: added to `enqueue`": "100 schedules, CPU added to enqueue",
+      "100 schedules in four time zones: added to an idle run":
+        "100 schedules, CPU added to an idle run",
+      "The same idle run with extended cron syntax, such as `L`":
+        "100 schedules, CPU added to a run that",
     }),
   ].join("\n\n");
 }
@@ -152,9 +177,9 @@ function workerTables(): string {
     "graphile-worker, batched": "graphile-worker in batches",
   };
   const workloads = {
-    "No-op, five kinds": "no-op handlers of 5",
-    "No-op, one kind": "no-op handlers of 1",
-    "10 to 30 ms, five kinds": "waiting handlers of 5",
+    "No-op handlers, five kinds": "no-op handlers of 5",
+    "No-op handlers, one kind": "no-op handlers of 1",
+    "10 to 30 ms handlers, five kinds": "waiting handlers of 5",
   };
   return [
     table(
@@ -190,7 +215,7 @@ export function postgresTable(): string {
   return [
     conditions(postgres, "npm run bench -- postgres"),
     table(
-      ["Queue", "Enqueue", "Handled, 8 at a time", "64 at a time"],
+      ["Queue", "Enqueue", "Handled, 8 at a time", "Handled, 64 at a time"],
       [
         row("outbox", "pg-boss", 0),
         ["`outbox.enqueue()` in SQL", sides(postgres, "outbox.enqueue()")[0], "", ""],
@@ -209,8 +234,8 @@ export function postgresTable(): string {
         ["2,000 calls of `enqueue`", calls],
       ],
     ),
-    values(postgres, ["Backlog", "Claim slowdown"], {
-      "100,000 behind one key": `${beside} 100000 rows behind one key`,
+    values(postgres, ["Messages in the database", "Claim slowdown"], {
+      "100,000 behind one ordering key": `${beside} 100000 rows behind one key`,
       "The same in pg-boss": "pg-boss with keys",
       "The same in graphile-worker": "graphile-worker: cost",
       "100,000 for a busy destination": `${beside} 100000 rows for a full`,
@@ -219,12 +244,12 @@ export function postgresTable(): string {
       "100,000 due later": `${beside} 100000 rows that are due later`,
       "100,000 without a route": `${beside} 100000 rows without a route`,
       "1,000,000 finished": `${beside} 1000000 finished`,
-      "10,000 destinations": `${beside} 10000 destinations`,
+      "Due messages for 10,000 destinations": `${beside} 10000 destinations`,
     }),
     values(postgres, ["Latency", "Result"], {
       "Enqueue to command start": "call of enqueue",
       "Takeover from a runner killed 1 s into a 15 s lease": "kill -9",
-      "`status`, 1,000,000 waiting relative to 1,000": "status with",
+      "`status`, 1,000,000 pending messages relative to 1,000": "status with",
     }),
   ].join("\n\n");
 }
@@ -251,12 +276,19 @@ export function webTable(): string {
   return `${conditions(web, "npm run bench -- web")}\n\n${table(["Request", ...engines], rows)}`;
 }
 
+const COUNTED: Readonly<Record<string, string>> = {
+  images: "disk images",
+  cuts: "power cuts",
+  "of them opened by the program": "images that outbox was run on",
+  recordings: "recorded workloads",
+};
+
 /** The faults that `npm run torture` injected, and the violations that it found. */
 export function proofTable(): string {
   const rows = torture.parts.map(({ part, violations, seconds: _, line: __, ...counts }) => [
     part,
     Object.entries(counts)
-      .map(([what, count]) => `${grouped(count)} ${what}`)
+      .map(([what, count]) => `${grouped(count)} ${COUNTED[what] ?? what}`)
       .join(", "),
     `${violations}`,
   ]);

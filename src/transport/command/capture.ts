@@ -159,9 +159,20 @@ function fit(text: string, limit: number, keep: "start" | "end"): string {
     : decode(bytes.subarray(bytes.length - limit), "start");
 }
 
+/** Skips blanks and control characters. An escape that began no sequence is text. */
 function withoutLeadingSpace(chunk: Uint8Array): Uint8Array {
-  const at = chunk.findIndex((byte) => byte > 0x20 || byte === 0x1b);
-  return at === -1 ? chunk.subarray(chunk.length) : chunk.subarray(at);
+  const escape = chunk.indexOf(0x1b);
+  const end = escape === -1 ? chunk.length : escape;
+  const words = new DataView(chunk.buffer, chunk.byteOffset, end);
+  let at = 0;
+  // A command may print gigabytes of blanks, so this tests four bytes at once. Adding 0x5f sets
+  // the high bit of a byte above 0x20.
+  for (; at + 4 <= end; at += 4) {
+    const word = words.getInt32(at, true);
+    if (((word | (word + 0x5f5f5f5f)) & 0x80808080) !== 0) break;
+  }
+  while (at < end && words.getUint8(at) <= 0x20) at += 1;
+  return chunk.subarray(at);
 }
 
 function lastLineOf(text: string, cut: boolean): string {

@@ -108,3 +108,14 @@ describe("the last line of stdout", () => {
     expect(capture.captured().lastLine).toBe(line);
   });
 });
+
+test("stderr starts at its first visible byte, wherever that is in a chunk", () => {
+  for (const blank of ["\0", " ", "\n", "\x1f"])
+    for (const first of ["!", "é", "\x7f", "\x1b"])
+      for (let before = 0; before < 9; before++) {
+        const capture = createCapture(8);
+        capture.stderr(bytes(blank.repeat(20_000)));
+        capture.stderr(bytes(`x${blank.repeat(before)}${first}\x01\x01\x01\x01end`).subarray(1));
+        expect(capture.captured().stderr).toBe(`${first}\x01\x01\x01\x01end`);
+      }
+});

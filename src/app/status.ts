@@ -7,7 +7,7 @@ import { lasting, type View } from "../diagnostics/causes.ts";
 import {
   type Disk,
   diskProblem,
-  sentence,
+  hintOf,
   serverProblems,
   unopenedProblem,
 } from "../diagnostics/database_problems.ts";
@@ -172,22 +172,17 @@ export function wrongSettings(
   view: View,
 ): Problem {
   if (wrong instanceof SettingsError) return settingsProblem(wrong.first, runner, view);
-  const { message, hint } = wrong;
-  const { mistake, command } = wrong instanceof SettingsFileError ? wrong : {};
+  const { mistake } = wrong instanceof SettingsFileError ? wrong : {};
   // `config edit` opens a file that is no valid text too.
   if (mistake !== undefined)
     return settingsProblem(`${mistake.message} (line ${mistake.line})`, runner, view);
+  const { then = "", fixes = [] } = hintOf(wrong);
   return problem({
     weight: runner === "none" ? "stops" : "all",
     tone: runner === "at work" ? "blocked" : "lost",
-    why: `Cannot load settings: ${message}`,
-    then: [
-      command !== undefined || hint === "" ? "" : sentence(hint),
-      runner === "unknown" ? NOTHING_STORED : "",
-    ]
-      .filter((each) => each !== "")
-      .join(" "),
-    fixes: command === undefined ? [] : [inShell("Fix permissions", command)],
+    why: `Cannot load settings: ${wrong.message}`,
+    then: runner === "unknown" ? `${then} ${NOTHING_STORED}`.trimStart() : then,
+    fixes,
   });
 }
 

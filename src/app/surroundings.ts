@@ -9,6 +9,7 @@ import { users } from "../platform/files.ts";
 import { parseHolder, standingOf } from "../platform/host.ts";
 import { nameOf } from "../platform/users.ts";
 import { readSettings } from "../settings/load.ts";
+import { settingFor } from "../settings/overrides.ts";
 import type { Reading } from "../settings/settings.ts";
 import { type Runners, runnersFor } from "../store/runners.ts";
 import type { Store } from "../store/store.ts";
@@ -93,6 +94,7 @@ export async function inspectSource(
         ),
   );
   const { isFallbackFaulty, soundKinds, delegatedKinds = [] } = faults.groups;
+  const { settings } = await inspector.reading();
   const common = {
     ...view,
     deliverer,
@@ -100,6 +102,7 @@ export async function inspectSource(
     canSend: !isFallbackFaulty || soundKinds.length > 0,
     standingOf,
     faultOf: faults.faultOf,
+    timeoutSettingOf: (kind: string) => settingFor(settings, kind, "timeout"),
   };
   const around = async (rows: readonly Explainable[]): Promise<Around> => {
     const { holds, firsts, destinations, isBusy } = await store.blockers(rows);

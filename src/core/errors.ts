@@ -47,6 +47,12 @@ export interface OutboxErrorOptions extends ErrorOptions {
    * @internal
    */
   readonly libraryHint?: string | undefined;
+  /**
+   * Set if the hint has a shell command. `status` shows this instead of the hint, so that the
+   * command has a line of its own. `note` is the rest of the hint, as a sentence.
+   * @internal
+   */
+  readonly fix?: { readonly label: string; readonly command: string; readonly note?: string } | undefined;
 }
 
 /** A situation that a person can fix. The message says what was attempted and with what. */
@@ -62,6 +68,8 @@ export class OutboxError extends Error {
   readonly gist?: string | undefined;
   /** @internal */
   declare readonly libraryHint?: string;
+  /** @internal */
+  declare readonly fix?: OutboxErrorOptions["fix"];
   constructor(kind: ErrorKind, message: string, hint = "", options: OutboxErrorOptions = {}) {
     super(message, options);
     this.kind = kind;
@@ -71,6 +79,7 @@ export class OutboxError extends Error {
     this.gist = options.gist;
     // Not enumerable, so that a printed error shows one hint.
     Object.defineProperty(this, "libraryHint", { value: options.libraryHint });
+    Object.defineProperty(this, "fix", { value: options.fix });
   }
 }
 

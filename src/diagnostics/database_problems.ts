@@ -43,19 +43,18 @@ interface Consequence extends Partial<Pick<Problem, "then" | "fixes">> {
 
 /** Returns what follows from the error, and the commands that help. */
 function reasonOf(error: OutboxError, view: DatabaseView): Consequence {
-  const { about, hint } = error;
+  const { about } = error;
   const { path } = view;
   switch (about?.is) {
     case "of another user": {
       if (about.takeBack !== null)
         return { then: path, fixes: [inShell("Restore ownership", about.takeBack)] };
-      const ask = `sudo -u ${about.sudo} outbox status --db ${quoted(path)}`;
+      const ask = `sudo -u ${about.sudo} outbox status --db ${quoted(path)}${sharedDirFlag(view)}`;
       return { then: path, fixes: [inShell(`Run as ${about.name}`, ask)] };
     }
     case "open to others": {
       const { remedy: fix } = about;
-      const how =
-        fix === null ? { then: sentence(hint) } : { fixes: [inShell("Fix permissions", fix)] };
+      const how = fix === null ? hintOf(error) : { fixes: [inShell("Fix permissions", fix)] };
       return { isStopped: "store", ...how };
     }
     case "older": {
@@ -72,7 +71,7 @@ function reasonOf(error: OutboxError, view: DatabaseView): Consequence {
     }
     case undefined:
       if (error.kind === "no") return { then: "", fixes: [editSettings(view)] };
-      return hint === "" ? {} : { then: sentence(hint) };
+      return hintOf(error);
     default:
       return about satisfies never;
   }
@@ -117,9 +116,10 @@ function askAgain(view: DatabaseView): Fix {
   return inShell("Try again", `outbox status ${which}${sharedDirFlag(view)}`);
 }
 
-/** @example sentence("free some space") === "Free some space." */
-export function sentence(hint: string): string {
-  return `${hint.slice(0, 1).toUpperCase()}${hint.slice(1)}.`;
+/** Returns the hint of an error as a sentence, or as a command that can be pasted. */
+export function hintOf({ hint, fix }: OutboxError): Partial<Pick<Problem, "then" | "fixes">> {
+  if (fix !== undefined) return { then: fix.note ?? "", fixes: [inShell(fix.label, fix.command)] };
+  return hint === "" ? {} : { then: `${hint.slice(0, 1).toUpperCase()}${hint.slice(1)}.` };
 }
 
 /** What is wrong with the disk of a database. `mount` is its mount point. */

@@ -82,6 +82,8 @@ export interface Around extends View {
   readonly standingOf: (holder: string) => Standing;
   /** Returns why no command can start for a kind; null if one can. */
   readonly faultOf: (kind: string, deliverTo?: string) => Cause | null;
+  /** Returns the name of the timeout setting that applies to a kind. */
+  readonly timeoutSettingOf?: (kind: string) => string;
   readonly holds: ReadonlyMap<number, Held>;
   /** The first message of each ordering key, by `seq`. */
   readonly firsts: ReadonlyMap<number, Explainable>;
@@ -313,7 +315,7 @@ function findCause(row: Explainable, around: Around): Cause {
     named: `${failed} for ${around.shown(row.deliver_to)}`,
     said: row.last_error,
     then: `${expiresFirst(row) ? "It expires" : "Retrying"} ${when}.`,
-    fixes: [...changeCommand(row.last_error, around), ...send],
+    fixes: [...changeCommand(row, around), ...send],
   });
 }
 
@@ -322,9 +324,12 @@ function runUnlessRunning(around: Around): readonly Fix[] {
 }
 
 /** Offers the settings if the error says that the command in them cannot succeed. */
-function changeCommand(error: string | null, { configFlag }: View): readonly Fix[] {
-  const edit = `outbox config edit${configFlag}`;
-  if (isTimeout(error)) return [inShell("Increase dispatch.timeout", edit, "runner")];
+function changeCommand({ kind, last_error: error }: Explainable, around: Around): readonly Fix[] {
+  const edit = `outbox config edit${around.configFlag}`;
+  if (isTimeout(error)) {
+    const setting = around.timeoutSettingOf?.(kind) ?? "dispatch.timeout";
+    return [inShell(`Increase ${setting}`, edit, "runner")];
+  }
   // As shells and `env` say it: `sh: 1: /opt/notify: not found`.
   const isMissing =
     /^\S*(?:sh|env): .*: (?:command not found|not found|No such file or directory)$/;

@@ -1,6 +1,6 @@
 /** Reads the text of a settings file after `trust.ts` has checked its path. */
 import { OutboxError, refusedCode, refusedWords } from "../core/errors.ts";
-import { escapeControls, quoted } from "../core/text.ts";
+import { copyable, escapeControls, quoted } from "../core/text.ts";
 import { SettingsFileError } from "./file_error.ts";
 
 /**
@@ -94,12 +94,12 @@ export function attempt<T>(path: string, act: () => T): T {
   } catch (error) {
     if (error instanceof OutboxError) throw error;
     const name = escapeControls(path);
-    const command = `chmod u+r ${quoted(name)}`;
+    const command = `chmod u+r ${quoted(path)}`;
     if (["EACCES", "EPERM"].includes(refusedCode(error)))
       throw new SettingsFileError(
         "permission",
         `the settings file ${name} is not readable: ${refusedWords(error)}`,
-        `${command}, or run as its owner`,
+        `${copyable(command)}, or run as its owner`,
         { cause: error, command },
       );
     throw new OutboxError(

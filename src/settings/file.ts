@@ -1,6 +1,6 @@
 /** Finds the settings file, the paths that it names, and the default database. */
 import { isDenied, OutboxError, refusedWords } from "../core/errors.ts";
-import { escapeControls } from "../core/text.ts";
+import { copyable, escapeControls, quoted } from "../core/text.ts";
 import { users } from "../platform/files.ts";
 import { filesBy } from "../platform/files.ts";
 import type { Choice, Origin } from "./settings.ts";
@@ -31,7 +31,7 @@ export function openSource(choice: Choice): SettingsFile {
     throw new OutboxError(
       "settings",
       `the settings file ${escapeControls(file)} is empty, possibly after an interrupted write`,
-      "restore it, or delete it and run outbox init",
+      "restore it, or delete it and run `outbox init`",
     );
   const directory = file.slice(0, file.lastIndexOf("/")) || "/";
   return { file, origin: located.origin, text, place: placeOf(directory, home, choice.env) };
@@ -85,7 +85,11 @@ export function locate(choice: Choice): { readonly path: string; readonly origin
   if (named !== null) {
     if (exists(named.path)) return named;
     const what = `${named.origin} points to a settings file that does not exist: ${escapeControls(named.path)}`;
-    throw new OutboxError("settings", what, "check the path, or create it with outbox init FILE");
+    const command = `outbox init ${quoted(named.path)}`;
+    const hint = `check the path, or create it with ${copyable(command)}`;
+    throw new OutboxError("settings", what, hint, {
+      fix: { label: "Create it", command, note: "Check the path, or create the file." },
+    });
   }
   const user = userFile(choice.env);
   if (exists(user)) return { path: user, origin: "user" };

@@ -10,11 +10,11 @@ interface SettingsFileErrorOptions extends ErrorOptions {
 
 export class SettingsFileError extends OutboxError {
   readonly mistake: SettingsFileErrorOptions["mistake"];
-  readonly command: string | undefined;
 
   constructor(kind: ErrorKind, message: string, hint: string, options: SettingsFileErrorOptions) {
-    super(kind, message, hint, options);
+    const { command } = options;
+    const fix = command === undefined ? undefined : { label: "Fix permissions", command };
+    super(kind, message, hint, { ...options, fix });
     this.mistake = options.mistake;
-    this.command = options.command;
   }
 }

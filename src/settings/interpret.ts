@@ -189,8 +189,9 @@ function policyOf(
   return { policy, problems };
 }
 
-function ownLimits(route: RouteSettings | null): Pick<RoutePolicy, "perDestination" | "paceMs"> {
+function ownLimits(route: RouteSettings | null): Pick<RoutePolicy, "hasOwnTimeout" | "perDestination" | "paceMs"> {
   return {
+    ...(route?.timeout === undefined ? {} : { hasOwnTimeout: true }),
     ...(route?.per_destination === undefined ? {} : { perDestination: route.per_destination }),
     ...(route?.pace === undefined ? {} : { paceMs: route.pace }),
   };

@@ -66,6 +66,8 @@ export interface RoutePolicy {
   readonly http?: HttpRoute;
   /** Set if a route has its own `notify_template` or `http`. */
   readonly hasOwnTransport?: true;
+  /** Set if a route has its own `timeout`. */
+  readonly hasOwnTimeout?: true;
   readonly fallback?: Omit<Fallback, "afterS" | "maxAttempts"> & { readonly afterMs: number };
   /** These two are set only if the route overrides the limit in `dispatch`. */
   readonly perDestination?: number;

@@ -3,7 +3,7 @@
  * caller could change or exchange it.
  */
 import { OutboxError } from "../core/errors.ts";
-import { escapeControls, quoted } from "../core/text.ts";
+import { copyable, escapeControls, quoted } from "../core/text.ts";
 import { type Exposure, exposureOf, type FileFacts, follow } from "../platform/trust.ts";
 import { sudoName } from "../platform/users.ts";
 import { filesBy, isPlainWay, plainFacts, users, specialKind } from "../platform/files.ts";
@@ -81,20 +81,21 @@ function refusal(exposure: Exposure, file: string, uid: number): OutboxError {
         `the settings file ${escapeControls(file)} is reached through a symlink that other users can change: ${name}`,
         "restrict write access to the symlink's directory, mount it read-only, or pass a file outside it with --config",
       );
-    case "owner":
-      return new OutboxError(
-        "permission",
-        `${what} is owned by another user (uid ${exposure.facts.uid}), who could make outbox run their commands: ${name}`,
-        uid === 0
-          ? `run it as that user: sudo -u ${sudoName(exposure.facts.uid, users())} outbox`
-          : "pass a settings file that you own with --config",
-      );
+    case "owner": {
+      const message = `${what} is owned by another user (uid ${exposure.facts.uid}), who could make outbox run their commands: ${name}`;
+      if (uid !== 0)
+        return new OutboxError("permission", message, "pass a settings file that you own with --config");
+      const sudo = `sudo -u ${sudoName(exposure.facts.uid, users())} outbox`;
+      return new OutboxError("permission", message, `run it as that user: ${sudo}`, {
+        fix: { label: "Run as that user", command: `${sudo} status --config ${quoted(file)}` },
+      });
+    }
     case "mode": {
-      const { hint, command } = fixFor(exposure.facts, quoted(name), uid);
+      const { hint, command } = fixFor(exposure.facts, quoted(exposure.path), uid);
       return new SettingsFileError(
         "permission",
         `${what} is writable by other users, who could make outbox run their commands: ${name}`,
-        hint,
+        copyable(hint),
         { command },
       );
     }
@@ -119,6 +120,6 @@ function fixFor(
   // Other users may need the mode of some directories: a sticky one (/tmp), one that is not the
   // caller's, and one that was given to a group.
   const canClose = owner === uid && gid === process.getgid?.() && (mode & 0o1000) === 0;
-  const or = canClose ? `, or ${command}` : "";
-  return { hint: `move the file to a directory that only you can write${or}` };
+  const move = "move the file to a directory that only you can write";
+  return canClose ? { hint: `${move}, or ${command}`, command } : { hint: move };
 }

@@ -12,10 +12,12 @@ export function needsMigration(path: string, feature: string): OutboxError {
 }
 
 export function missingVersion(path: string): OutboxError {
+  const command = `outbox migrate --db ${quoted(path)}`;
   return new OutboxError(
     "io",
     `database ${path} has lost its schema version, as after TRUNCATE or a schema-only dump`,
-    `as the schema owner, repair it with: outbox migrate --db ${quoted(path)}`,
+    `as the schema owner, repair it with: ${command}`,
+    { fix: { label: "Repair it as the schema owner", command } },
   );
 }
 

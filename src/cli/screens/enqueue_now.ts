@@ -6,6 +6,7 @@ import { invariant, OutboxError } from "../../core/errors.ts";
 import { commandIn, refOf } from "../../core/ref.ts";
 import type { CheckedRequest } from "../../core/request.ts";
 import type { Event } from "../../runner/events.ts";
+import { settingFor } from "../../settings/overrides.ts";
 import type { Reading } from "../../settings/settings.ts";
 import { contextOf } from "../args/context.ts";
 import { interruptedCode } from "../exit.ts";
@@ -41,7 +42,7 @@ export async function submitNow(
   const code = printAnswers(result, output, (text) => io.outAsync(text));
   const isEndingPrinted = await printEndings(result, output);
   if (send === null) {
-    if (!isEndingPrinted) warn(io, `not sent now: ${pendingText(result)}`);
+    if (!isEndingPrinted) warn(io, `not sent now: ${pendingText(result, loaded, request)}`);
     return code;
   }
   await attempt(result, interrupts, io);
@@ -78,7 +79,7 @@ export async function sendEachNow(
         args.on("allow-network-fs"),
         stored,
       );
-      if (result.send === null) skip(pendingText(result));
+      if (result.send === null) skip(pendingText(result, loaded, request));
       else await attempt(result, interrupts, io);
     } catch (error) {
       // The messages are stored, so the command has succeeded.
@@ -121,17 +122,24 @@ const REFUSALS: Readonly<Record<Refusal, string>> = {
   held: "the message is on hold",
   "behind its key": "an earlier message has the same ordering key",
   "circuit open": "the circuit breaker is open",
-  "destination full": "concurrency limit reached (dispatch.per_destination)",
-  "too soon": "rate limit reached (dispatch.pace)",
+  "destination full": "concurrency limit reached",
+  "too soon": "rate limit reached",
   "rate limited": "the destination is rate limiting requests",
   taken: "a runner claimed the message first",
 };
 
+const LIMITS: Partial<Record<Refusal, "per_destination" | "pace">> = {
+  "destination full": "per_destination",
+  "too soon": "pace",
+};
+
 /** Returns why a message stays pending, as the end of a sentence. */
-function pendingText({ answer, refusal, fault, source: { naming } }: EnqueuedNow): string {
+function pendingText({ answer, refusal, fault, source: { naming } }: EnqueuedNow, { settings }: Reading, { kind }: CheckedRequest): string {
   if (refusal === "duplicate")
     return `a message with this dedup key already exists (${answer.status})`;
   invariant(refusal !== null, "an unclaimed message has a refusal reason");
   const list = refusal === "held" ? ` (see ${commandIn("hold", naming)})` : "";
-  return `${fault ?? REFUSALS[refusal]}${list}; left pending`;
+  const key = LIMITS[refusal];
+  const setting = key === undefined ? "" : ` (${settingFor(settings, kind, key)})`;
+  return `${fault ?? REFUSALS[refusal]}${setting}${list}; left pending`;
 }

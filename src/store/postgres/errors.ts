@@ -15,6 +15,7 @@ interface Meaning {
   readonly what: string;
   readonly hint: string;
   readonly libraryHint?: string;
+  readonly fix?: OutboxErrorOptions["fix"];
   readonly limitedTo?: OutboxErrorOptions["limitedTo"];
 }
 
@@ -117,6 +118,11 @@ const MEANINGS: readonly Meaning[] = [
     what: "denied access to this role",
     hint: "as the schema owner, run: outbox migrate --grant ROLE enqueue|run|look",
     libraryHint: `${OWN_CONNECTIONS}, or run as the schema owner: outbox migrate --grant ROLE run`,
+    fix: {
+      label: "See how",
+      command: "outbox migrate --help",
+      note: "The schema owner can give this role access with `outbox migrate --grant`.",
+    },
   },
   {
     codes: /TLS_NOT_AVAILABLE/,
@@ -136,7 +142,7 @@ const MEANINGS: readonly Meaning[] = [
     codes: /^3D000/,
     kind: "io", // as for a missing directory: no enqueue creates it
     what: "does not exist",
-    hint: "check the connection URL, or create the database with createdb",
+    hint: "check the connection URL, or create the database with `createdb`",
   },
   {
     codes: /^(?:3F000|42P01|42703|42704|42883)/,
@@ -164,7 +170,7 @@ export function asOutboxError(error: unknown, address: string): OutboxError {
   const state = sqlState(error);
   const said = error instanceof Error ? error.message : String(error);
   const code = codeOf(error);
-  const { kind, what, hint, libraryHint, limitedTo } =
+  const { kind, what, hint, libraryHint, limitedTo, fix } =
     MEANINGS.find(({ codes }) => codes.test(code)) ?? (state === null ? AWAY : REFUSED);
   const gist = `database ${address} ${what}`;
   return new OutboxError(kind, `${gist} (${said})`, hint, {
@@ -172,6 +178,7 @@ export function asOutboxError(error: unknown, address: string): OutboxError {
     limitedTo,
     gist,
     libraryHint,
+    fix,
   });
 }
 

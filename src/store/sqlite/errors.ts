@@ -25,8 +25,10 @@ export function asOutboxError(error: unknown, path: string): unknown {
   if (lost !== null) return (lost.isRepairable ? repairable : invalidSchema)(path, lost.why, error);
   const options = { cause: error, limitedTo: limitOf(code) };
   const found = causeIn(extendedCode(error) ?? code, path);
-  if (found !== null)
-    return new OutboxError(found[0], `database ${path}${found[1]}`, found[2], options);
+  if (found !== null) {
+    const [kind, what, hint, fix] = found;
+    return new OutboxError(kind, `database ${path}${what}`, hint, { ...options, fix });
+  }
   const [kind, what, hint] = isOfTheProgram(error, code)
     ? OF_THE_PROGRAM
     : (SITUATIONS[code] ?? BUG);
@@ -56,7 +58,7 @@ const SITUATIONS: Readonly<Record<number, readonly [ErrorKind, string, string]>>
   6: ["busy", "a table is locked", "try again"],
   7: ["busy", "out of memory", "try again"],
   8: ["permission", "the file is not writable", CHECK_PERMISSIONS],
-  10: ["io", "I/O error", "check the disk, then run PRAGMA integrity_check"],
+  10: ["io", "I/O error", "check the disk, then run `PRAGMA integrity_check`"],
   11: ["io", "the file is corrupt", "restore the database from a backup"],
   13: ["io", "the disk is full", "free up disk space"],
   14: ["io", "the file cannot be opened", "check that the path exists and is readable"],
@@ -119,7 +121,7 @@ function isOfOurs(name: string): boolean {
 }
 
 /** The kind of the error, its cause and the fix. `what` follows the words "database PATH". */
-type Cause = readonly [kind: ErrorKind, what: string, hint: string];
+type Cause = readonly [kind: ErrorKind, what: string, hint: string, fix?: OutboxErrorOptions["fix"]];
 
 /** SQLite cannot enlarge the memory that the handles of a database share. */
 const IOERR_SHMSIZE = IOERR | (19 << 8);
@@ -180,11 +182,12 @@ function companionsDenied(path: string): Cause | null {
   const names = denied.map(quoted).join(" ");
   // Files that are not this user's belong to root. Those of other users are refused earlier.
   const fix = denied.every((each) => look(each)?.uid === user)
-    ? `chmod 600 ${names}`
-    : `sudo chown ${user} ${names}`;
+    ? { label: "Fix permissions", command: `chmod 600 ${names}` }
+    : { label: "Restore ownership", command: `sudo chown ${user} ${names}` };
   return [
     "permission",
     `: cannot write to ${denied.map((each) => basename(each)).join(" and ")}`,
+    fix.command,
     fix,
   ];
 }

@@ -59,6 +59,7 @@ export function repair(db: Handle): string | null {
 
 /** The error for a schema that `repair` can restore. */
 export function repairable(path: string, why: string, cause?: unknown): OutboxError {
-  const hint = `restore it with install() or \`${installCommand(path)}\``;
-  return new OutboxError("io", invalidSchema(path, why).message, hint, { cause });
+  const fix = { label: "Restore it", command: installCommand(path) };
+  const hint = `restore it with install() or \`${fix.command}\``;
+  return new OutboxError("io", invalidSchema(path, why).message, hint, { cause, fix });
 }

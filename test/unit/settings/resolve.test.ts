@@ -66,6 +66,7 @@ dispatch:
     expect(dispatch.routes.get("own")).toEqual({
       notifyTemplate: ["own"],
       hasOwnTransport: true,
+      hasOwnTimeout: true,
       timeoutMs: 4_000,
       maxAttempts: 6,
       backoff: { baseMs: 1_000, maxMs: 120_000, jitter: 0 },

@@ -29,7 +29,8 @@ export function passwordFor(login: Login, { password, env = {} }: Credentials): 
     return "";
   }
   const message = `password file ${path} is accessible to other users`;
-  throw new OutboxError("permission", message, `run: chmod 600 ${quoted(path)}`);
+  const fix = { label: "Fix permissions", command: `chmod 600 ${quoted(path)}` };
+  throw new OutboxError("permission", message, `run: ${fix.command}`, { fix });
 }
 
 /** Finds the first line `host:port:database:user:password` that fits. `*` fits everything. */

@@ -117,7 +117,8 @@ function identity(files: Files, passphrase = ""): TlsConfig["certificates"] {
   const { mode, uid } = statSync(files.key);
   if ((mode & (uid === 0 ? 0o037 : 0o077)) !== 0) {
     const message = `private key ${files.key} is accessible to other users`;
-    throw new OutboxError("permission", message, `run: chmod 600 ${quoted(files.key)}`);
+    const fix = { label: "Fix permissions", command: `chmod 600 ${quoted(files.key)}` };
+    throw new OutboxError("permission", message, `run: ${fix.command}`, { fix });
   }
   if (isPair(cert, key, passphrase)) return { cert, key, passphrase };
   throw new OutboxError(

@@ -55,10 +55,13 @@ export function installCommand(path: string): string {
 
 /** The error for a database that has tables, but none of ours. */
 export function foreign(path: string): OutboxError {
+  const command = installCommand(path);
+  const note = "If this is the wrong database, choose another path.";
   return new OutboxError(
     "io",
     `database ${path} belongs to another application and has no outbox tables`,
-    `choose another path, or add the outbox tables with \`${installCommand(path)}\``,
+    `choose another path, or add the outbox tables with \`${command}\``,
+    { fix: { label: "Add the outbox tables", command, note } },
   );
 }
 

@@ -10,6 +10,7 @@ import {
   hintOf,
   serverProblems,
   unopenedProblem,
+  unwritableProblem,
 } from "../diagnostics/database_problems.ts";
 import { type Deliverer, hostsAtWork } from "../diagnostics/deliverer.ts";
 import { inShell, type Fix, runnerFlags } from "../diagnostics/fixes.ts";
@@ -39,6 +40,7 @@ import { type Uptime, unattendedProblems } from "../diagnostics/unattended.ts";
 import { SettingsFileError } from "../settings/file_error.ts";
 import { SettingsError } from "../settings/mistakes.ts";
 import type { Runners } from "../store/runners.ts";
+import { companionError } from "../store/sqlite/errors.ts";
 import type { Store } from "../store/store.ts";
 import type { DeadLetters, Metrics, Happened, Samples, WaitingGroup } from "../store/view.ts";
 import type { Context } from "./context.ts";
@@ -195,6 +197,7 @@ async function factsOf(
   const { context } = inspector;
   const { path, naming } = source;
   const view = { ...inspector.view, naming, now: context.clock.now() };
+  const where = { path, source: isOnly ? null : source.name };
   const disk = diskProblemAt(path, allowNetworkFs);
   const diskProblems = disk === null ? [] : [diskProblem(disk, view)];
   const isUnwritable = disk?.is === "full" || disk?.is === "read-only";
@@ -210,7 +213,11 @@ async function factsOf(
     const { problems, ...rest } = await (read?.(source, work) ?? withStore(options, context, work));
     // Little space matters only if it can explain why nothing is sent.
     const isHarmless = disk?.is === "almost full" && !problems.some(({ isSymptom }) => isSymptom);
-    const own = isUnwritable ? withoutSymptoms(problems) : problems;
+    const denied = companionError(path);
+    const own = [
+      ...(denied === null ? [] : [unwritableProblem(denied, where)]),
+      ...(isUnwritable || denied !== null ? withoutSymptoms(problems) : problems),
+    ];
     return { ...rest, source, error: null, problems: isHarmless ? own : [...diskProblems, ...own] };
   } catch (caught) {
     if (!(caught instanceof OutboxError)) throw caught;
@@ -229,7 +236,7 @@ async function factsOf(
       const problems = scheduleProblems(schedules, { ...view, deliverer });
       if (problems.length > 0) return { source, content: null, error, problems, schedules };
     }
-    const own = unopenedProblem(error, { ...view, path, source: isOnly ? null : source.name });
+    const own = unopenedProblem(error, { ...view, ...where });
     return { source, content: null, error, problems: [...diskProblems, own] };
   }
 }

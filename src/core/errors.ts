@@ -52,7 +52,8 @@ export interface OutboxErrorOptions extends ErrorOptions {
    * command has a line of its own. `note` is the rest of the hint, as a sentence.
    * @internal
    */
-  readonly fix?: { readonly label: string; readonly command: string; readonly note?: string } | undefined;
+  readonly fix?:
+    { readonly label: string; readonly command: string; readonly note?: string } | undefined;
 }
 
 /** A situation that a person can fix. The message says what was attempted and with what. */

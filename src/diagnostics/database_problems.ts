@@ -36,6 +36,16 @@ export function unopenedProblem(error: OutboxError, view: DatabaseView): Problem
   });
 }
 
+/** The problem for a database that can be read, but fails every write. */
+export function unwritableProblem(error: OutboxError, { path, source }: Where): Problem {
+  return problem({
+    ...hintOf(error),
+    weight: source === null ? "stops" : "source",
+    tone: "lost",
+    why: `Cannot store messages: ${withoutPath(error.message, path)}`,
+  });
+}
+
 interface Consequence extends Partial<Pick<Problem, "then" | "fixes">> {
   /** The operation that fails, if it fails for all messages. */
   readonly isStopped?: "deliver" | "store";

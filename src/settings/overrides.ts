@@ -2,7 +2,11 @@
 import type { Settings } from "./settings.ts";
 import { settingName } from "./validators.ts";
 
-const OWN = { timeout: "hasOwnTimeout", pace: "paceMs", per_destination: "perDestination" } as const;
+const OWN = {
+  timeout: "hasOwnTimeout",
+  pace: "paceMs",
+  per_destination: "perDestination",
+} as const;
 
 /** @example settingFor(settings, "mail", "pace") === "dispatch.routes.mail.pace" */
 export function settingFor({ dispatch }: Settings, kind: string, key: keyof typeof OWN): string {

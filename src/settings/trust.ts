@@ -84,7 +84,11 @@ function refusal(exposure: Exposure, file: string, uid: number): OutboxError {
     case "owner": {
       const message = `${what} is owned by another user (uid ${exposure.facts.uid}), who could make outbox run their commands: ${name}`;
       if (uid !== 0)
-        return new OutboxError("permission", message, "pass a settings file that you own with --config");
+        return new OutboxError(
+          "permission",
+          message,
+          "pass a settings file that you own with --config",
+        );
       const sudo = `sudo -u ${sudoName(exposure.facts.uid, users())} outbox`;
       return new OutboxError("permission", message, `run it as that user: ${sudo}`, {
         fix: { label: "Run as that user", command: `${sudo} status --config ${quoted(file)}` },

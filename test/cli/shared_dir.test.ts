@@ -55,7 +55,7 @@ test("the suggested install and repair work, and have the flag only where it is 
       db.run(change);
       const flags = ["--db", path, FLAG];
       const report = await place.here(["status", ...flags], { code: 1, stdout: /migrate/ });
-      const suggested = /`outbox ([^`]+)`/.exec(report)?.[1]?.split(/\s+/) ?? [];
+      const suggested = /: {2,}outbox (migrate .*)/.exec(report)?.[1]?.split(/\s+/) ?? [];
       expect(suggested.includes(FLAG)).toBe(file !== "private.db");
       await place.here(suggested, { stdout: /^/, stderr: /^/ });
       await place.here([...ENQUEUE, ...flags], { stdout: ID });

@@ -134,7 +134,11 @@ const LIMITS: Partial<Record<Refusal, "per_destination" | "pace">> = {
 };
 
 /** Returns why a message stays pending, as the end of a sentence. */
-function pendingText({ answer, refusal, fault, source: { naming } }: EnqueuedNow, { settings }: Reading, { kind }: CheckedRequest): string {
+function pendingText(
+  { answer, refusal, fault, source: { naming } }: EnqueuedNow,
+  { settings }: Reading,
+  { kind }: CheckedRequest,
+): string {
   if (refusal === "duplicate")
     return `a message with this dedup key already exists (${answer.status})`;
   invariant(refusal !== null, "an unclaimed message has a refusal reason");

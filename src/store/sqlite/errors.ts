@@ -1,6 +1,6 @@
 /**
  * Turns errors of SQLite into errors that tell a person what to do. Nothing outside this directory
- * knows SQLite's codes. This module is loaded only after an error.
+ * knows SQLite's codes. This module is loaded only after an error, and by `status`.
  */
 import { OutboxError, type OutboxErrorOptions, type ErrorKind } from "../../core/errors.ts";
 import { quoted } from "../../core/text.ts";
@@ -25,10 +25,7 @@ export function asOutboxError(error: unknown, path: string): unknown {
   if (lost !== null) return (lost.isRepairable ? repairable : invalidSchema)(path, lost.why, error);
   const options = { cause: error, limitedTo: limitOf(code) };
   const found = causeIn(extendedCode(error) ?? code, path);
-  if (found !== null) {
-    const [kind, what, hint, fix] = found;
-    return new OutboxError(kind, `database ${path}${what}`, hint, { ...options, fix });
-  }
+  if (found !== null) return errorOf(found, path, options);
   const [kind, what, hint] = isOfTheProgram(error, code)
     ? OF_THE_PROGRAM
     : (SITUATIONS[code] ?? BUG);
@@ -121,7 +118,26 @@ function isOfOurs(name: string): boolean {
 }
 
 /** The kind of the error, its cause and the fix. `what` follows the words "database PATH". */
-type Cause = readonly [kind: ErrorKind, what: string, hint: string, fix?: OutboxErrorOptions["fix"]];
+type Cause = readonly [
+  kind: ErrorKind,
+  what: string,
+  hint: string,
+  fix?: OutboxErrorOptions["fix"],
+];
+
+function errorOf(
+  [kind, what, hint, fix]: Cause,
+  path: string,
+  options: OutboxErrorOptions = {},
+): OutboxError {
+  return new OutboxError(kind, `database ${path}${what}`, hint, { ...options, fix });
+}
+
+/** Returns the error that a write would get from the files beside the database, or null. */
+export function companionError(path: string): OutboxError | null {
+  const cause = companionsDenied(path);
+  return cause === null ? null : errorOf(cause, path);
+}
 
 /** SQLite cannot enlarge the memory that the handles of a database share. */
 const IOERR_SHMSIZE = IOERR | (19 << 8);

@@ -1,5 +1,5 @@
 /** Parses the parts of an operation from what a user typed. Fields are named like the flags. */
-import { isDuration, parseDuration } from "../core/duration.ts";
+import { gapOfRate, parseDuration } from "../core/duration.ts";
 import { OutboxError } from "../core/errors.ts";
 import { CHANGEABLE, dueAtOf, storedStatus } from "../store/operations.ts";
 import type { HoldScope } from "../store/view.ts";
@@ -37,7 +37,7 @@ export function parseChange(
       "the message would expire before it is due",
       `--expires-in must be later than --${delay === undefined ? "not-before" : "delay"}`,
     );
-  return { verb, ...start, gapS: rate === undefined ? 0 : gapOfRate(rate), expiresInS, force };
+  return { verb, ...start, gapS: rate === undefined ? 0 : secondsAtRate(rate), expiresInS, force };
 }
 
 function seconds(flag: string, text: string | undefined): number | null {
@@ -45,15 +45,15 @@ function seconds(flag: string, text: string | undefined): number | null {
 }
 
 /** Reads a rate such as `5/s`. Returns the seconds between two messages. */
-function gapOfRate(text: string): number {
-  const [, number, unit] = /^([1-9][0-9]{0,5}) ?\/ ?([a-z]+)$/.exec(text) ?? [];
-  if (number === undefined || !isDuration(`1${unit}`))
+function secondsAtRate(text: string): number {
+  const gap = gapOfRate(text);
+  if (gap?.isAccepted !== true)
     throw new OutboxError(
       "usage",
       `invalid --rate "${text}"`,
       "use a count per s, m, h or d, such as 5/s",
     );
-  return parseDuration(`1${unit}`) / 1_000 / Number(number);
+  return gap.ms / 1_000;
 }
 
 /** @throws OutboxError `usage` unless messages are selected in exactly one way that fits the command */

@@ -8,6 +8,7 @@ import { follow } from "../platform/trust.ts";
 import { nameOf, sudoName } from "../platform/users.ts";
 import { explainingRefusal, writeNewFile } from "../platform/write_file.ts";
 import { type Advice, advice } from "../settings/advice.ts";
+import { strayWarnings } from "../settings/characters.ts";
 import { type EffectiveSetting, effectiveSettings, type Override } from "../settings/effective.ts";
 import { ignoredFiles, locate, namedFile, openSource, userFile } from "../settings/file.ts";
 import { readSettings } from "../settings/load.ts";
@@ -84,7 +85,8 @@ interface SettingsCheck {
 }
 
 export async function checkSettings(context: Context): Promise<SettingsCheck> {
-  const explained = explain(openSource(context));
+  const source = openSource(context);
+  const explained = explain(source);
   const { file, lineOf, wrong } = explained;
   const name = file ?? "built-in settings";
   const stranded = (await strandedMessages(context, explained)).map(({ path, message }) => ({
@@ -101,6 +103,7 @@ export async function checkSettings(context: Context): Promise<SettingsCheck> {
   const commands = checkCommands(explained, context);
   const problems = adviceLines(name, commands.missing);
   const warnings = adviceLines(name, [
+    ...strayWarnings(source.text ?? ""),
     ...commands.warnings,
     ...advice(explained, lineOf),
     ...readableDatabases(explained, context),

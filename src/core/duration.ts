@@ -66,11 +66,39 @@ export function parseDuration(text: string): number {
   return Math.round(ms);
 }
 
+/** The syntax of a rate that `pace` and `retry --rate` accept, such as `5/s`. */
+export const RATE_PATTERN = `^[1-9][0-9]{0,5} ?/ ?(${UNIT})$`;
+
+/**
+ * Returns the milliseconds between two events at a rate, or null if the text is no rate. It also
+ * reads forms that are only good for a hint, such as `5 per second` and `100/10s`.
+ */
+export function gapOfRate(
+  text: string,
+): { readonly ms: number; readonly isAccepted: boolean } | null {
+  const rate = /^(\d{1,9}(?:\.\d{1,9})?) ?[a-z]{0,9} ?(?:\/| per ) ?(\d{0,4}) ?([a-z]{1,12})$/i;
+  const [, count = "0", periods = "", unit] = rate.exec(text.replace(/[rq]p([sm])$/, "/$1")) ?? [];
+  if (Number(count) === 0 || !isDuration(`1${unit}`) || unit === "M") return null;
+  const ms = (parseDuration(`1${unit}`) * Number(periods || 1)) / Number(count);
+  return { ms, isAccepted: new RegExp(RATE_PATTERN).test(text) };
+}
+
+/** Reads a duration, or a rate as the time between two events. Rounding never raises the rate. */
+export function parsePace(text: string): number {
+  const gap = text.includes("/") ? gapOfRate(text) : null;
+  if (gap?.isAccepted !== true) return parseDuration(text);
+  if (gap.ms >= 1) return Math.ceil(gap.ms);
+  throw new OutboxError("usage", `"${text}" exceeds 1000/s`, "use a lower rate, or 0 for no limit");
+}
+
 function notADuration(text: string): OutboxError {
+  const gap = gapOfRate(text.trim());
   return new OutboxError(
     "usage",
     `"${text}" is not a duration`,
-    "use the units ms, s, m, h or d, as in 1h30m",
+    gap === null
+      ? "use the units ms, s, m, h or d, as in 1h30m"
+      : `for this rate, use ${formatDuration(Math.ceil(gap.ms))}`,
   );
 }
 

@@ -66,7 +66,9 @@ export function decode(bytes: Uint8Array, file: string): string {
     text.slice(0, control),
     file,
     `unexpected control character (U+${code})`,
-    "remove it, or escape it in a double-quoted string",
+    code === "000D" && !text.includes("\n")
+      ? "the lines end with CR; save the file with LF or CRLF line endings"
+      : "remove it, or escape it in a double-quoted string",
   );
 }
 

@@ -37,10 +37,10 @@ export function interpret(raw: unknown, place: Place): Interpreted {
 }
 
 function problemOf(issue: v.BaseIssue<unknown>): Problem {
-  const { path, message, expected } = issue;
+  const { path, message } = issue;
   const keys = (path ?? []).map(({ key }) => (typeof key === "number" ? key : String(key)));
   const problem = { path: keys, of: path?.at(-1)?.origin ?? "value", message };
-  return isUnknownKey(issue) ? { ...problem, unknown: { meant: expected } } : problem;
+  return isUnknownKey(issue) ? { ...problem, isUnknown: true } : problem;
 }
 
 /** Expands `database` and `sources` first, so that the schema validates the values in effect. */
@@ -189,7 +189,9 @@ function policyOf(
   return { policy, problems };
 }
 
-function ownLimits(route: RouteSettings | null): Pick<RoutePolicy, "hasOwnTimeout" | "perDestination" | "paceMs"> {
+function ownLimits(
+  route: RouteSettings | null,
+): Pick<RoutePolicy, "hasOwnTimeout" | "perDestination" | "paceMs"> {
   return {
     ...(route?.timeout === undefined ? {} : { hasOwnTimeout: true }),
     ...(route?.per_destination === undefined ? {} : { perDestination: route.per_destination }),

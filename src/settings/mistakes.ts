@@ -5,10 +5,11 @@
  */
 import { OutboxError } from "../core/errors.ts";
 import { escapeControls } from "../core/text.ts";
-import { type Mistake, readDocument } from "./document.ts";
-import { openSource, type SettingsFile } from "./file.ts";
-import { recover } from "./recovery.ts";
-import { elsewhere } from "./reference.ts";
+import { withCauses } from "./characters.ts";
+import { type Mistake, type ReadDocument, readDocument } from "./document.ts";
+import { openSource, type Place, type SettingsFile } from "./file.ts";
+import { guessKey, guessShape } from "./guesses.ts";
+import { recover, type Recovered } from "./recovery.ts";
 import type { Choice, Key, Problem, Reading } from "./settings.ts";
 import { settingName } from "./validators.ts";
 
@@ -34,29 +35,54 @@ export function loadSettings(choice: Choice): Explained {
  * Explains a settings file that has been read already. Mistakes do not throw: they are in `wrong`.
  */
 export function explain({ file, origin, text, place }: SettingsFile): Explained {
-  const { value, mistakes, lost, positionOf, lineOf } = readDocument(text ?? "");
-  const { problems, ...recovered } = recover(value, place, lost);
-  const all = [
-    ...mistakes,
-    ...problems.map((problem) => ({
-      position: positionOf(problem.path, problem.of),
-      ...describe(problem),
-    })),
-  ];
+  const { mistakes, ...read } = examine(text ?? "", place);
+  const all =
+    mistakes.length === 0
+      ? []
+      : withCauses(text ?? "", mistakes, (repaired) => examine(repaired, place).mistakes);
   const wrong = all.length === 0 ? null : new SettingsError(file ?? "settings", all);
-  return { ...recovered, wrong, file, origin, lineOf };
+  return { ...read, wrong, file, origin };
 }
 
-/** Returns the name of the setting and what is wrong with it. */
-function describe({ path, message, unknown }: Problem): Omit<Mistake, "position"> {
+function examine(
+  text: string,
+  place: Place,
+): Omit<Recovered, "problems"> & Pick<ReadDocument, "mistakes" | "lineOf"> {
+  const { value, mistakes, lost, positionOf, lineOf } = readDocument(text);
+  const { problems, ...recovered } = recover(value, place, lost);
+  const described = problems
+    .map((problem) => ({ problem, position: positionOf(problem.path, problem.of) }))
+    .toSorted(byPosition)
+    // Guessing is slow, so mistakes that are only counted get no hint.
+    .map(({ problem, position }, at) => ({
+      position,
+      ...describe(problem, at < MOST ? value : null),
+    }));
+  return { ...recovered, lineOf, mistakes: [...mistakes, ...described] };
+}
+
+type Placed = Pick<Mistake, "position">;
+
+function byPosition({ position: a }: Placed, { position: b }: Placed): number {
+  return a.line - b.line || a.column - b.column;
+}
+
+/**
+ * Returns the name of the setting and what is wrong with it.
+ * @param file the value of the whole file; null for no hint
+ */
+function describe(
+  { path, of, message, isUnknown }: Problem,
+  file: unknown,
+): Omit<Mistake, "position"> {
   const sentence = `${path.length === 0 ? "the file" : settingName(path)} ${message}`;
-  if (unknown === undefined) return { message: sentence };
-  if (unknown.meant !== null) return { message: sentence, typo: typoOf(path, unknown.meant) };
-  const meant = elsewhere(path);
-  if (meant === null) return { message: sentence };
-  return meant.includes(".")
-    ? { message: `${sentence}; did you mean ${meant}?`, typo: typoOf(path, meant) }
-    : { message: `${sentence}; move ${meant} to the top level, without indentation` };
+  if (file === null) return { message: sentence };
+  const guess = isUnknown === true ? guessKey(path, file) : null;
+  const hint = guess?.hint ?? (of === "value" ? guessShape(path, file) : null);
+  return {
+    message: hint === null ? sentence : `${sentence}; ${hint}`,
+    typo: guess?.meant === undefined ? undefined : typoOf(path, guess.meant),
+  };
 }
 
 /** A key with a space or a dot is more than a typo, and needs the whole message. */
@@ -86,9 +112,7 @@ export class SettingsError extends OutboxError {
 
   constructor(file: string, mistakes: readonly Mistake[]) {
     const name = escapeControls(file);
-    const sorted = mistakes.toSorted(
-      ({ position: a }, { position: b }) => a.line - b.line || a.column - b.column,
-    );
+    const sorted = mistakes.toSorted(byPosition);
     const lines = sorted
       .slice(0, MOST)
       .map(({ position, message }) => `${name}:${position.line}:${position.column}: ${message}`);

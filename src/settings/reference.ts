@@ -1,7 +1,6 @@
 /** Lists every setting of the schema, for the file that `init` writes and for hints. */
 import * as v from "valibot";
 import { FILE } from "./schema.ts";
-import type { Key } from "./settings.ts";
 import type { SettingMetadata } from "./validators.ts";
 
 export interface Setting {
@@ -22,12 +21,11 @@ export interface Setting {
 /** All settings in the order of the schema. A section comes before its settings. */
 export const SETTINGS: readonly Setting[] = settingsIn(FILE, []);
 
-/** Returns the full name of a setting that somebody wrote at the wrong level, or null. */
-export function elsewhere(path: readonly Key[]): string | null {
-  const found = SETTINGS.find(
-    (setting) => setting.path.at(-1) === path.at(-1) && !setting.path.includes("*"),
-  );
-  return found === undefined ? null : found.path.join(".");
+/** Returns the settings of a section by name. `*` stands for any name that the user chooses. */
+export function childrenOf(schema: v.GenericSchema): ReadonlyMap<string, v.GenericSchema> {
+  const { entries = {}, dictionary, details } = metadataOf(schema);
+  if (details !== undefined) return childrenOf(details());
+  return new Map(dictionary === undefined ? Object.entries(entries) : [["*", dictionary[1]]]);
 }
 
 function settingsIn(schema: v.GenericSchema, path: readonly string[]): Setting[] {

@@ -17,32 +17,29 @@ let built: ReturnType<typeof build> | undefined;
 export const scheduleSchema = (): ReturnType<typeof build> => (built ??= build());
 
 const build = () =>
-  is.section(
-    {
-      cron: v.optional(v.pipe(is.text, is.parsedBy(checkCron))),
-      every: v.optional(is.duration(EVERY_MS.min, EVERY_MS.max)),
-      timezone: v.optional(v.pipe(is.text, is.parsedBy(checkZone))),
-      kind: v.optional(is.kindName),
-      to: v.optional(is.destination),
-      text: v.optional(is.text),
-      body: v.optional(
-        v.pipe(
-          v.custom<object>(isMapping, "must be a mapping such as { report: daily }"),
-          v.check(
-            (body) => isExact(body),
-            "has a number that JSON cannot hold exactly; put it in quotes",
-          ),
-          v.metadata({ json: { type: "object" } }),
+  is.section({
+    cron: v.optional(v.pipe(is.text, is.parsedBy(checkCron))),
+    every: v.optional(is.duration(EVERY_MS.min, EVERY_MS.max)),
+    timezone: v.optional(v.pipe(is.text, is.parsedBy(checkZone))),
+    kind: v.optional(is.kindName),
+    to: v.optional(is.destination),
+    text: v.optional(is.text),
+    body: v.optional(
+      v.pipe(
+        v.custom<object>(isMapping, "must be a mapping such as { report: daily }"),
+        v.check(
+          (body) => isExact(body),
+          "has a number that JSON cannot hold exactly; put it in quotes",
         ),
+        v.metadata({ json: { type: "object" } }),
       ),
-      source: v.optional(is.text, "default"),
-      missed: v.optional(is.oneOf(["latest", "skip"]), "latest"),
-      replace: v.optional(is.boolean, false),
-      expires_in: v.optional(is.duration(1, MAX_DURATION_MS / 2)),
-      ordering_key: v.optional(is.text),
-    },
-    { tz: "timezone", zone: "timezone", interval: "every", deliver_to: "to" },
-  );
+    ),
+    source: v.optional(is.text, "default"),
+    missed: v.optional(is.oneOf(["latest", "skip"]), "latest"),
+    replace: v.optional(is.boolean, false),
+    expires_in: v.optional(is.duration(1, MAX_DURATION_MS / 2)),
+    ordering_key: v.optional(is.text),
+  });
 
 function isExact(value: unknown): boolean {
   if (typeof value === "number") return Math.abs(value) <= Number.MAX_SAFE_INTEGER;

@@ -106,8 +106,8 @@ const shared = {
     "Maximum concurrent deliveries per destination and database, across all runners.",
   ),
   pace: setting(
-    timer(0),
-    "Rate limit: minimum time between deliveries per destination and database, across all runners. run --once waits as needed.",
+    is.duration(0, DAY_MS, is.PACE),
+    "Rate limit per destination and database, across all runners: the minimum time between deliveries (200ms), or a rate (5/s, 60/m). run --once waits as needed.",
   ),
   fallback: setting(
     v.nullable(v.lazy(fallback)),

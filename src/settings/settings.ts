@@ -180,8 +180,8 @@ export interface Problem {
   /** Whether the last key of the path is wrong, or its value. */
   readonly of: "key" | "value";
   readonly message: string;
-  /** Set if the last key is not a known setting. `meant` is the most similar one in its section. */
-  readonly unknown?: { readonly meant: string | null };
+  /** Set if the last key is not a known setting. */
+  readonly isUnknown?: true;
   /** The missing setting that this one needs. */
   readonly lacks?: readonly Key[];
 }

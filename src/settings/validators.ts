@@ -5,7 +5,13 @@
 import * as v from "valibot";
 import { parseConnectionUrl } from "../core/connection_url.ts";
 import { isReserved, PLACEHOLDERS, placeholderOf } from "../core/template.ts";
-import { DURATION_PATTERN, formatDuration, parseDuration } from "../core/duration.ts";
+import {
+  DURATION_PATTERN,
+  formatDuration,
+  parseDuration,
+  parsePace,
+  RATE_PATTERN,
+} from "../core/duration.ts";
 import { OutboxError } from "../core/errors.ts";
 import type { TextLimit } from "../core/http_text.ts";
 import { destinationProblem, kindProblem } from "../core/request.ts";
@@ -61,7 +67,7 @@ export function settingName(path: readonly Key[]): string {
 }
 
 function describe(value: unknown): string {
-  if (typeof value === "string") return `"${excerpt(value)}"`;
+  if (typeof value === "string") return `"${excerpt(value.replace(/(https?:\/\/)\S+/g, "$1…"))}"`;
   if (typeof value === "number" || typeof value === "boolean") return String(value);
   return Array.isArray(value) ? "a list" : "a mapping";
 }
@@ -123,19 +129,12 @@ export function dictionary<Value extends v.GenericSchema>(
   );
 }
 
-/** Words that people write for a key, such as `tz` for `timezone`. */
-type Synonyms = Readonly<Record<string, string>>;
-
-/** Reports a key that is not among `names`. The issue's `expected` is the nearest name, or null. */
-function knownKey(names: readonly string[], synonyms: Synonyms): v.GenericSchema<string> {
+/** Reports a key that is not among `names`. `guesses.ts` finds the setting that it stands for. */
+function knownKey(names: readonly string[]): v.GenericSchema<string> {
   return v.pipe(
     v.string(),
     v.rawCheck(({ dataset: { value }, addIssue }) => {
-      const key = String(value);
-      if (names.includes(key)) return;
-      const expected = (Object.hasOwn(synonyms, key) ? synonyms[key] : null) ?? nearest(key, names);
-      const message = `is not a known setting${expected === null ? "" : `; did you mean ${expected}?`}`;
-      addIssue(expected === null ? { message } : { message, expected });
+      if (!names.includes(String(value))) addIssue({ message: "is not a known setting" });
     }),
   );
 }
@@ -146,15 +145,12 @@ export function isUnknownKey({ type, path }: v.BaseIssue<unknown>): boolean {
 }
 
 /** A mapping with fixed keys. `v.strictObject` would report only the first unknown key. */
-export function section<const Entries extends v.ObjectEntries>(
-  entries: Entries,
-  synonyms: Synonyms = {},
-) {
+export function section<const Entries extends v.ObjectEntries>(entries: Entries) {
   const names = Object.keys(entries);
   const object = v.object(entries);
   const knownKeys = () =>
     v.pipe(
-      dictionary(knownKey(names, synonyms), v.unknown()),
+      dictionary(knownKey(names), v.unknown()),
       v.transform(() => ({})),
     );
   return v.pipe(
@@ -206,13 +202,27 @@ export const fraction = v.pipe(
   v.metadata({ words: "a number from 0 to 1" }),
 );
 
+const DURATION = {
+  words: "a duration",
+  examples: "90s or 1h30m",
+  pattern: DURATION_PATTERN,
+  parse: parseDuration,
+};
+
+export const PACE = {
+  words: "a duration or a rate",
+  examples: "200ms or 5/s",
+  pattern: `${DURATION_PATTERN}|${RATE_PATTERN}`,
+  parse: parsePace,
+};
+
 /** A duration in milliseconds. Only 0 needs no unit. */
-export function duration(minMs: number, maxMs: number) {
-  const json = { pattern: DURATION_PATTERN, minimum: 0, maximum: 0 };
+export function duration(minMs: number, maxMs: number, syntax = DURATION) {
+  const { words, examples, pattern, parse } = syntax;
   return v.pipe(
-    v.union([v.string(), v.number()], mustBe("a duration such as 90s or 1h30m")),
-    v.metadata({ words: "a duration", json }),
-    parsedBy(parseDuration),
+    v.union([v.string(), v.number()], mustBe(`${words} such as ${examples}`)),
+    v.metadata({ words, json: { pattern, minimum: 0, maximum: 0 } }),
+    parsedBy(parse),
     v.minValue(minMs, () => `must be at least ${formatDuration(minMs)}`),
     v.maxValue(maxMs, () => `must be at most ${formatDuration(maxMs)}`),
   );

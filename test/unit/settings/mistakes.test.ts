@@ -144,7 +144,10 @@ const WRONG: readonly (readonly [string, ...string[]])[] = [
     "dispatch: { env: { PORT: 80 } }",
     "F:1:26: dispatch.env.PORT must be a string; put it in quotes",
   ],
-  ["dispatch: { env: TOKEN=secret }", "F:1:18: dispatch.env must be a mapping of key: value pairs"],
+  [
+    "dispatch: { env: TOKEN=secret }",
+    "F:1:18: dispatch.env must be a mapping of key: value pairs; use env: { PATH: /usr/local/bin:/usr/bin:/bin } (an example)",
+  ],
   ["dispatch: { env: { A: ~ } }", "F:1:20: dispatch.env.A has no value; set one or remove it"],
   [
     'dispatch: { env: { A: "\\ud800" } }',
@@ -169,7 +172,7 @@ const WRONG: readonly (readonly [string, ...string[]])[] = [
   ],
   [
     "dispatch: { notify_template: cmd }",
-    'F:1:30: dispatch.notify_template must be a list such as [notify-seat, "{deliver_to}"], not "cmd"',
+    'F:1:30: dispatch.notify_template must be a list such as [notify-seat, "{deliver_to}"], not "cmd"; use notify_template: [cmd]',
   ],
   [
     "dispatch: { notify_template: [] }",

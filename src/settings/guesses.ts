@@ -1,0 +1,252 @@
+/**
+ * Finds the setting that a wrong key stands for, and words the hint. A hint says everything that
+ * has to change, so that following it gives a valid file.
+ */
+import type * as v from "valibot";
+import { isConnectionUrl, nearest } from "../core/text.ts";
+import { childrenOf } from "./reference.ts";
+import { exampleOf, KEPT, nested, rewritten } from "./rewrite.ts";
+import { FILE } from "./schema.ts";
+import type { Key } from "./settings.ts";
+import { SYNONYMS, VAGUE } from "./synonyms.ts";
+import { excerpt, settingName } from "./validators.ts";
+import { isMapping } from "./yaml.ts";
+
+type Path = readonly Key[];
+
+export interface Guess {
+  readonly hint: string;
+  /** The name of the setting, if the key only has to be renamed or moved. */
+  readonly meant?: string;
+}
+
+interface Setting {
+  /** The names from the top. `*` stands for a name that the user chooses. */
+  readonly pattern: readonly string[];
+  readonly schema: v.GenericSchema;
+}
+
+/** A setting, and its place in this file. */
+interface Candidate extends Setting {
+  readonly path: Path;
+}
+
+function settingsBelow({ pattern, schema }: Setting): Setting[] {
+  return [...childrenOf(schema)].flatMap(([name, child]) => {
+    const setting = { pattern: [...pattern, name], schema: child };
+    return [setting, ...settingsBelow(setting)];
+  });
+}
+
+/** Makes `maxAttempts`, `max-attempts` and `MAX_ATTEMPTS` equal. */
+function plain(key: string): string {
+  return key.toLowerCase().replace(/[^a-z\d]/g, "");
+}
+
+interface Vocabulary {
+  readonly setting: Setting;
+  readonly words: ReadonlySet<string>;
+}
+
+let built: readonly Vocabulary[] | undefined;
+
+/** Every setting with the words for it. `log_level` is one for `log.level`. */
+const vocabulary = (): readonly Vocabulary[] =>
+  (built ??= settingsBelow({ pattern: [], schema: FILE })
+    .filter(({ pattern }) => pattern.at(-1) !== "*")
+    .map((setting) => {
+      const { pattern } = setting;
+      const name = `.${pattern.join(".").replace(".http.to.*.", ".http.")}`;
+      const synonyms = Object.entries(SYNONYMS)
+        .filter(([end]) => name.endsWith(`.${end}`))
+        .flatMap(([, words]) => words.split(" "));
+      const words = [pattern.at(-1) ?? "", pattern.slice(-2).join(""), ...synonyms].map(plain);
+      return { setting, words: new Set(words.flatMap((word) => [word, `${word}s`])) };
+    }));
+
+function settingAt(path: Path): Candidate | undefined {
+  let found: Setting = { pattern: [], schema: FILE };
+  for (const key of path) {
+    const children = childrenOf(found.schema);
+    const name = children.has("*") ? "*" : String(key);
+    const schema = children.get(name);
+    if (schema === undefined) return undefined;
+    found = { pattern: [...found.pattern, name], schema };
+  }
+  return { ...found, path };
+}
+
+function valueAt(file: unknown, path: Path): unknown {
+  let value = file;
+  for (const key of path)
+    value = isMapping(value) && Object.hasOwn(value, key) ? value[key] : undefined;
+  return value;
+}
+
+/** Returns the settings that a word may stand for in a section, the nearest first. */
+function settingsFor(word: string, section: Candidate, file: unknown): Candidate[] {
+  const found = vocabulary()
+    .filter(({ words }) => words.has(word))
+    .flatMap(({ setting }) => {
+      const parent = setting.pattern.slice(0, -1);
+      const differs = parent.findIndex((name, at) => name !== section.pattern[at]);
+      const shared = differs === -1 ? parent.length : differs;
+      const [up, down] = [section.pattern.length - shared, parent.length - shared];
+      const path = [...section.path.slice(0, shared), ...setting.pattern.slice(shared)];
+      // Only these keys show that a schedule is meant.
+      if (parent.includes("*", shared) && !["cron", "every", "timezone", "tz"].includes(word))
+        return [];
+      const isBeside = down === 0 || (down === 1 && isMapping(valueAt(file, path.slice(0, -1))));
+      if (VAGUE.has(word) && !(up === 0 && isBeside)) return [];
+      const isSynonym = plain(setting.pattern.at(-1) ?? "") !== word;
+      return [{ ...setting, path, distance: up * 100 + down * 10 + Number(isSynonym) }];
+    });
+  return found.toSorted((a, b) => a.distance - b.distance);
+}
+
+const UNIT_SUFFIX = /(?:in)?(ms|millis|milliseconds|secs?|seconds|mins|minutes|hours|days)$/;
+
+function candidatesFor(
+  key: string,
+  value: unknown,
+  section: Candidate,
+  file: unknown,
+): Candidate[] {
+  const word = plain(key);
+  const within = (...keys: string[]): Candidate[] =>
+    [settingAt([...section.path, ...keys]) ?? []].flat();
+  const named = (each: string | null): Candidate[] =>
+    each === null ? [] : settingsFor(each, section, file);
+  const isOwn = ({ pattern }: Setting): boolean =>
+    pattern.slice(0, -1).join() === section.pattern.join();
+  const exact = [word, word.replace(UNIT_SUFFIX, "")].flatMap(named);
+  const typo = nearest(key, childrenOf(section.schema).keys());
+  const ownWords = vocabulary().flatMap(({ setting, words }) => (isOwn(setting) ? [...words] : []));
+  const text = typeof value === "string" ? value : "";
+  return [
+    ...(key.includes(".") ? within(...key.split(".")) : []),
+    ...(isConnectionUrl(text) && !exact.some(isOwn) ? named("database") : []),
+    ...exact.filter(isOwn),
+    ...(typo === null ? [] : within(typo)),
+    ...exact.filter((each) => !isOwn(each)),
+    ...(word.length > 5 ? named(nearest(word, ownWords)) : []),
+    ...(/^https?:\/\//.test(text) ? named("url") : []),
+  ];
+}
+
+/** @param file the value of the whole file */
+export function guessKey(path: Path, file: unknown): Guess | null {
+  const [key, value] = [String(path.at(-1)), valueAt(file, path)];
+  const section = settingAt(path.slice(0, -1));
+  if (section === undefined) return null;
+  const candidates = candidatesFor(key, value, section, file);
+  const own = firstFit(candidates, key, value);
+  if (own !== null) return hintFor(own.setting, own.text, path, file);
+  // A section of another program, such as `retry: { attempts: 5 }`.
+  const inner = Object.entries(isMapping(value) ? value : {})
+    .slice(0, 5)
+    .flatMap(([name, each]) => {
+      const words = [key + name, name].map(plain);
+      const fit = firstFit(
+        words.flatMap((word) => settingsFor(word, section, file)),
+        name,
+        each,
+      );
+      if (fit === null) return [];
+      return `for ${excerpt(name)}, ${hintFor(fit.setting, fit.text, path, file, true).hint}`;
+    });
+  if (inner.length > 0) return { hint: inner.join("; ") };
+  const [first] = candidates;
+  if (first === undefined) return null;
+  const example = value === null ? undefined : exampleOf(first.pattern.at(-1) ?? "", first.schema);
+  return hintFor(first, example ?? KEPT, path, file);
+}
+
+/** Returns the first setting that can take the value, and the value as it has to be written. */
+function firstFit(
+  candidates: readonly Candidate[],
+  key: string,
+  value: unknown,
+): { readonly setting: Candidate; readonly text: string } | null {
+  const from = { word: plain(key), unit: UNIT_SUFFIX.exec(plain(key))?.[1] };
+  for (const setting of candidates) {
+    const text = rewritten(setting.pattern.at(-1) ?? "", setting.schema, value, from);
+    if (text !== null) return { setting, text };
+  }
+  return null;
+}
+
+/** Returns the hint for a known setting whose value has the wrong shape. */
+export function guessShape(path: Path, file: unknown): string | null {
+  const setting = path.length === 0 ? undefined : settingAt(path);
+  const [key, value] = [String(path.at(-1)), valueAt(file, path)];
+  if (setting === undefined || value === null) return null;
+  const children = childrenOf(setting.schema);
+  if (key === "database" && isMapping(value)) return "use database: PATH or database: URL";
+  if (isMapping(value) || (children.size === 0 && key !== "notify_template")) return null;
+  const first = typeof value === "string" ? /^(\w+)(?::\S| ?=)/.exec(value)?.[1] : undefined;
+  if (first !== undefined && children.has(first))
+    return `write ${first}: VALUE, with a colon and a space`;
+  const name = setting.pattern.at(-1) ?? "";
+  if (name === "*" && children.has(key)) {
+    const owner = String(path.at(-2));
+    return `a name is missing above it; use ${nested([owner, "*", key], KEPT)}`;
+  }
+  const text = rewritten(name, setting.schema, value, {});
+  const example = children.size > 0 ? exampleOf(name, setting.schema) : undefined;
+  const shown = text === KEPT ? undefined : (text ?? example);
+  return shown === undefined ? null : `use ${settingName([key])}: ${shown}`;
+}
+
+/** The settings that cannot be in one section with a setting. */
+const RIVALS: Readonly<Record<string, readonly string[]>> = {
+  notify_template: ["http"],
+  http: ["notify_template", "stdin"],
+  max_attempts: ["retry_for"],
+  retry_for: ["max_attempts"],
+  body: ["form"],
+  cron: ["every"],
+  every: ["cron"],
+};
+
+/**
+ * @param value the value to write, or `KEPT`
+ * @param from the path of the wrong key
+ * @param showsLine whether to show the line to write even if the name would be enough
+ */
+function hintFor(
+  { path, pattern }: Candidate,
+  value: string,
+  from: Path,
+  file: unknown,
+  showsLine = String(from.at(-1)).includes("."),
+): Guess {
+  const removed = pattern.flatMap((name, at) =>
+    (RIVALS[name] ?? []).filter(
+      (rival) => valueAt(file, [...path.slice(0, at), rival]) !== undefined,
+    ),
+  );
+  const [key, old] = [String(path.at(-1)), valueAt(file, path)];
+  if (old !== undefined && old !== null && !isMapping(old)) removed.push(`the other ${key}`);
+  const remove = removed.length === 0 ? "" : `remove ${removed.join(" and ")}`;
+  const missing = path.findIndex((_, at) => valueAt(file, path.slice(0, at + 1)) === undefined);
+  const present = missing === -1 ? path.length - 1 : missing;
+  const isBeside = (section: Path): boolean =>
+    settingName(section) === settingName(from.slice(0, -1));
+  // A name with dots would not show what a new `http` section or schedule needs besides.
+  const isNew = pattern.slice(present, -1).some((name) => ["http", "*"].includes(name));
+  if (value !== KEPT || isNew || showsLine) {
+    const section = path.slice(0, present);
+    const where = present === 0 ? " at the top level" : ` under ${settingName(section)}`;
+    const line = nested(path.slice(present).map(String), value);
+    return { hint: `use ${line}${isBeside(section) ? "" : where}${remove && `, and ${remove}`}` };
+  }
+  if (path.length === 1 && from.length > 1) {
+    const what = key === from.at(-1) ? key : `it, as ${key},`;
+    return {
+      hint: `move ${what} to the top level, without indentation${remove && `, and ${remove}`}`,
+    };
+  }
+  const meant = isBeside(path.slice(0, -1)) ? key : settingName(path);
+  return { hint: `did you mean ${meant}?${remove && ` If so, ${remove}`}`, meant };
+}

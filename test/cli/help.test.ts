@@ -12,6 +12,9 @@ import {
   TOPICS,
   TRANSPORTS,
 } from "../../src/cli/screens/help_topics.ts";
+import { Page } from "../../src/cli/screens/help_page.ts";
+import { SCHEDULE_STEPS } from "../../src/cli/screens/help_schedules.ts";
+import { WEBHOOK_STEPS } from "../../src/cli/screens/help_webhooks.ts";
 import { COMMANDS } from "../fixtures/cli/commands.ts";
 import { GIVEN } from "../../src/cli/screens/placeholders.ts";
 import { PLACEHOLDERS } from "../../src/core/template.ts";
@@ -40,7 +43,8 @@ test.each(COMMANDS.map((command) => command.name))("%s --help is as written down
   const words = name.split(" ");
   const { stdout } = await place.start([...words, "--help"]);
   await golden(words.join("-"), stdout);
-  await place.run(["help", ...words], { stdout });
+  // `help schedules` is the topic.
+  if (!TOPICS.has(name)) await place.run(["help", ...words], { stdout });
   for (const line of stdout.split("\n")) expect(Bun.stringWidth(line)).toBeLessThanOrEqual(80);
 });
 
@@ -127,21 +131,42 @@ test.each([
   await place.run(["help", word], { code: 2, stderr });
 });
 
-test.each([40, 60, 79])(
-  "help fits a terminal of %d columns, but for commands and settings to be copied",
-  (columns) => {
-    const terminal = { columns, color: false };
-    const texts = [
-      overview(COMMANDS, terminal),
-      ...COMMANDS.map((command) => commandHelp(command, terminal)),
-      ...[...TOPICS.values()].map((topic) => topic(terminal)),
-    ];
-    const examples = new Set<string>([
-      ...COMMANDS.flatMap((command) => command.examples.map(({ line }) => `  ${line}`)),
-      ...TRANSPORTS.flatMap(([, yaml]) => yaml.split("\n").map((line) => `  ${line}`)),
-      ...FIRST_STEPS,
-    ]);
-    const lines = texts.flatMap((text) => text.split("\n")).filter((line) => !examples.has(line));
-    expect(lines.filter((line) => Bun.stringWidth(line) > columns)).toEqual([]);
-  },
-);
+function linesWiderThan(columns: number): string[] {
+  const terminal = { columns, color: false };
+  const texts = [
+    overview(COMMANDS, terminal),
+    ...COMMANDS.map((command) => commandHelp(command, terminal)),
+    ...[...TOPICS.values()].map((topic) => topic(terminal)),
+  ];
+  return texts
+    .flatMap((text) => text.split("\n"))
+    .filter((line) => Bun.stringWidth(line) > columns);
+}
+
+test.each([60, 68, 79])("help fits a terminal of %d columns", (columns) => {
+  expect(linesWiderThan(columns)).toEqual([]);
+});
+
+test("help fits 40 columns, but for commands and settings to be copied", () => {
+  const copied = [
+    ...COMMANDS.flatMap((command) => command.examples.map(({ line }) => line)),
+    ...TRANSPORTS.map(([, yaml]) => yaml),
+    ...[...WEBHOOK_STEPS, ...SCHEDULE_STEPS].flatMap(([, ...code]) => code),
+    ...FIRST_STEPS,
+  ].join("\n");
+  const isCopied = (line: string): boolean => copied.includes(line.replace(" \\", "").trim());
+  expect(linesWiderThan(40).filter((line) => !isCopied(line))).toEqual([]);
+});
+
+test("a command that is continued on further lines has the same words for the shell", () => {
+  const page = new Page({ columns: 40, color: false });
+  const parsed = (line: string): string =>
+    Bun.spawnSync(["bash", "-c", `example() {\n${line}\n}; declare -f example`]).stdout.toString();
+  const lines = COMMANDS.flatMap((command) => command.examples.map(({ line }) => line));
+  const [whole, continued] = [lines, lines.map((line) => page.command(line))];
+  expect(continued.join("\n")).toContain("\\\n");
+  expect(parsed(whole.join("\n"))).toContain("outbox enqueue");
+  expect(parsed(continued.join("\n")).replace(/ +/g, " ")).toBe(
+    parsed(whole.join("\n")).replace(/ +/g, " "),
+  );
+});

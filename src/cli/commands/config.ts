@@ -34,6 +34,7 @@ export default defineCommand<Arguments>({
       "edit opens $VISUAL or $EDITOR at the first error, and saves the file only if it is valid.",
       "path prints the location of the settings file.",
       "schema prints a JSON Schema for editors.",
+      "`outbox help settings` lists all settings and their defaults.",
     ],
     examples: [
       { line: "outbox config check", description: "Validate the settings file" },

@@ -23,7 +23,7 @@ export default defineCommand<Arguments>({
     description: "List recurring messages with their next time and last result",
     usage: "schedules [--json]",
     details: [
-      'Add a schedule to the settings, for example `schedules: { standup: { cron: "0 9 * * mon-fri", kind: reminder, to: me, text: stand-up } }`. A runner enqueues one message for each occurrence. `outbox help settings` lists the keys.',
+      "Schedules are defined in the settings, and a runner enqueues one message for each occurrence. `outbox help schedules` shows how to add one.",
       "The list also has the schedules that library workers and runners with other settings are serving. Times are local.",
     ],
     examples: [{ line: "outbox schedules", description: "See when each schedule fires next" }],
@@ -52,7 +52,7 @@ async function run(args: Args, io: Io): Promise<number> {
   }
   if (args.on("json")) io.out(states.map((state) => jsonLine(state)).join(""));
   else if (states.length > 0) printTable(states, io);
-  else if (code === OK) warn(io, "no schedules; to add one, see outbox schedules --help");
+  else if (code === OK) warn(io, "no schedules; to add one, see outbox help schedules");
   return code;
 }
 

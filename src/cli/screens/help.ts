@@ -26,6 +26,8 @@ const WHEN_NOTHING_ARRIVES = "Not delivered? Run `outbox status`.";
 const TOPICS: readonly Line[] = [
   ["outbox help COMMAND", "Flags and examples for a command"],
   ["outbox help transport", "How to write a delivery command"],
+  ["outbox help webhooks", "How to send messages to a URL"],
+  ["outbox help schedules", "How to send recurring messages"],
   ["outbox help settings", "All settings and their defaults"],
   ["outbox help time", "Accepted time and duration formats"],
 ];
@@ -50,7 +52,7 @@ export function overview(
   return page.text([
     INTRODUCTION.map((line) => page.paragraph(line)).join("\n"),
     `${page.title("Usage")}\n${INDENT}outbox COMMAND [flags]`,
-    `${page.title("Getting started")}\n${FIRST_STEPS.join("\n")}`,
+    `${page.title("Getting started")}\n${firstSteps(page)}`,
     WHEN_NOTHING_ARRIVES,
     ...[...Map.groupBy(commands, ({ group }) => group)].map(([group, members]) =>
       page.section(group, members.map(described), labelWidth(commands.map(described))),
@@ -59,6 +61,12 @@ export function overview(
     page.section("Exit codes", exitLines(EXIT_CODES.map(({ code }) => code))),
     page.section("Learn more", TOPICS),
   ]);
+}
+
+/** On a narrow page, each command starts below its label. */
+function firstSteps({ width }: Page): string {
+  const fits = FIRST_STEPS.every((line) => line.length <= width);
+  return FIRST_STEPS.map((line) => (fits ? line : line.replace(/: +/, ":\n    "))).join("\n");
 }
 
 /** What `outbox COMMAND --help` prints. */
@@ -78,7 +86,7 @@ export function commandHelp(spec: Command, terminal: Pick<Terminal, "columns" | 
       "Formats (see `outbox help time`)",
       FORMATS.filter(([name]) => Object.values(flags).some(({ valueHint }) => valueHint === name)),
     ),
-    page.examples(spec.examples.map(({ description, line }) => [description, line])),
+    page.examples(spec.examples.map(({ description, line }) => [description, page.command(line)])),
     page.section("Exit codes", exitLines([0, 2, ...spec.exits])),
   ]);
 }

@@ -5,6 +5,9 @@ import { bold } from "../terminal/output.ts";
 /** A flag, word, command or code, and the sentence that explains it. */
 export type Line = readonly [label: string, sentence: string];
 
+/** A paragraph, and the settings or commands to copy. */
+export type Step = readonly [paragraph: string, ...code: string[]];
+
 /**
  * The limits for the width of a page. Wider lines are hard to read. Narrower ones have no room for
  * a flag and its sentence.
@@ -52,6 +55,21 @@ export class Page {
     return [this.title(heading), ...laidOut].join("\n");
   }
 
+  /** Continues a long shell command on further lines, so that it can still be pasted. */
+  command(line: string): string {
+    if (line.includes("\n") || INDENT.length + line.length <= this.width) return line;
+    const words = line.match(/(?:"(?:[^"\\]|\\.){0,99}"|'[^']*'|\S)+/g) ?? [];
+    return fill(words, this.width - 2 * INDENT.length - 2).join(` \\\n${INDENT}`);
+  }
+
+  /** Returns a block for each paragraph and each piece of code. Code is never wrapped. */
+  steps(steps: readonly Step[]): string[] {
+    return steps.flatMap(([paragraph, ...code]) => [
+      this.paragraph(paragraph),
+      ...code.map((text) => text.replace(/^/gm, INDENT)),
+    ]);
+  }
+
   /** Wraps only the comments, so that a user can copy the code. */
   examples(examples: readonly (readonly [comment: string, code: string])[]): string {
     const lines = examples.flatMap(([comment, code]) => [
@@ -72,8 +90,13 @@ export function labelWidth(lines: readonly Line[]): number {
 }
 
 export function wrapped(text: string, width: number): readonly string[] {
+  // A brace stays with the word inside it.
+  return fill(text.split(/(?<!\{) (?!\})/), width);
+}
+
+function fill(words: readonly string[], width: number): readonly string[] {
   const lines: string[] = [];
-  for (const word of text.split(" ")) {
+  for (const word of words) {
     const last = lines.at(-1);
     if (last !== undefined && last.length + 1 + word.length <= width)
       lines[lines.length - 1] = `${last} ${word}`;

@@ -1,6 +1,10 @@
 /** The help topics that belong to no command. */
+import { nearest } from "../../core/text.ts";
 import { type Setting, SETTINGS } from "../../settings/reference.ts";
+import { MESSAGES } from "../../settings/skeleton.ts";
 import { type Line, Page } from "./help_page.ts";
+import { schedules } from "./help_schedules.ts";
+import { webhooks } from "./help_webhooks.ts";
 import type { Terminal } from "../terminal/io.ts";
 import { GIVEN } from "./placeholders.ts";
 
@@ -9,9 +13,35 @@ type Style = Pick<Terminal, "columns" | "color">;
 /** The topics, by the word after `outbox help`. */
 export const TOPICS: ReadonlyMap<string, (terminal: Style) => string> = new Map([
   ["transport", transport],
+  ["webhooks", webhooks],
+  ["schedules", schedules],
   ["settings", settings],
   ["time", time],
 ]);
+
+/** Other words that lead to a topic. */
+const NEAR_NAMES: Readonly<Record<string, string>> = {
+  transport: "transports command delivery placeholders notify_template stdin",
+  webhooks: "webhook hook hooks http https url slack discord sign signing route routes routing",
+  schedules: "schedule scheduling cron crontab recurring every daily jobs timer",
+  settings: "setting configuration yaml options",
+  time: "times duration durations date dates",
+};
+
+/** Returns the topic that a word leads to, also if it is misspelled; null if there is none. */
+export function topicNear(word: string, commands: readonly string[]): string | null {
+  const topics = new Map(
+    Object.entries(NEAR_NAMES).flatMap(([topic, words]) =>
+      [topic, ...words.split(" ")].map((name) => [name, topic] as const),
+    ),
+  );
+  // A word that is nearer to a command gets the hint for that command.
+  return (
+    topics.get(word) ??
+    topics.get(nearest(word, [...commands, ...TOPICS.keys(), "webhook"]) ?? "") ??
+    null
+  );
+}
 
 /** What the command gets on stdin, by the value of the setting `stdin`. */
 const STDIN: readonly Line[] = [
@@ -30,43 +60,13 @@ const ANSWERS: readonly Line[] = [
   ],
 ];
 
-const HTTP: readonly Line[] = [
-  ["url", 'A URL, "${VAR}", { file: PATH } or "{deliver_to}"'],
-  ["method", "POST (default), PUT or PATCH"],
-  ["body", "body (default), text, payload, or a mapping to send as JSON"],
-  ["form", "A mapping to send as a URL-encoded form, instead of body"],
-  ["max_text", "Shorten values with {text} to this many characters (2000) or bytes (4KiB)"],
-  ["headers", "Extra headers: text, variables, files or placeholders"],
-  ["sign", "A Standard Webhooks key (whsec_...), or a list of keys"],
-  ["to", "These settings by destination"],
-  ["tls", "PEM files: ca, cert and key"],
-  ["success_statuses", "Statuses besides 2xx that mean delivered, such as 302"],
-  [
-    "permanent_statuses",
-    "Statuses that are not retried (default: 400, 410, 413, 415, 422). 429 pauses the destination",
-  ],
-  ["allow_private", "Let {deliver_to} be a private address"],
-];
-
 /** Settings for common routes. */
 export const TRANSPORTS: readonly (readonly [about: string, yaml: string])[] = [
   [
-    "POST the body to the URL in a file",
-    `dispatch:
-  http: { url: { file: webhook.url } }`,
-  ],
-  [
-    "POST your own JSON, here to a Discord URL with /api/v10/ and ?wait=true",
-    `dispatch:
-  http:
-    url: { file: discord.url }
-    body: { content: "[{kind}] {text}", allowed_mentions: { parse: [] } }
-    max_text: 2000`,
-  ],
-  [
     "Send the text by email",
     `dispatch:
-  notify_template: [mail, -s, "{kind}", --, "{deliver_to}"]
+  notify_template:
+    [mail, -s, "{kind}", --, "{deliver_to}"]
   stdin: text`,
   ],
   [
@@ -86,7 +86,10 @@ function transport(terminal: Style): string {
   );
   return page.text([
     page.paragraph(
-      "outbox delivers each message by running the command in dispatch.notify_template, or by a request to the URL in dispatch.http. Try yours with `outbox test DEST`. Delivery is at least once, so make the command idempotent or wrap it in `outbox inbox run`.",
+      "outbox delivers each message by running the command in dispatch.notify_template, or by a request to the URL in dispatch.http (see `outbox help webhooks`). Try yours with `outbox test DEST`. Delivery is at least once, so make the command idempotent or wrap it in `outbox inbox run`.",
+    ),
+    page.paragraph(
+      `The destination (--to) is a name that you choose. The command that \`outbox init\` writes ignores it, and appends the text of every message to ${MESSAGES}. Your own command can use it to choose a receiver. Rate limits, holds and circuit breakers apply to each destination separately.`,
     ),
     page.paragraph(
       "In a command, a placeholder must be a whole argument. dispatch.stdin selects the input.",
@@ -95,10 +98,6 @@ function transport(terminal: Style): string {
     page.section("Environment", variables),
     page.section("Standard input", STDIN),
     page.section("Results", ANSWERS),
-    page.section("HTTP settings", HTTP),
-    page.paragraph(
-      'In HTTP values and in the path and query of a URL, placeholders can be mixed with text, as in "[{kind}] {text}", and {body.a.b} is a field of the body. A value in body or form can be { secret_file: PATH }.',
-    ),
     page.examples(TRANSPORTS),
   ]);
 }
@@ -144,7 +143,7 @@ function settings(terminal: Style): string {
   );
   return page.text([
     page.paragraph(
-      "Settings are read from one YAML file. Create it with `outbox init`, locate it with `outbox config path` and validate it with `outbox config check`.",
+      "Settings are read from one YAML file. Create it with `outbox init`, locate it with `outbox config path` and validate it with `outbox config check`. For complete examples, see `outbox help transport`, `outbox help webhooks` and `outbox help schedules`.",
     ),
     ...[...sections].map(([heading, members]) => page.section(heading, members.map(settingLine))),
   ]);

@@ -1,0 +1,59 @@
+/** `outbox help schedules`. */
+import type { Terminal } from "../terminal/io.ts";
+import { type Line, Page, type Step } from "./help_page.ts";
+
+export const SCHEDULE_STEPS: readonly Step[] = [
+  [
+    "A schedule enqueues a message at set times. Create the settings with `outbox init`, open them with `outbox config edit`, and add an entry under schedules. This complete settings file appends a line to ~/messages.txt every day at 9:00:",
+    `dispatch:
+  notify_template: [sh, -c, "awk 1 >> ~/messages.txt"]
+  stdin: text
+schedules:
+  morning:
+    cron: "0 9 * * *"
+    timezone: Europe/Berlin
+    kind: reminder
+    to: me
+    text: Good morning`,
+  ],
+  [
+    "A schedule starts when a runner first sees it. The command `outbox schedules` lists the next time and the last result of each one:",
+    `outbox config check
+outbox run --once
+outbox schedules`,
+  ],
+  [
+    "Messages are only enqueued by a runner, so keep `outbox run` running, or start `outbox run --once` every minute; `outbox service --help` shows how. To send them to a URL, see `outbox help webhooks`.",
+  ],
+];
+
+const WHEN: readonly Line[] = [
+  ['cron: "0 9 * * *"', "Every day at 9:00. The fields are minute, hour, day, month and weekday"],
+  ['cron: "30 8 * * 1-5"', "Monday to Friday at 8:30"],
+  ['cron: "@monthly"', "Also @hourly, @daily, @weekly and @yearly"],
+  ["every: 15m", "At an interval from 1s to 366d, instead of cron"],
+];
+
+const KEYS: readonly Line[] = [
+  ["timezone", "The zone of cron. By default it is the runner's on SQLite, and UTC on PostgreSQL"],
+  ["kind", "The kind of the message, which selects its route (required)"],
+  ["to", "The destination; by default the same as the kind"],
+  ["text, body", "The text of the message, and a mapping with its other fields"],
+  [
+    "missed",
+    "After downtime, latest (default) enqueues one message for the latest missed time, and skip enqueues none that is over 5m late",
+  ],
+  ["replace", "If true, a new message replaces the previous one if that is still pending"],
+  ["expires_in", "How long a message may wait before it expires, such as 1h"],
+  ["ordering_key", "Set it if a message must wait until the previous one has ended"],
+  ["source", "The database that gets the messages; by default the main one"],
+];
+
+export function schedules(terminal: Pick<Terminal, "columns" | "color">): string {
+  const page = new Page(terminal);
+  return page.text([
+    ...page.steps(SCHEDULE_STEPS),
+    page.section("When", WHEN),
+    page.section("Other keys", KEYS),
+  ]);
+}

@@ -38,6 +38,11 @@ export interface ResumeOperation {
 export type Operation =
   ChangeByIds | ChangeByFilter | HoldOperation | ResumeOperation | { readonly verb: "seen" };
 
+export interface ResumeResult extends Resumed {
+  /** Set if `circuit` was paused by the receiver's rate limit, and no circuit breaker was open. */
+  readonly wasRateLimited?: true;
+}
+
 export type ResultOf<O extends Operation> = O extends ChangeByIds
   ? OperatorOutcome[]
   : O extends ChangeByFilter
@@ -45,7 +50,7 @@ export type ResultOf<O extends Operation> = O extends ChangeByIds
     : O extends HoldOperation
       ? PlannedHold
       : O extends ResumeOperation
-        ? Resumed
+        ? ResumeResult
         : void;
 
 export interface ApplyOptions {
@@ -104,10 +109,18 @@ export async function apply(
     return dryRun ? plannedHold(store, scope, hold) : store.hold(scope, hold);
   }
   if (operation.verb === "resume")
-    return dryRun
-      ? plannedResume(store, operation.scope)
-      : store.resume(operation.scope, { actor });
+    return dryRun ? plannedResume(store, operation.scope) : resume(store, operation, actor);
   return dryRun ? undefined : store.markSeen();
+}
+
+async function resume(
+  store: Store,
+  { scope }: ResumeOperation,
+  actor: string,
+): Promise<ResumeResult> {
+  const { circuit: open } = await plannedResume(store, scope);
+  const resumed = await store.resume(scope, { actor });
+  return resumed.circuit === null || open !== null ? resumed : { ...resumed, wasRateLimited: true };
 }
 
 /** Returns the seconds between the due times of two messages, or 0 if they are not spread. */

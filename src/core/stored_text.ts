@@ -42,6 +42,13 @@ export function withoutNextStep(summary: string): string {
 /** Ends the `reason_summary` of a failure after which the receiver chose the next due time. */
 export const RETRY_AFTER = " (retry-after)";
 
+/** Returns a `reason_summary` in the words of the commands. A retry is stored as `requeued`. */
+export function shownSummary(summary: string): string {
+  return summary
+    .replace(/^requeued(?= by an operator)/, "retried")
+    .replace(/^attempts reset by an operator$/, "retried by an operator; attempts reset");
+}
+
 /** Begins the dedup key of a fallback copy. The ID of the original follows. */
 export const FALLBACK_OF = "fallback-of:";
 

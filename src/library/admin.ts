@@ -74,8 +74,8 @@ export function createAdmin(backend: Backend): Admin {
     async resume(filter, options = {}) {
       checkOptions("resume() options", options, { actor: text });
       const scope = scopeOf(filter);
-      const resume = { verb: "resume", scope: isEverything(scope) ? "all" : scope } as const;
-      return use((store) => apply(store, resume, { ...HERE, actor: options.actor ?? ACTOR }));
+      const which = isEverything(scope) ? "all" : scope;
+      return use((store) => store.resume(which, { actor: options.actor ?? ACTOR }));
     },
     holds: () => use(currentHolds),
     async release(kind) {

@@ -1,0 +1,131 @@
+/** Describes audit entries for people. `store/audit.ts` and the sweeps write their details. */
+import type { AdminEvent } from "../core/dispatch.ts";
+import { shortDuration } from "../core/duration.ts";
+import { FILTER_LIST } from "../core/filters.ts";
+import { count } from "../core/format.ts";
+import { parseOrText } from "../core/json.ts";
+import { hidePasswords, quoted } from "../core/text.ts";
+
+/** Any key may be missing or have another type, because SQL and other releases write rows too. */
+type Details = Readonly<Record<string, unknown>>;
+
+const VERBS = new Map([
+  ["dispatch.retry", "retried"],
+  ["dispatch.cancel", "cancelled"],
+  ["dispatch.purge", "purged"],
+]);
+
+/**
+ * Returns a short phrase without the time and the actor. It quotes users' text unescaped.
+ * @param name the number of the message, which only the entries of a purge or a move record
+ * @example auditText(event) === "purged message 5 (build, dead letter)"
+ */
+export function auditText(event: AdminEvent, name?: string): string {
+  const details = objectIn(parseOrText(event.details));
+  const verb = VERBS.get(event.action);
+  if (verb !== undefined && event.target_id === null) return manyText(verb, details);
+  // The number in the entry of an arrival is the one in the other database.
+  const own = name ?? ("from" in details ? null : textIn(details["seq"]));
+  const message = own === null ? "the message" : `message ${own}`;
+  if (verb !== undefined) {
+    const { kind, status, forced } = details;
+    const was = textIn(status)?.replace("_", " ");
+    return `${verb} ${message}${aside([textIn(kind), was, forced === true && "forced"])}`;
+  }
+  switch (event.action) {
+    case "dispatch.hold":
+      return holdText(details, event.created_at);
+    case "dispatch.resume":
+      return resumeText(details);
+    case "dispatch.move":
+      return moveText(message, details);
+    case "dispatch.sweep":
+      return sweepText(details);
+    case "dispatch.copies": {
+      const files = [details["removed"] ?? []].flat();
+      return `retention deleted ${count(files.length, "database backup")}`;
+    }
+    default:
+      return event.details === "{}" ? event.action : `${event.action} ${event.details}`;
+  }
+}
+
+function manyText(verb: string, { changed, refused, filter, all, forced }: Details): string {
+  const messages = typeof changed === "number" ? count(changed, "message") : "messages";
+  const flags = Object.entries(objectIn(filter)).flatMap(([key, value]) => flagsOf(key, value));
+  return `${verb} ${messages}${aside([
+    all === true ? "--all" : flags.join(" "),
+    forced === true && "forced",
+    numberIn(refused) > 0 && `${numberIn(refused)} skipped`,
+  ])}`;
+}
+
+/** Returns a filter as the flags that select the same messages. */
+function flagsOf(key: string, values: unknown): string[] {
+  const { flag = key, type } = FILTER_LIST.find((each) => each.key === key) ?? {};
+  return [values].flat().map((value) => {
+    if (value === true) return `--${flag}`;
+    const time = type === "time" ? new Date(numberIn(value) * 1_000).toJSON() : null;
+    return `--${flag} ${quoted(time?.replace(/\.\d+Z$/, "Z") ?? textIn(value) ?? "")}`;
+  });
+}
+
+function holdText(details: Details, startedAt: number): string {
+  const seconds = numberIn(details["ends_at"]) - startedAt;
+  const length = seconds > 0 ? ` for ${shortDuration(Math.round(seconds) * 1_000)}` : "";
+  const note = textIn(details["note"]);
+  return `put ${scopeText(details)} on hold${length}${note === null ? "" : `: ${note}`}`;
+}
+
+function resumeText(details: Details): string {
+  const scope = scopeText(details);
+  if (details["circuit_closed"] !== true) return `resumed ${scope}`;
+  return numberIn(details["ended"]) > 0
+    ? `resumed ${scope} and closed its circuit breaker`
+    : `closed the circuit breaker of ${scope}`;
+}
+
+function scopeText({ deliver_to, kind, ordering_key }: Details): string {
+  const named = [
+    textIn(deliver_to),
+    textIn(kind)?.replace(/^/, "kind "),
+    textIn(ordering_key)?.replace(/^/, "ordering key "),
+  ];
+  return named.filter(Boolean).join(", ") || "everything";
+}
+
+function moveText(message: string, { from, into, verdict }: Details): string {
+  const other = hidePasswords(textIn(from ?? into) ?? "another database");
+  if (from === undefined) return `moved ${message} to ${other}`;
+  return `${verdict === "entered" ? "imported" : "declined to import"} ${message} from ${other}`;
+}
+
+function sweepText({ delivered, acked, dead_letter, expired, inbox }: Details): string {
+  const [dead, records] = [numberIn(dead_letter), numberIn(inbox)];
+  const messages = numberIn(delivered) + numberIn(acked) + numberIn(expired) + dead;
+  const deleted = [
+    (messages > 0 || records === 0) &&
+      count(messages, "message") + aside([dead > 0 && count(dead, "dead letter")]),
+    records > 0 && count(records, "inbox record"),
+  ];
+  return `retention deleted ${deleted.filter(Boolean).join(" and ")}`;
+}
+
+function aside(parts: readonly (string | false | null | undefined)[]): string {
+  const text = parts.filter(Boolean).join(", ");
+  return text === "" ? "" : ` (${text})`;
+}
+
+function objectIn(value: unknown): Details {
+  return typeof value === "object" && value !== null ? (value as Details) : {};
+}
+
+function textIn(value: unknown): string | null {
+  return (typeof value === "string" && value !== "") || typeof value === "number"
+    ? String(value)
+    : null;
+}
+
+function numberIn(value: unknown): number {
+  return typeof value === "number" ? value : 0;
+}

@@ -40,7 +40,11 @@ export function* bodyTexts(content: Content): Generator<string, undefined> {
 }
 
 export function previewOf(content: Content): string {
-  return excerpt(bodyTexts(content).next().value ?? "", 0);
+  // A body that was cut off within its text is no JSON.
+  const [, cutOff] = /^\{"text": ?"((?:[^"\\]|\\.)*)\\?$/.exec(bodyOf(content)) ?? [];
+  const text =
+    cutOff === undefined ? bodyTexts(content).next().value : decoded(`"${cutOff}`, "").slice(1);
+  return excerpt(text ?? "", 0);
 }
 
 /** Returns a few printable lines that start shortly before `index`. */

@@ -7,11 +7,9 @@ import {
   isRepeatable,
   type Parameter,
 } from "../core/filters.ts";
-import { REASONS, shortReason, STATUSES } from "../core/lifecycle.ts";
-import { nearest } from "../core/text.ts";
 import { isAgo } from "../core/time.ts";
-import { WITHDRAWN } from "../store/operations.ts";
 import type { Selection } from "../store/view.ts";
+import { guessesFor, SHORT_REASONS, SHOWN_STATUSES, UnknownValue } from "./filter_guesses.ts";
 import { searchProblem } from "./search.ts";
 import { notUtf8, readTime, type TimeReader } from "./values.ts";
 
@@ -61,8 +59,8 @@ function parseValue(
   // PostgreSQL rejects NUL, and no command line can contain it.
   if (texts.some((text) => text.includes("\0")))
     throw new OutboxError("usage", "filters cannot contain NUL characters");
-  if (type === "statuses") return statuses(texts);
-  if (type === "reasons") return reasons(texts);
+  if (type === "statuses") return checked(flag, texts, SHOWN_STATUSES);
+  if (type === "reasons") return checked(flag, texts, SHORT_REASONS);
   if (type === "time") return readTime(first, { name, reader, past: true, after });
   if (texts.some((text) => text.includes("\ufffd")))
     throw notUtf8(name, "convert it to UTF-8, or select messages by ID");
@@ -76,51 +74,21 @@ function parseValue(
   throw new OutboxError("usage", `search ${problem}`, "search for a part of it");
 }
 
-/** The statuses as lists print them. */
-const SHOWN = [...STATUSES, ...WITHDRAWN] as const;
-
-/** Other words for a status, for the hint "did you mean". */
-const MEANT: Readonly<Record<string, string>> = {
-  waiting: "pending",
-  due: "pending",
-  queued: "pending",
-  retrying: "--failing",
-  failing: "--failing",
-  scheduled: "--scheduled",
-  running: "delivering",
-  sending: "delivering",
-  sent: "delivered",
-  done: "delivered",
-  failed: "dead_letter",
-  died: "dead_letter",
-  canceled: "cancelled",
-};
-
-function statuses(texts: readonly string[]): NonNullable<Selection["status"]> {
-  return texts.map((text) => {
-    const status = SHOWN.find((each) => each === text);
-    if (status !== undefined) return status;
-    const meant = (Object.hasOwn(MEANT, text) ? MEANT[text] : null) ?? nearest(text, SHOWN);
-    throw new OutboxError(
-      "usage",
-      `invalid --status "${text}"`,
-      meant === null ? `use one of ${SHOWN.join(", ")}` : `did you mean ${meant}?`,
-    );
-  });
-}
-
-/** Reads `--reason`. Its value is the last word of a reason, as in lists. */
-function reasons(texts: readonly string[]): readonly string[] {
-  const known = [...new Set(REASONS.map(shortReason))];
-  return texts.map((text) => {
-    if (known.includes(text)) return text;
-    const isWhole = REASONS.some((reason) => reason === text);
-    const meant = nearest(text, known);
-    const hint = meant === null ? `use one of ${known.join(", ")}` : `did you mean ${meant}?`;
-    throw new OutboxError(
-      "usage",
-      `invalid --reason "${text}"`,
-      isWhole ? `use the short form: ${shortReason(text)}` : hint,
-    );
-  });
+/** @throws UnknownValue */
+function checked(
+  flag: string,
+  texts: readonly string[],
+  known: readonly string[],
+): readonly string[] {
+  const text = texts.find((each) => !known.includes(each));
+  if (text === undefined) return texts;
+  const guesses = guessesFor(text);
+  const flags = guesses.map(({ filters }) =>
+    filters.map((each) => `--${each.join(" ").trim()}`).join(" "),
+  );
+  throw new UnknownValue(
+    `invalid --${flag} "${text}"`,
+    flags.length === 0 ? `use one of ${known.join(", ")}` : `did you mean ${flags.join(" or ")}?`,
+    { given: [[flag, text]], guesses },
+  );
 }

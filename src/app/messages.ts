@@ -9,12 +9,21 @@ import { type Around, summarize, type Summary } from "../diagnostics/explain.ts"
 import { merged, needsAttention, type Problem, waitingProblems } from "../diagnostics/problems.ts";
 import type { Store } from "../store/store.ts";
 import type { Page } from "../store/view.ts";
+import { previewOf } from "./content.ts";
+import type { Context } from "./context.ts";
+import { clockAheadS } from "./database_clock.ts";
 import { type Filter, selectionIn } from "./filters.ts";
+import type { MessageId } from "./message_ids.ts";
 import type { OpenSource } from "./open.ts";
 import { searchMessages } from "./search.ts";
 import { inspectSource, type Inspector, surroundingsOf } from "./surroundings.ts";
 
 type Row = Awaited<ReturnType<Store["list"]>>[number];
+
+export interface ListSource extends Pick<OpenSource, "path" | "store" | "naming" | "aheadS"> {
+  /** The messages to list, by `seq`, if they were named. A selection does not apply to them. */
+  readonly only?: readonly number[];
+}
 
 /** A message, and how output names it. */
 export interface Listing {
@@ -22,7 +31,7 @@ export interface Listing {
   readonly naming: Naming;
   /** When it was enqueued, by the clock of this machine. */
   readonly createdAt: number;
-  /** In a search, the content that matched. */
+  /** The start of the body; in a search, the content that matched. */
   readonly preview?: string | undefined;
 }
 
@@ -36,23 +45,73 @@ export interface ListOptions extends Pick<Page, "limit" | "oldestFirst"> {
   readonly after: MessageRef | null;
 }
 
-/** Returns a page of messages, each with the reason for its status. */
+/** Returns a page of messages, each with a preview and the reason for its status. */
 export async function listMessages(
-  sources: readonly OpenSource[],
+  sources: readonly ListSource[],
   options: ListOptions,
   inspector: Inspector,
 ): Promise<readonly ExplainedListing[]> {
   const listings = (await Array.fromAsync(streamMessages(sources, options))).flat();
-  const surroundings = new Map<Naming, Around>();
+  const known = new Map<Naming, { around: Around; previews: ReadonlyMap<number, string> }>();
   for (const { store, naming } of sources) {
     const rows = listings.filter((each) => each.naming === naming).map(({ row }) => row);
-    if (rows.length > 0)
-      surroundings.set(naming, await surroundingsOf(rows, store, naming, inspector));
+    if (rows.length === 0) continue;
+    const around = await surroundingsOf(rows, store, naming, inspector);
+    const isSearch = options.selection.search !== undefined;
+    known.set(naming, { around, previews: await previewsOf(store, isSearch ? [] : rows) });
   }
   return listings.flatMap((listing) => {
-    const around = surroundings.get(listing.naming);
-    return around === undefined ? [] : { ...listing, explained: summarize(listing.row, around) };
+    const { row, naming } = listing;
+    const { around, previews } = known.get(naming) ?? {};
+    const preview = listing.preview ?? previews?.get(row.seq);
+    return around === undefined ? [] : { ...listing, preview, explained: summarize(row, around) };
   });
+}
+
+/** Returns previews by `seq`. A database role that may not read bodies gets none. */
+async function previewsOf(store: Store, rows: readonly Row[]): Promise<Map<number, string>> {
+  const previews = new Map<number, string>();
+  const searcher = await store.searcher();
+  try {
+    for (let at = 0; at < rows.length; at += CHUNK) {
+      const seqs = rows.slice(at, at + CHUNK).map(({ seq }) => seq);
+      for (const head of await searcher.contents(seqs, "head"))
+        previews.set(head.seq, previewOf(head));
+    }
+  } catch (error) {
+    if (!(error instanceof OutboxError) || error.kind !== "permission") throw error;
+  }
+  return previews;
+}
+
+/**
+ * Groups messages by their database.
+ * @returns `missing`: the IDs that no message has
+ */
+export async function sourcesOfIds(
+  ids: readonly MessageId[],
+  context: Pick<Context, "clock">,
+): Promise<{ readonly sources: readonly ListSource[]; readonly missing: readonly MessageId[] }> {
+  const sources = new Map<Store, ListSource & { only: number[] }>();
+  const missing: MessageId[] = [];
+  for (const id of ids) {
+    const { store, naming, ref } = id;
+    const row =
+      ref !== null && "seq" in ref
+        ? (await (await store.searcher()).listed([ref.seq]))[0]
+        : ref && (await store.find(ref))?.row;
+    if (row == null) missing.push(id);
+    else if (sources.has(store)) sources.get(store)?.only.push(row.seq);
+    else
+      sources.set(store, {
+        path: store.path,
+        store,
+        naming,
+        aheadS: await clockAheadS(store, context),
+        only: [row.seq],
+      });
+  }
+  return { sources: [...sources.values()], missing };
 }
 
 /** How many rows one query reads. */
@@ -60,7 +119,7 @@ const CHUNK = 500;
 
 /** Reads a page in chunks, so that printing begins before a million rows are read. */
 export async function* streamMessages(
-  sources: readonly OpenSource[],
+  sources: readonly ListSource[],
   page: ListOptions,
 ): AsyncGenerator<readonly Listing[]> {
   const [only, ...others] = sources;
@@ -83,7 +142,7 @@ export async function* streamMessages(
 }
 
 async function* chunksOf(
-  { store, naming, aheadS }: OpenSource,
+  { store, naming, aheadS, only }: ListSource,
   page: ListOptions,
 ): AsyncGenerator<readonly Listing[]> {
   const selection = selectionIn(page.selection, aheadS);
@@ -92,7 +151,7 @@ async function* chunksOf(
     const limit = Math.min(left, CHUNK);
     const chunk = { ...page, selection, after, limit };
     const found = selection.search === undefined ? null : await searchMessages(store, chunk);
-    const rows = found?.rows ?? (await store.list(chunk));
+    const rows = found?.rows ?? (await (only ? listNamed(store, only, chunk) : store.list(chunk)));
     if (rows.length > 0)
       yield rows.map((row) => ({
         row,
@@ -104,6 +163,16 @@ async function* chunksOf(
     if (after === null) return;
     left -= rows.length;
   }
+}
+
+async function listNamed(
+  store: Store,
+  seqs: readonly number[],
+  { oldestFirst, after, limit }: Page,
+): Promise<readonly Row[]> {
+  const rest = seqs.filter((seq) => after === null || (oldestFirst ? seq > after : seq < after));
+  const rows = await (await store.searcher()).listed(rest);
+  return (oldestFirst ? rows : rows.toReversed()).slice(0, limit);
 }
 
 /**
@@ -130,7 +199,7 @@ export async function* mergeLists<L extends Listing>(
   }
 }
 
-async function* rowsOf(source: OpenSource, page: ListOptions): AsyncGenerator<Listing, undefined> {
+async function* rowsOf(source: ListSource, page: ListOptions): AsyncGenerator<Listing, undefined> {
   for await (const chunk of chunksOf(source, page)) yield* chunk;
 }
 

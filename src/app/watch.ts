@@ -7,8 +7,7 @@ import type { Store } from "../store/store.ts";
 import type { Found, Mark } from "../store/view.ts";
 import { type Filter, selectionIn } from "./filters.ts";
 import { findMessage, type MessageId } from "./message_ids.ts";
-import type { Listing } from "./messages.ts";
-import type { OpenSource } from "./open.ts";
+import type { Listing, ListSource } from "./messages.ts";
 import { keepMatches, splitSearch } from "./search.ts";
 
 /** The longest wait. The file system may miss a change, and messages come due without one. */
@@ -84,14 +83,14 @@ export async function* wakeups(
 
 /** Yields batches of the messages that change, in their current state. */
 export async function* watchMessages(
-  sources: readonly OpenSource[],
+  sources: readonly ListSource[],
   filter: Filter,
   options: WatchOptions,
 ): AsyncGenerator<readonly Pick<Listing, "row" | "naming">[]> {
   const marks = new Map<Store, Mark>();
   const outages = new Outages(options);
   for await (const _ of wakeups(sources, options))
-    for (const { store, naming, aheadS } of sources) {
+    for (const { store, naming, aheadS, only } of sources) {
       const search = splitSearch(selectionIn(filter, aheadS));
       for (let hasMore = true; hasMore;) {
         const page = await outages.tolerate(
@@ -102,7 +101,7 @@ export async function* watchMessages(
         const { mark, more } = page;
         const rows = filter.search
           ? await outages.tolerate(store, keepMatches(store, search, page.rows))
-          : page.rows;
+          : page.rows.filter(({ seq }) => only?.includes(seq) ?? true);
         if (rows === undefined) break;
         marks.set(store, mark);
         hasMore = more;

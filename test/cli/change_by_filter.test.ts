@@ -56,7 +56,7 @@ describe("what is named", () => {
         stderr: /--all .*combined.* filter/,
       });
     }
-    await place.here(["retry", "--status", "acked"], {
+    await place.here(["retry", "--status", "acked", "--status", "expired"], {
       code: 2,
       stderr: /--status acked: .* pending, delivering, dead_letter, expired\n$/,
     });

@@ -38,7 +38,9 @@ test("ls prints a table, newest first", async () => {
   using place = new Place();
   await filled(place, 3);
   const lines = (await place.run(["ls"], { stdout: /./ })).split("\n");
-  expect(lines[0]).toMatch(/^ID {2}STATUS {3}DETAILS +DESTINATION {2}KIND {2}ATTEMPT +AGE$/);
+  expect(lines[0]).toMatch(
+    /^ID {2}STATUS {3}DETAILS +DESTINATION {2}KIND {2}ATTEMPT +AGE {2}TEXT$/,
+  );
   expect(lines.slice(1).map((line) => line.trim().split(/ +/)[0])).toEqual(["3", "2", "1"]);
 });
 
@@ -78,7 +80,7 @@ test("an empty list is a sentence on stderr and nothing on stdout", async () => 
 });
 
 test.each([
-  [["--status", "dead"], /--status.*"dead".*dead_letter\?/],
+  [["--status", "dead"], /--status.*"dead".*: outbox ls --status dead_letter\n/],
   [["--limit", "-1"], /--limit.*"-1".*999999999/],
   [["--after", "x"], /--after.*"x".* ID/],
   [["--since", "25:00"], /--since.*"25:00".*time/],
@@ -376,20 +378,21 @@ test("a reason that is wider than the terminal widens no other line of ls", asyn
   const printed = await place.sh(
     `script -qec 'stty cols 80; export TERM=dumb; outbox ls 2>/dev/null' /dev/null`,
   );
-  const [head = "", other = "", fax = ""] = printed.stdout.replaceAll("\r", "").split("\n");
-  expect([head, other, fax].map((line) => Bun.stringWidth(line) <= 80)).toEqual([true, true, true]);
-  expect(fax).toMatch(/ command f+… +sea…$/);
-  expect(other).toMatch(/ no runner.* sea…$/);
+  const lines = printed.stdout.replaceAll("\r", "").split("\n");
+  expect(lines.filter((line) => Bun.stringWidth(line) > 80)).toEqual([]);
+  expect(lines.slice(1, 5).join("\n")).toMatch(
+    /seat-1 +ping .*\n +no runner.*\n.*seat-1 +fax .*\n +command f+…$/,
+  );
 });
 
-test("ls has every column from 81 on if the table fits", async () => {
+test("ls has every column if the table fits", async () => {
   using place = new Workstation();
   await place.enqueue({});
   const heads = await Promise.all(
     [80, 81, 119, 60].map(async (columns) => {
       const text = await place.here(["ls"], { stdout: /./ }, { terminal: { columns } });
-      return text.split("\n")[0]?.includes("KIND");
+      return text.split("\n")[0]?.includes("ATTEMPT");
     }),
   );
-  expect(heads).toEqual([false, true, true, false]);
+  expect(heads).toEqual([true, true, true, false]);
 });

@@ -140,7 +140,7 @@ test("contradictory input is refused with its fix", async () => {
     "retry --failing --status dead_letter":
       "--failing cannot be combined with --status dead_letter",
     "cancel --scheduled --reason retry_backoff": "with --reason retry_backoff",
-    "ls --status failing": "did you mean --failing?",
+    "ls --status failing": "did you mean: outbox ls --failing",
     "purge --failing": "add --status pending",
     "purge --scheduled": "add --status pending",
     "retry 1 --delay 1h --not-before 2100-01-01": "cannot be",

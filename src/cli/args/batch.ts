@@ -1,7 +1,15 @@
 /** Splits the input of `--batch` into JSON objects: one per line, pretty-printed, or in an array. */
 import { OutboxError } from "../../core/errors.ts";
+import { parseOrText } from "../../core/json.ts";
 import { type InputLimit, joined, readUnicode, utf8 } from "../terminal/input.ts";
 import type { Io } from "../terminal/io.ts";
+
+/** A batch has limits because it is held in memory, and stored in one transaction. */
+export const BATCH_LIMIT = {
+  bytes: 268_435_456,
+  messages: 200_000,
+  hint: "split it into smaller batches",
+} as const;
 
 type OnObject = (json: string, line: number) => void;
 
@@ -97,11 +105,12 @@ class Splitter {
   }
 
   private emit(last: Uint8Array): void {
+    const bytes = joined([...this.pending, last]);
     try {
-      this.onObject(utf8(joined([...this.pending, last]), "the line"), this.objectLine);
+      this.onObject(utf8(bytes, "the line"), this.objectLine);
     } catch (error) {
       if (!(error instanceof OutboxError) || error.kind === "usage") throw error;
-      throw batchError(this.position(), error.message, error.hint);
+      throw batchError(this.position(), error.message, isListed(bytes) ? EXPORT_HINT : error.hint);
     }
     this.pending = [];
   }
@@ -110,6 +119,14 @@ class Splitter {
   private position(): string {
     return `line ${this.objectLine}${this.state === "top" ? "" : `, item ${this.objects}`}`;
   }
+}
+
+const EXPORT_HINT = "to copy messages, use outbox ls --export instead of --json";
+
+/** Whether an object is a message as `ls --json` and `show --json` print it. */
+function isListed(object: Uint8Array): boolean {
+  const fields = Object(parseOrText(new TextDecoder().decode(object))) as object;
+  return "seq" in fields && "status" in fields;
 }
 
 function batchError(position: string, problem: string, hint = HINT): OutboxError {

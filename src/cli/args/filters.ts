@@ -1,5 +1,14 @@
 /** The flags of the filters. They are apart from `flags.ts`, which `enqueue` loads. */
-import { FILTER_LIST, isRepeatable, type Parameter } from "../../core/filters.ts";
+import type { MessageRef } from "../../core/dispatch.ts";
+import { OutboxError } from "../../core/errors.ts";
+import {
+  FILTER_LIST,
+  type FilterFields,
+  filtersIn,
+  isRepeatable,
+  type Parameter,
+} from "../../core/filters.ts";
+import { type GivenRef, readRef } from "../../core/ref.ts";
 import type { Args } from "./args.ts";
 import type { Arguments, Flag } from "./command.ts";
 import { DRY_RUN, IDS, JSON_FLAG } from "./flags.ts";
@@ -44,6 +53,26 @@ export const CHANGE_FLAGS = {
 
 export const LEASE_HELP =
   "A message stays leased for a while after its runner is killed. --force revokes the lease. It does not stop a command that is still running, and that command's result is discarded.";
+
+/**
+ * @param flag the flag that has the ID as its value
+ * @throws OutboxError `usage`
+ */
+export function givenId(text: string, flag?: string): GivenRef & { readonly ref: MessageRef } {
+  const { source, ref } = readRef(text);
+  if (ref !== null) return { source, ref };
+  throw new OutboxError(
+    "usage",
+    `${flag === undefined ? "" : `--${flag} `}"${text}" is not a valid message ID`,
+    "use a number from outbox ls or a 32-digit hex ID",
+  );
+}
+
+/** @throws OutboxError `usage` if `ls` has a filter besides its IDs */
+export function checkIdsAlone(filter: FilterFields): void {
+  if (filtersIn(filter).length > 0)
+    throw new OutboxError("usage", "IDs cannot be combined with a filter", "remove one");
+}
 
 /** Returns the input of `parseFilter`. */
 export function filterInput(args: Args): Parameter[] {

@@ -3,7 +3,8 @@ import { defineCommand } from "citty";
 import type { Args } from "../args/args.ts";
 import { changeMessages } from "../screens/change.ts";
 import type { Io } from "../terminal/io.ts";
-import { type Arguments, handler } from "../args/command.ts";
+import type { Arguments } from "../args/command.ts";
+import { filterHandler } from "../args/filter_hints.ts";
 import { CHANGE_FLAGS, FILTER_HELP, IDS_OR_FILTERS, LEASE_HELP } from "../args/filters.ts";
 
 export default defineCommand<Arguments>({
@@ -27,7 +28,7 @@ export default defineCommand<Arguments>({
     exits: [1, 65, 74, 75, 77, 78, 130, 143],
   },
   args: { ...IDS_OR_FILTERS, ...CHANGE_FLAGS },
-  run: handler(run),
+  run: filterHandler("cancel", run),
 });
 
 function run(args: Args, io: Io): Promise<number> {

@@ -13,6 +13,7 @@ const MODULES: Readonly<Record<string, () => Promise<{ default: CommandDef<Argum
   status: () => import("./status.ts"),
   ls: () => import("./ls.ts"),
   show: () => import("./show.ts"),
+  audit: () => import("./audit.ts"),
   schedules: () => import("./schedules.ts"),
   web: () => import("./web.ts"),
   retry: () => import("./retry.ts"),

@@ -1,46 +1,59 @@
-/** `outbox ls`: lists messages, without payload and token. */
+/** `outbox ls`: lists or exports messages, without their tokens. */
 import { defineCommand } from "citty";
+import { notFoundText } from "../../app/audit.ts";
 import { sourceOfId, sourcesToLookAt } from "../../app/databases.ts";
+import { exportMessages } from "../../app/export.ts";
 import { parseFilter } from "../../app/filters.ts";
 import {
   getBacklog,
   type Listing,
   listMessages,
   type ListOptions,
+  type ListSource,
+  sourcesOfIds,
   streamMessages,
 } from "../../app/messages.ts";
-import type { OpenSource } from "../../app/open.ts";
+import { notAnId } from "../../app/name_guesses.ts";
 import { lenientSettings } from "../../app/settings.ts";
 import { type Inspector, createInspector } from "../../app/surroundings.ts";
-import type { MessageRef } from "../../core/dispatch.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { jsonLine } from "../../core/format.ts";
-import { type GivenRef, readRef } from "../../core/ref.ts";
+import { readRef } from "../../core/ref.ts";
 import type { Args } from "../args/args.ts";
-import { type Arguments, handler, valueFlag } from "../args/command.ts";
+import { type Arguments, valueFlag } from "../args/command.ts";
+import { filterHandler } from "../args/filter_hints.ts";
 import { contextOf } from "../args/context.ts";
-import { FILTER_FLAGS, filterInput } from "../args/filters.ts";
-import { JSON_FLAG } from "../args/flags.ts";
+import { checkIdsAlone, FILTER_FLAGS, filterInput, givenId } from "../args/filters.ts";
+import { IDS, JSON_FLAG } from "../args/flags.ts";
+import { withMessageIds } from "../args/message_ids.ts";
 import { wholeNumber } from "../args/values.ts";
-import { interruptedCode, OK } from "../exit.ts";
+import { exitCode, interruptedCode, OK } from "../exit.ts";
 import { listedJson } from "../screens/dispatch_json.ts";
+import { printExport } from "../screens/export.ts";
 import { listTable } from "../screens/list.ts";
 import { printNoMatch, printNoMessage, printNoMore, printRest } from "../screens/list_notes.ts";
 import { withSources } from "../screens/sources.ts";
 import type { Io } from "../terminal/io.ts";
+import { warn } from "../terminal/output.ts";
 
 export default defineCommand<Arguments>({
   meta: {
     name: "ls",
     group: "Monitoring",
-    description: "List messages, newest first",
-    usage: "ls [filters] [--limit N] [--after ID] [--watch]",
+    description: "List or export messages, newest first",
+    usage: "ls [ID... | filters] [--watch | --export] [flags]",
     details: [
       "Lists messages from all sources, unless --source or --db selects one. An unavailable source is reported and skipped, with exit code 74.",
       "Messages must match every filter. Repeat a filter to match any of its values. --failing and --scheduled imply --status pending.",
       "--search is literal and ignores case. It covers the body, correlation ID, tenant ID, dedup key and ordering key.",
+      "--export prints the messages as the lines that enqueue --batch reads, oldest first. It prints all that match; with --limit, it prints those that ls would list. The copies get new IDs and ack tokens. They keep the body, keys and origin, and a scheduled time or expiry that is still ahead.",
+      "enqueue skips a copy if its database already has the dedup key. To send it anyway, add --dedup-window 1ms to enqueue.",
     ],
-    excludes: [["after", "watch"]],
+    excludes: [
+      ["after", "watch"],
+      ["export", "json"],
+      ["export", "watch"],
+    ],
     examples: [
       {
         line: "outbox ls --search 'order 305'",
@@ -54,10 +67,15 @@ export default defineCommand<Arguments>({
         line: "outbox ls --to me --limit 0 --json | jq .id",
         description: "Print all message IDs for one destination",
       },
+      {
+        line: "outbox ls --export --to erp | outbox enqueue --db other.db --batch -",
+        description: "Copy messages to another database",
+      },
     ],
     exits: [1, 65, 74, 75, 77, 78, 130, 143],
   },
   args: {
+    ID: { ...IDS, required: false },
     ...FILTER_FLAGS,
     limit: valueFlag("N", "Maximum number to list, or 0 for all (default: 50)"),
     after: valueFlag("ID", "Start after this message, for pagination"),
@@ -66,9 +84,10 @@ export default defineCommand<Arguments>({
       type: "boolean",
       description: "Update the list live; with --json, print each message as it changes",
     },
+    export: { type: "boolean", description: "Print the messages as input for enqueue --batch" },
     ...JSON_FLAG,
   },
-  run: handler(run),
+  run: filterHandler("ls", run),
 });
 
 const DEFAULT_LIMIT = 50;
@@ -76,9 +95,13 @@ const DEFAULT_LIMIT = 50;
 async function run(args: Args, io: Io): Promise<number> {
   const context = contextOf(args, io);
   const selection = parseFilter(filterInput(args), context);
-  const limit = wholeNumber(args, "limit", 0) ?? DEFAULT_LIMIT;
-  const after = afterOf(args);
+  const hasIds = args.words.length > 0;
+  const limit = wholeNumber(args, "limit", 0) ?? (hasIds || args.on("export") ? 0 : DEFAULT_LIMIT);
+  const afterText = args.text("after");
+  const after = afterText === undefined ? null : givenId(afterText, "after");
   if (args.on("watch")) checkWatch(args, io);
+  const options = { selection, limit, oldestFirst: args.on("oldest"), after: after?.ref ?? null };
+  if (hasIds) return listByIds(args, options, io);
   const reading = await lenientSettings(context, [after?.source ?? null]);
   const { settings } = reading;
   const sources =
@@ -91,49 +114,74 @@ async function run(args: Args, io: Io): Promise<number> {
       "--after requires --source when there are several sources",
       `use one of ${sources.map(({ name }) => name).join(", ")}`,
     );
-  const options = { selection, limit, oldestFirst: args.on("oldest"), after: after?.ref ?? null };
   const inspector = createInspector(context, reading);
   const reportAt = args.on("watch") ? "before" : "after";
   return withSources(sources, context, io, { command: "ls", reportAt }, async (opened) => {
-    if (args.on("watch")) {
-      const { watchJson, watchTable } = await import("../screens/watch.ts");
-      const { stop } = io.interrupts();
-      try {
-        await (args.on("json")
-          ? watchJson(opened, options, io)
-          : watchTable(opened, options, inspector, io));
-      } catch (error) {
-        // If nobody reads the output, only a signal ends the wait for a reader.
-        if (!stop.aborted) throw error;
-      }
-      return interruptedCode(stop);
-    }
-    const printed = args.on("json")
-      ? await printJson(streamMessages(opened, options), io)
-      : await printTable(opened, options, inspector, io);
-    if (printed > 0) return OK;
-    if (after !== null) printNoMore(io);
-    else if (Object.keys(selection).length > 0) await printNoMatch(selection, opened, io);
+    const list = { sources: opened, options, inspector };
+    if (args.on("watch")) return watch(list, args, io);
+    const isFiltered = Object.keys(selection).length > 0;
+    const { printed, table } = await print(list, args, io);
+    if (printed > 0) {
+      const { stdout, stderr } = io.terminal();
+      if (table !== undefined && !isFiltered && stdout && stderr)
+        printRest(await getBacklog(table, opened, inspector), opened, io);
+    } else if (after !== null) printNoMore(io);
+    else if (isFiltered) await printNoMatch(selection, opened, io);
     else printNoMessage(opened, io);
     return OK;
   });
 }
 
-/** Prints all rows as one table, because any of them may be the widest. Returns their number. */
-async function printTable(
-  opened: readonly OpenSource[],
-  options: ListOptions,
-  inspector: Inspector,
+async function listByIds(args: Args, options: ListOptions, io: Io): Promise<number> {
+  const context = contextOf(args, io);
+  const others = args.words.filter((word) => readRef(word).ref === null);
+  if (others.length > 0) throw await notAnId(others, context);
+  checkIdsAlone(options.selection);
+  if (options.after !== null)
+    throw new OutboxError("usage", "IDs cannot be combined with --after", "remove one");
+  return withMessageIds(args, io, async (ids) => {
+    const { sources, missing } = await sourcesOfIds(ids, context);
+    for (const id of missing) warn(io, await notFoundText(id, io));
+    const list = { sources, options, inspector: createInspector(context) };
+    if (args.on("watch") && sources.length > 0) return watch(list, args, io);
+    await print(list, args, io);
+    return missing.length > 0 ? exitCode("no") : OK;
+  });
+}
+
+interface List {
+  readonly sources: readonly ListSource[];
+  readonly options: ListOptions;
+  readonly inspector: Inspector;
+}
+
+async function watch({ sources, options, inspector }: List, args: Args, io: Io): Promise<number> {
+  const { watchJson, watchTable } = await import("../screens/watch.ts");
+  const { stop } = io.interrupts();
+  try {
+    await (args.on("json")
+      ? watchJson(sources, options, io)
+      : watchTable(sources, options, inspector, io));
+  } catch (error) {
+    // If nobody reads the output, only a signal ends the wait for a reader.
+    if (!stop.aborted) throw error;
+  }
+  return interruptedCode(stop);
+}
+
+/** @returns the number of printed messages, and the rows if they were printed as a table */
+async function print(
+  { sources, options, inspector }: List,
+  args: Args,
   io: Io,
-): Promise<number> {
-  const listings = await listMessages(opened, options, inspector);
-  if (listings.length === 0) return 0;
-  const terminal = io.terminal();
-  io.out(listTable(listings, io.clock.now(), terminal));
-  const isUnfiltered = Object.keys(options.selection).length === 0;
-  if (isUnfiltered && terminal.stdout && terminal.stderr)
-    printRest(await getBacklog(listings, opened, inspector), opened, io);
-  return listings.length;
+): Promise<{ readonly printed: number; readonly table?: readonly Listing[] }> {
+  if (args.on("export"))
+    return { printed: await printExport(exportMessages(sources, options), io) };
+  if (args.on("json")) return { printed: await printJson(streamMessages(sources, options), io) };
+  // All rows are read first, because any of them may be the widest.
+  const table = await listMessages(sources, options, inspector);
+  if (table.length > 0) io.out(listTable(table, options, io));
+  return { printed: table.length, table };
 }
 
 /** @throws OutboxError `usage` if the output is not a terminal that can be redrawn */
@@ -143,19 +191,6 @@ function checkWatch(args: Args, io: Io): void {
     "usage",
     "--watch requires a terminal",
     "add --json to print one line per change",
-  );
-}
-
-/** Returns the message after which the page begins. Null for the first page. */
-function afterOf(args: Args): (GivenRef & { readonly ref: MessageRef }) | null {
-  const text = args.text("after");
-  if (text === undefined) return null;
-  const { source, ref } = readRef(text);
-  if (ref !== null) return { source, ref };
-  throw new OutboxError(
-    "usage",
-    `--after "${text}" is not a valid message ID`,
-    "use a number from outbox ls or a 32-digit hex ID",
   );
 }
 

@@ -35,7 +35,8 @@ import { scopeCommand } from "../screens/holds.ts";
 import { printNotes } from "../screens/problem_text.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
-import { type Arguments, handler, valueFlag } from "../args/command.ts";
+import { type Arguments, valueFlag } from "../args/command.ts";
+import { filterHandler } from "../args/filter_hints.ts";
 import { filterInput, IDS_OR_FILTERS } from "../args/filters.ts";
 import { DRY_RUN, JSON_FLAG } from "../args/flags.ts";
 
@@ -65,7 +66,7 @@ export default defineCommand<Arguments>({
     ...DRY_RUN,
     ...JSON_FLAG,
   },
-  run: handler(run),
+  run: filterHandler("move", run),
 });
 
 /** The messages to move out of one database. */

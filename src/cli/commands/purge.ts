@@ -3,7 +3,8 @@ import { defineCommand } from "citty";
 import type { Args } from "../args/args.ts";
 import { changeMessages } from "../screens/change.ts";
 import type { Io } from "../terminal/io.ts";
-import { type Arguments, handler } from "../args/command.ts";
+import type { Arguments } from "../args/command.ts";
+import { filterHandler } from "../args/filter_hints.ts";
 import { CHANGE_FLAGS, FILTER_HELP, IDS_OR_FILTERS } from "../args/filters.ts";
 
 export default defineCommand<Arguments>({
@@ -13,7 +14,7 @@ export default defineCommand<Arguments>({
     description: "Delete messages and their history",
     usage: "purge ID... | filters | --all [flags]",
     details: [
-      "An ID deletes the message whatever its status. Filters select only finished messages, unless --status is given; --failing and --scheduled require --status pending. Deleting a message during delivery requires --force. Each purge is recorded in the audit log.",
+      "An ID deletes the message whatever its status. Filters select only finished messages, unless --status is given; --failing and --scheduled require --status pending. Deleting a message during delivery requires --force. outbox audit lists who purged what.",
       "The automatic pre-upgrade backup is deleted too, because it may contain the same messages. Holds are not removed.",
       ...FILTER_HELP,
     ],
@@ -27,7 +28,7 @@ export default defineCommand<Arguments>({
     exits: [1, 65, 74, 75, 77, 78, 130, 143],
   },
   args: { ...IDS_OR_FILTERS, ...CHANGE_FLAGS },
-  run: handler(run),
+  run: filterHandler("purge", run),
 });
 
 function run(args: Args, io: Io): Promise<number> {

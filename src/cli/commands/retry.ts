@@ -5,7 +5,8 @@ import type { Args } from "../args/args.ts";
 import { contextOf } from "../args/context.ts";
 import { changeMessages, RETRY_FLAGS } from "../screens/change.ts";
 import type { Io } from "../terminal/io.ts";
-import { type Arguments, handler, valueFlag } from "../args/command.ts";
+import { type Arguments, valueFlag } from "../args/command.ts";
+import { filterHandler } from "../args/filter_hints.ts";
 import { CHANGE_FLAGS, FILTER_HELP, IDS_OR_FILTERS, LEASE_HELP } from "../args/filters.ts";
 
 export default defineCommand<Arguments>({
@@ -20,6 +21,7 @@ export default defineCommand<Arguments>({
       "--delay and --not-before reschedule messages instead, and leave circuit breakers as they are.",
       "Without --status, --failing or --scheduled, filters and --all select dead-lettered and expired messages. Cancelled and replaced messages are skipped unless --status or --reason selects them.",
       "Retrying by ID also clears the last error. If the destination's circuit breaker is open, that message is sent as the trial delivery.",
+      "A delivered message cannot be retried. To send a copy, pipe outbox ls --export ID into outbox enqueue --batch -.",
       LEASE_HELP,
       ...FILTER_HELP,
     ],
@@ -56,7 +58,7 @@ export default defineCommand<Arguments>({
     rate: valueFlag("N/UNIT", "Rate limit, oldest first: 5/s, 10/m, 100/h"),
     ...CHANGE_FLAGS,
   },
-  run: handler(run),
+  run: filterHandler("retry", run),
 });
 
 function run(args: Args, io: Io): Promise<number> {

@@ -1,7 +1,8 @@
 /** Runs `retry`, `cancel` or `purge`, and prints what was changed and what was refused. */
 import { changeDatabase } from "../../app/bulk_change.ts";
 import type { Context } from "../../app/context.ts";
-import { databaseOf, type Source, sourcesToLookAt } from "../../app/databases.ts";
+import { databaseOf, namingOf, type Source, sourcesToLookAt } from "../../app/databases.ts";
+import { exactGuesses } from "../../app/filter_guesses.ts";
 import { parseFilter } from "../../app/filters.ts";
 import type { MessageId } from "../../app/message_ids.ts";
 import { blockerNotes } from "../../app/blockers.ts";
@@ -15,6 +16,7 @@ import {
   refusalOf,
   type Totals,
   totalsOf,
+  WRONG_STATUS,
 } from "../../app/operation_text.ts";
 import {
   type ApplyOptions,
@@ -26,20 +28,24 @@ import {
   NO_CHANGES,
 } from "../../app/operations.ts";
 import { lenientSettings } from "../../app/settings.ts";
+import { createInspector } from "../../app/surroundings.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { narrowedTo, type Parameter } from "../../core/filters.ts";
 import { count, jsonLine, shortened } from "../../core/format.ts";
 import { STATUSES } from "../../core/lifecycle.ts";
-import { commandFor, commandIn, refOf } from "../../core/ref.ts";
-import { flagsOf } from "../../diagnostics/fixes.ts";
+import { commandFor, commandIn, type Naming, refOf } from "../../core/ref.ts";
+import { copyable } from "../../core/text.ts";
+import { runnerFlags, sourceFlags } from "../../diagnostics/fixes.ts";
 import { countRefused, type OperatorOutcome, type Step } from "../../store/operations.ts";
 import { type Args, withSource } from "../args/args.ts";
 import { contextOf } from "../args/context.ts";
+import { typed } from "../args/filter_hints.ts";
 import { filterInput } from "../args/filters.ts";
 import { withMessageIds } from "../args/message_ids.ts";
 import { exitCode, interruptedCode, OK } from "../exit.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
+import { DESPITE_DEDUP } from "./export.ts";
 import { printNotes } from "./problem_text.ts";
 
 /** The flags with a value that only `retry` has. */
@@ -48,10 +54,11 @@ export const RETRY_FLAGS = ["delay", "not-before", "expires-in", "rate"] as cons
 export async function changeMessages(args: Args, io: Io, change: MessageChange): Promise<number> {
   const [source, another] = args.list("source");
   const context = { ...contextOf(args, io, { source }), dryRun: args.on("dry-run") };
-  const filter = parseFilter(filterInput(args), context);
   const hasIds = args.words.length > 0;
-  checkSelection(change.verb, filter, { hasIds, all: args.on("all") });
   const call = { args, io, context };
+  if (change.verb === "retry" && !hasIds) await refuseSent(call);
+  const filter = parseFilter(filterInput(args), context);
+  checkSelection(change.verb, filter, { hasIds, all: args.on("all") });
   if (!hasIds) return changeByFilter(call, { ...change, filter });
   if (another === undefined)
     return withMessageIds(withSource(args, source), io, (ids) => changeByIds(call, change, ids));
@@ -101,6 +108,11 @@ async function changeByIds(
       const lease = leaseText(result.row, await id.store.now());
       const forced = `${commandFor(verb, seq, id.naming)} --force${verb === "retry" ? typed(retryInput(args)) : ""}`;
       warn(io, `${subject} is ${lease}; wait, or if that runner was killed: ${forced}`);
+    } else if (verb === "retry" && result.outcome === "wrong_status" && isSent(result.row.status)) {
+      const { seq, status, dedup_key } = result.row;
+      const list = commandFor("ls --export", seq, id.naming);
+      const hint = copyHint(call, list, id.naming, dedup_key !== null);
+      warn(io, `${cannot} its status is ${status}; ${hint}`);
     } else warn(io, `${cannot} ${refusalOf(result, change)}`);
   }
   const refused = outcomes.filter((each) => isRefused(each, change, io.clock.now())).length;
@@ -116,8 +128,46 @@ function retryInput(args: Args): Parameter[] {
   );
 }
 
-function typed(parameters: readonly Parameter[]): string {
-  return parameters.map(([flag, value]) => flagsOf({ [flag]: value })).join("");
+/** Only a copy can be sent after these. */
+function isSent(status: string): boolean {
+  return status === "delivered" || status === "acked";
+}
+
+/**
+ * Returns the hint that sends copies of messages.
+ * @param list the `ls --export` that selects them
+ */
+function copyHint(call: Call, list: string, naming: Naming, hasKey: boolean): string {
+  const { configFlag } = createInspector(call.context).view;
+  const enqueue = commandIn("enqueue --batch -", {
+    ...naming,
+    flags: runnerFlags({ naming, configFlag }),
+  });
+  const times = retryInput(call.args).filter(([flag]) => flag !== "rate");
+  const command = `${list} | ${enqueue}${hasKey ? ` ${DESPITE_DEDUP}` : ""}${typed(times)}`;
+  return `to send again as a new message: ${copyable(command)}`;
+}
+
+/** @throws OutboxError `usage` if `--status` selects only delivered messages, even as `sent` */
+async function refuseSent(call: Call): Promise<void> {
+  const { args, context } = call;
+  const input = filterInput(args).flatMap((each) =>
+    each[0] === "status" ? (exactGuesses(each[1])[0]?.filters ?? [each]) : [each],
+  );
+  const statuses = input.filter(([flag]) => flag === "status").map(([, status]) => status);
+  if (statuses.length === 0 || !statuses.every(isSent)) return;
+  parseFilter(input, context);
+  const { settings } = await lenientSettings(context);
+  const naming = namingOf(context, settings, databaseOf(context, settings).path);
+  // Without a flag, `ls` would read all sources.
+  const isOnly = sourcesToLookAt({ ...context, source: undefined }, settings).length === 1;
+  const scope = sourceFlags(naming, isOnly);
+  const list = `outbox ls --export${typed(input)}${scope}`;
+  throw new OutboxError(
+    "usage",
+    `--status ${statuses[0]}: ${WRONG_STATUS.retry}`,
+    copyHint(call, list, naming, true),
+  );
 }
 
 function printResult(

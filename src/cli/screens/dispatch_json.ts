@@ -36,6 +36,6 @@ function transitionJson(transition: Transition): object {
   };
 }
 
-function auditJson(event: AdminEvent): object {
+export function auditJson(event: AdminEvent): object {
   return { ...event, details: parseOrText(event.details) };
 }

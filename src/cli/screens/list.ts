@@ -1,99 +1,132 @@
 /**
- * Formats the table of `ls`. On a narrow terminal, names are cut and the reason is whole. The last
- * error follows the reason if there is room, and otherwise gets a line of its own.
+ * Formats the table of `ls`. Destination, kind and text are cut to fit a terminal. The reason for a
+ * status is not: where it would crowd them out, it goes below its row, like the last error.
  */
-import type { ExplainedListing } from "../../app/messages.ts";
+import type { ExplainedListing, ListOptions } from "../../app/messages.ts";
 import { errorLine } from "../../core/error_line.ts";
 import { refOf } from "../../core/ref.ts";
 import { escapeControls } from "../../core/text.ts";
 import { lasting } from "../../diagnostics/causes.ts";
-import type { Terminal } from "../terminal/io.ts";
-import { type Column, cut, table } from "./text_table.ts";
-import { saidLine, toned } from "./problem_text.ts";
+import type { Io, Terminal } from "../terminal/io.ts";
+import { type Column, cut, leastWidth, table } from "./text_table.ts";
+import { INDENT, saidLine, toned } from "./problem_text.ts";
 
-/** A terminal of this width, the usual one, gets the short table. A wider one gets what fits. */
-const USUAL_WIDTH = 80;
+interface ListColumn extends Column {
+  readonly cell: (listing: ExplainedListing, now: number) => string;
+}
 
-const ID: Column = { title: "ID", right: true };
-const STATUS: Column = { title: "STATUS" };
-const WHY: Column = { title: "DETAILS" };
-const DESTINATION: Column = { title: "DESTINATION" };
-const NARROW: readonly Column[] = [ID, STATUS, WHY, { ...DESTINATION, elastic: true }];
-const ALL: readonly Column[] = [
-  ID,
-  STATUS,
-  { ...WHY, elastic: true },
-  DESTINATION,
-  { title: "KIND" },
-  { title: "ATTEMPT", right: true },
-  { title: "AGE", right: true },
-];
+const ID: ListColumn = {
+  title: "ID",
+  right: true,
+  cell: ({ row, naming }) => refOf(row.seq, naming),
+};
+const STATUS: ListColumn = { title: "STATUS", cell: ({ explained }) => explained.status };
+const REASON: ListColumn = { title: "DETAILS", cell: ({ explained }) => explained.brief };
+const REASON_AND_ERROR: ListColumn = {
+  title: "DETAILS",
+  cell: ({ explained: { brief, said } }) =>
+    said === null ? brief : `${brief}: ${errorLine(said)}`,
+};
+const DESTINATION: ListColumn = { title: "DESTINATION", cell: ({ row }) => row.deliver_to };
+const KIND: ListColumn = { title: "KIND", cell: ({ row }) => row.kind };
+const ATTEMPT: ListColumn = {
+  title: "ATTEMPT",
+  right: true,
+  cell: ({ row }) => `${row.attempt}/${row.max_attempts}`,
+};
+const AGE: ListColumn = {
+  title: "AGE",
+  right: true,
+  cell: ({ createdAt }, now) => lasting(createdAt, { now }),
+};
+const TEXT: ListColumn = {
+  title: "TEXT",
+  cell: ({ preview = "" }) => preview.replace(/\s+/g, " ").trim(),
+};
+
+/** The columns in a pipe. Scripts rely on their order. */
+const PIPED = [ID, STATUS, REASON_AND_ERROR, DESTINATION, KIND, ATTEMPT, AGE, TEXT];
 
 /** The least width of an error that shares a line with its reason. */
 const MIN_ERROR_WIDTH = 32;
-const MIN_DESTINATION_WIDTH = 4;
+
+/** Returns the columns for a terminal, from the widest choice to the narrowest. */
+function layoutsOf(shown: readonly ExplainedListing[]): readonly (readonly ListColumn[])[] {
+  const elastic = (column: ListColumn, least: number): ListColumn => ({
+    ...column,
+    elastic: true,
+    least,
+  });
+  const reasonWidth = shown.reduce((widest, { explained: { brief, said } }) => {
+    const error = said === null ? 0 : ": ".length + MIN_ERROR_WIDTH;
+    return Math.max(widest, Bun.stringWidth(brief) + error);
+  }, 0);
+  // The host tells more than the scheme.
+  const host: ListColumn = {
+    ...DESTINATION,
+    cell: ({ row }) => row.deliver_to.replace(/^https?:\/\/(?=.{10})/, ""),
+  };
+  const wide = [elastic(DESTINATION, 30), elastic(KIND, 16), ATTEMPT, AGE, elastic(TEXT, 24)];
+  const [to, kind, text] = [elastic(host, 18), elastic(KIND, 12), elastic(TEXT, 16)];
+  return [
+    [ID, STATUS, elastic(REASON_AND_ERROR, reasonWidth), ...wide],
+    [ID, STATUS, REASON, ...wide],
+    [ID, STATUS, REASON, to, kind, text],
+    [ID, STATUS, to, kind, AGE, text],
+    [ID, STATUS, to, kind, text],
+  ];
+}
 
 export function listTable(
   shown: readonly ExplainedListing[],
-  now: number,
-  terminal: Terminal,
+  { selection }: ListOptions,
+  io: Io,
 ): string {
+  const [now, terminal] = [io.clock.now(), io.terminal()];
+  // On a terminal, the matches of a search get their own lines instead of the last column.
+  const isSearch = selection.search !== undefined;
+  const rowsOf = (layout: readonly ListColumn[]): string[][] =>
+    shown.map((listing) => layout.map(({ cell }) => cell(listing, now)));
   const { columns } = terminal;
-  const rowsWith = (errorWidth: number): Rows =>
-    shown.map((each) => cellsOf(each, now, errorWidth));
-  const fits = (errorWidth: number): boolean =>
-    columns === null || (columns > USUAL_WIDTH && widthOf(ALL, rowsWith(errorWidth)) <= columns);
-  const isInline = fits(MIN_ERROR_WIDTH);
-  const text =
-    columns === null || fits(0)
-      ? table(ALL, rowsWith(isInline ? Infinity : 0), terminal)
-      : table(NARROW, narrowRows(rowsWith(0), columns), terminal);
-  const [head = "", ...lines] = text.trimEnd().split("\n");
-  const body = shown.flatMap(({ explained: { tone, said }, preview }, at) => [
-    toned(lines[at] ?? "", tone, terminal),
-    ...(isInline || said === null ? [] : [saidLine(said, terminal)]),
-    ...(preview ? preview.split("\n") : []).map((line) =>
-      cut(`    > ${line}`, columns ?? Infinity),
+  const layouts =
+    columns === null
+      ? [PIPED]
+      : layoutsOf(shown).map((layout) => (isSearch ? layout.slice(0, -1) : layout));
+  const layout =
+    layouts.slice(0, -1).find((each) => leastWidth(each, rowsOf(each)) <= (columns ?? 0)) ??
+    layouts.at(-1) ??
+    PIPED;
+  const [head = "", ...lines] = table(layout, rowsOf(layout), terminal).trimEnd().split("\n");
+  const body = shown.flatMap(({ explained, preview }, at) => [
+    toned(lines[at] ?? "", explained.tone, terminal),
+    ...linesBelow(explained, shown[at - 1]?.explained, layout, terminal),
+    ...(isSearch && columns !== null && preview ? preview.split("\n") : []).map((line) =>
+      cut(`${INDENT}> ${line}`, columns ?? Infinity),
     ),
   ]);
   return [head, ...body].map((line) => `${line}\n`).join("");
 }
 
-type Rows = readonly (readonly string[])[];
+type Summary = ExplainedListing["explained"];
 
-/**
- * Returns the cells for a narrow terminal. A reason is cut only where the row would not fit even
- * with the shortest destination: a line that wraps is harder to read, and `show` has it all.
- */
-function narrowRows(rows: Rows, columns: number): Rows {
-  const others = widthOf([ID, STATUS], rows) + MIN_DESTINATION_WIDTH + 2 * GAP;
-  const room = Math.max(WHY.title.length, columns - others);
-  return rows.map((row) => row.with(2, cut(escapeControls(row[2] ?? ""), room)));
-}
-
-function cellsOf(
-  { row, naming, createdAt, explained }: ExplainedListing,
-  now: number,
-  errorWidth: number,
+/** Returns the reason and the last error, as far as the row lacks them. */
+function linesBelow(
+  { tone, brief, undated, said }: Summary,
+  above: Summary | undefined,
+  layout: readonly ListColumn[],
+  terminal: Terminal,
 ): readonly string[] {
-  const { brief, said, status } = explained;
-  return [
-    refOf(row.seq, naming),
-    status,
-    said === null || errorWidth === 0 ? brief : `${brief}: ${cut(errorLine(said), errorWidth)}`,
-    row.deliver_to,
-    row.kind,
-    `${row.attempt}/${row.max_attempts}`,
-    lasting(createdAt, { now }),
-  ];
-}
-
-const GAP = 2;
-
-/** Returns the width of a table in which no cell is cut. */
-function widthOf(columns: readonly Column[], rows: Rows): number {
-  const widths = columns.map(({ title }, at) =>
-    rows.reduce((widest, row) => Math.max(widest, Bun.stringWidth(row[at] ?? "")), title.length),
-  );
-  return widths.reduce((sum, width) => sum + width + GAP, -GAP);
+  if (layout.some(({ cell }) => cell === REASON_AND_ERROR.cell)) return [];
+  const error = said === null ? [] : [saidLine(said, terminal)];
+  // A delivered message needs no reason.
+  if (layout.includes(REASON) || undated === "") return error;
+  const width = terminal.columns ?? Infinity;
+  const line = (text: string): string => toned(cut(text, width), tone, terminal);
+  const reason = INDENT + escapeControls(brief);
+  if (said === null) return [line(reason)];
+  const both = `${reason}: ${escapeControls(errorLine(said))}`;
+  // In an outage, every row has the same error. Its start is enough to recognize it.
+  return Bun.stringWidth(both) <= width || said === above?.said
+    ? [line(both)]
+    : [line(reason), ...error];
 }

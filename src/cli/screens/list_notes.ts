@@ -30,7 +30,7 @@ export function printRest(
 }
 
 /** Returns the flags with which another command uses the same databases. */
-function scopeFlags([first, ...others]: readonly OpenSource[]): string {
+export function scopeFlags([first, ...others]: readonly OpenSource[]): string {
   if (first === undefined) return "";
   return others.length === 0 ? sourceFlags(first.naming, true) : first.naming.flags;
 }

@@ -4,6 +4,7 @@
  * (docs/decisions.md#acknowledgement).
  */
 import { envelopeLines, fieldsOf } from "../../app/message_details.ts";
+import { personOf } from "../../app/surroundings.ts";
 import type { Zone } from "../../core/clock.ts";
 import type { AdminEvent, Transition } from "../../core/dispatch.ts";
 import { shortDuration } from "../../core/duration.ts";
@@ -13,6 +14,7 @@ import { vanishedAttemptIn } from "../../core/stored_text.ts";
 import { escapeControls } from "../../core/text.ts";
 import { formatTime } from "../../core/time.ts";
 import { type Report, reportOf, resultOf } from "../../diagnostics/attempt_report.ts";
+import { auditText } from "../../diagnostics/audit_text.ts";
 import type { Explained } from "../../diagnostics/explain.ts";
 import type { Found } from "../../store/view.ts";
 import type { Terminal } from "../terminal/io.ts";
@@ -115,11 +117,10 @@ function historyLines(history: readonly Transition[], view: PageView): readonly 
 function auditLines(audit: readonly AdminEvent[], view: PageView): readonly string[] {
   const rows = audit.map((each) => [
     formatTime(each.created_at, view.zone),
-    each.action,
-    each.actor,
-    each.details,
+    personOf(each.actor),
+    auditText(each),
   ]);
-  return tableLines(["ACTION", "ACTOR", "DETAILS"], rows, view);
+  return tableLines(["ACTOR", "ACTION"], rows, view);
 }
 
 /** Returns a table whose first column is the time. */

@@ -8,7 +8,11 @@ export interface Column {
   readonly right?: true;
   /** Lets the column be cut on a narrow terminal, the widest first. No other column is cut. */
   readonly elastic?: true;
+  /** An elastic column keeps this width as long as others can shrink. The default is 8. */
+  readonly least?: number;
 }
+
+type Rows = readonly (readonly string[])[];
 
 export interface TableStyle {
   /** The width that the table must fit. Null if nothing is cut. */
@@ -17,10 +21,11 @@ export interface TableStyle {
 }
 
 /**
- * How narrow elastic columns may become: first all shrink to 8, and only then to 4. Every list fits
- * into 60 columns.
+ * How narrow elastic columns may become: first all shrink to their `least`, then to 8, and only
+ * then to 4. Every list fits into 60 columns.
  */
-const LEAST_WIDTHS = [8, 4];
+const LEAST_WIDTHS = [null, 8, 4];
+const USUAL_LEAST = 8;
 const GAP = "  ";
 
 /**
@@ -32,18 +37,8 @@ const WIDEST = 200;
 /**
  * Lays out rows under a header, and escapes their cells. A wide character counts as two columns.
  */
-export function table(
-  columns: readonly Column[],
-  rows: readonly (readonly string[])[],
-  style: TableStyle,
-): string {
-  const cells = rows.map((row) => columns.map((_, at) => escapeControls(row[at] ?? "")));
-  const natural = columns.map((column, at) =>
-    cells.reduce(
-      (widest, row) => Math.max(widest, Bun.stringWidth(row[at] ?? "")),
-      Bun.stringWidth(column.title),
-    ),
-  );
+export function table(columns: readonly Column[], rows: Rows, style: TableStyle): string {
+  const { cells, natural } = measured(columns, rows);
   const widths =
     style.columns === null
       ? natural.map((width) => Math.min(width, WIDEST))
@@ -65,6 +60,26 @@ export function table(
     .join("");
 }
 
+/** Returns the escaped cells, and the width of each column if nothing is cut. */
+function measured(columns: readonly Column[], rows: Rows): { cells: Rows; natural: number[] } {
+  const cells = rows.map((row) => columns.map((_, at) => escapeControls(row[at] ?? "")));
+  const natural = columns.map((column, at) =>
+    cells.reduce(
+      (widest, row) => Math.max(widest, Bun.stringWidth(row[at] ?? "")),
+      Bun.stringWidth(column.title),
+    ),
+  );
+  return { cells, natural };
+}
+
+/** Returns the width that a table needs if no column is cut to less than its `least`. */
+export function leastWidth(columns: readonly Column[], rows: Rows): number {
+  return measured(columns, rows).natural.reduce((sum, width, at) => {
+    const { elastic, least = USUAL_LEAST } = columns[at] ?? {};
+    return sum + GAP.length + (elastic ? Math.min(width, least) : width);
+  }, -GAP.length);
+}
+
 /**
  * Narrows the widest elastic column, one character at a time, until the table fits or no column can
  * become narrower.
@@ -80,11 +95,11 @@ function fitted(
     columns[at]?.elastic === true ? Math.min(own, width) : own,
   );
   let surplus = widths.reduce((sum, each) => sum + each, GAP.length * (widths.length - 1)) - width;
-  for (const least of LEAST_WIDTHS) {
+  for (const floor of LEAST_WIDTHS) {
     for (; surplus > 0; surplus--) {
       let widest = -1;
       for (const [at, column] of columns.entries()) {
-        const own = widths[at] ?? 0;
+        const [own, least] = [widths[at] ?? 0, floor ?? column.least ?? USUAL_LEAST];
         if (column.elastic === true && own > least && own > (widths[widest] ?? 0)) widest = at;
       }
       if (widest === -1) break;

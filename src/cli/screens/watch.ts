@@ -1,6 +1,5 @@
 /** `ls --watch`: redraws the list at each change, or prints each change as a line of JSON. */
-import { listMessages, type ListOptions } from "../../app/messages.ts";
-import type { OpenSource } from "../../app/open.ts";
+import { listMessages, type ListOptions, type ListSource } from "../../app/messages.ts";
 import type { Inspector } from "../../app/surroundings.ts";
 import { isTemporary, wakeups, watchMessages } from "../../app/watch.ts";
 import { jsonLine } from "../../core/format.ts";
@@ -14,7 +13,7 @@ import { listTable } from "./list.ts";
 const REDRAWN_MS = 900;
 
 export async function watchTable(
-  opened: readonly OpenSource[],
+  opened: readonly ListSource[],
   options: ListOptions,
   inspector: Inspector,
   io: Io,
@@ -43,8 +42,7 @@ export async function watchTable(
       const height = Math.max(2, (rows ?? 24) - 1);
       const limit = Math.min(options.limit || height, height - 1);
       const all = await listMessages(opened, { ...options, limit }, inspector).then(
-        (listings) =>
-          listings.length > 0 ? listTable(listings, io.clock.now(), io.terminal()) : empty,
+        (listings) => (listings.length > 0 ? listTable(listings, options, io) : empty),
         unavailable,
       );
       const text = all.split(/(?<=\n)/, height).join("");
@@ -83,7 +81,7 @@ function redrawn(before: string, text: string): string {
 }
 
 export async function watchJson(
-  opened: readonly OpenSource[],
+  opened: readonly ListSource[],
   { selection }: ListOptions,
   io: Io,
 ): Promise<void> {

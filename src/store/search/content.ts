@@ -1,7 +1,7 @@
 /** Reads the content of messages. It has no index, so a search scans the table in small steps. */
 import { LISTED } from "../columns.ts";
 import type { Where } from "../selection.ts";
-import type { Content, ScanStep, ScanOptions, Searched } from "./search.ts";
+import type { Content, Original, ScanStep, ScanOptions, Searched } from "./search.ts";
 import { BETWEEN } from "./messages.ts";
 import { filterOf, type Reach, type Tables } from "./tables.ts";
 
@@ -64,6 +64,29 @@ export function contents(
   const payload = extent === "head" ? `substr(payload, 1, ${HEAD_LENGTH})` : "payload";
   return tables.all(
     `SELECT ${COLUMNS}, ${payload} AS payload FROM ${tables.by(null)} WHERE ${tables.inSeqs}`,
+    { seqs: JSON.stringify(seqs) },
+  );
+}
+
+/** Splits messages into groups of about `STEP_BYTES`, oldest first. */
+export async function groupsBySize(tables: Tables, seqs: readonly number[]): Promise<number[][]> {
+  const rows = await tables.all<{ seq: number; total: number }>(
+    `SELECT seq, sum(${await tables.payloadBytes()}) OVER (ORDER BY seq) AS total
+     FROM ${tables.by(null)} WHERE ${tables.inSeqs} ORDER BY seq + 0`,
+    { seqs: JSON.stringify(seqs) },
+  );
+  const groups = Map.groupBy(rows, ({ total }) => Math.floor(total / STEP_BYTES));
+  return Array.from(groups.values(), (group) => group.map(({ seq }) => seq));
+}
+
+/** Where a database that is not migrated lacks a column, its name resolves to `absent`. */
+export function originals(tables: Tables, seqs: readonly number[]): Promise<Original[]> {
+  const column = (name: string): string =>
+    `(SELECT ${name} FROM ${tables.by(null)} WHERE seq = o.seq) AS ${name}`;
+  return tables.all(
+    `SELECT o.seq, o.payload, ${column("traceparent")}, ${column("dedup_released")}
+     FROM (SELECT CAST(NULL AS text) AS traceparent, CAST(0 AS bigint) AS dedup_released) absent,
+       (SELECT seq, payload FROM ${tables.by(null)} WHERE ${tables.inSeqs}) o`,
     { seqs: JSON.stringify(seqs) },
   );
 }

@@ -3,6 +3,7 @@
  * no index by kind, destination or key, because each delivery would pay for it. So the answers
  * read a limited number of rows, and say when they stopped early.
  */
+import type { AdminEvent } from "../../core/dispatch.ts";
 import type { Missed } from "../../diagnostics/problems.ts";
 import type { Situation } from "../../diagnostics/explain.ts";
 import type { Status } from "../../core/lifecycle.ts";
@@ -16,6 +17,12 @@ export interface Searcher {
   scan(options: ScanOptions): Promise<ScanStep>;
   /** With `head`, long payloads are cut off. */
   contents(seqs: readonly number[], extent: "head" | "whole"): Promise<readonly Content[]>;
+  /** Yields these messages, oldest first. Only a few payloads are in memory at a time. */
+  originals(seqs: readonly number[]): AsyncIterable<Original>;
+  /** Returns entries of the audit log, newest first. */
+  audit(page: AuditPage): Promise<readonly Audited[]>;
+  /** Returns the ID of a message that was purged by ID or moved away; null for any other. */
+  deletedId(seq: number): Promise<string | null>;
   /** Returns these messages, oldest first. */
   listed(seqs: readonly number[]): Promise<Searched["rows"]>;
   /** Counts a selection by status. `expired` includes cancelled messages. */
@@ -92,6 +99,31 @@ export interface Content extends Pick<
   "seq" | "id" | "kind" | "correlation_id" | "dedup_key" | "ordering_key" | "tenant_id"
 > {
   readonly payload: string;
+}
+
+/** What a request gave a message, and lists leave out. */
+export interface Original {
+  readonly seq: number;
+  readonly payload: string;
+  readonly traceparent: string | null;
+  /** Positive if a newer message has taken its dedup key. */
+  readonly dedup_released: number;
+}
+
+export interface AuditPage {
+  /** Only the entries that name this message. */
+  readonly id: string | null;
+  /** Epoch seconds. */
+  readonly since: number | null;
+  /** Only the purges by filter and the sweeps, which delete messages without naming them. */
+  readonly isBulkDeletion?: boolean;
+  /** The most entries; 0 means all. */
+  readonly limit: number;
+}
+
+export interface Audited extends AdminEvent {
+  /** The number that its message has or had; null if that is not known. */
+  readonly seq: number | null;
 }
 
 export interface Count {

@@ -3,7 +3,8 @@ import { shortReason } from "../../core/lifecycle.ts";
 import { missedSince } from "./missed.ts";
 import type { DeadExample, Searcher } from "./search.ts";
 import { foresee } from "./change.ts";
-import { contents, listed, scan } from "./content.ts";
+import { audit, deletedId } from "./audit.ts";
+import { contents, groupsBySize, listed, originals, scan } from "./content.ts";
 import { counts, newer, search, topBelow } from "./messages.ts";
 import { REACH, type Tables } from "./tables.ts";
 import { arrivals, destinations } from "./traffic.ts";
@@ -16,6 +17,14 @@ export function searcherOver(read: WithTables, reach = REACH): Searcher {
     search: (options) => read((tables) => search(tables, options, reach)),
     scan: (options) => read((tables) => scan(tables, options, reach)),
     contents: (seqs, extent) => read((tables) => contents(tables, seqs, extent)),
+    async *originals(seqs) {
+      for (const group of await read((tables) => groupsBySize(tables, seqs))) {
+        const rows = await read((tables) => originals(tables, group));
+        yield* rows.toSorted((one, other) => one.seq - other.seq);
+      }
+    },
+    audit: (page) => read((tables) => audit(tables, page)),
+    deletedId: (seq) => read((tables) => deletedId(tables, seq)),
     listed: (seqs) => read((tables) => listed(tables, seqs)),
     counts: (selection) => read((tables) => counts(tables, selection, reach)),
     top: () => read((tables) => topBelow(tables, null)),

@@ -1,0 +1,52 @@
+/** Prints the lines of `ls --export`, and says on stderr what `enqueue` will do with them. */
+import type { Exported } from "../../app/export.ts";
+import { count, jsonText } from "../../core/format.ts";
+import { BATCH_LIMIT } from "../args/batch.ts";
+import type { Io } from "../terminal/io.ts";
+import { warn } from "../terminal/output.ts";
+
+/** Makes `enqueue` store a copy despite its dedup key. Unlike `replace`, it withdraws nothing. */
+export const DESPITE_DEDUP = "--dedup-window 1ms";
+
+/** How many characters are collected for one write. */
+const WRITE_LENGTH = 65_536;
+
+/** Returns the number of printed messages. */
+export async function printExport(messages: AsyncIterable<Exported>, io: Io): Promise<number> {
+  const total = { messages: 0, bytes: 0, expired: 0, keyed: 0 };
+  const isShown = io.terminal().stdout;
+  let unwritten = "";
+  const write = (): void => {
+    io.out(unwritten);
+    total.bytes += Buffer.byteLength(unwritten);
+    unwritten = "";
+  };
+  for await (const { row, request, line } of messages) {
+    // Escapes would change the stored bytes of a body, so only a terminal gets them.
+    unwritten += `${isShown ? jsonText(line) : line}\n`;
+    if (unwritten.length >= WRITE_LENGTH) write();
+    total.messages += 1;
+    if (row.expires_at !== null && request.expires_at === null) total.expired += 1;
+    // `enqueue` reports the duplicates of other endings, but not these.
+    if (request.dedup_key !== null && ["delivered", "acked"].includes(row.status)) total.keyed += 1;
+  }
+  write();
+  if (total.expired > 0)
+    warn(io, `left out the past expiry of ${count(total.expired, "message")}, so copies are sent`);
+  if (total.keyed > 0)
+    warn(
+      io,
+      `exported ${count(total.keyed, "delivered message")} with a dedup key; ` +
+        `enqueue skips a key that its database already has, unless you add ${DESPITE_DEDUP}`,
+    );
+  if (total.messages > BATCH_LIMIT.messages || total.bytes > BATCH_LIMIT.bytes) {
+    const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)} MiB`;
+    warn(
+      io,
+      `exported ${count(total.messages, "message")} (${mebibytes(total.bytes)}), but one batch ` +
+        `takes at most ${BATCH_LIMIT.messages} (${mebibytes(BATCH_LIMIT.bytes)}); ` +
+        "split the lines into several files, and enqueue them in order",
+    );
+  }
+  return total.messages;
+}

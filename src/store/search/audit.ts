@@ -1,0 +1,47 @@
+/** Reads the audit log. Its only index is by message, so other questions start at its end. */
+import type { Audited, AuditPage } from "./search.ts";
+import type { Tables } from "./tables.ts";
+
+/** Matches the entry with which a message left the database. `store/audit.ts` orders the keys. */
+function deletionOf(seq: string): string {
+  return `target_id IS NOT NULL AND (
+    action = 'dispatch.purge' AND details LIKE '{"seq":${seq},%'
+    OR action = 'dispatch.move' AND details LIKE '{"into":%,"seq":${seq}}')`;
+}
+
+export async function audit(tables: Tables, page: AuditPage): Promise<Audited[]> {
+  const { id, since, limit, isBulkDeletion = false } = page;
+  const conditions = [
+    isBulkDeletion
+      ? "target_id IS NULL AND action IN ('dispatch.purge', 'dispatch.sweep')"
+      : "TRUE",
+    ...(id === null ? [] : ["target_id = $id"]),
+    ...(since === null ? [] : ["created_at >= CAST($since AS float8)"]),
+  ];
+  const rows = await tables.all<Audited & { deletion: string | null }>(
+    `SELECT id, created_at, action, target_id, details, actor,
+       (SELECT seq FROM ${tables.schema}.dispatch_outbox o WHERE o.id = e.target_id) AS seq,
+       (SELECT details FROM ${tables.schema}.admin_events d
+        WHERE d.target_id = e.target_id AND d.id >= e.id AND ${deletionOf("%")}
+        ORDER BY d.id LIMIT 1) AS deletion
+     FROM ${tables.schema}.admin_events e WHERE ${conditions.join(" AND ")}
+     ORDER BY id DESC LIMIT CAST($limit AS bigint)`,
+    {
+      ...(id !== null && { id }),
+      ...(since !== null && { since }),
+      limit: limit || Number.MAX_SAFE_INTEGER,
+    },
+  );
+  return rows.map(({ deletion, ...row }) => {
+    const seq = /"seq":(\d+)/.exec(deletion ?? "")?.[1];
+    return seq === undefined ? row : { ...row, seq: Number(seq) };
+  });
+}
+
+export async function deletedId(tables: Tables, seq: number): Promise<string | null> {
+  const [found] = await tables.all<{ id: string }>(
+    `SELECT target_id AS id FROM ${tables.schema}.admin_events e
+     WHERE ${deletionOf(String(seq))} ORDER BY e.id DESC LIMIT 1`,
+  );
+  return found?.id ?? null;
+}

@@ -12,7 +12,7 @@ import type { Context } from "./context.ts";
 import { isEverything, type PlannedHold } from "./holds.ts";
 import { gapOf, type MessageChange, startOf } from "./operations.ts";
 
-const PARTICIPLE = { retry: "requeued", cancel: "cancelled", purge: "purged" } as const;
+const PARTICIPLE = { retry: "retried", cancel: "cancelled", purge: "purged" } as const;
 
 export const WRONG_STATUS = {
   retry: "only waiting, dead-lettered or expired messages can be retried",
@@ -59,8 +59,6 @@ export function changedText(
     purged.length === 0
       ? ""
       : `: ${purged.map((status) => `${statuses[status]} ${status}`).join(", ")}`;
-  if (change.verb === "retry" && changed > 0 && start === null && spread === "" && !dryRun)
-    return `${count(changed, "message")} ${changed === 1 ? "is" : "are"} due now.${sentEarly}`;
   const done = start === null ? PARTICIPLE[change.verb] : `rescheduled for ${at(start)}`;
   const text = `${count(changed, "message")} ${dryRun ? "would be " : ""}${done}${spread}${byStatus}`;
   return early === 0 ? text : `${text}.${sentEarly}`;

@@ -58,8 +58,8 @@ test("cancel and retry do all that they can and exit 1 if one was refused", asyn
     stdout: "0 messages cancelled\n",
     stderr: /cancel 1: .*expired/,
   });
-  await place.run(["retry", "1", "2"], { stdout: "2 messages are due now.\n" });
-  await place.run(["retry", "1"], { stdout: "1 message is due now.\n" });
+  await place.run(["retry", "1", "2"], { stdout: "2 messages retried\n" });
+  await place.run(["retry", "1"], { stdout: "1 message retried\n" });
   expect(await status(place, "1")).toBe("pending");
 });
 
@@ -96,7 +96,7 @@ test("retry needs a new expiry once the old one has passed", async () => {
     stdout: /^0 /,
     stderr: /--expires-in/,
   });
-  await place.here(["retry", "1", "--expires-in", "1h"], { stdout: "1 message is due now.\n" });
+  await place.here(["retry", "1", "--expires-in", "1h"], { stdout: "1 message retried\n" });
 });
 
 test("retry --expires-in counts from now, and what --rate would make due after it is refused", async () => {
@@ -105,7 +105,7 @@ test("retry --expires-in counts from now, and what --rate would make due after i
   await place.here(["cancel", "1", "2", "3"], { stdout: /./ });
   await place.here(["retry", "1", "2", "3", "--rate", "1/m", "--expires-in", "90s"], {
     code: 1,
-    stdout: /^2 messages requeued.* until 20.*\n$/,
+    stdout: /^2 messages retried.* until 20.*\n$/,
     stderr: /retry 3: .*would expire.*--expires-in.*--rate/,
   });
   const [first, second, third] = await place.look(["ls", "--oldest"]);
@@ -125,7 +125,7 @@ test("retry --rate spreads the due times", async () => {
     stdout: /^3 messages would .* until /,
   });
   await place.here(["retry", "1", "2", "3", "--rate", "6/m"], {
-    stdout: /^3 messages requeued.* until .* \(in \d/,
+    stdout: /^3 messages retried.* until .* \(in \d/,
   });
   const due = (await place.look(["ls", "--oldest"])).map((row) => Number(row["next_attempt_at"]));
   expect((due[1] ?? 0) - (due[0] ?? 0)).toBeWithin(9.9, 15);

@@ -126,7 +126,7 @@ describe("what was refused", () => {
     });
     await place.here(["retry", "--status", "cancelled", "--rate", "1/m", "--expires-in", "90s"], {
       code: 1,
-      stdout: /^2 messages requeued.* until .* \(in (\d+s|1m)\)\n$/,
+      stdout: /^2 messages retried.* until .* \(in (\d+s|1m)\)\n$/,
       stderr: /1 message was not .*would expire.*--expires-in.*--rate/,
     });
     place.sql(`UPDATE dispatch_outbox SET status = 'delivering', attempt = 1, next_attempt_at = unixepoch() + 600, lock_token = 'x', holder = 'h',
@@ -156,13 +156,13 @@ describe("retry --rate", () => {
       await place.enqueue({}, {}, {});
       await place.here(["cancel", "--all"], { stdout: /./ });
       const ids = [String(place.row(3).seq), place.row(1).id, "2"];
-      const until = /^3 messages would be requeued.* until 20\d\d-.* \(in (1\d(\.\d+)?|20)s\)\n$/;
+      const until = /^3 messages would be retried.* until 20\d\d-.* \(in (1\d(\.\d+)?|20)s\)\n$/;
       await place.here(["retry", ...ids, "--rate", "6/m", "--dry-run"], { stdout: until });
       await place.here(["retry", "--status", "cancelled", "--rate", "6/m", "--dry-run"], {
         stdout: until,
       });
       await place.here(["retry", ...ids, "--rate", "6/m"], {
-        stdout: /^3 messages requeued.* until 20.*\n$/,
+        stdout: /^3 messages retried.* until 20.*\n$/,
       });
       const due = place.rows().map(({ next_attempt_at }) => next_attempt_at);
       expect(due).toEqual(due.toSorted((one, other) => one - other));
@@ -177,7 +177,7 @@ describe("retry --rate", () => {
     await place.enqueue({ max_attempts: 1 }, { max_attempts: 1 });
     await place.run(["run", "--once"], { stderr: /dead-lettered/ });
     await place.here(["retry", "1"], { stdout: /./ });
-    await place.here(["retry", "--reason", "max_attempts"], { stdout: "1 message is due now.\n" });
+    await place.here(["retry", "--reason", "max_attempts"], { stdout: "1 message retried\n" });
     expect(
       place.rows().map(({ last_error, attempt, status }) => [last_error, attempt, status]),
     ).toEqual([

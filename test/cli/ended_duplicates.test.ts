@@ -41,7 +41,7 @@ test.concurrent(
     await place.here([...ASK, "--on-duplicate", "fail", "--now"], { code: 1, stderr: taken });
     expect(place.rows()).toHaveLength(1);
     // The command in the hint works.
-    await place.run(["retry", "1"], { stdout: "1 message is due now.\n" });
+    await place.run(["retry", "1"], { stdout: "1 message retried\n" });
     await place.run(ASK, { stdout });
   },
 );
@@ -56,7 +56,7 @@ test.concurrent(
     await place.run(late, { stdout: ID });
     const again = new RegExp(`^${SAID} expired .*; .*: outbox retry 1 --expires-in 2h\n$`);
     await place.run([...ASK, "--expires-in", "2h"], { stdout: ID, stderr: again });
-    await place.run(["retry", "1", "--expires-in", "2h"], { stdout: "1 message is due now.\n" });
+    await place.run(["retry", "1", "--expires-in", "2h"], { stdout: "1 message retried\n" });
 
     const revive = ["revive", "seat-1", "seat-2", "--reset-epoch", "0"];
     await place.here(revive, { stdout: /./ });

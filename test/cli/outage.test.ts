@@ -23,7 +23,7 @@ test.concurrent("status names the broken route, and its suggestion sends the bac
   });
   await place.here(["stats", "--prometheus"], { stdout: /^outbox_circuit_open\{.*to="me"\} 1$/m });
   await place.sh("touch up");
-  await place.here(suggested.split(" "), { stdout: "12 messages are due now.\n" });
+  await place.here(suggested.split(" "), { stdout: "12 messages retried\n" });
   expect(await place.drain()).toMatchObject({ delivered: 12 });
 });
 

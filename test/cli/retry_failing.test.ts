@@ -40,17 +40,17 @@ describe.each(["SQLite", "PostgreSQL", "PostgreSQL at revision 1"])("%s", (engin
     const { host, outbox } = site;
     const hint = (flags: string) => host.type(`retry --source shop ${flags}`);
     expect(await hint("--all")).toBe(
-      "0 messages requeued\noutbox: 3 messages are failing but still pending; " +
+      "0 messages retried\noutbox: 3 messages are failing but still pending; " +
         "retry them: outbox retry --failing --source shop",
     );
     expect(await hint("--kind a --status dead_letter --reason max_attempts --rate 1/s")).toEndWith(
       "retry it: outbox retry --failing --kind a --rate 1/s --source shop",
     );
-    expect(await hint("--to you")).toBe("0 messages requeued");
+    expect(await hint("--to you")).toBe("0 messages retried");
     const [, command = ""] = (await host.type("retry --to me --since 1h")).split(": outbox ");
     expect(command).toBe("retry --failing --to me --since 1h --source shop");
     await Bun.write(host.file("up"), "");
-    expect(await host.type(command)).toBe("3 messages are due now.");
+    expect(await host.type(command)).toBe("3 messages retried");
     await host.type("run --once");
     const rows = await outbox.list({ status: "delivered", oldest_first: true });
     expect(rows).toHaveLength(3);
@@ -65,7 +65,7 @@ describe.each(["SQLite", "PostgreSQL", "PostgreSQL at revision 1"])("%s", (engin
     const { host, outbox } = site;
     const pending = "retry --source shop --status pending";
     expect(await host.type(`${pending} --dry-run`)).toBe(
-      "4 messages would be requeued. 1 scheduled message would be sent early.",
+      "4 messages would be retried. 1 scheduled message would be sent early.",
     );
     expect(await host.type("retry shop:4 --dry-run --json")).toBe(
       '{"changed":1,"refused":0,"sent_early":1}',
@@ -87,7 +87,7 @@ describe.each(["SQLite", "PostgreSQL", "PostgreSQL at revision 1"])("%s", (engin
       ),
     ]);
     expect(await host.type(pending)).toBe(
-      "4 messages are due now. 1 scheduled message will be sent early.",
+      "4 messages retried. 1 scheduled message will be sent early.",
     );
   });
 

@@ -4,7 +4,7 @@ import { sh, until, WAITS, Workstation } from "./running.ts";
 
 setDefaultTimeout(60_000);
 
-const DUE = "1 message is due now.\n";
+const DUE = "1 message retried\n";
 const AT_TERMINAL = { terminal: { stderr: true } };
 
 test.concurrent(
@@ -39,7 +39,7 @@ test.concurrent(
     await place.here(
       ["retry", "3", "5"],
       {
-        stdout: "2 messages are due now.\n",
+        stdout: "2 messages retried\n",
         stderr: /^Circuit breaker .*seat-1.*one message now.*\n$/,
       },
       AT_TERMINAL,
@@ -64,7 +64,7 @@ test.concurrent("what still keeps it is said, with the command that changes it",
   await place.here(
     ["retry", "2", "3", "4"],
     {
-      stdout: "3 messages are due now.\n",
+      stdout: "3 messages retried\n",
       stderr:
         /^2 messages .*message 1 .*\n.*outbox retry 1\n.*outbox cancel 1\nMessage 3 .*hold.*\n.*outbox resume --to bank\n$/,
     },
@@ -74,7 +74,7 @@ test.concurrent("what still keeps it is said, with the command that changes it",
   await place.here(
     ["retry", "1"],
     {
-      stdout: "1 message is due now. 1 scheduled message will be sent early.\n",
+      stdout: "1 message retried. 1 scheduled message will be sent early.\n",
       stderr: /^Message 1 .*no-such-command.*PATH\n.*outbox config edit\n/,
     },
     AT_TERMINAL,
@@ -88,7 +88,7 @@ test.concurrent("one whose command runs is on its way, exit 0", async () => {
   const runner = place.background("run", "--once");
   await until(() => place.row(1).status === "delivering");
   await place.here(["retry", "1"], {
-    stdout: "0 messages requeued\n",
+    stdout: "0 messages retried\n",
     stderr: /lease .* in \d.*: outbox retry 1 --force\n$/,
   });
   place.release();

@@ -123,7 +123,7 @@ const EVERY: readonly Command[] = [
   [/on hold/, "hold", "--to", "seat-1"],
   [/1 hold/, "resume", "--to", "seat-1"],
   [/cancelled/, "cancel", "2"],
-  [/^1 message is due now/, "retry", "--status", "cancelled", "--to", "seat-2"],
+  [/^1 message retried/, "retry", "--status", "cancelled", "--to", "seat-2"],
   [/purged/, "purge", "2"],
   [/schema/, "migrate"],
   ENTERS,

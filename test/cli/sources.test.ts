@@ -394,7 +394,7 @@ describe("an ID with the name of its source", () => {
     );
     await place.run(
       ["retry", "shop:2", "--rate", "1/m"],
-      { stdout: "1 message is due now.\n" },
+      { stdout: "1 message retried\n" },
       elsewhere,
     );
     await place.here(["purge", "shop:1"], { stdout: "1 message purged: 1 expired\n" }, elsewhere);
@@ -454,7 +454,7 @@ describe("an ID with the name of its source", () => {
     });
     await place.here(["retry", "shop:1", "1", "shop:7", "shop:1"], {
       code: 1,
-      stdout: "2 messages are due now.\n",
+      stdout: "2 messages retried\n",
       stderr: /^outbox: .*shop:7.*not found\n$/,
     });
     expect([statuses(place.database), statuses(place.file("shop.db"))]).toEqual([

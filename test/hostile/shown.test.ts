@@ -120,7 +120,7 @@ describe("a message whose every text is hostile", () => {
     look("ack with a wrong token", ["ack", SEQ, EVIL], { code: 1, said: /^outbox: [^\n]+\n$/ }),
     look("retry", ["retry", SEQ], {
       changes: true,
-      stdout: /^1 message is due now\.\n$/,
+      stdout: /^1 message retried\n$/,
       said: /^outbox: [^\n]+\n$/,
     }),
     look("cancel --dry-run", ["cancel", "--dry-run", SEQ], { stdout: /would be cancelled/ }),

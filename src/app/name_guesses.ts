@@ -1,5 +1,6 @@
 /** Finds what a word after `ls` means, if it is no ID. */
 import type { Parameter } from "../core/filters.ts";
+import { hidePasswords } from "../core/text.ts";
 import type { Context } from "./context.ts";
 import { sourcesToLookAt } from "./databases.ts";
 import { exactGuesses, type Guess, guessesFor, meant, UnknownValue } from "./filter_guesses.ts";
@@ -21,7 +22,10 @@ export async function notAnId(words: readonly string[], context: Context): Promi
   const combined = others.every((each) => each.length > 0)
     ? first.map((guess) => ({ ...guess, filters: [...guess.filters, ...rest] }))
     : [];
-  const search = text.trim() === "" ? [] : [{ ...meant(["search", text]), label: "Search for it" }];
+  const search =
+    text.trim() === "" || hidePasswords(text) !== text
+      ? []
+      : [{ ...meant(["search", text]), label: "Search for it" }];
   const guesses = [named(text), combined].find((each) => each.length > 0) ?? [
     ...guessesFor(text),
     ...search,

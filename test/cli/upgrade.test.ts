@@ -27,7 +27,8 @@ const OPENS: Readonly<Record<string, readonly (readonly string[])[] | null>> = {
   ],
   revive: [["revive", "s", "--reset-epoch", "0"]],
   run: [["run", "--once"], ["run", "--once", "--dry-run"], ["run"]],
-  ls: [["ls"], ["ls", "--json", "--status", "pending"]],
+  audit: [["audit"], ["audit", "1"]],
+  ls: [["ls"], ["ls", "--json", "--status", "pending"], ["ls", "--export"]],
   show: [["show", "1"]],
   status: [
     ["status", "--json"],

@@ -5,7 +5,7 @@ import { checkSelection } from "../../app/operation_input.ts";
 import { OutboxError } from "../../core/errors.ts";
 import type { Parameter } from "../../core/filters.ts";
 import { shortened } from "../../core/format.ts";
-import { copyable, quoted } from "../../core/text.ts";
+import { copyable, hidePasswords, quoted } from "../../core/text.ts";
 import { flagsOf, inShell } from "../../diagnostics/fixes.ts";
 import { exitCode } from "../exit.ts";
 import { printNotes } from "../screens/problem_text.ts";
@@ -54,7 +54,7 @@ function printGuesses(
   const start = ["outbox", command, ...words.map(quoted)].join(" ");
   const fixes = tried
     .filter(({ guess, problem }) => problem === null && (!guess.isHeld || command === "ls"))
-    .map(({ guess, parameters }) => inShell(guess.label, start + typed(parameters)));
+    .map(({ guess, parameters }) => inShell(guess.label, hidePasswords(start + typed(parameters))));
   if (guesses.some(({ isHeld }) => isHeld)) {
     const common = flags.filter(([name]) => Object.hasOwn(COMMON, name));
     fixes.push(inShell("List holds", `outbox hold${typed(common)}`));

@@ -20,8 +20,8 @@ const WORDS: Readonly<Record<Verb, { readonly done: string; readonly what: strin
     what: "Cancelled messages are not delivered unless you retry them.",
   },
   purge: {
-    done: "permanently deleted",
-    what: "This cannot be undone. Payloads and history are deleted; an audit log entry is kept.",
+    done: "purged",
+    what: "This cannot be undone. Bodies and history are erased. The audit log keeps an entry.",
   },
   hold: {
     done: "put on hold",

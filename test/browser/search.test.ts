@@ -59,7 +59,7 @@ test("rows are checked by keyboard, and unchecked once they have changed", async
   expect(seqsIn(home, "dead_letter")).toEqual([2]);
   await tab.shows(/^$/, "#selected");
   await tab.page.click("[aria-label='Select message 2']");
-  await tab.ask(/^Delete \(1\)/);
+  await tab.ask(/^Purge \(1\)/);
   await tab.confirm();
   expect(home.rows().map(({ seq }) => seq)).toEqual([1, 3, 4, 5]);
 });

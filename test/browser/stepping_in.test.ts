@@ -81,12 +81,12 @@ test("dead letters that are left dead are no problem any more", async () => {
   expect(seqsIn(shown.home, "dead_letter")).toEqual([1, 2, 3]);
 });
 
-test("several messages are deleted only after their number is typed", async () => {
+test("several messages are purged only after their number is typed", async () => {
   await using shown = await scene(browser, `${DEAD}&to=ann`);
   const { tab, home } = shown;
   await tab.ask(PURGE);
   await tab.page.keyboard.type("\n3\n");
-  await tab.shows("Delete 2", "dialog button:disabled");
+  await tab.shows("Purge 2", "dialog button:disabled");
   expect(tab.requests.join()).not.toContain("api/change");
   await tab.page.keyboard.press("Backspace");
   await tab.page.keyboard.type("2");

@@ -19,7 +19,7 @@ export interface View {
 
 export const RETRY = /^Retry.*…$/;
 export const CANCEL = /^Cancel.*…$/;
-export const PURGE = /^Delete.*…$/;
+export const PURGE = /^Purge.*…$/;
 
 export const LIST = "?view=messages";
 export const DEAD = `${LIST}&status=dead_letter`;

@@ -149,7 +149,7 @@ test("a destination tells what is in its way", async () => {
   const { destinations } = await new Looking(place, STOPPED).overview();
   expect(Object.fromEntries(destinations.map(({ to, state }) => [to, state]))).toMatchObject({
     "bank.example.com": "on hold",
-    "https://pager.example.com/v2/enqueue": "circuit open 34m",
+    "https://pager.example.com/v2/enqueue": "circuit breaker open 34m",
     "https://erp.example.com/orders": "failing 9m",
     "seat-1": "awaiting ack",
     "seat-4": "",

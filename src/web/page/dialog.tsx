@@ -202,7 +202,7 @@ function confirmation(verb: Verb, count: number): string {
   const labels = {
     retry: `Retry ${messages}`,
     cancel: `Cancel ${messages}`,
-    purge: `Delete ${messages}`,
+    purge: `Purge ${messages}`,
     hold: "Hold",
     resume: "Resume",
     seen: "Mark as seen",

@@ -29,7 +29,7 @@ function stepsByStatus(filter: Filter): readonly Step[] {
     verb,
     params,
   });
-  const purge = step("Delete", "purge");
+  const purge = step("Purge", "purge");
   switch (statusOf(filter)) {
     case "pending":
       return [step("Retry now", "retry"), ...holdOf(filter), step("Cancel", "cancel")];
@@ -57,7 +57,7 @@ const ROW_STEPS: readonly (Step & { readonly statuses: readonly string[] })[] = 
   },
   { label: "Cancel", verb: "cancel", params: [], statuses: ["pending"] },
   {
-    label: "Delete",
+    label: "Purge",
     verb: "purge",
     params: [],
     statuses: ["pending", "delivered", "acked", "dead_letter", "expired", "cancelled", "replaced"],
@@ -95,7 +95,7 @@ export function labelOn(
   return target === undefined || target === ref ? label : namedLabel;
 }
 
-/** Whoever deletes several messages types their number, and so has read it. */
+/** Whoever purges several messages types their number, and so has read it. */
 export function needsNumber({ isFinal, count }: Pick<Preview, "isFinal" | "count">): boolean {
   return isFinal && count > 1;
 }

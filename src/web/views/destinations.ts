@@ -85,7 +85,7 @@ async function statesIn(
       };
     if (failure === undefined)
       return { tone: "waits", state: unacknowledged.has(to) ? "awaiting ack" : "" };
-    const how = circuit === undefined ? "failing" : "circuit open";
+    const how = circuit === undefined ? "failing" : "circuit breaker open";
     return { tone: "blocked", state: `${how} ${age(now - failure.failing_since)}` };
   };
 }

@@ -132,7 +132,7 @@ function fixesOf(
   // The command that acknowledges has the token in it, so only a terminal shows it.
   const show = inShell("Show the ack command", commandFor("show", seq, naming));
   const purge = {
-    label: "Delete",
+    label: "Purge",
     command: commandFor("purge", seq, naming),
     verb: "purge",
     params: { id: refOf(seq, naming) },

@@ -72,7 +72,7 @@ function Reason({ message }: Props) {
 
 function Content({ message }: Props) {
   return (
-    <Section title="Payload">
+    <Section title="Body">
       {message.texts.map(({ path, text }) => (
         <div key={path} class="multiline">
           <p class="note clipped">
@@ -146,7 +146,7 @@ function Log({ heads, entries, now }: LogProps) {
     <table class="log">
       <thead>
         <tr>
-          {["Time", ...heads, "Actor"].map((head) => (
+          {["Time", ...heads, "By"].map((head) => (
             <th key={head}>{head}</th>
           ))}
         </tr>

@@ -79,7 +79,7 @@ export function Filters({ filter, list }: { filter: Filter; list: Messages }) {
         );
       })}
       <label>
-        <span class="note">Waiting</span>
+        <span class="note">Pending</span>
         <ChoiceField
           name="waiting"
           choices={PENDING}

@@ -45,7 +45,7 @@ export function Table({ rows: latest, now, selection }: Messages & { selection: 
           <th class="status">Status</th>
           <th class="kind">Kind</th>
           <th class="to">Destination</th>
-          <th class="preview">Content</th>
+          <th class="preview">Body</th>
           <th class="attempt numeric">Attempt</th>
           <th class="brief">Details</th>
           <th class="age numeric">Updated</th>

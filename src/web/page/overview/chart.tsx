@@ -7,7 +7,7 @@ import { formatCount, minuteOf, weekdayOf } from "../words.ts";
 import { countAt, gapsOf, heightsOf, type Series, ticksOf } from "./scale.ts";
 
 const LABELS: Readonly<Record<Series, string>> = {
-  waiting: "Waiting",
+  waiting: "Pending",
   delivered: "Delivered",
   failed: "Failed attempts",
   died: "Dead-lettered",
@@ -176,6 +176,6 @@ function spoken(metrics: Metrics, index: number): string {
   const waiting = countAt(metrics, "waiting", index);
   const counts = bucket
     ? seriesOf(metrics).map((each) => `${LABELS[each].toLowerCase()} ${bucket[each] ?? "unknown"}`)
-    : [waiting === null ? "no data" : `waiting ${waiting}, no other data`];
+    : [waiting === null ? "no data" : `pending ${waiting}, no other data`];
   return `${periodOf(metrics, index)}: ${counts.join(", ")}`;
 }

@@ -26,10 +26,10 @@ export function Destinations({ of, hasMore }: { of: readonly Destination[]; hasM
         <thead>
           <tr>
             <th class="to">Destination</th>
-            <th class="numeric">Waiting</th>
-            <th class="numeric running">Running</th>
+            <th class="numeric">Pending</th>
+            <th class="numeric running">Delivering</th>
             <th class="numeric">Delivered</th>
-            <th class="numeric">Failed</th>
+            <th class="numeric failed">Failed attempts</th>
             <th class="numeric wide">Latency</th>
             <th class="state">State</th>
           </tr>
@@ -41,7 +41,7 @@ export function Destinations({ of, hasMore }: { of: readonly Destination[]; hasM
         </tbody>
       </table>
       <p class="note">
-        Delivered, failed and latency are based on each destination's recent messages.
+        Delivered, failed attempts and latency cover each destination's recent messages.
       </p>
     </Section>
   );

@@ -46,7 +46,7 @@ function NoContent({ failure }: { failure: Failure | null }) {
       <h1>{isMissing ? reason : "Could not load this page"}</h1>
       <p>
         {isMissing
-          ? "The message may have been purged, or deleted after its retention period."
+          ? "The message may have been purged, or its retention period may have ended."
           : reason}
       </p>
       <p>

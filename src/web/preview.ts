@@ -1,6 +1,7 @@
 /** Puts into words what a change would do in all its sources. */
 import { earlyText, refusalLines, refusalOf, resumedParts } from "../app/operation_text.ts";
 import type { Effect } from "../app/preview.ts";
+import { shortDuration } from "../core/duration.ts";
 import { OutboxError } from "../core/errors.ts";
 import { count } from "../core/format.ts";
 import { escapeControls } from "../core/text.ts";
@@ -27,7 +28,10 @@ const WORDS: Readonly<Record<Verb, { readonly done: string; readonly what: strin
     done: "put on hold",
     what: "The hold also applies to new messages. Held messages use no attempts but can still expire.",
   },
-  resume: { done: "resumed", what: "Messages blocked for another reason will keep waiting." },
+  resume: {
+    done: "resumed",
+    what: "Messages that have failed keep their backoff, and other holds stay in effect.",
+  },
   seen: {
     done: "marked as seen",
     what: "Dead letters and expired messages will no longer need attention. You can still retry them.",
@@ -52,7 +56,7 @@ export function summaryOf(
   const changes = effects.some((effect) => effect.changes);
   return {
     title: changes ? `${which} will be ${done}` : "Nothing to change",
-    what,
+    what: [what, ...durationOf(effects[0]?.operation)].join(" "),
     count: total,
     destinations,
     moreDestinations: counts.size - destinations.length,
@@ -60,6 +64,12 @@ export function summaryOf(
     sentEarly: effects.reduce((sum, { early = 0 }) => sum + early, 0),
     isFinal: verb === "purge",
   };
+}
+
+function durationOf(operation: Effect["operation"] | undefined): readonly string[] {
+  if (operation?.verb !== "hold") return [];
+  const { forS } = operation;
+  return [`The hold lasts ${forS === null ? "until you resume" : shortDuration(forS * 1_000)}.`];
 }
 
 function refusedCount({ refused, outcomes = [] }: Effect): number {

@@ -1,9 +1,11 @@
 /**
  * What the server answers when the page looks at something.
  *
- *     GET api/overview?range=hour|day|week              Overview
+ *     GET api/overview?range=hour|day|week|auto         Overview
  *     GET api/messages?FILTER&after=CURSOR&upto=CURSOR  Messages
  *     GET api/message?id=shop:12                        Message; 404 if there is none
+ *
+ * The range `auto` is the day, or the hour while the outbox has no older history.
  *
  * FILTER is `source` and the flags in `core/filters.ts`, by name. They repeat as they do in `ls`.
  *
@@ -44,7 +46,11 @@ export interface Problem {
   readonly said: string | null;
   /** The message or the filter that shows it. Null if it concerns no messages. */
   readonly look: Params | null;
+  /** Set if `look` may show other messages than `why` counts: the text of a separate link. */
+  readonly lookLabel: string | null;
   readonly remedies: readonly Fix[];
+  /** Closes the circuit breaker that it reports. A hold has its fix in `remedies`. */
+  readonly resume: Fix | null;
 }
 
 /** What every view has. */
@@ -108,8 +114,12 @@ export interface Metrics {
   readonly backlog: readonly (number | null)[];
   /** What `status` prints for this range, and how many wait now. */
   readonly totals: Bucket & { readonly waiting: number };
-  /** The filter that shows the messages behind each total. */
+  /** The filter that comes closest to each total. */
   readonly looks: Readonly<Record<keyof Bucket, Params>>;
+  /** The totals whose filter selects exactly what they count. */
+  readonly linked: readonly (keyof Bucket)[];
+  /** The first bucket with any history. It is 0 unless the outbox is younger than the range. */
+  readonly firstBucket: number;
 }
 
 export interface Destination {
@@ -117,6 +127,8 @@ export interface Destination {
   /** Null if there is only one source. */
   readonly source: string | null;
   readonly look: Params;
+  /** Whether `waiting` includes messages of a vanished runner, whose status is `delivering`. */
+  readonly hasAbandoned: boolean;
   readonly waiting: number;
   /** How many of the waiting messages the filter `failing` selects. */
   readonly failing: number;
@@ -131,6 +143,8 @@ export interface Destination {
   readonly tone: Tone;
   /** `failing 2h`, `on hold`. May be empty. */
   readonly state: string;
+  /** Ends the hold, or closes the circuit breaker, that `state` reports. */
+  readonly resume: Fix | null;
 }
 
 /** Dead letters with the same reason. */
@@ -184,6 +198,14 @@ export interface Choice {
   readonly value: string;
 }
 
+/** A destination, a kind or the last error of a message that contains the text of a search. */
+export interface Suggestion {
+  /** `Destination`, `Kind`, `Error of message 417`. */
+  readonly label: string;
+  readonly text: string;
+  readonly look: Params;
+}
+
 export interface Messages extends Frame {
   /** The newest first. */
   readonly rows: readonly ListRow[];
@@ -203,7 +225,14 @@ export interface Messages extends Frame {
   /** Null if there are too many to offer. */
   readonly kinds: readonly Choice[] | null;
   readonly destinations: readonly Choice[] | null;
+  /** The reasons that a message with the selected status can have. */
   readonly reasons: readonly Choice[];
+  /** The holds and open circuit breakers of the selected destination, kind or ordering key. */
+  readonly blockers: readonly Problem[];
+  /** Whether holds already cover everything that a hold with this filter would. */
+  readonly isHeld: boolean;
+  /** On the first page of a search: matches in what `search` does not cover. */
+  readonly suggestions: readonly Suggestion[];
   /** Why the list may be incomplete: sources that do not answer, wrong settings. */
   readonly troubles: readonly Problem[];
 }
@@ -235,10 +264,14 @@ export interface Message extends Frame, Row {
   readonly why: string;
   readonly then: readonly string[];
   readonly remedies: readonly Fix[];
+  /** Closes the circuit breaker that it waits for. A hold has its fix in `remedies`. */
+  readonly resume: Fix | null;
   readonly fields: readonly Field[];
   readonly dueAt: number | null;
   readonly expiresAt: number | null;
   readonly attempts: readonly Attempt[];
+  /** How many of them came before the last `retry`, which resets `attempt`. */
+  readonly attemptsBeforeRetry: number;
   /** Both are indented, with line breaks. */
   readonly body: string;
   readonly envelope: string;
@@ -255,5 +288,7 @@ export interface Message extends Frame, Row {
     readonly action: string;
     readonly who: string;
     readonly details: string;
+    /** The action and its details in words. */
+    readonly text: string;
   }[];
 }

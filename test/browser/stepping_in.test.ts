@@ -46,7 +46,7 @@ test.each(["", `${LIST}&to=ann`, WAITING, `${LIST}&search=needle`, `${LIST}&fail
 );
 
 test("the filter bar selects scheduled messages, and a retry of them warns", async () => {
-  await using shown = await scene(browser, `${DEAD}&reason=max_attempts&to=ann`);
+  await using shown = await scene(browser, `${LIST}&reason=max_attempts&to=ann`);
   const { tab } = shown;
   await tab.page.select("select[name=waiting]", "scheduled");
   await tab.shows("1 message", "#total");

@@ -3,6 +3,7 @@ import { useLayoutEffect, useState } from "preact/hooks";
 import { type Place, placeOf } from "./url.ts";
 import { Dialog, type Done } from "./dialog.tsx";
 import { Header } from "./header.tsx";
+import { useKeys } from "./keys.tsx";
 import { MessageView } from "./message/message.tsx";
 import { MessagesView } from "./messages/messages.tsx";
 import { focusContent, useSearch } from "./navigation.tsx";
@@ -19,6 +20,7 @@ export function App() {
   const [step, setStep] = useState<Step | null>(null);
   const [done, setDone] = useState<Done | null>(null);
 
+  useKeys();
   useLayoutEffect(() => setDone(null), [search]);
 
   const closeDialog = (result: Done | null) => {

@@ -1,6 +1,8 @@
 /** Asks before a change: how many messages, to whom, and which command does the same. */
+import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { ChangeReport, Preview, Verb } from "../change_shapes.ts";
+import { HoldFields, type HoldOptions, holdParams } from "./hold_fields.tsx";
 import { queryOf } from "./url.ts";
 import { Command } from "./parts/command.tsx";
 import { Clipped, Lines, Stored } from "./parts/text.tsx";
@@ -18,17 +20,43 @@ type Stage =
   | { readonly is: "asking" | "working"; readonly preview: Preview }
   | { readonly is: "failed"; readonly title: string; readonly says: readonly string[] };
 
+/** The options of a hold are previewed once the typing has paused for this long. */
+const TYPING_MS = 400;
+
 export function Dialog({ step, onClose }: { step: Step; onClose: (done: Done | null) => void }) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [stage, setStage] = useState<Stage>({ is: "counting" });
 
-  // The preview is asked for once, so that its number does not change while somebody reads it.
+  const [options, setOptions] = useState<HoldOptions | null>(null);
+  const [error, setError] = useState<string | null>(null);
+  const stopPreview = useRef<(() => void) | undefined>(undefined);
+
+  // The preview does not follow the news, so its number does not change while somebody reads it.
   useLayoutEffect(() => void previewOf(step).then(setStage), [step]);
   // Whoever opens the dialog with Enter and presses Enter again has changed nothing.
   useLayoutEffect(() => {
     if (dialog.current?.open === false) dialog.current.showModal();
-    dialog.current?.querySelector<HTMLElement>("input, .buttons button")?.focus();
+    const first = error === null ? "[name=count], .buttons button" : "input";
+    dialog.current?.querySelector<HTMLElement>(first)?.focus();
   }, [stage.is]);
+
+  const previewWith = (given: HoldOptions) =>
+    previewOf({ ...step, params: [...step.params, ...holdParams(given)] });
+  const show = (result: Stage) => {
+    setError(result.is === "failed" ? result.says.join(" ") : null);
+    if (result.is !== "failed") setStage(result);
+  };
+  useLayoutEffect(() => {
+    if (options === null) return undefined;
+    let isWanted = true;
+    const ask = () => void previewWith(options).then((result) => isWanted && show(result));
+    const timer = setTimeout(ask, TYPING_MS);
+    stopPreview.current = () => {
+      isWanted = false;
+      clearTimeout(timer);
+    };
+    return stopPreview.current;
+  }, [options]);
 
   const close = (done: Done | null) => {
     dialog.current?.close();
@@ -40,8 +68,16 @@ export function Dialog({ step, onClose }: { step: Step; onClose: (done: Done | n
     event.preventDefault();
     if (stage.is !== "working") leave();
   };
-  const confirm = async (preview: Preview) => {
-    setStage({ is: "working", preview });
+  const confirm = async (shown: Preview) => {
+    stopPreview.current?.();
+    setStage({ is: "working", preview: shown });
+    // The shown plan may be older than the last key that was typed.
+    const latest = options === null ? stage : await previewWith(options);
+    if (!("preview" in latest)) {
+      setStage({ is: "asking", preview: shown });
+      return show(latest);
+    }
+    const { preview } = latest;
     const path = `api/change?${queryOf([["plan", preview.plan ?? ""]])}`;
     const { value, failure } = await connection.ask<ChangeReport>(path, "POST");
     connection.refreshViews();
@@ -72,7 +108,15 @@ export function Dialog({ step, onClose }: { step: Step; onClose: (done: Done | n
           isWorking={stage.is === "working"}
           onConfirm={() => void confirm(stage.preview)}
           onLeave={leave}
-        />
+        >
+          {step.verb === "hold" && (
+            <HoldFields
+              options={options ?? { for: "", note: "" }}
+              error={error}
+              onChange={setOptions}
+            />
+          )}
+        </Question>
       )}
     </dialog>
   );
@@ -121,9 +165,11 @@ interface QuestionProps {
   readonly isWorking: boolean;
   readonly onConfirm: () => void;
   readonly onLeave: () => void;
+  /** The fields for the options of the change. */
+  readonly children: ComponentChildren;
 }
 
-function Question({ verb, preview, isWorking, onConfirm, onLeave }: QuestionProps) {
+function Question({ verb, preview, isWorking, onConfirm, onLeave, children }: QuestionProps) {
   const [typed, setTyped] = useState("");
   const hasPlan = preview.plan !== null;
   const mustType = hasPlan && needsNumber(preview);
@@ -144,6 +190,7 @@ function Question({ verb, preview, isWorking, onConfirm, onLeave }: QuestionProp
       <div class="blocked">
         <Lines of={preview.notes} />
       </div>
+      {children}
       {preview.command !== "" && <Command text={preview.command} />}
       {mustType && (
         <label>

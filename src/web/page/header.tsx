@@ -1,15 +1,13 @@
 /** The line above every view. */
 import { useState } from "preact/hooks";
 import { listUrl, type Place, searchUrl } from "./url.ts";
+import { Skip } from "./keys.tsx";
 import { focusContent, go, Link } from "./navigation.tsx";
 
 export function Header({ view, isReadOnly }: { view: Place["view"]; isReadOnly: boolean }) {
   return (
     <header class="top">
-      {/* This is no link, because whatever stands behind the # counts as a token. */}
-      <button type="button" class="skip" onClick={focusContent}>
-        Skip to content
-      </button>
+      <Skip toRows={view === "messages"} />
       <b>outbox</b>
       <nav class="tabs" aria-label="Main">
         <Link to="./" isCurrent={view === "overview"}>
@@ -39,13 +37,17 @@ function Search() {
       <input
         type="search"
         name="search"
-        aria-label="Search messages by ID, key or text"
-        placeholder="ID, key or text"
+        aria-label="Search messages"
+        aria-keyshortcuts="/"
+        placeholder="Search"
         autocomplete="off"
         spellcheck={false}
         value={typed}
         onInput={(event) => setTyped(event.currentTarget.value)}
       />
+      <kbd class="wide" aria-hidden="true">
+        /
+      </kbd>
     </form>
   );
 }

@@ -1,7 +1,7 @@
 /** The changes that the page proposes. The server decides what each of them would do. */
 import { narrowedTo } from "../../core/filters.ts";
 import type { Preview, Verb } from "../change_shapes.ts";
-import type { Fix, Row } from "../shapes.ts";
+import type { Fix, Problem, Row } from "../shapes.ts";
 import { type Filter, onlyValue, pendingFilterOf, statusOf } from "./url.ts";
 
 export interface Step {
@@ -16,11 +16,22 @@ export function retryFailing(filter: Filter): Step {
   return { label: "Retry failing", verb: "retry", params: narrowedTo("failing", filter) };
 }
 
+/** Returns a button for each fix that the page can apply. */
+export function stepsOfFixes(fixes: readonly Fix[]): readonly Step[] {
+  return fixes.flatMap(({ label, verb, terms }) => {
+    if (verb === null) return [];
+    // A hold on all messages can be removed only together with the other holds.
+    const isAll = verb === "resume" && "all" in terms;
+    return { label: isAll ? "Resume all" : label, verb, params: Object.entries(terms) };
+  });
+}
+
 /** Returns the buttons above a list. Each acts on the whole filter, not on the rows that show. */
-export function stepsFor(filter: Filter, hasFailing = false): readonly Step[] {
+export function stepsFor(filter: Filter, hasFailing = false, isHeld = false): readonly Step[] {
   if (pendingFilterOf(filter) === "failing")
     return [retryFailing(filter), { label: "Cancel", verb: "cancel", params: filter }];
-  return [...(hasFailing ? [retryFailing(filter)] : []), ...stepsByStatus(filter)];
+  const steps = stepsByStatus(filter).filter(({ verb }) => !isHeld || verb !== "hold");
+  return [...(hasFailing ? [retryFailing(filter)] : []), ...steps];
 }
 
 function stepsByStatus(filter: Filter): readonly Step[] {
@@ -93,6 +104,15 @@ export function labelOn(
 ): string {
   const target = params["id"];
   return target === undefined || target === ref ? label : namedLabel;
+}
+
+/** Returns the fixes of a problem, or of the message with this ID, as their buttons name them. */
+export function fixesOn(
+  ref: string | null,
+  { remedies, resume }: Pick<Problem, "remedies" | "resume">,
+): readonly Fix[] {
+  const fixes = resume === null ? remedies : [...remedies, resume];
+  return fixes.map((each) => ({ ...each, label: labelOn(ref, each) }));
 }
 
 /** Whoever purges several messages types their number, and so has read it. */

@@ -9,7 +9,7 @@ import type { Range, Params } from "../shapes.ts";
 export type Filter = readonly Parameter[];
 
 export type Place =
-  | { readonly view: "overview"; readonly range: Range }
+  | { readonly view: "overview"; readonly range: Range | "auto" }
   | { readonly view: "messages"; readonly filter: Filter; readonly after: string | null }
   | { readonly view: "message"; readonly id: string; readonly orSearch: boolean };
 
@@ -26,6 +26,7 @@ export function placeOf(search: string): Place {
     );
     return { view: "messages", filter, after: query.get("after") || null };
   }
+  if (!query.has("range")) return { view: "overview", range: "auto" };
   return { view: "overview", range: RANGES.find((range) => range === query.get("range")) ?? "day" };
 }
 

@@ -1,6 +1,6 @@
 /** Formats counts and times. Times are epoch seconds, and show in the reader's own zone. */
 import { shortDuration } from "../../core/duration.ts";
-import type { Count } from "../shapes.ts";
+import type { Count, Message } from "../shapes.ts";
 
 /** Formats a count with thousands separators. */
 export function formatCount(count: number): string {
@@ -20,6 +20,15 @@ export function cappedCount({ count, isMore }: Count): string {
 export function totalOf({ count, isMore }: Count): string {
   if (!isMore) return counted(count, "message");
   return count === 0 ? "None found so far" : `At least ${counted(count, "message")}`;
+}
+
+/** Accounts for every listed attempt, although only some of them count toward the limit. */
+export function attemptsText(message: Message): string {
+  const { attempt, maxAttempts, attempts, attemptsBeforeRetry: earlier } = message;
+  const used = `${attempt} of ${maxAttempts}`;
+  const uncounted = attempts.length - earlier - attempt;
+  const parts = earlier === 0 ? [used] : [`${earlier} before a manual retry`, `${used} after it`];
+  return [...parts, ...(uncounted > 0 ? [`${uncounted} not counted`] : [])].join(", ");
 }
 
 export function statusWord(status: string): string {

@@ -5,12 +5,13 @@ import { type Inspector, surroundingsOf } from "../../app/surroundings.ts";
 import { shortDuration } from "../../core/duration.ts";
 import { shortReason } from "../../core/lifecycle.ts";
 import { escapeControls } from "../../core/text.ts";
+import { heldBy } from "../../diagnostics/causes.ts";
 import { causeOf } from "../../diagnostics/explain.ts";
 import type { Traffic } from "../../store/search/search.ts";
 import type { Store } from "../../store/store.ts";
 import { age, formatCount } from "../page/words.ts";
 import type { Destination, Overview } from "../shapes.ts";
-import { scopeOf } from "./problems.ts";
+import { resumeFix, scopeOf, shownFix } from "./problems.ts";
 
 const MOST_DESTINATIONS = 20;
 const MOST_UNACKNOWLEDGED = 200;
@@ -24,7 +25,7 @@ export async function destinationsOf(
 ): Promise<readonly Destination[]> {
   const searcher = await source.store.searcher();
   const traffic = await searcher.destinations({ withinS, atMost: MOST_DESTINATIONS + 1 });
-  const stateOf = await statesIn(source.store, content);
+  const stateOf = await statesIn(source, content, inspector);
   const abandoned = await abandonedIn(source, content, inspector);
   return traffic.map((row) => {
     const { deliver_to: to, waiting, failing, running, delivered, failed, delay_s } = row;
@@ -33,6 +34,7 @@ export async function destinationsOf(
       to: escapeControls(to),
       source: source.isOneOfSeveral === true ? source.name : null,
       look: { to, ...scopeOf(source) },
+      hasAbandoned: left > 0,
       waiting: waiting + left,
       failing,
       mayChange,
@@ -40,6 +42,7 @@ export async function destinationsOf(
       delivered,
       failed,
       delay: delay_s === null ? null : shortDuration(Math.max(0, delay_s) * 1_000),
+      resume: null,
       ...stateOf(row),
     };
   });
@@ -59,12 +62,14 @@ export function busiest(
   };
 }
 
-type State = Pick<Destination, "tone" | "state">;
+type State = Pick<Destination, "tone" | "state"> & Partial<Pick<Destination, "resume">>;
 
 async function statesIn(
-  store: Store,
+  source: OpenSource,
   { now, groups }: Content,
+  { view }: Inspector,
 ): Promise<(traffic: Traffic) => State> {
+  const { store, naming } = source;
   const holds = (await store.holds()).filter(
     ({ kind, ordering_key, moving_to, ends_at }) =>
       (kind ?? ordering_key ?? moving_to) === null && (ends_at ?? Infinity) > now,
@@ -73,8 +78,12 @@ async function statesIn(
   const failing = await store.failing();
   const unacknowledged = await unacknowledgedIn(store, groups);
   return ({ deliver_to: to, delivered, dead, rejected }) => {
-    if (holds.some(({ deliver_to }) => (deliver_to ?? to) === to))
-      return { tone: "waits", state: "on hold" };
+    const hold =
+      holds.find(({ deliver_to }) => deliver_to === to) ??
+      holds.find(({ deliver_to }) => deliver_to === null);
+    const [fix] = hold === undefined ? [] : heldBy(hold, { ...view, naming, now }).fixes;
+    if (fix !== undefined)
+      return { tone: "waits", state: "on hold", resume: shownFix(fix, scopeOf(source)) };
     const circuit = circuits.find(({ deliver_to }) => deliver_to === to);
     const failure = circuit ?? failing.find(({ deliver_to }) => deliver_to === to);
     // A rejection is not a failure to the circuit breaker.
@@ -86,7 +95,8 @@ async function statesIn(
     if (failure === undefined)
       return { tone: "waits", state: unacknowledged.has(to) ? "awaiting ack" : "" };
     const how = circuit === undefined ? "failing" : "circuit breaker open";
-    return { tone: "blocked", state: `${how} ${age(now - failure.failing_since)}` };
+    const resume = circuit === undefined ? null : resumeFix(to, source);
+    return { tone: "blocked", state: `${how} ${age(now - failure.failing_since)}`, resume };
   };
 }
 

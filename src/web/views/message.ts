@@ -18,9 +18,11 @@ import { rawBody } from "../../core/envelope.ts";
 import { errorLine } from "../../core/error_line.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { shortened } from "../../core/format.ts";
+import { shortReason } from "../../core/lifecycle.ts";
 import { commandFor, type GivenRef, readRef, refOf } from "../../core/ref.ts";
 import { escapeControls } from "../../core/text.ts";
 import { attemptsOf, type Result } from "../../diagnostics/attempt_report.ts";
+import { auditText } from "../../diagnostics/audit_text.ts";
 import type { View } from "../../diagnostics/causes.ts";
 import type { Explained } from "../../diagnostics/explain.ts";
 import { inShell, onMessage } from "../../diagnostics/fixes.ts";
@@ -29,7 +31,7 @@ import type { Field, Frame, Message, Fix, Tone } from "../shapes.ts";
 import { parseQuery, single } from "./query.ts";
 import type { Reader } from "./reader.ts";
 import { rowOf } from "./row.ts";
-import { scopeOf, shownFix } from "./problems.ts";
+import { resumeFix, scopeOf, shownFix } from "./problems.ts";
 
 const QUERY = v.object({ id: v.pipe(single, v.optional(v.string(), ""), v.trim()) });
 
@@ -83,12 +85,16 @@ async function messageOf(
     hide(text).split(/\r?\n/).map(escapeControls).join("\n");
   const last_error = row.last_error === null ? null : errorLine(hide(row.last_error));
   const payload = redactedPayload(row);
+  const lastRetry = found.history.findLastIndex(
+    ({ reason_code }) => shortReason(reason_code) === "operator_retry",
+  );
   return {
     ...rowOf(row, explained, source),
     why: escapeControls(explained.why),
     // These sentences may be about another message.
     then: explained.then.map((text) => escapeControls(withoutSecrets(text, row.id))),
     remedies: fixesOf(row, explained, source),
+    resume: explained.is === "destination" ? resumeFix(row.deliver_to, source) : null,
     fields: linkedFields({ ...found, row: { ...row, last_error } }, source, around),
     dueAt: row.status === "pending" ? row.next_attempt_at - aheadS : null,
     expiresAt: row.expires_at === null ? null : row.expires_at - aheadS,
@@ -100,6 +106,7 @@ async function messageOf(
       head: shownLines(attempt.head),
       tail: shownLines(attempt.tail),
     })),
+    attemptsBeforeRetry: attemptsOf(found.history.slice(0, lastRetry + 1), false).length,
     body: envelopeLines(rawBody(payload) ?? "{}").join("\n"),
     envelope: envelopeLines(payload).join("\n"),
     texts: multilineTexts(row),
@@ -114,6 +121,7 @@ async function messageOf(
       action: shown(each.action),
       who: shown(around.personOf(each.actor)),
       details: shown(each.details),
+      text: shown(auditText(each)),
     })),
   };
 }

@@ -10,28 +10,23 @@ import type { Clock } from "../../core/clock.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { setsFilter } from "../../core/filters.ts";
 import { shortened } from "../../core/format.ts";
-import {
-  deadLetterReason,
-  REASONS,
-  shortReason,
-  type Status,
-  STATUSES,
-} from "../../core/lifecycle.ts";
-import { escapeControls, isConnectionUrl } from "../../core/text.ts";
+import { type Status, STATUSES } from "../../core/lifecycle.ts";
+import { isConnectionUrl } from "../../core/text.ts";
 import { unopenedProblem } from "../../diagnostics/database_problems.ts";
 import { summarize } from "../../diagnostics/explain.ts";
 import { isWithdrawn } from "../../store/operations.ts";
 import type { Store } from "../../store/store.ts";
 import type { Page, Selection } from "../../store/view.ts";
-import type { Choice, Count, Messages, Problem } from "../shapes.ts";
+import type { Count, Messages, Problem, Suggestion } from "../shapes.ts";
+import { blockersOf } from "./blockers.ts";
+import { nameChoices, reasonChoices } from "./choices.ts";
 import { Cursor, type Entry, PAGE_ROWS, pageOf } from "./paging.ts";
 import { parseQuery, single } from "./query.ts";
 import type { Reader } from "./reader.ts";
 import { rowOf } from "./row.ts";
 import { shownProblem } from "./problems.ts";
+import { matchingErrors, suggestionsOf } from "./suggestions.ts";
 
-/** Nobody finds a name among more than these. */
-const MOST_CHOICES = 200;
 /** How long one request scans for content, and how much of that may go to newer messages. */
 const SEARCH_MS = 50;
 const NEWER_MS = 20;
@@ -41,10 +36,12 @@ interface Asked {
   readonly filter: Filter;
   readonly after: Cursor;
   readonly upto: Cursor;
+  /** The text of a search, on its first page. */
+  readonly suggestFor: string | undefined;
 }
 
 /** What one source adds to the list. */
-interface Part {
+interface Part extends Pick<Messages, "blockers" | "isHeld"> {
   readonly source: Source;
   readonly top: number;
   readonly entries: readonly Entry[];
@@ -54,6 +51,7 @@ interface Part {
   readonly hasFailing: boolean;
   readonly kinds: readonly string[];
   readonly destinations: readonly string[];
+  readonly errors: readonly Suggestion[];
 }
 
 const QUERY = v.object({
@@ -70,13 +68,14 @@ export async function messagesView(reader: Reader, query: URLSearchParams): Prom
   const input = parseQuery(QUERY, query);
   const filter = parseFilter([...query].filter(setsFilter), reader.context);
   const [after, upto] = [new Cursor(input.after ?? null), new Cursor(input.upto ?? null)];
+  const suggestFor = input.after ? undefined : filter.search;
   const inspector = createInspector(reader.context);
   const sources = await knownSources(inspector);
   const { answers: parts, unopened } = await reader.readAll(
     chosen(sources, input.source),
     (source) => {
       const mayChange = !reader.frame([source]).isReadOnly;
-      return partOf(source, { filter, after, upto, mayChange }, inspector);
+      return partOf(source, { filter, after, upto, mayChange, suggestFor }, inspector);
     },
   );
   for (const { source, top } of parts) upto.set(source, top);
@@ -94,12 +93,12 @@ export async function messagesView(reader: Reader, query: URLSearchParams): Prom
     hasFailing: parts.some(({ hasFailing }) => hasFailing),
     top: upto.toString(),
     newer: sum(parts.map(({ newer }) => newer)),
-    kinds: choicesOf(parts.flatMap(({ kinds }) => kinds)),
-    destinations: choicesOf(parts.flatMap(({ destinations }) => destinations)),
-    reasons: Array.from(new Set(REASONS.map(shortReason)), (value) => ({
-      label: deadLetterReason(value),
-      value,
-    })),
+    kinds: nameChoices(parts.flatMap(({ kinds }) => kinds)),
+    destinations: nameChoices(parts.flatMap(({ destinations }) => destinations)),
+    reasons: reasonChoices(filter),
+    blockers: parts.flatMap(({ blockers }) => blockers),
+    isHeld: parts.length > 0 && parts.every(({ isHeld }) => isHeld),
+    suggestions: suggestFor === undefined ? [] : suggestionsOf(suggestFor, parts),
     troubles: await whyIncomplete(sources, unopened, inspector),
   };
 }
@@ -131,6 +130,8 @@ async function partOf(source: OpenSource, asked: Asked, inspector: Inspector): P
     entries: await entriesOf(matches, source, inspector, asked.mayChange),
     kinds: await store.names("kind"),
     destinations: await store.names("deliver_to"),
+    errors: asked.suggestFor === undefined ? [] : await matchingErrors(source, asked.suggestFor),
+    ...(await blockersOf(source, { selection, rows: matches.rows }, inspector, asked.mayChange)),
   };
 }
 
@@ -221,12 +222,6 @@ function sum(counts: readonly Count[]): Count {
     count: counts.reduce((total, { count }) => total + count, 0),
     isMore: counts.some(({ isMore }) => isMore),
   };
-}
-
-function choicesOf(names: readonly string[]): readonly Choice[] | null {
-  const values = [...new Set(names)];
-  if (values.length > MOST_CHOICES) return null;
-  return values.toSorted().map((value) => ({ label: escapeControls(value), value }));
 }
 
 async function whyIncomplete(

@@ -1,13 +1,14 @@
 /** Lays what happened in all sources on one time axis. */
 import { type Content, sumOf, totalsOf } from "../../app/status.ts";
-import { samplesOf } from "../../store/samples.ts";
+import { COARSE_S, MINUTE_S, samplesOf } from "../../store/samples.ts";
 import type { Arrivals, Shift } from "../../store/search/search.ts";
 import type { Bucket, Metrics, Range } from "../shapes.ts";
 
+/** A total includes the whole sample, of length `sampleS`, in which its range begins. */
 export const RANGES = {
-  hour: { spanS: 3_600, stepS: 60, since: "1h" },
-  day: { spanS: 86_400, stepS: 900, since: "1d" },
-  week: { spanS: 604_800, stepS: 7_200, since: "7d" },
+  hour: { spanS: 3_600, stepS: 60, sampleS: MINUTE_S },
+  day: { spanS: 86_400, stepS: 900, sampleS: MINUTE_S },
+  week: { spanS: 604_800, stepS: 7_200, sampleS: COARSE_S },
 } as const;
 
 export interface Timed extends Content {
@@ -16,12 +17,29 @@ export interface Timed extends Content {
   readonly shifts: readonly Shift[];
   /** Empty while a runner is active, which records what waits. */
   readonly arrivals: readonly Arrivals[];
+  readonly linked: Metrics["linked"];
 }
 
 type Axis = Pick<Metrics, "range" | "from" | "stepS"> & { readonly length: number };
 
+export function totalsIn(read: readonly Content[], range: Range): Metrics["totals"] {
+  return { waiting: totalsOf(read).waiting, ...sumOf(read.map(({ happened }) => happened[range])) };
+}
+
+export function looksIn(range: Range, now: number): Metrics["looks"] {
+  const { spanS, sampleS } = RANGES[range];
+  const since = String(Math.floor((now - spanS) / sampleS) * sampleS);
+  return {
+    waiting: { status: "pending" },
+    delivered: { reason: "transport_ok", since },
+    failed: { reason: "retry_backoff", since },
+    died: { status: "dead_letter", since },
+    expired: { status: "expired", reason: "deadline", since },
+  };
+}
+
 export function metricsOf(read: readonly Timed[], range: Range, now: number): Metrics {
-  const { spanS, stepS, since } = RANGES[range];
+  const { spanS, stepS } = RANGES[range];
   const from = Math.floor((now - spanS) / stepS) * stepS;
   // The first and the last bucket lie only partly in the range.
   const length = spanS / stepS + 1;
@@ -31,23 +49,27 @@ export function metricsOf(read: readonly Timed[], range: Range, now: number): Me
     added(strips.flatMap((strip) => strip[at] ?? [])),
   );
   const lastRecorded = buckets.findLastIndex((bucket) => bucket !== null);
-  const { waiting } = totalsOf(read);
+  const totals = totalsIn(read, range);
+  const backlog = buckets.map((_, at) =>
+    at > lastRecorded ? Math.max(0, totals.waiting - arrivedAfter(at, read, axis)) : null,
+  );
+  const isOlder = read.some(
+    ({ series, shifts, aheadS }) =>
+      Math.min(series[0]?.at ?? Infinity, shifts[0]?.from ?? Infinity) - aheadS < from,
+  );
+  const first = buckets.findIndex((bucket, at) => bucket !== null || (backlog[at] ?? 0) > 0);
   return {
     range,
     from,
     stepS,
     buckets,
-    backlog: buckets.map((_, at) =>
-      at > lastRecorded ? Math.max(0, waiting - arrivedAfter(at, read, axis)) : null,
+    backlog,
+    totals,
+    looks: looksIn(range, now),
+    linked: (read[0]?.linked ?? []).filter(
+      (name) => totals[name] > 0 && read.every(({ linked }) => linked.includes(name)),
     ),
-    totals: { waiting, ...sumOf(read.map(({ happened }) => happened[range])) },
-    looks: {
-      waiting: { status: "pending" },
-      delivered: { reason: "transport_ok", since },
-      failed: { reason: "retry_backoff", since },
-      died: { status: "dead_letter", since },
-      expired: { status: "expired", reason: "deadline", since },
-    },
+    firstBucket: isOlder ? 0 : Math.max(0, first),
   };
 }
 

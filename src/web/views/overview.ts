@@ -16,9 +16,10 @@ import { escapeControls } from "../../core/text.ts";
 import { needsAttention } from "../../diagnostics/problems.ts";
 import { scheduleWords } from "../../diagnostics/schedules.ts";
 import type { DeadExample } from "../../store/search/search.ts";
-import type { Dead, Destination, Overview } from "../shapes.ts";
+import type { Dead, Destination, Overview, Params, Range } from "../shapes.ts";
 import { busiest, destinationsOf } from "./destinations.ts";
-import { metricsOf, RANGES, type Timed } from "./metrics.ts";
+import { exactLooks, linkedTotals } from "./links.ts";
+import { looksIn, metricsOf, RANGES, type Timed, totalsIn } from "./metrics.ts";
 import { parseQuery, single } from "./query.ts";
 import type { Reader } from "./reader.ts";
 import { shownFix, problemsOf } from "./problems.ts";
@@ -27,17 +28,27 @@ import { shownFix, problemsOf } from "./problems.ts";
 interface Detailed extends Timed {
   readonly destinations: readonly Destination[];
   readonly examples: readonly DeadExample[];
+  readonly exact: ReadonlyMap<string, Params>;
 }
 
 const RANGE = v.picklist(
-  ["hour", "day", "week"],
+  ["hour", "day", "week", "auto"],
   ({ input }) => `invalid range "${shortened(String(input))}"`,
 );
 const QUERY = v.object({ range: v.pipe(single, v.optional(RANGE)) });
 
 export async function overviewView(reader: Reader, query: URLSearchParams): Promise<Overview> {
+  const { range = "day" } = parseQuery(QUERY, query, "use hour, day, week or auto");
+  const overview = await overviewOf(reader, range === "auto" ? "day" : range);
+  if (range !== "auto" || overview.figures === null) return overview;
+  const { from, firstBucket, stepS } = overview.figures;
+  const isYoung = from + firstBucket * stepS >= overview.now - RANGES.hour.spanS;
+  return isYoung ? overviewOf(reader, "hour") : overview;
+}
+
+async function overviewOf(reader: Reader, range: Range): Promise<Overview> {
   const { context } = reader;
-  const { range = "day" } = parseQuery(QUERY, query, "use hour, day or week");
+  const looks = looksIn(range, context.clock.now());
   const inspector = createInspector(context);
   const details = new Map<Content | null, Detailed>();
   const facts = await getStatus(context, {
@@ -60,6 +71,8 @@ export async function overviewView(reader: Reader, query: URLSearchParams): Prom
             !reader.frame([open]).isReadOnly,
           ),
           examples: await searcher.deadExamples(),
+          linked: await linkedTotals(totalsIn([content], range), looks, open, context),
+          exact: await exactLooks(found.problems, content, open, context),
         });
         return found;
       }),
@@ -73,7 +86,11 @@ export async function overviewView(reader: Reader, query: URLSearchParams): Prom
     headline,
     line: [rest, ...whoDelivers(read)].join(" "),
     firstSteps: facts.isFresh ? firstSteps(facts).map((step) => shownFix(step)) : [],
-    troubles: problemsOf(facts, (sources) => reader.isDenied(sources)),
+    troubles: problemsOf(
+      facts,
+      (sources) => reader.isDenied(sources),
+      (content) => details.get(content)?.exact,
+    ),
     figures: read.length === 0 ? null : metricsOf(read, range, frame.now),
     ...busiest(read.flatMap(({ destinations }) => destinations)),
     dead: deadOf(read),

@@ -1,16 +1,18 @@
 /** Gives the problems of `status` what a page has and a terminal lacks: links and buttons. */
 import type { Source } from "../../app/databases.ts";
 import { shownError } from "../../app/secrets.ts";
-import type { StatusReport } from "../../app/status.ts";
-import { refOf } from "../../core/ref.ts";
+import type { Content, StatusReport } from "../../app/status.ts";
 import { copyable, escapeControls } from "../../core/text.ts";
-import type { Fix } from "../../diagnostics/fixes.ts";
-import { MANY_FAILURES, type Problem, problemKey } from "../../diagnostics/problems.ts";
+import { byFilter, type Fix } from "../../diagnostics/fixes.ts";
+import { type Problem, problemKey } from "../../diagnostics/problems.ts";
 import type * as Shape from "../shapes.ts";
+import { looksOf } from "./links.ts";
 
+/** @param exactIn returns what `exactLooks` found in a source */
 export function problemsOf(
   { problems, sources }: StatusReport,
   isDenied: (sources: readonly Source[]) => boolean,
+  exactIn: (content: Content | null) => ReadonlyMap<string, Shape.Params> | undefined,
 ): readonly Shape.Problem[] {
   const groups = sources.flatMap(({ content }) => content?.groups ?? []);
   const keys = sources.map((each) => new Set(each.problems.map(problemKey)));
@@ -18,16 +20,25 @@ export function problemsOf(
     const [own, ...others] = sources.filter((_, at) => keys[at]?.has(problemKey(problem)) === true);
     if (own === undefined) return shownProblem(problem);
     const scope = others.length === 0 ? scopeOf(own.source) : {};
-    const isOneGroup = groups.some(
-      ({ first, count }) => first === problem.first && count === problem.count,
-    );
-    const look = lookOf(problem, own.source, isOneGroup);
-    const shown = shownProblem(problem, scope);
-    const fixes = isDenied([own, ...others].map(({ source }) => source))
-      ? shown.remedies.map((fix) => ({ ...fix, verb: null, terms: {} }))
-      : shown.remedies;
-    return { ...shown, remedies: fixes, look: look === null ? null : within(scope, look) };
+    // The sum of several sources has not been compared with any list.
+    const exact = others.length === 0 ? exactIn(own.content)?.get(problemKey(problem)) : undefined;
+    const look = exact ?? looksOf(problem, own.source, groups)[0];
+    const { cause, first } = problem;
+    const isCircuit = cause?.is === "destination" && first !== null;
+    const shown = {
+      ...shownProblem(problem, scope),
+      look: look === undefined ? null : within(scope, look),
+      lookLabel: look === undefined || look === exact ? null : labelOf(look),
+      resume: isCircuit ? resumeFix(first.deliver_to, own.source) : null,
+    };
+    if (!isDenied([own, ...others].map(({ source }) => source))) return shown;
+    const remedies = shown.remedies.map((fix) => ({ ...fix, verb: null, terms: {} }));
+    return { ...shown, remedies, resume: null };
   });
+}
+
+function labelOf({ id }: Shape.Params): string {
+  return id === undefined ? "Show related messages" : `Show message ${id}`;
 }
 
 export function shownProblem(
@@ -40,6 +51,8 @@ export function shownProblem(
     then: escapeControls(then),
     said: shownError(said),
     look: null,
+    lookLabel: null,
+    resume: null,
     remedies: fixes
       // A problem that counts its messages is itself the link to that list.
       .filter(({ purpose }) => count === 0 || purpose !== "list")
@@ -70,6 +83,11 @@ export function shownFix(
   };
 }
 
+/** Returns the fix that closes the circuit breakers of a destination. */
+export function resumeFix(to: string, source: Source): Shape.Fix {
+  return shownFix(byFilter("Resume", "resume", { to }, source.naming), scopeOf(source));
+}
+
 /** Returns the parameters that keep a filter to one source. Without them it means all sources. */
 export function scopeOf({ name, isOneOfSeveral }: Source): Shape.Params {
   return isOneOfSeveral === true ? { source: name } : {};
@@ -78,25 +96,4 @@ export function scopeOf({ name, isOneOfSeveral }: Source): Shape.Params {
 /** An ID names its source itself. */
 function within(scope: Shape.Params, params: Shape.Params): Shape.Params {
   return "id" in params ? params : { ...params, ...scope };
-}
-
-/**
- * Returns the message that explains a problem, or the narrowest filter for its messages.
- * @param isOneGroup whether all of them wait for the very same thing as the first one
- */
-function lookOf(problem: Problem, { naming }: Source, isOneGroup: boolean): Shape.Params | null {
-  const { cause, first, count, fixes } = problem;
-  const flags = Object.entries(fixes[0]?.params ?? {});
-  const filter = Object.fromEntries(
-    flags.filter(([flag]) => flag !== "all" && flag !== "expires-in"),
-  );
-  if (cause === null || first === null) return count === 0 ? null : filter;
-  if (cause.is === "key") return { id: refOf(first.waits_for ?? first.seq, naming) };
-  if (count === 1) return { id: refOf(first.seq, naming) };
-  const { status, kind, deliver_to: to } = first;
-  if (cause.is === "held") return { ...filter, status };
-  if (cause.is === "no command" && isOneGroup) return { kind, status };
-  if (cause.is === "destination" || cause.is === "unacknowledged") return { to, status };
-  if (cause.is !== "failing") return { status };
-  return { ...(first.attempt >= MANY_FAILURES && { to }), status, reason: "retry_backoff" };
 }

@@ -5,15 +5,15 @@ import type { Attempt, Message } from "../../shapes.ts";
 import { Clipped, Stored, Time } from "../parts/text.tsx";
 import { Section } from "../parts/view.tsx";
 import { findError } from "../../../core/error_line.ts";
-import { age, counted, isUnderWay, lastLine, momentOf } from "../words.ts";
+import { age, attemptsText, counted, isUnderWay, lastLine, momentOf } from "../words.ts";
 
 export function Attempts({ message }: { message: Message }) {
-  const { attempts, attempt, maxAttempts, now } = message;
+  const { attempts, attempt, now } = message;
   if (attempt === 0 && attempts.length === 0) return null;
   // A single attempt that ended the message has no gaps to show.
   const hasTimeLine = attempts.length > 1 || isUnderWay(message.status);
   return (
-    <Section title="Attempts" aside={`${attempt} of ${maxAttempts}`}>
+    <Section title="Attempts" aside={attemptsText(message)}>
       {attempts.length === 0 ? (
         <p class="soft">No attempts recorded.</p>
       ) : (

@@ -8,7 +8,7 @@ import { FixButtons, FixCommands } from "../parts/fixes.tsx";
 import { Lines, Linked, Stored, Time } from "../parts/text.tsx";
 import { Section, View } from "../parts/view.tsx";
 import { useLive } from "../server/hooks.ts";
-import { labelOn } from "../steps.ts";
+import { fixesOn } from "../steps.ts";
 import { capitalized, counted, inOwnZone, momentOf, statusWord } from "../words.ts";
 import { Attempts } from "./attempts.tsx";
 
@@ -48,7 +48,7 @@ export function MessageView({ id, orSearch }: { id: string; orSearch: boolean })
 
 function Reason({ message }: Props) {
   const { status, tone, kind, to, why, then, said } = message;
-  const fixes = message.remedies.map((each) => ({ ...each, label: labelOn(message.ref, each) }));
+  const fixes = fixesOn(message.ref, message);
   return (
     <header class="lead">
       <p class="soft clipped">
@@ -122,22 +122,17 @@ function History({ message: { history, now } }: Props) {
 }
 
 function Audit({ message: { audit, now } }: Props) {
-  const entries = audit.map(({ at, action, details, who }) => ({
-    at,
-    status: action,
-    what: details,
-    who,
-  }));
+  const entries = audit.map(({ at, text, who }) => ({ at, what: capitalized(text), who }));
   return (
     <Section title="Audit log">
-      <Log heads={["Action", "Details"]} entries={entries} now={now} />
+      <Log heads={["Action"]} entries={entries} now={now} />
     </Section>
   );
 }
 
 interface LogProps {
-  readonly heads: readonly [status: string, what: string];
-  readonly entries: Message["history"];
+  readonly heads: readonly string[];
+  readonly entries: readonly { at: number; status?: string; what: string; who: string }[];
   readonly now: number;
 }
 
@@ -147,7 +142,9 @@ function Log({ heads, entries, now }: LogProps) {
       <thead>
         <tr>
           {["Time", ...heads, "By"].map((head) => (
-            <th key={head}>{head}</th>
+            <th key={head} class={head.toLowerCase()}>
+              {head}
+            </th>
           ))}
         </tr>
       </thead>
@@ -157,7 +154,7 @@ function Log({ heads, entries, now }: LogProps) {
             <td>
               <Time at={at} text={momentOf(at, now)} />
             </td>
-            <td>{statusWord(status)}</td>
+            {status !== undefined && <td>{statusWord(status)}</td>}
             <td class="what">
               <Stored text={what} />
             </td>

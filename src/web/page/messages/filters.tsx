@@ -12,6 +12,7 @@ import {
   withStatus,
   withValue,
 } from "../url.ts";
+import { KeyHints } from "../keys.tsx";
 import { go, Link } from "../navigation.tsx";
 import { Clipped } from "../parts/text.tsx";
 import { capitalized, cappedCount, momentOf, statusWord } from "../words.ts";
@@ -64,6 +65,8 @@ export function Filters({ filter, list }: { filter: Filter; list: Messages }) {
       ? STATUSES.includes(onlyValue(filter, name))
       : isPendingFilter(name) || controls.some((control) => control.name === name);
   const chips = filter.filter(([name]) => !isShown(name));
+  const statuses = filter.filter(([name]) => name === "status");
+  const mayBePending = statuses.length === 0 || statuses.some(([, value]) => value === "pending");
   const narrow = (value: string) =>
     go(listUrl(isPendingFilter(value) ? narrowedTo(value, filter) : withStatus(filter, "pending")));
   return (
@@ -78,15 +81,17 @@ export function Filters({ filter, list }: { filter: Filter; list: Messages }) {
           </label>
         );
       })}
-      <label>
-        <span class="note">Pending</span>
-        <ChoiceField
-          name="waiting"
-          choices={PENDING}
-          value={pendingFilterOf(filter)}
-          onChange={narrow}
-        />
-      </label>
+      {mayBePending && (
+        <label>
+          <span class="note">Pending</span>
+          <ChoiceField
+            name="waiting"
+            choices={PENDING}
+            value={pendingFilterOf(filter)}
+            onChange={narrow}
+          />
+        </label>
+      )}
       {chips.map((param) => (
         <Chip
           key={param.join("=")}
@@ -94,6 +99,7 @@ export function Filters({ filter, list }: { filter: Filter; list: Messages }) {
           onRemove={() => go(listUrl(filter.filter((other) => other !== param)))}
         />
       ))}
+      {list.rows.length > 0 && <KeyHints />}
     </div>
   );
 }
@@ -111,7 +117,7 @@ function controlsOf(
     const choices = sources.map((value) => ({ label: value, value }));
     controls.push({ name: "source", label: "Source", choices });
   }
-  if (onlyValue(filter, "status") === "dead_letter")
+  if (["dead_letter", "expired"].includes(statusOf(filter)) || onlyValue(filter, "reason") !== "")
     controls.push({ name: "reason", label: "Reason", choices: reasons });
   return controls;
 }
@@ -123,9 +129,10 @@ function canShow({ name, choices }: Control, filter: Filter): boolean {
 }
 
 function paramText([name, value]: Filter[number], { now }: Messages): string {
-  if (value === "") return name.replace("-", " ");
+  const label = name === "to" ? "destination" : name.replace("-", " ");
+  if (value === "") return label;
   const isEpoch = ["since", "before"].includes(name) && /^\d{9,11}(\.\d{1,9})?$/.test(value);
-  return `${name.replace("-", " ")}: ${isEpoch ? momentOf(Number(value), now) : escapeControls(value)}`;
+  return `${label}: ${isEpoch ? momentOf(Number(value), now) : escapeControls(value)}`;
 }
 
 interface FieldProps extends Omit<Control, "label"> {

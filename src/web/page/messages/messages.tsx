@@ -1,6 +1,7 @@
 /** Lists messages by the filters of `ls`. They stand in the URL, so a view can be sent. */
 import type { Messages } from "../../shapes.ts";
 import { type Filter, isSearch, listUrl, withValue } from "../url.ts";
+import { Skip } from "../keys.tsx";
 import { focusContent, go, Link } from "../navigation.tsx";
 import { StepButtons } from "../parts/fixes.tsx";
 import { Problems } from "../parts/problems.tsx";
@@ -10,6 +11,7 @@ import { stepsFor, stepsForRows } from "../steps.ts";
 import { cappedCount, totalOf } from "../words.ts";
 import { Filters, StatusTabs } from "./filters.tsx";
 import { listPath, listReader } from "./reader.ts";
+import { SearchNotes } from "./search_notes.tsx";
 import { useRowSelection } from "./selection.ts";
 import { Table } from "./table.tsx";
 
@@ -26,12 +28,14 @@ export function MessagesView({ filter, after }: { filter: Filter; after: string 
       {(list) => (
         <>
           <h1 class="spoken">Messages</h1>
+          {list.rows.length > 0 && <Skip toRows />}
           <StatusTabs filter={filter} counts={list.counts} />
           <Filters filter={filter} list={list} />
-          <Problems of={list.troubles} />
+          <Problems of={[...list.troubles, ...list.blockers]} />
+          {isSearch(filter) && after === null && <SearchNotes suggestions={list.suggestions} />}
           <Results key={live.path} filter={filter} list={list} onNewer={showNewer} />
           {list.total.count === 0 && !list.total.isMore && list.troubles.length === 0 && (
-            <NoMatch isFiltered={filter.length > 0} />
+            <NoMatch filter={filter} />
           )}
           {isSearch(filter) && list.next !== null && (
             <p class="no-match soft">Older messages have not been searched yet.</p>
@@ -82,7 +86,7 @@ function Results({
         <div class="actions">
           {selected > 0 && <StepButtons of={stepsForRows(selection.rows)} subject="selected" />}
           {selected === 0 && total.count > 0 && (
-            <StepButtons of={stepsFor(filter, list.hasFailing)} subject="total" />
+            <StepButtons of={stepsFor(filter, list.hasFailing, list.isHeld)} subject="total" />
           )}
         </div>
       </div>
@@ -91,11 +95,13 @@ function Results({
   );
 }
 
-function NoMatch({ isFiltered }: { isFiltered: boolean }) {
-  if (!isFiltered) return <p class="no-match">No messages.</p>;
+function NoMatch({ filter }: { filter: Filter }) {
+  if (filter.length === 0) return <p class="no-match">No messages.</p>;
+  const isOnlySearch = isSearch(filter) && filter.length === 1;
   return (
     <p class="no-match">
-      No messages match these filters. <Link to={listUrl([])}>Clear filters</Link>
+      No messages match {isOnlySearch ? "in their body or keys" : "these filters"}.{" "}
+      <Link to={listUrl([])}>Clear filters</Link>
     </p>
   );
 }

@@ -1,4 +1,5 @@
-/** The rows of the list. The arrows, j and k move the focus through them, and Enter opens one. */
+/** The rows of the list. `keys.tsx` moves the focus through them. */
+import { useRef } from "preact/hooks";
 import type { ListRow, Messages } from "../../shapes.ts";
 import { urlOf } from "../url.ts";
 import { go, hasModifier, Link } from "../navigation.tsx";
@@ -9,21 +10,31 @@ import { shortUrls } from "../short_urls.ts";
 import { age, statusWord } from "../words.ts";
 import type { RowSelection } from "./selection.ts";
 
-const KEY_STEPS: Readonly<Record<string, number>> = { ArrowDown: 1, j: 1, ArrowUp: -1, k: -1 };
-
 export function Table({ rows: latest, now, selection }: Messages & { selection: RowSelection }) {
-  const { rows, handlers } = useSteadyRows(latest, (row) => row.ref);
+  const { rows, handlers, isAiming } = useSteadyRows(latest, (row) => row.ref);
   // A colour that every row has points at nothing.
   const isAlike = latest.every(({ tone }) => tone === "lost");
-  const longestRef = Math.max(...rows.map(({ row }) => row.ref.length));
   const urls = shortUrls(rows.map(({ row }) => row.to));
+  const longest = (textOf: (row: ListRow) => string) =>
+    `${Math.max(
+      ...rows.flatMap(({ row }) =>
+        textOf(row)
+          .split("\n")
+          .map(({ length }) => length),
+      ),
+    )}ch`;
   const selectable = latest.filter((row) => row.mayChange);
   const canSelect = selectable.length > 0;
   const isAll = selection.rows.length === selectable.length;
   return (
     <table
       class={`messages${isAlike ? " alike" : ""}${canSelect ? " selectable" : ""}`}
-      style={{ "--ref-width": `${longestRef}ch` }}
+      style={{
+        "--ref-width": longest(({ ref }) => ref),
+        "--kind-width": longest(({ kind }) => kind),
+        "--to-width": longest(({ to }) => urls.get(to) ?? to),
+        "--preview-width": longest(({ preview }) => preview),
+      }}
       aria-labelledby="total"
     >
       <thead>
@@ -51,12 +62,13 @@ export function Table({ rows: latest, now, selection }: Messages & { selection: 
           <th class="age numeric">Updated</th>
         </tr>
       </thead>
-      <tbody {...handlers} onKeyDown={moveFocus}>
+      <tbody {...handlers}>
         {rows.map((placed) => (
           <MessageRow
             key={placed.row.ref}
             {...placed}
             now={now}
+            isAiming={isAiming}
             url={urls.get(placed.row.to)}
             selection={canSelect ? selection : null}
           />
@@ -68,12 +80,16 @@ export function Table({ rows: latest, now, selection }: Messages & { selection: 
 
 interface RowProps extends Placed<ListRow> {
   readonly now: number;
+  readonly isAiming: boolean;
   /** The shortened destination, if it is a URL. */
   readonly url: string | undefined;
   readonly selection: RowSelection | null;
 }
 
-function MessageRow({ row, isGone, now, url, selection }: RowProps) {
+function MessageRow({ row, isGone, now, isAiming, url, selection }: RowProps) {
+  // An error has a line of its own, but a row must keep its height while somebody aims.
+  const hasErrorLine = useRef(row.said !== null);
+  if (!isAiming) hasErrorLine.current = row.said !== null;
   const address = urlOf({ id: row.ref });
   const open = (event: MouseEvent) => {
     const isSelecting = getSelection()?.isCollapsed === false;
@@ -122,10 +138,9 @@ function MessageRow({ row, isGone, now, url, selection }: RowProps) {
       </td>
       <td class="brief" title={`${row.brief}\n${row.said ?? ""}`.trim()}>
         <Stored text={isGone ? "no longer in this list" : row.undated} />
-        {!isGone && row.said !== null && (
-          <span class="output soft">
-            {" "}
-            <Stored text={row.said} />
+        {hasErrorLine.current && (
+          <span class="output soft clipped">
+            <Stored text={isGone ? "" : (row.said ?? "")} />
           </span>
         )}
       </td>
@@ -134,13 +149,4 @@ function MessageRow({ row, isGone, now, url, selection }: RowProps) {
       </td>
     </tr>
   );
-}
-
-function moveFocus(event: KeyboardEvent): void {
-  const step = KEY_STEPS[event.key];
-  if (step === undefined || hasModifier(event)) return;
-  event.preventDefault();
-  const selector = event.target instanceof HTMLInputElement ? "input" : "a";
-  const stops = [...(event.currentTarget as Element).querySelectorAll(selector)];
-  stops[stops.findIndex((stop) => stop === event.target) + step]?.focus();
 }

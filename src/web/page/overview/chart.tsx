@@ -27,17 +27,27 @@ export function Chart({ metrics }: { metrics: Metrics }) {
   const [chosen, setChosen] = useState<number | null>(null);
   const shown = (series: Series) =>
     chosen === null ? metrics.totals[series] : countAt(metrics, series, chosen);
-  const hint = "Hover to see counts. Click to view messages.";
+  const hint =
+    "Move across the chart for counts. Select a time to list the messages last updated then.";
   return (
     <div class="chart">
       <ul class="totals">
-        {seriesOf(metrics).map((series) => (
-          <li key={series}>
-            <Link to={urlOf(metrics.looks[series])}>
+        {seriesOf(metrics).map((series) => {
+          const total = (
+            <>
               {LABELS[series]} <Total count={shown(series)} />
-            </Link>
-          </li>
-        ))}
+            </>
+          );
+          return (
+            <li key={series}>
+              {metrics.linked.includes(series) ? (
+                <Link to={urlOf(metrics.looks[series])}>{total}</Link>
+              ) : (
+                <span>{total}</span>
+              )}
+            </li>
+          );
+        })}
       </ul>
       <Plot metrics={metrics} chosen={chosen} onChoose={setChosen} />
       <p class="caption note">

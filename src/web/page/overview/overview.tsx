@@ -8,10 +8,11 @@ import { Problems } from "../parts/problems.tsx";
 import { Section, View } from "../parts/view.tsx";
 import { useLive } from "../server/hooks.ts";
 import { Chart } from "./chart.tsx";
+import { cropped } from "./scale.ts";
 import { Schedules } from "./schedules.tsx";
 import { DeadLetters, Destinations } from "./tables.tsx";
 
-export function OverviewView({ range }: { range: Range }) {
+export function OverviewView({ range }: { range: Range | "auto" }) {
   const live = useLive<Overview>(`api/overview?range=${range}`);
   return (
     <View title="Overview" live={live}>
@@ -60,7 +61,7 @@ function MetricsByTime({ metrics }: { metrics: Metrics }) {
   );
   return (
     <Section title={`Last ${metrics.range}`} aside={ranges}>
-      <Chart key={metrics.range} metrics={metrics} />
+      <Chart key={metrics.range} metrics={cropped(metrics)} />
     </Section>
   );
 }

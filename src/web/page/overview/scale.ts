@@ -27,6 +27,22 @@ export function heightsOf(metrics: Drawn, series: Series): readonly number[] {
   return values.map((value) => (value === 0 ? 0 : Math.max(LOWEST_MARK, (value * 100) / top)));
 }
 
+/** With fewer buckets, a bar would be wider than it is high. */
+const FEWEST_BUCKETS = 12;
+
+/** Leaves out the time before the outbox was first used, so a short history fills the chart. */
+export function cropped(metrics: Metrics): Metrics {
+  const { from, stepS, buckets, backlog, firstBucket } = metrics;
+  const start = Math.min(firstBucket, buckets.length - FEWEST_BUCKETS);
+  return {
+    ...metrics,
+    from: from + start * stepS,
+    buckets: buckets.slice(start),
+    backlog: backlog.slice(start),
+    firstBucket: firstBucket - start,
+  };
+}
+
 export interface Gap {
   readonly start: number;
   readonly length: number;
@@ -41,7 +57,13 @@ export function gapsOf(buckets: Metrics["buckets"]): readonly Gap[] {
   });
 }
 
-const TICK_MINUTES: Readonly<Record<Range, number>> = { hour: 10, day: 180, week: 1_440 };
+/** An axis uses the shortest distance that gives it no more than `MOST_TICKS`. */
+const TICK_MINUTES: Readonly<Record<Range, readonly number[]>> = {
+  hour: [5, 10],
+  day: [30, 60, 180],
+  week: [1_440],
+};
+const MOST_TICKS = 9;
 /** Every zone differs from UTC by a multiple of this. */
 const PROBE_S = 300;
 
@@ -51,9 +73,10 @@ export function ticksOf(
   { from, to }: { from: number; to: number },
   minuteOfDay = localMinuteOfDay,
 ): readonly number[] {
+  const minutes = TICK_MINUTES[range].find((each) => to - from <= each * 60 * MOST_TICKS) ?? 1_440;
   const ticks: number[] = [];
   for (let at = Math.ceil(from / PROBE_S) * PROBE_S; at < to; at += PROBE_S)
-    if (minuteOfDay(at) % TICK_MINUTES[range] === 0) ticks.push(at);
+    if (minuteOfDay(at) % minutes === 0) ticks.push(at);
   return ticks;
 }
 

@@ -1,12 +1,12 @@
 /** The two tables below the chart: who gets the messages, and the dead letters. */
 import { useId } from "preact/hooks";
-import type { Dead, Destination } from "../../shapes.ts";
+import type { Dead, Destination, Params } from "../../shapes.ts";
 import { StepButtons } from "../parts/fixes.tsx";
 import { useSteadyRows } from "../parts/steady_rows.ts";
-import { Clipped, Linked, Source, Stored } from "../parts/text.tsx";
+import { Linked, Source, Stored } from "../parts/text.tsx";
 import { Section } from "../parts/view.tsx";
 import { shortUrls } from "../short_urls.ts";
-import { retryFailing } from "../steps.ts";
+import { retryFailing, stepsOfFixes } from "../steps.ts";
 import { formatCount } from "../words.ts";
 
 const keyOf = ({ source, to }: Destination) => `${source}:${to}`;
@@ -50,7 +50,13 @@ export function Destinations({ of, hasMore }: { of: readonly Destination[]; hasM
 function DestinationRow({ row, url }: { row: Destination; url: string | undefined }) {
   // Zero is a dash, so that the other numbers stand out.
   const dash = <span class="soft">–</span>;
-  const cell = (count: number) => (count === 0 ? dash : formatCount(count));
+  const cell = (count: number, look: Params | null = null) =>
+    count === 0 ? dash : <Linked text={formatCount(count)} look={look} />;
+  const lookOf = (status: string) => (row.hasAbandoned ? null : { ...row.look, status });
+  const steps = [
+    ...(row.failing > 0 ? [retryFailing(Object.entries(row.look))] : []),
+    ...stepsOfFixes(row.resume === null ? [] : [row.resume]),
+  ];
   const id = useId();
   return (
     <tr>
@@ -58,16 +64,14 @@ function DestinationRow({ row, url }: { row: Destination; url: string | undefine
         <Source name={row.source} />
         <Linked text={url ?? row.to} look={row.look} />
       </th>
-      <td class="numeric">{cell(row.waiting)}</td>
-      <td class="numeric running">{cell(row.running)}</td>
+      <td class="numeric">{cell(row.waiting, lookOf("pending"))}</td>
+      <td class="numeric running">{cell(row.running, lookOf("delivering"))}</td>
       <td class="numeric">{cell(row.delivered)}</td>
       <td class="numeric">{cell(row.failed)}</td>
       <td class="numeric wide">{row.delay ?? dash}</td>
       <td class={`state ${row.tone}`}>
         <Stored text={row.state} />
-        {row.failing > 0 && row.mayChange && (
-          <StepButtons of={[retryFailing(Object.entries(row.look))]} subject={id} />
-        )}
+        {row.mayChange && <StepButtons of={steps} subject={id} />}
       </td>
     </tr>
   );
@@ -80,11 +84,9 @@ export function DeadLetters({ of }: { of: readonly Dead[] }) {
         <p class="soft">No dead letters.</p>
       </Section>
     );
+  const total = formatCount(of.reduce((sum, { count }) => sum + count, 0));
   return (
-    <Section
-      title="Dead letters"
-      aside={formatCount(of.reduce((sum, { count }) => sum + count, 0))}
-    >
+    <Section title="Dead letters" aside={<Linked text={total} look={{ status: "dead_letter" }} />}>
       <ul class="dead-letters">
         {of.map(({ why, count, newest, example, look }) => (
           <li key={JSON.stringify(look)}>
@@ -93,8 +95,8 @@ export function DeadLetters({ of }: { of: readonly Dead[] }) {
               <Linked text={why} look={look} />
               <span class="soft">, latest {newest}</span>
               {example !== null && (
-                <p class="soft">
-                  <Clipped text={example} />
+                <p class="soft" title={example}>
+                  <Stored text={example} />
                 </p>
               )}
             </div>

@@ -2,7 +2,7 @@
 import { createContext } from "preact";
 import { useContext } from "preact/hooks";
 import type { Fix } from "../../shapes.ts";
-import type { Step } from "../steps.ts";
+import { type Step, stepsOfFixes } from "../steps.ts";
 import { Command } from "./command.tsx";
 import { Stored } from "./text.tsx";
 
@@ -35,10 +35,7 @@ export function StepButtons({ of, subject }: { of: readonly Step[]; subject: str
 }
 
 export function FixButtons({ of, subject }: { of: readonly Fix[]; subject: string }) {
-  const steps = of.flatMap(({ label, verb, terms: params }) =>
-    verb === null ? [] : [{ label, verb, params: Object.entries(params) }],
-  );
-  return <StepButtons of={steps} subject={subject} />;
+  return <StepButtons of={stepsOfFixes(of)} subject={subject} />;
 }
 
 export function FixCommands({ of }: { of: readonly Fix[] }) {

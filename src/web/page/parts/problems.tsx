@@ -1,7 +1,7 @@
 /** Lists what is in the way, each with its reason and its fixes. */
 import { useId } from "preact/hooks";
 import type { Problem } from "../../shapes.ts";
-import { labelOn } from "../steps.ts";
+import { fixesOn } from "../steps.ts";
 import { FixButtons, FixCommands } from "./fixes.tsx";
 import { Linked, Source, Stored } from "./text.tsx";
 
@@ -22,16 +22,16 @@ function identityOf({ look, why }: Problem): string {
 }
 
 function Item({ problem }: { problem: Problem }) {
-  const { tone, why, then, said, look } = problem;
+  const { tone, why, then, said, look, lookLabel } = problem;
   // Beside "6 messages wait", "Cancel it" would not say which one.
-  const fixes = problem.remedies.map((each) => ({ ...each, label: labelOn(null, each) }));
+  const fixes = fixesOn(null, problem);
   const id = useId();
   return (
     <li class={tone}>
       <div class="reason">
         <h2 id={id}>
           <Source name={look?.["source"] ?? null} />
-          <Linked text={why} look={look} />
+          <Linked text={why} look={lookLabel === null ? look : null} />
         </h2>
         {then !== "" && (
           <p class="soft">
@@ -43,6 +43,7 @@ function Item({ problem }: { problem: Problem }) {
             <Stored text={said} />
           </p>
         )}
+        {lookLabel !== null && <Linked text={lookLabel} look={look} />}
         <FixCommands of={fixes} />
       </div>
       <FixButtons of={fixes} subject={id} />

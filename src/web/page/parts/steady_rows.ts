@@ -26,5 +26,5 @@ export function useSteadyRows<T>(latest: readonly T[], keyOf: (row: T) => string
     onFocusIn: aim,
     onFocusOut: release,
   };
-  return { rows: shown.current, handlers };
+  return { rows: shown.current, handlers, isAiming };
 }

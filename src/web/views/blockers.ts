@@ -1,0 +1,74 @@
+/** The holds and open circuit breakers that concern a list, each with the fix that ends it. */
+import { currentHolds } from "../../app/holds.ts";
+import type { OpenSource } from "../../app/open.ts";
+import type { Inspector } from "../../app/surroundings.ts";
+import { heldBy, lasting } from "../../diagnostics/causes.ts";
+import type { Situation } from "../../diagnostics/explain.ts";
+import { problem } from "../../diagnostics/problems.ts";
+import type { Hold, Selection } from "../../store/view.ts";
+import { capitalized } from "../page/words.ts";
+import type { Messages } from "../shapes.ts";
+import { resumeFix, scopeOf, shownProblem } from "./problems.ts";
+
+/** @param rows a page of the list. For a destination, their holds count whatever their scope. */
+export async function blockersOf(
+  source: OpenSource,
+  { selection, rows }: { readonly selection: Selection; readonly rows: readonly Situation[] },
+  inspector: Inspector,
+  mayChange: boolean,
+): Promise<Pick<Messages, "blockers" | "isHeld">> {
+  const { store, naming } = source;
+  const { to = [] } = selection;
+  const view = { ...inspector.view, naming, now: await store.now() };
+  const listed = new Set(to.length === 0 ? [] : rows.map(({ held_by }) => held_by));
+  const holds = (await currentHolds(store)).filter(
+    (hold) => hold.moving_to === null && (listed.has(hold.id) || concerns(hold, selection)),
+  );
+  const held = holds.map((hold) => {
+    const { why, said, then, fixes } = heldBy(hold, view);
+    const input = { why: capitalized(why), said, then, fixes };
+    return shownProblem(problem({ ...input, weight: "kept", tone: "waits" }), scopeOf(source));
+  });
+  const circuits = to.length === 0 ? [] : await store.circuits();
+  const open = [...new Set(to)].flatMap((name) => {
+    const circuit = circuits.find(({ deliver_to }) => deliver_to === name);
+    if (circuit === undefined) return [];
+    const why = `Circuit breaker is open for ${name}`;
+    const then = `Failing for ${lasting(circuit.failing_since, view)}.`;
+    const shown = shownProblem(problem({ weight: "messages", why, then }));
+    return { ...shown, remedies: [resumeFix(name, source)] };
+  });
+  const prefix = source.isOneOfSeveral === true ? `${source.name}: ` : "";
+  return {
+    blockers: [...open, ...held].map(({ why, remedies, ...rest }) => ({
+      ...rest,
+      why: prefix + why,
+      remedies: mayChange ? remedies : remedies.map((fix) => ({ ...fix, verb: null, terms: {} })),
+    })),
+    isHeld: holds.some((hold) =>
+      partsOf(hold, selection).every(
+        ({ value, wanted }) => wanted.length === 1 && wanted[0] === value,
+      ),
+    ),
+  };
+}
+
+/** Whether a hold applies to all messages, or names something that the list selects. */
+function concerns(hold: Hold, selection: Selection): boolean {
+  const parts = partsOf(hold, selection);
+  const shared = parts.filter(({ wanted }) => wanted.length > 0);
+  if (shared.length === 0) return parts.length === 0;
+  return shared.every(({ value, wanted }) => wanted.includes(value));
+}
+
+/** Pairs each value in the scope of a hold with the values that a list selects. */
+function partsOf(
+  hold: Hold,
+  { to = [], kind = [], orderingKey = [] }: Selection,
+): readonly { readonly value: string; readonly wanted: readonly string[] }[] {
+  return [
+    { value: hold.deliver_to, wanted: to },
+    { value: hold.kind, wanted: kind },
+    { value: hold.ordering_key, wanted: orderingKey },
+  ].flatMap(({ value, wanted }) => (value === null ? [] : { value, wanted }));
+}

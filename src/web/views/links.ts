@@ -1,0 +1,101 @@
+/** Finds the list behind a count. A count is a link only if that list has as many messages. */
+import type { Source } from "../../app/databases.ts";
+import { parseFilter, selectionIn } from "../../app/filters.ts";
+import type { OpenSource } from "../../app/open.ts";
+import type { Content } from "../../app/status.ts";
+import type { TimeReader } from "../../app/values.ts";
+import { refOf } from "../../core/ref.ts";
+import { MANY_FAILURES, type Problem, problemKey } from "../../diagnostics/problems.ts";
+import { REACH } from "../../store/search/tables.ts";
+import type { Bucket, Metrics, Params } from "../shapes.ts";
+
+/** A check may read every pending message, so a long backlog allows fewer checks. */
+const MOST_PROBLEMS = 10;
+const MOST_ROWS = 20_000;
+
+/** Whether a filter is known to select this many messages. */
+async function selects(
+  count: number,
+  look: Params,
+  { store, aheadS }: OpenSource,
+  reader: TimeReader,
+): Promise<boolean> {
+  if ("id" in look) return count === 1;
+  const selection = selectionIn(parseFilter(Object.entries(look), reader), aheadS);
+  const counts = Object.values(await (await store.searcher()).counts(selection));
+  const total = counts.reduce((sum, each) => sum + each.count, 0);
+  return total === count && !counts.some(({ isMore }) => isMore);
+}
+
+/**
+ * Returns the totals of one source that match their lists. The others count messages that have
+ * since been acknowledged, retried or purged. No list shows failed attempts.
+ */
+export async function linkedTotals(
+  totals: Metrics["totals"],
+  looks: Metrics["looks"],
+  source: OpenSource,
+  reader: TimeReader,
+): Promise<Metrics["linked"]> {
+  const linked: (keyof Bucket)[] = [];
+  for (const name of ["waiting", "delivered", "died", "expired"] as const) {
+    const isCountable = name !== "delivered" || totals[name] <= REACH.lookedUp;
+    if (isCountable && (await selects(totals[name], looks[name], source, reader)))
+      linked.push(name);
+  }
+  return linked;
+}
+
+/** Returns the filter for exactly the messages of each problem that has one, by `problemKey`. */
+export async function exactLooks(
+  problems: readonly Problem[],
+  content: Content,
+  source: OpenSource,
+  reader: TimeReader,
+): Promise<ReadonlyMap<string, Params>> {
+  let checks = Math.min(MOST_PROBLEMS, Math.ceil(MOST_ROWS / content.metrics.status.pending));
+  const found = new Map<string, Params>();
+  for (const problem of problems) {
+    const looks = looksOf(problem, source, content.groups);
+    // An ordering key leads to its first message, which is not among those that wait behind it.
+    if (problem.cause?.is === "key") continue;
+    if (looks.some((look) => !("id" in look)) && checks-- <= 0) continue;
+    for (const look of looks) {
+      if (!(await selects(problem.count, look, source, reader))) continue;
+      found.set(problemKey(problem), look);
+      break;
+    }
+  }
+  return found;
+}
+
+/** Returns the message that explains a problem, or the filters that may select its messages. */
+export function looksOf(
+  { cause, first, count, fixes }: Problem,
+  { naming }: Source,
+  groups: Content["groups"],
+): readonly Params[] {
+  const flags = Object.entries(fixes[0]?.params ?? {});
+  const filter = Object.fromEntries(
+    flags.filter(([flag]) => flag !== "all" && flag !== "expires-in"),
+  );
+  if (cause === null || first === null) return count === 0 ? [] : [filter];
+  if (cause.is === "key") return [{ id: refOf(first.waits_for ?? first.seq, naming) }];
+  if (count === 1) return [{ id: refOf(first.seq, naming) }];
+  const { status, kind, deliver_to: to } = first;
+  const isOneGroup = groups.some((group) => group.first === first && group.count === count);
+  if (cause.is === "held") return [{ ...filter, status }];
+  if (cause.is === "no command" && isOneGroup) return [{ kind, status }];
+  if (cause.is === "destination")
+    return [
+      { to, status },
+      { to, failing: "" },
+    ];
+  if (cause.is === "unacknowledged")
+    return [
+      { to, status },
+      { to, status, reason: "transport_ok" },
+    ];
+  if (cause.is !== "failing") return [{ status }];
+  return [{ ...(first.attempt >= MANY_FAILURES && { to }), status, reason: "retry_backoff" }];
+}

@@ -1,0 +1,107 @@
+/** Every count that is a link leads to a list with exactly that many messages. */
+import { expect, test } from "bun:test";
+import type { Params } from "../../src/web/shapes.ts";
+import { withStatus } from "../../src/web/page/url.ts";
+import { sh } from "../cli/running.ts";
+import { build, NOW, STATES } from "../cli/states.ts";
+import { freshSchema } from "../fixtures/postgres/database.ts";
+import { homeIn } from "../fixtures/web/week.ts";
+import { DISPATCH, Host } from "../postgres/team.ts";
+import { Looking, STOPPED } from "./looking.ts";
+
+type Link = readonly [name: string, count: number, look: Params];
+
+/** Returns the counts that the overview shows as links. */
+async function linksOn(page: Looking, range: string): Promise<Link[]> {
+  const { troubles, figures, destinations, dead } = await page.overview(range);
+  return [
+    ...troubles.flatMap(({ why, look, lookLabel }): Link[] =>
+      look === null || lookLabel !== null ? [] : [[why, Number(/^\d+/.exec(why) ?? 1), look]],
+    ),
+    ...(figures?.linked ?? []).map((name): Link => [
+      name,
+      figures?.totals[name] ?? 0,
+      figures?.looks[name] ?? {},
+    ]),
+    ...destinations.flatMap(({ to, waiting, running, look, hasAbandoned }): Link[] =>
+      hasAbandoned
+        ? []
+        : [
+            [`pending to ${to}`, waiting, { ...look, status: "pending" }],
+            [`delivering to ${to}`, running, { ...look, status: "delivering" }],
+          ],
+    ),
+    ...dead.map(({ why, count, look }): Link => [why, count, look]),
+  ];
+}
+
+/** Compares each link with its list, and returns the names of the links. */
+async function checkedLinks(page: Looking, range = "day"): Promise<string[]> {
+  const links = await linksOn(page, range);
+  for (const [name, count, look] of links) {
+    const listed = "id" in look ? 1 : (await page.rows(look)).length;
+    expect({ name, count: listed }).toEqual({ name, count });
+  }
+  return links.map(([name]) => name);
+}
+
+test.each([
+  ...Object.keys(STATES).filter((name) => name.startsWith("status") && !name.endsWith("-160")),
+  "ls-mix",
+  "show-killed",
+])("the links of %s", async (name) => {
+  using place = await build(STATES[name], NOW);
+  await checkedLinks(new Looking(place, STOPPED));
+});
+
+test.each(["busy", "sources"] as const)("the links and tabs of a %s week", async (state) => {
+  using home = await homeIn(state, 1);
+  const page = new Looking(home);
+  for (const range of ["hour", "week"]) await checkedLinks(page, range);
+  const names = (await checkedLinks(page)).join("\n");
+  for (const wanted of [/^waiting$/m, /^died$/m, /circuit breaker/, /on hold/, /dead letters in/])
+    expect(names).toMatch(wanted);
+  const key = (await page.overview()).troubles.find(({ why }) => why.includes("ordering key"));
+  expect(key?.lookLabel).toBe(`Show message ${key?.look?.["id"]}`);
+
+  for (const query of ["", "failing", "to=seat-5", "status=dead_letter&reason=rejected"]) {
+    const filter = [...new URLSearchParams(query)];
+    for (const [tab, { count }] of Object.entries((await page.messages(query)).counts)) {
+      const behind = withStatus(filter, tab === "all" ? "" : tab).map((each) => each.join("="));
+      expect([tab, (await page.rows(behind.join("&"))).length]).toEqual([tab, count]);
+    }
+  }
+});
+
+test.each(["SQLite", "PostgreSQL"])("a total in %s is a link while it is true", async (engine) => {
+  await using opened = new AsyncDisposableStack();
+  const host = opened.use(new Host());
+  const database =
+    engine === "SQLite" ? host.file("own.db") : opened.use(await freshSchema()).address;
+  host.settings({ database, dispatch: DISPATCH });
+  const page = new Looking(host);
+  const linked = async () => (await checkedLinks(page)).filter((name) => !name.includes(" "));
+  for (const to of ["me", "bad", "bad"]) await host.type(`enqueue --kind k --to ${to}`);
+  await host.type("run --once");
+  expect(await linked()).toEqual(["delivered", "died"]);
+  await host.type("retry 2");
+  expect(await linked()).toEqual(["waiting", "delivered"]);
+  await host.type("purge 1");
+  expect(await linked()).toEqual(["waiting"]);
+});
+
+test("failed attempts are no link, even if as many messages are failing", async () => {
+  using host = new Host().settings({ dispatch: { notify_template: sh("exit 1") } });
+  await host.type("enqueue --kind k --to me");
+  await host.type("run --once");
+  const { figures } = await new Looking(host).overview();
+  expect(figures).toMatchObject({ totals: { failed: 1 }, linked: ["waiting"] });
+});
+
+test("a problem that counts only a part of a list has a separate link", async () => {
+  using host = new Host().settings({ dispatch: DISPATCH });
+  for (const flags of ["", "", " --delay 1h"]) await host.type(`enqueue --kind k --to me${flags}`);
+  expect((await new Looking(host).overview()).troubles).toMatchObject([
+    { why: expect.stringMatching(/^2 messages/), lookLabel: "Show related messages" },
+  ]);
+});

@@ -90,6 +90,13 @@ test.each(["SQLite", "PostgreSQL"])("a total in %s is a link while it is true", 
   expect(await linked()).toEqual(["waiting"]);
 });
 
+test("dead letters that were marked as seen are in neither the count nor its list", async () => {
+  using host = new Host().settings({ dispatch: DISPATCH });
+  const dies = ["enqueue --kind k --to bad", "run --once"];
+  for (const command of [...dies, "status --seen", ...dies, ...dies]) await host.type(command);
+  expect((await checkedLinks(new Looking(host)))[0]).toStartWith("2 dead letters since");
+});
+
 test("failed attempts are no link, even if as many messages are failing", async () => {
   using host = new Host().settings({ dispatch: { notify_template: sh("exit 1") } });
   await host.type("enqueue --kind k --to me");

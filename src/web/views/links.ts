@@ -10,7 +10,7 @@ import { REACH } from "../../store/search/tables.ts";
 import type { Bucket, Metrics, Params } from "../shapes.ts";
 
 /** A check may read every pending message, so a long backlog allows fewer checks. */
-const MOST_PROBLEMS = 10;
+const MOST_CHECKS = 20;
 const MOST_ROWS = 20_000;
 
 /** Whether a filter is known to select this many messages. */
@@ -20,7 +20,6 @@ async function selects(
   { store, aheadS }: OpenSource,
   reader: TimeReader,
 ): Promise<boolean> {
-  if ("id" in look) return count === 1;
   const selection = selectionIn(parseFilter(Object.entries(look), reader), aheadS);
   const counts = Object.values(await (await store.searcher()).counts(selection));
   const total = counts.reduce((sum, each) => sum + each.count, 0);
@@ -39,9 +38,9 @@ export async function linkedTotals(
 ): Promise<Metrics["linked"]> {
   const linked: (keyof Bucket)[] = [];
   for (const name of ["waiting", "delivered", "died", "expired"] as const) {
-    const isCountable = name !== "delivered" || totals[name] <= REACH.lookedUp;
-    if (isCountable && (await selects(totals[name], looks[name], source, reader)))
-      linked.push(name);
+    const total = totals[name];
+    if (name !== "waiting" && total > REACH.lookedUp) continue;
+    if (total === 0 || (await selects(total, looks[name], source, reader))) linked.push(name);
   }
   return linked;
 }
@@ -53,15 +52,20 @@ export async function exactLooks(
   source: OpenSource,
   reader: TimeReader,
 ): Promise<ReadonlyMap<string, Params>> {
-  let checks = Math.min(MOST_PROBLEMS, Math.ceil(MOST_ROWS / content.metrics.status.pending));
+  let checks = Math.min(MOST_CHECKS, Math.ceil(MOST_ROWS / content.metrics.status.pending));
   const found = new Map<string, Params>();
   for (const problem of problems) {
     const looks = looksOf(problem, source, content.groups);
     // An ordering key leads to its first message, which is not among those that wait behind it.
     if (problem.cause?.is === "key") continue;
-    if (looks.some((look) => !("id" in look)) && checks-- <= 0) continue;
     for (const look of looks) {
-      if (!(await selects(problem.count, look, source, reader))) continue;
+      // New dead letters were counted by this very filter.
+      const isExact =
+        "id" in look
+          ? problem.count === 1
+          : look["status"] === "dead_letter" ||
+            (checks-- > 0 && (await selects(problem.count, look, source, reader)));
+      if (!isExact) continue;
       found.set(problemKey(problem), look);
       break;
     }

@@ -6,11 +6,11 @@ import { commandIn, type Naming } from "../core/ref.ts";
 import { escapeControls } from "../core/text.ts";
 import { formatTime } from "../core/time.ts";
 import type { Note } from "../diagnostics/fixes.ts";
-import type { OperatorOutcome, Resumed, Step } from "../store/operations.ts";
+import type { OperatorOutcome, Step } from "../store/operations.ts";
 import type { HoldScope } from "../store/view.ts";
 import type { Context } from "./context.ts";
 import { isEverything, type PlannedHold } from "./holds.ts";
-import { gapOf, type MessageChange, startOf } from "./operations.ts";
+import { gapOf, type MessageChange, type ResumeResult, startOf } from "./operations.ts";
 
 const PARTICIPLE = { retry: "retried", cancel: "cancelled", purge: "purged" } as const;
 
@@ -174,8 +174,9 @@ export function notHeldText(scope: HoldScope | "all", naming: Naming): string {
 }
 
 /** Returns what was resumed, as subjects of a sentence. */
-export function resumedParts({ holds, circuit }: Resumed): readonly string[] {
+export function resumedParts({ holds, circuit, wasRateLimited }: ResumeResult): readonly string[] {
   if (circuit === null) return [count(holds, "hold")];
-  const pause = escapeControls(`the pause for ${circuit}`);
+  const why = wasRateLimited === true ? "rate limit" : "circuit breaker";
+  const pause = escapeControls(`the ${why} pause for ${circuit}`);
   return holds === 0 ? [pause] : [count(holds, "hold"), pause];
 }

@@ -165,7 +165,8 @@ describe("a destination that is left alone because it kept failing", () => {
         stdout: "0 holds ended\n",
         stderr: /nothing to resume/,
       });
-    const both = (ended: string): string => `1 hold ${ended}\nthe pause for seat-1 ${ended}\n`;
+    const both = (ended: string): string =>
+      `1 hold ${ended}\nthe circuit breaker pause for seat-1 ${ended}\n`;
     await place.here(["resume", "--to", "seat-1", "--dry-run"], { stdout: both("would be ended") });
     expect(await place.look(["run", "--once"])).toMatchObject([{ attempted: 0 }]);
     await place.here(["resume", "--to", "seat-1"], { stdout: both("ended") });

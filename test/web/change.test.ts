@@ -132,7 +132,7 @@ test("refusals are reported before and after", async () => {
   expect(preview).toMatchObject({ count: 1, refused: 1, notes: [why] });
   expect(await web.change(preview)).toEqual({
     isDone: false,
-    says: [why, expect.stringMatching(/^1 message .*due/)],
+    says: [why, expect.stringMatching(/^1 message retried/)],
   });
 });
 

@@ -73,7 +73,7 @@ test.each(statesOf("ls"))("the list of %s", async (name) => {
   const rows = await new Looking(place, STOPPED).rows();
   const listed = (await printed(place, "ls", "--limit", "0")).split("\n").slice(1, -1);
   expect(
-    rows.map(({ ref, status, brief, said, to, kind, attempt, maxAttempts }) =>
+    rows.map(({ ref, status, brief, said, to, kind, attempt, maxAttempts, preview }) =>
       words(
         ref,
         status,
@@ -81,9 +81,10 @@ test.each(statesOf("ls"))("the list of %s", async (name) => {
         to,
         kind,
         `${attempt}/${maxAttempts}`,
+        preview,
       ),
     ),
-  ).toEqual(listed.map((line) => words(line.replace(/\S+$/, ""))));
+  ).toEqual(listed.map((line) => words(line.replace(/( \d+\/\d+) +\S+(?=  |$)/, "$1"))));
 });
 
 test.each([...statesOf("show"), "ls-mix"])("the messages of %s", async (name) => {

@@ -10,7 +10,7 @@ import type { AdminEvent, Transition } from "../../core/dispatch.ts";
 import { shortDuration } from "../../core/duration.ts";
 import { shortReason } from "../../core/lifecycle.ts";
 import { type Naming, refOf } from "../../core/ref.ts";
-import { vanishedAttemptIn } from "../../core/stored_text.ts";
+import { shownSummary, vanishedAttemptIn } from "../../core/stored_text.ts";
 import { escapeControls } from "../../core/text.ts";
 import { formatTime } from "../../core/time.ts";
 import { type Report, reportOf, resultOf } from "../../diagnostics/attempt_report.ts";
@@ -109,7 +109,7 @@ function historyLines(history: readonly Transition[], view: PageView): readonly 
     each.status,
     shortReason(each.reason_code),
     each.source,
-    each.reason_summary,
+    shownSummary(each.reason_summary),
   ]);
   return tableLines(["STATUS", "REASON", "BY", "SUMMARY"], rows, view);
 }

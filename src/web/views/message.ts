@@ -1,5 +1,6 @@
 /** The view of one message: what `show` prints, without the token. */
 import * as v from "valibot";
+import { shownSummary } from "../../core/stored_text.ts";
 import { multilineTexts } from "../../app/content.ts";
 import type { Source } from "../../app/databases.ts";
 import { envelopeLines, explainMessage, fieldsOf } from "../../app/message_details.ts";
@@ -113,7 +114,7 @@ async function messageOf(
     history: found.history.map((each) => ({
       at: each.created_at - aheadS,
       status: shown(each.status),
-      what: shown(each.reason_summary),
+      what: shown(shownSummary(each.reason_summary)),
       who: shown(each.source),
     })),
     audit: found.audit.map((each) => ({

@@ -48,6 +48,11 @@ export const SLOW: readonly string[] = [
   "cli/verdict.test.ts",
   "cli/settings.test.ts",
   "cli/suggestions.test.ts",
+  "cli/filter_hints.test.ts",
+  "cli/help_topics.test.ts",
+  "cli/ls_export.test.ts",
+  "cli/pasted_fixes.test.ts",
+  "web/counts.test.ts",
   // Runners and locks in real time
   "cli/backup.test.ts",
   "cli/enqueue_now.test.ts",

@@ -76,9 +76,11 @@ export function enqueueWarnings(
   const warnings = requests.flatMap((request, at) => {
     const answer = answers[at];
     if (answer === undefined) return [];
+    // `revive` may be repeated with any text.
+    const comparesBody = request.kind !== "revival_ping";
     return answer.outcome === "created"
       ? createdWarnings(settings, request, now, isHinted)
-      : duplicateWarnings(request, answer);
+      : duplicateWarnings(request, answer, comparesBody);
   });
   return new Set(warnings);
 }

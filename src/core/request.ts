@@ -317,14 +317,18 @@ export function lifetimeS(
   return expires_in_s ?? (expires_at === null ? null : expires_at - now);
 }
 
-/**
- * A duplicate that differs in these fields causes a warning. Body and times are not compared,
- * because they differ in every heartbeat.
- */
+/** A duplicate that differs in these fields causes a warning. Times differ in every repeat. */
 const COMPARED = ["kind", "deliver_to", "ack_required", "ordering_key"];
 
-export function duplicateWarnings(request: CheckedRequest, answer: Answer): readonly string[] {
-  const differing = answer.differs.filter((field) => COMPARED.includes(field));
+/** @param comparesBody whether a different body also causes a warning */
+export function duplicateWarnings(
+  request: CheckedRequest,
+  answer: Answer,
+  comparesBody = false,
+): readonly string[] {
+  const differing = answer.differs.filter(
+    (field) => COMPARED.includes(field) || (comparesBody && field === "body"),
+  );
   if (differing.length === 0) return [];
   return [
     `dedup key "${request.dedup_key}" is already used by ${answer.id} ` +

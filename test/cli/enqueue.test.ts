@@ -110,17 +110,18 @@ test("a known dedup key answers with the first id and changes nothing", async ()
   const id = await place.here(["enqueue", ...TO, "--dedup-key", "once", "--text", "a"], {
     stdout: ID,
   });
-  await place.here(["enqueue", ...TO, "--dedup-key", "once", "--text", "b"], { stdout: `${id}\n` });
-  const [answer] = await place.look([
-    "enqueue",
-    ...TO,
-    "--dedup-key",
-    "once",
-    "--text",
-    "b",
-    "--max-attempts",
-    "3",
-  ]);
+  // The same body, however it is written, and no body at all cause no warning.
+  for (const same of [["--text", "a"], ["--body", '{ "text": "a" }'], []])
+    await place.here(["enqueue", ...TO, "--dedup-key", "once", ...same], { stdout: `${id}\n` });
+  const stderr = `outbox: dedup key "once" is already used by ${id} with a different body; keeping the existing message\n`;
+  await place.here(["enqueue", ...TO, "--dedup-key", "once", "--text", "b"], {
+    stdout: `${id}\n`,
+    stderr,
+  });
+  const [answer] = await place.look(
+    ["enqueue", ...TO, "--dedup-key", "once", "--text", "b", "--max-attempts", "3"],
+    { stderr },
+  );
   expect(answer).toMatchObject({ id, outcome: "duplicate", differs: ["body", "max_attempts"] });
   expect(await place.look(["ls"])).toHaveLength(1);
 });

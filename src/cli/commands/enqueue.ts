@@ -20,7 +20,7 @@ export default defineCommand<Arguments>({
     description: "Add a message or a batch to the queue",
     usage: "enqueue --kind KIND --to DEST [flags]",
     details: [
-      "Prints the message ID once the message is committed to disk. With --dedup-key, enqueueing is idempotent: a repeat prints the existing ID and changes nothing.",
+      "Prints the message ID once the message is committed to disk. With --dedup-key, enqueueing is idempotent: a repeat prints the existing ID and changes nothing. A warning says if its kind, destination, body, ordering key or --ack differs.",
       "Repeat --to to store one message per destination in a single transaction. Each gets its own ID and is deduplicated separately.",
       "--now also makes the first delivery attempt. If that attempt fails or cannot start, the reason is printed and the message is left to the runner; the exit code is not affected.",
     ],
@@ -36,6 +36,18 @@ export default defineCommand<Arguments>({
       {
         line: "outbox enqueue --kind build --to me --text 'main is red'",
         description: "Enqueue a text message",
+      },
+      {
+        line: `outbox enqueue --kind order --to erp --body '{"id":417}'`,
+        description: "Enqueue a JSON body",
+      },
+      {
+        line: "outbox enqueue --kind note --to me --text 'tea is ready' --delay 5m",
+        description: "Send in five minutes",
+      },
+      {
+        line: "outbox enqueue --kind note --to me --text hi --not-before 'tomorrow 9am'",
+        description: "Send at a given time",
       },
       {
         line: "outbox enqueue --kind backup --to me --dedup-key backup:2026-12-24",

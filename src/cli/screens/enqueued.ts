@@ -36,7 +36,7 @@ export async function printEnqueued(submitted: Submitted, output: EnqueueOutput)
  * @throws OutboxError `no`
  */
 export function refuseDuplicate(request: CheckedRequest, answer: Answer, io: Io): never {
-  for (const text of duplicateWarnings(request, answer)) warn(io, text);
+  for (const text of duplicateWarnings(request, answer, true)) warn(io, text);
   throw new OutboxError(
     "no",
     `the dedup key is already used by ${answer.id} (${answer.status})`,

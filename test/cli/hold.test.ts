@@ -9,6 +9,8 @@ setDefaultTimeout(30_000);
 const workstation = (): Workstation =>
   new Workstation().settings({ dispatch: { notify_template: sh("exit 0") } });
 
+const UNKNOWN = { stderr: /^outbox: no recent message has the destination "a.*"\n$/ };
+
 test("what is held is not sent, what comes later neither, and resume lets all of it go", async () => {
   using place = workstation();
   await place.enqueue({}, { kind: "other" }, { deliver_to: "seat-2" });
@@ -95,7 +97,7 @@ test("hold alone lists what is held, escaped, and holding the same again changes
   using place = new Place();
   await place.here(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
   expect(await place.json(["hold"], { stderr: /no active holds/ })).toEqual([]);
-  const [first] = await place.json(["hold", "--to", "a\u001b[2J", "--note", "x\ny"]);
+  const [first] = await place.json(["hold", "--to", "a\u001b[2J", "--note", "x\ny"], UNKNOWN);
   expect(Object.keys(first ?? {})).toEqual([
     "id",
     "deliver_to",
@@ -107,7 +109,7 @@ test("hold alone lists what is held, escaped, and holding the same again changes
     "actor",
     "moving_to",
   ]);
-  const [again] = await place.json(["hold", "--to", "a\u001b[2J", "--for", "1h"]);
+  const [again] = await place.json(["hold", "--to", "a\u001b[2J", "--for", "1h"], UNKNOWN);
   expect(again).toMatchObject({ id: 1, deliver_to: "a\u001b[2J", kind: null, note: "x\ny" });
   await place.run(["hold", "--kind", "k", "--ordering-key", "o"], { stdout: /./ });
   const table = await place.run(["hold"], {
@@ -122,7 +124,7 @@ test("hold alone lists what is held, escaped, and holding the same again changes
 test("resume ends exactly what it names, or all, and says with 1 that there was nothing", async () => {
   using place = new Place();
   await place.here(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
-  await place.here(["hold", "--to", "a", "--kind", "k"], { stdout: /./ });
+  await place.here(["hold", "--to", "a", "--kind", "k"], { stdout: /./, ...UNKNOWN });
   await place.here(["hold", "--all"], { stdout: /./ });
   await place.here(["resume", "--to", "a"], {
     code: 1,
@@ -219,7 +221,7 @@ test("--dry-run says what would be held or ended, and changes nothing", async ()
 test("hold and resume leave one audit row each", async () => {
   using place = new Place();
   await place.here(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
-  await place.here(["hold", "--to", "a", "--note", "why"], { stdout: /./ });
+  await place.here(["hold", "--to", "a", "--note", "why"], { stdout: /./, ...UNKNOWN });
   await place.here(["resume", "--to", "a"], { stdout: /./ });
   await place.here(["resume", "--to", "a"], { code: 1, stdout: /./, stderr: /./ });
   using db = new Database(place.database, { readonly: true });

@@ -95,8 +95,9 @@ test("a scheduled message needs attention two minutes after its runner stopped",
 
 test("a hold that keeps nothing yet is shown, and needs nobody", async () => {
   using workstation = await place((past) => past.runner("2h"));
-  await workstation.here(["hold", "--to", "erp", "--note", "new disk"], { stdout: /./ });
-  await workstation.here(["hold", "--kind", "k", "--for", "1ms"], { stdout: /./ });
+  const unknown = { stdout: /./, stderr: /no recent message has/ };
+  await workstation.here(["hold", "--to", "erp", "--note", "new disk"], unknown);
+  await workstation.here(["hold", "--kind", "k", "--for", "1ms"], unknown);
   await workstation.here(["status"], {
     stdout:
       /^All is well\. No messages.*\n.*\n\nNew messages.*on hold.* to erp\n {4}new disk\n {4}Resume: {2}outbox resume --to erp\n\n/,

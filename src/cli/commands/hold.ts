@@ -9,14 +9,18 @@ import { missingScope, parseHoldDuration } from "../../app/operation_input.ts";
 import { heldText, scopeText } from "../../app/operation_text.ts";
 import { apply } from "../../app/operations.ts";
 import { personOf } from "../../app/surroundings.ts";
-import { count, jsonLine, relative } from "../../core/format.ts";
-import { commandIn } from "../../core/ref.ts";
-import type { Hold } from "../../store/view.ts";
+import { count, jsonLine, relative, shortened } from "../../core/format.ts";
+import { commandIn, type Naming } from "../../core/ref.ts";
+import { nearest } from "../../core/text.ts";
+import type { Note } from "../../diagnostics/fixes.ts";
+import type { Store } from "../../store/store.ts";
+import type { Hold, HoldScope } from "../../store/view.ts";
 import type { Args } from "../args/args.ts";
 import { contextOf } from "../args/context.ts";
 import { freeText, time } from "../args/values.ts";
 import { OK } from "../exit.ts";
 import { scopeCommand, scopeOf, reportOtherSources } from "../screens/holds.ts";
+import { printNotes } from "../screens/problem_text.ts";
 import { type Column, table } from "../screens/text_table.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
@@ -40,6 +44,10 @@ export default defineCommand<Arguments>({
       ["for", "until"],
     ],
     examples: [
+      {
+        line: "outbox hold --to erp",
+        description: "Pause delivery to erp, until outbox resume --to erp",
+      },
       {
         line: "outbox hold --to seat-1 --for 2h --note 'new keyboard'",
         description: "Pause delivery to seat-1 for two hours",
@@ -70,7 +78,7 @@ function run(args: Args, io: Io): Promise<number> {
   const hasEnd = forS !== null || until !== undefined;
   if (scope === null && (hasEnd || note !== null || dryRun)) throw missingScope("hold");
   const context = { ...contextOf(args, io), dryRun };
-  return withDatabase(context, async (store) => {
+  return withDatabase(context, async (store, naming) => {
     if (scope === null) {
       printHolds(await currentHolds(store), await store.now(), args, io);
       await reportOtherSources(context, io, ({ name, naming }, holds) =>
@@ -87,6 +95,7 @@ function run(args: Args, io: Io): Promise<number> {
     const hold = await apply(store, { verb: "hold", scope, forS, until, note }, context);
     io.out(args.on("json") ? jsonLine(hold) : `${heldText(scope, hold, context)}\n`);
     const more = { for: args.text("for"), until: args.text("until"), note: args.text("note") };
+    printNotes(await unknownNames(store, scope, { naming, more, dryRun }), io);
     await reportOtherSources(context, io, ({ name, naming }, holds) =>
       isCovered(scope, holds)
         ? null
@@ -98,6 +107,51 @@ function run(args: Args, io: Io): Promise<number> {
     return OK;
   });
 }
+
+/**
+ * Returns a warning if the destination or kind looks like a typo. Its command moves the hold to a
+ * similar name. Only the newest messages are read, so the lookup is cheap in a large database.
+ */
+async function unknownNames(
+  store: Store,
+  scope: HoldScope,
+  {
+    naming,
+    more,
+    dryRun,
+  }: {
+    readonly naming: Naming;
+    readonly more: Readonly<Record<string, string | undefined>>;
+    readonly dryRun: boolean;
+  },
+): Promise<Note[]> {
+  const unknown: string[] = [];
+  const meant = { ...scope };
+  for (const [key, field, noun] of NAMED) {
+    const typed = scope[key];
+    const known = typed === null ? [] : await store.names(field);
+    if (typed === null || known.includes(typed)) continue;
+    unknown.push(`the ${noun} "${shortened(typed)}"`);
+    // One letter is near any other.
+    const near = typed.length > 2 ? nearest(typed, known) : null;
+    if (near !== null) meant[key] = near;
+    else if (scope.kind === null && (await store.names("kind")).includes(typed))
+      Object.assign(meant, { deliverTo: null, kind: typed });
+  }
+  if (unknown.length === 0) return [];
+  const hold = scopeCommand("hold", meant, naming, more);
+  const command = dryRun
+    ? `${hold} --dry-run`
+    : `${hold} && ${scopeCommand("resume", scope, naming)}`;
+  const isSame = NAMED.every(([key]) => meant[key] === scope[key]);
+  const fixes = isSame ? [] : [{ label: "Did you mean", command }];
+  return [{ why: `No recent message has ${unknown.join(" or ")}.`, fixes }];
+}
+
+const NAMED = [
+  ["deliverTo", "deliver_to", "destination"],
+  ["kind", "kind", "kind"],
+] as const;
 
 const COLUMNS: readonly Column[] = [
   { title: "TO", elastic: true },

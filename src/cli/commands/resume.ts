@@ -33,7 +33,13 @@ export default defineCommand<Arguments>({
       ["all", "kind"],
       ["all", "ordering-key"],
     ],
-    examples: [{ line: "outbox resume --to seat-1", description: "Resume delivery to seat-1" }],
+    examples: [
+      {
+        line: "outbox resume --to erp",
+        description: "Resume delivery to erp after outbox hold --to erp",
+      },
+      { line: "outbox resume --all", description: "Remove every hold" },
+    ],
     exits: [1, 65, 74, 75, 77, 78],
   },
   args: {

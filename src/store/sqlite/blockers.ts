@@ -207,8 +207,12 @@ export function names(db: Handle, of: "kind" | "deliver_to"): string[] {
     of === "kind"
       ? `SELECT kind AS name FROM (
            SELECT kind FROM main.dispatch_outbox ORDER BY seq DESC LIMIT ${MOST_NAMES}) GROUP BY 1`
-      : `SELECT deliver_to AS name FROM main.dispatch_destinations WHERE route IS NULL
-         LIMIT ${MOST_NAMES}`;
+      : // A destination without unfinished messages may have lost its row in the first table.
+        `SELECT name FROM (
+           SELECT deliver_to AS name FROM main.dispatch_destinations WHERE route IS NULL
+           LIMIT ${MOST_NAMES})
+         UNION SELECT deliver_to FROM (
+           SELECT deliver_to FROM main.dispatch_outbox ORDER BY seq DESC LIMIT ${MOST_NAMES})`;
   return statement<{ name: string }>(db, from)
     .all({})
     .map(({ name }) => name);

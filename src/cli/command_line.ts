@@ -5,9 +5,10 @@ import { checkDatabaseUrl } from "./args/context.ts";
 import { exitCode, OK } from "./exit.ts";
 import { type Io, StdoutClosed } from "./terminal/io.ts";
 import { errorText } from "../core/format.ts";
+import { readRef } from "../core/ref.ts";
 import { warn } from "./terminal/output.ts";
-import { argsOf } from "./args/args.ts";
-import type { Arguments, Invocation } from "./args/command.ts";
+import { argsOf, type CheckedLine } from "./args/args.ts";
+import type { Arguments, Command, Invocation } from "./args/command.ts";
 import { commandName, parse } from "./args/parse.ts";
 import { loadCommands } from "./commands/index.ts";
 
@@ -22,9 +23,36 @@ export async function runCommandLine(argv: readonly string[], io: Io): Promise<n
     // The reader has closed the pipe, as `head` does. A command whose answer matters catches this
     // itself.
     if (error instanceof StdoutClosed) return OK;
-    warn(io, errorText(error));
+    warn(io, errorText(await explained(error, argv, io)));
     return exitCode(error instanceof OutboxError ? error.kind : "bug");
   }
+}
+
+/** Adds the command that was probably meant to an error that the command line may have caused. */
+async function explained(error: unknown, argv: readonly string[], io: Io): Promise<unknown> {
+  if (!(error instanceof OutboxError) || !["usage", "data"].includes(error.kind)) return error;
+  try {
+    const { withGuess } = await import("./guesses/hint.ts");
+    return withGuess(error, { argv, commands: await loadCommands(), io });
+  } catch {
+    // The error and its exit code matter more than a guess.
+    return error;
+  }
+}
+
+/** Says why an argument found no message, if it cannot be an ID. `ls` does that itself. */
+async function explainIds(
+  { name, words: [first], rest }: Command,
+  { rawArgs }: CheckedLine,
+  argv: readonly string[],
+  io: Io,
+): Promise<void> {
+  if (first?.name !== "ID" || name === "ls" || rest !== undefined) return;
+  const words = rawArgs.slice(rawArgs.indexOf("--") + 1).slice(0, first.max);
+  if (words.every((word) => readRef(word).ref !== null)) return;
+  const { idHint } = await import("./guesses/hint.ts");
+  const hint = await idHint(name, words, { argv, commands: await loadCommands(), io });
+  if (hint !== null) warn(io, hint);
 }
 
 /** These commands work whatever `OUTBOX_DB` says. */
@@ -47,6 +75,7 @@ async function runParsed(argv: readonly string[], io: Io): Promise<number> {
         },
         { rawArgs: line.rawArgs, data: { line, io, loadCommands } satisfies Invocation },
       );
+      if (result === exitCode("no")) await explainIds(command, line, argv, io);
       return result as number;
     }
     case "help": {

@@ -1,11 +1,12 @@
 /**
  * The strict check in front of citty, which accepts unknown flags, missing values, repeats and
  * surplus arguments. Each is an error here, because a typing mistake could send a wrong message.
+ * `../guesses` replaces the hint if it can tell what was meant.
  */
 import { OutboxError } from "../../core/errors.ts";
-import { nearest, quoted } from "../../core/text.ts";
+import { quoted } from "../../core/text.ts";
 import type { CheckedLine } from "./args.ts";
-import type { Command, Flag } from "./command.ts";
+import type { Command, Flag, Positional } from "./command.ts";
 import { COMMON } from "./flags.ts";
 
 /** What a command line asks for. */
@@ -15,30 +16,6 @@ export type Parsed =
   | { readonly what: "version" }
   /** The line names no command. */
   | { readonly what: "nothing" };
-
-/** Command names of other programs, and what to write instead. */
-const BORROWED: ReadonlyMap<string, readonly string[]> = new Map(
-  Object.entries({
-    add: ["enqueue"],
-    delete: ["purge"],
-    flush: ["run --once"],
-    list: ["ls"],
-    log: ["ls", "show ID"],
-    logs: ["ls", "show ID"],
-    pause: ["hold"],
-    publish: ["enqueue"],
-    push: ["enqueue"],
-    queue: ["ls"],
-    remove: ["purge"],
-    requeue: ["retry ID"],
-    resend: ["retry ID"],
-    rm: ["purge"],
-    send: ["enqueue"],
-    settings: ["config show", "help settings"],
-    start: ["run"],
-    why: ["show ID", "status"],
-  }),
-);
 
 /** Each given flag by name, with its occurrences as `--name` or `--name=value`. */
 type Given = Map<string, string[]>;
@@ -101,28 +78,11 @@ function parseCommand(command: Command, argv: readonly string[], given: Given): 
   return { what: "run", command, line: { rawArgs, flags, given: used, rest: rest ?? [] } };
 }
 
-/** @throws OutboxError `usage`; its hint names a similar command if there is one */
+/** @throws OutboxError `usage` */
 export function findCommand(name: string, commands: readonly Command[]): Command {
   const found = commands.find((command) => command.name === name);
   if (found !== undefined) return found;
-  const meanings = BORROWED.get(name)?.map((meaning) => `outbox ${meaning}`);
-  if (meanings !== undefined)
-    throw new OutboxError(
-      "usage",
-      `unknown command ${quote(name)}`,
-      `did you mean ${meanings.join(" or ")}?`,
-    );
-  const near = nearest(
-    name,
-    commands.flatMap((command) => [command.name, ...command.name.split(" ").slice(0, 1)]),
-  );
-  // `near` may be only the first word of a command. The hint names the whole command.
-  const meant = commands.find((each) => each.name === near || each.name.startsWith(`${near} `));
-  throw new OutboxError(
-    "usage",
-    `unknown command ${quote(name)}`,
-    meant === undefined ? "see outbox --help" : `did you mean ${meant.name}?`,
-  );
+  throw new OutboxError("usage", `unknown command ${quote(name)}`, "see outbox --help");
 }
 
 /** Finds a command whose name has two words. */
@@ -146,7 +106,7 @@ function isOption(word: string): boolean {
 }
 
 /** `--- FAIL`, `- item` and `-100` cannot be flags, so they are accepted as a flag's value. */
-function couldBeFlag(word: string): boolean {
+export function couldBeFlag(word: string): boolean {
   return isOption(word) && /^--$|^--?[a-z][\w-]*(?:=|$)/i.test(word);
 }
 
@@ -188,39 +148,51 @@ function readFlag(argv: readonly string[], at: number, scope: FlagScope): number
     given.set(name, [word]);
     return 0;
   }
-  const placeholder = `--${name} ${flag.valueHint}`;
-  const value = equals === -1 ? nextWord(name, argv[at + 1], placeholder) : word.slice(equals + 1);
+  const value = equals === -1 ? nextWord(name, flag, argv[at + 1], scope) : word.slice(equals + 1);
   if (value === "" && flag.allowEmpty !== true)
-    throw new OutboxError("usage", `--${name} cannot be empty`, `use ${placeholder}, or omit it`);
+    throw new OutboxError(
+      "usage",
+      `--${name} cannot be empty, but its value is ""`,
+      unsetHint(name, flag),
+    );
   given.set(name, [...(before ?? []), `--${name}=${value}`]);
   return equals === -1 ? 1 : 0;
 }
 
 /** Returns the word after a flag as its value. */
-function nextWord(name: string, word: string | undefined, placeholder: string): string {
+function nextWord(
+  name: string,
+  flag: Flag,
+  word: string | undefined,
+  { flags }: FlagScope,
+): string {
   if (word === undefined)
-    throw new OutboxError("usage", `--${name} requires a value`, `use ${placeholder}`);
+    throw new OutboxError("usage", `--${name} requires a value`, `use --${name} ${flag.valueHint}`);
   if (couldBeFlag(word))
     throw new OutboxError(
       "usage",
       `--${name} requires a value, but ${quote(word)} looks like a flag`,
-      `to pass it as the value, use --${name}=${quoted(word)}`,
+      Object.hasOwn(flags, flagName(word))
+        ? unsetHint(name, flag)
+        : `to pass it as the value, use --${name}=${quoted(word)}`,
     );
   return word;
 }
 
-function unknownFlag(word: string, { flags, command }: FlagScope): OutboxError {
-  const isLong = word.startsWith("--");
-  const shown = isLong ? `--${flagName(word)}` : quote(word);
-  const where = command === "" ? "" : ` for ${command}`;
-  const meant = nearest(isLong ? flagName(word) : word.slice(1), Object.keys(flags));
-  const help = `see outbox ${command === "" ? "" : `${command} `}--help`;
-  const otherwise = isLong ? help : `put arguments that start with - after --; ${help}`;
-  return new OutboxError(
-    "usage",
-    `unknown flag ${shown}${where}`,
-    meant === null ? otherwise : `did you mean --${meant}?`,
-  );
+/** Never advises to omit the flag: it may be required, or be all that limits a purge. */
+function unsetHint(name: string, { valueHint }: Flag): string {
+  return `check for an unset shell variable, and use --${name} ${valueHint}`;
+}
+
+function unknownFlag(word: string, { command }: FlagScope): OutboxError {
+  const shown = word.startsWith("--") ? `--${flagName(word)}` : quote(word);
+  return command === ""
+    ? new OutboxError("usage", `unknown flag ${shown}`, "see outbox --help")
+    : new OutboxError(
+        "usage",
+        `unknown flag ${shown} for ${command}`,
+        `see outbox ${command} --help`,
+      );
 }
 
 /** Refuses a flag before the command's name if only commands have this flag. */
@@ -252,19 +224,29 @@ function checkWords(words: readonly string[], command: Command): void {
     throw new OutboxError("usage", `unexpected argument ${quote(surplus)}`, help);
   let at = 0;
   for (const word of command.words) {
-    if (word.required !== false && words.length <= at)
-      throw new OutboxError("usage", `${command.name} requires ${word.name}`, help);
     const value = words[at];
-    if (word.choices !== undefined && value !== undefined && !word.choices.includes(value)) {
-      const meant = nearest(value, word.choices);
+    if (word.required !== false && value === undefined) {
+      const what = word.choices === undefined ? word.name : `${word.name}, ${oneOf(command, word)}`;
+      throw new OutboxError("usage", `${command.name} requires ${what}`, help);
+    }
+    if (value !== undefined && word.choices?.includes(value) === false)
       throw new OutboxError(
         "usage",
         `unknown ${word.name} ${quote(value)}`,
-        meant === null ? `use one of ${word.choices.join(", ")}` : `did you mean ${meant}?`,
+        `use ${oneOf(command, word)}`,
       );
-    }
     at += Math.min(word.max, words.length - at);
   }
+}
+
+/** Returns the choices that help shows. `completion sources` is only for completion scripts. */
+export function choicesOf({ usage }: Command, { choices = [] }: Positional): readonly string[] {
+  const shown = choices.filter((choice) => usage.includes(choice));
+  return shown.length > 0 ? shown : choices;
+}
+
+function oneOf(command: Command, word: Positional): string {
+  return `one of ${choicesOf(command, word).join(", ")}`;
 }
 
 /**

@@ -4,6 +4,7 @@ import { notUtf8 } from "../../app/values.ts";
 import { attemptsFor, MAX_ATTEMPTS_LIMIT } from "../../core/backoff.ts";
 import { formatDuration } from "../../core/duration.ts";
 import { OutboxError } from "../../core/errors.ts";
+import { shortened } from "../../core/format.ts";
 import { members, objectProblem } from "../../core/json.ts";
 import { inherited, ORIGIN_FIELDS } from "../../core/origin.ts";
 import { checkRequest, type CheckedRequest, type EnqueueRequest } from "../../core/request.ts";
@@ -12,6 +13,7 @@ import type { Args } from "./args.ts";
 import { readBatch } from "./batch.ts";
 import { readFreeText, readText } from "../terminal/input.ts";
 import type { Io } from "../terminal/io.ts";
+import { warn } from "../terminal/output.ts";
 import {
   delayS,
   duration,
@@ -51,10 +53,15 @@ interface Defaults {
 export async function requestsOf(args: Args, io: Io, settings: Settings): Promise<Requests> {
   const batch = args.text("batch");
   const destinations = [...new Set(args.list("to"))];
-  const missing =
-    args.text("kind") === undefined ? "kind" : destinations.length === 0 ? "to" : null;
-  if (batch === undefined && missing !== null)
-    throw new OutboxError("usage", `enqueue requires --${missing}`, "see outbox enqueue --help");
+  const kind = args.text("kind");
+  if (batch === undefined && (kind === undefined || destinations.length === 0)) {
+    const missing = [kind === undefined ? "--kind" : "", destinations.length === 0 ? "--to" : ""];
+    const names = missing.filter((name) => name !== "").join(" and ");
+    throw new OutboxError("usage", `enqueue requires ${names}`, "see outbox enqueue --help");
+  }
+  for (const name of [kind, ...destinations])
+    if (name?.[0] === "“" || name?.[0] === "‘")
+      warn(io, `the curly quotes of ${shortened(name)} are part of the name; use plain quotes`);
   if (destinations.some((to) => to.includes("\ufffd"))) throw notUtf8("--to");
   if (batch === "-" && (args.text("body-file") === "-" || args.text("text-file") === "-"))
     throw new OutboxError(

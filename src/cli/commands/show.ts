@@ -71,7 +71,9 @@ async function run(args: Args, io: Io): Promise<number> {
     for (const id of ids) {
       const message = await findMessage(id);
       if (message === null) {
-        warn(io, `message ${shortened(id.text)} not found`);
+        // For a single word that cannot be an ID, `explainIds` prints this with a hint.
+        if (id.ref !== null || args.words.length > 1)
+          warn(io, `message ${shortened(id.text)} not found`);
         code = exitCode("no");
         continue;
       }

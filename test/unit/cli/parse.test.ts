@@ -3,6 +3,8 @@ import { COMMANDS, parse } from "../../fixtures/cli/commands.ts";
 import { COMMON } from "../../../src/cli/args/flags.ts";
 import { commandName } from "../../../src/cli/args/parse.ts";
 import { loadCommands } from "../../../src/cli/commands/index.ts";
+import { withGuess } from "../../../src/cli/guesses/hint.ts";
+import { ioIn } from "../../cli/in_process.ts";
 import { OutboxError } from "../../../src/core/errors.ts";
 
 const read = (...argv: string[]) => parse(argv);
@@ -11,9 +13,9 @@ function refusal(...argv: string[]): string {
   try {
     return `accepted: ${read(...argv).what}`;
   } catch (error) {
-    if (error instanceof OutboxError && error.kind === "usage")
-      return `${error.message}; ${error.hint}`;
-    throw error;
+    if (!(error instanceof OutboxError && error.kind === "usage")) throw error;
+    const io = ioIn({ cwd: "/", env: {} });
+    return `${error.message}; ${withGuess(error, { argv, commands: COMMANDS, io }).hint}`;
   }
 }
 
@@ -162,7 +164,7 @@ describe("parse() refuses", () => {
     [["enqueue", "--tetx", "a"], /--tetx .* --text\?/],
     [["enqueue", "--max_attempts=3"], /--max_attempts .* --max-attempts\?/],
     [["enqueue", "-kind", "a"], /"-kind" .* --kind\?/],
-    [["show", "-5"], /"-5" .* after --;.*outbox show --help/],
+    [["test", "-x"], /"-x" .* after --;.*outbox test --help/],
     [["--constructor", "ls"], /unknown flag --constructor.*outbox --help/],
     [["ls", "--__proto__=x"], /unknown flag --__proto__ /],
     [["ls", "--=x"], /unknown flag -- /],

@@ -201,6 +201,7 @@ const GUESSES: readonly (readonly [string, string, string | RegExp])[] = [
   ["inspect 2", "show 2", /dead/],
   ["2", "show 2", /dead/],
   ["outbox show 2", "show 2", /dead/],
+  ["why 2", "show 2", /dead/],
   ["get 2", "show 2", /dead/],
   ["describe job 2", "show 2", /dead/],
   ["status 2", "show 2", /dead/],
@@ -328,6 +329,13 @@ test("hold knows a destination whose messages are all finished", async () => {
   using me = new Newcomer(SEED.database);
   me.sql("DELETE FROM dispatch_destinations WHERE deliver_to = 'me'");
   expect(await me.type("outbox hold --to me")).toMatchObject({ code: 0, stderr: "" });
+});
+
+test("a hold with an end and no similar name warns only on a terminal", async () => {
+  using me = new Newcomer(SEED.database);
+  const hold = ["hold", "--to", "phone", "--for", "8h"];
+  await me.here(hold, { stdout: /on hold/ });
+  await me.here(hold, { stdout: /on hold/, stderr: /"phone"/ }, { terminal: { stderr: true } });
 });
 
 test("enqueue warns of curly quotes around a name", async () => {

@@ -109,7 +109,7 @@ test("hold alone lists what is held, escaped, and holding the same again changes
     "actor",
     "moving_to",
   ]);
-  const [again] = await place.json(["hold", "--to", "a\u001b[2J", "--for", "1h"], UNKNOWN);
+  const [again] = await place.json(["hold", "--to", "a\u001b[2J", "--for", "1h"]);
   expect(again).toMatchObject({ id: 1, deliver_to: "a\u001b[2J", kind: null, note: "x\ny" });
   await place.run(["hold", "--kind", "k", "--ordering-key", "o"], { stdout: /./ });
   const table = await place.run(["hold"], {

@@ -97,7 +97,7 @@ test("a hold that keeps nothing yet is shown, and needs nobody", async () => {
   using workstation = await place((past) => past.runner("2h"));
   const unknown = { stdout: /./, stderr: /no recent message has/ };
   await workstation.here(["hold", "--to", "erp", "--note", "new disk"], unknown);
-  await workstation.here(["hold", "--kind", "k", "--for", "1ms"], unknown);
+  await workstation.here(["hold", "--kind", "k", "--for", "1ms"], { stdout: /./ });
   await workstation.here(["status"], {
     stdout:
       /^All is well\. No messages.*\n.*\n\nNew messages.*on hold.* to erp\n {4}new disk\n {4}Resume: {2}outbox resume --to erp\n\n/,

@@ -95,7 +95,10 @@ function run(args: Args, io: Io): Promise<number> {
     const hold = await apply(store, { verb: "hold", scope, forS, until, note }, context);
     io.out(args.on("json") ? jsonLine(hold) : `${heldText(scope, hold, context)}\n`);
     const more = { for: args.text("for"), until: args.text("until"), note: args.text("note") };
-    printNotes(await unknownNames(store, scope, { naming, more, dryRun }), io);
+    const notes = await unknownNames(store, scope, { naming, more, dryRun });
+    // Cron repeats a hold with an end, as for quiet hours, and would mail the warning every time.
+    const isRoutine = hasEnd && !io.terminal().stderr && notes[0]?.fixes.length === 0;
+    if (!isRoutine) printNotes(notes, io);
     await reportOtherSources(context, io, ({ name, naming }, holds) =>
       isCovered(scope, holds)
         ? null

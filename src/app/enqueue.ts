@@ -76,8 +76,9 @@ export function enqueueWarnings(
   const warnings = requests.flatMap((request, at) => {
     const answer = answers[at];
     if (answer === undefined) return [];
-    // `revive` may be repeated with any text.
-    const comparesBody = request.kind !== "revival_ping";
+    // A window drops repeats of an alert whatever their text, and so does `revive`.
+    const comparesBody =
+      request.dedup_window_seconds === undefined && request.kind !== "revival_ping";
     return answer.outcome === "created"
       ? createdWarnings(settings, request, now, isHinted)
       : duplicateWarnings(request, answer, comparesBody);

@@ -110,8 +110,13 @@ test("a known dedup key answers with the first id and changes nothing", async ()
   const id = await place.here(["enqueue", ...TO, "--dedup-key", "once", "--text", "a"], {
     stdout: ID,
   });
-  // The same body, however it is written, and no body at all cause no warning.
-  for (const same of [["--text", "a"], ["--body", '{ "text": "a" }'], []])
+  // The same body however it is written, no body, and a window cause no warning.
+  for (const same of [
+    ["--text", "a"],
+    ["--body", '{ "text": "a" }'],
+    [],
+    ["--text", "b", "--dedup-window", "1h"],
+  ])
     await place.here(["enqueue", ...TO, "--dedup-key", "once", ...same], { stdout: `${id}\n` });
   const stderr = `outbox: dedup key "once" is already used by ${id} with a different body; keeping the existing message\n`;
   await place.here(["enqueue", ...TO, "--dedup-key", "once", "--text", "b"], {

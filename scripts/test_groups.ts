@@ -49,6 +49,7 @@ export const SLOW: readonly string[] = [
   "cli/settings.test.ts",
   "cli/suggestions.test.ts",
   "cli/filter_hints.test.ts",
+  "cli/guesses.test.ts",
   "cli/help_topics.test.ts",
   "cli/ls_export.test.ts",
   "cli/pasted_fixes.test.ts",

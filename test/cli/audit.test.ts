@@ -52,7 +52,7 @@ describe.each(ENGINES)("%s", (engine) => {
     const [list = ""] = suggested(await shop.type("audit shop:3", { code: 1 }));
     expect(await shop.paste(list)).toContain("purged 1 message (--status pending --to erp)");
     for (const id of ["shop:1", String(first)])
-      expect(await shop.type(`ls ${id}`, { code: 1 })).toMatch(
+      expect(await shop.type(`show ${id}`, { code: 1 })).toMatch(
         new RegExp(`not found: ${ME} purged message shop:1 .* at 20\\d\\d-`),
       );
     const [audit = ""] = suggested(await shop.type("ls shop:3", { code: 1 }));

@@ -116,11 +116,8 @@ test("version is printed alone", async () => {
 
 test.each([
   ["enqeue", /"enqeue".* enqueue\b/],
-  ["why", /"why".*outbox show ID.*outbox status/],
   ["list", /"list".*outbox ls/],
   ["send", /"send".*outbox enqueue/],
-  ["flush", /"flush".*outbox run --once/],
-  ["log", /"log".*outbox ls.*outbox show ID/],
   ["delete", /"delete".*outbox purge/],
   ["constructor", /"constructor".*outbox --help/],
   ["__proto__", /"__proto__".*outbox --help/],

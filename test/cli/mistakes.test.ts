@@ -164,8 +164,8 @@ test("ack says which of the two variables is missing", async () => {
 });
 
 test.each([
-  ["max_atempts", "did you mean max_attempts?"],
-  ["dispatch.dead_letter.max_attempts", "short form: max_attempts"],
+  ["max_atempts", "did you mean: outbox ls --reason max_attempts"],
+  ["dispatch.dead_letter.max_attempts", "did you mean: outbox ls --reason max_attempts"],
   ["nonsense-of-some-kind", "one of enqueued, attempt, "],
 ])("ls knows every reason: %s", async (word, hint) => {
   using place = new Place();

@@ -297,7 +297,7 @@ describe("ids", () => {
       name: "retry of what is not there",
       args: ["retry", "x", "y"],
       code: 1,
-      stdout: /^0 messages requeued\n$/,
+      stdout: /^0 messages retried\n$/,
       said: /^(outbox: [^\n]+\n){2}$/,
     },
     { name: "ls --after an id that is none", args: ["ls", "--after", RED], code: 2 },

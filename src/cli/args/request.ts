@@ -10,7 +10,7 @@ import { inherited, ORIGIN_FIELDS } from "../../core/origin.ts";
 import { checkRequest, type CheckedRequest, type EnqueueRequest } from "../../core/request.ts";
 import { policyFor, type RoutePolicy, type Settings } from "../../settings/settings.ts";
 import type { Args } from "./args.ts";
-import { readBatch } from "./batch.ts";
+import { BATCH_LIMIT, readBatch } from "./batch.ts";
 import { readFreeText, readText } from "../terminal/input.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
@@ -150,13 +150,6 @@ async function bodyOf(args: Args, io: Io, limitBytes: number): Promise<string | 
       : await readFreeText(io, textFile, limitBytes);
   return text === undefined ? undefined : JSON.stringify({ text });
 }
-
-/** A batch has limits because it is held in memory, and stored in one transaction. */
-const BATCH_LIMIT = {
-  bytes: 268_435_456,
-  messages: 200_000,
-  hint: "split it into smaller batches",
-} as const;
 
 async function requestsOfBatch(io: Io, file: string, defaults: Defaults): Promise<Requests> {
   const requests: AddressedRequest[] = [];

@@ -3,6 +3,7 @@
  * details that there is room for.
  */
 import { defineCommand } from "citty";
+import { notFoundText } from "../../app/audit.ts";
 import { explainMessage } from "../../app/message_details.ts";
 import { findMessage, type MessageId } from "../../app/message_ids.ts";
 import { createInspector } from "../../app/surroundings.ts";
@@ -73,7 +74,7 @@ async function run(args: Args, io: Io): Promise<number> {
       if (message === null) {
         // For a single word that cannot be an ID, `explainIds` prints this with a hint.
         if (id.ref !== null || args.words.length > 1)
-          warn(io, `message ${shortened(id.text)} not found`);
+          warn(io, await notFoundText(id, io));
         code = exitCode("no");
         continue;
       }

@@ -1,6 +1,6 @@
 /**
  * Runs a shell script on a terminal of 80 columns, where outbox prints what a person would see.
- * As a program, `bun scripts/terminal.ts SCRIPT` prints that screen and exits with the script's code.
+ * As a program, `bun scripts/terminal.ts SCRIPT` prints that screen and returns its exit code.
  */
 
 export interface Screen {
@@ -34,6 +34,6 @@ export async function onTerminal(
 
 if (import.meta.main) {
   const { code, text } = await onTerminal(process.argv[2] ?? "", process.cwd(), process.env);
-  await Bun.write(Bun.stdout, text);
+  process.stdout.write(text);
   process.exitCode = code;
 }

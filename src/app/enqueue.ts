@@ -66,7 +66,7 @@ export async function enqueue(
 
 /**
  * Returns each warning once, even if many requests of a batch cause it.
- * @param isHinted whether the caller reports a missing route itself
+ * @param isHinted whether a person typed one request; the caller then reports a missing route
  */
 export function enqueueWarnings(
   { requests, answers, now }: Omit<Submitted, "endings">,
@@ -76,9 +76,8 @@ export function enqueueWarnings(
   const warnings = requests.flatMap((request, at) => {
     const answer = answers[at];
     if (answer === undefined) return [];
-    // A window drops repeats of an alert whatever their text, and so does `revive`.
-    const comparesBody =
-      request.dedup_window_seconds === undefined && request.kind !== "revival_ping";
+    // The body of a script's heartbeat differs in every repeat, and cron would mail each warning.
+    const comparesBody = isHinted && request.kind !== "revival_ping";
     return answer.outcome === "created"
       ? createdWarnings(settings, request, now, isHinted)
       : duplicateWarnings(request, answer, comparesBody);

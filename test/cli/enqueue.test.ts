@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { existsSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { inProcess } from "./in_process.ts";
 import { ID, Place } from "./outbox.ts";
 
 const TO = ["--kind", "k", "--to", "d"];
@@ -105,28 +106,39 @@ test("--json answers with everything a script needs", async () => {
   expect(answer?.["ack_token"]).toMatch(/^[0-9a-f]{32}$/);
 });
 
+test("a repeat with a different body warns a person, but not a script", async () => {
+  using place = new Place();
+  const enqueue = (terminal: boolean, ...body: string[]) =>
+    inProcess(["enqueue", ...TO, "--dedup-key", "once", ...body], {
+      cwd: place.home,
+      env: place.env(),
+      terminal: { stderr: terminal },
+    }).then(({ stderr }) => stderr.includes("with a different body"));
+  await enqueue(false, "--text", "a");
+  expect([
+    await enqueue(true, "--text", "b"),
+    await enqueue(true, "--body", '{ "text": "a" }'),
+    await enqueue(true),
+    await enqueue(false, "--text", "b"),
+  ]).toEqual([true, false, false, false]);
+});
+
 test("a known dedup key answers with the first id and changes nothing", async () => {
   using place = new Place();
   const id = await place.here(["enqueue", ...TO, "--dedup-key", "once", "--text", "a"], {
     stdout: ID,
   });
-  // The same body however it is written, no body, and a window cause no warning.
-  for (const same of [
-    ["--text", "a"],
-    ["--body", '{ "text": "a" }'],
-    [],
-    ["--text", "b", "--dedup-window", "1h"],
-  ])
-    await place.here(["enqueue", ...TO, "--dedup-key", "once", ...same], { stdout: `${id}\n` });
-  const stderr = `outbox: dedup key "once" is already used by ${id} with a different body; keeping the existing message\n`;
-  await place.here(["enqueue", ...TO, "--dedup-key", "once", "--text", "b"], {
-    stdout: `${id}\n`,
-    stderr,
-  });
-  const [answer] = await place.look(
-    ["enqueue", ...TO, "--dedup-key", "once", "--text", "b", "--max-attempts", "3"],
-    { stderr },
-  );
+  await place.here(["enqueue", ...TO, "--dedup-key", "once", "--text", "b"], { stdout: `${id}\n` });
+  const [answer] = await place.look([
+    "enqueue",
+    ...TO,
+    "--dedup-key",
+    "once",
+    "--text",
+    "b",
+    "--max-attempts",
+    "3",
+  ]);
   expect(answer).toMatchObject({ id, outcome: "duplicate", differs: ["body", "max_attempts"] });
   expect(await place.look(["ls"])).toHaveLength(1);
 });

@@ -91,4 +91,5 @@ export declare const DEFAULT_CONSUMER = "default";
 export declare function consumerProblem(name: string): string | null;
 /** Returns in how many seconds a request expires; null if it does not. */
 export declare function lifetimeS({ expires_at, expires_in_s }: CheckedRequest, now: number): number | null;
-export declare function duplicateWarnings(request: CheckedRequest, answer: Answer): readonly string[];
+/** @param comparesBody whether a different body also causes a warning */
+export declare function duplicateWarnings(request: CheckedRequest, answer: Answer, comparesBody?: boolean): readonly string[];

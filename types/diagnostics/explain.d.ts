@@ -43,6 +43,8 @@ export interface Around extends View {
     readonly standingOf: (holder: string) => Standing;
     /** Returns why no command can start for a kind; null if one can. */
     readonly faultOf: (kind: string, deliverTo?: string) => Cause | null;
+    /** Returns the name of the timeout setting that applies to a kind. */
+    readonly timeoutSettingOf?: (kind: string) => string;
     readonly holds: ReadonlyMap<number, Held>;
     /** The first message of each ordering key, by `seq`. */
     readonly firsts: ReadonlyMap<number, Explainable>;

@@ -20,7 +20,7 @@ export default defineCommand<Arguments>({
     description: "Add a message or a batch to the queue",
     usage: "enqueue --kind KIND --to DEST [flags]",
     details: [
-      "Prints the message ID once the message is committed to disk. With --dedup-key, enqueueing is idempotent: a repeat prints the existing ID and changes nothing. A warning says if its kind, destination, body, ordering key or --ack differs.",
+      "Prints the message ID once the message is committed to disk. With --dedup-key, enqueueing is idempotent: a repeat prints the existing ID and changes nothing. A warning says if its kind, destination, ordering key or --ack differs, and on a terminal also if its body does.",
       "Repeat --to to store one message per destination in a single transaction. Each gets its own ID and is deduplicated separately.",
       "--now also makes the first delivery attempt. If that attempt fails or cannot start, the reason is printed and the message is left to the runner; the exit code is not affected.",
     ],

@@ -73,8 +73,7 @@ async function run(args: Args, io: Io): Promise<number> {
       const message = await findMessage(id);
       if (message === null) {
         // For a single word that cannot be an ID, `explainIds` prints this with a hint.
-        if (id.ref !== null || args.words.length > 1)
-          warn(io, await notFoundText(id, io));
+        if (id.ref !== null || args.words.length > 1) warn(io, await notFoundText(id, io));
         code = exitCode("no");
         continue;
       }

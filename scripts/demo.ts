@@ -9,10 +9,11 @@ import { join } from "node:path";
 import { onTerminal } from "./terminal.ts";
 
 const SETTINGS = `dispatch:
-  notify_template: [sh, -c, "awk 1 | tee -a nas/alerts.txt"]   # exit 0 means delivered
-  stdin: text
-  retry_for: 3d
-  backoff: { base: 2s }   # first retry after about 4 s instead of a minute
+  notify_template: [sh, -c, "awk 1 | tee -a nas/alerts.txt"]   # runs in your home directory
+  stdin: text             # the command reads the text, and awk 1 ends it with a newline
+  retry_for: 3d           # keep trying for three days, which here takes 153 attempts
+  backoff: { base: 2s }   # wait twice as long after each failure: about 4 s, 8 s, 16 s...
+  catch_up: true          # once the receiver is back, send the whole backlog at once
 `;
 
 const home = realpathSync(mkdtempSync(join(tmpdir(), "outbox-demo-")));

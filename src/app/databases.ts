@@ -160,7 +160,9 @@ function placeOfSource(settings: Settings, source: string): Place {
   throw new OutboxError(
     "usage",
     `unknown source "${source}"`,
-    meant === null ? `available sources: ${known.join(", ")}` : `did you mean ${meant}?`,
+    meant === null
+      ? `add it under sources in the settings; available sources: ${known.join(", ")}`
+      : `did you mean ${meant}?`,
   );
 }
 

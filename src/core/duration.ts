@@ -85,6 +85,12 @@ export function gapOfRate(
 
 /** Reads a duration, or a rate as the time between two events. Rounding never raises the rate. */
 export function parsePace(text: string): number {
+  if (/^[1-9]\d{0,2}$/.test(text))
+    throw new OutboxError(
+      "usage",
+      `"${text}" is missing a unit`,
+      `use ${text}/s for a rate, or ${text}s for the time between deliveries`,
+    );
   const gap = text.includes("/") ? gapOfRate(text) : null;
   if (gap?.isAccepted !== true) return parseDuration(text);
   if (gap.ms >= 1) return Math.ceil(gap.ms);

@@ -203,7 +203,9 @@ function readRelative(text: string, { now, past }: TimeContext): number | null {
 function readCalendar(text: string, context: TimeContext, isNotice: boolean): Reset {
   const fields = timeFields(withoutNotice(text));
   if (fields === null) {
-    const other = context.past ? "an age such as 2h" : 'a notice such as "resets 6pm"';
+    const other = context.past
+      ? "an age such as 2h"
+      : 'words such as "tomorrow 9am" or "resets 6pm"';
     throw invalid(text, "is not a time", `${FORMS}, or ${other}`);
   }
   const { clock, abbreviation = "" } = fields;

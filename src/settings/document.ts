@@ -196,7 +196,11 @@ function odditiesIn(document: Document.Parsed, text: string, aliases: Aliases): 
       const within = [...around, pair];
       if (repeated.has(key)) {
         const name = excerpt(text.slice(key.range?.[0], key.range?.[1]));
-        note(key, `${name} is set twice; remove one`, within);
+        note(
+          key,
+          `${name} is set twice; ${isMap(pair.value) && pair.value.items.length > 0 ? "merge the two" : "remove one"}`,
+          within,
+        );
       }
       note(key, oddName(key, pair.value, aliases), within);
     },

@@ -5,7 +5,7 @@
 import type * as v from "valibot";
 import { isConnectionUrl, nearest } from "../core/text.ts";
 import { childrenOf } from "./reference.ts";
-import { exampleOf, KEPT, nested, rewritten } from "./rewrite.ts";
+import { daysOf, exampleOf, KEPT, nested, rewritten } from "./rewrite.ts";
 import { FILE } from "./schema.ts";
 import type { Key } from "./settings.ts";
 import { SYNONYMS, VAGUE } from "./synonyms.ts";
@@ -134,13 +134,17 @@ function candidatesFor(
   ];
 }
 
+const BY_KIND = "give its messages their own kind, and use routes: { KIND: { pace: 5/s } }";
+const DESTINATIONS = `destinations are not declared; dispatch.pace limits each one, and to treat one differently, ${BY_KIND} under dispatch`;
+
 /** @param file the value of the whole file */
 export function guessKey(path: Path, file: unknown): Guess | null {
   const [key, value] = [String(path.at(-1)), valueAt(file, path)];
   const section = settingAt(path.slice(0, -1));
   if (section === undefined) return null;
+  if (plain(key) === "destinations" && !path.includes("http")) return { hint: DESTINATIONS };
   const candidates = candidatesFor(key, value, section, file);
-  const own = firstFit(candidates, key, value);
+  const own = firstFit(candidates, key, value, valueAt(file, [...section.path, "every"]));
   if (own !== null) return hintFor(own.setting, own.text, path, file);
   // A section of another program, such as `retry: { attempts: 5 }`.
   const inner = Object.entries(isMapping(value) ? value : {})
@@ -162,13 +166,17 @@ export function guessKey(path: Path, file: unknown): Guess | null {
   return hintFor(first, example ?? KEPT, path, file);
 }
 
-/** Returns the first setting that can take the value, and the value as it has to be written. */
+/**
+ * Returns the first setting that can take the value, and the value as it has to be written.
+ * @param every the value of `every` beside the key
+ */
 function firstFit(
   candidates: readonly Candidate[],
   key: string,
   value: unknown,
+  every?: unknown,
 ): { readonly setting: Candidate; readonly text: string } | null {
-  const from = { word: plain(key), unit: UNIT_SUFFIX.exec(plain(key))?.[1] };
+  const from = { word: plain(key), unit: UNIT_SUFFIX.exec(plain(key))?.[1], days: daysOf(every) };
   for (const setting of candidates) {
     const text = rewritten(setting.pattern.at(-1) ?? "", setting.schema, value, from);
     if (text !== null) return { setting, text };
@@ -183,6 +191,9 @@ export function guessShape(path: Path, file: unknown): string | null {
   if (setting === undefined || value === null) return null;
   const children = childrenOf(setting.schema);
   if (key === "database" && isMapping(value)) return "use database: PATH or database: URL";
+  if (key === "pace" && isMapping(value)) return `to limit only one destination, ${BY_KIND}`;
+  if (key === "every" && daysOf(value) !== undefined)
+    return `instead of every, use cron: "0 9 * * ${daysOf(value)}" (at 9:00)`;
   if (isMapping(value) || (children.size === 0 && key !== "notify_template")) return null;
   const first = typeof value === "string" ? /^(\w+)(?::\S| ?=)/.exec(value)?.[1] : undefined;
   if (first !== undefined && children.has(first))

@@ -15,6 +15,8 @@ export const KEPT = "...";
 interface From {
   readonly word?: string;
   readonly unit?: string | undefined;
+  /** The weekday field for a time of day. */
+  readonly days?: string | undefined;
 }
 
 /** The settings that a value in place of their section stands for: `log: debug`. */
@@ -66,10 +68,12 @@ function asMapping(name: string, entry: v.GenericSchema | undefined, value: obje
 }
 
 /** Adds the unit to a number, and converts a rate in words or a time of day. */
-function converted(name: string, value: unknown, { word = "", unit }: From): string | null {
+function converted(name: string, value: unknown, from: From): string | null {
+  const { word = "", unit, days = "*" } = from;
   if (typeof value === "string") {
     const [, hour, minute] = /^(\d\d?):(\d\d)$/.exec(value) ?? [];
-    if (name === "cron" && hour !== undefined) return `${Number(minute)} ${Number(hour)} * * *`;
+    if (name === "cron" && hour !== undefined)
+      return `${Number(minute)} ${Number(hour)} * * ${days}`;
     const gapMs = name === "pace" ? gapOfRate(value)?.ms : undefined;
     return gapMs === undefined ? null : formatDuration(Math.ceil(gapMs));
   }
@@ -77,6 +81,14 @@ function converted(name: string, value: unknown, { word = "", unit }: From): str
   if (name === "pace" && word === "perminute") return `${value}/m`;
   if (name === "pace" && unit === undefined) return `${value}/s`;
   return `${value}${/^(?:ms|mil)/.test(unit ?? "") ? "ms" : (unit?.[0] ?? "s")}`;
+}
+
+/** Returns the weekday field of cron for `weekday`, `weekend` or the name of a day. */
+export function daysOf(value: unknown): string | undefined {
+  const text = typeof value === "string" ? value.toLowerCase() : "";
+  if (/^(?:week|work) ?days?$/.test(text)) return "mon-fri";
+  if (/^weekends?$/.test(text)) return "sat,sun";
+  return /^(mon|tue|wed|thu|fri|sat|sun)(?:[a-z]{0,3}days?)?$/.exec(text)?.[1];
 }
 
 function inSection(

@@ -24,7 +24,8 @@ export const SYNONYMS: Readonly<Record<string, string>> = {
   permanent_statuses: "permanent_code permanent_status fatal_status",
   timeout: "time_limit request_timeout command_timeout",
   max_attempts:
-    "attempt retry retries max_retry max_retries retry_limit retry_count tries max_tries",
+    "attempt retry retries max_retry max_retries retry_limit retry_count retry_max tries " +
+    "max_tries",
   retry_for: "retry retry_window retry_period retry_duration retry_until max_age give_up_after",
   backoff: "retry_backoff",
   base: "min initial delay min_delay base_delay initial_delay retry_delay retry_interval",
@@ -67,7 +68,7 @@ export const SYNONYMS: Readonly<Record<string, string>> = {
 /** Words that say too little to point to a setting in a distant section. */
 export const VAGUE: ReadonlySet<string> = new Set(
   (
-    "after body data duration event file host key kind max min on path reset size status " +
-    "statuses to type wait"
+    "after body data destination duration event file host key kind max min on path reset size " +
+    "status statuses to type wait"
   ).split(" "),
 );

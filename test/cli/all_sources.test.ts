@@ -141,7 +141,9 @@ test.concurrent(
     // The message may be in the database that does not answer.
     await place.here(["show", id], {
       code: 74,
-      stderr: new RegExp(`^outbox: .*team\\.db.* not a database.*\\noutbox: .*${id} not found\\n$`),
+      stderr: new RegExp(
+        `^outbox: .*team\\.db.* not a database.*\\noutbox: .*${id} not found: .* purged .*\\n$`,
+      ),
     });
     await place.here(["show", "7"], { code: 1, stderr: / 7 not found\n$/ });
   },

@@ -112,6 +112,7 @@ const TO = "enqueue --kind k --to me";
 const HELLO = '4 note me pending {"text":"hello"}';
 const NOTE = "enqueue --kind note --to me";
 const NEW = "4 k me pending";
+const PING = `4 revival_ping work pending {"reset_epoch":${NOW + 18_000}} due=300 expires=360`;
 
 /** What was typed, the suggested command, and its change to the state or else its output. */
 const GUESSES: readonly (readonly [string, string, string | RegExp])[] = [
@@ -148,6 +149,7 @@ const GUESSES: readonly (readonly [string, string, string | RegExp])[] = [
   [`${TO} --body hello`, `${TO} --text hello`, `${NEW} {"text":"hello"}`],
   [`${TO} --body @b.json`, `${TO} --body-file b.json`, `${NEW} {"n":1}`],
   [`${TO} -d @b.json`, `${TO} --body-file b.json`, `${NEW} {"n":1}`],
+  [`${TO} b.json`, `${TO} --body-file b.json`, `${NEW} {"n":1}`],
   [`${TO} --payload '{"n":1}'`, `${TO} --body '{"n":1}'`, `${NEW} {"n":1}`],
   ["enqueue -k k --destination me --message hi", `${TO} --text hi`, `${NEW} {"text":"hi"}`],
   [
@@ -222,6 +224,8 @@ const GUESSES: readonly (readonly [string, string, string | RegExp])[] = [
   ["logs -f", "ls --watch", /erp/],
   ["ls --follow", "ls --watch", /erp/],
   ["export", "ls --export", /^(\{.*"body".*\n){3}$/],
+  ["cp 2", "ls 2 --export", /^\{.*"erp".*\n$/],
+  ["help copy", "ls --help", /Copy messages to another database/],
   ["history", "audit", /nas/],
   ["who", "audit", /nas/],
 
@@ -238,6 +242,10 @@ const GUESSES: readonly (readonly [string, string, string | RegExp])[] = [
   ["test --to me hi", "test me --text hi", /hi/],
   ["webhook", "help webhooks", /http/],
   ["schedule", "help schedules", /cron/],
+  ["throttle --to erp 5/s", "help settings", /pace/],
+  ["help retries", "help settings", /max_attempts/],
+  ["wake work --in 5h", "revive work --reset-in 5h", PING],
+  ["revive work 5h", "revive work --reset-in 5h", PING],
   ["help send", "enqueue --help", /--kind/],
   ["-v", "version", /^outbox \d/],
 ];
@@ -263,7 +271,14 @@ test.each([
   ["logs", 2, /stderr.*cron mails.*journal.*: outbox ls --watch --json$/],
   ["resend 2", 2, /not delivered: outbox retry 2; /],
   ["resend shop:2", 2, /ls --export shop:2 \| outbox enqueue .*--source shop$/],
-  ["failed", 2, /--failing selects/],
+  ["failed", 2, /still being retried, use --failing/],
+  ["ls --status dead_letter --to erp --kind x", 0, /^no messages match$/i],
+  ["copy --to other.db", 2, /outbox enqueue --db FILE --batch -; try: outbox ls --export$/],
+  ["flush", 2, /outbox retry --failing/],
+  ["config set retries 5", 2, /max_attempts: 6 .*: outbox config edit$/],
+  ["config set dispatch.rate_limit 5/s", 2, /pace.*: outbox config edit$/],
+  ["move 3 --into other.db", 2, /add it under sources in the settings/],
+  [`${TO} --not-before 'tomorrow 9'`, 2, /"tomorrow 9am"/],
   ["doctor --source shop", 2, /: outbox status --source shop$/],
   ["--db 'my db' ui", 2, /: outbox web --db 'my db'$/],
   ["move 3 shop", 2, /: outbox move 3 --into shop$/],
@@ -323,6 +338,22 @@ test.each([
   expect(why).toBe(`outbox: no recent message has ${unknown}`);
   expect(await me.type(command)).toMatchObject({ code: 0, stderr: "" });
   expect(await changes(me)).toBe(effect);
+});
+
+test("an empty list of dead letters leads to the messages that are still failing", async () => {
+  using me = new Newcomer();
+  await me.type("outbox enqueue --kind order --to erp --now");
+  const { stderr } = await me.type("outbox ls --status dead_letter --to erp");
+  expect(stderr).toEndWith(": outbox ls --failing --to erp\n");
+  expect((await me.type("outbox ls --failing --to erp")).stdout).toMatch(/^ID.*\n *1 .*\n$/);
+  const other = await me.type("outbox ls --status dead_letter --to nas");
+  expect(other.stderr).not.toContain("--failing");
+});
+
+test("hold does not take a numbered sibling for a typo", async () => {
+  using me = new Newcomer();
+  await me.type("outbox enqueue --kind k --to seat-1");
+  expect((await me.type("outbox hold --to seat-2")).stderr).toEndWith('"seat-2"\n');
 });
 
 test("hold knows a destination whose messages are all finished", async () => {

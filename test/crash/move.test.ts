@@ -25,7 +25,7 @@ test("a move that is killed between any steps loses nothing, repeats nothing, an
   await place.here(["enqueue", "--kind", "k", "--to", "d", "--source", "shop"], { stdout: /./ });
   await place.enqueue({});
   // These can only be sent from there.
-  await place.here(["hold", "--to", "seat-2"], { stdout: /./ });
+  await place.here(["hold", "--to", "seat-2"], { stdout: /./, stderr: /no recent message/ });
   const runner = place.background("run");
   using here = new Database(place.database, { readwrite: true, create: false });
   using there = new Database(shop, { readwrite: true, create: false });

@@ -159,7 +159,9 @@ async function run(args: Args, io: Io): Promise<number> {
     );
   const { requests, lines } = await requestsOf(args, io, settings);
   if (BODY_FLAGS.every((flag) => args.text(flag) === undefined) && isPipedByPerson(io))
-    context.warn("stdin is not read, so the message has no text; to read it, use --text-file -");
+    context.warn(
+      "stdin is not read, so the message is empty; use --text-file - or, for JSON, --body-file -",
+    );
   const output = { args, io, settings };
   const [first] = requests;
   if (args.on("now") && first?.fanout === 1) {

@@ -135,8 +135,9 @@ async function unknownNames(
     const known = typed === null ? [] : await store.names(field);
     if (typed === null || known.includes(typed)) continue;
     unknown.push(`the ${noun} "${shortened(typed)}"`);
-    // One letter is near any other.
-    const near = typed.length > 2 ? nearest(typed, known) : null;
+    // One letter is near any other, and `seat-2` is no typo for `seat-1`.
+    const others = known.filter((name) => name.replace(/\d+/g, "0") !== typed.replace(/\d+/g, "0"));
+    const near = typed.length > 2 ? nearest(typed, others) : null;
     if (near !== null) meant[key] = near;
     else if (scope.kind === null && (await store.names("kind")).includes(typed))
       Object.assign(meant, { deliverTo: null, kind: typed });

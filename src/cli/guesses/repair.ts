@@ -3,6 +3,7 @@ import { isDuration } from "../../core/duration.ts";
 import { objectProblem } from "../../core/json.ts";
 import { readRef } from "../../core/ref.ts";
 import { isConnectionUrl, nearest, quoted, splitPassword } from "../../core/text.ts";
+import { guessKey } from "../../settings/guesses.ts";
 import type { Command } from "../args/command.ts";
 import { COMMON } from "../args/flags.ts";
 import { choicesOf } from "../args/parse.ts";
@@ -21,10 +22,16 @@ import { isId, stateFor } from "./read.ts";
 import { DURATION_AND_TIME, OTHER_NOUN } from "./vocabulary.ts";
 
 const BODIES = ["body", "body-file", "text", "text-file", "batch"];
+const DATABASE = /^\S+\.(?:db|sqlite3?)$/;
 
 export function repair(draft: Draft, io: Io): void {
   for (const flag of draft.flags) joinValue(draft, flag, io);
   nameWords(draft);
+  // In `copy --to other.db`, the file is the target and selects nothing.
+  if (has(draft, "export"))
+    draft.flags = draft.flags.filter(
+      ({ name, value }) => name !== "to" || !DATABASE.test(value ?? ""),
+    );
   if (draft.command.name === "enqueue") completeMessage(draft, io);
   else placeWords(draft, io);
   for (const flag of draft.flags) repairValue(draft, flag, io);
@@ -90,7 +97,7 @@ function nameWords(draft: Draft): void {
     if (isFlag(key)) flag = [key, value];
     else if (/^(?:to|for|until)$/.test(word) && isFlag(word) && words.length > 0)
       flag = [word, words.shift() ?? ""];
-    else if (isConnectionUrl(word) || /^\S+\.(?:db|sqlite3?)$/.test(word)) flag = ["db", word];
+    else if (isConnectionUrl(word) || DATABASE.test(word)) flag = ["db", word];
     else if (/^\S+\.ya?ml$/.test(word) && command !== "enqueue") flag = ["config", word];
     if (flag === undefined || !isFlag(flag[0])) draft.words.push(word);
     else {
@@ -114,7 +121,8 @@ function completeMessage(draft: Draft, io: Io): void {
   const kind = missing[0] === "kind" && has(draft, ...BODIES) ? words.shift() : null;
   if (words.length > 0 && !has(draft, ...BODIES)) {
     const text = words.splice(0).join(" ");
-    add(draft, text === "-" ? "text-file" : /^[{@]/.test(text) ? "body" : "text", text);
+    const isBody = /^[{@]|^\S+\.json$/.test(text);
+    add(draft, text === "-" ? "text-file" : isBody ? "body" : "text", text);
   }
   if (hasWords && words.length === 0) corrected(draft);
   if (missing.length === 0) return;
@@ -141,7 +149,7 @@ function placeWords(draft: Draft, io: Io): void {
   };
   if (place?.choices !== undefined && place.required !== false) {
     // `config get KEY` and `config set KEY VALUE` work on the whole file.
-    if (draft.meant.length > 0) words.splice(1);
+    if (draft.meant.length > 0) noteSetting(draft, words.splice(1));
     const choices = choicesOf(command, place);
     const shell = choices.find((each) => io.env["SHELL"]?.endsWith(`/${each}`));
     const meant = first === undefined ? (shell ?? choices[0]) : nearest(first, choices);
@@ -154,6 +162,8 @@ function placeWords(draft: Draft, io: Io): void {
   else if (command.name === "test" && first === undefined) {
     words.push("me");
     corrected(draft);
+  } else if (command.name === "revive" && !has(draft, "reset-in", "reset-epoch")) {
+    if (words.length > 1 && isDuration(words.at(-1) ?? "")) use("reset-in", words.pop());
   } else if (command.name === "web" && /^\d+$/.test(first ?? "")) use("port", words.shift());
   else if (first !== undefined && capacity(command) === 0) {
     if (definitionOf(draft, first)?.type === "boolean") use(words.shift() ?? "");
@@ -161,6 +171,16 @@ function placeWords(draft: Draft, io: Io): void {
     if ("for" in command.flags && isDuration(words.join(" ")))
       use("for", words.splice(0).join(" "));
   }
+}
+
+/** Names the setting that the KEY and VALUE of `config set` stand for. */
+function noteSetting(draft: Draft, [key, text]: readonly string[]): void {
+  if (key === undefined || text === undefined) return;
+  const name = key.replace(/^dispatch\./, "");
+  const file = { dispatch: { [name]: /^\d{1,9}$/.test(text) ? Number(text) : text } };
+  const { hint, meant } = guessKey(["dispatch", name], file) ?? {};
+  if (meant !== undefined) draft.notes.push(`the setting is ${meant}`);
+  else if (hint?.startsWith("use ") === true && !hint.includes("remove")) draft.notes.push(hint);
 }
 
 /** Reads the words that are not IDs as filters: `retry failed`, `purge erp`, `cancel 1,2`. */

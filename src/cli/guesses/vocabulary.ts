@@ -21,7 +21,9 @@ function table(rows: Rows): ReadonlyMap<string, Meaning> {
 const LOGS = "a runner logs to stderr, which cron mails and systemd keeps in the journal";
 const DAEMON = "a runner stays in the foreground, and a service manager keeps it running";
 const STOP = "Ctrl-C, SIGTERM or the service manager stops a runner; a hold pauses delivery";
-const FAILING = "--failing selects the messages that are still being retried";
+const FAILING = "for messages that are still being retried, use --failing instead";
+const COPY = "to copy messages, pipe the export into outbox enqueue --db FILE --batch -";
+const FLUSH = "messages that have failed wait for their backoff, which outbox retry --failing ends";
 
 export const COMMANDS = table([
   ["send add push publish pub put post create new submit produce emit notify mail", "enqueue"],
@@ -35,13 +37,15 @@ export const COMMANDS = table([
   ["logs log journal", "ls --watch", LOGS],
   ["tail watch follow monitor top events", "ls --watch", LOGS],
   ["export dump", "ls --export"],
+  ["copy cp clone duplicate", "ls --export", COPY],
   ["history who blame", "audit"],
   ["info health healthcheck doctor diagnose debug why count llen summary ping state", "status"],
   ["service+status run+status show+status status+outbox runners workers", "status"],
   ["metrics prometheus", "status --prometheus"],
   ["dashboard ui gui serve server admin open flower", "web"],
   ["start up daemon worker work runner consume process service+start run+start", "run"],
-  ["flush drain deliver once", "run --once"],
+  ["flush drain deliver once", "run --once", FLUSH],
+  ["wake wakeup heartbeat nudge", "revive"],
   ["stop down shutdown halt service+stop run+stop", "hold [--all]", STOP],
   ["restart reload service+restart", "config check", "a runner reloads its settings on SIGHUP"],
   ["pause suspend block freeze mute disable", "hold [--all]"],
@@ -84,6 +88,16 @@ export const COMMANDS = table([
     "to send one message later, use enqueue --delay or --not-before",
   ],
   ["webhook webhooks hook http curl slack", "help webhooks"],
+  [
+    "limit rate ratelimit rate-limit throttle pace",
+    "help settings",
+    "the rate limit for each destination is the setting dispatch.pace, such as 5/s",
+  ],
+  [
+    "retries attempts backoff",
+    "help settings",
+    "the settings max_attempts, retry_for and backoff under dispatch control retries",
+  ],
   ["upgrade migrate+up db+migrate db+upgrade", "migrate"],
   ["snapshot save db+backup", "backup"],
   ["restore", "help backup"],

@@ -48,7 +48,11 @@ export async function printNoMatch(
 ): Promise<void> {
   const { to = [], kind = [], ...others } = selection;
   const isByName = Object.keys(others).length === 0 && to.length + kind.length === 1;
-  if (!isByName) return printNotes([{ why: "No messages match.", fixes: [] }], io);
+  if (!isByName)
+    return printNotes(
+      [{ why: "No messages match.", fixes: await failingFix(selection, opened) }],
+      io,
+    );
   const [flag, typed] = kind[0] === undefined ? ["to", to[0] ?? ""] : ["kind", kind[0]];
   const known: string[] = [];
   for (const { store } of opened)
@@ -59,6 +63,31 @@ export async function printNoMatch(
       ? []
       : [inShell("Did you mean", `outbox ls${flagsOf({ [flag]: meant })}${scopeFlags(opened)}`)];
   printNotes([{ why: `No messages match${flagsOf({ [flag]: typed })}.`, fixes }], io);
+}
+
+/** During an outage there are no dead letters yet, so whoever looks for them wants these. */
+async function failingFix(
+  { status, to = [], kind = [], ...others }: Selection,
+  opened: readonly OpenSource[],
+): Promise<readonly Fix[]> {
+  if (status?.join() !== "dead_letter" || Object.keys(others).length > 0) return [];
+  const selection = {
+    failing: true,
+    ...(to.length > 0 && { to }),
+    ...(kind.length > 0 && { kind }),
+  } as const;
+  const flags = [
+    ...to.map((each) => flagsOf({ to: each })),
+    ...kind.map((each) => flagsOf({ kind: each })),
+  ];
+  for (const { store } of opened) {
+    const rows = await store.list({ selection, limit: 1, oldestFirst: false, after: null });
+    if (rows.length > 0)
+      return [
+        inShell("Still being retried", `outbox ls --failing${flags.join("")}${scopeFlags(opened)}`),
+      ];
+  }
+  return [];
 }
 
 /** Prints that the page after a message is empty. */

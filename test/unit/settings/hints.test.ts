@@ -66,6 +66,8 @@ const IN_POLICY: readonly (readonly [wrong: string, meant: string])[] = [
   ["retry_for: 3d, attempts: 3", "max_attempts: 3"],
   ["retry: 3d", "retry_for: 3d"],
   ["retry: { attempts: 5, delay: 3s }", "max_attempts: 5, backoff: { base: 3s }"],
+  ["backoff: { base: 1s }, retry: { max: 7 }", "backoff: { base: 1s }, max_attempts: 7"],
+  ["backoff: { base: 1s }, retry: { max: 5h }", "backoff: { base: 1s, max: 5h }"],
   ["MAX-ATTEMPTS: 3", "max_attempts: 3"],
   ["timeout_ms: 500", "timeout: 500ms"],
   ["timeoutSeconds: 5", "timeout: 5s"],
@@ -144,6 +146,18 @@ test.each(["version: 1", "to: me", "dispatch: { key: a }"])(
     expect(problems(text)).toEqual([expect.stringMatching(/ is not a known setting$/)]);
   },
 );
+
+test.each([
+  ["dispatch: { pace: 5 }", /use 5\/s for a rate, or 5s for the time between deliveries$/],
+  ["dispatch: { pace: { erp: 5/s } }", /routes: \{ KIND: \{ pace: 5\/s \} \}/],
+  ["destinations: { erp: { rate_limit: 5/s } }", /setting; destinations are not declared.*pace/],
+  [schedule("every: weekday, kind: k"), /use cron: "0 9 \* \* mon-fri"/],
+  [schedule("every: Monday, kind: k"), /use cron: "0 9 \* \* mon"/],
+  [schedule('every: weekdays, at: "7:30", kind: k'), /use cron: "30 7 \* \* mon-fri", and remove/],
+  ["dispatch: { timeout: 1s }\ndispatch: { pace: 1s }", /set twice; merge the two$/],
+])("the hint for %s keeps its meaning", (text, hint) => {
+  expect(problems(text).at(-1)).toMatch(hint);
+});
 
 test("a command that may hold a secret is not repeated in the hint", () => {
   expect(problems("dispatch: { command: notify --token SECRET }")).toEqual([

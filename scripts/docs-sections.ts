@@ -32,21 +32,21 @@ export function lifecycleDiagram(): string {
 }
 
 const REASON_MEANINGS: Readonly<Record<string, string>> = {
-  enqueued: "Stored",
-  attempt: "Claimed for an attempt",
-  transport_ok: "Succeeded; pending if an ack is required",
-  retry_backoff: "Failed, and will be retried",
-  released: "Never started, or snoozed; no attempt used",
-  config_fault: "Unusable command or secret; no attempt used",
-  max_attempts: "Every attempt failed",
-  unresolvable: "No route, with `on_config_error: fail`",
-  rejected: "A permanent failure, or arguments too long",
-  ack_timeout: "Never acknowledged",
-  deadline: "Reached its expiry",
-  cancelled: "Cancelled",
-  replaced: "Replaced by a newer message",
-  consumer: "Acknowledged",
-  operator_retry: "Retried manually",
+  enqueued: "The message was stored.",
+  attempt: "A runner claimed the message for an attempt.",
+  transport_ok: "The attempt succeeded. A message that needs an acknowledgement stays pending.",
+  retry_backoff: "The attempt failed, and the message will be retried.",
+  released: "The attempt never started, or was snoozed or rate limited. It is not counted.",
+  config_fault: "The command or a secret is unusable. The attempt is not counted.",
+  max_attempts: "Every attempt failed.",
+  unresolvable: "The kind has no route, and `on_config_error` is `fail`.",
+  rejected: "The failure is permanent, or the command's arguments are too long.",
+  ack_timeout: "The consumer never acknowledged the message.",
+  deadline: "The message reached its expiry.",
+  cancelled: "The message was cancelled.",
+  replaced: "A newer message replaced this one.",
+  consumer: "The consumer acknowledged the message.",
+  operator_retry: "The message was retried manually.",
 };
 
 /** The allowed transitions, with one row per reason. */

@@ -101,7 +101,7 @@ export function attempt<T>(path: string, act: () => T): T {
       throw new SettingsFileError(
         "permission",
         `the settings file ${name} is not readable: ${refusedWords(error)}`,
-        `${copyable(command)}, or run as its owner`,
+        `run \`${copyable(command)}\`, or run outbox as its owner`,
         { cause: error, command },
       );
     throw new OutboxError(

@@ -500,7 +500,7 @@ describe("where a database may lie", () => {
             errorWith(
               "permission",
               `write to ${named} `,
-              `chmod go-w ${path}${companion},`,
+              `\`chmod go-w ${path}${companion}\``,
               "--allow-shared-dir",
             ),
           );

@@ -198,7 +198,7 @@ describe("a database file that others may write", () => {
         args.join(" "),
         77,
         "",
-        expect.stringContaining(`chmod go-w ${db},`),
+        expect.stringContaining(`\`chmod go-w ${db}\``),
       ]);
     }
     expect(existsSync(log)).toBe(false);
@@ -236,7 +236,7 @@ test("nobody is advised to take a directory away from the group that it was give
   expect(said()).toContain("directory that you own");
   chownSync(directory, 0, 0);
   chmodSync(directory, 0o777);
-  expect(said()).toContain(`; chmod go-w ${directory},`);
+  expect(said()).toContain(`; run \`chmod go-w ${directory}\``);
 });
 
 test("a directory above that others may write is one in which they could exchange the database's own", () => {

@@ -142,7 +142,7 @@ function openTo(
   return new OutboxError(
     "permission",
     `database ${path}: other users can write to ${directory} and could modify messages`,
-    `${canClose ? close : elsewhere}, ${risk}`,
+    `${canClose ? `run \`${close}\`` : elsewhere}, ${risk}`,
     { about: openAt(directory, canClose ? close : null) },
   );
 }
@@ -161,7 +161,7 @@ function writable(path: string, files: readonly FileAt[], uid: number): OutboxEr
     "permission",
     `database ${path}: other users can write to ${names.join(" and ")} ` +
       "and could modify messages",
-    `${chmod}, or accept the risk with --allow-shared-dir`,
+    `run \`${chmod}\`, or accept the risk with --allow-shared-dir`,
     { about: openAt(files[0]?.path ?? path, chmod) },
   );
 }

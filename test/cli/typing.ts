@@ -81,6 +81,7 @@ export const TYPED: readonly (readonly [line: string, words: readonly string[]])
   ["outbox --db=my\tmi\t", ["--db=my file", "migrate"]],
   ["outbox --db my\tmi\t", ["--db", "my file", "migrate"]],
   ["outbox --source run ls --old\t", ["--source", "run", "ls", "--oldest"]],
+  ["outbox retry --dry\t", ["retry", "--dry-run"]],
   ["outbox service sy\t", ["service", "systemd"]],
   ["outbox help pu\t", ["help", "purge"]],
   ["outbox help tr\t", ["help", "transport"]],

@@ -143,7 +143,7 @@ const IDLE: readonly (readonly [string, (place: Workstation) => Promise<unknown>
       expect(
         place.sql("SELECT 1 FROM dispatch_destinations WHERE open_until IS NOT NULL"),
       ).toHaveLength(1);
-      await place.run(["hold", "--to", "seat-held"], { stdout: /^/ });
+      await place.run(["hold", "--to", "seat-held"], { stdout: /^/, stderr: /no recent message/ });
       await place.enqueue(
         { deliver_to: "seat-held" },
         { not_before: Date.now() / 1_000 + 40 * 86_400 },

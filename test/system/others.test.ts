@@ -214,7 +214,7 @@ describe("a database file that others may write", () => {
     expect(machine.run(ALICE, ["/bin/sh", "-c", `umask 0; : > "$1-wal"`, "sh", db]).code).toBe(0);
     const { code, stderr } = machine.outbox(ALICE, ["ls", "--db", db]);
     expect([code, stderr]).toEqual([77, expect.stringContaining(" and it's hers.db-wal ")]);
-    const [, reported = ""] = /; (chmod .*), or /.exec(stderr) ?? [];
+    const [, reported = ""] = /; run `(chmod .*)`, or /.exec(stderr) ?? [];
     expect(machine.run(ALICE, ["/bin/sh", "-c", reported]).code).toBe(0);
     expect(machine.outbox(ALICE, ["ls", "--db", db])).toMatchObject({ code: 0, stderr: "" });
   });

@@ -96,7 +96,8 @@ function specs(
 function wordSpecs({ words }: Command, commands: readonly Command[]): readonly string[] {
   return words.map((word, at) => {
     const place = word.max > 1 ? "*" : String(at + 1);
-    return quoted(`${place}:${word.name}:${action(offerOfWord(word, commands))}`);
+    // A blank action would keep zsh from inserting a flag in the argument's place.
+    return quoted(`${place}:${word.name}:${action(offerOfWord(word, commands) ?? [])}`);
   });
 }
 

@@ -1,13 +1,15 @@
 /** Many enqueues of one key in one transaction: their cost, their results, and their neighbours. */
-import { expect, test } from "bun:test";
+import { afterAll, expect, test } from "bun:test";
 import fc from "fast-check";
 import type { Answer } from "../../src/core/dispatch.ts";
 import type { EnqueueRequest } from "../../src/core/request.ts";
 import { hostEntropy } from "../../src/platform/host.ts";
 import { enqueueAll, prepareRequest } from "../../src/store/postgres/enqueue.ts";
 import type { Queries } from "../../src/store/postgres/queries.ts";
-import { freshRole, freshSchema, Session } from "../fixtures/postgres/database.ts";
+import { SCHEMA } from "../../src/store/postgres/schema.ts";
+import { freshRole, freshSchema, Session, uniqueName } from "../fixtures/postgres/database.ts";
 import { callEnqueue, untilAwaited } from "../fixtures/postgres/program.ts";
+import { startServer } from "../fixtures/postgres/server.ts";
 import { PostgresWorld } from "../fixtures/postgres/world.ts";
 import { request } from "../fixtures/store/world.ts";
 
@@ -23,6 +25,17 @@ function readSoFar(db: Queries): Promise<number> {
      WHERE relnamespace = $schema::text::regnamespace`,
     { schema: db.schema },
   );
+}
+
+// An open transaction of another test would keep old row versions visible, and they would be read.
+const quiet = await startServer({ settings: { autovacuum: "off" } });
+afterAll(() => quiet[Symbol.asyncDispose]());
+
+async function quietSession(): Promise<Session> {
+  const name = uniqueName();
+  const db = new Session(`${quiet.url}/postgres?schema=${name}`);
+  await db.run(`CREATE SCHEMA ${name}; ${SCHEMA}`);
+  return db;
 }
 
 const PATTERNS: Record<string, (n: number) => Partial<EnqueueRequest>> = {
@@ -44,8 +57,7 @@ test.each([
      FROM generate_series(1, 50); ANALYZE outbox.dispatch_outbox`,
   ],
 ])("an enqueue reads few rows if the planner has seen %s", async (_, seen) => {
-  await using schema = await freshSchema();
-  const { db } = schema;
+  await using db = await quietSession();
   await db.run(seen);
   for (const [name, fields] of Object.entries(PATTERNS)) {
     const requests = Array.from({ length: MANY }, (__, n) => prepared(fields(n)));
@@ -59,8 +71,7 @@ test.each([
 });
 
 test("an SQL call reads few rows after many calls with its key", async () => {
-  await using schema = await freshSchema();
-  const { db } = schema;
+  await using db = await quietSession();
   await db.run("BEGIN");
   for (let n = 0; n < MANY; n += 1) await callEnqueue(db, REPLACE);
   const before = await readSoFar(db);

@@ -224,7 +224,6 @@ const GUESSES: readonly (readonly [string, string, string | RegExp])[] = [
   ["logs -f", "ls --watch", /erp/],
   ["ls --follow", "ls --watch", /erp/],
   ["export", "ls --export", /^(\{.*"body".*\n){3}$/],
-  ["cp 2", "ls 2 --export", /^\{.*"erp".*\n$/],
   ["help copy", "ls --help", /Copy messages to another database/],
   ["history", "audit", /nas/],
   ["who", "audit", /nas/],
@@ -271,9 +270,10 @@ test.each([
   ["logs", 2, /stderr.*cron mails.*journal.*: outbox ls --watch --json$/],
   ["resend 2", 2, /not delivered: outbox retry 2; /],
   ["resend shop:2", 2, /ls --export shop:2 \| outbox enqueue .*--source shop$/],
-  ["failed", 2, /still being retried, use --failing/],
+  ["retry --failed", 2, /still being retried, use --failing/],
+  ["migrate --to other.db", 2, /--export.*: outbox ls --help$/],
   ["ls --status dead_letter --to erp --kind x", 0, /^no messages match$/i],
-  ["copy --to other.db", 2, /outbox enqueue --db FILE --batch -; try: outbox ls --export$/],
+  ["copy postgres://me:secret@db/app", 2, /did you mean ls --export\?/],
   ["flush", 2, /outbox retry --failing/],
   ["config set retries 5", 2, /max_attempts: 6 .*: outbox config edit$/],
   ["config set dispatch.rate_limit 5/s", 2, /pace.*: outbox config edit$/],
@@ -350,6 +350,31 @@ test("an empty list of dead letters leads to the messages that are still failing
   expect(other.stderr).not.toContain("--failing");
 });
 
+test.each(["failures", "ls --failed --to erp"])("outbox %s leads to both lists", async (typed) => {
+  using me = new Newcomer(SEED.database);
+  await me.type("outbox enqueue --kind order --to erp --now");
+  const listed = [];
+  for (const [line] of (await me.type(`outbox ${typed}`)).stderr.matchAll(/outbox ls [^;\n]*/g))
+    listed.push((await me.type(line)).stdout.match(/^ *\d+/gm)?.map(Number));
+  expect(listed).toEqual([[4], [2]]);
+});
+
+test.each([
+  ["copy other.db", "other.db", 3],
+  ["copy --to other.db", "other.db", 3],
+  ["export --to other.db", "other.db", 3],
+  ["cp 2 other.db", "other.db", 1],
+  ["copy --to erp other.db", "other.db", 2],
+  ["copy", "copy.db", 3],
+])("the hint for outbox %s copies messages to %s", async (typed, file, copies) => {
+  using me = new Newcomer(SEED.database);
+  const { stderr } = await me.type(`outbox ${typed}`);
+  expect(stderr).toMatch(/delivered messages are sent again/i);
+  await me.type(stderr.slice(stderr.lastIndexOf(": outbox ") + 2));
+  expect((await me.type(`outbox ls --json --db ${file}`)).stdout.match(/\n/g)).toHaveLength(copies);
+  expect(await changes(me)).toBe("");
+});
+
 test("hold does not take a numbered sibling for a typo", async () => {
   using me = new Newcomer();
   await me.type("outbox enqueue --kind k --to seat-1");
@@ -410,7 +435,8 @@ test("guessing never throws, and whatever it suggests parses", () => {
       const [, line] = /[Tt]ry: outbox ([^$\\]*)$/.exec(hint) ?? [];
       if (line === undefined) return;
       suggested++;
-      parse(Array.from(line.matchAll(/'([^']*)'|\S+/g), ([all, quoted]) => quoted ?? all));
+      for (const part of line.split(" | outbox "))
+        parse(Array.from(part.matchAll(/'([^']*)'|\S+/g), ([all, quoted]) => quoted ?? all));
     }),
     { numRuns: 1_500 },
   );

@@ -33,6 +33,8 @@ export interface Draft {
   isChanged: boolean;
   /** A flag that has no equivalent or lacks its value. Without it, a purge could select more. */
   unknown?: string;
+  /** The database into which the output of `ls --export` is to be copied. */
+  target?: string;
 }
 
 export function flagsOf({ command }: Pick<Draft, "command">): Readonly<Record<string, Flag>> {

@@ -15,7 +15,7 @@ import type { Io } from "../terminal/io.ts";
 import { argvOf, corrected, type Draft, has, notAnId, remainingError, shellLine } from "./draft.ts";
 import { meaningOf, readLine, typoOf } from "./read.ts";
 import { idsIn, isPartOfId, repair } from "./repair.ts";
-import { RESENDING } from "./vocabulary.ts";
+import { FAILING, RESENDING } from "./vocabulary.ts";
 
 interface Attempt {
   readonly argv: readonly string[];
@@ -40,12 +40,28 @@ function hintFor(error: OutboxError, attempt: Attempt): string | null {
   if (remaining !== null) return sentence(draft, errorText(remaining));
   const topic = draft.command.name === "help" ? draft.words.join(" ") : "";
   const isCommand = !TOPICS.has(topic) && attempt.commands.some(({ name }) => name === topic);
-  const line = shellLine(isCommand ? [...draft.words, "--help"] : argvOf(draft));
+  const line = isCommand ? shellLine([...draft.words, "--help"]) : lineOf(draft);
   if (line === null) return sentence(draft, `see outbox ${draft.command.name} --help`);
+  if (draft.command.name === "ls" && draft.notes.includes(FAILING)) {
+    const flags = draft.flags.map((flag) =>
+      flag.name === "status" && flag.value === "dead_letter"
+        ? { ...flag, name: "failing", value: null }
+        : flag,
+    );
+    return `still being retried: ${lineOf({ ...draft, flags }) ?? "--failing"}; dead letters: ${line}`;
+  }
   const copy = RESENDING.has(typed) ? copyLine(draft) : null;
   return copy === null
     ? sentence(draft, `try: ${line}`)
     : `if it was not delivered: ${line}; to send a delivered message again: ${copy}`;
+}
+
+/** Returns the command, and for a copy the `enqueue` that reads its output. */
+function lineOf(draft: Draft): string | null {
+  const { target } = draft;
+  const into = target === undefined ? [] : [["enqueue", "--db", target, "--batch", "-"]];
+  const lines = [argvOf(draft), ...into].map(shellLine);
+  return lines.includes(null) ? null : lines.join(" | ");
 }
 
 function guess({ argv, commands, io }: Attempt): ReturnType<typeof readLine> {

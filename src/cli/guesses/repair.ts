@@ -19,24 +19,33 @@ import {
   valueError,
 } from "./draft.ts";
 import { isId, stateFor } from "./read.ts";
-import { DURATION_AND_TIME, OTHER_NOUN } from "./vocabulary.ts";
+import { COPY, DURATION_AND_TIME, OTHER_NOUN } from "./vocabulary.ts";
 
 const BODIES = ["body", "body-file", "text", "text-file", "batch"];
 const DATABASE = /^\S+\.(?:db|sqlite3?)$/;
 
 export function repair(draft: Draft, io: Io): void {
   for (const flag of draft.flags) joinValue(draft, flag, io);
+  if (has(draft, "export")) takeTarget(draft);
   nameWords(draft);
-  // In `copy --to other.db`, the file is the target and selects nothing.
-  if (has(draft, "export"))
-    draft.flags = draft.flags.filter(
-      ({ name, value }) => name !== "to" || !DATABASE.test(value ?? ""),
-    );
   if (draft.command.name === "enqueue") completeMessage(draft, io);
   else placeWords(draft, io);
   for (const flag of draft.flags) repairValue(draft, flag, io);
   // Only a terminal can show the table of `--watch`.
   if (has(draft, "watch") && !has(draft, "json") && !io.terminal().stdout) add(draft, "json");
+}
+
+/** In `copy other.db` and `export --to other.db`, the database is the target and selects nothing. */
+function takeTarget(draft: Draft): void {
+  const isCopy = draft.notes.includes(COPY);
+  const isDatabase = (text: string | null | undefined): boolean =>
+    isConnectionUrl(text ?? "") || DATABASE.test(text ?? "");
+  const flag = draft.flags.find(({ name, value }) => name === "to" && isDatabase(value));
+  if (flag === undefined && !isCopy) return;
+  draft.flags = draft.flags.filter((each) => each !== flag);
+  const word = flag === undefined && isDatabase(draft.words.at(-1)) ? draft.words.pop() : undefined;
+  draft.target = flag?.value ?? word ?? "copy.db";
+  corrected(draft, undefined, COPY);
 }
 
 function capacity({ words }: Command): number {

@@ -21,8 +21,9 @@ function table(rows: Rows): ReadonlyMap<string, Meaning> {
 const LOGS = "a runner logs to stderr, which cron mails and systemd keeps in the journal";
 const DAEMON = "a runner stays in the foreground, and a service manager keeps it running";
 const STOP = "Ctrl-C, SIGTERM or the service manager stops a runner; a hold pauses delivery";
-const FAILING = "for messages that are still being retried, use --failing instead";
-const COPY = "to copy messages, pipe the export into outbox enqueue --db FILE --batch -";
+export const FAILING = "for messages that are still being retried, use --failing instead";
+export const COPY =
+  "copies of delivered messages are sent again, unless you add --status pending to ls";
 const FLUSH = "messages that have failed wait for their backoff, which outbox retry --failing ends";
 
 export const COMMANDS = table([
@@ -210,6 +211,11 @@ export const ELSEWHERE = table([
     "a route in the settings describes the request",
   ],
   ["run+watch run+follow run+forever", "run", "a runner keeps running unless it has --once"],
+  [
+    "migrate+to migrate+into",
+    "help ls",
+    "migrate upgrades the schema; ls --export copies messages, and move transfers them",
+  ],
   ["ls+count", "status"],
   ["status+watch status+follow status+f status+w", "ls --watch"],
 ]);

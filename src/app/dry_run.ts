@@ -122,7 +122,7 @@ export function dryRunOf(plan: Plan): {
   readonly options: DryRunOptions;
   readonly faults: readonly { readonly route: string | null; readonly error: string }[];
 } {
-  const found = [[null, plan.fallback] as const, ...plan.routes].flatMap(([route, how]) => {
+  const found = [[null, plan.defaultRoute] as const, ...plan.routes].flatMap(([route, how]) => {
     const error = how?.transport.check() ?? null;
     return error === null ? [] : [{ route, error, waits: how?.policy.onConfigError === "wait" }];
   });
@@ -141,7 +141,7 @@ export function dryRunOf(plan: Plan): {
   const { circuit, perDestination } = plan;
   const leases = leasesOf(plan, (name) => faults.some(({ route }) => route === name));
   const kindsDiffer =
-    errors.size > 0 || plan.fallback === null || [...plan.routes.values()].includes(null);
+    errors.size > 0 || plan.defaultRoute === null || [...plan.routes.values()].includes(null);
   const limits = {
     circuit,
     perDestination,

@@ -39,7 +39,7 @@ export function runnerPlan(loaded: Loaded, host: Host, spawn = createSpawn(host.
   return {
     routes: new Map([...dispatch.routes].map(([kind, policy]) => [kind, route(policy)])),
     // No kind has an empty name, so this is the route of an unknown kind.
-    fallback: route(policyFor(settings, "")),
+    defaultRoute: route(policyFor(settings, "")),
     policy: policyOf(dispatch.default, loaded),
     concurrency: dispatch.concurrency,
     perDestination: dispatch.perDestination,

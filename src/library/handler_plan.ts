@@ -106,7 +106,7 @@ export function handlerPlan(
   });
   return {
     routes: new Map([...handled].map(([name, kind]) => [name, routeOf(kind)])),
-    fallback: null,
+    defaultRoute: null,
     policy: { backoff: DEFAULT_BACKOFF, onConfigError: "wait" },
     concurrency: options.concurrency ?? 8,
     prefetch: options.prefetch,

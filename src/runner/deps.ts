@@ -10,9 +10,9 @@ import type { Capacity } from "./capacity.ts";
 import type { Outage } from "./outage.ts";
 import type { Plan } from "./plan.ts";
 import type { Signals } from "./signals.ts";
-import type { EntryDeps } from "./entry.ts";
+import type { RegistrationDeps } from "./registration.ts";
 
-export interface RunnerDeps extends EntryDeps {
+export interface RunnerDeps extends RegistrationDeps {
   readonly clock: Clock;
   /**
    * Returns the databases to deliver from, each file once. Called at every pass, because the
@@ -63,7 +63,7 @@ export interface SourceSpec {
 }
 
 /** What all sources of a runner share. */
-export interface SourceDeps extends EntryDeps {
+export interface SourceDeps extends RegistrationDeps {
   readonly clock: Clock;
   readonly signals: Signals;
   /** Null for `enqueue --now`, which checks the route before the claim. */

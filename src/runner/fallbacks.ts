@@ -94,7 +94,7 @@ export class Fallbacks {
   private options(plan: Plan, dueBy: number | null): LateOptions {
     const { clock, faults } = this.deps;
     const kindsWhere = (has: (name: string | null, route: Route | null) => boolean): Kinds => {
-      const isInverse = has(null, plan.fallback);
+      const isInverse = has(null, plan.defaultRoute);
       const listed = [...plan.routes].filter(([kind, route]) => has(kind, route) !== isInverse);
       return { listed: listed.map(([kind]) => kind), isInverse };
     };

@@ -37,14 +37,14 @@ export interface Leases {
   readonly fallbackLeaseS: number | null;
 }
 
-/** @param isBlocked whether messages of this route must not be claimed now; null is the fallback */
+/** @param isBlocked whether messages of this route must not be claimed now; null is the default route */
 export function leasesOf(plan: Plan, isBlocked: (route: string | null) => boolean): Leases {
   const leaseOf = (kind: string, route: Route | null): number | null =>
     route === null || isBlocked(kind) ? null : leaseS(route);
   // A message without a route is claimed only to let its attempt fail.
-  const isClaimed = plan.fallback !== null || plan.policy.onConfigError === "fail";
+  const isClaimed = plan.defaultRoute !== null || plan.policy.onConfigError === "fail";
   return {
     kinds: new Map([...plan.routes].map(([kind, route]) => [kind, leaseOf(kind, route)])),
-    fallbackLeaseS: isClaimed && !isBlocked(null) ? leaseS(plan.fallback) : null,
+    fallbackLeaseS: isClaimed && !isBlocked(null) ? leaseS(plan.defaultRoute) : null,
   };
 }

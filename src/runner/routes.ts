@@ -31,7 +31,7 @@ export class PublishedRoutes {
     if (plan.publishesRoutes !== true) return;
     const atMs = this.clock.monotonicMs();
     const routes = JSON.stringify(
-      [["", plan.fallback] as const, ...plan.routes].map(([kind, route]) => [
+      [["", plan.defaultRoute] as const, ...plan.routes].map(([kind, route]) => [
         kind,
         route && [route.hasCircuit, route.fallsBackTo?.afterS],
       ]),
@@ -80,7 +80,7 @@ function changeOf(
     const fallbackAfterS = kept?.fallbackAfterS ?? route?.fallsBackTo?.afterS ?? null;
     return { kind, hasCircuit, fallbackAfterS };
   };
-  const others = wanted("", plan.fallback);
+  const others = wanted("", plan.defaultRoute);
   const all = [others, ...Array.from(plan.routes, ([kind, route]) => wanted(kind, route))];
   const put = all.filter(({ kind, hasCircuit, fallbackAfterS }) => {
     const old = stored.get(kind) ?? (kind === "" ? undefined : others);
@@ -88,7 +88,7 @@ function changeOf(
       hasCircuit !== (old?.hasCircuit ?? false) || fallbackAfterS !== (old?.fallbackAfterS ?? null)
     );
   });
-  const deliversOthers = mode === "replace" && plan.fallback !== null;
+  const deliversOthers = mode === "replace" && plan.defaultRoute !== null;
   const remove = rows
     .map(({ kind }) => kind)
     .filter((kind) => deliversOthers && kind !== "" && !plan.routes.has(kind));

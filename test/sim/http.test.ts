@@ -100,7 +100,7 @@ test.each([
     const place = network(onePerSecond);
     place.fill(20, { max_attempts: 1 });
     for (let n = 0; n < runners; n++)
-      place.runner(mode, { fallback: place.http(), circuit: CIRCUIT });
+      place.runner(mode, { defaultRoute: place.http(), circuit: CIRCUIT });
     await place.pass(21);
     expect(place.delivered()).toBe(20);
     expect(place.hits.length).toBeLessThanOrEqual(100);
@@ -126,7 +126,7 @@ test.each([
 ])("a drain ends despite endless 429s with Retry-After %s", async (retryAfter, withinMs) => {
   const place = network(() => 429, retryAfter);
   place.fill(6);
-  await place.clock.until(place.runner("once", { fallback: place.http() }).ran);
+  await place.clock.until(place.runner("once", { defaultRoute: place.http() }).ran);
   expect(place.clock.monotonicMs()).toBeLessThan(withinMs);
   expect(place.rows().filter(({ status }) => status !== "pending")).toEqual([]);
 });
@@ -134,7 +134,7 @@ test.each([
 test("endless short pauses end a message, but only after its retry_for", async () => {
   const place = network(() => 429, "7");
   place.fill(1, { max_attempts: attemptsFor(180_000, POLICY.backoff) });
-  place.runner("forever", { fallback: place.http() });
+  place.runner("forever", { defaultRoute: place.http() });
   await place.pass(600);
   expect(place.rows()).toMatchObject([{ status: "dead_letter" }]);
   expect(place.hits.at(-1)?.atMs).toBeGreaterThan(180_000);
@@ -143,7 +143,7 @@ test("endless short pauses end a message, but only after its retry_for", async (
 test("a clock that is set back does not prolong a pause", async () => {
   const place = network((atMs) => (atMs === 0 ? 429 : 200), "5");
   place.fill(1);
-  place.runner("forever", { fallback: place.http() });
+  place.runner("forever", { defaultRoute: place.http() });
   await place.pass(1);
   place.clock.step(-3_600);
   enqueueOne(place.db, { deliver_to: "a" }, place.clock.now());
@@ -155,10 +155,12 @@ test("an unlisted destination waits alone, uses no attempts, and resumes once li
   const place = network(() => 200);
   place.fill(10, { deliver_to: "c", max_attempts: 1 });
   place.fill(10);
-  const { problem } = await place.clock.until(place.runner("once", { fallback: place.http() }).ran);
+  const { problem } = await place.clock.until(
+    place.runner("once", { defaultRoute: place.http() }).ran,
+  );
   expect(problem?.kind).toBe("settings");
   expect(place.delivered()).toBe(10);
-  const { events } = place.runner("forever", { fallback: place.http() });
+  const { events } = place.runner("forever", { defaultRoute: place.http() });
   await place.pass(1);
   const { length } = place.history();
   await place.pass(100);
@@ -174,9 +176,9 @@ test("an unlisted destination waits alone, uses no attempts, and resumes once li
 test("a later run reports that a destination has been fixed", async () => {
   const place = network(() => 200);
   place.fill(1, { deliver_to: "c" });
-  await place.clock.until(place.runner("once", { fallback: place.http() }).ran);
+  await place.clock.until(place.runner("once", { defaultRoute: place.http() }).ran);
   place.endpoints.set(...endpoint("c"));
-  const { ran, events } = place.runner("once", { fallback: place.http() });
+  const { ran, events } = place.runner("once", { defaultRoute: place.http() });
   await place.clock.until(ran);
   expect(events.map(({ kind }) => kind).toSorted()).toEqual(["fault over", "settled"]);
 });
@@ -206,7 +208,7 @@ test("with any answers and crashes, messages end as their receivers said and pau
     place.fill(6, { max_attempts: 50 });
     place.fill(4, { deliver_to: "b", ordering_key: "key", max_attempts: 50 });
     const policy = { ...POLICY, backoff: { baseMs: 1_000, maxMs: 2_000, jitter: 0 } };
-    const plan = { fallback: place.http({ policy }), circuit: { ...CIRCUIT, cooldownS: 2 } };
+    const plan = { defaultRoute: place.http({ policy }), circuit: { ...CIRCUIT, cooldownS: 2 } };
     for (const [passes, mishap] of mishaps)
       place
         .runner("forever", plan)

@@ -21,7 +21,7 @@ const QUICK = {
 
 function plan(chat: Parameters<typeof route>[0] = {}): Partial<Plan> {
   return {
-    fallback: route(QUICK),
+    defaultRoute: route(QUICK),
     routes: new Map([
       ["chat", route({ ...QUICK, hasCircuit: true, fallsBackTo: SMS, ...chat })],
       ["page", route({ hasCircuit: true, perDestination: 2 })],

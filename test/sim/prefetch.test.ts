@@ -8,7 +8,7 @@ import { Link } from "./link.ts";
 import { type Command, route, world } from "./world.ts";
 
 const AHEAD = { concurrency: 1, prefetch: 3, perDestination: 1_000 } satisfies Partial<Plan>;
-const SHORT_LEASE = { ...AHEAD, fallback: route({ leaseS: 1 }) };
+const SHORT_LEASE = { ...AHEAD, defaultRoute: route({ leaseS: 1 }) };
 
 /** A world with `count` messages, whose commands take the time that `ms` gives for their `seq`. */
 function filled(count: number, ms: (seq: number) => number, request?: Partial<EnqueueRequest>) {
@@ -136,7 +136,7 @@ describe("a waiting claim whose lease may be over", () => {
 
   test("does not start once a renewal has found it lost", async () => {
     const place = filled(2, () => 1_500);
-    place.runner("forever", { ...AHEAD, fallback: route({ leaseS: 4 }) });
+    place.runner("forever", { ...AHEAD, defaultRoute: route({ leaseS: 4 }) });
     await place.pass(0.1);
     place.db.run("DELETE FROM dispatch_outbox WHERE seq = 2");
     await place.pass(2);
@@ -226,7 +226,11 @@ test("in random worlds, limits, order and expiry hold, and only starts use attem
       place.script.set(seq, [{ outcome: fails ? "fail" : "ok", ms, retryAfterMs: 100 }]);
     }
     const circuit = { failures: limits.failures, cooldownS: 0.5 };
-    const plan = { perDestination: limits.perDestination, circuit, fallback: route({ leaseS: 4 }) };
+    const plan = {
+      perDestination: limits.perDestination,
+      circuit,
+      defaultRoute: route({ leaseS: 4 }),
+    };
     const started = runners.map(({ linkMs, stopsAtMs, ...own }, at) => {
       const links = [linkMs === null ? null : new Link(place.clock, linkMs)];
       const runner = place.runner("forever", { ...plan, ...own }, { links });

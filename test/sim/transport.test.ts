@@ -46,8 +46,8 @@ test.each([
       send: ({ attempt }) => clock.sleep(attempt === 1 ? 90_000 : 1).then(() => OK),
     };
     enqueueOne(db, {}, clock.now());
-    machine.runner("forever", { fallback: route({ transport }) });
-    machine.runner("forever", { fallback: route({ transport }) });
+    machine.runner("forever", { defaultRoute: route({ transport }) });
+    machine.runner("forever", { defaultRoute: route({ transport }) });
     await clock.until(clock.sleep(100_000));
     expect(row(db, 1)).toMatchObject({ status: "delivered", attempt: attempts });
   },

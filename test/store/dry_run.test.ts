@@ -43,8 +43,8 @@ const PLANS: readonly Partial<Plan>[] = [
   {},
   { routes: ROUTES },
   // All other kinds have no command, so their messages wait or fail.
-  { routes: ROUTES, fallback: null },
-  { routes: ROUTES, fallback: null, policy: FAILS },
+  { routes: ROUTES, defaultRoute: null },
+  { routes: ROUTES, defaultRoute: null, policy: FAILS },
 ];
 
 const wanted = fc.record({

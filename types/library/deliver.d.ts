@@ -76,6 +76,6 @@ export type Delivery =
  * @throws OutboxError `data` if the claim or handler is invalid; `usage` inside a transaction,
  *   before the handler runs; `busy` or `io` if the database does not answer until the lease is
  *   over. If that happens after the handler, the message will be sent again.
- * @example await deliver(db, claim, ({ message, signal }) => post(dispatch.payload, signal))
+ * @example await deliver(db, claim, ({ dispatch, signal }) => post(dispatch.payload, signal))
  */
 export declare function deliver(db: Database, claim: Claim, handler: Handler, options?: DeliverOptions): Promise<Delivery>;

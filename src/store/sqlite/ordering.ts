@@ -3,9 +3,9 @@
  * row of the message.
  *
  * A message waits while an earlier one of its key is unfinished. The view `dispatch_turn` in
- * migration 0007 has this rule, and also says whether a hold stops the message. The column `ready`
- * caches the answer, so that a claim skips waiting rows by index. The claim then asks the view
- * again. So a wrong cache delays a message, but cannot break the order.
+ * `schema/views.sql` has this rule, and also says whether a hold stops the message. The column
+ * `ready` caches the answer, so that a claim skips waiting rows by index. The claim then asks the
+ * view again. So a wrong cache delays a message, but cannot break the order.
  */
 
 /** True if nothing holds the message, and no earlier one of its key is unfinished. */

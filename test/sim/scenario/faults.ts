@@ -358,8 +358,8 @@ export const FAULTS: readonly Fault[] = [
     edits: [
       [
         "runner/leases.ts",
-        "const isClaimed = plan.fallback !== null ||",
-        "const isClaimed = plan.fallback === null ||",
+        "const isClaimed = plan.defaultRoute !== null ||",
+        "const isClaimed = plan.defaultRoute === null ||",
       ],
     ],
     scenario: "0",
@@ -473,7 +473,7 @@ export const FAULTS: readonly Fault[] = [
     edits: [
       [
         "library/deliver.ts",
-        '  if (row === null || row.status !== "delivering" || row.lock_token !== claim.dispatch.lock_token) return null;\n  if (begun.has(claim) || !renewed(hold)) return null;',
+        '  if (row === null || row.status !== "delivering" || row.lock_token !== claim.dispatch.lock_token) return null;\n  if (begun.has(claim) || !renewed(held)) return null;',
         "  if (begun.has(claim)) return null;",
       ],
       [
@@ -602,7 +602,7 @@ export const FAULTS: readonly Fault[] = [
   {
     name: "a runner enters itself with every claim",
     edits: [
-      ["runner/entry.ts", "this.isThere = hasFound || !this.once;", "this.isThere = false;"],
+      ["runner/registration.ts", "this.isThere = hasFound || !this.once;", "this.isThere = false;"],
       [
         "store/sqlite/runners.ts",
         "       WHERE ended_at IS NOT NULL`,\n  ).run({ holder, now, version",
@@ -613,7 +613,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: "a runner that ends stays among those who deliver",
-    edits: [["runner/source.ts", "await this.entry.remove(this.connection);", ""]],
+    edits: [["runner/source.ts", "await this.registration.remove(this.connection);", ""]],
     scenario: "0",
   },
   {

@@ -60,7 +60,7 @@ export function plan(
   ]);
   return {
     routes: house !== "annex" ? office : new Map([...office.keys()].map((kind) => [kind, null])),
-    fallback: house !== "annex" ? null : route("fax", POLICY),
+    defaultRoute: house !== "annex" ? null : route("fax", POLICY),
     policy: POLICY,
     concurrency: CONCURRENCY,
     perDestination: PER_DESTINATION,

@@ -7,7 +7,7 @@ import type { Registration } from "../store/delivery.ts";
 import type { Store } from "../store/store.ts";
 import type { Connection } from "./connection.ts";
 
-export interface EntryDeps {
+export interface RegistrationDeps {
   /** This process: its host, PID namespace, process ID and start time. Leases name it. */
   readonly holder: string;
   /** Whether the process of this holder is known to have ended. */
@@ -19,14 +19,14 @@ export interface EntryDeps {
   readonly program: { readonly version: string; readonly path: string } | null;
 }
 
-export class RunnerEntry {
-  private readonly deps: EntryDeps;
+export class RunnerRegistration {
+  private readonly deps: RegistrationDeps;
   /** Whether the runner ends by itself, as `run --once` does. */
   private readonly once: boolean;
-  /** Whether the open database has the entry. */
+  /** Whether the open database has the registration. */
   private isThere = false;
 
-  constructor(deps: EntryDeps, once: boolean) {
+  constructor(deps: RegistrationDeps, once: boolean) {
     this.deps = deps;
     this.once = once;
   }
@@ -36,7 +36,7 @@ export class RunnerEntry {
     this.isThere = false;
   }
 
-  /** Returns the entry that the next claim has to write; null if there is none. */
+  /** Returns the registration that the next claim has to write; null if there is none. */
   async next(store: Store): Promise<Registration | null> {
     const { program } = this.deps;
     if (program === null || this.isThere) return null;
@@ -46,7 +46,7 @@ export class RunnerEntry {
   /**
    * Notes that a claim was made.
    * @param hasFound whether anything was due. `run --once` registers again until it finds work,
-   *   because its entry says whether it did.
+   *   because its registration says whether it did.
    */
   claimed(hasFound: boolean): void {
     this.isThere = hasFound || !this.once;
@@ -60,7 +60,7 @@ export class RunnerEntry {
   }
 
   /**
-   * Finds the entries of runners that were killed. This happens before the transaction of the
+   * Finds the registrations of runners that were killed. This happens before the transaction of the
    * claim.
    */
   private async gone(store: Store): Promise<readonly string[]> {

@@ -133,19 +133,10 @@ function staticSteps(): Step[] {
       name: "lint of examples",
       command: [...OXLINT.filter((word) => word !== "--type-aware"), "examples"],
     },
-    shellStep(),
     { name: "format", command: [bun, "fmt", "--no-script", "--check", ...SOURCES] },
     { name: "declarations", command: [bun, "scripts/types.ts", "--check"] },
     { name: "docs", command: [bun, "scripts/docs.ts", "--check"] },
   ];
-}
-
-/** ShellCheck has no official npm package. `test:system` requires it, and CI machines have it. */
-function shellStep(): Step {
-  const script = "src/app/wake-tmux.sh";
-  return Bun.which("shellcheck") === null
-    ? { name: "shell syntax only; install shellcheck to lint", command: ["sh", "-n", script] }
-    : { name: "shell lint", command: ["shellcheck", "--norc", "--severity=warning", script] };
 }
 
 async function staticChecks(): Promise<Result[]> {

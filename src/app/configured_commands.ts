@@ -1,13 +1,16 @@
 /** Checks that the commands in the settings exist, and that no other user can change them. */
+import { readFileSync, statSync } from "node:fs";
 import { ALERT_KIND } from "../core/alert.ts";
 import { undeliverable } from "../core/http.ts";
 import { isConnectionUrl, quoted } from "../core/text.ts";
 import { filesBy } from "../platform/files.ts";
+import { sha256 } from "../platform/hash.ts";
 import { exposureOf, follow } from "../platform/trust.ts";
 import type { Advice } from "../settings/advice.ts";
 import { homeOf, isVisible } from "../settings/file.ts";
 import type { Explained } from "../settings/mistakes.ts";
 import {
+  type Choice,
   hasTransport,
   type Key,
   policyFor,
@@ -52,7 +55,7 @@ export function readableDatabases(
  * Looks for each command and secret as a runner does. A problem that several routes share comes
  * once.
  */
-export function checkCommands(explained: Explained, host: Host): CommandAdvice {
+export function checkCommands(explained: Explained, host: Host & Choice): CommandAdvice {
   const { settings, lineOf } = explained;
   const policies = policiesOf(settings);
   if (!policies.some(([, policy]) => hasTransport(policy))) {
@@ -86,6 +89,7 @@ export function checkCommands(explained: Explained, host: Host): CommandAdvice {
     for (const file of [found.path, ...scriptsOf(notifyTemplate ?? [])]) {
       const exposure = exposureText(file, host.uid);
       if (exposure !== null) add(warnings, `other users can modify ${file}, because ${exposure}`);
+      if (isOldWakeScript(file)) add(warnings, oldWakeScriptText(file, host));
     }
   }
   const http = checkEndpoints(explained, (file, isPublic) => fileWarnings(file, isPublic, host));
@@ -98,6 +102,21 @@ export function checkCommands(explained: Explained, host: Host): CommandAdvice {
     ],
     warnings: [...warnings.values(), ...http.warnings],
   };
+}
+
+/** Recognises the script that `init --tmux` of 0.3.0 wrote, unless the user has changed it. */
+function isOldWakeScript(path: string): boolean {
+  try {
+    const sum = "a8f4c7d4f07bfdfef1eca8b14252189215c9f0b6aa61f199ce29f8cf832707e5";
+    return statSync(path).size < 65_536 && sha256(readFileSync(path, "utf8")) === sum;
+  } catch {
+    return false;
+  }
+}
+
+function oldWakeScriptText(path: string, { config }: Choice): string {
+  const init = `outbox init --tmux${config === undefined ? "" : ` ${quoted(config)}`}`;
+  return `${path} is the script of 0.3.0, which can type into a draft and miss a failed ping; replace it with: rm ${quoted(path)} && ${init}`;
 }
 
 function fileWarnings(file: string, isPublic: boolean, { uid }: Host): readonly string[] {

@@ -52,7 +52,7 @@ export async function serviceOf(context: Context, allowNetworkFs: boolean): Prom
   }
   warnOfHttpVariables(settings, env, context);
   return {
-    program: launcherPath(context) ?? programIn(context),
+    program: programPath(context),
     flags: [
       ...(context.config === undefined ? [] : ["--config", pathFrom(context, context.config)]),
       ...(database === null || context.db === undefined ? [] : ["--db", database]),
@@ -94,6 +94,11 @@ function needsShell(address: string, { passwords }: Settings, { env }: Context):
   return password !== "" && passwords?.has(address) !== true;
 }
 
+/** Returns the absolute path of outbox that is most likely to outlast an upgrade. */
+export function programPath(context: Context): string {
+  return launcherPath(context) ?? programIn(context);
+}
+
 /**
  * Returns the launcher of an npm or Bun install, if it started this process. An update keeps the
  * launcher's path but deletes the compiled executable.
@@ -105,7 +110,7 @@ function launcherPath(context: Context): string | null {
   const path = join(realpathSync(dirname(launcher)), basename(launcher));
   if (/\/(?:_npx\/|bunx-)/.test(path))
     context.warn(
-      "npx and bunx keep outbox in a temporary cache; install it before creating a service",
+      "npx and bunx keep outbox in a temporary cache; install it before creating a service or script",
     );
   return path;
 }

@@ -8,9 +8,9 @@ import { readSettings } from "../settings/load.ts";
 import { excerpt, skeleton } from "../settings/skeleton.ts";
 import { lookUp } from "../transport/command/look_up.ts";
 import { type Context, pathFrom } from "./context.ts";
+import { programPath } from "./service.ts";
 import { warnOfInvalidSettings } from "./settings.ts";
 import { prepareSettingsPath, writeSettings } from "./settings_file.ts";
-import SCRIPT from "./wake-tmux.sh" with { type: "text" };
 
 export interface TmuxSetup {
   readonly file: string;
@@ -29,9 +29,9 @@ export async function setUpTmux(context: Context, path?: string): Promise<TmuxSe
   const file = (isDefault ? locate(context)?.path : undefined) ?? wanted;
   const script = join(dirname(wanted), "wake-tmux");
   writeScript(script, context);
-  for (const program of ["tmux", "ps", "awk"])
+  for (const program of ["tmux", "ps"])
     if (lookUp(program, context.env).kind !== "found")
-      context.warn(`${program} is not in your PATH; install it, because the wake script needs it`);
+      context.warn(`${program} is not in your PATH; install it, because outbox wake needs it`);
   const values = tmuxSettings(script, context);
   const created = !isVisible(file);
   if (created) await writeSettings(context, file, skeleton(values));
@@ -41,18 +41,32 @@ export async function setUpTmux(context: Context, path?: string): Promise<TmuxSe
   return { file, script, created, add };
 }
 
+/** Cron's PATH may lack both programs, and an upgrade may move outbox. */
+function scriptText(context: Context): string {
+  const tmux = lookUp("tmux", context.env);
+  const tmuxHome = tmux.kind === "found" ? `:${quoted(dirname(tmux.path))}` : "";
+  return `#!/bin/sh
+# Types a revival ping (stdin) into the agent in the seat's tmux pane. See: outbox wake --help
+PATH="$PATH"${tmuxHome}:"$HOME/.local/bin":/usr/local/bin
+outbox=${quoted(programPath(context))}
+[ -x "$outbox" ] || outbox=outbox
+exec "$outbox" wake -- "$OUTBOX_DELIVER_TO"
+`;
+}
+
 function writeScript(path: string, context: Context): void {
-  if (!isVisible(path)) writeNewFile(path, SCRIPT, 0o700);
-  else if (!isCurrent(path))
+  const text = scriptText(context);
+  if (!isVisible(path)) writeNewFile(path, text, 0o700);
+  else if (!hasText(path, text))
     context.warn(
       `kept ${path}, which differs from the script of this version; ` +
         `to replace it, run rm ${quoted(path)} and repeat this command`,
     );
 }
 
-function isCurrent(path: string): boolean {
+function hasText(path: string, text: string): boolean {
   try {
-    return readFileSync(path, "utf8") === SCRIPT;
+    return readFileSync(path, "utf8") === text;
   } catch {
     return false;
   }

@@ -28,6 +28,7 @@ interface TimeOptions {
   readonly reader: TimeReader;
   readonly past: boolean;
   readonly after: number | undefined;
+  readonly lateS?: number | undefined;
 }
 
 /** Parses a time into epoch seconds. */
@@ -37,7 +38,7 @@ export function readTime(text: string | undefined, options: TimeOptions): number
 
 /** Like `readTime`, and also returns how exactly a rate limit notice names the time. */
 export function readReset(text: string, options: TimeOptions): Reset {
-  const { name, errorKind, reader, past, after } = options;
+  const { name, errorKind, reader, past, after, lateS } = options;
   let isLocal = false;
   const zone = {
     utcOffsetS: (epochS: number): number => {
@@ -50,6 +51,7 @@ export function readReset(text: string, options: TimeOptions): Reset {
     zone,
     past,
     after,
+    lateS,
     zoneName: () => localZoneName(reader.env["TZ"]),
     warn: (warning: string) => warnOnce(reader, name, `${name} ${warning}`),
   };

@@ -13,6 +13,8 @@ import { MAX_TIME } from "./time.ts";
  */
 export const DEFAULT_REVIVAL_TTL_S = 3_600;
 
+export const REVIVAL_KIND = "revival_ping";
+
 export interface RevivalRequestOptions {
   /**
    * When the seats may work again, in epoch seconds. 0: nobody knows, so the heartbeats never
@@ -84,7 +86,7 @@ export function revivalRequests(
         "use the name of the agent or session that receives the heartbeat",
       );
     return {
-      kind: "revival_ping",
+      kind: REVIVAL_KIND,
       deliver_to: seat,
       body: { reset_epoch: resetEpoch, text },
       // JavaScript prints 1767225600.0 and 1767225600 alike, so both give the same key.

@@ -43,6 +43,8 @@ export interface TimeContext {
    * `past` (`--since 08:00 --before 18:00`).
    */
   readonly after?: number | undefined;
+  /** How long ago a clock time may have passed and still count, instead of an hour. */
+  readonly lateS?: number | undefined;
   /** Returns the name of the local zone, which decides what CST or IST means. */
   readonly zoneName?: () => string;
   /** Receives a warning if the text is valid but may have been meant differently. */
@@ -270,10 +272,10 @@ function nearestYear({ month, day }: WrittenDate, { now, zone, past, after }: Ti
 function nearestDay(
   timeOfDay: number,
   weekday: number | undefined,
-  { now, zone, past, after }: TimeContext,
+  { now, zone, past, after, lateS = LATE_S }: TimeContext,
 ): number {
   const isLast = past && after === undefined;
-  const bound = past ? (after ?? now) : Math.max(after ?? 0, now - LATE_S);
+  const bound = past ? (after ?? now) : Math.max(after ?? 0, now - lateS);
   // The search begins a day too early (for the past, too late), because the offset may change near
   // `bound`.
   const step = isLast ? -DAY_S : DAY_S;

@@ -8,6 +8,7 @@ import enqueue from "./enqueue.ts";
 const MODULES: Readonly<Record<string, () => Promise<{ default: CommandDef<Arguments> }>>> = {
   enqueue: async () => ({ default: enqueue }),
   revive: () => import("./revive.ts"),
+  wake: () => import("./wake.ts"),
   run: () => import("./run.ts"),
   test: () => import("./test.ts"),
   status: () => import("./status.ts"),

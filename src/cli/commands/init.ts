@@ -20,7 +20,7 @@ export default defineCommand<Arguments>({
     usage: "init [FILE] [--tmux]",
     details: [
       "The new file works immediately: it appends each message to ~/messages.txt until you set your own command. All other settings are listed as comments. An existing file is never overwritten. Without FILE, the default location is used.",
-      "--tmux also writes wake-tmux, a script that types the pings of `outbox revive` into an agent's tmux pane, next to the settings. If the settings exist, they are left unchanged and the lines to add are printed. An existing script is kept too.",
+      "--tmux also writes wake-tmux next to the settings. This script passes the pings of `outbox revive` to `outbox wake`, which types them into an agent's tmux pane. If the settings exist, they are left unchanged and the lines to add are printed. An existing script is kept too.",
     ],
     examples: [
       { line: "outbox init", description: "Create ~/.config/outbox/settings.yaml" },

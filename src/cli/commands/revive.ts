@@ -7,15 +7,19 @@ import { enqueue } from "../../app/enqueue.ts";
 import { lenientSettings } from "../../app/settings.ts";
 import { notUtf8, readReset } from "../../app/values.ts";
 import { OutboxError } from "../../core/errors.ts";
+import { describeUrl, endpointFor } from "../../core/http.ts";
 import { inheritedOrigin } from "../../core/origin.ts";
-import { type CheckedRequest, checkRequest } from "../../core/request.ts";
+import { type CheckedRequest, checkRequest, type EnqueueRequest } from "../../core/request.ts";
 import {
   DEFAULT_REVIVAL_TTL_S,
+  REVIVAL_KIND,
   revivalRequests,
   type RevivalRequestOptions,
 } from "../../core/revival.ts";
+import { quoted } from "../../core/text.ts";
 import { MAX_NOTICE_LENGTH, type Reset } from "../../core/time.ts";
-import { policyFor } from "../../settings/settings.ts";
+import { inShell } from "../../diagnostics/fixes.ts";
+import { policyFor, type Settings } from "../../settings/settings.ts";
 import type { Args } from "../args/args.ts";
 import { type Arguments, handler, valueFlag } from "../args/command.ts";
 import { contextOf } from "../args/context.ts";
@@ -35,13 +39,14 @@ export default defineCommand<Arguments>({
     details: [
       "A seat is an agent or session that is waiting for its rate limit to reset. revive enqueues one revival_ping message per seat and prints the IDs in order. It is idempotent: repeating a seat and reset time changes nothing, not even the text.",
       "--reset-epoch also finds the time in an agent's rate limit notice. If the notice names only the minute, the heartbeat is due at the end of that minute.",
+      "--from-pane reads the latest notice in each seat's tmux pane, and exits 1 if there is none. If its time passed within the last six hours, the heartbeat is due immediately.",
       "If the reset time is unknown, use --reset-epoch 0. The heartbeat is due immediately, or after --margin, and repeats are ignored for as long as it is retained.",
       "Origin fields are read from $OUTBOX_TENANT_ID, $OUTBOX_USER_ID, $OUTBOX_USER_ROLES and $OUTBOX_CORRELATION_ID.",
     ],
     excludes: [
       ["quiet", "json"],
       ["delay", "not-before"],
-      ["reset-epoch", "reset-in"],
+      ["reset-epoch", "reset-in", "from-pane"],
     ],
     examples: [
       {
@@ -61,7 +66,7 @@ export default defineCommand<Arguments>({
         description: "Reschedule the heartbeat to five hours from now",
       },
     ],
-    exits: [65, 74, 75, 77, 78],
+    exits: [1, 65, 74, 75, 77, 78],
   },
   args: {
     SEAT: { type: "positional", description: "Destination to wake", max: Infinity },
@@ -75,6 +80,11 @@ export default defineCommand<Arguments>({
       "Time until the reset, instead of --reset-epoch",
       "Heartbeat",
     ),
+    "from-pane": {
+      type: "boolean",
+      description: "Read the reset time from the seat's tmux pane",
+      group: "Heartbeat",
+    },
     replace: {
       type: "boolean",
       description: "Replace the seat's other pending heartbeats",
@@ -99,13 +109,19 @@ export default defineCommand<Arguments>({
   run: handler(run),
 });
 
+/** A notice stays in its pane, so its time may have passed this long ago and still mean now. */
+const STALE_S = 6 * 3_600;
+
+interface Heartbeat {
+  readonly request: EnqueueRequest;
+  readonly options: RevivalRequestOptions;
+}
+
 async function run(args: Args, io: Io): Promise<number> {
   if (args.words.some((seat) => seat.includes("\ufffd")))
     throw notUtf8("a seat", "convert it to UTF-8");
-  const { epochS, slackS } = await resetOf(args, io);
-  const options = {
-    resetEpoch: epochS,
-    marginS: slackS + (durationS(args, "margin") ?? 0),
+  const given = args.on("from-pane") ? null : await resetOf(args, io);
+  const common = {
     now: io.clock.now(),
     ttlS: ttlS(args),
     text: freeText(args, "text", io),
@@ -113,19 +129,33 @@ async function run(args: Args, io: Io): Promise<number> {
     maxAttempts: maxAttempts(args),
     notBefore: startTime(args, io),
   };
-  checkExpiry(args, options);
+  const heartbeatsFor = (
+    seats: readonly string[],
+    { epochS, slackS }: Reset,
+  ): readonly Heartbeat[] => {
+    // A time in a pane may have passed hours ago. It stays the key, so that repeats wake once.
+    const lateS = given === null && common.now - epochS <= STALE_S ? common.now - epochS : 0;
+    const marginS = Math.max(slackS, lateS) + (durationS(args, "margin") ?? 0);
+    const options = { ...common, resetEpoch: epochS, marginS };
+    checkExpiry(args, options);
+    return revivalRequests(seats, options).map((request) => ({ request, options }));
+  };
+  const heartbeats = given === null ? [] : [...heartbeatsFor(args.words, given)];
   const origin = inheritedOrigin(io.env);
-  const heartbeats = revivalRequests(args.words, options);
   const context = contextOf(args, io);
-  if (options.text === undefined && args.text("reset-epoch") !== "-" && isPipedByPerson(io))
+  if (common.text === undefined && args.text("reset-epoch") !== "-" && isPipedByPerson(io))
     context.warn(
       'stdin is not read; use --text "$(cat)" for a text, or --reset-epoch - for a notice',
     );
   const { settings } = await lenientSettings({ ...context, skipsSchedules: !io.terminal().stderr });
-  const requests = heartbeats.map((heartbeat): CheckedRequest => {
-    const policy = policyFor(settings, heartbeat.kind) ?? settings.dispatch.default;
+  for (const seat of given === null ? args.words : []) {
+    const { resetInPane } = await import("../../app/wake.ts");
+    heartbeats.push(...heartbeatsFor([seat], resetInPane(context, settings, seat, STALE_S)));
+  }
+  const policy = policyFor(settings, REVIVAL_KIND) ?? settings.dispatch.default;
+  const requests = heartbeats.map(({ request, options }): CheckedRequest => {
     const checked = checkRequest(
-      { ...heartbeat, ...origin, traceparent: io.env["TRACEPARENT"] },
+      { ...request, ...origin, traceparent: io.env["TRACEPARENT"] },
       { payloadBytes: settings.limits.payloadBytes, maxAttempts: policy.maxAttempts },
     );
     return {
@@ -135,7 +165,23 @@ async function run(args: Args, io: Io): Promise<number> {
     };
   });
   const input = { requests, allowNetworkFs: args.on("allow-network-fs") };
-  return printEnqueued(await enqueue(context, settings, input), { args, io, settings });
+  const code = await printEnqueued(await enqueue(context, settings, input), { args, io, settings });
+  if (io.terminal().stderr) await sayWherePingsGo(settings, args, io);
+  return code;
+}
+
+/** The default route usually leads to a person, and wakes no agent. */
+async function sayWherePingsGo(settings: Settings, args: Args, io: Io): Promise<void> {
+  const policy = policyFor(settings, REVIVAL_KIND);
+  if (policy === null || policy.hasOwnTransport === true) return;
+  const endpoint = policy.http && endpointFor(policy.http, args.words[0] ?? "");
+  const receiver = endpoint ? describeUrl(endpoint) : policy.notifyTemplate?.map(quoted).join(" ");
+  if (receiver === undefined || /wake-tmux|outbox wake /.test(receiver)) return;
+  const { printNotes } = await import("../screens/problem_text.ts");
+  const why = `${REVIVAL_KIND} has no route of its own, so the ping will go to the default route: ${receiver}`;
+  const config = args.text("config");
+  const command = `outbox init --tmux${config === undefined ? "" : ` ${quoted(config)}`}`;
+  printNotes([{ why, fixes: [inShell("Type it into tmux", command)] }], io);
 }
 
 /** The times that were given as durations. A database server adds them to its own clock. */

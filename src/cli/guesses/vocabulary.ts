@@ -46,7 +46,7 @@ export const COMMANDS = table([
   ["dashboard ui gui serve server admin open flower", "web"],
   ["start up daemon worker work runner consume process service+start run+start", "run"],
   ["flush drain deliver once", "run --once", FLUSH],
-  ["wake wakeup heartbeat nudge", "revive"],
+  ["wakeup heartbeat nudge", "revive"],
   ["stop down shutdown halt service+stop run+stop", "hold [--all]", STOP],
   ["restart reload service+restart", "config check", "a runner reloads its settings on SIGHUP"],
   ["pause suspend block freeze mute disable", "hold [--all]"],

@@ -1,0 +1,63 @@
+/** `outbox wake PANE`: types the text on stdin into the agent in a tmux pane, and submits it. */
+import { defineCommand } from "citty";
+import { wake } from "../../app/wake.ts";
+import { OutboxError } from "../../core/errors.ts";
+import { escapeControls } from "../../core/text.ts";
+import type { Args } from "../args/args.ts";
+import { type Arguments, handler } from "../args/command.ts";
+import { contextOf } from "../args/context.ts";
+import { exitCode, OK } from "../exit.ts";
+import { readFreeText } from "../terminal/input.ts";
+import type { Io } from "../terminal/io.ts";
+
+const MAX_TEXT_BYTES = 64 * 1_024 * 1_024;
+
+export default defineCommand<Arguments>({
+  meta: {
+    name: "wake",
+    group: "Delivery",
+    description: "Type a ping into the agent in a tmux pane",
+    usage: "wake PANE",
+    details: [
+      "wake reads the text from stdin, or uses `go on` if there is none. It types only into an empty prompt, and otherwise exits 1 with the reason. If the agent answers with a rate limit notice, wake schedules another ping for the time in the notice.",
+      "The route that `outbox init --tmux` sets up runs this command for each ping. To schedule a ping, use `outbox revive`.",
+    ],
+    examples: [
+      { line: "outbox wake work:0", description: "Type go on into window 0 of the session work" },
+      { line: "echo 'read your mail' | outbox wake work", description: "Type your own text" },
+    ],
+    exits: [1, 65],
+  },
+  args: { PANE: { type: "positional", description: "A tmux session, window or pane" } },
+  run: handler(run),
+});
+
+async function run(args: Args, io: Io): Promise<number> {
+  const [target = ""] = args.words;
+  const input =
+    io.isStdinRedirected?.() === false ? "" : await readFreeText(io, "-", MAX_TEXT_BYTES);
+  // Without --text, a ping's text is its body.
+  const isMissing = input.trim() === "" || input.startsWith('{"reset_epoch":');
+  const text = isMissing ? "go on" : input.replace(/(?<!\n)\n+$/, "");
+  try {
+    if (/(?![\t\n])\p{Cc}/u.test(text))
+      throw new OutboxError(
+        "data",
+        `tmux ${target}: the text has control characters, which would act as keys`,
+      );
+    const { failure, limit } = await wake(contextOf(args, io), target, text);
+    if (limit !== null)
+      io.out(
+        failure === null
+          ? `${limit.note}\n`
+          : `retry-after: ${Math.ceil(limit.until - io.clock.now())}\n`,
+      );
+    if (failure !== null) throw failure;
+    return OK;
+  } catch (error) {
+    if (!(error instanceof OutboxError)) throw error;
+    // This line becomes the message's error, which needs no program name.
+    io.err(escapeControls(error.message));
+    return exitCode(error.kind);
+  }
+}

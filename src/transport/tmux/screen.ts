@@ -1,0 +1,65 @@
+/** A picture of a tmux pane, as the rules for agents, other programs and limit notices read it. */
+
+/** One column of a row. The second column of a wide character has no text. */
+export interface Cell {
+  readonly text: string;
+  /** Dim or grey, like a placeholder. */
+  readonly isFaint: boolean;
+  readonly isBold: boolean;
+}
+
+export interface Screen {
+  readonly width: number;
+  /** Counted from 0. A hidden cursor still has a position. */
+  readonly cursor: { readonly x: number; readonly y: number; readonly isVisible: boolean };
+  readonly rows: readonly string[];
+  readonly cells: readonly (readonly Cell[])[];
+}
+
+/** What a screen means for a ping. `quote` is the row that says most about it. */
+export interface Reading {
+  /**
+   * `ready`: the prompt is empty. `typed`: it holds the ping. `draft`: it holds other text.
+   * `echoed`: the ping is on the screen, but may be history. `shell`: input would run as a command.
+   * `limit`: a rate limit menu is open. `question`: another menu is open. `elsewhere`: an agent
+   * shows neither its prompt nor a question.
+   */
+  readonly state: State;
+  readonly quote: string;
+}
+
+type State = "ready" | "typed" | "draft" | "echoed" | "shell" | "limit" | "question" | "elsewhere";
+
+/** A change of style, a link, a switch of character sets, or a character with its accents. */
+const TOKEN = /\p{Cc}\[([\d;:]*)m|\p{Cc}\]8;\P{Cc}*\p{Cc}\\?|\p{Cc}|(.\p{M}*)/gu;
+const STYLE = /[345]8;(?:5;\d+|2;\d+;\d+;\d+)|[\d:]+/g;
+const GREY = /^(?:90|38;5;(?:8|24\d)|38;2;(9\d|1[0-7]\d);\1;\1)$/;
+
+/** @param captured the output of `tmux capture-pane -p -e`, whose styles last beyond a row */
+export function parseScreen(captured: string, width: number, cursor: Screen["cursor"]): Screen {
+  let [isDim, isGrey, isBold] = [false, false, false];
+  const cells = captured.split("\n").map((line) =>
+    [...line.matchAll(TOKEN)].flatMap(([, styles, text]): Cell[] => {
+      for (const code of styles === undefined ? [] : (styles.match(STYLE) ?? ["0"])) {
+        if (code === "0" || code === "22") isDim = isBold = false;
+        if (/^(?:0|[39]\d)(?:;|$)/.test(code)) isGrey = GREY.test(code);
+        isBold ||= code === "1";
+        isDim ||= code === "2";
+      }
+      if (text === undefined) return [];
+      const cell = { text, isFaint: isDim || isGrey, isBold };
+      return Bun.stringWidth(text) > 1 ? [cell, { ...cell, text: "" }] : [cell];
+    }),
+  );
+  return { width, cursor, cells, rows: cells.map(textOf) };
+}
+
+export function textOf(cells: readonly Cell[]): string {
+  return cells.map(({ text }) => text).join("");
+}
+
+/** Removes what a layout adds, so that wrapping does not matter, and emoji, which tmux may drop. */
+export function squash(text: string, keepsEmoji = false): string {
+  const flat = text.replace(/[\s|\u2500-\u259f]|\^\[\[20[01]~/g, "");
+  return keepsEmoji ? flat : flat.replace(/[\u{10000}-\u{3ffff}]|\ufe0f|\u200d/gu, "");
+}

@@ -4,7 +4,7 @@
 export type Group = "quick" | "slow" | "separate";
 
 /** These need root, browsers, packages or a release. */
-const SEPARATE = /^test\/(?:system|release|cluster|browser|integrations)\/|\/node_modules\//;
+const SEPARATE = /^test\/(?:system|release|cluster|browser|integrations|agents)\/|\/node_modules\//;
 
 /** Directories and files under test/. Each takes seconds, for the reason that heads its group. */
 export const SLOW: readonly string[] = [

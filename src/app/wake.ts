@@ -8,7 +8,7 @@ import { DEFAULT_REVIVAL_TTL_S, REVIVAL_KIND, revivalRequests } from "../core/re
 import { formatTime, type Reset } from "../core/time.ts";
 import { policyFor, type Settings } from "../settings/settings.ts";
 import { latestNotice, newNotice, type Notice } from "../transport/tmux/notices.ts";
-import { Pane } from "../transport/tmux/pane.ts";
+import { Pane, unlessRefused } from "../transport/tmux/pane.ts";
 import { Typist } from "../transport/tmux/typist.ts";
 import type { Context } from "./context.ts";
 import { databaseOf } from "./databases.ts";
@@ -128,14 +128,4 @@ function resetOf(notice: Notice | null, reader: Context, lateS?: number): Reset 
 
 function remember(pane: Pane, notice: Notice | null, reset: Reset | null): void {
   pane.set(NOTICE, notice && reset && `${notice.mark} ${reset.epochS} ${reset.slackS}`);
-}
-
-/** The pane may have closed, and a notice may name an invalid time. */
-function unlessRefused<T>(read: () => T): T | null {
-  try {
-    return read();
-  } catch (error) {
-    if (error instanceof OutboxError) return null;
-    throw error;
-  }
 }

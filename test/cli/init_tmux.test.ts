@@ -1,9 +1,18 @@
 /** `outbox init --tmux`. test/system/tmux.test.ts runs the script that it writes. */
 import { expect, test } from "bun:test";
-import { appendFileSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
-import SCRIPT from "../../src/app/wake-tmux.sh" with { type: "text" };
+import {
+  appendFileSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { readSettings } from "../../src/settings/load.ts";
+import { fixtureOf } from "../compatibility/releases.ts";
 import { ODD } from "./odd.ts";
+import { BINARY } from "./outbox.ts";
 import { Workstation } from "./running.ts";
 
 class Desk extends Workstation {
@@ -24,7 +33,7 @@ class Desk extends Workstation {
 test("the executable writes the script, and settings that retry a ping and alert", async () => {
   using desk = new Desk();
   await desk.run(["init", "--tmux"], { stdout: `${desk.settingsFile}\n${desk.script}\n` });
-  expect(readFileSync(desk.script, "utf8")).toBe(SCRIPT);
+  expect(readFileSync(desk.script, "utf8").split("\n").length).toBeLessThan(10);
   expect(statSync(desk.script).mode & 0o777).toBe(0o700);
   await desk.here(["config", "check"], { stdout: /: ok\n$/ });
   const shown = await desk.look(["config", "show"]);
@@ -85,4 +94,34 @@ test("a missing tmux causes a warning, and stdout is no place for two files", as
   await desk.here(["init", "-", "--tmux"], { code: 2, stderr: /two files/ });
   const env = { PATH: desk.home };
   await desk.here(["init", "--tmux"], { stdout: /./, stderr: /tmux is not in your PATH/ }, { env });
+});
+
+test("the script finds outbox and tmux under cron's PATH, also after outbox has moved", async () => {
+  using desk = new Desk();
+  const [old, moved] = [desk.file(ODD), desk.file(".local/bin")];
+  for (const directory of [old, desk.file(".local")]) mkdirSync(directory);
+  symlinkSync(BINARY, `${old}/outbox`);
+  writeFileSync(desk.file("bin/tmux"), "#!/bin/sh\necho private tmux >&2; exit 1\n");
+  const env = { PATH: `${old}:${desk.file("bin")}` };
+  await desk.run(["init", "--tmux"], { stdout: /./ }, { env });
+  const cron = { HOME: desk.home, PATH: "/nowhere", OUTBOX_DELIVER_TO: "-seat" };
+  const error = (): string => Bun.spawnSync([desk.script], { env: cron }).stderr.toString();
+  expect(error()).toMatch(/^tmux -seat: not found.*private tmux/);
+  renameSync(old, moved);
+  expect(error()).toMatch(/^tmux -seat: not found.*private tmux/);
+});
+
+test("config check names the script of 0.3.0 and a command that replaces it", async () => {
+  using desk = new Desk();
+  await desk.run(["init", "--tmux"], { stdout: /./ });
+  const old = readFileSync(fixtureOf("197ea76b", "wake-tmux"), "utf8");
+  writeFileSync(desk.script, `${old}# mine\n`);
+  await desk.here(["config", "check"], { stdout: /: ok\n$/ });
+  writeFileSync(desk.script, old);
+  const [{ warnings } = {}] = await desk.look(["config", "check"]);
+  const fix = /script of 0\.3\.0.*replace it with: (.*)/.exec(String(warnings))?.[1] ?? "false";
+  symlinkSync(BINARY, desk.file("bin/outbox"));
+  expect(Bun.spawnSync(["sh", "-c", fix], { env: desk.env() }).exitCode).toBe(0);
+  expect(readFileSync(desk.script, "utf8")).toContain(" wake -- ");
+  await desk.here(["config", "check"], { stdout: /: ok\n$/ });
 });

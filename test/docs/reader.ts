@@ -43,9 +43,8 @@ case $* in
   *list-panes*) printf '%%0\\t0\\t@0\\t0\\t$0\\t0\\twork\\tagent\\n' ;;
   *pane_tty*) echo /dev/pts/0 ;;
   *pane_input_off*) echo 00 ;;
-  *pane_height*) echo 1 1 2 ;;
   *'#S:.#D') echo work:.%0 ;;
-  *capture-pane*) echo "> $(cat "$HOME/input.txt" 2> /dev/null)" ;;
+  *capture-pane*) echo 80 2 1 1; echo 'Usage limit reached. Try again in 2h.'; echo "> $(cat "$HOME/input.txt" 2> /dev/null)" ;;
   *load-buffer*) cat > "$HOME/input.txt" ;;
   *' Enter '*) awk 1 "$HOME/input.txt" >> "$HOME/typed.txt"; rm "$HOME/input.txt" ;;
 esac

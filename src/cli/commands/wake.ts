@@ -10,7 +10,8 @@ import { exitCode, OK } from "../exit.ts";
 import { readFreeText } from "../terminal/input.ts";
 import type { Io } from "../terminal/io.ts";
 
-const MAX_TEXT_BYTES = 64 * 1_024 * 1_024;
+/** The most that `limits.payload` can allow. */
+const MAX_TEXT_BYTES = 256 * 1_024 * 1_024;
 
 export default defineCommand<Arguments>({
   meta: {

@@ -69,6 +69,9 @@ function guess({ argv, commands, io }: Attempt): ReturnType<typeof readLine> {
   if (first === null) return null;
   const { draft, typed } = first;
   const { name } = draft.command;
+  // `wake` types at once, and takes no time.
+  if (name === "wake" && (draft.unknown !== undefined || draft.words.length > 1))
+    return readLine(argv.with(argv.indexOf(typed), "wakeup"), commands);
   const isNamed = draft.words.some((word) => idsIn(word) !== null || isPartOfId(word));
   // Only `ls` finds messages by anything but their IDs.
   const needsList =

@@ -12,7 +12,7 @@ export interface Profile {
   readonly findBox: (screen: Screen) => Box | null;
   /** What an empty box shows. Themes colour it freely, so it is not recognised by being grey. */
   readonly placeholder?: RegExp;
-  /** The label of the option that resumes the work, in a limit menu that ignores Escape. */
+  /** The option that resumes the work, in a limit menu that ignores Escape. */
   readonly retryOption?: RegExp;
 }
 
@@ -29,8 +29,8 @@ const CLAUDE: Profile = {
   name: "Claude Code",
   draws: (screen, text) =>
     !screen.cursor.isVisible &&
-    hasRule(screen, /^[─▔]/) &&
-    /^[❯!]\u00a0|⎿|^✻ |Claude Code v\d|detailed transcript|enter to (?:return|create)/m.test(text),
+    (/Showing detailed transcript|^ {2}enter to (?:return|create|open) · /m.test(text) ||
+      (hasRule(screen, /^[─▔]/) && /^[❯!]\u00a0|⎿|^✻ |Claude Code v\d/m.test(text))),
   findBox(screen) {
     const [above, below] = between(screen, /^─.*─$/);
     if (!isRule(screen, above) || !isRule(screen, below)) return null;
@@ -43,17 +43,22 @@ const CLAUDE: Profile = {
 
 const CODEX: Profile = {
   name: "Codex",
-  draws: ({ cells, cursor }, text) =>
-    /reverse-i-search: |\? help · esc |enter to submit (?:answer|all)/.test(text) ||
-    (!cursor.isVisible && cells.some(([first]) => first?.text === "›" && first.isBold)),
+  // A line-based program may have the same prompt, but shows nothing below its cursor.
+  draws: ({ rows, cells, cursor }, text) =>
+    /reverse-i-search: |\? help · esc /.test(text) ||
+    ((!cursor.isVisible || !isBlank(rows.slice(cursor.y + 1).join(""))) &&
+      cells.some(([first]) => first?.text === "›" && first.isBold)),
   // Depending on the terminal, the box has rules, a background colour or nothing around it.
   findBox({ rows, cells, cursor }) {
     const top = rows.findLastIndex((row, y) => y <= cursor.y && /^[^\s\u2800-\u28ff]/.test(row));
     const bottom = rows.findIndex((row, y) => y > cursor.y && isBlank(row));
-    const prompt = cells[top]?.[0];
-    const footer = rows.slice(bottom).join("\n");
+    const [prompt, footer] = [cells[top]?.[0], rows.slice(bottom).join("\n")];
     if (!cursor.isVisible || prompt?.isBold !== true || !/[›»!]/.test(prompt.text)) return null;
-    if (!isBlank(rows[top - 1]) || isBlank(footer) || /to submit/.test(footer)) return null;
+    // Dialogs take their answers in such a box too.
+    const isDialog = /enter (?:to )?submit|to submit (?:answer|all)/.test(footer);
+    const isCodex = !isBlank(footer) || rows.some((row) => /Codex|^[•■─]| ↑$/.test(row));
+    if (isDialog || !isCodex || bottom === -1 || cursor.x < 2 || !isBlank(rows[top - 1]))
+      return null;
     return { top, bottom, left: 2, isShell: prompt.text === "!" };
   },
 };
@@ -61,7 +66,7 @@ const CODEX: Profile = {
 const GEMINI: Profile = {
   name: "Gemini CLI",
   draws: (screen, text) =>
-    hasRule(screen, /^[▄─╭]/) &&
+    hasRule(screen, /^[▄▀─╭]/) &&
     /▄\n [>*!] |^ workspace \(\/directory\)|^ [>*] {3}Type your|^│ \/stats model/m.test(text),
   findBox(screen) {
     const [above, below] = between(screen, /^[▄▀─]+$/);
@@ -71,7 +76,7 @@ const GEMINI: Profile = {
     return { top: above + 1, bottom: below, left: 3, isShell: prompt === "!" };
   },
   placeholder: /^ {2}(?:Type your|Press ')/,
-  retryOption: /^Keep trying$/,
+  retryOption: /^│ (?<selected>●)? +(?<key>\d)\. Keep trying +│/m,
 };
 
 const OPENCODE: Profile = {

@@ -36,7 +36,7 @@ export function latestNotice(rows: readonly string[], from = 0, to = rows.length
     // Claude Code adds a line about its own plan to continue.
     if (phrase === undefined && (!isUsedUp || /automatically/.test(paragraph))) continue;
     const time = phrase?.replace(/^(?!@)/, "resets ") ?? null;
-    const before = flat.slice(0, y).join("").slice(-40);
+    const before = flat.slice(0, y).join("").slice(-12);
     return { time, mark: sha256(`${before} ${time}`).slice(0, 16) };
   }
   return null;

@@ -1,7 +1,7 @@
 /** Finds the tmux pane that a seat names, reads it and types into it. It needs tmux 3.2 and ps. */
 import { OutboxError } from "../../core/errors.ts";
 import { find } from "../command/look_up.ts";
-import { parseScreen, type Screen } from "./screen.ts";
+import { HEADER, parseScreen, type Screen } from "./screen.ts";
 
 type Env = Readonly<Record<string, string | undefined>>;
 
@@ -49,20 +49,8 @@ export class Pane {
 
   /** One call gets the cursor and the rows, so that both belong to the same picture. */
   capture(): Screen {
-    const [format, to] = ["#{pane_width} #{cursor_x} #{cursor_y} #{cursor_flag}", ["-t", this.id]];
-    const all = this.tmux([
-      "display-message",
-      "-p",
-      ...to,
-      format,
-      ";",
-      "capture-pane",
-      "-pe",
-      ...to,
-    ]);
-    const [head = "", ...rows] = all.split("\n");
-    const [width = 0, x = 0, y = 0, flag] = head.split(" ").map(Number);
-    return parseScreen(rows.join("\n"), width, { x, y, isVisible: flag === 1 });
+    const header = ["display-message", "-p", "-t", this.id, HEADER];
+    return parseScreen(this.tmux([...header, ";", "capture-pane", "-pe", "-t", this.id]));
   }
 
   format(format: string, id = this.id): string {
@@ -94,7 +82,7 @@ export class Pane {
   }
 
   /** Sends a key to this pane only, even with synchronize-panes. */
-  press(key: "Enter" | "Escape" | "Up" | "Down"): void {
+  press(key: string): void {
     const [option, to] = ["synchronize-panes", `-t ${this.id}`];
     const own = this.tmux(`show-options -pqv ${to} ${option}`.split(" "));
     const restore = `set-option -p ${to} ${own === "" ? `-u ${option}` : `${option} ${own}`}`;
@@ -177,6 +165,16 @@ function matchingPanes(list: string, target: string): ReadonlyMap<string, string
     });
   const best = Math.min(...offers.map(({ rank }) => rank));
   return new Map(offers.filter(({ rank }) => rank === best).map(({ id, name }) => [id, name]));
+}
+
+/** Returns null after an `OutboxError`, for a step that may fail without harm. */
+export function unlessRefused<T>(read: () => T): T | null {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof OutboxError) return null;
+    throw error;
+  }
 }
 
 function isRunning(pid: number): boolean {

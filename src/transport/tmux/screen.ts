@@ -35,10 +35,15 @@ const TOKEN = /\p{Cc}\[([\d;:]*)m|\p{Cc}\]8;\P{Cc}*\p{Cc}\\?|\p{Cc}|(.\p{M}*)/gu
 const STYLE = /[345]8;(?:5;\d+|2;\d+;\d+;\d+)|[\d:]+/g;
 const GREY = /^(?:90|38;5;(?:8|24\d)|38;2;(9\d|1[0-7]\d);\1;\1)$/;
 
-/** @param captured the output of `tmux capture-pane -p -e`, whose styles last beyond a row */
-export function parseScreen(captured: string, width: number, cursor: Screen["cursor"]): Screen {
+/** The format of the line before the rows that `parseScreen` reads. */
+export const HEADER = "#{pane_width} #{cursor_x} #{cursor_y} #{cursor_flag}";
+
+/** @param captured a header, and the output of `capture-pane -e`, whose styles outlast a row */
+export function parseScreen(captured: string): Screen {
+  const [header = "", ...lines] = captured.split("\n");
+  const [width = 0, x = 0, y = 0, flag] = header.split(" ").map(Number);
   let [isDim, isGrey, isBold] = [false, false, false];
-  const cells = captured.split("\n").map((line) =>
+  const cells = lines.map((line) =>
     [...line.matchAll(TOKEN)].flatMap(([, styles, text]): Cell[] => {
       for (const code of styles === undefined ? [] : (styles.match(STYLE) ?? ["0"])) {
         if (code === "0" || code === "22") isDim = isBold = false;
@@ -51,7 +56,7 @@ export function parseScreen(captured: string, width: number, cursor: Screen["cur
       return Bun.stringWidth(text) > 1 ? [cell, { ...cell, text: "" }] : [cell];
     }),
   );
-  return { width, cursor, cells, rows: cells.map(textOf) };
+  return { width, cursor: { x, y, isVisible: flag === 1 }, cells, rows: cells.map(textOf) };
 }
 
 export function textOf(cells: readonly Cell[]): string {

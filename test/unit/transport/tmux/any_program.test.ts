@@ -1,32 +1,29 @@
-/** How the wake script reads a screen. test/system/tmux.test.ts runs all of it in a real tmux. */
+/** How the screen of a program without a profile is read. */
 import { describe, expect, test } from "bun:test";
-import SCRIPT from "../../src/app/wake-tmux.sh" with { type: "text" };
+import { recognise } from "../../../../src/transport/tmux/agents.ts";
+import { parseScreen } from "../../../../src/transport/tmux/screen.ts";
+import { readScreen } from "../../../../src/transport/tmux/typist.ts";
 import {
   box,
   claude,
   codex,
+  drawn,
   gemini,
   LIMIT_MENU,
   LIMIT_MENUS,
   PERMISSION,
   PROMPTS,
   QUESTIONS,
-} from "../fixtures/tmux/screens.ts";
-
-const PROGRAM = /^READ_SCREEN='([^']+)'$/m.exec(SCRIPT)?.[1] ?? "";
+} from "../../../fixtures/tmux/screens.ts";
 
 /** @param pasted the state before the paste, if there was one */
 function read(screen: string, text = "go on", pasted = ""): string {
-  const rows = screen.split("\n");
-  const at = rows.findIndex((row) => row.includes("█"));
-  const column = rows[at]?.indexOf("█") ?? 0;
-  const variables = { height: rows.length + 1, cursor: at === -1 ? -1 : at + 1, column, pasted };
-  const flags = Object.entries(variables).flatMap(([name, value]) => ["-v", `${name}=${value}`]);
-  const { stdout, stderr } = Bun.spawnSync(["awk", ...flags, PROGRAM], {
-    stdin: Buffer.from(`${screen.replace("█", "")}\n\n${text}\n`),
-    env: { PATH: process.env["PATH"], LC_ALL: "C" },
+  const parsed = parseScreen(drawn(screen));
+  const { state, quote } = readScreen(parsed, recognise(parsed), text, {
+    before: pasted,
+    shown: "",
   });
-  return `${stderr.toString()}${stdout.toString()}`.trim();
+  return `${state} ${quote}`;
 }
 
 const stateOf = (...args: Parameters<typeof read>): string => read(...args).split(" ")[0] ?? "";

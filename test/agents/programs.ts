@@ -1,0 +1,97 @@
+/** How each agent is started so that it talks only to a mock API. All keys are invented. */
+import type { Api } from "./mock_api.ts";
+
+export interface Program {
+  readonly name: string;
+  readonly api: Api;
+  /** Its executable, below node_modules. */
+  readonly path: string;
+  readonly flags?: string;
+  /** Text that it shows once it takes input. */
+  readonly ready: string;
+  readonly env: (url: string) => Readonly<Record<string, string>>;
+  /** Files in the home directory. */
+  readonly files: (url: string, project: string) => Readonly<Record<string, string | object>>;
+}
+
+export const CLAUDE: Program = {
+  name: "claude",
+  api: "messages",
+  path: `@anthropic-ai/claude-code-linux-${process.arch}/claude`,
+  flags: "--permission-mode default",
+  ready: "for shortcuts",
+  env: (url) => ({
+    ANTHROPIC_BASE_URL: url,
+    CLAUDE_CODE_OAUTH_TOKEN: "invented",
+    CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC: "1",
+    DISABLE_AUTOUPDATER: "1",
+  }),
+  files: (_, project) => ({
+    ".claude.json": {
+      hasCompletedOnboarding: true,
+      theme: "dark",
+      projects: { [project]: { hasTrustDialogAccepted: true } },
+    },
+    // Only then does it show a limit menu.
+    ".claude/settings.json": { autoContinueAtUsageLimit: false },
+  }),
+};
+
+export const CODEX: Program = {
+  name: "codex",
+  api: "responses",
+  path: "@openai/codex/bin/codex.js",
+  ready: "Ask Codex",
+  env: () => ({ MOCK_KEY: "invented" }),
+  files: (url) => ({
+    ".codex/config.toml": `model_provider = "mock"
+check_for_update_on_startup = false
+approval_policy = "on-request"
+analytics = { enabled = false }
+features = { plugins = false, apps = false, daemon_updates = false }
+model_providers.mock = { name = "mock", base_url = "${url}/v1", env_key = "MOCK_KEY", wire_api = "responses" }
+`,
+  }),
+};
+
+export const GEMINI: Program = {
+  name: "gemini",
+  api: "gemini",
+  path: "@google/gemini-cli/bundle/gemini.js",
+  ready: "Type your message",
+  env: (url) => ({ GOOGLE_GEMINI_BASE_URL: url, GEMINI_API_KEY: "invented" }),
+  files: (_, project) => ({
+    ".gemini/trustedFolders.json": { [project]: "TRUST_FOLDER" },
+    ".gemini/settings.json": {
+      general: { enableAutoUpdate: false, enableAutoUpdateNotification: false },
+      privacy: { usageStatisticsEnabled: false },
+      model: { name: "gemini-2.5-pro" },
+      security: { auth: { selectedType: "gemini-api-key" } },
+    },
+  }),
+};
+
+export const OPENCODE: Program = {
+  name: "opencode",
+  api: "chat",
+  path: `opencode-linux-${process.arch}/bin/opencode`,
+  ready: "Ask anything",
+  env: () => ({ OPENCODE_DISABLE_MODELS_FETCH: "1", OPENCODE_DISABLE_DEFAULT_PLUGINS: "1" }),
+  files: (url) => ({
+    ".npmrc": "offline=true\n",
+    ".config/opencode/opencode.json": {
+      autoupdate: false,
+      share: "disabled",
+      model: "mock/m",
+      enabled_providers: ["mock"],
+      permission: { bash: "ask" },
+      provider: {
+        mock: {
+          npm: "@ai-sdk/openai-compatible",
+          options: { baseURL: `${url}/v1`, apiKey: "invented" },
+          models: { m: { name: "Mock" } },
+        },
+      },
+    },
+  }),
+};

@@ -128,7 +128,9 @@ describe("a limit notice after the ping", () => {
     "codex-limit codex-pasted-short codex-near",
     "opencode-limit opencode-pasted-short opencode-limit-again",
   ])("is not seen in the old notice of %s", async (screens) => {
-    using place = stage(screens);
+    using place = new Stage(
+      ...screens.split(" ").map((name) => recorded(name).replace(/(?<=m)near/, "go on")),
+    );
     expect(await place.outbox("wake work")).toMatchObject({ code: 0 });
     expect(pings(place)).toEqual([]);
   });

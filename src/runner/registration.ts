@@ -3,6 +3,7 @@
  * its own transaction, so the runner never waits for it. If that transaction fails, the next claim
  * does it.
  */
+import { isConnectionUrl } from "../core/text.ts";
 import type { Registration } from "../store/delivery.ts";
 import type { Store } from "../store/store.ts";
 import type { Connection } from "./connection.ts";
@@ -25,6 +26,8 @@ export class RunnerRegistration {
   private readonly once: boolean;
   /** Whether the open database has the registration. */
   private isThere = false;
+  /** The database of the latest attempt to register. A claim that failed may still be committed. */
+  private path: string | null = null;
 
   constructor(deps: RegistrationDeps, once: boolean) {
     this.deps = deps;
@@ -40,6 +43,7 @@ export class RunnerRegistration {
   async next(store: Store): Promise<Registration | null> {
     const { program } = this.deps;
     if (program === null || this.isThere) return null;
+    this.path = store.path;
     return { ...program, once: this.once, gone: this.once ? [] : await this.gone(store) };
   }
 
@@ -54,9 +58,11 @@ export class RunnerRegistration {
 
   /** Notes the end of the runner. If that fails, others still see that its process is gone. */
   async remove(connection: Connection): Promise<void> {
-    const { program, holder } = this.deps;
-    if (program === null || this.once || !this.isThere || !connection.isOpen) return;
-    await connection.use((store) => store.leave(holder)).catch(() => {});
+    if (this.once || this.path === null) return;
+    // A server that has failed is not asked again, because connecting may take seconds.
+    const mayReopen = connection.wasClosedByError && !isConnectionUrl(this.path);
+    if (!connection.isOpen && !mayReopen) return;
+    await connection.use((store) => store.leave(this.deps.holder)).catch(() => {});
   }
 
   /**

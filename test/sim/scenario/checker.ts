@@ -15,7 +15,7 @@ import { wrongPace, wrongStart } from "./pace.ts";
 import type { Process } from "./process.ts";
 import { isLive, isOver, newState, type Settling, type State } from "./state.ts";
 import { CIRCUIT, CONCURRENCY, RETENTION } from "./settings.ts";
-import { QuietCommits, wrongEnd, wrongRunners, wrongSamples } from "./reports.ts";
+import { QuietCommits, Samples, wrongEnd, wrongRunners } from "./reports.ts";
 import { wrongWhole } from "./whole.ts";
 import type { Rules } from "./actions.ts";
 
@@ -44,6 +44,8 @@ const STALE_MS = 1_050;
 const WRITTEN_WITHIN_MS = 3_000;
 /** How long a runner may take to renew its leases, after problem or a change of the clock. */
 const RENEWED_WITHIN_MS = 1_600;
+/** How long the failures of a destination must be remembered after the latest one. */
+const FAILURES_KEPT_S = 86_400;
 
 export function createChecker(db: Database, clock: VirtualClock, rules?: Rules): InvariantChecker {
   const state = newState(clock);
@@ -53,6 +55,9 @@ export function createChecker(db: Database, clock: VirtualClock, rules?: Rules):
   let last = 0;
   let settling: readonly Settling[] = [];
   const quiet = new QuietCommits();
+  const samples = new Samples();
+  /** When each destination last failed, in epoch seconds. */
+  const failedAt = new Map<string, number>();
 
   const accuse = (what: string): void => {
     found ??= `${(clock.monotonicMs() / 1_000).toFixed(3)} s: ${what}`;
@@ -143,8 +148,17 @@ export function createChecker(db: Database, clock: VirtualClock, rules?: Rules):
         accuse(`row ${row.seq} (${row.status}) was swept too early`);
     }
   };
-  /** A purge also deletes the failures of a destination for which no message waits. */
+  /**
+   * A sweep may delete the failures of a destination a day after the latest one. A purge deletes
+   * those of a destination for which no message waits.
+   */
   const forget = (destinations: readonly string[], audits: readonly AuditRow[]): void => {
+    for (const to of audits.some(({ action }) => action === "dispatch.sweep") ? destinations : []) {
+      const isRecent = (failedAt.get(to) ?? 0) + FAILURES_KEPT_S > clock.now() + 0.001;
+      if (isRecent && (state.failures.get(to) ?? 0) > 0)
+        accuse(`the failures of destination ${to} were swept too early`);
+      state.failures.set(to, 0);
+    }
     if (!audits.some(({ action }) => action === "dispatch.purge")) return;
     const waiting = new Set(
       [...state.rows.values()].filter((row) => !isOver(row)).map((row) => row.deliver_to),
@@ -154,14 +168,14 @@ export function createChecker(db: Database, clock: VirtualClock, rules?: Rules):
   /** Counts the failures in a row of each destination, from the outcomes that runners pass on. */
   const count = (entries: readonly Entry[]): void => {
     for (const { seq, token, to, outcome } of settling) {
-      const applied = entries.some(
-        ({ what, was, is }) =>
-          what === "row" && was?.lock_token === token && is?.lock_token !== token,
-      );
+      const applied = entries
+        .filter((entry) => entry.what === "row")
+        .find(({ was, is }) => was?.lock_token === token && is?.lock_token !== token);
       if (outcome === "ok" && (applied || state.rows.get(seq)?.status === "acked"))
         state.failures.set(to, 0);
-      if (outcome === "failed" && applied)
-        state.failures.set(to, (state.failures.get(to) ?? 0) + 1);
+      if (outcome !== "failed" || !applied) continue;
+      state.failures.set(to, (state.failures.get(to) ?? 0) + 1);
+      failedAt.set(to, applied.is?.updated_at ?? clock.now());
     }
     for (const [to, { failures, open_until }] of state.circuits) {
       const own = state.failures.get(to) ?? 0;
@@ -231,7 +245,7 @@ export function createChecker(db: Database, clock: VirtualClock, rules?: Rules):
       count(seen.entries);
       if (rules !== undefined) check(wrongAlerts(state, seen.entries, by, rules), "alerts");
       check(wrongWhole(db, state, touched), "the tables");
-      check(wrongSamples(db, seen.entries), "the minutes");
+      check(samples.check(db, seen.entries, clock.now()), "the minutes");
       for (const { what, deliver_to, seq } of breaches(db, clock.now()))
         // Live claims are counted by the time of their moves. After the clock was set back, the
         // count may be too low, which keeps no message waiting.

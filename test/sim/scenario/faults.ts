@@ -458,6 +458,18 @@ export const FAULTS: readonly Fault[] = [
     scenario: "1",
   },
   {
+    name: "a sweep forgets the failures of a destination after an hour",
+    edits: [["store/sqlite/retention.ts", "destination: 86_400", "destination: 3_600"]],
+    special: "hours",
+    scenario: "14",
+  },
+  {
+    name: "the metrics forget what ended a day ago",
+    edits: [["store/sqlite/stats.ts", "week: minute - WEEK_S", "week: minute - DAY_S"]],
+    special: "hours",
+    scenario: "6",
+  },
+  {
     name: "a counter is not kept when rows are deleted",
     edits: [
       [

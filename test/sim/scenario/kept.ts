@@ -1,5 +1,8 @@
 /** Scenarios that failed once. Each name says what must hold in the scenario. */
-import type { Scenario } from "./actions.ts";
+import type { Letter, Scenario } from "./actions.ts";
+
+const PING: Letter = { kind: "ping", to: "seat", max: 1 };
+const STUCK: Letter = { ...PING, acts: [{ outcome: "stuck", ms: 0 }] };
 
 export const KEPT: Readonly<Record<string, Scenario>> = {
   "a runner that waits for a clock that was set back lets other rows go first": {
@@ -94,6 +97,52 @@ export const KEPT: Readonly<Record<string, Scenario>> = {
       { afterMs: 0, action: { do: "retry", row: 0, expiresS: null } },
     ],
     pauseMs: 18000,
+    ending: "once",
+  },
+  "a sweep may forget the failures of an idle destination after a day": {
+    runners: 0,
+    steps: [
+      {
+        afterMs: 0,
+        action: { do: "now", letter: { ...PING, acts: [{ outcome: "fail", ms: 0 }] } },
+      },
+      { afterMs: 1_000, action: { do: "clock", seconds: 200_000 } },
+      { afterMs: 0, action: { do: "run", mode: "once" } },
+      { afterMs: 1_000, action: { do: "enqueue", letter: PING, mishap: "none" } },
+    ],
+    pauseMs: 0,
+    ending: "once",
+  },
+  "the metrics may forget what ended more than a week ago": {
+    runners: 0,
+    steps: [
+      { afterMs: 0, action: { do: "now", letter: PING } },
+      { afterMs: 1_000, action: { do: "clock", seconds: 700_000 } },
+      { afterMs: 0, action: { do: "now", letter: PING } },
+    ],
+    pauseMs: 0,
+    ending: "once",
+  },
+  "a runner ends its registration although it has not claimed since it reopened the database": {
+    runners: 1,
+    steps: [
+      { afterMs: 0, action: { do: "enqueue", letter: STUCK, mishap: "none" } },
+      { afterMs: 500, action: { do: "unname", who: 0, ms: 100_000 } },
+      { afterMs: 0, action: { do: "problem", who: 0, mishaps: ["lost"] } },
+      { afterMs: 50_000, action: { do: "stop", who: 0, twice: false } },
+    ],
+    pauseMs: 0,
+    ending: "once",
+  },
+  "a runner ends its registration although an error closed the database just before it left": {
+    runners: 1,
+    steps: [
+      { afterMs: 0, action: { do: "problem", who: 0, mishaps: ["lost"] } },
+      { afterMs: 0, action: { do: "enqueue", letter: PING, mishap: "none" } },
+      { afterMs: 50, action: { do: "unname", who: 0, ms: 20_000 } },
+      { afterMs: 10_000, action: { do: "stop", who: 0, twice: false } },
+    ],
+    pauseMs: 1_000,
     ending: "once",
   },
 };

@@ -8,6 +8,8 @@ import type { Process } from "./process.ts";
 import type { State } from "./state.ts";
 
 const MINUTE_S = 60;
+/** How long the metrics must remember that something ended. */
+const WEEK_S = 7 * 86_400;
 /** A runner must have entered itself this long after its start, and after problem. */
 const ENTERED_MS = 6_500;
 /**
@@ -25,30 +27,54 @@ interface Sample {
 const GIVEN_BACK = ["dispatch.pending.released", "dispatch.pending.config_fault"];
 
 /**
- * When an attempt or a message ends, its minute must have a sample. The oldest sample must be
- * zero. It was written when the first attempt or message ended, with the counts from before.
- * @returns what is wrong; null if nothing is
+ * When an attempt or a message ends, its minute must have a sample. Each sample has the counts from
+ * before its minute, so the oldest may count only what ended more than a week ago.
  */
-export function wrongSamples(db: Database, entries: readonly Entry[]): string | null {
-  const ends = entries.flatMap((entry) => {
-    if (entry.what !== "row" || entry.was === null || entry.is === null) return [];
-    const { was, is } = entry;
-    const hasEnded =
-      (was.status === "delivering" && was.lock_token !== is.lock_token) ||
-      is.reason_code === "dispatch.expired.deadline" ||
-      (is.status === "dead_letter" && was.status !== "dead_letter");
-    return hasEnded && !GIVEN_BACK.includes(is.reason_code) ? [is.updated_at] : [];
-  });
-  const [first] = ends;
-  if (first === undefined) return null;
-  const samples = db
-    .query<Sample, []>(
-      "SELECT at, delivered + failed + died + expired AS total FROM dispatch_samples ORDER BY at",
-    )
-    .all();
-  const at = samples.at(-1)?.at ?? 0;
-  if (at > first || first - at > MINUTE_S + 1) return "something ended, and its minute has no row";
-  return samples[0]?.total === 0 ? null : "what happened first was noted as if it were older";
+export class Samples {
+  /** When each counted event of the last week happened, in epoch seconds. */
+  private recent: readonly number[] = [];
+  /** How many events were more than a week old when a later one was counted. */
+  private old = 0;
+
+  /** @returns what is wrong after the transaction with these entries; null if nothing is */
+  check(db: Database, entries: readonly Entry[], now: number): string | null {
+    const events = entries.reduce((sum, entry) => sum + eventsOf(entry), 0);
+    if (events === 0) return null;
+    this.add(events, now);
+    const samples = db
+      .query<Sample, []>(
+        "SELECT at, delivered + failed + died + expired AS total FROM dispatch_samples ORDER BY at",
+      )
+      .all();
+    const [first = now] = entries.flatMap((entry) =>
+      entry.what === "row" && eventsOf(entry) > 0 ? (entry.is?.updated_at ?? []) : [],
+    );
+    const at = samples.at(-1)?.at ?? 0;
+    if (at > first || first - at > MINUTE_S + 1)
+      return "something ended, and its minute has no row";
+    return (samples[0]?.total ?? 0) <= this.old
+      ? null
+      : "what happened first was noted as if it were older";
+  }
+
+  private add(events: number, now: number): void {
+    // After the clock was set back, what happened later counts for the present minute.
+    const recent = this.recent.filter((at) => at > now - WEEK_S).map((at) => Math.min(at, now));
+    this.old += this.recent.length - recent.length;
+    this.recent = [...recent, ...Array.from({ length: events }, () => now)];
+  }
+}
+
+/** Counts what the samples count in one change: the end of an attempt, a dead letter, an expiry. */
+function eventsOf(entry: Entry): number {
+  if (entry.what !== "row" || entry.was === null) return 0;
+  const { was, is } = entry;
+  if (GIVEN_BACK.includes(is?.reason_code ?? "")) return 0;
+  return [
+    was.status === "delivering" && was.lock_token !== is?.lock_token,
+    is?.status === "dead_letter" && was.status !== "dead_letter",
+    is?.reason_code === "dispatch.expired.deadline",
+  ].filter(Boolean).length;
 }
 
 /**

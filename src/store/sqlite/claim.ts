@@ -75,6 +75,11 @@ const ROUTED = `CASE
   ELSE o.kind IN (SELECT k.key FROM json_each($kinds) k WHERE k.value IS NOT NULL)
     OR ($fallback IS NOT NULL AND o.kind NOT IN (SELECT k.key FROM json_each($kinds) k)) END`;
 const NOT_IN_FLIGHT = `($in_flight IS NULL OR o.seq NOT IN (SELECT value FROM json_each($in_flight)))`;
+/**
+ * The conditions that depend on neither the row's kind nor its destination. Every form of the claim
+ * searches with this list, and then checks `LASTS` for the rows that it has found.
+ */
+const MAY_START = `o.${OURS} AND ${DUE} AND ${ITS_TURN} AND ${ALONE} AND ${NOT_IN_FLIGHT}`;
 /** Its receiver has not asked for a pause, or the pause is over. */
 const unpaused = (c: string): string =>
   `(${c}.throttled_until IS NULL OR ${c}.throttled_until <= $now)`;
@@ -265,15 +270,13 @@ export function claimNext(db: Handle, options: ClaimNextOptions, token: string):
 
 /** The due rows of destination `d` that meet the conditions of a claim, except `LASTS`. */
 export const DUE_ROWS: string = `main.dispatch_outbox o INDEXED BY dispatch_ready
-  WHERE o.deliver_to = d.deliver_to AND o.${OURS} AND o.ready = 1 AND ${DUE}
-    AND ${ROUTED} AND ${ITS_TURN} AND ${ALONE} AND ${NOT_IN_FLIGHT}
+  WHERE o.deliver_to = d.deliver_to AND o.ready = 1 AND ${ROUTED} AND ${MAY_START}
   ORDER BY o.next_attempt_at, o.seq`;
 const FIRST = `(SELECT o.seq FROM ${DUE_ROWS} LIMIT 1)`;
 
 /** The same among the rows of kind `k.value`, which has a route. */
 export const FIRST_OF_KIND: string = `(SELECT o.seq ${READY_BY_KIND}
-    AND o.kind = k.value AND o.deliver_to = d.deliver_to
-    AND ${DUE} AND ${NOT_IN_FLIGHT} AND ${ALONE} AND ${ITS_TURN}
+    AND o.kind = k.value AND o.deliver_to = d.deliver_to AND ${MAY_START}
   ORDER BY o.next_attempt_at, o.seq LIMIT 1)`;
 
 /** The distinct values of `flight`, in order. */
@@ -358,9 +361,8 @@ export function claimThis(
      WHERE seq = (
        SELECT o.seq FROM main.dispatch_outbox o
        ${WITH_CIRCUIT}
-       WHERE o.seq = +$seq AND o.${OURS} AND ${DUE} AND ${LASTS} AND ${ROUTED} AND ${ITS_TURN}
-         AND ${ALONE} AND ${NOT_IN_FLIGHT} AND ${LET_THROUGH} AND ${UNPAUSED}
-         AND ${roomFor("o.kind")} AND ${inPace("o.kind")})
+       WHERE o.seq = +$seq AND ${LASTS} AND ${ROUTED} AND ${MAY_START} AND ${LET_THROUGH}
+         AND ${UNPAUSED} AND ${roomFor("o.kind")} AND ${inPace("o.kind")})
      RETURNING ${COLUMNS}`,
   ).get({ ...claimParams(options), seq, token });
 }

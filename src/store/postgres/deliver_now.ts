@@ -20,6 +20,8 @@ export async function enqueueClaimed(
   entropy: Entropy,
 ): Promise<EnqueuedClaimed> {
   const isStored = "seq" in request;
+  if (isStored && request.outcome === "duplicate")
+    return { answer: request, claim: null, refusal: "duplicate" };
   if (!isStored) await checkDedupSupport(db, [request]);
   const entering = isStored ? null : jsonOf(prepareRequest(request, entropy));
   const tokenPrefix = newTokenPrefix(entropy);

@@ -1,6 +1,9 @@
 /** An enqueue that claims its message in the same commit. */
-import { expect, test } from "bun:test";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { describe, expect, test } from "bun:test";
+import type { EnqueueRequest } from "../../../src/core/request.ts";
+import { enqueueWithClaim } from "../../../src/library/claim.ts";
+import type { EnqueuedClaimed } from "../../../src/store/delivery.ts";
+import { forEachEngine, SqliteWorld } from "../../fixtures/store/engines.ts";
 import { GUARDS, hold, openCircuit, STRICT } from "../../fixtures/store/guards.ts";
 import { CIRCUIT, request, type World } from "../../fixtures/store/world.ts";
 import { T0 } from "../../fixtures/world.ts";
@@ -8,6 +11,12 @@ import { T0 } from "../../fixtures/world.ts";
 function deliverNow(world: World, otherwise: Parameters<typeof request>[0] = {}, limits = STRICT) {
   const options = { holder: "shop 7 7", leaseS: 30, circuit: CIRCUIT, ...limits };
   return world.store.enqueueClaimed(request(otherwise), options);
+}
+
+/** Claims a message that is stored already, as `enqueue --now` does for several destinations. */
+async function deliverStored(world: World, otherwise: Partial<EnqueueRequest>) {
+  const options = { holder: "shop 7 7", leaseS: 30, circuit: CIRCUIT, ...STRICT };
+  return world.store.enqueueClaimed(await world.enqueue(otherwise), options);
 }
 
 forEachEngine((open) => {
@@ -23,26 +32,6 @@ forEachEngine((open) => {
     expect(await world.claim()).toEqual([]);
     await world.pass(30);
     expect(await world.claimSeqs()).toEqual([1]);
-  });
-
-  test.each(GUARDS)("is refused as %s, and waits for a runner", async (refusal, guard) => {
-    await using world = await open();
-    await guard(world);
-    const got = await deliverNow(world, { ordering_key: "a" });
-    expect(got).toMatchObject({ claim: null, refusal, answer: { status: "pending" } });
-    expect(await world.row(got.answer.seq)).toMatchObject({ status: "pending", attempt: 0 });
-    expect(await world.breaches()).toEqual([]);
-  });
-
-  test.each([
-    ["not due", { not_before: T0 + 5 }],
-    ["expired", { expires_at: T0 - 5 }],
-    ["duplicate", { dedup_key: "k" }],
-  ])("is refused as %s", async (refusal, otherwise) => {
-    await using world = await open();
-    await world.enqueue({ dedup_key: "k" });
-    expect(await deliverNow(world, otherwise)).toMatchObject({ claim: null, refusal });
-    expect(await world.count("dispatch_outbox WHERE status <> 'pending'")).toBe(0);
   });
 
   test("passes a hold that is over and an older row, and is the only probe", async () => {
@@ -65,3 +54,53 @@ forEachEngine((open) => {
     expect(await world.claim({ paceS: STRICT.paceS })).toEqual([]);
   });
 });
+
+/** Declares the tests that every way to claim at an enqueue must pass. */
+function obeysConditions<W extends World>(
+  open: () => Promise<W>,
+  deliver: (world: W, otherwise: Partial<EnqueueRequest>) => Promise<EnqueuedClaimed>,
+  guards = GUARDS,
+): void {
+  test("claims the first message of a key", async () => {
+    await using world = await open();
+    const { claim, refusal } = await deliver(world, { ordering_key: "a" });
+    expect([claim, refusal]).toEqual([await world.row(1), null]);
+    expect(claim?.status).toBe("delivering");
+  });
+
+  test.each(guards)("is refused as %s, and waits for a runner", async (refusal, guard) => {
+    await using world = await open();
+    await guard(world);
+    const got = await deliver(world, { ordering_key: "a" });
+    expect(got).toMatchObject({ claim: null, refusal, answer: { status: "pending" } });
+    expect(await world.row(got.answer.seq)).toMatchObject({ status: "pending", attempt: 0 });
+    expect(await world.breaches()).toEqual([]);
+  });
+
+  test.each([
+    ["not due", { not_before: T0 + 5 }],
+    ["expired", { expires_at: T0 - 5 }],
+    ["duplicate", { dedup_key: "k" }],
+  ])("is refused as %s", async (refusal, otherwise) => {
+    await using world = await open();
+    await world.enqueue({ dedup_key: "k" });
+    expect(await deliver(world, otherwise)).toMatchObject({ claim: null, refusal });
+    expect(await world.count("dispatch_outbox WHERE status <> 'pending'")).toBe(0);
+  });
+}
+
+forEachEngine((open) => {
+  describe("a new message", () => obeysConditions(open, deliverNow));
+  describe("a stored message", () => obeysConditions(open, deliverStored));
+});
+
+describe("SQLite, the library", () =>
+  obeysConditions(
+    async () => new SqliteWorld(),
+    async (world, otherwise) => {
+      const options = { claim: true, per_destination: STRICT.perDestination } as const;
+      const place = { ...world.deps, holder: () => "shop 7 7" };
+      const answer = enqueueWithClaim(world.handle(), request(otherwise), options, place);
+      return { answer, claim: answer.claim?.dispatch ?? null, refusal: answer.refusal };
+    },
+  ));

@@ -19,6 +19,7 @@ export const SLOW: readonly string[] = [
   "unit/settings/fuzz.test.ts",
   "sim/planted.test.ts",
   "postgres/planted/found.test.ts",
+  "store/planted/found.test.ts",
   // Upgrades and crashes
   "cli/upgrade.test.ts",
   "store/upgrade.test.ts",

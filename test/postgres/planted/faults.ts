@@ -104,7 +104,10 @@ export const FAULTS: readonly Fault[] = [
 ];
 
 /** @throws Error if the text of the fault does not occur exactly once */
-export function withFault(schema: string, { text, becomes }: Fault): string {
+export function withFault(
+  schema: string,
+  { text, becomes }: Pick<Fault, "text" | "becomes">,
+): string {
   const parts = schema.split(text);
   if (parts.length !== 2)
     throw new Error(`the schema has this ${parts.length - 1} times, not once: ${text}`);

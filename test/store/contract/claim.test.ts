@@ -1,13 +1,17 @@
 /** What a claim takes, and what it writes. */
 import { expect, test } from "bun:test";
+import { forEachClaimPath } from "../../fixtures/store/claim_paths.ts";
 import { forEachEngine } from "../../fixtures/store/engines.ts";
 import { hold, STRICT, times } from "../../fixtures/store/guards.ts";
 import { claiming, FAILED, HOLDER, OK, only, REPORT, request } from "../../fixtures/store/world.ts";
 import { POLICY, T0 } from "../../fixtures/world.ts";
 
-forEachEngine((open) => {
+/** An inline claim is for one new message. Its rules are in deliver_now.test.ts. */
+const ONLY_PASSES = { except: ["inline"] } as const;
+
+forEachClaimPath((open) => {
   test("a claim is the whole message, with a lease and a token of its own", async () => {
-    await using world = await open();
+    await using world = await open("in one lane");
     await world.enqueueAll([{ body: { text: 'é😀"\\\n' }, ack_required: true }, { kind: "slow" }]);
     await world.pass(0.125);
     const claims = await world.claim({ kinds: new Map([["slow", 90]]) });
@@ -49,7 +53,7 @@ forEachEngine((open) => {
   });
 
   test("takes only kinds that have a lease", async () => {
-    await using world = await open();
+    await using world = await open("in one lane");
     await world.enqueueAll([{ kind: "a" }, { kind: "b" }, { kind: "c" }]);
     const kinds = new Map([
       ["a", null],
@@ -66,6 +70,22 @@ forEachEngine((open) => {
     await world.pass(15);
     expect(await world.claimSeqs({ inFlight: [1, 2, 3] })).toEqual([4]);
     expect(await world.claimSeqs()).toEqual([3, 2, 1]);
+  });
+
+  test("takes no more than a destination has room for", async () => {
+    await using world = await open();
+    await world.enqueueAll(times(6, () => ({})));
+    expect(await world.claimSeqs({ atMost: 1, perDestination: 4 })).toEqual([1]);
+    expect(await world.claimSeqs({ perDestination: 4 })).toEqual([2, 3, 4]);
+    expect(await world.claimSeqs({ perDestination: 4 })).toEqual([]);
+  });
+
+  test("takes no expired message that the pass had no room to end", async () => {
+    await using world = await open();
+    await world.enqueueAll([...times(257, () => ({ expires_at: T0 })), {}]);
+    const claims = [...(await world.claim()), ...(await world.claim())];
+    const sent = claims.filter(({ status }) => status === "delivering");
+    expect(sent.map(({ seq }) => seq)).toEqual([258]);
   });
 
   test("a drain takes what was due at its start, and what it has given back", async () => {
@@ -93,7 +113,7 @@ forEachEngine((open) => {
     [{ deliverTo: "seat-0", orderingKey: "key-5" }, [1, 2, 3, 4, 5, 6, 7, 8]],
     [{}, []],
   ])("under a hold of %j takes %j, and the others when its time is over", async (scope, free) => {
-    await using world = await open();
+    await using world = await open("in a batch", "in one lane", "in a few lanes");
     await hold(world, scope, 10);
     await world.enqueueAll(
       times(8, (n) => ({
@@ -110,7 +130,7 @@ forEachEngine((open) => {
   });
 
   test("keeps destinations of 8 KB apart that differ in their last letter", async () => {
-    await using world = await open();
+    await using world = await open("one by one", "in a batch", "in one lane", "in a few lanes");
     // Hashes cannot be compressed to fit into an index.
     const long = times(128, (n) => Bun.SHA256.hash(String(n), "hex"))
       .join("")
@@ -121,24 +141,6 @@ forEachEngine((open) => {
     expect(claims.map((each) => each.deliver_to)).toEqual([`${long}a`, `${long}b`]);
     for (const claim of claims) await world.settle(claim, claim.seq === 1 ? FAILED : OK, options);
     expect(await world.claimSeqs()).toEqual([4]);
-  });
-
-  test("returns bodies of a megabyte whole, in the order of the claim", async () => {
-    await using world = await open();
-    const body = { text: "é".repeat(520_000) };
-    await world.enqueueAll([{ body, not_before: T0 + 1 }, {}, { body, expires_at: T0 + 1 }]);
-    await world.pass(1);
-    const taken = await world.claim();
-    expect(taken).toEqual([await world.row(3), await world.row(2), await world.row(1)]);
-    expect(taken[2]?.payload.includes(body.text)).toBe(true);
-  });
-
-  test("finds one message behind more than a thousand that came due before it", async () => {
-    await using world = await open();
-    await world.enqueueAll(times(1_001, (n) => ({ ordering_key: `${n}`, not_before: T0 + 1 })));
-    const { seq } = await world.enqueue({ kind: "last", ordering_key: "z", not_before: T0 + 2 });
-    await world.pass(2);
-    expect(await world.claimSeqs({ kinds: new Map([["ping", null]]) })).toEqual([seq]);
   });
 
   test("claims no more than asked for", async () => {
@@ -193,5 +195,25 @@ forEachEngine((open) => {
       taken: [],
       outdated: true,
     });
+  });
+}, ONLY_PASSES);
+
+forEachEngine((open) => {
+  test("returns bodies of a megabyte whole, in the order of the claim", async () => {
+    await using world = await open();
+    const body = { text: "é".repeat(520_000) };
+    await world.enqueueAll([{ body, not_before: T0 + 1 }, {}, { body, expires_at: T0 + 1 }]);
+    await world.pass(1);
+    const taken = await world.claim();
+    expect(taken).toEqual([await world.row(3), await world.row(2), await world.row(1)]);
+    expect(taken[2]?.payload.includes(body.text)).toBe(true);
+  });
+
+  test("finds one message behind more than a thousand that came due before it", async () => {
+    await using world = await open();
+    await world.enqueueAll(times(1_001, (n) => ({ ordering_key: `${n}`, not_before: T0 + 1 })));
+    const { seq } = await world.enqueue({ kind: "last", ordering_key: "z", not_before: T0 + 2 });
+    await world.pass(2);
+    expect(await world.claimSeqs({ kinds: new Map([["ping", null]]) })).toEqual([seq]);
   });
 });

@@ -1,7 +1,7 @@
 /** The order of a key. */
 import { expect, test } from "bun:test";
 import type { Dispatch } from "../../../src/core/dispatch.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { forEachClaimPath } from "../../fixtures/store/claim_paths.ts";
 import { AT_ONCE, BY, hold } from "../../fixtures/store/guards.ts";
 import { FAILED, OK, only, settlement, type World } from "../../fixtures/store/world.ts";
 import { T0 } from "../../fixtures/world.ts";
@@ -28,7 +28,7 @@ async function overtake(world: World): Promise<Dispatch> {
   return younger;
 }
 
-forEachEngine((open) => {
+forEachClaimPath((open) => {
   test("is that of seq, one at a time, whatever the due times say", async () => {
     await using world = await open();
     await world.enqueueAll(
@@ -46,7 +46,7 @@ forEachEngine((open) => {
   });
 
   test("leaves other keys, and rows without one, alone", async () => {
-    await using world = await open();
+    await using world = await open("in a batch", "in one lane");
     await keyed(world, "a", "a", "b", null, "b", null, "A", "ab");
     expect(new Set(await after(world, 0))).toEqual(new Set([1, 3, 4, 6, 7, 8]));
   });
@@ -55,7 +55,7 @@ forEachEngine((open) => {
     ["for its acknowledgement", OK],
     ["to be tried again", FAILED],
   ])("is blocked by a row that waits %s", async (_, outcome) => {
-    await using world = await open();
+    await using world = await open("inline");
     await world.enqueue({ ordering_key: "a", ack_required: true });
     await keyed(world, "a");
     await world.settle(only(await world.claim()), outcome);
@@ -98,7 +98,7 @@ forEachEngine((open) => {
   });
 
   test("puts a row that an operator brought back into its old place", async () => {
-    await using world = await open();
+    await using world = await open("in one lane");
     await keyed(world, "a", "a", "a");
     await world.store.cancel({ seq: 1 }, BY);
     await world.claim({ fallbackLeaseS: null });
@@ -109,7 +109,7 @@ forEachEngine((open) => {
   });
 
   test("keeps a row that was brought back from joining a younger one that runs, until that one's lease is over", async () => {
-    await using world = await open();
+    await using world = await open("in one lane", "inline");
     await overtake(world);
     expect(await after(world, 14.875)).toEqual([]);
     // The runner of the younger one vanished. The two never wait for each other.
@@ -118,8 +118,25 @@ forEachEngine((open) => {
     expect(await after(world, 0)).toEqual([2]);
   });
 
-  test("lets the younger one that runs settle, and then the older goes first", async () => {
+  test("starts a row that was brought back only when the younger one is delivered", async () => {
     await using world = await open();
+    const younger = await overtake(world);
+    expect(await after(world, 0)).toEqual([]);
+    await world.settle(younger);
+    expect(await after(world, 0)).toEqual([1]);
+  });
+
+  test("holds even if the cache marks a later row as ready", async () => {
+    await using world = await open();
+    await world.enqueueAll([{ ordering_key: "a", not_before: T0 + 5 }, { ordering_key: "a" }]);
+    await world.sql("UPDATE dispatch_outbox SET ready = true");
+    expect(await world.claimSeqs()).toEqual([]);
+    await world.pass(5);
+    expect(await world.claimSeqs()).toEqual([1]);
+  });
+
+  test("lets the younger one that runs settle, and then the older goes first", async () => {
+    await using world = await open("in one lane");
     expect((await world.settle(await overtake(world), FAILED)).result).toBe("applied");
     expect(await after(world, 60)).toEqual([1]);
   });

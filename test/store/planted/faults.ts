@@ -1,0 +1,113 @@
+/** Faults in the conditions of a claim. A contract test must find each in every path with it. */
+import type { Fault as SourceFault } from "../../sim/scenario/faults.ts";
+
+export interface Fault extends Pick<SourceFault, "name" | "edits"> {
+  /** The file in test/store/contract, and a part of the name of its test that finds the fault. */
+  readonly foundBy: readonly [file: string, test: string];
+  /** The paths in which that test must fail, and no others. By default it must fail in all. */
+  readonly onlyIn?: readonly string[];
+}
+
+const CLAIM = "store/sqlite/claim.ts";
+const BATCH = "store/sqlite/claim_batch.ts";
+const BY_KIND = "store/sqlite/claim_by_kind.ts";
+const CLAIM_SQL = "store/postgres/schema/claim.sql";
+const LANES_SQL = "store/postgres/schema/lanes.sql";
+
+const IN_ORDER = ["ordering.test.ts", "even if the cache marks a later row as ready"] as const;
+const ALONE = ["ordering.test.ts", "only when the younger one is delivered"] as const;
+const IN_FLIGHT = ["claim.test.ts", "what the runner has in flight"] as const;
+const LASTS = ["claim.test.ts", "that the pass had no room to end"] as const;
+const ROOM = ["claim.test.ts", "than a destination has room for"] as const;
+
+/** What precedes the list of conditions in SQLite's search by kind. */
+const OF_KIND = "o.kind = k.value AND o.deliver_to = d.deliver_to AND ";
+
+const IGNORES_ORDER: Fault["edits"] = [
+  [CLAIM, "${DUE} AND ${ITS_TURN}", "${DUE}"],
+  [LANES_SQL, "AND o.seq = outbox.first_of_key(o.ordering_key)", ""],
+  [CLAIM_SQL, "OR o.seq <> outbox.first_of_key(o.ordering_key)", ""],
+];
+
+export const FAULTS: readonly Fault[] = [
+  {
+    name: "a claim ignores an earlier message of the key",
+    edits: IGNORES_ORDER,
+    foundBy: IN_ORDER,
+  },
+  {
+    name: "a claim at an enqueue ignores an earlier message of the key",
+    edits: IGNORES_ORDER,
+    foundBy: ["deliver_now.test.ts", "is refused as behind its key"],
+  },
+  {
+    name: "a claim ignores a running message of the key",
+    edits: [
+      [CLAIM, "${ALONE} AND ${NOT_IN_FLIGHT}", "${NOT_IN_FLIGHT}"],
+      [LANES_SQL, "o.ordering_key <> ALL (live_keys)", "true"],
+      [CLAIM_SQL, "o.ordering_key = ANY (live.ordering_keys) OR", ""],
+    ],
+    foundBy: ALONE,
+  },
+  {
+    name: "a claim takes what its runner has in flight",
+    edits: [
+      [CLAIM, "${ALONE} AND ${NOT_IN_FLIGHT}", "${ALONE}"],
+      [LANES_SQL, "AND o.seq <> ALL (t.in_hand)", ""],
+    ],
+    foundBy: IN_FLIGHT,
+  },
+  {
+    name: "only the search by kind ignores a running message of the key",
+    edits: [[CLAIM, OF_KIND + "${MAY_START}", OF_KIND + '${MAY_START.replace(ALONE, "1")}']],
+    foundBy: ALONE,
+    onlyIn: ["SQLite, by kind"],
+  },
+  {
+    name: "only the search by kind takes what its runner has in flight",
+    edits: [
+      [CLAIM, OF_KIND + "${MAY_START}", OF_KIND + '${MAY_START.replace(NOT_IN_FLIGHT, "1")}'],
+    ],
+    foundBy: IN_FLIGHT,
+    onlyIn: ["SQLite, by kind"],
+  },
+  {
+    name: "the search by kind and a batch take an expired message",
+    edits: [
+      [BY_KIND, "${FIRST_OF_KIND} AND ${LASTS}", "${FIRST_OF_KIND}"],
+      [BATCH, "json_each($tokens)) AND ${LASTS}", "json_each($tokens))"],
+    ],
+    foundBy: LASTS,
+    onlyIn: ["SQLite, by kind", "SQLite, in a batch"],
+  },
+  {
+    name: "the search by kind ignores the limit of a destination",
+    edits: [[BY_KIND, "AND ${LANE_OPEN}", ""]],
+    foundBy: ROOM,
+    onlyIn: ["SQLite, by kind"],
+  },
+  {
+    name: "a batch ignores the limit of its destination",
+    edits: [[BATCH, "Math.min(room, atMost)", "atMost"]],
+    foundBy: ROOM,
+    onlyIn: ["SQLite", "SQLite, in a batch"],
+  },
+  {
+    name: "only the claim in one lane ignores a running message of the key",
+    edits: [[CLAIM_SQL, "lanes.due_ats[1], live.ordering_keys", "lanes.due_ats[1], '{}'"]],
+    foundBy: ALONE,
+    onlyIn: ["PostgreSQL", "PostgreSQL, in one lane"],
+  },
+  {
+    name: "only the claim in a few lanes ignores a running message of the key",
+    edits: [[CLAIM_SQL, "l.due_at, live.ordering_keys, false", "l.due_at, '{}', false"]],
+    foundBy: ALONE,
+    onlyIn: ["PostgreSQL, in a few lanes"],
+  },
+  {
+    name: "only a continued search takes what its runner has in flight",
+    edits: [[CLAIM_SQL, "one_each.per_destination := 1;", "one_each.in_hand := '{}';"]],
+    foundBy: IN_FLIGHT,
+    onlyIn: ["PostgreSQL, continued"],
+  },
+];

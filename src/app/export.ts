@@ -6,6 +6,7 @@ import { jsonText } from "../core/format.ts";
 import { compactJson, parseOrText } from "../core/json.ts";
 import { shortReason } from "../core/lifecycle.ts";
 import type { EnqueueRequest } from "../core/request.ts";
+import { RUNNER_KEY } from "../core/stored_text.ts";
 import type { Original } from "../store/search/search.ts";
 import {
   type Listing,
@@ -91,7 +92,7 @@ function requestOf(row: Listing["row"], original: Original, now: number): Enqueu
     kind: row.kind,
     deliver_to: row.deliver_to,
     // If both lines had the key, the newer message would be dropped as a duplicate of the older.
-    dedup_key: original.dedup_released > 0 ? null : row.dedup_key,
+    dedup_key: [0, RUNNER_KEY].includes(original.dedup_released) ? row.dedup_key : null,
     ordering_key: row.ordering_key,
     ack_required: row.ack_required === 0 ? null : true,
     max_attempts: row.max_attempts,

@@ -2,7 +2,7 @@
 import type { Dispatch } from "./dispatch.ts";
 import { rawBody } from "./envelope.ts";
 import { type CheckedRequest, checkRequest } from "./request.ts";
-import { FALLBACK_OF, occurrenceOf } from "./stored_text.ts";
+import { COPY_KEY_LENGTH, FALLBACK_OF, occurrenceOf } from "./stored_text.ts";
 
 export interface Fallback {
   /** The kind of the copy, which selects its route. */
@@ -47,5 +47,7 @@ export function copyOf(original: Dispatch, fallback: Fallback): CheckedRequest |
 
 /** Returns the ID of the message that this one is the fallback copy of; null if it is no copy. */
 export function originalOf({ dedup_key: key }: Pick<Dispatch, "dedup_key">): string | null {
-  return key?.startsWith(FALLBACK_OF) === true ? key.slice(FALLBACK_OF.length) : null;
+  return key?.length === COPY_KEY_LENGTH && key.startsWith(FALLBACK_OF)
+    ? key.slice(FALLBACK_OF.length)
+    : null;
 }

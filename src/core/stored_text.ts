@@ -51,6 +51,13 @@ export function shownSummary(summary: string): string {
 
 /** Begins the dedup key of a fallback copy. The ID of the original follows. */
 export const FALLBACK_OF = "fallback-of:";
+export const COPY_KEY_LENGTH: number = FALLBACK_OF.length + 32;
+
+/**
+ * The `dedup_released` of an occurrence or a fallback copy. Users' messages hold their keys with 0,
+ * so the same key can be held once by a user and once by a runner.
+ */
+export const RUNNER_KEY = 1e15;
 
 /** Ends the `reason_summary` of the transition that follows an attempt whose runner vanished. */
 export function vanishedSummary(attempt: string, maxAttempts?: string): string {

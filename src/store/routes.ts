@@ -1,5 +1,5 @@
 /** What a database knows of the runners' routes, and how a change reaches existing messages. */
-import { FALLBACK_OF } from "../core/stored_text.ts";
+import { COPY_KEY_LENGTH, FALLBACK_OF } from "../core/stored_text.ts";
 
 export interface ForRoutes {
   /** Returns null if the database lacks the migration for routes. */
@@ -35,7 +35,8 @@ export function applySql(schema: string): {
   readonly batch: string;
   readonly steps: readonly string[];
 } {
-  const afterS = `CASE WHEN substr(coalesce(o.dedup_key, ''), 1, ${FALLBACK_OF.length}) <> '${FALLBACK_OF}'
+  const afterS = `CASE WHEN (substr(coalesce(o.dedup_key, ''), 1, ${FALLBACK_OF.length}) <> '${FALLBACK_OF}'
+        OR length(o.dedup_key) <> ${COPY_KEY_LENGTH})
       AND o.kind NOT IN (SELECT kind FROM ${schema}.dispatch_handler_kinds)
     THEN (SELECT r.fallback_after_s FROM ${schema}.dispatch_routes r WHERE r.kind IN (o.kind, '')
       ORDER BY r.kind DESC LIMIT 1) END`;

@@ -6,9 +6,9 @@ import type { Queries } from "./queries.ts";
 import type { Client } from "./connection/client.ts";
 import { hasRevision, requireRevision } from "./version.ts";
 
-/** Returns the SQL condition that a row holds its dedup key. */
-export async function holdsKey(db: Queries): Promise<string> {
-  return (await hasRevision(db, "dedup")) ? "dedup_released = 0" : "true";
+/** Returns the SQL condition that a row holds its dedup key, by default among users' messages. */
+export async function holdsKey(db: Queries, heldAs: readonly number[] = [0]): Promise<string> {
+  return (await hasRevision(db, "dedup")) ? `dedup_released IN (${heldAs.join()})` : "true";
 }
 
 /** @throws OutboxError `settings` if the schema is too old, and would ignore a dedup option */

@@ -24,6 +24,15 @@ export function prepareRequest(request: CheckedRequest, entropy: Entropy): Prepa
   };
 }
 
+/**
+ * Prepares an occurrence or a fallback copy. Before revision 12 these share their dedup keys with
+ * users, and the shortest window keeps them from being duplicates. Later revisions ignore it.
+ */
+export function prepareOwn(request: CheckedRequest, entropy: Entropy): PreparedRequest {
+  const window = request.replaces === undefined && request.dedup_key !== null;
+  return prepareRequest(window ? { ...request, dedup_window_seconds: 1e-9 } : request, entropy);
+}
+
 /** Enqueues requests with one statement. */
 export function enqueueAll(db: Queries, requests: readonly PreparedRequest[]): Promise<Answer[]> {
   return db.value(`SELECT outbox.enter_all($requests::jsonb)`, { requests: jsonOf(requests) });

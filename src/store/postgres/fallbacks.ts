@@ -15,7 +15,7 @@ import {
 import type { Found, Link } from "../view.ts";
 import { circuitKeyOf } from "./circuits.ts";
 import type { Client } from "./connection/client.ts";
-import { prepareRequest } from "./enqueue.ts";
+import { prepareOwn } from "./enqueue.ts";
 import { indexedRead } from "./planner.ts";
 import { jsonOf, type Queries } from "./queries.ts";
 import { hasRevision } from "./version.ts";
@@ -28,7 +28,7 @@ export function forFallbacks(client: Client, { entropy }: StoreDeps): ForFallbac
       const prepared = copies.map(({ of: { seq, updated_at }, request }) => ({
         seq,
         updated_at,
-        request: request && prepareRequest(request, entropy),
+        request: request && prepareOwn(request, entropy),
       }));
       return client.value(
         `SELECT outbox.fall_back($copies::jsonb, $ended::bigint[], $dueBy::float8)`,

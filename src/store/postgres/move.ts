@@ -1,6 +1,7 @@
 /** Both sides of `outbox move`, the source first. The caller opens the transactions. */
 import type { Entropy } from "../../core/clock.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
+import { RUNNER_KEY } from "../../core/stored_text.ts";
 import {
   arrivalEntry,
   AT_ONCE,
@@ -141,7 +142,7 @@ export async function bySeqs(db: Queries, seqs: readonly number[]): Promise<Movi
   const rows = await db.all<Dispatch & { token: string; is_due: boolean; held_key: string | null }>(
     `SELECT *, next_attempt_at <= outbox.clock() AS is_due,
        (SELECT dedup_key FROM outbox.dispatch_outbox
-        WHERE seq = o.seq AND ${await holdsKey(db)}) AS held_key,
+        WHERE seq = o.seq AND ${await holdsKey(db, [0, RUNNER_KEY])}) AS held_key,
        (SELECT coalesce(moving_token, '') FROM outbox.dispatch_outbox WHERE seq = o.seq) AS token
      FROM ${WHOLE} o WHERE ${AMONG_SEQS} ORDER BY seq`,
     { seqs },

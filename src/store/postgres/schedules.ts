@@ -2,7 +2,7 @@
 import type { StoreDeps } from "../entry.ts";
 import { byName, type ForSchedules, schedulesSql } from "../schedules.ts";
 import type { Client } from "./connection/client.ts";
-import { prepareRequest } from "./enqueue.ts";
+import { prepareOwn } from "./enqueue.ts";
 import { jsonOf } from "./queries.ts";
 import { hasRevision } from "./version.ts";
 
@@ -17,7 +17,7 @@ export function forSchedules(client: Client, { entropy }: StoreDeps): ForSchedul
         changes: jsonOf(
           changes.map((it) => ({
             ...it,
-            request: it.request && prepareRequest(it.request, entropy),
+            request: it.request && prepareOwn(it.request, entropy),
           })),
         ),
         dueBy,

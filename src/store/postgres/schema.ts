@@ -80,6 +80,7 @@ export const MIGRATIONS: readonly string[] = [
   "",
   migration10,
   migration11,
+  "",
 ];
 
 /** Returns the SQL that leads from a revision to the latest one. Revision 0 is an empty schema. */

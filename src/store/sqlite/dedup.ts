@@ -4,6 +4,7 @@
  */
 import type { Dispatch } from "../../core/dispatch.ts";
 import type { CheckedRequest } from "../../core/request.ts";
+import { RUNNER_KEY } from "../../core/stored_text.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
 type Holder = Pick<Dispatch, "seq" | "status" | "created_at">;
@@ -37,6 +38,19 @@ export function releaseKey(
   return true;
 }
 
+/** Takes a dedup key from the messages that runners made with it, and returns their `seq`. */
+export function releaseRunnerKey(db: Handle, key: string | null, id: string | null): number[] {
+  return statement<{ seq: number }>(
+    db,
+    `UPDATE main.dispatch_outbox SET dedup_released = seq
+     WHERE dedup_key = $key AND dedup_released IN (0, ${RUNNER_KEY})
+       AND (dedup_released <> 0 OR id = $id)
+     RETURNING seq`,
+  )
+    .all({ key, id })
+    .map(({ seq }) => seq);
+}
+
 /** Replaces the unfinished messages that the request supersedes with message `id`. */
 export function replaceOthers(db: Handle, id: string, request: CheckedRequest, now: number): void {
   const replace = `INSERT INTO main.dispatch_replace (seq, replaced_by, at) SELECT seq, $id, $now`;
@@ -51,7 +65,7 @@ export function replaceOthers(db: Handle, id: string, request: CheckedRequest, n
       db,
       `${replace} FROM main.dispatch_outbox INDEXED BY dispatch_released
        WHERE dedup_key = $key AND dedup_released <> 0 AND status IN ('pending', 'delivering')
-         AND replaced_by IS NULL AND created_at > $since`,
+         AND dedup_released = seq AND replaced_by IS NULL AND created_at > $since`,
     ).run({ id, now, key: request.dedup_key, since: windowStart(request, now) });
 }
 
@@ -61,7 +75,7 @@ export function replacedBy(db: Handle, seq: number): string | null {
   return statement<{ replaced_by: string | null }>(db, sql).get({ seq })?.replaced_by ?? null;
 }
 
-/** Ends a message that was replaced during the attempt that has just been settled. */
+/** Replaces a message with message `id`, unless it has ended. */
 export function endReplaced(db: Handle, seq: number, id: string, now: number): void {
   const sql = `INSERT INTO main.dispatch_replace (seq, replaced_by, at) VALUES ($seq, $id, $now)`;
   statement(db, sql).run({ seq, id, now });

@@ -3,14 +3,15 @@
  * (docs/decisions.md#enqueue).
  */
 import { compactJson } from "../../core/json.ts";
-import type { Ending } from "../entry.ts";
+import type { Ending, StoreDeps } from "../entry.ts";
 import type { Answer, Dispatch } from "../../core/dispatch.ts";
 import { envelope, hasBody } from "../../core/envelope.ts";
 import { fieldsWith, type FieldWith } from "../../core/fields.ts";
 import type { CheckedRequest } from "../../core/request.ts";
 import { invariant } from "../../core/errors.ts";
 import type { Entropy } from "../../core/clock.ts";
-import { releaseKey, replaceOthers } from "./dedup.ts";
+import { RUNNER_KEY } from "../../core/stored_text.ts";
+import { endReplaced, releaseKey, releaseRunnerKey, replaceOthers } from "./dedup.ts";
 import { insertMessage } from "./insert.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
@@ -44,6 +45,25 @@ export function enqueue(
   return result;
 }
 
+/**
+ * Enqueues an occurrence or a fallback copy. It is never a duplicate, and replaces only a message
+ * that a runner made.
+ * @param previousId the schedule's previous message, which holds a user's key if 0.3.0 made it
+ */
+export function enqueueOwn(
+  db: Handle,
+  request: CheckedRequest,
+  { clock, entropy }: StoreDeps,
+  dueBy: number | null,
+  previousId: string | null = null,
+): Answer {
+  const now = clock.now();
+  const older = releaseRunnerKey(db, request.dedup_key, previousId);
+  const made = insert(db, { ...request, heldAs: RUNNER_KEY }, now, entropy, dueBy ?? Infinity);
+  if (request.replaces === "key") for (const seq of older) endReplaced(db, seq, made.id, now);
+  return made;
+}
+
 function byDedupKey(db: Handle, dedupKey: string): Existing | null {
   return statement<Existing>(
     db,
@@ -66,7 +86,7 @@ export function endings(db: Handle, seqs: readonly number[]): Ending[] {
 
 function insert(
   db: Handle,
-  request: CheckedRequest,
+  request: CheckedRequest & { readonly heldAs?: number },
   now: number,
   entropy: Entropy,
   dueBy: number,
@@ -80,6 +100,7 @@ function insert(
     kind: request.kind,
     deliver_to: request.deliver_to,
     dedup_key: request.dedup_key,
+    dedup_released: request.heldAs ?? 0,
     ordering_key: request.ordering_key,
     max_attempts: request.max_attempts,
     next_attempt_at: dueAt,

@@ -16,7 +16,7 @@ import {
 } from "../fallbacks.ts";
 import type { Found, Link } from "../view.ts";
 import { keyOf } from "./circuits.ts";
-import { enqueue } from "./enqueue.ts";
+import { enqueueOwn } from "./enqueue.ts";
 import { byRef } from "./read.ts";
 import { type Handle, statement } from "./sqlite.ts";
 import type { Transactions } from "./transactions.ts";
@@ -58,7 +58,7 @@ function lateMessages(db: Handle, options: LateOptions, now: number): Late {
 function fallBack(
   db: Handle,
   { copies, ended, dueBy }: FallBackOptions,
-  { clock, entropy }: StoreDeps,
+  deps: StoreDeps,
 ): FellBack {
   let { changes: changed } = statement(
     db,
@@ -75,7 +75,7 @@ function fallBack(
     ).run({ seq, updated_at });
     changed += changes;
     if (changes === 0 || request === null) return [];
-    const copy = enqueue(db, request, clock.now(), entropy, dueBy ?? Infinity);
+    const copy = enqueueOwn(db, request, deps, dueBy);
     const link = `UPDATE main.dispatch_fallbacks SET copy_id = $id WHERE seq = $seq`;
     statement(db, link).run({ seq, id: copy.id });
     return [{ of: seq, seq: copy.seq, id: copy.id }];

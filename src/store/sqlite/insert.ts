@@ -8,9 +8,9 @@ type NewRow = {
     Dispatch[F],
     undefined
   >;
-};
+} & { readonly dedup_released: number };
 
-const NAMES = [...fieldsWith("given"), "updated_at", "reason_summary", "actor"];
+const NAMES = [...fieldsWith("given"), "updated_at", "reason_summary", "actor", "dedup_released"];
 
 const INSERT = `INSERT INTO main.dispatch_outbox (${NAMES.join(", ")}, reason_code, source)
   VALUES ($${NAMES.join(", $")}, 'dispatch.pending.enqueued', 'system')

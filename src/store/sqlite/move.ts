@@ -2,6 +2,7 @@
 import type { Entropy } from "../../core/clock.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import { invariant } from "../../core/errors.ts";
+import { RUNNER_KEY } from "../../core/stored_text.ts";
 import {
   arrivalEntry,
   AT_ONCE,
@@ -207,7 +208,7 @@ export function bySeqs(db: Handle, seqs: readonly number[], now: number): Moving
     .all(params)
     .map(({ dedup_released, ...row }) => ({
       // Only the holder takes a dedup key along.
-      row: dedup_released === 0 ? row : { ...row, dedup_key: null },
+      row: [0, RUNNER_KEY].includes(dedup_released) ? row : { ...row, dedup_key: null },
       token: tokenOf.get(row.seq) ?? "",
       isBehind: false,
       isDue: row.next_attempt_at <= now,
@@ -335,6 +336,7 @@ function importOne(
       ...row,
       traceparent: row.traceparent ?? null,
       next_attempt_at: dueOnArrival(moving, now),
+      dedup_released: 0,
       updated_at: now,
       reason_summary: `moved from ${route.from}`,
       actor,

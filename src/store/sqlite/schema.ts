@@ -55,6 +55,7 @@ export const MIGRATIONS: readonly string[] = [
   migration13,
   migration14,
   migration15,
+  "",
 ];
 
 /** Every upgrade writes the allowed transitions again. A new message has the previous status ''. */

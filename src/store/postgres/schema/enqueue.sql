@@ -235,7 +235,7 @@ BEGIN
       SELECT seq FROM outbox.dispatch_outbox
       WHERE dedup_key = r.dedup_key
         AND (dedup_released > 0 AND status IN ('pending', 'delivering')) IS TRUE
-        AND replaced_by IS NULL AND created_at > since
+        AND dedup_released = seq AND replaced_by IS NULL AND created_at > since
         AND outbox.caller_may('UPDATE', enqueued_by)
       ORDER BY created_at);
   END IF;
@@ -299,6 +299,34 @@ BEGIN
     answer.outcome := 'created';
     answer.differs := '{}';
   END IF;
+  RETURN answer;
+END $$;
+
+-- Enqueues an occurrence or a fallback copy, as `enqueueOwn` in ../../sqlite/enqueue.ts does.
+CREATE FUNCTION outbox.enter_own(request jsonb, due_by float8, previous_id text)
+RETURNS outbox.answer LANGUAGE plpgsql AS $$
+DECLARE
+  runner_key constant bigint := 1e15;
+  now constant float8 := round(outbox.clock() * 1000) / 1000;
+  r constant outbox.request :=
+    outbox.checked(jsonb_populate_record(NULL::outbox.request, request), now);
+  older constant bigint[] := ARRAY(
+    SELECT seq FROM outbox.dispatch_outbox
+    WHERE dedup_key = r.dedup_key AND dedup_released IN (0, runner_key)
+      AND (dedup_released <> 0 OR id = previous_id) IS TRUE);
+  answer outbox.answer;
+BEGIN
+  UPDATE outbox.dispatch_outbox SET dedup_released = seq WHERE seq = ANY (older);
+  answer := outbox.insert_row(
+    r, now, least(now, r.expires_at, due_by), request ->> 'traceparent', runner_key);
+  IF answer.id IS NULL THEN
+    PERFORM outbox.refuse('the row was not written, because its seq or another unique value exists');
+  END IF;
+  UPDATE outbox.dispatch_outbox
+  SET replaced_by = answer.id,
+    expires_at = CASE status WHEN 'delivering' THEN least(expires_at, now) ELSE expires_at END,
+    updated_at = CASE status WHEN 'pending' THEN outbox.clock() ELSE updated_at END
+  WHERE request ? 'replaces' AND seq = ANY (older) AND (status IN ('pending', 'delivering')) IS TRUE;
   RETURN answer;
 END $$;
 

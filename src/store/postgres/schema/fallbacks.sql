@@ -9,7 +9,7 @@ DECLARE
     SELECT fallback_after_s FROM outbox.dispatch_routes WHERE kind IN (o.kind, '')
     ORDER BY kind DESC LIMIT 1);
 BEGIN
-  IF after_s IS NULL OR starts_with(o.dedup_key, 'fallback-of:')
+  IF after_s IS NULL OR (starts_with(o.dedup_key, 'fallback-of:') AND length(o.dedup_key) = 44)
     OR EXISTS (SELECT FROM outbox.dispatch_handler_kinds WHERE kind = o.kind)
   THEN
     RETURN;
@@ -44,7 +44,7 @@ BEGIN
     CONTINUE WHEN NOT FOUND;
     changed := changed + 1;
     CONTINUE WHEN c.request IS NULL;
-    answer := outbox.enter(c.request, due_by);
+    answer := outbox.enter_own(c.request, due_by, NULL);
     UPDATE outbox.dispatch_fallbacks SET copy_id = answer.id WHERE seq = c.seq;
     made := made || json_build_object('of', c.seq, 'seq', answer.seq, 'id', answer.id);
   END LOOP;

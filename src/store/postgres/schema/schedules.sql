@@ -17,7 +17,8 @@ BEGIN
       WHERE name = c.name AND served || coalesce(last_id, '') = c.stamp FOR UPDATE;
     END IF;
     CONTINUE WHEN NOT FOUND;
-    made := CASE WHEN c.request IS NOT NULL THEN outbox.enter(c.request, due_by) END;
+    made := CASE WHEN c.request IS NOT NULL THEN outbox.enter_own(
+      c.request, due_by, (SELECT last_id FROM outbox.dispatch_schedules WHERE name = c.name)) END;
     UPDATE outbox.dispatch_schedules
     SET last_at = c.last_at, last_id = coalesce(made.id, c.last_id), served = c.served
     WHERE name = c.name;

@@ -69,6 +69,7 @@ BEGIN
   WHERE NEW.on_duplicate = 'replace'
     AND newer.dedup_key = NEW.dedup_key AND newer.dedup_released = 0
     AND older.dedup_key = NEW.dedup_key AND older.dedup_released <> 0
+    AND older.dedup_released = older.seq
     AND older.status IN ('pending', 'delivering') AND older.replaced_by IS NULL
     AND older.created_at > newer.created_at - coalesce(NEW.dedup_window_seconds, 1e15);
 END;

@@ -39,7 +39,8 @@ CREATE TABLE main.dispatch_edges (
 --   unresolved        how often its kind had no route
 --   reason_code ...   `reason_code` to `updated_at`, and `metadata`, describe the last move; a
 --                     trigger copies them into the history
---   dedup_released    0 while the message holds its dedup key; after that, its own `seq`
+--   dedup_released    0 while the message holds its dedup key, or `RUNNER_KEY` if a runner made it;
+--                     after that, its own `seq`
 --   replaced_by       the ID of the message that replaced it
 --   traceparent       the W3C trace context of the producer
 --   backoff_until     when it would have been due without a catch-up; an attempt that fails before

@@ -2,6 +2,7 @@
 import { shortReason } from "../core/lifecycle.ts";
 import { refOf } from "../core/ref.ts";
 import { dueOf, isSameTiming, NEW, nextOf, REFRESH_S } from "../core/schedule.ts";
+import { taskTopic } from "../core/tasks.ts";
 import { CRON_TICK_S } from "../diagnostics/deliverer.ts";
 import type { ScheduleState } from "../diagnostics/schedules.ts";
 import type { Settings } from "../settings/settings.ts";
@@ -27,6 +28,8 @@ export async function scheduleStates(
   const now = (await store?.now()) ?? context.clock.now();
   const { zone } = context;
   const slackS = 2 * ((await store?.runners())?.once?.gap_s ?? CRON_TICK_S);
+  // A schedule that the database refuses is overdue although a runner is serving it.
+  const failing = (await store?.noticeTopics(taskTopic("schedules", ""))) ?? [];
   const others = [...stored]
     .filter(([name]) => !own.some((each) => each.name === name))
     .flatMap(([name, { served }]) => served.slice(0, 1).map((by) => ({ ...by, name })));
@@ -51,7 +54,9 @@ export async function scheduleStates(
       kind,
       deliver_to,
       in_settings: index < own.length,
-      served: !isOverdue && now - seenAt <= REFRESH_S + slackS,
+      served:
+        failing.includes(taskTopic("schedules", name)) ||
+        (!isOverdue && now - seenAt <= REFRESH_S + slackS),
       due_at: dueOf(timing, position, { now, zone }),
       next_at: nextOf(timing, position, { now, zone }),
       last_at: position.last_at,

@@ -2,6 +2,7 @@
 import { existsSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { OutboxError } from "../core/errors.ts";
+import { TASK_TOPIC } from "../core/tasks.ts";
 import { escapeControls, isConnectionUrl } from "../core/text.ts";
 import { lasting, type View } from "../diagnostics/causes.ts";
 import {
@@ -35,6 +36,7 @@ import {
   withClaimed,
 } from "../diagnostics/overview.ts";
 import { scheduleProblems, type ScheduleState } from "../diagnostics/schedules.ts";
+import { taskProblems } from "../diagnostics/tasks.ts";
 import { migrationProblem } from "../diagnostics/pending_migration.ts";
 import { type Uptime, unattendedProblems } from "../diagnostics/unattended.ts";
 import { SettingsFileError } from "../settings/file_error.ts";
@@ -296,6 +298,7 @@ async function contentOf(
     ...(metrics.status.expired > 0 ? missedProblems(await unseenMissed(store), isOnly, view) : []),
     ...overdueProblems((await store.notices(OVERDUE_TOPIC)).values(), surroundings),
     ...delays,
+    ...taskProblems(await store.notices(TASK_TOPIC)),
     ...scheduleProblems(schedules, surroundings),
     ...idle.map((hold) => idleHold(hold, surroundings)),
   ];

@@ -18,7 +18,7 @@ export class Reporter {
   }
 
   onRunnerEvent(event: Event): void {
-    if (event.kind === "outage" || event.kind === "outcome refused")
+    if (event.kind === "outage" || event.kind === "task failed" || event.kind === "outcome refused")
       return this.problem(withLibraryHint(event.error));
     if (!("dispatch" in event)) return;
     const { dispatch } = event;

@@ -165,9 +165,11 @@ export class HandlerRunner {
       ...store,
       // Other kinds belong to other runners, so they are not a fault of this one.
       dueKinds: async () => [],
-      sweep: async (retention, isAlive) => {
+      sweep: async (retention, isAlive, only) => {
         const isLeftToOthers = this.options.retention === undefined && (await isShared(store));
-        return store.sweep(isLeftToOthers ? KEEP_FOREVER : retention, isAlive);
+        if (!isLeftToOthers) return store.sweep(retention, isAlive, only);
+        const swept = await store.sweep(KEEP_FOREVER, isAlive, only);
+        return { ...swept, mayHaveKept: false, isLeftToOthers };
       },
       settleAndClaim: async (options) => {
         const claim = options.claim && { ...options.claim, forHandlers: true };

@@ -78,6 +78,7 @@ export interface SourceDeps extends RegistrationDeps {
   /** When a run that drains began, on the monotonic clock; null if the runner does not drain. */
   readonly drainSinceMs: number | null;
   readonly dueBy?: RunnerDeps["dueBy"];
+  readonly isWatched?: RunnerDeps["isWatched"];
   readonly refreshPlan?: RunnerDeps["refreshPlan"];
   /** Watches the file of a database; null if the runner does not wait for new messages. */
   readonly watch: ((path: string) => Watcher) | null;

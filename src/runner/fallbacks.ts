@@ -1,9 +1,20 @@
 /** Enqueues the fallback copies of one database's late and dead-lettered messages. */
+import type { OutboxError } from "../core/errors.ts";
 import { copyOf } from "../core/fallback.ts";
-import type { Kinds, LateOptions, LatePlace } from "../store/fallbacks.ts";
+import { refOf } from "../core/ref.ts";
+import type { FallBackOptions, Kinds, LateOptions, LatePlace } from "../store/fallbacks.ts";
 import type { Store } from "../store/store.ts";
 import type { SourceDeps } from "./deps.ts";
+import {
+  failure,
+  type Progress,
+  type Stage,
+  type Task,
+  type Turn,
+  writeInParts,
+} from "./maintenance.ts";
 import { hasFallbacks, type Plan, type Route, routeOf } from "./plan.ts";
+import type { PublishedRoutes } from "./routes.ts";
 
 /** The shortest time between two searches, and the least multiple of a search's own duration. */
 const REST = { ms: 1_000, times: 20 };
@@ -11,8 +22,11 @@ const REST = { ms: 1_000, times: 20 };
 /** A gap between two passes that exceeds the interval by this much means sleep or an outage. */
 const BREAK_S = 5;
 
-export class Fallbacks {
+export class Fallbacks implements Task {
+  readonly name = "fallbacks";
+
   private readonly deps: SourceDeps;
+  private readonly routes: PublishedRoutes;
   /** No search begins before this time. Both are on the monotonic clock. */
   private restsUntilMs = 0;
   /** When a search is needed, even if no pass happens. */
@@ -27,9 +41,14 @@ export class Fallbacks {
   /** Where an unfinished search continues, and how long it has read without finding anything. */
   private after: LatePlace | null = null;
   private readMs = 0;
+  /** The first copy of each kind that was refused in this search. */
+  private failures = new Map<string, OutboxError>();
+  /** Whether the latest run had fallbacks. Without them, one run ends the notices of earlier ones. */
+  private wasOn = true;
 
-  constructor(deps: SourceDeps) {
+  constructor(deps: SourceDeps, routes: PublishedRoutes) {
     this.deps = deps;
+    this.routes = routes;
   }
 
   /** Milliseconds until a pass is needed; Infinity if none is. */
@@ -37,30 +56,30 @@ export class Fallbacks {
     return Math.max(0, Math.max(this.dueAtMs, this.restsUntilMs) - this.deps.clock.monotonicMs());
   }
 
-  /**
-   * Call it after each pass that the database has answered.
-   * @param isLast whether the run would end now, so that the search cannot wait
-   * @returns whether to call `search` now
-   */
-  afterPass(plan: Plan, isLast: boolean): boolean {
+  /** Also notes that the database has answered a pass. */
+  isDue(plan: Plan, stage: Stage): boolean {
+    if (stage === "before claim" || stage === "idle" || this.routes.isSupported !== true)
+      return false;
     const { clock } = this.deps;
     this.dueAtMs = hasFallbacks(plan) ? 0 : Infinity;
-    if (this.dueAtMs > 0) return false;
+    if (this.dueAtMs > 0) return this.wasOn;
     if (Math.abs(clock.now() - this.passedAt) > plan.intervalMs / 1_000 + BREAK_S)
       this.awakeSinceMs = clock.monotonicMs();
     this.passedAt = clock.now();
-    return isLast || this.dueInMs() === 0;
+    return stage === "last" || this.dueInMs() === 0;
   }
 
-  /** Makes one batch of copies. Returns whether there may be more to do at once. */
-  async search(
-    store: Store,
-    plan: Plan,
-    { source, dueBy }: { readonly source: string; readonly dueBy: number | null },
-  ): Promise<boolean> {
-    const { clock, onEvent } = this.deps;
+  rest(): void {
+    this.restsUntilMs = this.deps.clock.monotonicMs() + REST.ms;
+  }
+
+  async run(store: Store, plan: Plan, turn: Turn): Promise<Progress> {
+    const { clock } = this.deps;
+    const { dueBy, stage } = turn;
+    const isDelivered = (kind: string): boolean => kind === "" || routeOf(plan, kind) !== null;
+    this.wasOn = hasFallbacks(plan);
+    if (!this.wasOn) return { hasMore: false, isFixed: isDelivered };
     const beganMs = clock.monotonicMs();
-    this.restsUntilMs = beganMs + REST.ms;
     // The messages of a hold that has just ended get their own attempts first.
     const holds = (await store.holds()).map(({ created_at }) => created_at);
     if (this.holds.some((hold) => !holds.includes(hold))) this.awakeSinceMs = beganMs;
@@ -71,24 +90,52 @@ export class Fallbacks {
       const fallback = routeOf(plan, of.kind)?.fallsBackTo;
       return fallback === undefined ? [] : [{ of, request: copyOf(of, fallback) }];
     });
-    const hasWork = copies.length + ended.length > 0;
-    const { made, changed } = hasWork
-      ? await store.fallBack({ copies, ended, dueBy })
-      : { made: [], changed: 0 };
-    for (const { of, request } of copies) {
-      const copy = made.find((each) => each.of === of.seq);
-      if (copy !== undefined && request !== null)
-        onEvent({ kind: "fallback", source, original: of, copy: { ...request, ...copy } });
-    }
-    if (changed === 0) {
+    const forgotten = ended.length > 0 ? await store.fallBack({ copies: [], ended, dueBy }) : null;
+    const { changed, isRefused } = await this.copy(store, copies, turn);
+    const hasChanged = changed + (forgotten?.changed ?? 0) > 0;
+    if (!hasChanged || isRefused) {
       this.after = last;
-      this.readMs += tookMs;
+      this.readMs += clock.monotonicMs() - beganMs;
     }
-    const hasMore = changed > 0 || last !== null;
+    const hasMore = hasChanged || last !== null;
     this.restsUntilMs = hasMore ? 0 : beganMs + Math.max(REST.ms, REST.times * this.readMs);
     this.dueAtMs = beganMs + tookMs + (nextInS ?? Infinity) * 1_000;
-    if (!hasMore) this.readMs = 0;
-    return hasMore;
+    if (hasMore) return { hasMore };
+    const { failures } = this;
+    this.readMs = 0;
+    this.failures = new Map();
+    // A drain gives a message its own attempt first, so only its last search sees every copy.
+    const isWhole = dueBy === null || stage === "last";
+    const isFixed = (kind: string): boolean =>
+      kind === "" || (isWhole && isDelivered(kind) && !failures.has(kind));
+    return { hasMore, failures, isFixed };
+  }
+
+  private async copy(
+    store: Store,
+    copies: FallBackOptions["copies"],
+    { source: { name: source, naming }, dueBy }: Turn,
+  ): Promise<{ readonly changed: number; readonly isRefused: boolean }> {
+    let changed = 0;
+    const refused = await writeInParts(copies, async (part) => {
+      const fellBack = await store.fallBack({ copies: part, ended: [], dueBy });
+      changed += fellBack.changed;
+      for (const { of, request } of part) {
+        const copy = fellBack.made.find((each) => each.of === of.seq);
+        if (copy !== undefined && request !== null)
+          this.deps.onEvent({
+            kind: "fallback",
+            source,
+            original: of,
+            copy: { ...request, ...copy },
+          });
+      }
+    });
+    for (const [{ of }, error] of refused) {
+      const what = `cannot enqueue the fallback copy of message ${refOf(of.seq, naming)}`;
+      if (!this.failures.has(of.kind)) this.failures.set(of.kind, failure(what, error));
+    }
+    return { changed, isRefused: refused.length > 0 };
   }
 
   private options(plan: Plan, dueBy: number | null): LateOptions {

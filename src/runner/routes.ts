@@ -4,49 +4,72 @@
  */
 import type { Clock } from "../core/clock.ts";
 import type { ForRoutes, RouteChange, StoredRoute } from "../store/routes.ts";
+import type { Connection } from "./connection.ts";
+import type { Progress, Stage, Task } from "./maintenance.ts";
 import { hasFallbacks, type Plan, type Route } from "./plan.ts";
 
 /** How often a runner restores what a runner with other settings has removed. */
 const RESTORE_EVERY_MS = 30_000;
+const RETRY_MS = 2_000;
 
-export class PublishedRoutes {
+export class PublishedRoutes implements Task {
+  readonly name = "routes";
   /** Whether the database can store routes; null until it has been asked. */
   isSupported: boolean | null = null;
-  /** Whether changed fallbacks still have to be applied to more messages. */
-  hasMore = false;
 
   private readonly clock: Clock;
-  private last: {
-    readonly routes: string;
-    readonly store: ForRoutes;
-    readonly atMs: number;
-  } | null = null;
+  private readonly connection: Connection;
+  /** The settings of the latest try, and what the open database was told. */
+  private tried: Plan["routes"] | null = null;
+  private published: string | null = null;
+  /** On the monotonic clock. A restore waits for the next pass, and other work asks for one. */
+  private restoreAtMs = 0;
+  private dueAtMs = Infinity;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, connection: Connection) {
     this.clock = clock;
+    this.connection = connection;
   }
 
-  /** Call it before each claim. It writes only if the database has other routes than the plan. */
-  async publish(store: ForRoutes, plan: Plan): Promise<void> {
-    if (plan.publishesRoutes !== true) return;
-    const atMs = this.clock.monotonicMs();
+  /** Notes that a database was opened. It may be another file than before. */
+  opened(): void {
+    this.tried = this.published = null;
+  }
+
+  isDue(plan: Plan, stage: Stage): boolean {
+    if (stage !== "before claim" || plan.publishesRoutes !== true) return false;
+    if (this.tried !== plan.routes || !this.connection.isOpen) return true;
+    return this.clock.monotonicMs() >= Math.min(this.restoreAtMs, this.dueAtMs);
+  }
+
+  dueInMs(): number {
+    return Math.max(0, this.dueAtMs - this.clock.monotonicMs());
+  }
+
+  rest(plan: Plan): void {
+    this.tried = plan.routes;
+    this.dueAtMs = this.restoreAtMs = this.clock.monotonicMs() + RETRY_MS;
+  }
+
+  /** Writes only if the database has other routes than the plan. */
+  async run(store: ForRoutes, plan: Plan): Promise<Progress> {
     const routes = JSON.stringify(
       [["", plan.defaultRoute] as const, ...plan.routes].map(([kind, route]) => [
         kind,
         route && [route.hasCircuit, route.fallsBackTo?.afterS],
       ]),
     );
-    const isNew = this.last?.routes !== routes || this.last.store !== store;
-    if (isNew || atMs - (this.last?.atMs ?? 0) >= RESTORE_EVERY_MS) {
-      const stored = await store.routes();
-      this.isSupported = stored !== null;
-      this.hasMore = stored?.some(({ isApplied }) => !isApplied) ?? false;
-      const change = stored && changeOf(stored, plan, isNew ? "replace" : "add");
-      if (change !== null) await store.setRoutes(change);
-      this.hasMore ||= change?.changesFallbacks === true;
-      this.last = { routes, store, atMs };
-    }
-    if (this.hasMore) this.hasMore = await store.applyRoutes();
+    const stored = await store.routes();
+    this.isSupported = stored !== null;
+    const change = stored && changeOf(stored, plan, this.published === routes ? "add" : "replace");
+    if (change !== null) await store.setRoutes(change);
+    this.published = routes;
+    const isUnapplied = change?.changesFallbacks === true || stored?.some((it) => !it.isApplied);
+    const hasMore = isUnapplied === true && (await store.applyRoutes());
+    this.tried = plan.routes;
+    this.restoreAtMs = this.clock.monotonicMs() + RESTORE_EVERY_MS;
+    this.dueAtMs = hasMore ? 0 : Infinity;
+    return { hasMore, isFixed: () => !hasMore };
   }
 
   /** Names a setting that the database ignores until it is migrated; null if there is none. */

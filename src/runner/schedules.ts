@@ -1,20 +1,37 @@
-/** Enqueues the due occurrences of one database's schedules, as a step of a pass. */
+/** Enqueues the due occurrences of one database's schedules, before a claim. */
 import { hasClockJumped, type Moment, momentOf } from "../core/clock.ts";
-import { advance, NEW, nextOf, requestFor } from "../core/schedule.ts";
+import type { OutboxError } from "../core/errors.ts";
+import { advance, NEW, nextOf, requestFor, type Served } from "../core/schedule.ts";
 import type { ScheduleChange } from "../store/schedules.ts";
 import { needsMigration } from "../store/schema_errors.ts";
 import type { Store } from "../store/store.ts";
 import type { SourceDeps } from "./deps.ts";
+import {
+  failure,
+  type Progress,
+  type Stage,
+  type Task,
+  type Turn,
+  writeInParts,
+} from "./maintenance.ts";
 import type { Plan } from "./plan.ts";
 
 /** The time until the next look: at most, which finds a server's clock change, and after an error. */
-const AGAIN_MS = { longest: 30_000, failed: 2_000 };
+const AGAIN_MS = { longest: 30_000, failed: 1_000 };
 
-export class Scheduler {
+/** How long all changes wait for another transaction's lock, and then each part of them. */
+const LOCK_MS = { all: 50, part: 5 };
+
+export class Scheduler implements Task {
+  readonly name = "schedules";
+
   private readonly deps: SourceDeps;
   /** The latest look, and when the next one is needed, on the monotonic clock. */
   private last: { readonly plans: Plan["schedules"]; readonly began: Moment } | null = null;
   private dueAtMs = Infinity;
+  /** The schedules that were refused. They are left out until `retryAtMs`. */
+  private refused: ReadonlySet<string> = new Set();
+  private retryAtMs = 0;
 
   constructor(deps: SourceDeps) {
     this.deps = deps;
@@ -25,30 +42,36 @@ export class Scheduler {
     return Math.max(0, this.dueAtMs - this.deps.clock.monotonicMs());
   }
 
-  isDue({ schedules }: Plan): boolean {
-    if (schedules === undefined) return false;
+  isDue({ schedules }: Plan, stage: Stage): boolean {
+    if (stage !== "before claim" || schedules === undefined) return false;
     if (this.last?.plans !== schedules || this.dueInMs() === 0) return true;
     return this.dueAtMs < Infinity && hasClockJumped(this.last.began, momentOf(this.deps.clock));
   }
 
-  /** Call it after an error, unless the next pass is to try again. */
   rest({ schedules: plans }: Plan): void {
-    this.lookAgain(plans, this.deps.drainSinceMs === null ? AGAIN_MS.failed : Infinity);
+    this.lookAgain(plans, AGAIN_MS.failed);
   }
 
-  /** @param dueBy for a drain, its start: it looks once, and leaves later occurrences alone */
-  async look(
-    store: Store,
-    { schedules: plans }: Plan,
-    { name: source, path }: { readonly name: string; readonly path: string },
-    dueBy: number | null,
-  ): Promise<void> {
-    if (plans === undefined) return;
+  /** A drain leaves the occurrences after its start alone. */
+  async run(store: Store, { schedules: plans }: Plan, turn: Turn): Promise<Progress> {
+    if (plans === undefined) return { hasMore: false };
+    const { dueBy } = turn;
+    const { path } = turn.source;
     const { owner, zone, byPath } = plans;
     const mine = new Map(byPath.get(path)?.map((each) => [each.name, each]));
     const stored = await store.schedules();
     if (stored === null && mine.size > 0) throw needsMigration(path, "a schedule");
-    if (mine.size + (stored?.size ?? 0) === 0) return this.lookAgain(plans, Infinity);
+    // Library workers have no owner, so one that is new takes the others for its predecessors.
+    const [isFirst, wasRefused] = [this.last === null, this.refused];
+    const isOwn = (by: Served): boolean => by.owner === owner && (owner !== null || isFirst);
+    const isFixed = (name: string): boolean =>
+      !this.refused.has(name) &&
+      (mine.has(name) || wasRefused.has(name) || (stored?.get(name)?.served ?? []).every(isOwn));
+    if (mine.size + (stored?.size ?? 0) === 0) {
+      this.refused = new Set();
+      this.lookAgain(plans, Infinity);
+      return { hasMore: false, isFixed };
+    }
     const now = dueBy ?? (await store.now());
     const began = momentOf(this.deps.clock);
     const changes: ScheduleChange[] = [];
@@ -72,16 +95,44 @@ export class Scheduler {
         request: isDue ? requestFor(schedule, last_at, now) : null,
       });
     }
-    const applied = changes.length === 0 ? [] : await store.advanceSchedules(changes, dueBy);
-    for (const { name, seq } of applied) {
-      const at = fired.get(name);
-      if (at !== undefined) this.deps.onEvent({ kind: "scheduled", source, name, at, seq });
-    }
-    // Another runner came first, but it may have had other schedules.
-    const isOutrun = applied.length < changes.length;
+    const { hasMore, failures } = await this.write(store, changes, fired, turn);
     const waitMs =
       nextAt < Infinity ? Math.min((nextAt - now) * 1_000, AGAIN_MS.longest) : Infinity;
-    this.lookAgain(plans, isOutrun ? 0 : Math.max(1, waitMs), began);
+    const retryMs = this.refused.size > 0 ? this.retryAtMs - began.monotonicMs : Infinity;
+    this.lookAgain(plans, hasMore ? 0 : Math.max(1, Math.min(waitMs, retryMs)), began);
+    return { hasMore, failures, isFixed };
+  }
+
+  /** @param fired the time of each schedule's due occurrence */
+  private async write(
+    store: Store,
+    changes: readonly ScheduleChange[],
+    fired: ReadonlyMap<string, number>,
+    { source, dueBy }: Turn,
+  ): Promise<{ readonly hasMore: boolean; readonly failures: Map<string, OutboxError> }> {
+    const { clock, onEvent } = this.deps;
+    const beganMs = clock.monotonicMs();
+    const resting = beganMs < this.retryAtMs ? this.refused : new Set<string>();
+    const tried = changes.filter(({ name }) => !resting.has(name));
+    let hasMore = false;
+    const refused = await writeInParts(tried, async (part) => {
+      const lockMs = part === tried ? LOCK_MS.all : LOCK_MS.part;
+      const applied = await store.advanceSchedules(part, dueBy, lockMs);
+      // Another runner came first, but it may have had other schedules.
+      hasMore ||= applied.length < part.length;
+      for (const { name, seq } of applied) {
+        const at = fired.get(name);
+        if (at !== undefined) onEvent({ kind: "scheduled", source: source.name, name, at, seq });
+      }
+    });
+    const failures = new Map(
+      refused.map(([{ name }, error]) => [name, failure(`cannot run schedule ${name}`, error)]),
+    );
+    this.refused = new Set([...resting, ...failures.keys()]);
+    // Retries take at most a tenth of the runner's time.
+    const restMs = Math.max(AGAIN_MS.failed, 10 * (clock.monotonicMs() - beganMs));
+    if (failures.size > 0) this.retryAtMs = beganMs + Math.min(restMs, AGAIN_MS.longest);
+    return { hasMore, failures };
   }
 
   private lookAgain(plans: Plan["schedules"], ms: number, began = momentOf(this.deps.clock)): void {

@@ -53,7 +53,8 @@ export class ServerSource extends RunnerSource {
     const hasWork =
       this.unwritten.length > 0 ||
       this.running.dueRenewals().length > 0 ||
-      this.scheduler.isDue(plan);
+      this.maintenance.isDue(plan, "before claim") ||
+      this.maintenance.dueInMs() === 0;
     if (!hasWork && this.nowMs < this.restsUntilMs) return { result: "skipped" };
     const waitMs = this.isSlow ? 0 : MOMENT_MS;
     const passed = await this.background.run(() => this.timedPass(plan, slots), waitMs);

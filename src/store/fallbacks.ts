@@ -77,8 +77,7 @@ export interface LateDialect {
   readonly isMoving: string;
 }
 
-export interface LateRow {
-  readonly seq: number;
+export interface LateRow extends LatePlace {
   readonly has_ended: boolean | number;
 }
 
@@ -112,7 +111,7 @@ export function lateSql(dialect: LateDialect): { readonly rows: string; readonly
     OR (o.ordering_key IS NOT NULL AND ${isBehindKey})`;
   const late = `FROM ${schema}.dispatch_fallbacks WHERE late_at <= ${now}
     AND (late_at, seq) > (${number("after_at")}, CAST($after_seq AS bigint)) ORDER BY late_at, seq`;
-  const rows = `SELECT f.seq, ${hasEnded} AS has_ended
+  const rows = `SELECT f.seq, f.late_at, ${hasEnded} AS has_ended
     FROM (SELECT seq, due_at, late_at ${late} LIMIT ${AT_ONCE.examined}) f ${join}
     WHERE CASE
       WHEN ${hasEnded} THEN TRUE
@@ -146,9 +145,17 @@ export function lateParams(options: LateOptions, now: number): Record<string, st
   };
 }
 
-/** Returns the `seq` of the rows to copy next, and of those that have ended. */
-export function splitLate(rows: readonly LateRow[]): { toCopy: number[]; ended: number[] } {
+/**
+ * Returns the `seq` of the rows to copy next, and of those that have ended. If a limit has cut the
+ * rows short, `cut` is the last one that is dealt with.
+ */
+export function splitLate(rows: readonly LateRow[]): {
+  toCopy: number[];
+  ended: number[];
+  cut: LatePlace | undefined;
+} {
+  const cut = rows.filter((row) => !row.has_ended)[AT_ONCE.copies - 1] ?? rows[AT_ONCE.rows - 1];
   const seqsOf = (hasEnded: boolean): number[] =>
     rows.filter((row) => Boolean(row.has_ended) === hasEnded).map(({ seq }) => seq);
-  return { toCopy: seqsOf(false).slice(0, AT_ONCE.copies), ended: seqsOf(true) };
+  return { toCopy: seqsOf(false).slice(0, AT_ONCE.copies), ended: seqsOf(true), cut };
 }

@@ -9,11 +9,13 @@ export interface ForSchedules {
   /**
    * Applies each change whose row is still as it was read, and enqueues its message, in one commit.
    * @param dueBy as in `SettleAndClaimOptions`
+   * @param lockMs how long to wait for a key or row that a PostgreSQL transaction has locked
    * @returns the applied changes by name, with the `seq` of their message
    */
   advanceSchedules(
     changes: readonly ScheduleChange[],
     dueBy: number | null,
+    lockMs?: number,
   ): Promise<readonly { readonly name: string; readonly seq: number | null }[]>;
 }
 

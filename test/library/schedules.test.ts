@@ -31,6 +31,29 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(new Set(times).size).toBe(times.length);
   });
 
+  test("a worker reports a refused schedule, and handles the other", async () => {
+    await using app = await application(engine);
+    await app.sql(
+      engine === "sqlite"
+        ? `CREATE TRIGGER refuses BEFORE INSERT ON dispatch_outbox WHEN NEW.deliver_to = 'bad'
+           BEGIN SELECT RAISE(ABORT, 'not today'); END`
+        : `ALTER TABLE ${app.schema}.dispatch_outbox ADD CHECK (deliver_to <> 'bad')`,
+    );
+    const seen: unknown[] = [];
+    const errors: string[] = [];
+    const worker = app.outbox({ report: {} }).work(
+      { report: ({ schedule }) => seen.push(schedule) },
+      {
+        schedules: { ...schedules, bad: { ...schedules.tick, deliver_to: "bad" } },
+        on_event: (event) => void (event.type === "error" && errors.push(String(event.error))),
+      },
+    );
+    await until(() => seen.length >= 3);
+    await worker.stop();
+    expect(errors).toEqual([expect.stringContaining("cannot run schedule bad")]);
+    expect((await app.cli("status")).stdout).toContain("Cannot run schedule bad");
+  });
+
   test("a drain handles what is due, and skip_waits does not chase the schedule", async () => {
     await using app = await application(engine);
     const outbox = app.outbox();

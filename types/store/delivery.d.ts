@@ -157,6 +157,10 @@ export interface Swept {
     readonly deadLetters: number;
     /** Whether there is more to delete. If so, call again. */
     readonly more: boolean;
+    /** Set if an application's trigger may have kept messages without an error. */
+    readonly mayHaveKept?: boolean;
+    /** Set by a library worker that leaves retention to `outbox run`. */
+    readonly isLeftToOthers?: boolean;
 }
 /** What keeps a message from being claimed. */
 export type Refusal = "not due" | "expired" | "no route" | "held" | "behind its key" | "circuit open" | "destination full" | "too soon" | "rate limited" | "taken";

@@ -57,6 +57,9 @@ export function lineFor(event: Event, sources: Sources): Line {
     case "outage over":
     case "swept":
       return databaseLine(event, sources);
+    case "task failed":
+    case "task recovered":
+      return taskLine(event, sources);
     case "source added":
     case "source removed":
       return sourceLine(event, sources);
@@ -175,6 +178,16 @@ function databaseLine(event: EventOf<"outage" | "outage over" | "swept">, source
     text: `${subject}deleted ${count(deadLetters, "dead letter")} older than retention.dead_letter`,
     fields: { source, count: deadLetters },
   };
+}
+
+function taskLine(event: EventOf<"task failed" | "task recovered">, sources: Sources): Line {
+  const { source, task } = event;
+  const text =
+    event.kind === "task failed"
+      ? [event.error.message, event.error.hint].filter(Boolean).join("; ")
+      : `${task}${event.subject && ` (${event.subject})`}: no longer failing`;
+  const level = event.kind === "task failed" && task !== "retention" ? "error" : "warn";
+  return { level, text: sourcePrefix(source, sources) + text, fields: { source, task } };
 }
 
 function sourceLine(event: EventOf<"source added" | "source removed">, sources: Sources): Line {

@@ -8,7 +8,7 @@ import { createEntry } from "./entry.ts";
 import { serverHealth } from "./health.ts";
 import { enqueueClaimed } from "./deliver_now.ts";
 import { leave, recordIdleRun, runners } from "./runners.ts";
-import { unlessLocked } from "./locked_outcomes.ts";
+import { limitingLocks, unlessLocked } from "./locked_outcomes.ts";
 import { Claimant } from "./settle_and_claim.ts";
 import { beginNotice, endNotice, notices, noticeTopics } from "./notices.ts";
 import type { Queries } from "./queries.ts";
@@ -97,7 +97,8 @@ function forRunners(db: Client, { clock, entropy }: StoreDeps): ForRunners {
       if (enqueued.answer.seq % AGGREGATE_EVERY === 0) retention.noteTaken(AGGREGATE_EVERY);
       return enqueued;
     },
-    sweep: (kept, isAlive) => retention.sweep(kept, isAlive),
+    sweep: (kept, isAlive, only) => limitingLocks(db, retention.sweep(kept, isAlive, only)),
+    pastRetention: (kept) => retention.pastRetention(kept),
     leave: (holder) => leave(db, holder),
     nextInMs: async () => {
       if (claimant.hasMore) return 0;

@@ -54,13 +54,13 @@ async function lateMessages(db: Queries, options: LateOptions): Promise<Late> {
     isMoving: `o.moving_hold IS NOT NULL`,
   });
   const params = lateParams(options, now);
-  const { toCopy, ended } = splitLate(await db.all<LateRow>(sql.rows, params));
+  const { toCopy, ended, cut } = splitLate(await db.all<LateRow>(sql.rows, params));
   const messages = await db.all<Dispatch>(
     `SELECT * FROM ${WHOLE} o WHERE seq = ANY ($toCopy::bigint[])
      ORDER BY array_position($toCopy::bigint[], seq)`,
     { toCopy },
   );
-  return { messages, ended, last: await db.get<LatePlace>(sql.last, params), nextInS };
+  return { messages, ended, last: cut ?? (await db.get<LatePlace>(sql.last, params)), nextInS };
 }
 
 export async function fallbackLinks(

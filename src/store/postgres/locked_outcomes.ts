@@ -37,10 +37,20 @@ async function refuseLocked(db: Client, outcomes: readonly Settlement[]): Promis
   const locked = await db.get(`${rows} AND seq NOT IN (${rows} FOR UPDATE SKIP LOCKED)`, {
     seqs: outcomes.map(({ claim }) => claim.seq),
   });
-  if (locked === null) return;
-  throw new OutboxError(
+  if (locked !== null) throw lockedError(db, "a message");
+}
+
+/** Limits the timeout of a lock to this write, so that a task goes on with its other work. */
+export function limitingLocks<T>(db: Client, write: Promise<T>): Promise<T> {
+  return write.catch((error: unknown) => {
+    throw sqlState(error) === LOCK_TIMEOUT ? lockedError(db, "a key or row") : error;
+  });
+}
+
+function lockedError(db: Client, what: string): OutboxError {
+  return new OutboxError(
     "busy",
-    `an open transaction has locked a message in database ${db.address}`,
+    `an open transaction has locked ${what} in database ${db.address}`,
     "find the transaction in pg_stat_activity and end it",
     { limitedTo: "this write" },
   );

@@ -3,6 +3,7 @@ import type { StoreDeps } from "../entry.ts";
 import { byName, type ForSchedules, schedulesSql } from "../schedules.ts";
 import type { Client } from "./connection/client.ts";
 import { prepareOwn } from "./enqueue.ts";
+import { limitingLocks } from "./locked_outcomes.ts";
 import { jsonOf } from "./queries.ts";
 import { hasRevision } from "./version.ts";
 
@@ -12,15 +13,16 @@ export function forSchedules(client: Client, { entropy }: StoreDeps): ForSchedul
       (await hasRevision(client, "schedules"))
         ? byName(await client.all(schedulesSql("outbox")))
         : null,
-    advanceSchedules: (changes, dueBy) =>
-      client.value(`SELECT outbox.advance_schedules($changes::jsonb, $dueBy::float8)`, {
-        changes: jsonOf(
-          changes.map((it) => ({
-            ...it,
-            request: it.request && prepareOwn(it.request, entropy),
-          })),
-        ),
-        dueBy,
-      }),
+    advanceSchedules: async (changes, dueBy, lockMs = 2_000) => {
+      const prepared = changes.map((it) => ({
+        ...it,
+        request: it.request && prepareOwn(it.request, entropy),
+      }));
+      // The commit waits as usual again, because notifying takes a lock that all writers share.
+      const sql = `SELECT outbox.advance_schedules($changes::jsonb, $dueBy::float8),
+          set_config('lock_timeout', '2s', true)
+        FROM set_config('lock_timeout', $lockMs, true)`;
+      return limitingLocks(client, client.value(sql, { changes: jsonOf(prepared), dueBy, lockMs }));
+    },
   };
 }

@@ -20,6 +20,7 @@ import { beginNotice, endNotice, notices, noticeTopics } from "./notices.ts";
 import { endPace } from "./pace.ts";
 import { audit, byRef, history, list, moved, nextMoment, situated, waiting } from "./read.ts";
 import { fallbackLinks, forFallbacks } from "./fallbacks.ts";
+import { pastRetention } from "./retention.ts";
 import { forRoutes } from "./routes.ts";
 import { forSchedules } from "./schedules.ts";
 import { leave, runners } from "./runners.ts";
@@ -202,7 +203,8 @@ function forRunners(
     endNotice: (topic) => write(() => endNotice(db, topic)),
     notices: (prefix) => read(() => notices(db, prefix)),
     noticeTopics: (prefix) => read(() => noticeTopics(db, prefix)),
-    sweep: (retention, isAlive) => cleanup.sweep(retention, isAlive),
+    sweep: (retention, isAlive, only) => cleanup.sweep(retention, isAlive, only),
+    pastRetention: (retention) => read(() => pastRetention(db, retention, clock.now())),
   };
 }
 

@@ -42,7 +42,7 @@ function lateMessages(db: Handle, options: LateOptions, now: number): Late {
     isMoving: `o.seq IN (SELECT seq FROM main.dispatch_moving)`,
   });
   const params = lateParams(options, now);
-  const { toCopy, ended } = splitLate(statement<LateRow>(db, sql.rows).all(params));
+  const { toCopy, ended, cut } = splitLate(statement<LateRow>(db, sql.rows).all(params));
   const next = statement<{ at: number | null }>(
     db,
     `SELECT min(late_at) AS at FROM main.dispatch_fallbacks WHERE late_at IS NOT NULL`,
@@ -50,7 +50,7 @@ function lateMessages(db: Handle, options: LateOptions, now: number): Late {
   return {
     messages: toCopy.flatMap((seq) => byRef(db, { seq }) ?? []),
     ended,
-    last: statement<LatePlace>(db, sql.last).get(params),
+    last: cut ?? statement<LatePlace>(db, sql.last).get(params),
     nextInS: next == null ? null : Math.max(0, next - now),
   };
 }

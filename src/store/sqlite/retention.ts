@@ -3,6 +3,7 @@
  * does not delay claims. SQLite uses the freed pages again, so the file stops growing.
  */
 import type { RetentionOptions, Swept } from "../delivery.ts";
+import { PAST_RETENTION, pastParams } from "../retention.ts";
 import { invariant } from "../../core/errors.ts";
 import type { Reason, Status } from "../../core/lifecycle.ts";
 import { removeDispatch } from "./change.ts";
@@ -37,6 +38,8 @@ export interface SweepOptions extends Moment {
   readonly unseen: ReadonlySet<string>;
   /** How far the sweep has come; null in its first transaction. */
   readonly progress: SweepProgress | null;
+  /** @see ForRunners.sweep */
+  readonly only?: readonly number[] | undefined;
 }
 
 /** The state of a sweep between two of its transactions. */
@@ -93,14 +96,20 @@ export function sweep(
     removed.length >= AT_ONCE.rows ||
     bytes >= AT_ONCE.bytes ||
     (removed.length > 0 && options.isLate());
-  for (const [status, window, reason] of KEPT) {
+  const take = (row: Removed): void => {
+    removeDispatch(db, row);
+    removed.push(row);
+    bytes += row.bytes;
+  };
+  const { only } = options;
+  for (const row of only === undefined ? [] : named(db, only, options)) if (!isFull()) take(row);
+  for (const [status, window, reason] of only === undefined ? KEPT : []) {
     const keptS = options.windows[window];
     if (keptS === 0) continue;
     while (!isFull()) {
-      const row = removeOldest(db, status, options.now - keptS, reason);
+      const row = oldestOf(db, status, options.now - keptS, reason);
       if (row === null) break;
-      removed.push(row);
-      bytes += row.bytes;
+      take(row);
     }
   }
   const before = options.progress ?? { auditId: null, kept: 0 };
@@ -129,9 +138,9 @@ export function oldEntries({ inboxS }: RetentionOptions, now: number, skip: numb
 function removeEntries(
   db: Handle,
   skip: number,
-  { windows, now, machine, unseen }: SweepOptions,
+  { windows, now, machine, unseen, only = [] }: SweepOptions,
 ): { readonly kept: number; readonly removed: number; readonly more: boolean } {
-  if (windows.inboxS === 0) return { kept: 0, removed: 0, more: false };
+  if (windows.inboxS === 0 || only.length > 0) return { kept: 0, removed: 0, more: false };
   const { kept, removed } = forgetEntries(db, {
     now,
     machine,
@@ -141,25 +150,38 @@ function removeEntries(
   return { kept, removed, more: kept + removed === AT_ONCE.rows };
 }
 
+export function pastRetention(db: Handle, kept: RetentionOptions, now: number): number[] {
+  const sql = `SELECT seq FROM main.dispatch_outbox INDEXED BY dispatch_finished WHERE ${PAST_RETENTION}`;
+  return statement<{ seq: number }>(db, sql)
+    .all(pastParams(kept, now))
+    .map(({ seq }) => seq);
+}
+
+/** Returns those of these messages that are still past their retention. */
+function named(db: Handle, seqs: readonly number[], { windows, now }: SweepOptions): Removed[] {
+  return statement<Removed>(
+    db,
+    `SELECT seq, id, status, octet_length(payload) AS bytes FROM main.dispatch_outbox NOT INDEXED
+     WHERE seq IN (SELECT value FROM json_each($seqs)) AND ${PAST_RETENTION}`,
+  ).all({ ...pastParams(windows, now), seqs: JSON.stringify(seqs) });
+}
+
 /**
- * Deletes the oldest message of a status, with its history and its dedup key. A SELECT looks for
- * it first, because a DELETE that finds nothing costs as much as one that deletes.
+ * Returns the oldest message of a status. A SELECT looks for it first, because a DELETE that finds
+ * nothing costs as much as one that deletes.
  */
-function removeOldest(db: Handle, status: Status, before: number, reason?: Reason): Removed | null {
+function oldestOf(db: Handle, status: Status, before: number, reason?: Reason): Removed | null {
   const among =
     reason === undefined
       ? `dispatch_finished WHERE status NOT IN ('pending', 'delivering') AND status = $value`
       : `dispatch_expired WHERE status = 'expired' AND reason_code = $value`;
-  const row = statement<Removed>(
+  return statement<Removed>(
     db,
     `SELECT seq, id, status, octet_length(payload) AS bytes
      FROM main.dispatch_outbox INDEXED BY ${among} AND updated_at <= $before
      ORDER BY updated_at
      LIMIT 1`,
   ).get({ value: reason ?? status, before });
-  if (row === null) return null;
-  removeDispatch(db, row);
-  return row;
 }
 
 interface Account {

@@ -42,22 +42,27 @@ export class Cleanup {
   }
 
   /** Deletes a batch of what is older than its retention. @see ForRunners.sweep */
-  async sweep(retention: RetentionOptions, isAlive: (holder: string) => boolean): Promise<Swept> {
+  async sweep(
+    retention: RetentionOptions,
+    isAlive: (holder: string) => boolean,
+    only?: readonly number[],
+  ): Promise<Swept> {
     const { db, clock, progress, transactions } = this;
     const beganMs = clock.monotonicMs();
     const isLate = (): boolean => clock.monotonicMs() - beganMs >= SWEEP_MS;
     // This comes first, so that an error in it loses no count.
-    if (progress === null) await this.tidyLog();
+    if (progress === null && only === undefined) await this.tidyLog();
     const entries = oldEntries(retention, clock.now(), progress?.kept ?? 0);
+    const isPart = only !== undefined && only.length > 0;
     const holders =
-      retention.inboxS === 0 ? [] : await transactions.read(() => holdersOf(db, entries));
+      retention.inboxS === 0 || isPart ? [] : await transactions.read(() => holdersOf(db, entries));
     const unseen = new Set(holders.filter((holder) => !isAlive(holder)));
-    const options = { windows: retention, ...momentOf(clock), isLate, unseen, progress };
+    const options = { windows: retention, ...momentOf(clock), isLate, unseen, progress, only };
     const { progress: reached, ...batch } = await transactions.write(() => sweep(db, options));
-    this.progress = batch.more ? reached : null;
+    this.progress = batch.more || isPart ? reached : null;
     this.hasDeleted ||= batch.removed > 0;
     // A copy that cannot be removed is no reason to keep messages waiting.
-    if (!batch.more)
+    if (!batch.more && !isPart)
       await this.removeCopies(clock.now() - shortest(retention)).catch(() => undefined);
     return batch;
   }

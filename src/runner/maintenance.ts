@@ -1,0 +1,212 @@
+/** The work on a database besides delivering, and one rule for its errors. */
+import { isLasting, isRefusal, OutboxError } from "../core/errors.ts";
+import { type TaskName, type TaskNotice, taskOf, taskTopic, TASK_TOPIC } from "../core/tasks.ts";
+import type { Store } from "../store/store.ts";
+import type { SourceSpec } from "./deps.ts";
+import type { Event } from "./events.ts";
+import { Notices } from "./notices.ts";
+import type { Plan } from "./plan.ts";
+import type { RunnerSource } from "./source.ts";
+
+/** When tasks run. `last` replaces `after claim` if a drain would end after this pass. */
+export type Stage = "before claim" | "after claim" | "last" | "idle";
+
+export interface Task {
+  readonly name: TaskName;
+  isDue(plan: Plan, stage: Stage): boolean;
+  /** Milliseconds until the task needs a pass; Infinity if it needs none. */
+  dueInMs(): number;
+  /** Does one batch. */
+  run(store: Store, plan: Plan, turn: Turn): Promise<Progress>;
+  /** Postpones the task after `run` has thrown. */
+  rest(plan: Plan): void;
+}
+
+export interface Turn {
+  readonly source: Omit<SourceSpec, "open">;
+  readonly stage: Stage;
+  /** For a drain, its start. */
+  readonly dueBy: number | null;
+}
+
+export interface Progress {
+  /** Whether there is more to do at once. */
+  readonly hasMore: boolean;
+  /** What has just failed, by subject: a schedule, a kind, or "" for the whole task. */
+  readonly failures?: ReadonlyMap<string, OutboxError>;
+  /** Whether an earlier failure is over, which may be that of a runner with other settings. */
+  readonly isFixed?: (subject: string) => boolean;
+}
+
+interface Failure {
+  readonly error: OutboxError;
+  /** On the monotonic clock. */
+  readonly sinceMs: number;
+  readonly isReported: boolean;
+}
+
+/** An error that may pass, such as a lock, is reported if it recurs after this long, outside an outage. */
+const PATIENCE_MS = 5_000;
+
+const WHOLE_TASK: Readonly<Record<TaskName, string>> = {
+  routes: "cannot store the route settings",
+  schedules: "cannot run schedules",
+  fallbacks: "cannot make fallback copies",
+  retention: "retention cannot delete old data",
+};
+
+export class Maintenance {
+  private readonly source: RunnerSource;
+  private readonly tasks: readonly Task[];
+  /** Unlike the runner's notices, these are stored in this database, where `status` reads them. */
+  private readonly notices: Notices;
+  /** By topic. */
+  private readonly failures = new Map<string, Failure>();
+  /** What each task has found to be fixed since the notices were last flushed. */
+  private fixed = new Map<string, Progress["isFixed"]>();
+
+  constructor(source: RunnerSource, tasks: readonly Task[]) {
+    const { clock, onEvent, isWatched } = source.deps;
+    this.source = source;
+    this.tasks = tasks;
+    this.notices = new Notices(clock, onEvent, isWatched);
+  }
+
+  isDue(plan: Plan, stage: Stage): boolean {
+    return !this.source.claimsNoMore && this.tasks.some((task) => task.isDue(plan, stage));
+  }
+
+  dueInMs(): number {
+    return Math.min(Infinity, ...this.tasks.map((task) => task.dueInMs()));
+  }
+
+  /** Returns how a drain ends; null while it waits for a lock. Failed retention is only advice. */
+  ending(): OutboxError | "done" | null {
+    const failures = [...this.failures].filter(([topic]) => taskOf(topic).task !== "retention");
+    const isWaiting = failures.some(([, { isReported }]) => !isReported);
+    return isWaiting && !this.source.claimsNoMore ? null : (failures[0]?.[1].error ?? "done");
+  }
+
+  /** Runs the due tasks. Returns whether there is more to do, or an error that forbids a claim. */
+  async run(plan: Plan, stage: Stage): Promise<boolean | OutboxError> {
+    let hasMore = false;
+    for (const task of this.source.claimsNoMore ? [] : this.tasks) {
+      const ran = task.isDue(plan, stage) && (await this.runTask(task, plan, stage));
+      if (ran instanceof OutboxError) return ran;
+      hasMore ||= ran;
+    }
+    // If the claim fails too, its outage is the only report.
+    if (stage !== "before claim" && this.fixed.size > 0) await this.flush();
+    return hasMore;
+  }
+
+  private async runTask(task: Task, plan: Plan, stage: Stage): Promise<boolean | OutboxError> {
+    const { source } = this;
+    const { connection, drain } = source;
+    const failed = (error: unknown): Progress => {
+      task.rest(plan);
+      return { hasMore: false, failures: new Map([["", failure(WHOLE_TASK[task.name], error)]]) };
+    };
+    let progress: Progress;
+    try {
+      progress = await connection.use(async (store) => {
+        const dueBy = (await drain?.dueByOf(store)) ?? null;
+        return task.run(store, plan, { source, stage, dueBy }).catch((error: unknown) => {
+          if (!needsFix(error)) throw error;
+          return failed(error); // the connection is sound, so it stays open
+        });
+      });
+    } catch (error) {
+      // A claim needs an open database that knows the routes.
+      const isNeeded = stage === "before claim" && (task.name === "routes" || !connection.isOpen);
+      if (isNeeded) return asOutboxError(error);
+      progress = failed(error);
+    }
+    this.note(task.name, progress);
+    return progress.hasMore;
+  }
+
+  private note(task: TaskName, { failures, isFixed }: Progress): void {
+    const { name: source, outage, deps } = this.source;
+    const nowMs = deps.clock.monotonicMs();
+    this.fixed.set(task, isFixed);
+    for (const topic of this.failures.keys()) {
+      const event = this.recovery(topic, new Map([[task, isFixed]]));
+      if (event === null) continue;
+      this.failures.delete(topic);
+      this.notices.end(topic, event);
+    }
+    for (const [subject, latest] of failures ?? []) {
+      const topic = taskTopic(task, subject);
+      const before = this.failures.get(topic);
+      // A server's words may differ each time, which would be a new notice.
+      const error =
+        before !== undefined && before.error.gist === latest.gist ? before.error : latest;
+      const sinceMs = (outage.current === null ? before?.sinceMs : undefined) ?? nowMs;
+      const mayPass = error.kind === "busy" || !needsFix(error);
+      const isReported = !mayPass || nowMs - sinceMs >= PATIENCE_MS;
+      this.failures.set(topic, { error, sinceMs, isReported });
+      const text = JSON.stringify({
+        message: error.message,
+        hint: error.hint,
+      } satisfies TaskNotice);
+      if (isReported) this.notices.begin(topic, { kind: "task failed", source, task, error }, text);
+    }
+  }
+
+  private flush(): Promise<void> {
+    const { fixed } = this;
+    this.fixed = new Map();
+    this.notices.endOthers(TASK_TOPIC, (topic) => this.recovery(topic, fixed));
+    // The source's own `tryUse` would refuse in the pass that ends an outage.
+    const { connection } = this.source;
+    return this.notices.flush([{ tryUse: (work) => connection.use(work).catch(() => null) }]);
+  }
+
+  private recovery(topic: string, fixed: Maintenance["fixed"]): Event | null {
+    const { task, subject } = taskOf(topic);
+    if (fixed.get(task)?.(subject) !== true) return null;
+    return { kind: "task recovered", source: this.source.name, task, subject };
+  }
+}
+
+/**
+ * Writes items together. If that is refused, writes them in ever smaller parts, so that no item
+ * keeps another back. Returns the items that are refused alone.
+ */
+export async function writeInParts<Item>(
+  items: readonly Item[],
+  write: (part: readonly Item[]) => Promise<void>,
+): Promise<(readonly [Item, OutboxError])[]> {
+  try {
+    if (items.length > 0) await write(items);
+    return [];
+  } catch (error) {
+    if (!needsFix(error)) throw error;
+    if (items.length === 1) return items.map((item) => [item, error]);
+  }
+  const size = Math.ceil(items.length / 8);
+  const refused = [];
+  for (let at = 0; at < items.length; at += size)
+    refused.push(...(await writeInParts(items.slice(at, at + size), write)));
+  return refused;
+}
+
+/** Whether the database works, but refuses something until a person or an application acts. */
+export function needsFix(error: unknown): error is OutboxError {
+  return error instanceof OutboxError && (isRefusal(error) || isLasting(error));
+}
+
+/** Returns the error with what was attempted in front. */
+export function failure(what: string, cause: unknown): OutboxError {
+  const error = asOutboxError(cause);
+  const { kind, message, hint, gist = message, limitedTo, about, libraryHint } = error;
+  const options = { cause: error.cause, gist: `${what}: ${gist}`, limitedTo, about, libraryHint };
+  return new OutboxError(kind, `${what}: ${message}`, hint, options);
+}
+
+export function asOutboxError(error: unknown): OutboxError {
+  if (error instanceof OutboxError) return error;
+  const message = `unexpected database error: ${String(error)}`;
+  return new OutboxError("bug", message, "please report this bug");
+}

@@ -1,0 +1,108 @@
+/** Deletes what one database has kept for long enough, while the runner is idle. */
+import type { OutboxError } from "../core/errors.ts";
+import { refOf } from "../core/ref.ts";
+import type { Swept } from "../store/delivery.ts";
+import type { Store } from "../store/store.ts";
+import type { SourceDeps } from "./deps.ts";
+import {
+  failure,
+  needsFix,
+  type Progress,
+  type Stage,
+  type Task,
+  type Turn,
+  writeInParts,
+} from "./maintenance.ts";
+import type { Plan } from "./plan.ts";
+
+/** How long after a sweep the next one begins. */
+const AGAIN_MS = 60_000;
+const NAMED_AT_ONCE = 64;
+/** A sweep that has met refused messages ends after this time, so that cron runs do not pile up. */
+const LONGEST_MS = 20_000;
+
+export class Retention implements Task {
+  readonly name = "retention";
+
+  private readonly deps: SourceDeps;
+  /** On the monotonic clock. */
+  private dueAtMs = 0;
+  /** Dead letters that the current sweep has deleted. */
+  private deadLetters = 0;
+  /** After a refused batch, the sweep names its messages. These are left; null before that. */
+  private left: number[] | null = null;
+  private endsAtMs = 0;
+  /** The first two of them that were refused. A count would change the notice at every sweep. */
+  private refused: (readonly [seq: number, OutboxError])[] = [];
+
+  constructor(deps: SourceDeps) {
+    this.deps = deps;
+  }
+
+  isDue(_: Plan, stage: Stage): boolean {
+    return stage === "idle" && this.deps.clock.monotonicMs() >= this.dueAtMs;
+  }
+
+  dueInMs(): number {
+    return Infinity;
+  }
+
+  rest(): void {
+    this.dueAtMs = this.deps.clock.monotonicMs() + AGAIN_MS;
+    this.left = null;
+    this.refused = [];
+  }
+
+  async run(store: Store, { retention }: Plan, { source }: Turn): Promise<Progress> {
+    const sweep = async (only?: readonly number[]): Promise<Swept> => {
+      const swept = await store.sweep(retention, this.deps.isAlive, only);
+      this.deadLetters += swept.deadLetters;
+      return swept;
+    };
+    const { clock } = this.deps;
+    if (this.refused.length > 0 && clock.monotonicMs() >= this.endsAtMs) this.left = [];
+    if (this.left !== null && this.left.length > 0) {
+      const refused = await writeInParts(this.left.splice(0, NAMED_AT_ONCE), async (seqs) => {
+        while ((await sweep(seqs)).more);
+      });
+      this.refused = [...this.refused, ...refused].slice(0, 2);
+      return { hasMore: true };
+    }
+    const swept = await sweep(this.left ?? undefined).catch((error: unknown) => {
+      if (this.left !== null || !needsFix(error)) throw error;
+      return null;
+    });
+    if (swept?.more === true) return { hasMore: true };
+    if (swept === null || (swept.mayHaveKept === true && this.left === null)) {
+      this.left = inTurn(await store.pastRetention(retention), clock.now());
+      this.endsAtMs = clock.monotonicMs() + LONGEST_MS;
+      return { hasMore: true };
+    }
+    const [first, second] = this.refused;
+    this.rest();
+    this.reportDeleted(source.name);
+    if (first === undefined)
+      return { hasMore: false, isFixed: () => swept.isLeftToOthers !== true };
+    const which = `message ${refOf(first[0], source.naming)}${second ? " and others" : ""}`;
+    const error = failure(`retention cannot delete ${which}`, first[1]);
+    return { hasMore: false, failures: new Map([["", error]]) };
+  }
+
+  /** Warns of the dead letters that were deleted since the last call. */
+  reportDeleted(source: string): void {
+    const { deadLetters } = this;
+    this.deadLetters = 0;
+    if (deadLetters > 0) this.deps.onEvent({ kind: "swept", source, deadLetters });
+  }
+}
+
+/**
+ * Puts the first messages first, so that the notice keeps naming the same one. The others begin at
+ * a place that varies with the time, so that sweeps that end early still reach them all.
+ */
+function inTurn(seqs: readonly number[], now: number): number[] {
+  const others = seqs.toSorted((one, other) => one - other);
+  const first = others.splice(0, NAMED_AT_ONCE);
+  const at = Math.floor(((now * Math.SQRT2) % 1) * others.length);
+  return [...first, ...others.slice(at), ...others.slice(0, at)];
+}

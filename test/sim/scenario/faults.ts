@@ -451,8 +451,8 @@ export const FAULTS: readonly Fault[] = [
     edits: [
       [
         "store/sqlite/retention.ts",
-        "removeOldest(db, status, options.now - keptS, reason)",
-        "removeOldest(db, status, options.now + keptS, reason)",
+        "oldestOf(db, status, options.now - keptS, reason)",
+        "oldestOf(db, status, options.now + keptS, reason)",
       ],
     ],
     scenario: "1",

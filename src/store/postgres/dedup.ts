@@ -22,6 +22,24 @@ export async function checkDedupSupport(
     await requireRevision(client, "dedup", "a dedup window");
 }
 
+/**
+ * Before revision 12, a schedule would withdraw the waiting messages of users that have its key.
+ * Returns those of these keys under which it must not replace anything.
+ */
+export async function sharedKeys(
+  db: Queries,
+  keys: readonly (string | null)[],
+): Promise<(string | null)[]> {
+  if (keys.length === 0 || (await hasRevision(db, "runnerKeys"))) return [];
+  return db.value(
+    `SELECT coalesce(json_agg(dedup_key), '[]') FROM outbox.dispatch_outbox
+     WHERE dedup_key = ANY ($keys::text[]) AND schedule_run_id IS NULL AND replaced_by IS NULL
+       AND (status IN ('pending', 'delivering')) IS TRUE AND (dedup_released = 0
+         OR (dedup_released > 0 AND status IN ('pending', 'delivering')) IS TRUE)`,
+    { keys },
+  );
+}
+
 /** Corrects the reported moves of messages that were replaced during their attempts. */
 export async function withFinalMoves(
   db: Queries,

@@ -2,6 +2,7 @@
 import type { StoreDeps } from "../entry.ts";
 import { byName, type ForSchedules, schedulesSql } from "../schedules.ts";
 import type { Client } from "./connection/client.ts";
+import { sharedKeys } from "./dedup.ts";
 import { prepareOwn } from "./enqueue.ts";
 import { limitingLocks } from "./locked_outcomes.ts";
 import { jsonOf } from "./queries.ts";
@@ -14,10 +15,13 @@ export function forSchedules(client: Client, { entropy }: StoreDeps): ForSchedul
         ? byName(await client.all(schedulesSql("outbox")))
         : null,
     advanceSchedules: async (changes, dueBy, lockMs = 2_000) => {
-      const prepared = changes.map((it) => ({
-        ...it,
-        request: it.request && prepareOwn(it.request, entropy),
-      }));
+      const keys = changes.flatMap(({ request }) => (request?.replaces ? [request.dedup_key] : []));
+      const shared = await sharedKeys(client, keys);
+      const prepared = changes.map(({ request, ...position }) => {
+        const replaces =
+          request && shared.includes(request.dedup_key) ? undefined : request?.replaces;
+        return { ...position, request: request && prepareOwn({ ...request, replaces }, entropy) };
+      });
       // The commit waits as usual again, because notifying takes a lock that all writers share.
       const sql = `SELECT outbox.advance_schedules($changes::jsonb, $dueBy::float8),
           set_config('lock_timeout', '2s', true)

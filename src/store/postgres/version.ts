@@ -17,6 +17,7 @@ const REVISIONS = {
   delivery: 4,
   routes: 8,
   schedules: 10,
+  runnerKeys: 12,
 } as const;
 type Migration = keyof typeof REVISIONS;
 

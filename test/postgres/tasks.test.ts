@@ -1,0 +1,66 @@
+/** Background tasks of a runner with a role of its own, and on a schema that is not migrated. */
+import { expect, test } from "bun:test";
+import { SCHEMA } from "../../src/store/postgres/schema.ts";
+import { until } from "../cli/running.ts";
+import { asUser } from "../fixtures/postgres/connecting.ts";
+import { freshRole, freshSchema, Session } from "../fixtures/postgres/database.ts";
+import { PostgresWorld } from "../fixtures/postgres/world.ts";
+import { Cron, own } from "../fixtures/store/cron.ts";
+import { DISPATCH, Host } from "./team.ts";
+
+test("a runner reports the schedule that waits for a key, and serves the other", async () => {
+  await using schema = await freshSchema();
+  const schedules = {
+    free: { every: "1s", kind: "free" },
+    waits: { every: "1s", kind: "waits", ordering_key: "held" },
+  };
+  using host = new Host().settings({ database: schema.address, dispatch: DISPATCH, schedules });
+  const role = await freshRole();
+  await host.type(`migrate --grant ${role} run`);
+  await using application = new Session(schema.address);
+  await application.run(`BEGIN; SELECT outbox.lock_keys('{held}')`);
+  const runner = host.background("run", "--db", asUser(role, schema.address));
+  await until(() => runner.said().includes("cannot run schedule waits"));
+  expect(new Set(await host.listed("kind", "--status delivered"))).toEqual(new Set(["free"]));
+  expect(await host.type("status", { code: 1 })).toContain("Cannot run schedule waits");
+  await application.run("COMMIT");
+  await until(() => runner.said().includes("(waits): no longer failing"));
+  expect(await host.listed("kind", "--kind waits")).not.toEqual([]);
+  expect(await host.type("status")).not.toContain("waits");
+});
+
+test("a role that may not delete messages delivers, exits 0 and leaves advice", async () => {
+  await using schema = await freshSchema();
+  const retention = { delivered: "1s" };
+  using host = new Host().settings({ database: schema.address, dispatch: DISPATCH, retention });
+  const role = await freshRole();
+  await host.type(`migrate --grant ${role} run`);
+  await schema.db.run(`REVOKE DELETE ON outbox.dispatch_outbox FROM ${role}`);
+  await host.type("enqueue --kind k --to me");
+  const run = `run --once --db ${asUser(role, schema.address)}`;
+  await host.type(run);
+  await schema.db.run(`UPDATE outbox.dispatch_outbox SET updated_at = updated_at - 60`);
+  await host.type(run);
+  expect(await host.type("status")).toMatch(/Retention cannot delete message 1: .*denied/);
+  await host.type("run --once");
+  expect(await host.type("status")).not.toContain("Retention");
+});
+
+/** Schedules enqueue as they do before revision 12. */
+const UNMIGRATED = `${SCHEMA.replace(/outbox\.enter_own\(\s+c\.request.*END;/, "outbox.enter(c.request, due_by) END;")};
+  UPDATE outbox.dispatch_schema SET revision = 11`;
+
+test.each([
+  ["schedule:s@2026-01-01T00:01:00.000Z", false],
+  ["schedule:s", true],
+])(
+  "before the migration, a user's %s and the occurrence both arrive",
+  async (dedup_key, replace) => {
+    await using world = await PostgresWorld.open(UNMIGRATED);
+    const schedules = { s: { every: "1m", kind: "tick", replace } };
+    const cron = new Cron(world, own("default")).schedule(schedules);
+    await cron.run();
+    await world.enqueue({ dedup_key });
+    expect(new Set(await cron.minutes(1))).toEqual(new Set([1, 2]));
+  },
+);

@@ -6,9 +6,9 @@ import type { Queries } from "./queries.ts";
 import type { Client } from "./connection/client.ts";
 import { hasRevision, requireRevision } from "./version.ts";
 
-/** Returns the SQL condition that a row holds its dedup key. */
-export async function holdsKey(db: Queries): Promise<string> {
-  return (await hasRevision(db, "dedup")) ? "dedup_released = 0" : "true";
+/** Returns the SQL condition that a row holds its dedup key, by default among users' messages. */
+export async function holdsKey(db: Queries, heldAs: readonly number[] = [0]): Promise<string> {
+  return (await hasRevision(db, "dedup")) ? `dedup_released IN (${heldAs.join()})` : "true";
 }
 
 /** @throws OutboxError `settings` if the schema is too old, and would ignore a dedup option */
@@ -20,6 +20,24 @@ export async function checkDedupSupport(
     await requireRevision(client, "dedup", "replacing a message");
   else if (requests.some(({ dedup_window_seconds }) => dedup_window_seconds !== undefined))
     await requireRevision(client, "dedup", "a dedup window");
+}
+
+/**
+ * Before revision 12, a schedule would withdraw the waiting messages of users that have its key.
+ * Returns those of these keys under which it must not replace anything.
+ */
+export async function sharedKeys(
+  db: Queries,
+  keys: readonly (string | null)[],
+): Promise<(string | null)[]> {
+  if (keys.length === 0 || (await hasRevision(db, "runnerKeys"))) return [];
+  return db.value(
+    `SELECT coalesce(json_agg(dedup_key), '[]') FROM outbox.dispatch_outbox
+     WHERE dedup_key = ANY ($keys::text[]) AND schedule_run_id IS NULL AND replaced_by IS NULL
+       AND (status IN ('pending', 'delivering')) IS TRUE AND (dedup_released = 0
+         OR (dedup_released > 0 AND status IN ('pending', 'delivering')) IS TRUE)`,
+    { keys },
+  );
 }
 
 /** Corrects the reported moves of messages that were replaced during their attempts. */

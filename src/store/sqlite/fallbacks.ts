@@ -16,7 +16,7 @@ import {
 } from "../fallbacks.ts";
 import type { Found, Link } from "../view.ts";
 import { keyOf } from "./circuits.ts";
-import { enqueue } from "./enqueue.ts";
+import { enqueueOwn } from "./enqueue.ts";
 import { byRef } from "./read.ts";
 import { type Handle, statement } from "./sqlite.ts";
 import type { Transactions } from "./transactions.ts";
@@ -42,7 +42,7 @@ function lateMessages(db: Handle, options: LateOptions, now: number): Late {
     isMoving: `o.seq IN (SELECT seq FROM main.dispatch_moving)`,
   });
   const params = lateParams(options, now);
-  const { toCopy, ended } = splitLate(statement<LateRow>(db, sql.rows).all(params));
+  const { toCopy, ended, cut } = splitLate(statement<LateRow>(db, sql.rows).all(params));
   const next = statement<{ at: number | null }>(
     db,
     `SELECT min(late_at) AS at FROM main.dispatch_fallbacks WHERE late_at IS NOT NULL`,
@@ -50,7 +50,7 @@ function lateMessages(db: Handle, options: LateOptions, now: number): Late {
   return {
     messages: toCopy.flatMap((seq) => byRef(db, { seq }) ?? []),
     ended,
-    last: statement<LatePlace>(db, sql.last).get(params),
+    last: cut ?? statement<LatePlace>(db, sql.last).get(params),
     nextInS: next == null ? null : Math.max(0, next - now),
   };
 }
@@ -58,7 +58,7 @@ function lateMessages(db: Handle, options: LateOptions, now: number): Late {
 function fallBack(
   db: Handle,
   { copies, ended, dueBy }: FallBackOptions,
-  { clock, entropy }: StoreDeps,
+  deps: StoreDeps,
 ): FellBack {
   let { changes: changed } = statement(
     db,
@@ -75,7 +75,7 @@ function fallBack(
     ).run({ seq, updated_at });
     changed += changes;
     if (changes === 0 || request === null) return [];
-    const copy = enqueue(db, request, clock.now(), entropy, dueBy ?? Infinity);
+    const copy = enqueueOwn(db, request, deps, dueBy);
     const link = `UPDATE main.dispatch_fallbacks SET copy_id = $id WHERE seq = $seq`;
     statement(db, link).run({ seq, id: copy.id });
     return [{ of: seq, seq: copy.seq, id: copy.id }];

@@ -119,7 +119,10 @@ describe.each(PAIRS)("%s on %s", (release, engine) => {
       expect(JSON.parse((await old(["stats", "--json"])).stdout)).toMatchObject({
         open_circuits: 1,
       });
-      expect(JSON.parse(await succeed(old, "run --once --json"))).toMatchObject({ dead_letter: 1 });
+      // Since 0.3.0, a runner whose settings have no fallback turns it off.
+      const config = ["05bde28", "a25a2cf"].includes(release) ? "" : " --config new.yaml";
+      const counts = await succeed(old, `run --once --json${config}`);
+      expect(JSON.parse(counts)).toMatchObject({ dead_letter: 1 });
       await succeed(current, "run --once --config new.yaml");
       expect(place.lines("log")).toHaveLength(1);
     });

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import * as library from "../../src/index.ts";
 import { BINARY } from "../cli/outbox.ts";
 import { sh, until, Workstation } from "../cli/running.ts";
+import { asUser } from "../fixtures/postgres/connecting.ts";
 import { freshRole, freshSchema } from "../fixtures/postgres/database.ts";
 import { buildRelease, COMPATIBLE, RELEASES, type Run, runWith, succeed } from "./releases.ts";
 import { requestsOf } from "./requests.ts";
@@ -54,6 +55,55 @@ test("HTTP routes send the same bytes as a25a2cf", async () => {
   const [old, current] = await requestsOf(await binaryOf("a25a2cf"), BINARY);
   expect(current).toEqual(old);
 });
+
+describe.each(["05bde28", "a25a2cf"])(
+  "a role that 0.3.0 broke when it migrated from %s",
+  (release) => {
+    test.each([
+      ["is repaired", "SELECT", true],
+      [
+        "keeps a REVOKE, until the suggested --grant",
+        "REVOKE ALL ON outbox.dispatch_routes FROM ROLE",
+        false,
+      ],
+      [
+        "is not given the tables again after a REVOKE of all",
+        "GRANT ALL ON ALL TABLES IN SCHEMA NAME TO ROLE; REVOKE ALL ON outbox.dispatch_routes, outbox.dispatch_fallbacks, outbox.dispatch_schedules, outbox.dispatch_passes, outbox.dispatch_renewals FROM ROLE",
+        false,
+      ],
+    ])("%s", async (_, byHand, isRepaired) => {
+      await using schema = await freshSchema("");
+      using place = new Workstation().settings({ ...SETTINGS, database: schema.address });
+      const [role, narrow] = [await freshRole(), await freshRole()];
+      const sql = (text: string): Promise<number> =>
+        schema.db.run(text.replaceAll("ROLE", role).replaceAll("NAME", schema.name));
+      await succeed(
+        runWith(await binaryOf(release), place),
+        `migrate --install --grant ${await freshRole()} run`,
+      );
+      await sql(`GRANT USAGE ON SCHEMA NAME TO ROLE; GRANT SELECT ON outbox.dispatch_outbox TO ${narrow};
+      GRANT ALL ON ALL TABLES IN SCHEMA NAME TO ROLE; GRANT ALL ON ALL FUNCTIONS IN SCHEMA NAME TO ROLE`);
+      await succeed(runWith(await binaryOf("197ea76b"), place), "migrate");
+      await sql(byHand);
+      const current = runWith(BINARY, place);
+      const asRole = ["run", "--once", "--db", asUser(role, schema.address)];
+      await succeed(current, ENQUEUE);
+      expect(await current(asRole)).toMatchObject({ code: 77 });
+
+      await succeed(current, "migrate");
+      if (!isRepaired) {
+        const stderr = expect.stringContaining("outbox migrate --grant ROLE");
+        expect(await current(asRole)).toMatchObject({ code: 77, stderr });
+        await succeed(current, `migrate --grant ${role} run`);
+      }
+      expect(await current(asRole)).toMatchObject({ code: 0 });
+      expect(await place.look(["ls"])).toMatchObject([{ status: "delivered" }]);
+      expect(await succeed(current, "migrate")).not.toContain("repaired");
+      const mayRead = `SELECT has_table_privilege($narrow, 'outbox.dispatch_fallbacks', 'SELECT')`;
+      expect(await schema.db.value<boolean>(mayRead, { narrow })).toBe(false);
+    });
+  },
+);
 
 const PAIRS = COMPATIBLE.flatMap((release) => [
   [release, "SQLite"],

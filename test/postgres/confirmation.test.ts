@@ -184,8 +184,6 @@ test("older schemas and hand-made grants keep a pass synchronous", async () => {
   expect(await claimAs(granted)).toEqual(["on"]);
 
   await box.db.run(`${migrationScript(box.name, 1)}; ${CONFIRMATIONS};
-    GRANT ALL ON ALL TABLES IN SCHEMA ${box.name} TO ${byHand};
-    GRANT ALL ON ALL FUNCTIONS IN SCHEMA ${box.name} TO ${byHand};
     REVOKE ALL ON outbox.dispatch_passes FROM ${byHand}`);
   await box.commits();
   expect(await claimAs(granted)).toEqual(["off", "on"]);

@@ -94,8 +94,7 @@ test("a role whose privileges were granted by hand keeps working after a migrati
     GRANT ALL ON ALL TABLES IN ${schema} TO ${role};
     GRANT ALL ON ALL FUNCTIONS IN ${schema} TO ${role}`);
   await world.db.run(migrationScript(world.db.schema, 1));
-  await world.db.run(`GRANT ALL ON ALL TABLES IN ${schema} TO ${role};
-    REVOKE ALL ON outbox.dispatch_renewals FROM ${role}; SET ROLE ${role}`);
+  await world.db.run(`REVOKE ALL ON outbox.dispatch_renewals FROM ${role}; SET ROLE ${role}`);
   await world.enqueue();
   const { seq, lock_token: token } = only(await world.claim());
   const program = await world.begin();

@@ -23,57 +23,159 @@ const ONLY_READS = `provolatile <> 'v' AND NOT prosecdef`;
 /** Nobody opens an internal function to PUBLIC on purpose, but `pg_restore --no-acl` does. */
 const IS_OPEN = `has_function_privilege('public', to_regproc('outbox.dispatch_enters'), 'EXECUTE')`;
 
-/** Returns whether the functions had lost their access control. */
-export async function closeToPublic(db: Queries): Promise<boolean> {
-  const isOpen = await db.value<boolean>(`SELECT ${IS_OPEN}`);
-  if (isOpen) await db.run(`REVOKE ALL ON ALL FUNCTIONS IN SCHEMA "${db.schema}" FROM PUBLIC`);
-  return isOpen;
+/** Tables that migrations added, and that commands read. None holds the content of a message. */
+const SINCE_0_2 = `'dispatch_handler_kinds', 'dispatch_lanes'`;
+const SINCE_0_3 = `'dispatch_routes', 'dispatch_fallbacks', 'dispatch_schedules', 'dispatch_passes',
+  'dispatch_renewals'`;
+
+const GRANTEE = `CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END`;
+
+/** Returns SQL that runs the statements that a query selects. */
+function executing(query: string): string {
+  return `DO $$
+DECLARE statement text;
+BEGIN
+  FOR statement IN ${query}
+  LOOP EXECUTE statement; END LOOP;
+END $$`;
 }
 
 /**
- * Wraps the SQL of a migration. A function that it creates again keeps its grants. A new function
- * is closed to PUBLIC, and open to the roles whose right includes it.
+ * Selects the statements that close open functions: those of triggers, and those with the owner's
+ * privileges, which roles that may insert keep. The others do only what their caller may do anyway.
+ */
+function closing(schema: string): string {
+  return `SELECT format('REVOKE ALL ON ROUTINE %s FROM PUBLIC;', p.oid::regprocedure) || concat((
+      SELECT string_agg(
+        format('GRANT EXECUTE ON ROUTINE %s TO %s;', p.oid::regprocedure, ${GRANTEE}), '')
+      FROM pg_class, aclexplode(relacl)
+      WHERE relnamespace = pronamespace AND privilege_type = 'INSERT' AND ${FOR_PRODUCERS}
+        AND relname = CASE proname WHEN 'handled' THEN 'dispatch_inbox' ELSE 'dispatch_outbox' END))
+    FROM pg_proc p WHERE pronamespace = '"${schema}"'::regnamespace AND ${IS_OPEN}
+      AND (prosecdef OR prorettype = 'trigger'::regtype)`;
+}
+
+/**
+ * Selects the grants that the migration of release 0.3.0 left out, for roles with a privilege on
+ * every older table and none on those of 0.3.0. GRANT and REVOKE write a table's catalog row, so
+ * a table whose row is as old as that of its row type has had no REVOKE since it was created.
+ */
+function leftOut(schema: string): string {
+  return `WITH tables AS (
+    SELECT *, relname IN (${SINCE_0_2}, ${SINCE_0_3}) AS is_added,
+      relacl IS NULL OR xmin = (SELECT xmin FROM pg_type WHERE oid = reltype) AS is_untouched
+    FROM pg_class WHERE relnamespace = '"${schema}"'::regnamespace AND relkind = 'r'
+      AND relname ~ '^(dispatch_|status_transitions|admin_events)'),
+  held AS (SELECT relname, is_added, grantee, privilege_type FROM tables, aclexplode(relacl))
+  SELECT format('GRANT %s ON %s TO %s', privilege_type, t.oid::regclass, ${GRANTEE})
+  FROM tables t, held h WHERE t.is_added AND is_untouched AND NOT h.is_added AND grantee <> relowner
+    AND grantee NOT IN (SELECT grantee FROM held WHERE relname IN (${SINCE_0_3}))
+  GROUP BY t.oid, grantee, privilege_type
+  HAVING count(DISTINCT h.relname) = (SELECT count(*) FROM tables WHERE NOT is_added)`;
+}
+
+/** Returns whether a restore or an earlier migration had left privileges wrong. */
+export async function repairGrants(db: Queries): Promise<boolean> {
+  const repairs = `${leftOut(db.schema)} UNION ALL ${closing(db.schema)}`;
+  const isWrong = await db.value<boolean>(`SELECT EXISTS (${repairs})`);
+  if (isWrong) await db.run(executing(repairs));
+  return isWrong;
+}
+
+/** Selects all that can be granted. A `name` is `table`, `table.column` or `function()`. */
+function objectsIn(schema: string): string {
+  const relations = `(SELECT * FROM pg_class
+    WHERE relnamespace = '"${schema}"'::regnamespace AND relkind IN ('r', 'p', 'v', 'm', 'S'))`;
+  return `SELECT oid, relname::text AS name, relowner AS owner, relacl AS acl,
+      format('ON %s', oid::regclass) AS target,
+      CASE WHEN relkind IN ('r', 'p') THEN 'table' WHEN relkind <> 'S' THEN 'view'
+        WHEN ('pg_class'::regclass, oid, 'i') IN (SELECT classid, objid, deptype FROM pg_depend)
+        THEN 'identity' ELSE 'sequence' END AS sort
+    FROM ${relations} c
+    UNION ALL
+    SELECT oid, relname || '.' || attname, relowner, attacl,
+      format('(%I) ON %s', attname, oid::regclass), 'column'
+    FROM ${relations} c JOIN pg_attribute ON attrelid = oid AND attnum > 0 AND NOT attisdropped
+    UNION ALL
+    SELECT oid, proname || '()', proowner, coalesce(proacl, acldefault('f', proowner)),
+      format('ON ROUTINE %s', oid::regprocedure),
+      CASE WHEN prorettype = 'trigger'::regtype THEN 'trigger' WHEN ${FOR_PRODUCERS} THEN 'producer'
+        WHEN prosecdef THEN 'definer' WHEN ${ONLY_READS} THEN 'reader' ELSE 'writer' END
+    FROM pg_proc WHERE pronamespace = '"${schema}"'::regnamespace`;
+}
+
+/**
+ * Whether the privilege `h` that a role held leads to one on the new object `n`. A new object may
+ * show messages, unless it is known not to, or is a function with the privileges of its caller.
+ * A role `uses` the messages with any privilege on their table or its columns, `writes` them with
+ * any but SELECT, and `reads` them if it can select every column of every row.
+ */
+const INHERITS = `CASE
+  WHEN n.name IN (SELECT name FROM old) THEN h.name = n.name
+  WHEN n.sort = 'column' THEN h.oid = n.oid AND h.sort = 'column' AND (on_all_columns
+    OR (h.name, n.name) = ('dispatch_outbox.next_attempt_at', 'dispatch_outbox.backoff_until'))
+  WHEN n.sort = 'view' THEN h.name = 'dispatch_whole'
+  WHEN n.sort = 'table' AND privilege = 'SELECT'
+    THEN h.name IN ('dispatch_whole', 'dispatch_outbox') AND reads
+    OR h.name = 'dispatch_destinations' AND uses AND n.name IN (${SINCE_0_2}, ${SINCE_0_3})
+  WHEN n.sort = 'table' THEN h.name = 'dispatch_destinations' AND writes
+  WHEN n.sort IN ('identity', 'sequence') THEN h.name = 'dispatch_outbox_seq_seq'
+  WHEN n.sort = 'trigger' THEN h.name = 'dispatch_enters()'
+  WHEN n.sort = 'producer'
+    THEN h.name = 'enter_all()' OR (h.name, n.name) = ('handled()', 'try_handled()')
+  WHEN n.sort = 'definer'
+    THEN reads AND (h.name = 'dispatch_enters()' OR on_messages AND privilege = 'UPDATE')
+  WHEN n.sort = 'writer' THEN h.sort = 'writer' OR writes
+  WHEN n.sort = 'reader' THEN h.sort IN ('reader', 'writer') OR uses END`;
+
+/**
+ * Triggers run with the privileges of the role that writes a message. Each row names a new object,
+ * the writes whose triggers use it, and the grant that this takes, with `%s` for the object.
+ */
+const FOR_TRIGGERS = `VALUES
+  ('sequence', 'INSERT|UPDATE|DELETE', 'USAGE %s'),
+  ('dispatch_routes', 'INSERT|UPDATE', 'SELECT %s, outbox.dispatch_handler_kinds'),
+  ('dispatch_fallbacks', 'INSERT|UPDATE',
+    'SELECT (seq, due_at, late_at), INSERT, UPDATE (due_at, late_at) %s'),
+  ('dispatch_fallbacks', 'DELETE', 'SELECT (seq), DELETE %s')`;
+
+/**
+ * Wraps the SQL of a migration, so that each role can do afterwards what it could do before.
+ * Existing objects keep their privileges, and new ones get theirs by the two rules above.
  */
 export function keepingGrants(schema: string, migration: string): string {
-  const functions = `(SELECT *, ${ONLY_READS} AS only_reads FROM pg_proc
-    WHERE pronamespace = '"${schema}"'::regnamespace)`;
-  return `
-SELECT set_config('outbox_migration.grants', coalesce(json_agg(kept), '[]')::text, true)
-FROM (
-  SELECT proname AS name, grantee, is_grantable,
-    count(*) FILTER (WHERE only_reads) OVER (PARTITION BY grantee)
-      >= (SELECT count(*) FROM ${functions} f WHERE only_reads) AS is_reader,
-    count(*) OVER (PARTITION BY grantee) >= (SELECT count(*) FROM ${functions} f) AS has_all
-  FROM ${functions} f, aclexplode(proacl)
-  WHERE grantee <> proowner AND NOT (grantee = 0 AND ${IS_OPEN})) kept;
-${migration}
-REVOKE ALL ON ALL FUNCTIONS IN SCHEMA "${schema}" FROM PUBLIC;
-DO $$
-DECLARE statement text;
-BEGIN
-  FOR statement IN
-    SELECT DISTINCT format('GRANT EXECUTE ON FUNCTION %s TO %s %s', f.oid::regprocedure,
-      CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END,
-      CASE WHEN is_grantable AND proname = name THEN 'WITH GRANT OPTION' END)
-    FROM json_to_recordset(current_setting('outbox_migration.grants')::json)
-      AS kept (name text, grantee oid, is_grantable boolean, is_reader boolean, has_all boolean)
-    JOIN ${functions} f ON proname = name OR (is_reader AND only_reads)
-      OR (name = 'dispatch_enters' AND has_all)
-      OR (name = 'enter_all' AND ${FOR_PRODUCERS})
+  const objects = `(${objectsIn(schema)})`;
+  const oldAndNew = `WITH old AS (
+      SELECT * FROM json_to_recordset(current_setting('outbox_migration.grants')::json)
+        AS (oid oid, name text, sort text, grantee oid, privilege text, is_grantable boolean)),
+    new AS (SELECT * FROM ${objects} o WHERE (oid, name) NOT IN (SELECT oid, name FROM old))`;
+  const closeNew = `${oldAndNew}
+    SELECT format('REVOKE ALL %s FROM PUBLIC', target) FROM new WHERE name LIKE '%()'`;
+  const grantNew = `${oldAndNew}, held AS (
+      SELECT *, bool_or(on_messages) OVER role AS uses,
+        bool_or(on_messages AND privilege <> 'SELECT') OVER role AS writes,
+        has_table_privilege(grantee, 'outbox.dispatch_whole', 'SELECT')
+          OR has_table_privilege(grantee, messages, 'SELECT')
+          AND NOT (SELECT relrowsecurity FROM pg_class WHERE oid = messages) AS reads,
+        count(*) OVER (PARTITION BY grantee, oid, sort, privilege) >= (SELECT count(DISTINCT name)
+          FROM old c WHERE (c.oid, c.sort) = (h.oid, h.sort)) AS on_all_columns
+      FROM old h, to_regclass('outbox.dispatch_outbox') messages,
+        LATERAL (SELECT h.oid = messages) m (on_messages)
+      WHERE grantee IS NOT NULL WINDOW role AS (PARTITION BY grantee))
+    SELECT format('GRANT %s %s TO %s %s', CASE WHEN n.name LIKE '%()' THEN 'EXECUTE' ELSE privilege END,
+      target, ${GRANTEE}, CASE WHEN is_grantable THEN 'WITH GRANT OPTION' END)
+    FROM new n, held h WHERE ${INHERITS}
     UNION
-    -- Default privileges apply only to the objects of the role that set them.
-    SELECT format('GRANT %s ON ALL %s IN SCHEMA "${schema}" TO %s', privilege_type,
-      CASE defaclobjtype WHEN 'f' THEN 'FUNCTIONS' ELSE 'TABLES' END, grantee::regrole)
-    FROM pg_default_acl, aclexplode(defaclacl)
-    WHERE defaclnamespace = '"${schema}"'::regnamespace AND defaclobjtype IN ('f', 'r')
-      AND grantee <> 0 AND pg_get_userbyid(defaclrole) <> current_user
-      AND CASE defaclobjtype
-        WHEN 'f' THEN has_function_privilege(grantee, 'outbox.dispatch_enters()', 'EXECUTE')
-        WHEN 'r' THEN has_table_privilege(grantee, 'outbox.dispatch_outbox', privilege_type) END
-  LOOP
-    EXECUTE statement;
-  END LOOP;
-END $$`;
+    SELECT format('GRANT %s TO %s', format(needs, target), ${GRANTEE})
+    FROM new n, held h, (${FOR_TRIGGERS}) t (object, cause, needs)
+    WHERE object IN (n.name, n.sort) AND on_messages AND privilege ~ cause`;
+  return `${executing(closing(schema))};
+SELECT set_config('outbox_migration.grants', coalesce(json_agg(old), '[]')::text, true)
+FROM (SELECT oid, name, sort, grantee, privilege_type AS privilege, is_grantable
+  FROM ${objects} o LEFT JOIN aclexplode(acl) ON grantee <> owner) old;
+${migration}
+${executing(closeNew)};
+${executing(grantNew)}`;
 }
 
 /**

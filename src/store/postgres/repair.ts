@@ -1,5 +1,5 @@
 /** Restores what a schema-only dump, a test cleaner or logical replication leaves out. */
-import { closeToPublic } from "./grants.ts";
+import { repairGrants } from "./grants.ts";
 import type { Queries } from "./queries.ts";
 
 /** The default of `revision` is the current revision, and every dump keeps it. */
@@ -28,7 +28,7 @@ export async function repair(db: Queries, withData: boolean): Promise<string[]> 
     sequences: withData && (await advanceSequences(db)),
     "ordering keys": withData && (await db.run(RESTORE_MARKS)) > 0,
     counters: withData && (await db.value<boolean>(`SELECT outbox.recount()`)),
-    privileges: await closeToPublic(db),
+    privileges: await repairGrants(db),
   };
   return Object.entries(repairs).flatMap(([part, isRepaired]) => (isRepaired ? [part] : []));
 }

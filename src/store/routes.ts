@@ -1,10 +1,11 @@
 /** What a database knows of the runners' routes, and how a change reaches existing messages. */
+import { ROUTE_MARK } from "../core/circuit_key.ts";
 import { FALLBACK_OF } from "../core/stored_text.ts";
 
 export interface ForRoutes {
   /** Returns null if the database lacks the migration for routes. */
   routes(): Promise<readonly (StoredRoute & { readonly isApplied: boolean })[] | null>;
-  /** Changes routes, and resets the circuits that no longer guard anything. */
+  /** Changes routes, carries circuits over to new ones, and resets those that guard nothing. */
   setRoutes(change: RouteChange): Promise<void>;
   /** Applies changed fallbacks to a batch of existing messages. Returns whether there are more. */
   applyRoutes(): Promise<boolean>;
@@ -70,4 +71,74 @@ export type Batch = { readonly from: number; readonly to: number | null };
 export function restartSql(schema: string): string {
   return `INSERT INTO ${schema}.dispatch_routes (kind, has_circuit, applied_to) VALUES ('', FALSE, 0)
     ON CONFLICT (kind) DO UPDATE SET applied_to = 0`;
+}
+
+/**
+ * The two states of a row of `dispatch_destinations`. `isCause` tells whether the last attempt of
+ * message `o` may have led to the state of row `d`. A pause lasts a day at most.
+ */
+const STATES = [
+  {
+    columns: "failures, failing_since, failed_at, opened_at, open_until",
+    cleared: "0, NULL, NULL, NULL, NULL",
+    isSet: "coalesce(failing_since, open_until) IS NOT NULL",
+    isCause: `o.updated_at >= coalesce(d.failing_since, d.opened_at) - 1
+      AND o.last_error NOT LIKE 'HTTP 429%'`,
+    endsByItself: false,
+  },
+  {
+    columns: "throttled_at, throttled_until",
+    cleared: "NULL, NULL",
+    isSet: "throttled_until IS NOT NULL",
+    isCause: `o.updated_at >= d.throttled_until - 86401
+      AND substr(o.last_error, 1, 8) IN ('HTTP 429', 'HTTP 503')`,
+    endsByItself: true,
+  },
+] as const;
+
+/**
+ * The SQL that copies shared circuits and pauses to the kinds that are about to get their own, if
+ * their messages caused them. The first routes after an upgrade from 0.2.0 are not new: they had
+ * their own receivers when they failed. So the shared state then ends if only they caused it, and
+ * goes to all of them if no message shows its cause. The migration marks this case in `applied_to`.
+ * @param key the column that joins messages and circuits
+ * @param kinds selects the kinds that will have their own circuits
+ */
+export function carryOverSql(
+  schema: string,
+  key: "deliver_to" | "to_key",
+  kinds: string,
+): string[] {
+  const [circuits, messages] = [`${schema}.dispatch_destinations`, `${schema}.dispatch_outbox`];
+  const apart = `(SELECT kind FROM ${schema}.dispatch_routes WHERE has_circuit)`;
+  const isUpgrade = `EXISTS (
+    SELECT 1 FROM ${schema}.dispatch_routes WHERE applied_to = ${Number.MAX_SAFE_INTEGER})`;
+  const names = key === "to_key" ? ", deliver_to" : "";
+  return STATES.flatMap(({ columns, cleared, isSet, isCause, endsByItself }) => {
+    // Only a probe closes a circuit, so a route without messages would keep it for ever.
+    const waits = `(d.${key}, kind) IN (
+      SELECT ${key}, kind FROM ${messages} WHERE status IN ('pending', 'delivering'))`;
+    const heirs = `WITH given (kind) AS (${kinds}),
+      gained AS (SELECT kind FROM given WHERE kind NOT IN ${apart}),
+      shared AS (
+        SELECT * FROM ${circuits} WHERE route IS NULL AND ${isSet} AND EXISTS (SELECT 1 FROM gained)),
+      causes AS MATERIALIZED (
+        SELECT DISTINCT o.${key}, kind FROM ${messages} o JOIN shared d ON d.${key} = o.${key}
+        WHERE EXISTS (SELECT 1 FROM shared) AND ${isCause} AND kind NOT IN ${apart}
+          AND (status IN ('pending', 'delivering') OR status = 'dead_letter' OR status = 'expired')),
+      heirs AS MATERIALIZED (
+        SELECT d.*, kind, d.${key} || '${ROUTE_MARK}' || kind AS own_key FROM shared d, gained
+        WHERE (d.${key}, kind) IN (SELECT * FROM causes) OR ${isUpgrade}
+          AND d.${key} NOT IN (SELECT ${key} FROM causes) AND ${endsByItself ? "TRUE" : waits})`;
+    // SQLite counts the circuits that an UPDATE opens, and not those that an INSERT does.
+    return [
+      `${heirs} INSERT INTO ${circuits} (${key}, route${names})
+       SELECT own_key, kind${names} FROM heirs WHERE TRUE ON CONFLICT DO NOTHING`,
+      `${heirs} UPDATE ${circuits} AS c SET (${columns}) = (${columns.replace(/\w+/g, "h.$&")})
+       FROM heirs h WHERE c.${key} = h.own_key`,
+      `${heirs} UPDATE ${circuits} SET (${columns}) = (${cleared})
+       WHERE ${isUpgrade} AND ${key} IN (SELECT ${key} FROM causes
+         EXCEPT SELECT ${key} FROM causes WHERE kind NOT IN (SELECT kind FROM gained))`,
+    ];
+  });
 }

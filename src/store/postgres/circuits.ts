@@ -182,7 +182,8 @@ export async function resetUnusedCircuits(db: Queries): Promise<void> {
   await db.run(
     `UPDATE outbox.dispatch_destinations
      SET failures = 0, failing_since = NULL, failed_at = NULL, opened_at = NULL, open_until = NULL,
-       throttled_at = NULL, throttled_until = NULL
+       throttled_at = CASE WHEN route IS NULL THEN throttled_at END,
+       throttled_until = CASE WHEN route IS NULL THEN throttled_until END
      WHERE to_key = ANY (ARRAY(
        SELECT to_key FROM outbox.dispatch_destinations d
        WHERE coalesce(failing_since, open_until, throttled_until) IS NOT NULL AND CASE

@@ -1,5 +1,12 @@
 /** Stores the runners' routes. */
-import { applySql, type Batch, type ForRoutes, restartSql, type RouteChange } from "../routes.ts";
+import {
+  applySql,
+  type Batch,
+  carryOverSql,
+  type ForRoutes,
+  restartSql,
+  type RouteChange,
+} from "../routes.ts";
 import { resetUnusedCircuits } from "./circuits.ts";
 import type { Client } from "./connection/client.ts";
 import { preferIndexes } from "./planner.ts";
@@ -23,6 +30,9 @@ export function forRoutes(client: Client): ForRoutes {
 
 const LOCK_ROUTES = `SELECT pg_advisory_xact_lock('outbox.dispatch_routes'::regclass::oid::integer, 0)`;
 
+/** Keeps runners from recording a failure at a shared circuit after it has been copied. */
+const LOCK_CLAIMS = `SELECT pg_advisory_xact_lock('outbox.dispatch_outbox'::regclass::oid::integer, 0)`;
+
 async function applyRoutes(db: Queries): Promise<boolean> {
   const { batch, steps } = applySql("outbox");
   await db.run(LOCK_ROUTES);
@@ -37,7 +47,10 @@ async function setRoutes(
   db: Queries,
   { put, remove, changesFallbacks }: RouteChange,
 ): Promise<void> {
-  await db.run(LOCK_ROUTES);
+  await db.run(`${LOCK_ROUTES}; ${LOCK_CLAIMS}`);
+  const kinds = put.filter((route) => route.hasCircuit).map(({ kind }) => kind);
+  for (const step of carryOverSql("outbox", "to_key", `SELECT unnest($kinds::text[]) COLLATE "C"`))
+    await db.run(step, { kinds });
   await db.run(`DELETE FROM outbox.dispatch_routes WHERE kind = ANY ($kinds::text[])`, {
     kinds: [...remove, ...put.map(({ kind }) => kind)],
   });

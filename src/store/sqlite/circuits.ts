@@ -141,14 +141,16 @@ export function closeAll(db: Handle): void {
 
 /**
  * Resets the circuits that no success would close after a change of routes: those of former routes,
- * and shared ones at which only kinds with their own circuits are waiting.
+ * and shared ones at which only kinds with their own circuits are waiting. A shared pause stays,
+ * because it ends by itself.
  */
 export function resetUnusedCircuits(db: Handle): void {
   statement(
     db,
     `UPDATE main.dispatch_destinations
      SET failures = 0, failing_since = NULL, failed_at = NULL, open_until = NULL,
-       throttled_at = NULL, throttled_until = NULL
+       throttled_at = iif(route IS NULL, throttled_at, NULL),
+       throttled_until = iif(route IS NULL, throttled_until, NULL)
      WHERE coalesce(failing_since, open_until, throttled_until) IS NOT NULL AND CASE
        WHEN route IS NOT NULL THEN NOT ${hasOwnCircuit("route")}
        ELSE deliver_to IN (

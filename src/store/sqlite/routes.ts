@@ -1,5 +1,12 @@
 /** Stores the runners' routes. */
-import { applySql, type Batch, type ForRoutes, restartSql, type RouteChange } from "../routes.ts";
+import {
+  applySql,
+  type Batch,
+  carryOverSql,
+  type ForRoutes,
+  restartSql,
+  type RouteChange,
+} from "../routes.ts";
 import { resetUnusedCircuits } from "./circuits.ts";
 import { type Handle, statement } from "./sqlite.ts";
 import type { Transactions } from "./transactions.ts";
@@ -28,6 +35,9 @@ export function forRoutes(db: Handle, { read, write }: Transactions): ForRoutes 
 }
 
 function setRoutes(db: Handle, { put, remove, changesFallbacks }: RouteChange): void {
+  const kinds = JSON.stringify(put.filter((route) => route.hasCircuit).map(({ kind }) => kind));
+  for (const step of carryOverSql("main", "deliver_to", "SELECT value FROM json_each($kinds)"))
+    statement(db, step).run({ kinds });
   for (const kind of remove)
     statement(db, `DELETE FROM main.dispatch_routes WHERE kind = $kind`).run({ kind });
   for (const { kind, hasCircuit, fallbackAfterS } of put)

@@ -16,3 +16,6 @@ CREATE TABLE outbox.dispatch_fallbacks (
   copy_id text COLLATE "C"
 );
 CREATE INDEX dispatch_late ON outbox.dispatch_fallbacks (late_at, seq) WHERE late_at IS NOT NULL;
+
+-- Tells `carryOverSql` that no runner has stored its routes yet. The first runner clears it.
+INSERT INTO outbox.dispatch_routes (kind, has_circuit, applied_to) VALUES ('', FALSE, 9007199254740991);

@@ -14,3 +14,7 @@ CREATE TABLE main.dispatch_fallbacks (
   late_at REAL,
   copy_id TEXT
 ) STRICT;
+
+-- Tells `carryOverSql` that no runner has stored its routes yet. The first runner clears it.
+INSERT INTO main.dispatch_routes (kind, has_circuit, applied_to)
+SELECT '', FALSE, 9007199254740991 WHERE EXISTS (SELECT 1 FROM main.dispatch_outbox);

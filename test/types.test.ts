@@ -1,5 +1,7 @@
 /** The library as a package of a project that has settings of its own. */
 import { expect, test } from "bun:test";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { Reader } from "./docs/reader.ts";
 
 /** Takes every public name, and knows what each gives. */
@@ -66,4 +68,47 @@ test("its mistakes are found", () => {
     code: 1,
     text: expect.stringContaining("error TS2345"),
   });
+});
+
+const DOUBLE = readFileSync(join(import.meta.dir, "compatibility/double.ts"), "utf8");
+
+test("a double of Outbox that was written against 0.3.0 compiles", () => {
+  using reader = new Reader();
+  reader.write("~/double.ts", DOUBLE);
+  expect(
+    reader.typeCheck("~/double.ts", EVERY_CHECK),
+    "A new member of an exported type must be optional; see CONTRIBUTING.md",
+  ).toEqual({ code: 0, text: "" });
+});
+
+/** The interfaces that a double implements or returns, by the file that declares them. */
+const IMPLEMENTED = {
+  "library/api": [
+    "Outbox",
+    "Admin",
+    "OutboxInbox",
+    "Worker",
+    "ChangeMessages",
+    "StoredMessage",
+    "Message",
+  ],
+  "library/filter": ["Changed"],
+  "core/dispatch": ["Dispatch", "Transition", "Answer"],
+  "store/view": ["Hold", "Metrics", "Lag"],
+  "store/operations": ["Resumed"],
+  "store/inbox": ["InboxClaim"],
+};
+
+test("the double stops compiling if one of its interfaces gains a required member", () => {
+  const additions = Object.entries(IMPLEMENTED).map(([file, names]) => {
+    const members = names.map((name) => `interface ${name} { addedTo${name}: true }`);
+    return `declare module "${join(import.meta.dir, "../types", file)}.js" { ${members.join("\n")} }`;
+  });
+  using reader = new Reader();
+  reader.write("~/double.ts", DOUBLE + additions.join("\n"));
+  const { text } = reader.typeCheck("~/double.ts");
+  const missed = Object.values(IMPLEMENTED)
+    .flat()
+    .filter((name) => !new RegExp(`addedTo${name}\\b`).test(text));
+  expect(missed, text).toEqual([]);
 });

@@ -152,7 +152,9 @@ async function buildAndTest(): Promise<Result[]> {
     .toSorted()
     .filter((file) => groupOf(file) === group);
   // These measure memory, so they need a small process: a child's peak starts at its parent's size.
-  const hostile = files.filter((file) => /^test\/(?:hostile\/|unit\/transport\/spawn)/.test(file));
+  const hostile = files.filter((file) =>
+    /^test\/(?:hostile\/|unit\/transport\/command\/spawn)/.test(file),
+  );
   const others = files.filter((file) => !hostile.includes(file));
   await server;
   const steps = [testStep("tests", others, PARALLEL)];

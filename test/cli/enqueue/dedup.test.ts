@@ -1,0 +1,98 @@
+/** The dedup options of `enqueue` and `revive`, on the command line and in the library. */
+import { expect, test } from "bun:test";
+import { deliver, enqueue, get, list, revive } from "../../../src/index.ts";
+import { memory } from "../../fixtures/world.ts";
+import { ID } from "../outbox.ts";
+import { sh, Workstation } from "../running.ts";
+
+const ENQUEUE = ["enqueue", "--kind", "beat", "--to", "me", "--quiet"];
+const KEYED = [...ENQUEUE, "--dedup-key", "k"];
+const REPLACE = ["--on-duplicate", "replace"];
+
+function workstation(): Workstation {
+  return new Workstation().settings({ dispatch: { notify_template: sh("true") } });
+}
+
+function statuses(place: Workstation): string {
+  return place
+    .rows()
+    .map(({ status }) => status)
+    .join(" ");
+}
+
+test("--now sends the replacement, and the older message stays withdrawn", async () => {
+  using place = workstation();
+  await place.here([...KEYED, "--delay", "1h"]);
+  await place.here([...KEYED, ...REPLACE, "--now"]);
+  expect(statuses(place)).toBe("expired delivered");
+  await place.here(["status"], { stdout: /./ });
+});
+
+test("a batch applies the flags to lines with a key, unless a line overrides them", async () => {
+  using place = workstation();
+  const stdin = '{"dedup_key":"k"}\n{}\n{"dedup_key":"k"}\n{"dedup_key":"k","on_duplicate":"keep"}';
+  await place.here([...ENQUEUE, ...REPLACE, "--batch", "-"], {}, { stdin });
+  expect(statuses(place)).toBe("expired pending pending");
+});
+
+test("a window warns if it outlasts retention, and combines with fail", async () => {
+  using place = workstation();
+  await place.here([...KEYED, "--dedup-window", "300d"], { stderr: /retention\.delivered/ });
+  await place.here([...KEYED, "--dedup-window", "1h", "--on-duplicate", "fail"], {
+    code: 1,
+    stderr: /already used/,
+  });
+  expect(statuses(place)).toBe("pending");
+});
+
+test("revive --reset-in --replace moves the ping", async () => {
+  using place = workstation();
+  for (const wait of ["1h", "5h"])
+    await place.here(["revive", "a", "--reset-in", wait, "--replace"], { stdout: ID });
+  expect(statuses(place)).toBe("expired pending");
+  const [{ next_attempt_at, created_at } = {}] = await place.look(["ls", "--status", "pending"]);
+  expect(Number(next_attempt_at) - Number(created_at)).toBeCloseTo(5 * 3_600, -2);
+});
+
+test.each<[string[], RegExp]>([
+  [[...ENQUEUE, ...REPLACE], /--dedup-key/],
+  [[...ENQUEUE, "--dedup-window", "1h"], /--dedup-key/],
+  [[...KEYED, "--dedup-window", "0"], /--dedup-window/],
+  [["revive", "a", "--reset-in", "1h", "--reset-epoch", "0"], /--reset-in/],
+])("%j is a usage error", async (words, stderr) => {
+  using place = workstation();
+  await place.here(words, { code: 2, stderr });
+});
+
+const REQUEST = { kind: "a", deliver_to: "b", dedup_key: "k", on_duplicate: "replace" } as const;
+
+test.each<object>([
+  { on_duplicate: "newest" },
+  { dedup_key: null },
+  { dedup_window_seconds: "1h" },
+  { dedup_window_seconds: Number.NaN },
+])("the library refuses %j", (fields) => {
+  using db = memory();
+  expect(() => enqueue(db, { ...REQUEST, ...fields })).toThrow(Object.keys(fields).join());
+});
+
+test("the library reports that a failed delivery was replaced", async () => {
+  using db = memory();
+  const { claim } = enqueue(db, REQUEST, { claim: true });
+  if (claim === null) throw new Error("not claimed");
+  const result = await deliver(db, claim, () => {
+    enqueue(db, REQUEST);
+    throw new Error("down");
+  });
+  expect(result).toMatchObject({ outcome: "failed", replaced: true });
+  expect(get(db, 1)?.reason_code).toBe("dispatch.expired.replaced");
+});
+
+test("the library replaces pings only on request", () => {
+  using db = memory();
+  const waiting = [false, false, true].map((replace, at) => {
+    revive(db, ["a"], { reset_epoch: 4e9 + at, replace });
+    return list(db, { status: "pending" }).length;
+  });
+  expect(waiting).toEqual([1, 2, 1]);
+});

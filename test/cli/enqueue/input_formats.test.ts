@@ -1,0 +1,107 @@
+/** Text, JSON, times and ids in the forms that other programs produce. */
+import { Database } from "bun:sqlite";
+import { expect, test } from "bun:test";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { runCommandLine } from "../../../src/cli/command_line.ts";
+import { ioIn } from "../in_process.ts";
+import { Place } from "../outbox.ts";
+
+const ENQUEUE = ["enqueue", "--kind", "k", "--to", "d", "--quiet"];
+const BATCH = [...ENQUEUE, "--batch", "-"];
+const TEXT = "payload ->> '$.body.text'";
+const utf16 = (text: string): Buffer => Buffer.from(`\ufeff${text}`, "utf16le");
+
+function stored(place: Place, columns: string): unknown[] {
+  using db = new Database(place.database);
+  return db.query(`SELECT ${columns} FROM dispatch_outbox ORDER BY seq`).values().flat();
+}
+
+test.each<[string[], string, Uint8Array | string, RegExp | string]>([
+  [["--text-file", "-"], "caf\ufffd", Buffer.from("café", "latin1"), /replaced/],
+  [["--text-file", "-"], "\ufffd\ufffdok", Buffer.from("\xff\xfeok", "latin1"), /replaced/],
+  [["--text-file", "-"], "café", utf16("café"), ""],
+  [["--text", "caf\ufffd"], "caf\ufffd", "", /replaced/],
+  [["--text", "--- FAIL: TestX"], "--- FAIL: TestX", "", ""],
+  [["--text", "-bash: x: not found"], "-bash: x: not found", "", ""],
+  [["--body-file", "-"], "é", utf16('{"text":"é"}').swap16(), ""],
+])("%j stores the text %p", async (flags, text, stdin, stderr) => {
+  using place = new Place();
+  await place.here([...ENQUEUE, ...flags], { stderr }, { stdin });
+  expect(stored(place, TEXT)).toEqual([text]);
+});
+
+test("--text - warns only if stdin is redirected", async () => {
+  using place = new Place();
+  await place.run([...ENQUEUE, "--text", "-"], { stderr: /--text-file/ }, { stdin: "log" });
+  await place.run([...ENQUEUE, "--text", "-"]);
+  expect(stored(place, TEXT)).toEqual(["-", "-"]);
+});
+
+test("a text with NUL is delivered as an argument", async () => {
+  using place = new Place();
+  const settings = 'dispatch: {notify_template: [test, "{text}", "=", "a\\uFFFDb"]}';
+  writeFileSync(join(place.home, "s.yaml"), settings, { mode: 0o600 });
+  await place.start([...ENQUEUE, "--config=s.yaml", "--now", "--text-file=-"], { stdin: "a\0b" });
+  expect(stored(place, "status")).toEqual(["delivered"]);
+});
+
+test("revive accepts a negative chat ID and invalid text", async () => {
+  using place = new Place();
+  const args = ["revive", "-100123", "--reset-epoch", "now", "--quiet", "--text", "\ufffd"];
+  await place.here(args, { stderr: /replaced/ });
+  expect(stored(place, `deliver_to, ${TEXT}`)).toEqual(["-100123", "\ufffd"]);
+});
+
+const TEXTS = ['é"}],{', "\\"];
+const OBJECTS = TEXTS.map((text) => ({ body: { text } }));
+const PRETTY = OBJECTS.map((object) => JSON.stringify(object, null, 2));
+
+test.each<[string, string | Uint8Array]>([
+  ["pretty-printed objects", PRETTY.join("\n")],
+  ["objects without a separator", PRETTY.join("")],
+  ["an array", JSON.stringify(OBJECTS)],
+  ["an array per page", `[${PRETTY.join("]\n[")}][]`],
+  ["the output of jq --seq", `\u001e${PRETTY.join("\n\u001e")}`],
+  ["concatenated files with byte order marks", `\ufeff${PRETTY.join("\r\n\ufeff")}`],
+  ["UTF-16", utf16(JSON.stringify(OBJECTS, null, 2))],
+])("--batch reads %s, whole or byte by byte", async (_, stdin) => {
+  using place = new Place();
+  await place.here(BATCH, {}, { stdin });
+  await runCommandLine(BATCH, {
+    ...ioIn({ cwd: place.home, env: place.env() }),
+    async *stdin() {
+      for (const byte of await new Blob([stdin]).bytes()) yield Uint8Array.of(byte);
+    },
+  });
+  expect(stored(place, TEXT)).toEqual([...TEXTS, ...TEXTS]);
+});
+
+test.each([
+  ["[{},\n{}", /line 2: .*closing \]/],
+  ["[{} {}]", /line 1: expected ","/],
+  ["[{},]", /line 1: expected "\{"/],
+  ['[{\n},\n{"kind":1}]', /line 3, item 2: kind/],
+  ['{}\n{"kind":"k"\n{}', /line 2: .*closing \}/],
+])("--batch locates the error in %p", async (stdin, stderr) => {
+  using place = new Place();
+  await place.here(BATCH, { code: 65, stderr }, { stdin });
+});
+
+test("--batch reads times as flags do, and warns once", async () => {
+  using place = new Place();
+  const stdin = JSON.stringify([
+    { not_before: "2040-01-02", expires_at: "10am" },
+    { expires_at: 204001021000, not_before: 1800 },
+    { expires_at: 2209107600, not_before: 1900 },
+  ]);
+  await place.here(BATCH, { stderr: /^outbox: not_before "1800".*\n$/ }, { stdin });
+  expect(stored(place, "expires_at")).toEqual([2209107600, 2209107600, 2209107600]);
+});
+
+test("a compact date in the past does not select today's messages", async () => {
+  using place = new Place();
+  await place.here(ENQUEUE);
+  expect(await place.look(["ls", "--before", "202001010000"], { stderr: /^/ })).toEqual([]);
+  expect(await place.look(["ls", "--since", "202001010000"], { stderr: /^/ })).toHaveLength(1);
+});

@@ -1,0 +1,277 @@
+/** Holds: what they stop, for how long, and how they end. */
+import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { Database } from "bun:sqlite";
+import { ID, Place } from "../outbox.ts";
+import { sh, until, Workstation } from "../running.ts";
+
+setDefaultTimeout(30_000);
+
+const workstation = (): Workstation =>
+  new Workstation().settings({ dispatch: { notify_template: sh("exit 0") } });
+
+const UNKNOWN = { stderr: /^outbox: no recent message has the destination "a.*"\n$/ };
+
+test("what is held is not sent, what comes later neither, and resume lets all of it go", async () => {
+  using place = workstation();
+  await place.enqueue({}, { kind: "other" }, { deliver_to: "seat-2" });
+  await place.run(["hold", "--to", "seat-1"], {
+    stdout: /to seat-1 .* until resumed/,
+  });
+  await place.enqueue({});
+  expect(await place.drain()).toMatchObject({ attempted: 1, delivered: 1 });
+  expect(place.rows().map(({ status, attempt }) => `${status} ${attempt}`)).toEqual([
+    "pending 0",
+    "pending 0",
+    "delivered 1",
+    "pending 0",
+  ]);
+  await place.run(["resume", "--to", "seat-1"], { stdout: "1 hold ended\n" });
+  expect(await place.drain()).toMatchObject({ attempted: 3, delivered: 3 });
+});
+
+test.each([
+  [["--kind", "ping"], [2, 3], "messages of kind ping"],
+  [["--ordering-key", "a"], [1, 3], "messages with ordering key a"],
+  [
+    ["--kind", "ping", "--ordering-key", "a", "--to", "seat-1"],
+    [1, 2, 3],
+    "messages of kind ping with ordering key a to seat-1",
+  ],
+  [["--all"], [], "all messages"],
+])("hold %j lets %j through", async (flags, sent, what) => {
+  using place = workstation();
+  await place.enqueue(
+    { ordering_key: "b", deliver_to: "seat-2" },
+    { kind: "other", ordering_key: "a" },
+    { kind: "more" },
+  );
+  await place.here(["hold", ...flags], { stdout: new RegExp(`^${what} are .* until resumed`) });
+  await place.look(["run", "--once"]);
+  expect(place.rows().flatMap(({ seq, status }) => (status === "delivered" ? [seq] : []))).toEqual(
+    sent,
+  );
+});
+
+test("a held message expires all the same", async () => {
+  using place = workstation();
+  await place.enqueue({ expires_at: 4_000_000_000 });
+  await place.here(["hold", "--all"], { stdout: /./ });
+  place.sql("UPDATE dispatch_outbox SET expires_at = created_at, next_attempt_at = created_at");
+  expect(await place.look(["run", "--once"])).toMatchObject([{ attempted: 1, expired: 1 }]);
+});
+
+test("hold --until ends at a local time, and a past time leaves the hold as it is", async () => {
+  using place = workstation();
+  await place.enqueue({});
+  const hold = ["hold", "--to", "seat-1", "--until"];
+  await place.here([...hold, "07:00", "--dry-run"], { stdout: /would be on hold until .* 07:00/ });
+  const justPassed = `${new Date(Date.now() - 600_000).toISOString().slice(11, 16)} UTC`;
+  const [next] = await place.look([...hold, justPassed]);
+  expect(next?.["ends_at"]).toBeGreaterThan(Date.now() / 1_000 + 23 * 3_600);
+  await place.here([...hold, "2099-01-01 07:00"], { stdout: /until 2099-01-01 07:00/ });
+  await place.here([...hold, "2020-01-01"], {
+    code: 2,
+    stderr: /--until 2020-01-01 is in the past/,
+  });
+  await place.here([...hold, "07:00", "--for", "1h"], { code: 2, stderr: /--for.*--until/ });
+  await place.here([...hold, "dawn"], { code: 2, stderr: /--until .*dawn/ });
+  await place.here(["hold", "--until", "07:00"], { code: 2, stderr: /requires --to/ });
+  const [{ ends_at } = {}] = await place.look(["hold"]);
+  expect(ends_at).toBe(4_070_930_400);
+  expect(await place.look(["run", "--once"])).toMatchObject([{ attempted: 0 }]);
+});
+
+test("hold --for ends by itself", async () => {
+  using place = workstation();
+  await place.enqueue({});
+  await place.here(["hold", "--all", "--for", "1h"], {
+    stdout: /^all messages .* until \d{4}-/,
+  });
+  expect(await place.look(["run", "--once"])).toMatchObject([{ attempted: 0 }]);
+  place.sql("UPDATE dispatch_holds SET ends_at = created_at");
+  await place.here(["hold"], { stderr: /no active holds/ });
+  expect(await place.look(["run", "--once"])).toMatchObject([{ delivered: 1 }]);
+});
+
+test("hold alone lists what is held, escaped, and holding the same again changes it", async () => {
+  using place = new Place();
+  await place.here(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
+  expect(await place.json(["hold"], { stderr: /no active holds/ })).toEqual([]);
+  const [first] = await place.json(["hold", "--to", "a\u001b[2J", "--note", "x\ny"], UNKNOWN);
+  expect(Object.keys(first ?? {})).toEqual([
+    "id",
+    "deliver_to",
+    "kind",
+    "ordering_key",
+    "note",
+    "created_at",
+    "ends_at",
+    "actor",
+    "moving_to",
+  ]);
+  const [again] = await place.json(["hold", "--to", "a\u001b[2J", "--for", "1h"]);
+  expect(again).toMatchObject({ id: 1, deliver_to: "a\u001b[2J", kind: null, note: "x\ny" });
+  await place.run(["hold", "--kind", "k", "--ordering-key", "o"], { stdout: /./ });
+  const table = await place.run(["hold"], {
+    stdout: /^TO +KIND +ORDERING KEY +SINCE +ENDS +BY +NOTE\na\\x1b\[2J +any +any +/,
+  });
+  const me = Bun.spawnSync(["id", "-un"]).stdout.toString().trim();
+  expect(table).toMatch(/x\\x0ay\nany +k +o +\S.* - +\S+$/);
+  expect(table).toEndWith(` ${me}`);
+  expect((await place.json(["hold"])).map(({ id }) => id)).toEqual([1, 2]);
+});
+
+test("resume ends exactly what it names, or all, and says with 1 that there was nothing", async () => {
+  using place = new Place();
+  await place.here(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
+  await place.here(["hold", "--to", "a", "--kind", "k"], { stdout: /./, ...UNKNOWN });
+  await place.here(["hold", "--all"], { stdout: /./ });
+  await place.here(["resume", "--to", "a"], {
+    code: 1,
+    stdout: "0 holds ended\n",
+    stderr: /nothing to resume.* to a;.*outbox hold/,
+  });
+  expect(await place.json(["resume", "--kind", "k", "--to", "a"])).toEqual([
+    { changed: 1, refused: 0 },
+  ]);
+  expect(await place.look(["resume", "--all"])).toEqual([{ changed: 1, refused: 0 }]);
+  expect(
+    await place.look(["resume", "--all"], {
+      code: 1,
+      stderr: /no holds/,
+    }),
+  ).toEqual([{ changed: 0, refused: 0 }]);
+});
+
+describe("a destination that is left alone because it kept failing", () => {
+  const dispatch = (command: string, cooldown: string) => ({
+    dispatch: {
+      notify_template: sh(command),
+      circuit: { failures: 1, cooldown },
+      backoff: { base: 0 },
+    },
+  });
+
+  test("is tried again after resume --to, and by nothing that names less or more", async () => {
+    using place = workstation().settings(dispatch("exit 1", "1h"));
+    await place.enqueue({}, {});
+    await place.look(["run", "--once"], { stderr: /seat-1 keeps failing/ });
+    await place.here(["hold", "--to", "seat-1"], { stdout: /./ });
+    place.settings(dispatch("exit 0", "1h"));
+    for (const other of [
+      ["--kind", "ping", "--to", "seat-1"],
+      ["--to", "seat-2"],
+    ])
+      await place.here(["resume", ...other], {
+        code: 1,
+        stdout: "0 holds ended\n",
+        stderr: /nothing to resume/,
+      });
+    const both = (ended: string): string =>
+      `1 hold ${ended}\nthe circuit breaker pause for seat-1 ${ended}\n`;
+    await place.here(["resume", "--to", "seat-1", "--dry-run"], { stdout: both("would be ended") });
+    expect(await place.look(["run", "--once"])).toMatchObject([{ attempted: 0 }]);
+    await place.here(["resume", "--to", "seat-1"], { stdout: both("ended") });
+    expect(await place.look(["run", "--once"])).toMatchObject([{ delivered: 2 }]);
+  });
+
+  test("counts as one change where nothing is held", async () => {
+    using place = workstation().settings(dispatch("exit 1", "1h"));
+    await place.enqueue({});
+    await place.look(["run", "--once"], { stderr: /seat-1 keeps failing/ });
+    expect(await place.look(["resume", "--to", "seat-1", "--dry-run"])).toEqual([
+      { changed: 1, refused: 0 },
+    ]);
+    expect(await place.look(["resume", "--to", "seat-1"])).toEqual([{ changed: 1, refused: 0 }]);
+    expect(await place.look(["resume", "--to", "seat-1"], { code: 1, stderr: /./ })).toEqual([
+      { changed: 0, refused: 1 },
+    ]);
+  });
+
+  test("is tried again as soon as the settings of a live run say so", async () => {
+    using place = workstation().settings(dispatch("exit 1", "1h"));
+    await place.enqueue({});
+    const runner = place.background("run");
+    await until(() => /seat-1 keeps failing/.test(runner.said()));
+    expect(await place.look(["run", "--once", "--dry-run"])).toEqual([]);
+    place.settings(dispatch("exit 0", "1ms"));
+    await until(() => place.row(1).status === "delivered");
+  });
+});
+
+test("--dry-run says what would be held or ended, and changes nothing", async () => {
+  using place = new Place();
+  await place.here(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
+  await place.here(["hold", "--kind", "k", "--dry-run"], {
+    stdout: /kind k would .* until resumed/,
+  });
+  expect(await place.look(["hold", "--kind", "k", "--dry-run"])).toMatchObject([
+    { id: null, kind: "k" },
+  ]);
+  await place.here(["resume", "--all", "--dry-run"], {
+    code: 1,
+    stdout: "0 holds would be ended\n",
+    stderr: /no holds/,
+  });
+  await place.here(["hold", "--kind", "k"], { stdout: /./ });
+  await place.here(["resume", "--kind", "k", "--dry-run"], { stdout: "1 hold would be ended\n" });
+  expect(await place.look(["hold"])).toHaveLength(1);
+});
+
+test("hold and resume leave one audit row each", async () => {
+  using place = new Place();
+  await place.here(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
+  await place.here(["hold", "--to", "a", "--note", "why"], { stdout: /./, ...UNKNOWN });
+  await place.here(["resume", "--to", "a"], { stdout: /./ });
+  await place.here(["resume", "--to", "a"], { code: 1, stdout: /./, stderr: /./ });
+  using db = new Database(place.database, { readonly: true });
+  const events = db
+    .query<{ action: string; actor: string; details: string }, []>(
+      "SELECT action, actor, details FROM admin_events",
+    )
+    .all();
+  expect(events.map(({ action }) => action)).toEqual(["dispatch.hold", "dispatch.resume"]);
+  expect(events[0]?.actor).toMatch(/^uid \d+$/);
+  expect(JSON.parse(events[0]?.details ?? "")).toMatchObject({
+    deliver_to: "a",
+    kind: null,
+    note: "why",
+  });
+});
+
+test.each([
+  [["hold", "--for", "1h"], /hold .*--to, --kind, --ordering-key or --all/],
+  [["hold", "--dry-run"], /hold .*--to, --kind, --ordering-key or --all/],
+  [["hold", "--all", "--for", "0"], /--for .*than 0/],
+  [["resume"], /resume .*--to, --kind, --ordering-key or --all/],
+  [["hold", "--all", "--to", "a"], /--all .*combined.* --to/],
+  [["hold", "--to="], /--to .*empty/],
+])("%j is refused", async (words, stderr) => {
+  using place = new Place();
+  // The built program runs one case of each command. The others run in this process.
+  await (words.length === 1 || words[1] === "--dry-run"
+    ? place.run(words, { code: 2, stderr })
+    : place.here(words, { code: 2, stderr }));
+});
+
+test("a hold covers one source, and a person gets the command for the others", async () => {
+  using place = new Workstation();
+  place.settings({ sources: { shop: place.file("shop.db"), unused: place.file("unused.db") } });
+  for (const source of ["default", "shop"])
+    await place.here(["enqueue", "--kind", "k", "--to", "robot", "--source", source], {
+      stdout: ID,
+      stderr: /^/,
+    });
+  const reported = async (args: readonly string[], stderr: string | RegExp): Promise<unknown> =>
+    place.here(args, { stdout: /./, stderr }, { terminal: { stderr: true } });
+  await reported(
+    ["hold", "--to", "robot", "--for", "2h"],
+    /shop .*\n.*outbox hold --to robot --for 2h --source shop\n$/,
+  );
+  await reported(["hold", "--to", "robot", "--source", "shop"], "");
+  await reported(["hold"], /shop .*1 hold\n.*outbox hold --source shop\n$/);
+  await reported(
+    ["resume", "--to", "robot"],
+    /shop .*\n.*outbox resume --to robot --source shop\n$/,
+  );
+});

@@ -1,0 +1,127 @@
+/** `outbox init --tmux`. test/system/tmux.test.ts runs the script that it writes. */
+import { expect, test } from "bun:test";
+import {
+  appendFileSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { readSettings } from "../../../src/settings/load.ts";
+import { fixtureOf } from "../../compatibility/releases.ts";
+import { ODD } from "../odd.ts";
+import { BINARY } from "../outbox.ts";
+import { Workstation } from "../running.ts";
+
+class Desk extends Workstation {
+  readonly script = this.file(".config/outbox/wake-tmux");
+
+  constructor() {
+    super();
+    mkdirSync(this.file("bin"));
+    for (const name of ["tmux", "ps"])
+      writeFileSync(this.file(`bin/${name}`), "#!/bin/sh\n", { mode: 0o700 });
+  }
+
+  override env(more = {}): Record<string, string> {
+    return super.env({ PATH: `${this.file("bin")}:/usr/bin:/bin`, ...more });
+  }
+}
+
+test("the executable writes the script, and settings that retry a ping and alert", async () => {
+  using desk = new Desk();
+  await desk.run(["init", "--tmux"], { stdout: `${desk.settingsFile}\n${desk.script}\n` });
+  expect(readFileSync(desk.script, "utf8").split("\n").length).toBeLessThan(10);
+  expect(statSync(desk.script).mode & 0o777).toBe(0o700);
+  await desk.here(["config", "check"], { stdout: /: ok\n$/ });
+  const shown = await desk.look(["config", "show"]);
+  expect(Object.fromEntries(shown.map(({ name, value }) => [name, value]))).toMatchObject({
+    "dispatch.catch_up": true,
+    "alerts.to": "me",
+    "alerts.on": ["dead_letter", "expired"],
+  });
+  await desk.here(["revive", "seat-1", "--reset-epoch", "0"], { stdout: /./ });
+  await desk.start(["run", "--once"]);
+  const [ping] = desk.rows();
+  expect(ping?.last_error).toStartWith("tmux seat-1: not found");
+  // Three days at five minutes each.
+  expect(ping?.max_attempts).toBeGreaterThan(800);
+  await desk.here(["init", "--tmux"], { stdout: /already sends revival pings/ });
+});
+
+test("the script goes next to a named file, and cron gets TMUX_TMPDIR", async () => {
+  using desk = new Desk();
+  const directory = desk.file(ODD);
+  mkdirSync(directory, { mode: 0o700 });
+  const [config, script] = [`${directory}/s.yaml`, `${directory}/wake-tmux`];
+  const env = { TMUX_TMPDIR: directory };
+  expect(await desk.json(["init", config, "--tmux"], {}, { env })).toEqual([
+    { file: config, script, created: true, add: "" },
+  ]);
+  const { settings } = await readSettings({ config, env: desk.env(), uid: statSync(config).uid });
+  expect(settings.dispatch.routes.get("revival_ping")).toMatchObject({
+    notifyTemplate: [script],
+    env,
+  });
+});
+
+test("existing settings are kept, and the printed lines complete them", async () => {
+  using desk = new Desk();
+  const before = "alerts: { to: ops, on: [expired] }\n";
+  desk.settingsText(before);
+  const lines = await desk.here(["init", "--tmux"], { stdout: /left unchanged/ });
+  expect(readFileSync(desk.settingsFile, "utf8")).toBe(before);
+  expect(lines).not.toContain("alerts:");
+  appendFileSync(desk.settingsFile, lines);
+  await desk.here(["init", "--tmux"], { stdout: /already sends revival pings/ });
+});
+
+test("invalid settings and a changed script are kept and reported", async () => {
+  using desk = new Desk();
+  desk.settingsText("dispach: {}\n");
+  writeFileSync(desk.script, "mine");
+  await desk.here(["init", "--tmux"], {
+    stdout: /revival_ping:[^]*alerts:/,
+    stderr: /kept .*wake-tmux, which differs.* rm [^]*dispach/,
+  });
+  expect(readFileSync(desk.script, "utf8")).toBe("mine");
+});
+
+test("a missing tmux causes a warning, and stdout is no place for two files", async () => {
+  using desk = new Desk();
+  await desk.here(["init", "-", "--tmux"], { code: 2, stderr: /two files/ });
+  const env = { PATH: desk.home };
+  await desk.here(["init", "--tmux"], { stdout: /./, stderr: /tmux is not in your PATH/ }, { env });
+});
+
+test("the script finds outbox and tmux under cron's PATH, also after outbox has moved", async () => {
+  using desk = new Desk();
+  const [old, moved] = [desk.file(ODD), desk.file(".local/bin")];
+  for (const directory of [old, desk.file(".local")]) mkdirSync(directory);
+  symlinkSync(BINARY, `${old}/outbox`);
+  writeFileSync(desk.file("bin/tmux"), "#!/bin/sh\necho private tmux >&2; exit 1\n");
+  const env = { PATH: `${old}:${desk.file("bin")}` };
+  await desk.run(["init", "--tmux"], { stdout: /./ }, { env });
+  const cron = { HOME: desk.home, PATH: "/nowhere", OUTBOX_DELIVER_TO: "-seat" };
+  const error = (): string => Bun.spawnSync([desk.script], { env: cron }).stderr.toString();
+  expect(error()).toMatch(/^tmux -seat: not found.*private tmux/);
+  renameSync(old, moved);
+  expect(error()).toMatch(/^tmux -seat: not found.*private tmux/);
+});
+
+test("config check names the script of 0.3.0 and a command that replaces it", async () => {
+  using desk = new Desk();
+  await desk.run(["init", "--tmux"], { stdout: /./ });
+  const old = readFileSync(fixtureOf("197ea76b", "wake-tmux"), "utf8");
+  writeFileSync(desk.script, `${old}# mine\n`);
+  await desk.here(["config", "check"], { stdout: /: ok\n$/ });
+  writeFileSync(desk.script, old);
+  const [{ warnings } = {}] = await desk.look(["config", "check"]);
+  const fix = /script of 0\.3\.0.*replace it with: (.*)/.exec(String(warnings))?.[1] ?? "false";
+  symlinkSync(BINARY, desk.file("bin/outbox"));
+  expect(Bun.spawnSync(["sh", "-c", fix], { env: desk.env() }).exitCode).toBe(0);
+  expect(readFileSync(desk.script, "utf8")).toContain(" wake -- ");
+  await desk.here(["config", "check"], { stdout: /: ok\n$/ });
+});

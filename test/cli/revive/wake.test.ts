@@ -1,0 +1,228 @@
+/** `outbox wake` and `revive --from-pane` on recorded screens. test/system has a real tmux. */
+import { describe, expect, test } from "bun:test";
+import { existsSync } from "node:fs";
+import { drawn, recorded } from "../../fixtures/tmux/screens.ts";
+import { Stage } from "../../fixtures/tmux/stage.ts";
+import { Workstation } from "../running.ts";
+
+/** The reset in the recorded notices. */
+const RESET = Date.UTC(2026, 11, 26, 22, 4) / 1_000;
+const HOUR_S = 3_600;
+
+const stage = (names: string): Stage => new Stage(...names.split(" ").map(recorded));
+
+function failure(reason: string): object {
+  return { code: 1, stderr: expect.stringMatching(new RegExp(`^tmux work: .*${reason}`)) };
+}
+
+function pings(place: Stage): unknown[] {
+  return (existsSync(place.database) ? place.rows() : [])
+    .filter(({ status }) => status === "pending")
+    .map((row) => [JSON.parse(row.payload).body.text, row.next_attempt_at]);
+}
+
+describe("typing", () => {
+  test.each(["claude", "codex", "gemini", "opencode"])("%s takes a ping", async (agent) => {
+    using place = stage(`${agent}-idle ${agent}-pasted-short ${agent}-idle`);
+    expect(await place.outbox("wake work", '{"reset_epoch":0}')).toMatchObject({ code: 0 });
+    expect([place.keys, pings(place)]).toEqual(["go on<Enter>", []]);
+  });
+
+  test.each([
+    ["claude-no-color-draft", "", "not sent: abc def"],
+    ["claude-session-list", "", "Claude Code is not showing its prompt"],
+    ["codex-limit", "go on", "did not appear"],
+    ["codex-idle codex-tinted-draft", "go on", "holds other text"],
+    ["codex-idle codex-model", "go on", "a question is waiting"],
+    ["codex-idle codex-pasted-short", "go on<Enter>", "still at the prompt: go on"],
+  ])("with %s, %j is sent and the attempt fails", async (screens, keys, reason) => {
+    using place = stage(screens);
+    expect(await place.outbox("wake work")).toMatchObject(failure(reason));
+    expect(place.keys).toBe(keys);
+  });
+
+  test.each(["claude-model", "claude-no-color-draft"])("%s may follow the ping", async (next) => {
+    using place = stage(`claude-idle claude-pasted-short ${next}`);
+    expect(await place.outbox("wake work")).toMatchObject({ code: 0 });
+  });
+
+  test("a space closes a completion, and one that Enter picks anyway is a failure", async () => {
+    using place = stage("codex-idle codex-pasted-at-space codex-entered-at");
+    const result = await place.outbox("wake work", "continue with @TODO.md\n");
+    expect(result).toMatchObject(failure("still at the prompt: continue with TODO.md"));
+    expect(place.keys).toBe("continue with @TODO.md <Enter>");
+  });
+
+  test("a retry submits its own collapsed paste, but not another one", async () => {
+    using place = stage("claude-idle claude-pasted-multi");
+    expect(await place.outbox("wake work", "a\nb")).toMatchObject(failure("still at"));
+    place.show(recorded("claude-pasted-multi").replace("#1", "#2"));
+    expect(await place.outbox("wake work", "a\nb")).toMatchObject(failure("not sent"));
+    place.show(recorded("claude-pasted-multi"), recorded("claude-idle"));
+    expect(await place.outbox("wake work", "a\nb")).toMatchObject({ code: 0 });
+    expect(place.keys).toBe("a\nb<Enter><Enter>");
+  });
+
+  test("a retry pastes again after the user erased the ping, but not while it is unread", async () => {
+    using place = stage("codex-idle");
+    for (const _ of [1, 2]) await place.outbox("wake work");
+    place.show(recorded("codex-pasted-huge"));
+    expect(await place.outbox("wake work")).toMatchObject(failure("not sent"));
+    for (const screen of ["codex-pasted-short", "codex-idle"]) {
+      place.show(recorded(screen));
+      await place.outbox("wake work");
+    }
+    expect(place.keys).toBe("go on<Enter>go on");
+  });
+
+  test.each([
+    ["gemini-limit", "<Enter>"],
+    ["gemini-limit-stop-selected", "<1>"],
+  ])("in %s, Keep trying is chosen with %s", async (menu, key) => {
+    using place = stage(`${menu} gemini-resumed gemini-pasted-short gemini-resumed`);
+    expect(await place.outbox("wake work")).toMatchObject({ code: 0 });
+    expect(place.keys).toBe(`${key}go on<Enter>`);
+  });
+
+  test("a limit menu without that option gets only Escape", async () => {
+    using place = new Stage(recorded("gemini-limit").replace("Keep trying", "Upgrade    "));
+    expect(await place.outbox("wake work")).toMatchObject(failure("Escape did not close"));
+    expect(place.keys).toBe("<Escape>");
+  });
+
+  test("control characters can never be typed", async () => {
+    using place = stage("claude-idle");
+    expect(await place.outbox("wake work", "a\u001b[201~")).toMatchObject({ code: 65 });
+    expect(place.keys).toBe("");
+  });
+});
+
+describe("a limit notice after the ping", () => {
+  const limitedAgain = (agent: string): Stage =>
+    stage(`${agent}-limit ${agent}-pasted-short ${agent}-limit-again`);
+  const answering = (answer: string): Stage =>
+    new Stage(drawn("> █"), drawn("> go on█"), drawn(`> go on\n${answer}\n> █`));
+
+  test.each(["claude", "codex"])("of %s schedules one more, even if it repeats", async (agent) => {
+    using place = limitedAgain(agent);
+    const stdout = expect.stringContaining("another ping is due at 2026-12-26 22:05:00");
+    expect(await place.outbox("wake work")).toMatchObject({ code: 0, stdout });
+    await place.outbox("revive work --from-pane");
+    expect(pings(place)).toEqual([["go on", RESET + 60]]);
+  });
+
+  test.each([
+    ["Usage limit reached. Try again in 2h.", 2 * HOUR_S],
+    ["You've hit your limit · resets 8pm", 300],
+    ["API Error: Rate limit reached", 900],
+    ["You've used 90% of your limit · resets 11pm", null],
+    ["● Rate limit reached errors now say: try again in 2h.", null],
+    ["The build failed. Try again in 2h.", null],
+  ])("%j leads to a ping after %p seconds", async (answer, waitS) => {
+    using place = answering(answer);
+    expect(await place.outbox("wake work")).toMatchObject({ code: 0 });
+    expect(pings(place)).toEqual(waitS === null ? [] : [["go on", place.now + waitS]]);
+  });
+
+  test.each([
+    "codex-limit codex-pasted-short codex-near",
+    "opencode-limit opencode-pasted-short opencode-limit-again",
+  ])("is not seen in the old notice of %s", async (screens) => {
+    using place = new Stage(
+      ...screens.split(" ").map((name) => recorded(name).replace(/(?<=m)near/, "go on")),
+    );
+    expect(await place.outbox("wake work")).toMatchObject({ code: 0 });
+    expect(pings(place)).toEqual([]);
+  });
+
+  test("keeps the seat and ttl, although a finished ping has the key of that time", async () => {
+    using place = limitedAgain("codex");
+    const { stdout } = await place.outbox(`revive seat --reset-epoch ${RESET} --ttl 12h --delay 0`);
+    await place.outbox("cancel 1");
+    await place.outbox("wake work", "", { OUTBOX_ID: stdout.trim() });
+    expect(place.rows()[1]).toMatchObject({
+      deliver_to: "seat",
+      status: "pending",
+      expires_at: RESET + 61 + 12 * HOUR_S,
+    });
+  });
+
+  test.each([
+    ["1h", 2],
+    ["12h", 1],
+  ])("in a dialog that stays, a ping with a ttl of %s leaves %d waiting", async (ttl, waiting) => {
+    using place = stage("gemini-limit");
+    const { stdout } = await place.outbox(`revive work --reset-in 0 --ttl ${ttl}`);
+    expect(await place.outbox("wake work", "", { OUTBOX_ID: stdout.trim() })).toMatchObject({
+      ...failure("limited again"),
+      stdout: "retry-after: 7200\n",
+    });
+    expect([place.keys, pings(place).length]).toEqual(["<Enter>", waiting]);
+  });
+
+  test("is a failure if the next ping cannot be stored", async () => {
+    using place = limitedAgain("claude");
+    const result = await place.outbox("wake work", "", { OUTBOX_DB: place.file("keys") });
+    expect(result).toMatchObject(failure("no ping could be scheduled"));
+  });
+});
+
+describe("revive --from-pane", () => {
+  const REVIVE = "revive work --from-pane --text hi";
+
+  test.each([
+    [-2, RESET + 60],
+    [0.5, RESET + 0.5 * HOUR_S],
+    [5.9, RESET + 5.9 * HOUR_S],
+    [6.1, RESET + 24 * HOUR_S + 60],
+  ])("%d hours after the time in the notice, the ping is due at %d", async (hours, due) => {
+    using place = stage("codex-limit");
+    place.now = RESET + hours * HOUR_S;
+    await place.outbox(REVIVE);
+    place.now += 7 * HOUR_S;
+    await place.outbox(REVIVE);
+    expect(pings(place)).toEqual([["hi", due]]);
+    expect(place.rows()[0]?.expires_at).toBe(due + HOUR_S);
+  });
+
+  test("the latest notice counts, and a duration in it does not move", async () => {
+    const first = "> a\nUsage limit reached · resets 9pm\n> b\nQuota exceeded. Try again in 2h.\n";
+    using place = new Stage(drawn(`${first}> █`));
+    const due = place.now + 2 * HOUR_S;
+    await place.outbox(REVIVE);
+    place.now += 600;
+    await place.outbox(REVIVE);
+    place.show(drawn(`${first}> c\nQuota exceeded. Try again in 2h.\n> █`));
+    await place.outbox(REVIVE);
+    expect(pings(place)).toEqual([
+      ["hi", due],
+      ["hi", due + 600],
+    ]);
+  });
+
+  test.each([
+    ["claude-idle", "no rate limit notice"],
+    ["gemini-daily", "without a time"],
+  ])("%s is refused", async (screen, reason) => {
+    using place = stage(screen);
+    const stderr = expect.stringMatching(new RegExp(`${reason}.*--reset-in`));
+    expect([await place.outbox(REVIVE), pings(place)]).toMatchObject([{ code: 1, stderr }, []]);
+  });
+});
+
+test.each([
+  [
+    { http: { url: "https://chat.example/secret" } },
+    /default route: https:..chat.example.…\n.*init --tmux/,
+  ],
+  [{ notify_template: ["mail", "me"] }, /no route of its own.*: mail me\n/],
+  [{ routes: { revival_ping: { notify_template: ["true"] } } }, /^(?![^]*default route)/],
+])(
+  "on a terminal, revive says where a ping without its own route goes",
+  async (dispatch, stderr) => {
+    using place = new Workstation().settings({ dispatch });
+    const terminal = { stderr: true };
+    await place.here(["revive", "a", "--reset-in", "5h"], { stdout: /./, stderr }, { terminal });
+    await place.here(["revive", "b", "--reset-in", "5h"], { stdout: /./, stderr: "" });
+  },
+);

@@ -1,0 +1,111 @@
+/** What happens when the terminal is closed, or somebody sends SIGHUP. */
+import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { existsSync, readFileSync } from "node:fs";
+import { BINARY } from "../outbox.ts";
+import { taken, until, WAITS, Workstation } from "../running.ts";
+
+setDefaultTimeout(30_000);
+
+const NOW = ["enqueue", "--kind", "ping", "--to", "seat-1", "--now"];
+const waiting = (): Workstation =>
+  new Workstation().waits().settings({ dispatch: { notify_template: WAITS, concurrency: 1 } });
+const isRunning = (place: Workstation) => (): boolean => existsSync(place.file("log"));
+
+/**
+ * Whether a process has a controlling terminal. That is the fifth field after the name in
+ * /proc/PID/stat.
+ */
+function hasTerminal(pid: number): boolean {
+  return /\) (?:\S+ ){4}(\S+)/.exec(readFileSync(`/proc/${pid}/stat`, "utf8"))?.[1] !== "0";
+}
+
+describe("a terminal that is closed", () => {
+  test.concurrent.each([
+    ["run", ["run"]],
+    ["run --once", ["run", "--once"]],
+    ["enqueue --now", NOW],
+  ])("ends %s in order: the command that runs is settled", async (_, args) => {
+    using place = waiting();
+    if (args !== NOW) await place.enqueue({}, {});
+    const child = place.spawn(args, { terminal: {} });
+    await until(isRunning(place));
+    child.terminal?.close();
+    await until(() => !hasTerminal(child.pid));
+    // The system sends SIGHUP once, and the shell that started the program sends it again.
+    child.kill("SIGHUP");
+    await taken(child.pid);
+    place.release();
+    expect(await child.exited).toBe(0);
+    const [first, ...others] = place.rows();
+    expect(first).toMatchObject({ status: "delivered", attempt: 1 });
+    expect(others.every(({ status, attempt }) => status === "pending" && attempt === 0)).toBeTrue();
+  });
+
+  test.concurrent("ends nothing that nohup started", async () => {
+    using place = waiting();
+    await place.enqueue({});
+    const terminal = Bun.spawn(["nohup", BINARY, "run"], {
+      cwd: place.home,
+      env: place.env(),
+      terminal: {},
+    });
+    await until(isRunning(place));
+    terminal.terminal?.close();
+    place.release();
+    await until(() => place.row(1).status === "delivered");
+    await place.enqueue({});
+    place.release();
+    await until(() => place.row(2).status === "delivered");
+    terminal.kill("SIGTERM");
+    expect(await terminal.exited).toBe(0);
+  });
+});
+
+test("under nohup the command of inbox run lives on too", async () => {
+  using place = new Workstation().waits();
+  await place.enqueue({});
+  const work = ["sh", "-c", "echo >> log; read -r _ < go; echo done >> done"];
+  const child = Bun.spawn(["nohup", BINARY, "inbox", "run", "1", "--", ...work], {
+    cwd: place.home,
+    env: place.env(),
+    terminal: {},
+  });
+  await until(isRunning(place));
+  child.terminal?.close();
+  process.kill(-child.pid, "SIGHUP"); // a shell does that to its jobs when it ends
+  place.release();
+  expect(await child.exited).toBe(0);
+  expect(place.lines("done")).toHaveLength(1);
+});
+
+describe("SIGHUP", () => {
+  test.concurrent(
+    "makes a run read its settings again, also at a terminal that is there",
+    async () => {
+      using place = waiting();
+      let said = "";
+      const child = place.spawn(["run"], {
+        terminal: { data: (_, piece) => void (said += piece.toString()) },
+      });
+      await until(() => existsSync(place.database));
+      child.kill("SIGHUP");
+      await until(() => said.includes("reloaded"));
+      child.kill("SIGTERM");
+      expect(await child.exited).toBe(0);
+    },
+  );
+
+  test.concurrent.each([
+    ["run --once", ["run", "--once"]],
+    ["enqueue --now", NOW],
+  ])("without a terminal ends %s in order", async (_, args) => {
+    using place = waiting();
+    if (args !== NOW) await place.enqueue({});
+    const child = place.background(...args);
+    await until(isRunning(place));
+    child.kill("SIGHUP");
+    place.release();
+    expect(await child.exited).toBe(0);
+    expect(place.row(1)).toMatchObject({ status: "delivered", attempt: 1 });
+  });
+});

@@ -1,0 +1,146 @@
+/** HTTP routes through the command line. Every URL and proxy is a server that the test started. */
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { attemptsOf } from "../../../src/diagnostics/attempt_report.ts";
+import { receiver } from "../../unit/transport/http/receiver.ts";
+import { inProcess } from "../in_process.ts";
+import { Workstation } from "../running.ts";
+
+setDefaultTimeout(60_000);
+
+const ANY = { stdout: /^/, stderr: /^/ };
+
+test("{created_at} is replaced as a whole value, and stays literal inside other text", async () => {
+  using server = receiver();
+  const values = ["{created_at}", "at {created_at}"];
+  const http = { url: server.url, headers: { "X-At": "{created_at}" }, body: { values } };
+  const notify_template = ["sh", "-c", 'printf "%s\\n" "$@" > args', "sh", ...values];
+  using place = new Workstation().settings({
+    dispatch: { http, routes: { command: { notify_template } } },
+  });
+  for (const kind of ["http", "command"])
+    await place.start(["enqueue", "--now", "--to=me", `--kind=${kind}`]);
+  const [sent, run] = place
+    .rows()
+    .map((row) => new Date(Math.round(row.created_at * 1e3)).toJSON());
+  expect(server.requests.map(({ headers, body }) => [headers["x-at"], body])).toEqual([
+    [sent ?? "", JSON.stringify({ values: [sent, "at {created_at}"] })],
+  ]);
+  expect(place.lines("args")).toEqual([run ?? "", "at {created_at}"]);
+});
+
+test("show has the response, and no output or stored row has a secret", async () => {
+  using server = receiver(
+    ({ url, headers }) => new Response(`denied ${url} ${headers.get("a")}`, { status: 401 }),
+  );
+  const http = { url: `${server.url}/SECRET`, headers: { A: "${A}" }, body: { key: "${A}" } };
+  using place = new Workstation().settings({ dispatch: { http } });
+  await place.enqueue({});
+  const env = place.env({ A: "SECRET-token", BUN_CONFIG_VERBOSE_FETCH: "curl" });
+  const outputs: unknown[] = [await place.start(["run", "--once"], { env })];
+  place.ageWaits();
+  for (const line of ["test me", "test me --json", "config show", "run --dry-run", "service cron"])
+    outputs.push(await inProcess(line.split(" "), { cwd: place.home, env }));
+  expect(JSON.stringify([outputs, place.rows(), place.history()])).not.toContain("SECRET");
+  expect(await place.here(["show", "1"], ANY)).toMatch(/attempt 1: HTTP 401 .*\n.*denied/);
+});
+
+test("test --body and a dry run show the request, and the stored message stays whole", async () => {
+  using server = receiver();
+  const form = { key: { file: "key" }, n: "{body.n}", text: "{text}" };
+  const http = { url: server.url, method: "PUT", form, max_text: 3 };
+  using place = new Workstation().settings({ dispatch: { http } });
+  writeFileSync(place.file(".config/outbox/key"), "SECRET", { mode: 0o600 });
+  const body = '--body={"n":9007199254740993,"text":"abcd"}';
+  const shown = await place.here(["test", "me", body], { stdout: /method +PUT/ });
+  expect(shown).toMatch(/key=file \S+key&n=9007199254740993&text=ab%E2%80%A6/);
+  await place.here(["test", "me", "--body=[]"], { code: 65, stderr: /not an object/ });
+  await place.here(["test", "me", body, "--text=a"], { code: 2, stderr: /--text/ });
+  await place.here(["enqueue", "--kind=k", "--to=me", body], ANY);
+  await place.here(["run", "--dry-run"], { ...ANY, stdout: /HTTP PUT/ });
+  await place.run(["run", "--once"]);
+  const expected = "key=SECRET&n=9007199254740993&text=ab%E2%80%A6";
+  expect(server.requests.map((request) => request.body)).toEqual([expected, expected]);
+  expect(place.row(1).payload).toContain('"abcd"');
+});
+
+test("status follows the runner's environment, not the shell's", async () => {
+  using server = receiver();
+  using place = new Workstation().settings({ dispatch: { http: { url: "${HOOK}" } } });
+  const env = { HOOK: server.url };
+  await place.enqueue({});
+  await place.here(["config", "check"], { ...ANY, stderr: /HOOK/ });
+  await place.here(["service", "cron"], { ...ANY, stderr: /HOOK/ });
+  await place.run(["run", "--once"], { code: 78, stderr: /HOOK/ });
+  expect(place.row(1).attempt).toBe(0);
+  await place.here(["status"], { code: 1, stdout: /HOOK/ }, { env });
+  await place.run(["run", "--once"], ANY, { env });
+  await place.enqueue({});
+  expect(await place.here(["status"], ANY)).not.toContain("HOOK");
+});
+
+test("a broken destination stops no other, as the dry run predicts", async () => {
+  using server = receiver();
+  const to = { good: { url: server.url }, bad: { url: { file: "absent" } } };
+  using place = new Workstation().settings({ dispatch: { http: { to } } });
+  await place.enqueue({ deliver_to: "bad" }, { deliver_to: "good" });
+  await place.here(["enqueue", "--kind", "k", "--to", "typo"], { ...ANY, stderr: /typo/ });
+  await place.here(["config", "check"], { code: 1, stderr: /absent/ });
+  const fault = { code: 78, stderr: /absent/ };
+  expect(await place.look(["run", "--dry-run"], fault)).toMatchObject([{ deliver_to: "good" }]);
+  await place.run(["run", "--once"], fault);
+  expect(place.rows().map(({ attempt }) => attempt)).toEqual([0, 1, 0]);
+  await place.here(["status"], { code: 1, stdout: /absent/ });
+  writeFileSync(place.file(".config/outbox/absent"), server.url);
+  await place.start(["run", "--once"]);
+  await place.enqueue({ deliver_to: "bad" });
+  expect(await place.here(["status"], { ...ANY, code: 1 })).not.toContain("absent");
+});
+
+test('test warns about a 200 with "ok": false', async () => {
+  using server = receiver(() => Response.json({ ok: false, error: "channel_not_found" }));
+  using place = new Workstation().settings({ dispatch: { http: { url: server.url } } });
+  await place.here(["test", "me"], { stdout: /HTTP 200.*\n.*channel_not_found/, stderr: /false/ });
+});
+
+test("proxy variables apply, and a SOCKS proxy is not bypassed", async () => {
+  using server = receiver();
+  using proxy = receiver();
+  using place = new Workstation().settings({ dispatch: { http: { url: server.url } } });
+  const ALL_PROXY = proxy.url.replace("http", "socks5");
+  await place.run(["test", "me"], ANY, { env: { HTTP_PROXY: proxy.url } });
+  await place.run(["test", "me"], { code: 1, stdout: /SOCKS/ }, { env: { ALL_PROXY } });
+  expect([proxy.requests.length, server.requests.length]).toEqual([1, 0]);
+  await place.run(["test", "me"], ANY, { env: { ALL_PROXY, NO_PROXY: "127.0.0.1" } });
+  expect(server.requests).toHaveLength(1);
+});
+
+test("the environment can add a root certificate but cannot disable verification", async () => {
+  const name = join(import.meta.dir, "../../fixtures/http/server");
+  using server = receiver(undefined, {
+    cert: readFileSync(`${name}.crt`),
+    key: readFileSync(`${name}.key`),
+  });
+  using place = new Workstation().settings({ dispatch: { http: { url: server.url } } });
+  const env = { NODE_TLS_REJECT_UNAUTHORIZED: "0" };
+  await place.run(["test", "me"], { code: 1, stdout: /tls\.ca/ }, { env });
+  await place.run(["test", "me"], ANY, { env: { NODE_EXTRA_CA_CERTS: `${name}.crt` } });
+});
+
+test("an attempt that ends with a status of success_statuses is shown as a success", async () => {
+  using server = receiver(() => new Response(null, { status: 302, headers: { location: "/" } }));
+  const routes = { listed: { http: { url: server.url, success_statuses: [302] } } };
+  using place = new Workstation().settings({ dispatch: { http: { url: server.url }, routes } });
+  for (const kind of ["listed", "other"]) await place.enqueue({ kind });
+  await place.start(["run", "--once"]);
+  const results = [];
+  for (const seq of ["1", "2"]) {
+    const { history } = JSON.parse(await place.run(["show", seq, "--json"], ANY));
+    results.push(...attemptsOf(history, false).map(({ result }) => result));
+  }
+  expect(results).toMatchObject([
+    { text: "HTTP 302", isSuccess: true },
+    { text: "HTTP 302", isSuccess: false },
+  ]);
+});

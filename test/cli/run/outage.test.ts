@@ -1,0 +1,95 @@
+/** What people see and run while one receiver is down. */
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { freshSchema } from "../../fixtures/postgres/database.ts";
+import { postgresRevision } from "../../fixtures/revisions.ts";
+import { sh, Workstation } from "../running.ts";
+
+setDefaultTimeout(60_000);
+
+const LOG = 'echo "$OUTBOX_KIND $OUTBOX_DELIVER_TO" >> "$HOME/log"';
+const chat = { notify_template: sh(`test -e "$HOME/up" && ${LOG}`) };
+const sms = { notify_template: sh(LOG) };
+const message = (kind: string) => ({ kind, deliver_to: "me" });
+
+test.concurrent("status names the broken route, and its suggestion sends the backlog", async () => {
+  using place = new Workstation().settings({ dispatch: { routes: { chat, sms } } });
+  await place.enqueue(...Array.from({ length: 12 }, () => message("chat")), message("sms"));
+  await place.run(["run", "--once"], { stderr: /me \(route chat\) keeps failing/ });
+  expect(place.lines("log")).toEqual(["sms me"]);
+  const suggested = "retry --failing --to me --kind chat";
+  await place.here(["status"], {
+    code: 1,
+    stdout: new RegExp(`open for me \\(route chat\\)[^]*outbox ${suggested}\n`),
+  });
+  await place.here(["stats", "--prometheus"], { stdout: /^outbox_circuit_open\{.*to="me"\} 1$/m });
+  await place.sh("touch up");
+  await place.here(suggested.split(" "), { stdout: "12 messages retried\n" });
+  expect(await place.drain()).toMatchObject({ delivered: 12 });
+});
+
+test.concurrent(
+  "enqueue --now is not blocked by another route, even without a runner",
+  async () => {
+    using place = new Workstation();
+    place.settings({ dispatch: { circuit: { failures: 1 }, routes: { chat, sms } } });
+    const send = "outbox enqueue --now --to me --kind";
+    await place.sh(`${send} chat >/dev/null 2>&1; ${send} sms >/dev/null`);
+    expect(place.lines("log")).toEqual(["sms me"]);
+  },
+);
+
+test.concurrent.each(["sqlite", "postgres"])(
+  "status reports a short 429 pause on %s",
+  async (engine) => {
+    await using schema = engine === "sqlite" ? null : await freshSchema();
+    const headers = { "retry-after": "20" };
+    const fetch = () => new Response("slow down", { status: 429, headers });
+    using receiver = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch });
+    const dispatch = { per_destination: 1, http: { url: receiver.url.href } };
+    using place = new Workstation().settings({ database: schema?.address, dispatch });
+    await place.enqueue(message("chat"), message("chat"));
+    await place.drain();
+    await place.here(["status"], {
+      stdout:
+        /^Some messages are rate limited\.[^]*2 messages .*me is rate limited until .*\n +HTTP 429: slow down/,
+    });
+  },
+);
+
+test.concurrent("the log and show link a dead letter and its fallback copy", async () => {
+  const fallback = { kind: "sms", to: "phone" };
+  using place = new Workstation();
+  place.settings({ dispatch: { routes: { chat: { ...chat, max_attempts: 1, fallback }, sms } } });
+  await place.enqueue(message("chat"));
+  await place.run(["run", "--once"], {
+    stderr: /message 1 \(chat to me\) was dead-lettered; .*fallback, message 2 \(sms to phone\)/,
+  });
+  expect(place.lines("log")).toEqual(["sms phone"]);
+  await place.here(["show", "1"], { stdout: /^ +fallback +message 2$/m });
+  const terminal = { terminal: { stdout: true } };
+  await place.here(["show", "2"], { stdout: /^fallback of +message 1$/m }, terminal);
+  expect(await place.look(["show", "1", "2"])).toMatchObject([
+    { fallback_copy: place.row(2).id },
+    { fallback_of: place.row(1).id },
+  ]);
+});
+
+test.concurrent(
+  "an older PostgreSQL schema keeps delivering, and asks for a migration",
+  async () => {
+    await using schema = await freshSchema(postgresRevision(7));
+    using place = new Workstation();
+    const configure = (more: object) =>
+      place.settings({ database: schema.address, dispatch: { routes: { chat, sms }, ...more } });
+    configure({});
+    await place.enqueue(message("sms"));
+    const advice = { stdout: /"delivered":1/, stderr: /^outbox: a migration is pending.*\n$/ };
+    await place.run(["run", "--once", "--json"], advice);
+    configure({ catch_up: true });
+    await place.enqueue(message("sms"));
+    await place.run(["run", "--once"], { code: 78, stderr: /catch_up.*outbox migrate/ });
+    expect(place.lines("log")).toHaveLength(2);
+    await place.here(["migrate"], { stdout: /./ });
+    expect(await place.drain()).toMatchObject({ attempted: 0 });
+  },
+);

@@ -1,0 +1,337 @@
+/** When `status` asks for attention, on both engines, and that the commands it suggests fix it. */
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { writeFileSync } from "node:fs";
+import type { MachineTime } from "../../../src/core/clock.ts";
+import type { Outcome } from "../../../src/core/dispatch.ts";
+import { isConnectionUrl } from "../../../src/core/text.ts";
+import { hostClock, ownHolder } from "../../../src/platform/host.ts";
+import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { FAILED, OK, only, type World } from "../../fixtures/store/world.ts";
+import { T0 } from "../../fixtures/world.ts";
+import { Looking } from "../../web/looking.ts";
+import { inProcess } from "../in_process.ts";
+import type { Result } from "../outbox.ts";
+import { Workstation } from "../running.ts";
+
+setDefaultTimeout(60_000);
+
+const PING = { kind: "revival_ping", expires_at: T0 + 20 };
+const LATER = { kind: "revival_ping", not_before: T0 + 90_000 };
+const REFUSED = { ...FAILED, error: "connection refused" };
+const ONCE = { once: true, version: "1", path: "/bin", gone: [] };
+
+/** A workstation whose commands use the database and the clock of a world. */
+class Desk extends Workstation {
+  private readonly world: World;
+  private runs = 0;
+  /** How long the machine has been awake and asleep since it booted. */
+  awakeS = 1e6;
+  sleptS = 0;
+  private readonly clock = {
+    ...hostClock,
+    now: (): number => this.world.now,
+    machine: (): MachineTime => ({ boot: "desk", s: this.awakeS }),
+    uptimeS: (): number => this.awakeS + this.sleptS,
+  };
+
+  constructor(world: World) {
+    super();
+    this.world = world;
+    const dispatch = { notify_template: ["/bin/true"], routes: { theirs: null } };
+    this.settings({ database: world.path, dispatch });
+  }
+
+  type(line: string): Promise<Result> {
+    return inProcess(line.split(" "), { cwd: this.home, env: this.env(), clock: this.clock });
+  }
+
+  /** Acts as one `run --once` that has ended. With a null outcome it is killed after its claim. */
+  async tick(afterS: number, outcome: Outcome | null = OK): Promise<void> {
+    await this.world.pass(afterS);
+    const options = { holder: `${ownHolder()}${++this.runs}`, enter: ONCE };
+    const claim = { kinds: new Map([["theirs", null]]), fallbackLeaseS: 600 };
+    for (const row of await this.world.claim(claim, options))
+      if (row.status === "delivering" && outcome !== null) await this.world.settle(row, outcome);
+  }
+
+  /** Checks the exit code of `status`, and returns its screen. */
+  async status(code: 0 | 1): Promise<string> {
+    const { stdout, code: actual } = await this.type("status");
+    expect({ stdout, code: actual }).toEqual({ stdout, code });
+    return stdout;
+  }
+
+  /** Like `status`, and checks that every other output has the same verdict. */
+  async everywhere(code: 0 | 1): Promise<string> {
+    const screen = await this.status(code);
+    const check = await this.type("status --check");
+    expect([check.code, check.stdout === ""]).toEqual([code, code === 0]);
+    expect((await this.type("status --json")).stdout).toContain(`"needs_person":${code === 1}`);
+    expect((await this.type("status --prometheus")).stdout).toContain(
+      `outbox_needs_attention{source="default"} ${code}`,
+    );
+    const { state, headline } = await new Looking(this, { clock: this.clock }).overview();
+    expect(state === "well").toBe(code === 0);
+    expect(screen).toStartWith(headline);
+    return screen;
+  }
+
+  /** Runs the first command on a screen that has this verb. */
+  async paste(screen: string, verb: string): Promise<void> {
+    const [, line = ""] = new RegExp(`  outbox (${verb} .*)`).exec(screen) ?? [];
+    expect(await this.type(line)).toMatchObject({ code: 0 });
+  }
+}
+
+forEachEngine((open) => {
+  function scenario(name: string, body: (desk: Desk, world: World) => Promise<void>): void {
+    test(name, async () => {
+      await using world = await open();
+      using desk = new Desk(world);
+      await body(desk, world);
+    });
+  }
+
+  scenario("an expired ping needs attention until it is sent again", async (desk, world) => {
+    await desk.tick(0);
+    await world.enqueue(PING);
+    await world.pass(30);
+    expect(await desk.status(1)).toContain("seat-1");
+    await desk.tick(30);
+    const screen = await desk.everywhere(1);
+    expect(screen).toContain("seat-1");
+    expect((await desk.type("status --check --max-dead 0")).code).toBe(0);
+    await desk.paste(screen, "retry");
+    await desk.tick(60);
+    expect((await world.row(1)).status).toBe("delivered");
+    await desk.everywhere(0);
+  });
+
+  scenario("expiries count only after an attempt, and never if cancelled", async (desk, world) => {
+    await world.enqueueAll([{ expires_at: T0 + 1 }, PING]);
+    await desk.type("cancel 2");
+    await desk.tick(5);
+    await desk.status(0);
+    await world.enqueueAll([{ expires_at: T0 + 20 }, { expires_at: T0 + 20 }]);
+    await desk.tick(1, REFUSED);
+    await desk.tick(60);
+    const screen = await desk.status(1);
+    expect(screen).toContain(REFUSED.error);
+    await desk.paste(screen, "retry");
+    expect(await world.claimSeqs()).toEqual([3, 4]);
+  });
+
+  scenario("a replaced ping is not a problem, and is shown as replaced", async (desk, world) => {
+    await world.enqueue({ ...PING, dedup_key: "k" });
+    await desk.tick(0, REFUSED);
+    await world.enqueue({ ...PING, dedup_key: "k", on_duplicate: "replace" });
+    await desk.status(0);
+    expect((await desk.type("ls")).stdout).toMatch(/1 +replaced/);
+    expect((await desk.type("show 1")).stdout).toMatch(/^Message 1 was replaced/);
+  });
+
+  scenario("an expiry clears with --seen, or after a day", async (desk, world) => {
+    await world.enqueue(PING);
+    await desk.tick(60);
+    await desk.paste(await desk.status(1), "status");
+    await desk.status(0);
+    await world.enqueue(PING);
+    await desk.tick(60);
+    await desk.tick(86_399);
+    await desk.status(1);
+    await desk.tick(2);
+    await desk.status(0);
+  });
+
+  scenario("only a later delivery of its kind and destination clears it", async (desk, world) => {
+    const { kind } = PING;
+    await world.enqueueAll([{ ...PING, not_before: T0 + 10 }, { kind }]);
+    await desk.tick(0);
+    await world.enqueueAll([{ kind: "other" }, { kind, deliver_to: "seat-2" }]);
+    await desk.tick(60);
+    await desk.status(1);
+    await world.enqueue({ kind });
+    await desk.tick(60);
+    await desk.status(0);
+  });
+
+  scenario(
+    "a newer message that arrives between failure and expiry clears it",
+    async (desk, world) => {
+      await world.enqueue(PING);
+      await desk.tick(0, REFUSED);
+      await world.enqueue(PING);
+      await desk.tick(1);
+      await desk.tick(60);
+      expect((await world.row(1)).status).toBe("expired");
+      await desk.status(0);
+    },
+  );
+
+  scenario(
+    "expiries to many destinations are listed in part and all counted",
+    async (desk, world) => {
+      await world.enqueueAll(
+        Array.from({ length: 13 }, (_, at) => ({ ...PING, deliver_to: `s${at}` })),
+      );
+      await desk.tick(60);
+      const screen = await desk.status(1);
+      expect(screen.match(/outbox retry/g)).toHaveLength(10);
+      expect(screen).toContain("3 more");
+      await desk.paste(screen, "ls");
+    },
+  );
+
+  scenario("the retry suggested for a dead letter works after its expiry", async (desk, world) => {
+    await world.enqueue({ ...PING, max_attempts: 1 });
+    await desk.tick(0, REFUSED);
+    await desk.tick(60);
+    await desk.paste(await desk.status(1), "retry");
+    expect(await world.claimSeqs()).toEqual([1]);
+  });
+
+  scenario("cron counts from its first run, and is missed when it stops", async (desk, world) => {
+    await desk.tick(0);
+    await world.enqueueAll([{}, { not_before: T0 + 9_000 }]);
+    await desk.status(0);
+    for (let run = 0; run < 3; run++) await desk.tick(60);
+    await world.pass(55);
+    expect(await desk.status(0)).toContain("last ran 55s ago");
+    await world.pass(70);
+    expect(await desk.status(1)).toContain("service cron");
+  });
+
+  for (const runs of [0, 1])
+    scenario(`a scheduled ping needs attention after ${runs} manual runs`, async (desk, world) => {
+      await world.enqueue(LATER);
+      if (runs === 1) await desk.tick(0);
+      await world.pass(119);
+      await desk.everywhere(0);
+      await world.pass(2);
+      expect(await desk.everywhere(1)).toContain("cron daemon");
+      await desk.tick(0);
+      await desk.status(0);
+    });
+
+  scenario("a scheduled message needs no runner while it is parked", async (desk, world) => {
+    await world.enqueueAll([LATER, { ...LATER, kind: "theirs", deliver_to: "other" }]);
+    await desk.type("hold --to seat-1");
+    await world.pass(600);
+    await desk.status(0);
+    await desk.type("hold --to seat-1 --for 1h");
+    await desk.status(1);
+  });
+
+  for (const gapS of [300, 3_600])
+    scenario(`cron every ${gapS}s is missed after two intervals`, async (desk, world) => {
+      await world.enqueue(LATER);
+      await desk.tick(0);
+      await desk.tick(gapS);
+      await world.pass(2 * gapS - 1);
+      await desk.status(0);
+      await world.pass(2);
+      await desk.status(1);
+    });
+
+  scenario("cron is not missed while its machine is off or asleep", async (desk, world) => {
+    // The runners of a server may be on machines that were awake.
+    const code = isConnectionUrl(world.path) ? 1 : 0;
+    await world.enqueue(LATER);
+    for (let run = 0; run < 3; run++) await desk.tick(60);
+    await world.pass(28_800);
+    desk.awakeS = 30;
+    await desk.everywhere(code);
+    desk.awakeS = 1e6;
+    desk.sleptS = 20_000;
+    await desk.status(1);
+    desk.sleptS = 50_000;
+    expect(await desk.everywhere(code)).toContain(code === 0 ? "asleep" : "stopped");
+    await world.enqueue({ ...LATER, not_before: T0 + 80_000 });
+    await world.pass(121);
+    await desk.status(1);
+  });
+
+  for (const message of [LATER, {}])
+    scenario(
+      `invalid settings are the only problem of ${JSON.stringify(message)}`,
+      async (desk, world) => {
+        for (let run = 0; run < 3; run++) await desk.tick(60);
+        await world.enqueue(message);
+        await world.pass(600);
+        desk.settings({
+          database: world.path,
+          dispatch: { notify_template: ["/bin/true"], time_out: "3s" },
+        });
+        expect(await desk.everywhere(1)).not.toMatch(/cron|no runner/);
+        expect((await desk.type("status --check")).stdout).toMatch(/^Invalid settings.*\n$/);
+        expect(JSON.parse((await desk.type("status --json")).stdout).troubles).toHaveLength(1);
+      },
+    );
+
+  scenario("a retry shows its error between ticks, and after cron stops", async (desk, world) => {
+    await world.enqueue();
+    await desk.tick(0, REFUSED);
+    await world.enqueue();
+    await world.pass(100);
+    const screen = await desk.everywhere(0);
+    expect(screen).toContain(REFUSED.error);
+    expect(screen).not.toMatch(/All is well|systemd|No runner/);
+    await world.pass(100);
+    const stopped = await desk.status(1);
+    expect(stopped).toContain(REFUSED.error);
+    await desk.paste(stopped, "run");
+    expect((await world.row(1)).status).toBe("delivered");
+  });
+
+  for (const outcome of [OK, REFUSED])
+    scenario(`four ${outcome.kind} attempts without an ack need attention`, async (desk, world) => {
+      await world.enqueue({ ack_required: true });
+      const waitS = async (): Promise<number> =>
+        (await world.row(1)).next_attempt_at - world.now + 1;
+      for (let run = 0; run < 3; run++) await desk.tick(await waitS(), outcome);
+      await desk.status(0);
+      await world.enqueue({ ack_required: true, deliver_to: "seat-2" });
+      await desk.tick(await waitS(), outcome);
+      expect(await desk.status(1)).toContain("seat-1");
+      await desk.type("cancel 2");
+      await desk.tick((await waitS()) - 5);
+      await world.pass(5);
+      expect(await desk.status(1)).toContain("seat-1");
+      expect(only(await world.claim()).attempt).toBe(5);
+      expect(await desk.status(1)).toContain("seat-1");
+    });
+
+  scenario("a null route needs attention when no other runner takes it", async (desk, world) => {
+    await world.enqueueAll([{ kind: "theirs", deliver_to: "paused" }]);
+    await desk.type("hold --to paused");
+    for (let run = 0; run < 3; run++) await desk.tick(60);
+    await world.enqueueAll([{ kind: "theirs" }, { kind: "theirs" }]);
+    await desk.tick(60);
+    expect(await desk.status(0)).not.toContain("All is well");
+    await desk.tick(70);
+    expect(await desk.status(1)).toMatch(/2 messages .* theirs/);
+    await world.claim({ atMost: 1 });
+    await desk.status(0);
+  });
+
+  scenario("after a kill, the lease is shown and can be broken", async (desk, world) => {
+    await world.enqueueAll([{}, {}]);
+    await desk.tick(0, null);
+    await world.pass(60);
+    for (const line of ["status", "ls", "show 1"])
+      expect((await desk.type(line)).stdout).toContain("lease ends in 9m");
+    await desk.paste(await desk.status(1), "cancel");
+    await desk.paste(await desk.status(1), "retry");
+    expect(await world.claimSeqs()).toEqual([2]);
+  });
+});
+
+test("stats exits 74 on a corrupt file", async () => {
+  using place = new Workstation();
+  await place.enqueue({});
+  const bytes = await Bun.file(place.database).bytes();
+  for (const from of [4_096, 0]) {
+    writeFileSync(place.database, bytes.fill(7, from));
+    await place.here(["stats"], { code: 74, stdout: /./ });
+  }
+});

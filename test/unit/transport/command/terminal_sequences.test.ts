@@ -1,0 +1,74 @@
+import { describe, expect, test } from "bun:test";
+import fc from "fast-check";
+import { createCapture } from "../../../../src/transport/command/capture.ts";
+import { SequenceFilter } from "../../../../src/transport/command/terminal_sequences.ts";
+
+const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
+
+/** What is left of these chunks. */
+function left(...chunks: readonly Uint8Array[]): string {
+  const pieces: Uint8Array[] = [];
+  const filter = new SequenceFilter((piece) => void pieces.push(piece.slice()));
+  for (const chunk of chunks) filter.write(chunk);
+  filter.end();
+  return Buffer.concat(pieces).toString();
+}
+
+const SEQUENCES = [
+  ["a colour", "\u001b[31m"],
+  ["a colour of 24 bits", "\u001b[38;2;255;100;0m"],
+  ["one with colons", "\u001b[4:3m"],
+  ["a reset as tput writes it", "\u001b(B\u001b[m"],
+  ["a private mode", "\u001b[?25l"],
+  ["one with an intermediate byte", "\u001b[0 q"],
+  ["a title that ends with a bell", "\u001b]0;make: ünïcode\u0007"],
+  ["a link", "\u001b]8;;https://a.example/b\u001b\\"],
+  ["a device control string", "\u001bP1$r0m\u001b\\"],
+  ["a short one", "\u001b7"],
+] as const;
+
+describe("a sequence for a terminal", () => {
+  test.each(SEQUENCES)("leaves nothing behind: %s", (_, sequence) => {
+    expect(left(bytes(`${sequence}no route${sequence}\n${sequence}${sequence}m`))).toBe(
+      "no route\nm",
+    );
+  });
+
+  test("is found in whatever pieces it comes, and all text around it stays", () => {
+    const sequence = fc.constantFrom("", ...SEQUENCES.map(([, each]) => each));
+    const text = fc.string().map((each) => each.replaceAll("\u001b", ""));
+    fc.assert(
+      fc.property(fc.array(fc.tuple(sequence, text)), fc.array(fc.nat(40)), (parts, cuts) => {
+        const whole = bytes(parts.flat().join(""));
+        const chunks: Uint8Array[] = [];
+        let at = 0;
+        for (const cut of cuts) chunks.push(whole.subarray(at, (at += cut)));
+        expect(left(...chunks, whole.subarray(at))).toBe(parts.map(([, each]) => each).join(""));
+      }),
+    );
+  });
+});
+
+describe("what only begins like one", () => {
+  test.each([
+    ["a title without an end takes no line with it", "\u001b]0;title\nno route\n\u001b]0;x\u0007"],
+    ["a title that another sequence cuts off", "\u001b]0;title \u001b"],
+    ["a text that is too long to be one", `\u001b]0;${"x".repeat(5_000)}\u0007`],
+    ["an escape before a letter that is none of ASCII", "\u001bé"],
+    ["an escape at the end", "no route\u001b"],
+    ["a colour that is cut off", "no route\u001b[3"],
+  ])("stays: %s", (_, text) => {
+    expect(left(bytes(text))).toBe(text.replace("\u001b]0;x\u0007", ""));
+  });
+});
+
+test("an error in colour is its text, and a wait in colour is heard", () => {
+  const capture = createCapture(1_000);
+  capture.stderr(bytes("\n\u001b[31m\u001b[1mError:\u001b[0m no route\u001b[0m\n"));
+  capture.stdout(bytes("\u001b[33mretry-after: 5m\u001b[0m\n"));
+  expect(capture.captured()).toMatchObject({
+    stderr: "Error: no route",
+    lastLine: "retry-after: 5m",
+    head: "\nError: no route\nretry-after: 5m\n",
+  });
+});

@@ -16,6 +16,11 @@ export function isTimeout(error: string | null): boolean {
   return error?.startsWith(TIMEOUT) === true;
 }
 
+/** Begins the `last_error` of an attempt that an HTTP receiver refused. */
+export function httpError(status: number): string {
+  return `HTTP ${status}`;
+}
+
 /** Begins the `reason_summary` of an attempt that exceeded its timeout. */
 export function timeoutSummary(attempt: number | string, maxAttempts: number | string): string {
   return `attempt ${attempt} of ${maxAttempts} timed out`;

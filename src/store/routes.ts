@@ -1,6 +1,6 @@
 /** What a database knows of the runners' routes, and how a change reaches existing messages. */
 import { ROUTE_MARK } from "../core/circuit_key.ts";
-import { COPY_KEY_LENGTH, FALLBACK_OF } from "../core/stored_text.ts";
+import { COPY_KEY_LENGTH, FALLBACK_OF, httpError } from "../core/stored_text.ts";
 
 export interface ForRoutes {
   /** Returns null if the database lacks the migration for routes. */
@@ -84,7 +84,7 @@ const STATES = [
     cleared: "0, NULL, NULL, NULL, NULL",
     isSet: "coalesce(failing_since, open_until) IS NOT NULL",
     isCause: `o.updated_at >= coalesce(d.failing_since, d.opened_at) - 1
-      AND o.last_error NOT LIKE 'HTTP 429%'`,
+      AND o.last_error NOT LIKE '${httpError(429)}%'`,
     endsByItself: false,
   },
   {
@@ -92,7 +92,7 @@ const STATES = [
     cleared: "NULL, NULL",
     isSet: "throttled_until IS NOT NULL",
     isCause: `o.updated_at >= d.throttled_until - 86401
-      AND substr(o.last_error, 1, 8) IN ('HTTP 429', 'HTTP 503')`,
+      AND substr(o.last_error, 1, 8) IN ('${httpError(429)}', '${httpError(503)}')`,
     endsByItself: true,
   },
 ] as const;

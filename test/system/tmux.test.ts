@@ -1,4 +1,4 @@
-/** Runs the script of `outbox init --tmux` against a private tmux server. */
+/** Runs `outbox wake`, through the script of `outbox init --tmux`, against a private tmux server. */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { quoted } from "../../src/core/text.ts";
@@ -7,7 +7,8 @@ import { blockWith } from "../docs/pages.ts";
 import { Reader, ROOT } from "../docs/reader.ts";
 import { LIMIT_MENU, PERMISSION } from "../fixtures/tmux/screens.ts";
 
-setDefaultTimeout(60_000);
+// Each ping takes five seconds, in which the agent may answer with a limit notice.
+setDefaultTimeout(180_000);
 
 const PAGE = "docs/heartbeats.md";
 const SCRIPT = "~/.config/outbox/wake-tmux";

@@ -1,4 +1,5 @@
 /** Reads a bounded part of a response, and maps its status to an outcome. */
+import { httpError } from "../../core/stored_text.ts";
 import type { Outcome, Report } from "../../core/dispatch.ts";
 import type { Endpoint } from "../../core/http.ts";
 import { parseRetryAfter } from "../../core/retry_after.ts";
@@ -90,7 +91,7 @@ export function outcomeOf(
     location === null
       ? excerpt(report.head) || (TOO_LONG[status] ?? "")
       : redirectText(url, location, status, redact);
-  const error = detail === "" ? `HTTP ${status}` : `HTTP ${status}: ${detail}`;
+  const error = detail === "" ? httpError(status) : `${httpError(status)}: ${detail}`;
   if (settings.permanentStatuses.includes(status)) return { kind: "rejected", report, error };
   const retryAfter = headers.get("retry-after");
   const askedMs = retryAfter === null ? null : parseRetryAfter(retryAfter, rules.now);

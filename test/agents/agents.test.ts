@@ -20,7 +20,8 @@ function failed(reason: string): object {
 /** A notice names the minute of the reset, and the ping is due at the end of that minute. */
 async function expectPingAtReset(seat: Seat, text: string): Promise<void> {
   const [ping, ...others] = (await seat.pending()).filter(({ attempt }) => attempt === 0);
-  expect([JSON.parse(ping?.payload ?? "{}").body?.text, others]).toEqual([text, []]);
+  expect(others).toEqual([]);
+  expect(await seat.run("outbox", "show", ping?.id ?? "", "--json")).toContain(text);
   expect(Math.abs((ping?.next_attempt_at ?? 0) - seat.api.resetsAt - 30)).toBeLessThanOrEqual(35);
 }
 
@@ -75,6 +76,7 @@ describe.each([CLAUDE, CODEX, GEMINI, OPENCODE])("$name", (program) => {
     await using seat = await new Seat(program).start(true);
     for (const keys of [[DRAFT], ["Home"], ["End", "C-j"]]) {
       await seat.keys(...keys);
+      await seat.shows(DRAFT);
       expect(await seat.ping("go on")).toMatchObject(failed(`not sent: ${DRAFT}`));
     }
     expect(await seat.run("outbox", "status")).toContain(DRAFT);

@@ -41,7 +41,7 @@ export const CODEX: Program = {
   name: "codex",
   api: "responses",
   path: "@openai/codex/bin/codex.js",
-  ready: "Ask Codex",
+  ready: "for agents",
   env: () => ({ MOCK_KEY: "invented" }),
   files: (url) => ({
     ".codex/config.toml": `model_provider = "mock"

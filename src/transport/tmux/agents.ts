@@ -32,11 +32,13 @@ const CLAUDE: Profile = {
     (/Showing detailed transcript|^ {2}enter to (?:return|create|open) · /m.test(text) ||
       (hasRule(screen, /^[─▔]/) && /^[❯!]\u00a0|⎿|^✻ |Claude Code v\d/m.test(text))),
   findBox(screen) {
-    const [above, below] = between(screen, /^─.*─$/);
+    const { rows, cursor } = screen;
+    const above = rows.findLastIndex((row, y) => y <= cursor.y && row.startsWith("─"));
+    const below = rows.findIndex((row, y) => y >= cursor.y && row.startsWith("─"));
     if (!isRule(screen, above) || !isRule(screen, below)) return null;
     // In the list of sessions, a plain space follows the prompt. A scrolled box shows no prompt.
-    const first = screen.rows[above + 1] ?? "";
-    if (!/^[❯>!]\u00a0/.test(first) && !/↑ \d+ more/.test(screen.rows[above] ?? "")) return null;
+    const first = rows[above + 1] ?? "";
+    if (!/^[❯>!]\u00a0/.test(first) && !/↑ \d+ more/.test(rows[above] ?? "")) return null;
     return { top: above + 1, bottom: below, left: 2, isShell: first.startsWith("!") };
   },
 };
@@ -48,18 +50,14 @@ const CODEX: Profile = {
     /reverse-i-search: |\? help · esc /.test(text) ||
     ((!cursor.isVisible || !isBlank(rows.slice(cursor.y + 1).join(""))) &&
       cells.some(([first]) => first?.text === "›" && first.isBold)),
-  // Depending on the terminal, the box has rules, a background colour or nothing around it.
-  findBox({ rows, cells, cursor }) {
-    const top = rows.findLastIndex((row, y) => y <= cursor.y && /^[^\s\u2800-\u28ff]/.test(row));
-    const bottom = rows.findIndex((row, y) => y > cursor.y && isBlank(row));
-    const [prompt, footer] = [cells[top]?.[0], rows.slice(bottom).join("\n")];
-    if (!cursor.isVisible || prompt?.isBold !== true || !/[›»!]/.test(prompt.text)) return null;
+  findBox(screen) {
+    const box = boxBehindPrompt(screen, /^[›»!]/, 2);
+    const { rows, cells, cursor } = screen;
+    if (box === null || !cursor.isVisible || cells[box.top]?.[0]?.isBold !== true) return null;
+    const footer = rows.slice(box.bottom).join("\n");
     // Dialogs take their answers in such a box too.
-    const isDialog = /enter (?:to )?submit|to submit (?:answer|all)/.test(footer);
-    const isCodex = !isBlank(footer) || rows.some((row) => /Codex|^[•■─]| ↑$/.test(row));
-    if (isDialog || !isCodex || bottom === -1 || cursor.x < 2 || !isBlank(rows[top - 1]))
-      return null;
-    return { top, bottom, left: 2, isShell: prompt.text === "!" };
+    if (/enter (?:to )?submit|to submit (?:answer|all)/.test(footer)) return null;
+    return !isBlank(footer) || rows.some((row) => /Codex|^[•■─]| ↑$/.test(row)) ? box : null;
   },
 };
 
@@ -67,14 +65,13 @@ const GEMINI: Profile = {
   name: "Gemini CLI",
   draws: (screen, text) =>
     hasRule(screen, /^[▄▀─╭]/) &&
-    /▄\n [>*!] |^ workspace \(\/directory\)|^ [>*] {3}Type your|^│ \/stats model/m.test(text),
-  findBox(screen) {
-    const [above, below] = between(screen, /^[▄▀─]+$/);
-    const prompt = /^ ([>*!])(?: |$)/.exec(screen.rows[above + 1] ?? "")?.[1];
-    if (!isRule(screen, above) || !isRule(screen, below) || prompt === undefined) return null;
-    if (!GEMINI.draws(screen, screen.rows.join("\n"))) return null;
-    return { top: above + 1, bottom: below, left: 3, isShell: prompt === "!" };
-  },
+    /▄\n [>*!] |^ workspace \(\/directory\)|^ [>*] {3}Type your|^│ \/stats model|Shift\+Tab to (?:accept|plan|manual)/m.test(
+      text,
+    ),
+  findBox: (screen) =>
+    GEMINI.draws(screen, screen.rows.join("\n"))
+      ? boxBehindPrompt(screen, /^ [>*!](?: |$)/, 3)
+      : null,
   placeholder: /^ {2}(?:Type your|Press ')/,
   retryOption: /^│ (?<selected>●)? +(?<key>\d)\. Keep trying +│/m,
 };
@@ -153,12 +150,14 @@ function isBlank(row = ""): boolean {
   return squash(plain(row)) === "";
 }
 
-/** Returns the nearest matching rows above and below the cursor. */
-function between({ rows, cursor }: Screen, pattern: RegExp): readonly [number, number] {
-  return [
-    rows.findLastIndex((row, y) => y <= cursor.y && pattern.test(row)),
-    rows.findIndex((row, y) => y >= cursor.y && pattern.test(row)),
-  ];
+/** Depending on the terminal, such a box has rules, a background colour or nothing around it. */
+function boxBehindPrompt({ rows, cursor }: Screen, prompt: RegExp, left: number): Box | null {
+  const top = rows.findLastIndex((row, y) => y <= cursor.y && plain(row.slice(0, left)) !== "");
+  const bottom = rows.findIndex((row, y) => y > cursor.y && isBlank(row));
+  const first = rows[top] ?? "";
+  if (!prompt.test(first) || !isBlank(rows[top - 1]) || bottom === -1 || cursor.x < left)
+    return null;
+  return { top, bottom, left, isShell: first.trimStart().startsWith("!") };
 }
 
 /** Whether a row is a line across the whole pane, which may carry a title. */

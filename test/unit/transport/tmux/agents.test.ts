@@ -75,6 +75,12 @@ test("a single character under the cursor, a space and a line break are drafts",
   ]);
 });
 
+test("Gemini CLI may put blank rows around its box", () => {
+  const padded = (name: string): string => recorded(name).replace(/[▄▀]/g, "");
+  expect(stateOf(padded("gemini-idle"))).toBe("ready");
+  expect(stateOf(padded("gemini-pasted-short"), "on")).toBe("draft");
+});
+
 test("Codex has no footer while it starts, once its box holds text", () => {
   const screen = recorded("codex-pasted-short").split("\n").slice(0, -3).join("\n");
   expect(stateOf(`${screen}\n\n`, "on")).toBe("draft");

@@ -161,8 +161,9 @@ describe("the guide's recipe", () => {
     seat.api.resetsAt += 3_600;
     await seat.retry();
     expect(await seat.heard("go on")).toEqual(["go on"]);
-    const waits = (await seat.pending()).map((ping) => ping.next_attempt_at - seat.api.resetsAt);
-    expect(waits).toEqual([expect.toBeWithin(0, 91)]);
+    const [ping, ...others] = await seat.pending();
+    expect(others).toEqual([]);
+    expect((ping?.next_attempt_at ?? 0) - seat.api.resetsAt).toBeWithin(0, 91);
   });
 
   test("for codex queue wakes an open and a closed session, and leaves a draft alone", async () => {

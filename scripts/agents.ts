@@ -1,7 +1,8 @@
 /**
  * `npm run test:agents`: wakes the real Claude Code, Codex, Gemini CLI and opencode, which talk to
- * a mock API. They call their vendors by default, so they run with an empty environment in a network
- * namespace that has only loopback. Their daemons end with the namespace. Arguments go to `bun test`.
+ * a mock API. They call their vendors by default, so they run with an empty environment in a
+ * network namespace that has only loopback. Their daemons end with the namespace. Arguments go to
+ * `bun test`.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

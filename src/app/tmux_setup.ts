@@ -64,9 +64,11 @@ function writeScript(path: string, context: Context): void {
     );
 }
 
+/** The paths in a script depend on the shell from which it was written. */
 function hasText(path: string, text: string): boolean {
+  const withoutPaths = (script: string): string => script.replace(/^(?:PATH|outbox)=.*/gm, "");
   try {
-    return readFileSync(path, "utf8") === text;
+    return withoutPaths(readFileSync(path, "utf8")) === withoutPaths(text);
   } catch {
     return false;
   }

@@ -5,7 +5,7 @@ import { inheritedOrigin } from "../core/origin.ts";
 import { checkRequest } from "../core/request.ts";
 import { withBody } from "../core/envelope.ts";
 import { DEFAULT_REVIVAL_TTL_S, REVIVAL_KIND, revivalRequests } from "../core/revival.ts";
-import { formatTime, type Reset } from "../core/time.ts";
+import type { Reset } from "../core/time.ts";
 import { policyFor, type Settings } from "../settings/settings.ts";
 import { latestNotice, newNotice, type Notice } from "../transport/tmux/notices.ts";
 import { Pane, unlessRefused } from "../transport/tmux/pane.ts";
@@ -23,69 +23,66 @@ const AGAIN_S = { passed: 300, unknown: 900 };
 /** The pane option that keeps the time of a notice, because "in 2h" changes with every reading. */
 const NOTICE = "@outbox-notice";
 
-export interface Woken {
-  /** Set if the agent did not take the ping, because it is still limited. */
-  readonly failure: OutboxError | null;
-  /** Set if the agent is limited again: when the next ping is due, also in words. */
-  readonly limit: { readonly until: number; readonly note: string } | null;
+/** An agent that answered with a limit notice. */
+export interface Limited {
+  /** Whether the agent took the ping first. */
+  readonly isTaken: boolean;
+  /** When the next ping or attempt is due, in epoch seconds. */
+  readonly until: number;
 }
 
-/** @throws OutboxError `no` */
-export async function wake(context: Context, target: string, text: string): Promise<Woken> {
-  const pane = new Pane(target, context.env);
-  const typist = new Typist(pane, text, context.clock);
-  const { isTaken, screen } = await typist.submit(context.env["OUTBOX_ID"] ?? "");
-  if (isTaken) await context.clock.sleep(WATCH_MS);
-  const after = unlessRefused(() => pane.capture());
-  const notice = isTaken ? after && newNotice(screen, after, text) : latestNotice(screen.rows);
+interface Ping {
+  readonly seat: string;
+  readonly text: string;
+  readonly isTaken: boolean;
+}
+
+/**
+ * Returns null if the agent took the ping and is not limited.
+ * @throws OutboxError `no`
+ */
+export async function wake(context: Context, seat: string, text: string): Promise<Limited | null> {
+  const { env, clock } = context;
+  const pane = new Pane(seat, env);
+  const { isTaken, screen } = await new Typist(pane, text, clock).submit(env["OUTBOX_ID"] ?? "");
+  if (isTaken) await clock.sleep(WATCH_MS);
+  const notice = unlessRefused(() =>
+    isTaken ? newNotice(screen, pane.capture(), text) : latestNotice(screen),
+  );
+  if (isTaken && notice === null) return null;
   const named = unlessRefused(() => resetOf(notice, context));
-  const until = named && named.epochS + named.slackS > context.clock.now() ? named : null;
+  const isAhead = (it: Reset | null): boolean => it !== null && dueAt(it) > clock.now();
+  const ahead = [unlessRefused(() => recall(pane, notice)), named].find(isAhead);
   // Without a later time, the retries of a ping that was not taken serve better than another ping.
-  if (isTaken ? notice === null : until === null)
-    return {
-      failure: isTaken ? null : pane.failure("the agent is still at its limit"),
-      limit: null,
-    };
+  if (!isTaken && !ahead) throw pane.failure("the agent is still at its limit");
   const waitS = named === null ? AGAIN_S.unknown : AGAIN_S.passed;
-  const reset = until ?? { epochS: Math.ceil(context.clock.now() + waitS), slackS: 0 };
-  const due = reset.epochS + reset.slackS;
-  const scheduled = await pingAgain(context, { target, text, reset, isTaken }).catch(
+  const wanted = ahead ?? { epochS: Math.ceil(clock.now() + waitS), slackS: 0 };
+  const reset = await pingAgain(context, { seat, text, isTaken }, wanted).catch(
     (error: unknown) => {
-      throw pane.failure(
-        `the agent is limited again, and no ping could be scheduled: ${errorText(error)}`,
-      );
+      throw pane.failure(`limited again, and no ping could be scheduled: ${errorText(error)}`);
     },
   );
-  remember(pane, notice, scheduled ?? reset);
-  const note = `the agent is limited again; ${scheduled ? "another ping is" : "the ping is"} due at ${formatTime(due, context.zone)}`;
-  return { failure: isTaken ? null : pane.failure(note), limit: { until: due, note } };
+  remember(pane, notice, reset);
+  return { isTaken, until: dueAt(reset) };
 }
 
-/** Returns the reset of the scheduled ping; null if the current one can wait for the time itself. */
-async function pingAgain(
-  context: Context,
-  {
-    target,
-    text,
-    reset,
-    isTaken,
-  }: { target: string; text: string; reset: Reset; isTaken: boolean },
-): Promise<Reset | null> {
+/** Schedules a ping like the current one, unless that was not taken and can wait for the reset. */
+async function pingAgain(context: Context, ping: Ping, reset: Reset): Promise<Reset> {
   const { settings } = await lenientSettings({ ...context, skipsSchedules: true });
   const options = createOptions(databaseOf(context, settings), context, true);
   return withStore(options, context, async (store) => {
     const id = context.env["OUTBOX_ID"];
     const row = id === undefined ? undefined : (await store.find({ id }))?.row;
     const expiry = row?.expires_at ?? Infinity;
-    if (!isTaken && expiry > reset.epochS + reset.slackS) return null;
+    if (!ping.isTaken && expiry > dueAt(reset)) return reset;
     const { reset_epoch: was } = Object(row && withBody(row).body) as { reset_epoch?: number };
     const ttlS = Math.max(DEFAULT_REVIVAL_TTL_S, expiry < Infinity && was ? expiry - was : 0);
     const kind = row?.kind ?? REVIVAL_KIND;
     const { maxAttempts } = policyFor(settings, kind) ?? settings.dispatch.default;
-    // A hook may have scheduled this time already. If that ping is over, its key would suppress ours.
+    // A hook may have scheduled this time already, but a ping that is over must not suppress ours.
     for (let resetEpoch = reset.epochS; ; resetEpoch++) {
-      const ping = { resetEpoch, marginS: reset.slackS, ttlS, text };
-      const requests = revivalRequests([row?.deliver_to ?? target], ping).map((request) =>
+      const how = { resetEpoch, marginS: reset.slackS, ttlS, text: ping.text };
+      const requests = revivalRequests([row?.deliver_to ?? ping.seat], how).map((request) =>
         checkRequest(
           { ...request, ...inheritedOrigin(context.env), kind },
           { payloadBytes: settings.limits.payloadBytes, maxAttempts },
@@ -108,10 +105,8 @@ export function resetInPane(
   lateS: number,
 ): Reset {
   const pane = new Pane(seat, { ...context.env, ...policyFor(settings, REVIVAL_KIND)?.env });
-  const notice = latestNotice(pane.capture().rows);
-  const [mark, epochS, slackS] = pane.format(`#{${NOTICE}}`).split(" ");
-  if (notice?.mark === mark) return { epochS: Number(epochS), slackS: Number(slackS) };
-  const reset = resetOf(notice, context, lateS);
+  const notice = latestNotice(pane.capture());
+  const reset = recall(pane, notice) ?? resetOf(notice, context, lateS);
   remember(pane, notice, reset);
   if (reset !== null) return reset;
   const what =
@@ -124,6 +119,15 @@ function resetOf(notice: Notice | null, reader: Context, lateS?: number): Reset 
   const how = { name: "the notice", reader, past: false, after: undefined, lateS };
   const { epochS, slackS } = readReset(notice.time, how);
   return { epochS: Math.ceil(epochS), slackS };
+}
+
+function dueAt({ epochS, slackS }: Reset): number {
+  return epochS + slackS;
+}
+
+function recall(pane: Pane, notice: Notice | null): Reset | null {
+  const [mark, epochS, slackS] = pane.format(`#{${NOTICE}}`).split(" ");
+  return notice?.mark === mark ? { epochS: Number(epochS), slackS: Number(slackS) } : null;
 }
 
 function remember(pane: Pane, notice: Notice | null, reset: Reset | null): void {

@@ -44,7 +44,7 @@ describe.each([CLAUDE, CODEX, GEMINI, OPENCODE])("$name", (program) => {
     ]);
     const lines = Array.from({ length: 50 }, (_, line) => `${line}. café 漢字 😀`).join("\n");
     for (const text of [
-      "continue with @TODO.md",
+      "continue with @PLAN.md",
       "look in C:\\",
       lines,
       `${"word ".repeat(999)}end`,

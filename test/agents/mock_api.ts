@@ -84,7 +84,7 @@ function userTexts({ input, contents, messages }: Body): string[] {
 }
 
 async function* words(reply: string, mode: Mode): Words {
-  for (let step = 1; mode === "slow" && step <= 8; step++) {
+  for (let step = 1; step <= (mode === "slow" ? 8 : 0); step++) {
     yield `Step ${step} is done.\n\n`;
     await Bun.sleep(1_000);
   }

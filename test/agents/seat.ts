@@ -33,7 +33,7 @@ export class Seat implements AsyncDisposable {
       TZ: "UTC",
       DO_NOT_TRACK: "1",
     };
-    const files = { ...program.files(this.api.url, this.project), "shop/TODO.md": "Test.\n" };
+    const files = { ...program.files(this.api.url, this.project), "shop/PLAN.md": "Test.\n" };
     for (const [name, content] of Object.entries(files)) this.write(name, content);
     mkdirSync(join(home, "bin"), { recursive: true });
     symlinkSync(

@@ -1,8 +1,9 @@
 /** `outbox wake PANE`: types the text on stdin into the agent in a tmux pane, and submits it. */
 import { defineCommand } from "citty";
 import { wake } from "../../app/wake.ts";
-import { OutboxError } from "../../core/errors.ts";
+import { type ErrorKind, OutboxError } from "../../core/errors.ts";
 import { escapeControls } from "../../core/text.ts";
+import { formatTime } from "../../core/time.ts";
 import type { Args } from "../args/args.ts";
 import { type Arguments, handler } from "../args/command.ts";
 import { contextOf } from "../args/context.ts";
@@ -24,8 +25,7 @@ export default defineCommand<Arguments>({
       "The route that `outbox init --tmux` sets up runs this command for each ping. To schedule a ping, use `outbox revive`.",
     ],
     examples: [
-      { line: "outbox wake work:0", description: "Type go on into window 0 of the session work" },
-      { line: "echo 'read your mail' | outbox wake work", description: "Type your own text" },
+      { line: "outbox wake work:0", description: "Wake the agent in window 0 of the session work" },
     ],
     exits: [1, 65],
   },
@@ -40,25 +40,22 @@ async function run(args: Args, io: Io): Promise<number> {
   // Without --text, a ping's text is its body.
   const isMissing = input.trim() === "" || input.startsWith('{"reset_epoch":');
   const text = isMissing ? "go on" : input.replace(/(?<!\n)\n+$/, "");
+  // This line becomes the message's error, which needs no program name.
+  const fail = (kind: ErrorKind, error: string): number => {
+    io.err(escapeControls(error));
+    return exitCode(kind);
+  };
+  if (/(?![\t\n])\p{Cc}/u.test(text))
+    return fail("data", `tmux ${target}: the text has control characters, which would act as keys`);
   try {
-    if (/(?![\t\n])\p{Cc}/u.test(text))
-      throw new OutboxError(
-        "data",
-        `tmux ${target}: the text has control characters, which would act as keys`,
-      );
-    const { failure, limit } = await wake(contextOf(args, io), target, text);
-    if (limit !== null)
-      io.out(
-        failure === null
-          ? `${limit.note}\n`
-          : `retry-after: ${Math.ceil(limit.until - io.clock.now())}\n`,
-      );
-    if (failure !== null) throw failure;
-    return OK;
+    const limited = await wake(contextOf(args, io), target, text);
+    if (limited === null) return OK;
+    const note = `limited again; the next ping is due at ${formatTime(limited.until, io.zone)}`;
+    const waitS = Math.ceil(limited.until - io.clock.now());
+    io.out(limited.isTaken ? `The agent is ${note}\n` : `retry-after: ${waitS}\n`);
+    return limited.isTaken ? OK : fail("no", `tmux ${target}: ${note}`);
   } catch (error) {
-    if (!(error instanceof OutboxError)) throw error;
-    // This line becomes the message's error, which needs no program name.
-    io.err(escapeControls(error.message));
-    return exitCode(error.kind);
+    if (error instanceof OutboxError) return fail(error.kind, error.message);
+    throw error;
   }
 }

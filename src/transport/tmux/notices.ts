@@ -21,14 +21,16 @@ const WARNING = /\d%|approaching/;
 const ROWS = 8;
 
 /** Returns the latest notice that begins in these rows. */
-export function latestNotice(rows: readonly string[], from = 0, to = rows.length): Notice | null {
+export function latestNotice(screen: Screen, from = 0, to = screen.rows.length): Notice | null {
+  const [{ rows }, footer] = [screen, historyEnd(screen)];
   const flat = rows.map((row) => squash(row).toLowerCase());
   const near = (y: number): string => flat.slice(y, y + 2).join("");
   for (let y = to - 1; y >= from; y--) {
-    if (flat[y] === "" || isReply(rows, y)) continue;
+    if (flat[y] === "" || isTalk(rows, y)) continue;
     const begins = (words: RegExp): boolean =>
       (words.exec(near(y))?.index ?? Infinity) < (flat[y]?.length ?? 0);
-    const isUsedUp = begins(USED_UP);
+    // A footer may show a title that the user has chosen.
+    const isUsedUp = y < footer && begins(USED_UP) && TOPIC.test(near(y));
     if (!isUsedUp && (!begins(TOPIC) || WARNING.test(near(y)))) continue;
     const end = flat.findIndex((row, at) => at > y && (row === "" || at === y + ROWS));
     const paragraph = rows.slice(y, end === -1 ? undefined : end).join("\n");
@@ -44,21 +46,25 @@ export function latestNotice(rows: readonly string[], from = 0, to = rows.length
 
 /** Returns the notice with which a program has answered a ping. An older one may look the same. */
 export function newNotice(before: Screen, after: Screen, text: string): Notice | null {
-  const end = recognise(after)?.findBox(after)?.top ?? after.rows.length;
+  const end = historyEnd(after);
   const ping = squash(text);
   const echo = after.rows.slice(0, end).findLastIndex((row) => {
     const flat = squash(row);
     return flat.endsWith(ping) || (flat.length > 1 && /^[ │┃]/.test(row) && ping.endsWith(flat));
   });
-  const answer = echo === -1 ? null : latestNotice(after.rows, echo + 1, end);
-  const other = latestNotice(after.rows, echo + 1);
-  return answer ?? (other?.mark === latestNotice(before.rows)?.mark ? null : other);
+  const answer = echo === -1 ? null : latestNotice(after, echo + 1, end);
+  const other = latestNotice(after, echo + 1);
+  return answer ?? (other?.mark === latestNotice(before)?.mark ? null : other);
 }
 
-/** Whether a row belongs to the words of the model, which may well be about rate limits. */
-function isReply(rows: readonly string[], y: number): boolean {
+function historyEnd(screen: Screen): number {
+  return recognise(screen)?.findBox(screen)?.top ?? screen.rows.length;
+}
+
+/** Whether a row holds words of the user or the model, which may well be about rate limits. */
+function isTalk(rows: readonly string[], y: number): boolean {
   const head =
     rows.slice(0, y + 1).findLast((row) => /^(?:\S| {2}[⎿⚠]| {0,3}[│┃╹])/.test(row)) ?? "";
   const isSigned = /^ {5}\S/.test(rows[y] ?? "") && rows.slice(y).some((row) => /^ {5}▣/.test(row));
-  return isSigned || /^[●⏺•✦] (?!API Error)/.test(head);
+  return isSigned || /^ ?[❯›>]\s/.test(rows[y] ?? "") || /^[●⏺•✦] (?!API Error)/.test(head);
 }

@@ -1,6 +1,6 @@
 /**
- * The help as people see it. `UPDATE_GOLDEN=1 bun test test/cli/help/help.test.ts` rewrites the expected
- * texts.
+ * The help as people see it. `UPDATE_GOLDEN=1 bun test test/cli/help/help.test.ts` rewrites the
+ * expected texts.
  */
 import { expect, test } from "bun:test";
 import { statSync } from "node:fs";

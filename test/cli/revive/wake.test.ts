@@ -47,10 +47,11 @@ describe("typing", () => {
   });
 
   test("a space closes a completion, and one that Enter picks anyway is a failure", async () => {
-    using place = stage("codex-idle codex-pasted-at-space codex-entered-at");
-    const result = await place.outbox("wake work", "continue with @TODO.md\n");
-    expect(result).toMatchObject(failure("still at the prompt: continue with TODO.md"));
-    expect(place.keys).toBe("continue with @TODO.md <Enter>");
+    const screens = ["codex-idle", "codex-pasted-at-space", "codex-entered-at"].map(recorded);
+    using place = new Stage(...screens);
+    const result = await place.outbox("wake work", "continue with @PLAN.md\n");
+    expect(result).toMatchObject(failure("still at the prompt: continue with PLAN.md"));
+    expect(place.keys).toBe("continue with @PLAN.md <Enter>");
   });
 
   test("a retry submits its own collapsed paste, but not another one", async () => {
@@ -105,7 +106,7 @@ describe("a limit notice after the ping", () => {
 
   test.each(["claude", "codex"])("of %s schedules one more, even if it repeats", async (agent) => {
     using place = limitedAgain(agent);
-    const stdout = expect.stringContaining("another ping is due at 2026-12-26 22:05:00");
+    const stdout = expect.stringContaining("next ping is due at 2026-12-26 22:05:00");
     expect(await place.outbox("wake work")).toMatchObject({ code: 0, stdout });
     await place.outbox("revive work --from-pane");
     expect(pings(place)).toEqual([["go on", RESET + 60]]);
@@ -183,6 +184,14 @@ describe("revive --from-pane", () => {
     await place.outbox(REVIVE);
     expect(pings(place)).toEqual([["hi", due]]);
     expect(place.rows()[0]?.expires_at).toBe(due + HOUR_S);
+  });
+
+  test("a message or title about limits is no notice", async () => {
+    const words = "fix the rate limit reached error";
+    const screen = recorded("codex-limit").replace("Ask Codex to do anything", words);
+    using place = new Stage(screen.replace(/go on(?![^]*go on)/, words));
+    await place.outbox(REVIVE);
+    expect(pings(place)).toEqual([["hi", RESET + 60]]);
   });
 
   test("the latest notice counts, and a duration in it does not move", async () => {

@@ -426,7 +426,7 @@ test("every command that prints data takes --json", () => {
     COMMANDS.filter((command) => !Object.hasOwn(command.flags, "json")).map(
       (command) => command.name,
     ),
-  ).toEqual(["web", "inbox run", "service", "completion", "help"]);
+  ).toEqual(["wake", "web", "inbox run", "service", "completion", "help"]);
 });
 
 describe("what the documents warn of is so", () => {

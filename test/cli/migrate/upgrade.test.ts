@@ -60,6 +60,7 @@ const OPENS: Readonly<Record<string, readonly (readonly string[])[] | null>> = {
   resume: [["resume", "--all"]],
   migrate: [["migrate"], ["migrate", "--install"]],
   web: [], // it starts anyway, and its page tells of the schema
+  wake: null, // it opens one only after a limit notice
   test: null,
   init: null,
   config: null,

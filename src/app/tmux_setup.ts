@@ -47,7 +47,7 @@ function scriptText(context: Context): string {
   const tmuxHome = tmux.kind === "found" ? `:${quoted(dirname(tmux.path))}` : "";
   return `#!/bin/sh
 # Types a revival ping (stdin) into the agent in the seat's tmux pane. See: outbox wake --help
-PATH="$PATH"${tmuxHome}:"$HOME/.local/bin":/usr/local/bin
+PATH=$PATH${tmuxHome}:$HOME/.local/bin:/usr/local/bin
 outbox=${quoted(programPath(context))}
 [ -x "$outbox" ] || outbox=outbox
 exec "$outbox" wake -- "$OUTBOX_DELIVER_TO"

@@ -89,12 +89,14 @@ describe.each(["05bde28", "a25a2cf"])(
       const current = runWith(BINARY, place);
       const asRole = ["run", "--once", "--db", asUser(role, schema.address)];
       await succeed(current, ENQUEUE);
-      expect(await current(asRole)).toMatchObject({ code: 77 });
+      const hint = expect.stringContaining("outbox migrate --grant ROLE");
+      expect(await current(asRole)).toMatchObject({ code: 77, stderr: hint });
 
       await succeed(current, "migrate");
       if (!isRepaired) {
-        const stderr = expect.stringContaining("outbox migrate --grant ROLE");
-        expect(await current(asRole)).toMatchObject({ code: 77, stderr });
+        // Under cron, a lasting error is logged only once an hour.
+        expect(await current(asRole)).toMatchObject({ code: 77 });
+        expect(await current(["status"])).toMatchObject({ code: 1, stdout: hint });
         await succeed(current, `migrate --grant ${role} run`);
       }
       expect(await current(asRole)).toMatchObject({ code: 0 });

@@ -36,6 +36,7 @@ export class Typist {
   private readonly text: string;
   private readonly clock: Clock;
   private profile: Profile | null = null;
+  private hasSeenBox = false;
   private paste: Paste = { before: "", unread: "", shown: "" };
 
   constructor(pane: Pane, text: string, clock: Clock) {
@@ -145,7 +146,9 @@ export class Typist {
   private look(): View {
     const group = this.pane.requireAgent();
     const screen = this.pane.capture();
-    this.profile = recognise(screen) ?? this.profile;
+    // Once an agent has shown its box, its other screens are not those of another program.
+    this.profile = recognise(screen) ?? (this.hasSeenBox ? this.profile : null);
+    this.hasSeenBox ||= Boolean(this.profile?.findBox(screen));
     return { ...readScreen(screen, this.profile, this.text, this.paste), screen, group };
   }
 

@@ -155,19 +155,25 @@ describe("a database that is newer", () => {
       using place = workstation();
       place.sql(`UPDATE dispatch_schema SET version = ${SCHEMA_VERSION + 1}`);
       const before = files(place);
-      const code = name === "init" ? 1 : 0; // there are settings already
+      // There are settings already, and there is no such pane.
+      const code = name === "init" || name === "wake" ? 1 : 0;
       const word = new Map([
         ["config", "check"],
         ["test", "me"],
+        ["wake", "no:such.pane"],
         ["service", "cron"],
         ["backup", "copy"],
         ["completion", "bash"],
       ]).get(name);
-      await place.here(word === undefined ? [name] : [name, word], {
-        code,
-        stdout: /^/,
-        stderr: /^/,
-      });
+      await place.here(
+        word === undefined ? [name] : [name, word],
+        {
+          code,
+          stdout: /^/,
+          stderr: /^/,
+        },
+        { env: { TMUX_TMPDIR: place.home } },
+      );
       expect(files(place)).toEqual(before);
     },
   );

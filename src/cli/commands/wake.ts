@@ -40,9 +40,10 @@ async function run(args: Args, io: Io): Promise<number> {
   // Without --text, a ping's text is its body.
   const isMissing = input.trim() === "" || input.startsWith('{"reset_epoch":');
   const text = isMissing ? "go on" : input.replace(/(?<!\n)\n+$/, "");
-  // This line becomes the message's error, which needs no program name.
+  // Under a runner, this line becomes the message's error, which needs no program name.
+  const prefix = io.env["OUTBOX_DELIVER_TO"] === undefined ? "outbox: " : "";
   const fail = (kind: ErrorKind, error: string): number => {
-    io.err(escapeControls(error));
+    io.err(prefix + escapeControls(error));
     return exitCode(kind);
   };
   if (/(?![\t\n])\p{Cc}/u.test(text))

@@ -12,7 +12,7 @@ const HOUR_S = 3_600;
 const stage = (names: string): Stage => new Stage(...names.split(" ").map(recorded));
 
 function failure(reason: string): object {
-  return { code: 1, stderr: expect.stringMatching(new RegExp(`^tmux work: .*${reason}`)) };
+  return { code: 1, stderr: expect.stringMatching(new RegExp(`^outbox: tmux work: .*${reason}`)) };
 }
 
 function pings(place: Stage): unknown[] {

@@ -145,4 +145,70 @@ export const KEPT: Readonly<Record<string, Scenario>> = {
     pauseMs: 1_000,
     ending: "once",
   },
+  "a runner whose slots are all held by stuck commands is not idle": {
+    runners: 0,
+    steps: [
+      {
+        afterMs: 0,
+        action: {
+          do: "enqueue",
+          letter: {
+            kind: "fax",
+            to: "seat",
+            max: 2,
+            acts: [
+              { outcome: "hang", ms: 900 },
+              { outcome: "stuck", ms: 900 },
+              { outcome: "hang", ms: 900 },
+            ],
+          },
+          mishap: "kept",
+        },
+      },
+      {
+        afterMs: 4000,
+        action: {
+          do: "enqueue",
+          letter: {
+            kind: "fax",
+            to: "seat",
+            max: 2,
+            ack: true,
+            acts: [
+              { outcome: "ok", ms: 900 },
+              { outcome: "hang", ms: 900 },
+              { outcome: "hang", ms: 900, acks: true },
+            ],
+          },
+          mishap: "none",
+        },
+      },
+      { afterMs: 2000, action: { do: "run", mode: "forever" } },
+      { afterMs: 1000, action: { do: "clock", seconds: -3600 } },
+      {
+        afterMs: 0,
+        action: {
+          do: "enqueue",
+          letter: {
+            kind: "fax",
+            to: "seat",
+            max: 3,
+            ack: true,
+            acts: [
+              { outcome: "ok", ms: 900 },
+              { outcome: "ok", ms: 900, retryAfterMs: 0 },
+              { outcome: "stuck", ms: 900, retryAfterMs: 0 },
+            ],
+          },
+          mishap: "none",
+        },
+      },
+      {
+        afterMs: 0,
+        action: { do: "enqueue", letter: { kind: "ping", to: "seat", max: 2 }, mishap: "none" },
+      },
+    ],
+    pauseMs: 18000,
+    ending: "once",
+  },
 };

@@ -3,7 +3,7 @@
  * them back.
  */
 import type { State } from "./state.ts";
-import { CIRCUIT, sends } from "./settings.ts";
+import { CIRCUIT, CONCURRENCY, sends } from "./settings.ts";
 
 /**
  * How late a message may be taken. An idle runner checks once a second. Its interval is 5 s, so a
@@ -38,6 +38,9 @@ export function wrongWait(
       isLongAgo(runner.settingsAtMs) &&
       !runner.stop.signal.aborted &&
       runner.mishaps.length === 0 &&
+      // A command that cannot be ended keeps its slot, even after its message has ended.
+      state.commands.filter(({ by, endedMs }) => by === runner && endedMs === null).length <
+        CONCURRENCY &&
       isLongAgo(startedMs) &&
       isLongAgo(runner.faultAtMs(), PAUSE_MS),
   );

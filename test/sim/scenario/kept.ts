@@ -211,4 +211,101 @@ export const KEPT: Readonly<Record<string, Scenario>> = {
     pauseMs: 18000,
     ending: "once",
   },
+  "a runner may look for work whenever a program renews a short lease": {
+    runners: 0,
+    steps: [
+      {
+        afterMs: 0,
+        action: {
+          do: "enqueue",
+          letter: {
+            kind: "fax",
+            to: "seat",
+            max: 2,
+            acts: [
+              { outcome: "stuck", ms: 900, retryAfterMs: 0, acks: true },
+              { outcome: "hang", ms: 900 },
+              { outcome: "hang", ms: 900, acks: true },
+            ],
+          },
+          mishap: "none",
+        },
+      },
+      { afterMs: 1000, action: { do: "settings", who: 0, house: "office" } },
+      {
+        afterMs: 1000,
+        action: {
+          do: "enqueue",
+          letter: {
+            kind: "ping",
+            to: "seat",
+            max: 2,
+            expiresS: -1,
+            acts: [
+              { outcome: "hang", ms: 900, acks: true },
+              { outcome: "hang", ms: 900, acks: true },
+              { outcome: "hang", ms: 900 },
+            ],
+          },
+          mishap: "none",
+        },
+      },
+      {
+        afterMs: 2500,
+        action: {
+          do: "enqueue",
+          letter: {
+            kind: "ping",
+            to: "seat",
+            max: 2,
+            acts: [
+              { outcome: "hang", ms: 900, acks: true },
+              { outcome: "hang", ms: 900 },
+              { outcome: "hang", ms: 900, acks: true },
+            ],
+          },
+          mishap: "none",
+        },
+      },
+      { afterMs: 2500, action: { do: "settings", who: 0, house: "office" } },
+      {
+        afterMs: 2500,
+        action: {
+          do: "now",
+          letter: {
+            kind: "ping",
+            to: "seat",
+            max: 2,
+            acts: [
+              { outcome: "fail", ms: 900 },
+              { outcome: "hang", ms: 900 },
+              { outcome: "hang", ms: 900 },
+            ],
+          },
+        },
+      },
+      { afterMs: 1000, action: { do: "cancel", row: 0 } },
+      {
+        afterMs: 0,
+        action: {
+          do: "deliver",
+          letter: {
+            kind: "ping",
+            to: "seat",
+            max: 2,
+            key: "k",
+            acts: [
+              { outcome: "stuck", ms: 900 },
+              { outcome: "hang", ms: 900, retryAfterMs: 0, acks: true },
+              { outcome: "hang", ms: 900 },
+            ],
+          },
+          leaseS: 1,
+          rollback: false,
+        },
+      },
+    ],
+    pauseMs: 0,
+    ending: "once",
+  },
 };

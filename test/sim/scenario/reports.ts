@@ -115,6 +115,9 @@ export class QuietCommits {
 
   /** @returns what is wrong with one more commit of this process */
   count(by: Process, hasMoved: boolean): string | null {
+    // A move wakes the other runners, and each may look once in vain.
+    for (const [other, quiet] of hasMoved ? this.counts : [])
+      this.counts.set(other, Math.max(0, quiet - 1));
     const count = hasMoved ? 0 : (this.counts.get(by) ?? 0) + 1;
     this.counts.set(by, count);
     return count <= QUIET_COMMITS ? null : `${by.name} writes, and has nothing to do`;

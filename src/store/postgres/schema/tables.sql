@@ -349,7 +349,8 @@ CREATE TABLE outbox.dispatch_runners (
   claimed smallint NOT NULL DEFAULT 0,
   ended_at float8,
   version text NOT NULL,
-  path text NOT NULL
+  path text NOT NULL,
+  priorities text
 );
 
 -- Passes that committed without waiting for the disk, until their runners confirm them. The token

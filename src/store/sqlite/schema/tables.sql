@@ -205,6 +205,7 @@ CREATE TABLE main.dispatch_moving (
 --   throttled_at   when the receiver was last rate limiting. It gets nothing before
 --                  `throttled_until`, and then one attempt at a time, until one clears both
 --   route          the kind, if the row is the circuit of a route
+--   started_at     when a message was last claimed, which decides whose turn it is
 CREATE TABLE main.dispatch_destinations (
   deliver_to TEXT NOT NULL PRIMARY KEY,
   due_at REAL,
@@ -219,6 +220,7 @@ CREATE TABLE main.dispatch_destinations (
   paced_boot TEXT,
   paced_s REAL,
   next_at REAL AS (max(wake_at, coalesce(paced_until, wake_at))), throttled_at REAL, throttled_until REAL, route TEXT,
+  started_at REAL,
 
   CONSTRAINT failures_is_not_negative CHECK (failures >= 0)
 ) STRICT, WITHOUT ROWID;
@@ -348,6 +350,7 @@ CREATE TABLE main.dispatch_lag (
 --   ended_at   `run`: when it ended; null while it runs, or if it was killed
 --   version    the version of the program
 --   path       the directories in which it looks for commands
+--   priorities its high and low kinds, as a JSON object
 CREATE TABLE main.dispatch_runners (
   id INTEGER PRIMARY KEY,
   holder TEXT NOT NULL UNIQUE,
@@ -357,6 +360,7 @@ CREATE TABLE main.dispatch_runners (
   ended_at REAL,
   version TEXT NOT NULL,
   path TEXT NOT NULL,
+  priorities TEXT,
 
   CONSTRAINT once_is_0_or_1 CHECK (once IN (0, 1)),
   CONSTRAINT claimed_is_0_or_1 CHECK (claimed IN (0, 1)),

@@ -1,0 +1,1 @@
+ALTER TABLE outbox.dispatch_runners ADD COLUMN priorities text;

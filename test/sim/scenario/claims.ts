@@ -70,6 +70,8 @@ function wrongTakeover(state: State, was: Row): string | null {
   const faultMs = by.faultAtMs();
   const began = command?.startedMs ?? before.atMs;
   if (faultMs >= before.atMs || state.steppedAtMs >= before.atMs) return null;
+  // Nobody can renew a lease while a slow transaction holds the write lock.
+  if (state.stalledAtMs >= nowMs - (state.clock.now() - was.next_attempt_at) * 1_000) return null;
   return command === null ||
     command.endedMs !== null ||
     nowMs - began < (command?.ownTimeMs ?? OWN_TIME_MS)

@@ -308,4 +308,17 @@ export const KEPT: Readonly<Record<string, Scenario>> = {
     pauseMs: 0,
     ending: "once",
   },
+  "a short lease may run out while another process holds the write lock": {
+    runners: 1,
+    steps: [
+      { afterMs: 0, action: { do: "freeze", who: 0, ms: 3_000 } },
+      { afterMs: 0, action: { do: "problem", who: 0, mishaps: ["slow"] } },
+      {
+        afterMs: 1_400,
+        action: { do: "deliver", letter: { ...STUCK, max: 2 }, leaseS: 1, rollback: false },
+      },
+    ],
+    pauseMs: 5_000,
+    ending: "once",
+  },
 };

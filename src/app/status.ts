@@ -1,33 +1,21 @@
 /** Collects what `status` shows about all sources: problems, who delivers, what happened. */
-import { existsSync, statSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { OutboxError } from "../core/errors.ts";
 import { TASK_TOPIC } from "../core/tasks.ts";
 import { escapeControls, isConnectionUrl } from "../core/text.ts";
 import { lasting, type View } from "../diagnostics/causes.ts";
-import {
-  type Disk,
-  diskProblem,
-  hintOf,
-  serverProblems,
-  unopenedProblem,
-  unwritableProblem,
-} from "../diagnostics/database_problems.ts";
+import { hintOf } from "../diagnostics/database_problems.ts";
 import { type Deliverer, hostsAtWork } from "../diagnostics/deliverer.ts";
 import { inShell, type Fix, runnerFlags } from "../diagnostics/fixes.ts";
 import {
-  clockProblem,
-  deadLetterProblem,
-  idleHold,
   inOrder,
   merged,
-  missedProblems,
   settingsProblem,
   type Problem,
   problem,
-  waitingProblems,
 } from "../diagnostics/problems.ts";
-import { OVERDUE_TOPIC, overdueProblems } from "../diagnostics/overdue.ts";
+import { OVERDUE_TOPIC } from "../diagnostics/overdue.ts";
 import {
   delivererText,
   headline,
@@ -35,10 +23,9 @@ import {
   type Totals,
   withClaimed,
 } from "../diagnostics/overview.ts";
-import { scheduleProblems, type ScheduleState } from "../diagnostics/schedules.ts";
-import { taskProblems } from "../diagnostics/tasks.ts";
-import { migrationProblem } from "../diagnostics/pending_migration.ts";
-import { type Uptime, unattendedProblems } from "../diagnostics/unattended.ts";
+import type { ScheduleState } from "../diagnostics/schedules.ts";
+import { type DatabaseFacts, sourceProblems } from "../diagnostics/status.ts";
+import type { Uptime } from "../diagnostics/unattended.ts";
 import { SettingsFileError } from "../settings/file_error.ts";
 import { SettingsError } from "../settings/mistakes.ts";
 import type { Runners } from "../store/runners.ts";
@@ -48,13 +35,12 @@ import type { DeadLetters, Metrics, Happened, Samples, WaitingGroup } from "../s
 import type { Context } from "./context.ts";
 import { type Source, sourcesOf } from "./databases.ts";
 import { byOwnClock } from "./database_clock.ts";
+import { diskProblemAt } from "./disk.ts";
 import { openOptions, withStore } from "./open.ts";
 import { scheduleStates } from "./schedules.ts";
 import { isDatabaseKnown } from "./settings.ts";
 import { inspectSource, type Inspector, createInspector } from "./surroundings.ts";
 import { NEW_DEAD_LETTER_S, unseenMissed } from "./unseen.ts";
-import { isFull, isReadOnly } from "../platform/files.ts";
-import { networkAt } from "../store/sqlite/file/file.ts";
 import { deadLetterReason } from "../core/lifecycle.ts";
 import { parseHolder, standingOf } from "../platform/host.ts";
 
@@ -106,7 +92,7 @@ export interface StatusOptions {
   readonly read?: (source: Source, work: (store: Store) => Promise<Read>) => Promise<Read>;
 }
 
-/** What a source that answers adds to the facts. */
+/** The status of a database that answers. */
 interface Read {
   readonly content: Content;
   readonly problems: readonly Problem[];
@@ -122,19 +108,13 @@ export async function getStatus(context: Context, options: StatusOptions): Promi
   const all = await knownSources(inspector);
   const isKnown = all.length > 0;
   const looked = await Promise.all(
-    all.map((source) => factsOf(source, inspector, all.length === 1, options)),
+    all.map((source) => statusOf(source, inspector, all.length === 1, options)),
   );
   const isMissing = ({ source, error, schedules }: SourceStatus): boolean =>
     error?.kind === "no" && !isConnectionUrl(source.path) && schedules === undefined;
   // The default database is not shown beside other sources until somebody uses it.
   const isUnused = (each: SourceStatus): boolean => each.source.isDefault && isMissing(each);
-  const used = looked.length > 1 ? looked.filter((each) => !isUnused(each)) : looked;
-  // With wrong settings no runner can start, so a missing runner is no separate problem.
-  const sources = used.map((each) =>
-    reading.wrong === null || each.content?.deliverer.is === "running"
-      ? each
-      : { ...each, problems: withoutSymptoms(each.problems) },
-  );
+  const sources = looked.length > 1 ? looked.filter((each) => !isUnused(each)) : looked;
   const view = {
     ...inspector.view,
     naming: all[0]?.naming ?? { source: null, flags: "" },
@@ -155,10 +135,6 @@ export async function getStatus(context: Context, options: StatusOptions): Promi
     isFresh,
     hasSettings: reading.file !== null,
   };
-}
-
-function withoutSymptoms(problems: readonly Problem[]): readonly Problem[] {
-  return problems.filter(({ isSymptom }) => isSymptom !== true);
 }
 
 /** Returns no source if the settings are too broken to identify the database. */
@@ -190,7 +166,7 @@ export function wrongSettings(
   });
 }
 
-async function factsOf(
+async function statusOf(
   source: Source,
   inspector: Inspector,
   isOnly: boolean,
@@ -198,11 +174,13 @@ async function factsOf(
 ): Promise<SourceStatus> {
   const { context } = inspector;
   const { path, naming } = source;
-  const view = { ...inspector.view, naming, now: context.clock.now() };
+  const { settings, wrong } = await inspector.reading();
   const where = { path, source: isOnly ? null : source.name };
-  const disk = diskProblemAt(path, allowNetworkFs);
-  const diskProblems = disk === null ? [] : [diskProblem(disk, view)];
-  const isUnwritable = disk?.is === "full" || disk?.is === "read-only";
+  const outside = {
+    view: { ...inspector.view, ...where, naming, now: context.clock.now() },
+    disk: diskProblemAt(path, allowNetworkFs),
+    hasWrongSettings: wrong !== null,
+  };
   // The database is opened read-only, so that a full or read-only disk does not prevent it.
   const usual = openOptions(source, context);
   const options = {
@@ -210,36 +188,26 @@ async function factsOf(
     readOnly: true,
     lockTimeoutMs: lockTimeoutMs ?? usual.lockTimeoutMs,
   } as const;
-  const work = (store: Store): Promise<Read> => contentOf(store, source, inspector, isOnly);
+  const work = async (store: Store): Promise<Read> => {
+    const { content, facts } = await readDatabase(store, source, inspector);
+    const problems = sourceProblems({ ...outside, found: facts, denied: companionError(path) });
+    const isLater = problems.every(({ count, weight }) => weight === "lost" || count === 0);
+    const totals = isLater ? content.totals : { ...content.totals, nextDueAt: null };
+    return { content: { ...content, totals }, problems, schedules: facts.schedules };
+  };
   try {
-    const { problems, ...rest } = await (read?.(source, work) ?? withStore(options, context, work));
-    // Little space matters only if it can explain why nothing is sent.
-    const isHarmless = disk?.is === "almost full" && !problems.some(({ isSymptom }) => isSymptom);
-    const denied = companionError(path);
-    const own = [
-      ...(denied === null ? [] : [unwritableProblem(denied, where)]),
-      ...(isUnwritable || denied !== null ? withoutSymptoms(problems) : problems),
-    ];
-    return { ...rest, source, error: null, problems: isHarmless ? own : [...diskProblems, ...own] };
+    return {
+      ...(await (read?.(source, work) ?? withStore(options, context, work))),
+      source,
+      error: null,
+    };
   } catch (caught) {
     if (!(caught instanceof OutboxError)) throw caught;
     const error = unmounted(caught, source) ?? caught;
-    // SQLite cannot even read on a full disk. Then the disk is the only problem.
-    if (isUnwritable && error.kind === "io")
-      return { source, content: null, error, problems: diskProblems };
-    if (error.kind === "no") {
-      const schedules = await scheduleStates(
-        context,
-        (await inspector.reading()).settings,
-        source,
-        null,
-      );
-      const deliverer = { is: "none", last: null, path: null } as const;
-      const problems = scheduleProblems(schedules, { ...view, deliverer });
-      if (problems.length > 0) return { source, content: null, error, problems, schedules };
-    }
-    const own = unopenedProblem(error, { ...view, ...where });
-    return { source, content: null, error, problems: [...diskProblems, own] };
+    const schedules =
+      error.kind === "no" ? await scheduleStates(context, settings, source, null) : [];
+    const problems = sourceProblems({ ...outside, found: { error, schedules }, denied: null });
+    return { source, content: null, error, problems, ...(schedules.length > 0 && { schedules }) };
   }
 }
 
@@ -254,89 +222,49 @@ export function unmounted({ kind }: OutboxError, { path, isDefault }: Source): O
   return new OutboxError("io", what, "mount its disk, or create the directory");
 }
 
-async function contentOf(
+/** Reads what `status` shows of one database, and the facts that `sourceProblems` judges. */
+export async function readDatabase(
   store: Store,
   source: Source,
   inspector: Inspector,
-  isOnly: boolean,
-): Promise<Read> {
-  const { naming, name, path } = source;
-  const { view, runners, deliverer, faults, around } = await inspectSource(
-    store,
-    naming,
-    inspector,
-  );
+): Promise<{ readonly content: Content; readonly facts: DatabaseFacts }> {
+  const { context } = inspector;
+  const surroundings = await inspectSource(store, source.naming, inspector);
+  const { runners, deliverer, faults } = surroundings;
   const groups = await store.waitingGroups(faults.groups);
-  const surroundings = await around(groups.map(({ first }) => first));
-  const setBackS = groups.some(({ ahead }) => ahead > 0) ? await store.setBackS() : 0;
-  const seen = await store.seenAt();
-  const seenAt = seen !== null && seen > view.now - NEW_DEAD_LETTER_S ? seen : null;
-  const dead = deadLetterProblem(
-    await store.newDeadLetters(NEW_DEAD_LETTER_S),
-    seenAt,
-    isOnly,
-    view,
-  );
+  const around = await surroundings.around(groups.map(({ first }) => first));
+  const { now } = around;
+  const seenAt = await store.seenAt();
   const metrics = await store.metrics();
+  const facts = {
+    around,
+    groups,
+    once: runners.once,
+    // The runners of a server may be on other machines.
+    uptime: isConnectionUrl(source.path) ? null : uptimeOf(context),
+    setBackS: groups.some(({ ahead }) => ahead > 0) ? await store.setBackS() : 0,
+    seenAt: seenAt !== null && seenAt > now - NEW_DEAD_LETTER_S ? seenAt : null,
+    newDeadLetters: await store.newDeadLetters(NEW_DEAD_LETTER_S),
+    missed: metrics.status.expired > 0 ? await unseenMissed(store) : [],
+    overdue: await store.notices(OVERDUE_TOPIC),
+    tasks: await store.notices(TASK_TOPIC),
+    schedules: await scheduleStates(context, (await inspector.reading()).settings, source, store),
+    health: await store.health(),
+  };
   const { series, ...happened } = await store.samples();
-  const coming = withClaimed(await store.waiting(), surroundings);
-  const keeping = new Set(groups.map(({ first }) => first.held_by));
-  const idle = [...surroundings.holds]
-    .filter(([id, { moving_to }]) => !keeping.has(id) && moving_to === null)
-    .map(([, hold]) => hold)
-    .filter(({ ends_at }) => ends_at === null || ends_at > view.now);
-  const delays = waitingProblems(groups, surroundings);
-  const isNoticed = delays.some(({ cause }) => cause?.is === "no runner");
-  // The runners of a server may be on other machines.
-  const machine = isConnectionUrl(path) ? null : uptimeOf(inspector.context);
-  const { settings } = await inspector.reading();
-  const schedules = await scheduleStates(inspector.context, settings, source, store);
-  const problems = [
-    ...(isNoticed ? [] : unattendedProblems(groups, runners.once, machine, surroundings)),
-    ...(setBackS > MOST_SKEW_S ? [clockProblem(setBackS, timeCommand())] : []),
-    ...(dead === null ? [] : [dead]),
-    ...(metrics.status.expired > 0 ? missedProblems(await unseenMissed(store), isOnly, view) : []),
-    ...overdueProblems((await store.notices(OVERDUE_TOPIC)).values(), surroundings),
-    ...delays,
-    ...taskProblems(await store.notices(TASK_TOPIC)),
-    ...scheduleProblems(schedules, surroundings),
-    ...idle.map((hold) => idleHold(hold, surroundings)),
-  ];
-  const held = groups.filter(({ first }) => surroundings.holds.has(first.held_by ?? 0));
-  const isLater = problems.every(({ count, weight }) => weight === "lost" || count === 0);
+  const coming = withClaimed(await store.waiting(), around);
+  const held = groups.filter(({ first }) => around.holds.has(first.held_by ?? 0));
   const totals = {
     ...coming,
     held: held.reduce((sum, { count }) => sum + count, 0),
     isHeldLowerBound: held.some(({ isLowerBound }) => isLowerBound === true),
     dead: metrics.status.dead_letter,
-    nextDueAt:
-      isLater && coming.due === 0
-        ? await byOwnClock(coming.nextDueAt, store, inspector.context)
-        : null,
+    nextDueAt: coming.due === 0 ? await byOwnClock(coming.nextDueAt, store, context) : null,
   };
   const deadLetters = await store.deadLetters();
-  const health = await store.health();
-  const named = isOnly ? null : name;
-  const server = [
-    ...(health === null ? [] : serverProblems(health, { path, source: named })),
-    ...(health?.pendingMigration
-      ? [migrationProblem(health.pendingMigration, { path, naming }, named)]
-      : []),
-  ];
   return {
-    content: {
-      metrics,
-      happened,
-      series,
-      groups,
-      deadLetters,
-      runners,
-      deliverer,
-      now: view.now,
-      totals,
-    },
-    schedules,
-    problems: [...(health?.missingStandbys ? withoutSymptoms(problems) : problems), ...server],
+    content: { metrics, happened, series, groups, deadLetters, runners, deliverer, now, totals },
+    facts,
   };
 }
 
@@ -344,13 +272,6 @@ function uptimeOf({ clock }: Context): Uptime | null {
   const awakeS = clock.machine()?.s;
   if (awakeS === undefined) return null;
   return { awakeS, sleptS: Math.max(0, (clock.uptimeS?.() ?? 0) - awakeS) };
-}
-
-/** Smaller corrections of a clock are normal. */
-const MOST_SKEW_S = 60;
-
-function timeCommand(): string {
-  return process.platform === "darwin" ? "sudo sntp -sS time.apple.com" : "timedatectl";
 }
 
 /** Adds up what happened in all sources. */
@@ -363,36 +284,6 @@ export function sumOf(all: readonly Happened[]): Happened {
     died: sum(({ died }) => died),
     expired: sum(({ expired }) => expired),
   };
-}
-
-// Checks the disk of a database: whether it is full, read-only or on the network.
-
-/** With less space, SQLite cannot create its log and commit even a short message. */
-const LEAST_BYTES = 72 * 1_024;
-/** Larger transactions need more, and some file systems refuse writes before they are full. */
-const LOW_BYTES = 4 * 1_024 * 1_024;
-
-/** Returns null if nothing is wrong, or if the disk cannot be checked. */
-export function diskProblemAt(path: string, allowNetworkFs: boolean): Disk | null {
-  if (isConnectionUrl(path)) return null;
-  const directory = dirname(path);
-  try {
-    if (isFull(directory, () => LEAST_BYTES)) return { is: "full", mount: mountOf(directory) };
-    if (isReadOnly(directory)) return { is: "read-only", mount: mountOf(directory) };
-    if (!allowNetworkFs && networkAt(path) !== null)
-      return { is: "network", mount: mountOf(directory) };
-    const isLow = isFull(directory, (size) => Math.min(LOW_BYTES, size / 4));
-    return isLow ? { is: "almost full", mount: mountOf(directory) } : null;
-  } catch {
-    return null; // opening the database reports the error
-  }
-}
-
-/** Returns the mount point of a directory. */
-function mountOf(directory: string): string {
-  const { dev } = statSync(directory);
-  const above = dirname(directory);
-  return above === directory || statSync(above).dev !== dev ? directory : mountOf(above);
 }
 
 // Sums up the facts of all sources, in the words that `status` and the page share.

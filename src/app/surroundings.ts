@@ -22,6 +22,7 @@ export interface Inspector {
   /** Reads the settings at the first call, and keeps them. */
   readonly reading: () => Promise<Reading>;
   readonly view: Omit<View, "naming" | "now">;
+  readonly standingOf: Around["standingOf"];
 }
 
 /** @param known the settings, if the caller has read them already */
@@ -30,6 +31,7 @@ export function createInspector(context: Context, known?: Reading): Inspector {
   let reading: Promise<Reading> | undefined;
   return {
     context,
+    standingOf,
     reading: async () => known ?? (reading ??= readSettings(context)),
     view: {
       zone: context.zone,
@@ -71,7 +73,7 @@ export async function inspectSource(
   const view = { ...inspector.view, naming, now: await store.now() };
   const runners = await store.runners();
   const among = (some: Runners): Deliverer =>
-    delivererOf(some, view.now, { standingOf, parseHolder });
+    delivererOf(some, view.now, { standingOf: inspector.standingOf, parseHolder });
   const configured = runnersFor(null, runners);
   const deliverer = known ?? among(configured);
   const reserved = await store.handlerKinds();
@@ -100,7 +102,7 @@ export async function inspectSource(
     deliverer,
     workers,
     canSend: !isFallbackFaulty || soundKinds.length > 0,
-    standingOf,
+    standingOf: inspector.standingOf,
     faultOf: faults.faultOf,
     timeoutSettingOf: (kind: string) => settingFor(settings, kind, "timeout"),
   };

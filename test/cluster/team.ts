@@ -3,7 +3,7 @@ import type { Subprocess } from "bun";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { faketime } from "../../scripts/faketime.ts";
-import { CONCURRENCY, PER_DESTINATION } from "../sim/scenario/settings.ts";
+import { PLAIN } from "../sim/scenario/rules.ts";
 import { type Note, notesOf } from "../torture/laws.ts";
 import { JOURNAL } from "./checker.ts";
 import { type Host, until } from "./network.ts";
@@ -37,8 +37,8 @@ export class Team {
       database: `postgres://postgres@${hosts}/postgres?sslmode=disable`,
       dispatch: {
         notify_template: ["sh", "-c", COMMAND, join(this.home, "notes")],
-        concurrency: CONCURRENCY,
-        per_destination: PER_DESTINATION,
+        concurrency: PLAIN.concurrency,
+        per_destination: PLAIN.perDestination,
         backoff: { base: "100ms", max: "1s" },
         circuit: { failures: 3, cooldown: "1s" },
         permanent_exit_codes: [65],

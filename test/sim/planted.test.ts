@@ -11,9 +11,9 @@ setDefaultTimeout(120_000);
 const WORLDS = 400;
 
 describe("the simulation finds that", () => {
-  test.each(FAULTS)("$name", async ({ edits, scenario, special }) => {
+  test.each(FAULTS)("$name", async ({ edits, scenario, theme }) => {
     using copy = plant(edits);
-    const options = { count: WORLDS, seed: SEED, from: scenario, special, shorten: false };
+    const options = { count: WORLDS, seed: SEED, from: scenario, theme, shorten: false };
     const { failure } = await worlds(await production(copy.src), options);
     expect(failure?.found ?? "nothing went wrong").toMatch(/^\d+\.\d{3} s: /);
   });
@@ -23,7 +23,7 @@ test("the same scenarios go well with a copy in which nothing was changed", asyn
   using copy = plant([]);
   const code = await production(copy.src);
   const scenarios = new Map(
-    FAULTS.map(({ scenario, special }) => [`${scenario} ${special}`, { from: scenario, special }]),
+    FAULTS.map(({ scenario, theme }) => [`${scenario} ${theme}`, { from: scenario, theme }]),
   );
   for (const scenario of scenarios.values()) {
     const { failure } = await worlds(code, { count: 1, seed: SEED, ...scenario, shorten: false });

@@ -9,26 +9,17 @@ import { formatScenario } from "./scenario/format.ts";
 import { newDatabase } from "./scenario/database.ts";
 import { KEPT } from "./scenario/kept.ts";
 import { play } from "./scenario/play.ts";
-import { scenarios } from "./scenario/scenarios.ts";
+import { scenariosOf } from "./scenario/scenarios.ts";
 import type { Scenario } from "./scenario/actions.ts";
 import { player, worlds } from "./scenario/worlds.ts";
 
 setDefaultTimeout(120_000);
 
 const code = await production();
+const scenarios = scenariosOf();
 
-test("in 250 worlds nothing is lost, sent too often, out of turn or unaccounted for, and all comes to rest", async () => {
-  const { failure } = await worlds(code, { count: 250, seed: 20_261_129, shorten: true });
-  expect(failure?.text ?? null).toBeNull();
-});
-
-test.each([
-  ["settings change while commands run", "settings"],
-  ["operators do not wait for the next attempt", "haste"],
-  ["clocks jump by hours, and the machine sleeps or starts anew, while commands run", "hours"],
-  ["starts are kept apart, and dead letters get alerts", "paced"],
-] as const)("the same holds in 75 worlds whose %s", async (_, special) => {
-  const { failure } = await worlds(code, { count: 75, seed: 20_261_217, special, shorten: true });
+test("in 600 worlds nothing is lost, late, out of turn or unaccounted for, and all comes to rest", async () => {
+  const { failure } = await worlds(code, { count: 600, seed: 20_261_129, shorten: true });
   expect(failure?.text ?? null).toBeNull();
 });
 
@@ -62,6 +53,6 @@ describe("scenarios that once went wrong", () => {
 test("a scenario is printed in sentences", () => {
   const [scenario] = fc.sample(scenarios, { numRuns: 1, seed: 3 });
   expect(scenario === undefined ? "" : formatScenario(scenario)).toMatch(
-    /^ +first {2}\d runners\n +\d+\.\d{3} s {2}[a-z]/,
+    /^ +first {2}\d runners, with .*\n +\d+\.\d{3} s {2}[a-z]/,
   );
 });

@@ -2,7 +2,7 @@
  * The actions of a scenario: small things that can happen in a simulated world. They are plain
  * data, so that fast-check can shorten a scenario.
  */
-import type { House } from "./settings.ts";
+import type { House, Rules } from "./rules.ts";
 
 /**
  * What a command does. `hang` lasts until the timeout. `stuck` cannot be ended and takes 40 s.
@@ -18,12 +18,15 @@ export interface Act {
 }
 
 export interface Letter {
-  /** Only the settings of the annex have a route for `fax`. */
-  readonly kind: "ping" | "strict" | "fax";
-  readonly to: "seat" | "desk";
+  readonly kind: "ping" | "strict" | "fax" | "job" | "chore";
+  readonly to: "seat" | "desk" | "door" | "gate";
   readonly max: number;
   readonly key?: "k" | "l";
   readonly dedup?: "a" | "b";
+  /** Whether it replaces the previous such letter of its kind and destination. */
+  readonly replaces?: boolean;
+  /** Whether all of its commands fail. */
+  readonly isBad?: boolean;
   readonly ack?: boolean;
   readonly delayS?: number;
   /** Seconds from the due time to the expiry. With 0 or less, the message has expired already. */
@@ -54,6 +57,23 @@ export interface Scope {
  */
 export type Action =
   | { readonly do: "enqueue"; readonly letter: Letter; readonly mishap: Mishap }
+  /** Enqueues the same letter several times: a backlog, a heartbeat or a dead man's switch. */
+  | {
+      readonly do: "repeat";
+      readonly letter: Letter;
+      readonly times: number;
+      readonly everyMs: number;
+    }
+  /** The receivers of these kinds fail, or hang, for a while. */
+  | {
+      readonly do: "down";
+      readonly kinds: readonly string[];
+      readonly to: Letter["to"];
+      readonly how: "fail" | "hang";
+      readonly ms: number;
+    }
+  /** Starts a worker of the library. At most two live at a time. */
+  | { readonly do: "work" }
   /** Starts a runner. At most three live at a time. */
   | { readonly do: "run"; readonly mode: "once" | "forever" }
   /** Runs `enqueue --now`. */
@@ -116,16 +136,8 @@ export interface Step {
   readonly action: Action;
 }
 
-/** Settings that all runners of a scenario share. */
-export interface Rules {
-  /** `dispatch.pace`, in seconds. */
-  readonly paceS: number;
-  /** The destination of alerts. The database refuses messages for `nobody`. */
-  readonly alertsTo: "boss" | "nobody";
-}
-
 export interface Scenario {
-  readonly rules?: Rules;
+  readonly rules?: Partial<Rules>;
   /** How many runners there are at the beginning. */
   readonly runners: number;
   readonly steps: readonly Step[];

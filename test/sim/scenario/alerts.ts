@@ -2,7 +2,6 @@
 import type { Entry, Row } from "./journal.ts";
 import type { Process } from "./process.ts";
 import type { State } from "./state.ts";
-import type { Rules } from "./actions.ts";
 
 const KIND = "dead_letter";
 const HOUR_S = 3_600;
@@ -11,16 +10,15 @@ const PROBLEM_MS = 2_000;
 
 /** Says what is wrong with the alerts of one transaction; null if nothing is. */
 export function wrongAlerts(
-  { clock, rows }: State,
+  { clock, rows, rules: { alertsTo } }: State,
   entries: readonly Entry[],
   by: Process,
-  { alertsTo }: Rules,
 ): string | null {
   const moved = entries.flatMap((each) => (each.what === "row" ? [each] : []));
   const entered = moved.flatMap(({ was, is }) => (was === null && is?.kind === KIND ? [is] : []));
   const dead = moved.flatMap(({ was, is }) => {
     const isDeadLetter = was?.status !== KIND && is?.status === KIND && is.kind !== KIND;
-    return isDeadLetter && !by.isProgram ? [is] : [];
+    return isDeadLetter && alertsTo !== null && !by.isProgram && by.house !== "worker" ? [is] : [];
   });
   if (entered.length > dead.length)
     return `${dead.length} messages died, and ${entered.length} were entered that tell of it`;

@@ -4,17 +4,14 @@
  */
 import type { Dispatch } from "../../../src/core/dispatch.ts";
 import type { CheckedRequest } from "../../../src/core/request.ts";
+import { routeLimitsOf } from "../../../src/runner/plan.ts";
 import type { Store } from "../../../src/store/store.ts";
 import { newCommand, nextAct } from "./commands.ts";
 import type { Process } from "./process.ts";
-import {
-  CIRCUIT,
-  type House,
-  LEASE_S,
-  OWN_TIME_MS,
-  PER_DESTINATION,
-  TIMEOUT_MS,
-} from "./settings.ts";
+import { workerPath } from "../../../src/store/runners.ts";
+import { HANDLED } from "./rules.ts";
+import type { House } from "./rules.ts";
+import { CIRCUIT, LEASE_S, OWN_TIME_MS, TIMEOUT_MS } from "./settings.ts";
 import { isOfTheMachine, type SimulatedHost } from "./host.ts";
 import type { Letter, Mishap } from "./actions.ts";
 
@@ -66,7 +63,7 @@ export function runner(
     holder: process.name,
     isAlive: (holder) => processes.get(holder)?.isAlive() ?? false,
     isGone: (holder) => processes.get(holder)?.isAlive() === false,
-    program: { version: "1.0.0", path: "/bin" },
+    program: { version: "1.0.0", path: house === "worker" ? workerPath(HANDLED) : "/bin" },
     watch: (_, look) => {
       host.watch(process, look);
       return { opened: () => {}, check: () => "same", close: () => {} };
@@ -79,7 +76,11 @@ export function runner(
     settings: house,
     isWatched: false,
   });
-  return living(host, process, work);
+  return living(
+    host,
+    process,
+    work.then(({ counters }) => host.checker.counted(process, counters)),
+  );
 }
 
 /**
@@ -90,6 +91,7 @@ export function changeSettings(
   process: Process,
   { isNamed = process.isNamed, house = process.house }: Partial<Pick<Process, "isNamed" | "house">>,
 ): void {
+  if (process.house === "worker") return;
   if (house !== process.house) process.formerHouses.add(process.house);
   process.isNamed = isNamed;
   process.house = house;
@@ -98,17 +100,19 @@ export function changeSettings(
 }
 
 export function requestOf(host: SimulatedHost, letter: Letter): CheckedRequest {
-  const { kind, to, max, key, dedup, ack, delayS, expiresS } = letter;
+  const { kind, to, max, key, dedup, replaces, isBad, ack, delayS, expiresS } = letter;
   const now = host.clock.now();
   const due = now + (delayS ?? 0);
   return host.production.checkRequest({
     kind,
     // Tells the simulated transport what the commands of this message do.
-    body: { acts: letter.acts ?? [] },
+    body: { acts: letter.acts ?? [], isBad: isBad ?? false },
     deliver_to: to,
     max_attempts: max,
     ordering_key: key,
-    dedup_key: dedup,
+    ...(replaces === true
+      ? { dedup_key: `latest ${kind} ${to}`, on_duplicate: "replace" }
+      : { dedup_key: dedup }),
     ack_required: ack,
     ...(delayS === undefined ? {} : { not_before: due }),
     // A message that has expired already gets no delay.
@@ -141,13 +145,15 @@ export function now(host: SimulatedHost, letter: Letter): Living {
   const work = async (): Promise<void> => {
     const store = host.store(process);
     const request = requestOf(host, letter);
-    const { routes, paceS } = host.plan("office", process);
+    const plan = host.plan("office", process);
+    const { routes, paceS, perDestination } = plan;
     const fault = routes.get(letter.kind)?.transport.check();
     if (fault !== null) return void (await store.enqueue([request]));
     const options = {
       holder: process.name,
       leaseS: LEASE_S,
-      perDestination: PER_DESTINATION,
+      perDestination,
+      routeLimits: routeLimitsOf(plan),
       paceS,
       circuit: CIRCUIT,
     };
@@ -157,7 +163,7 @@ export function now(host: SimulatedHost, letter: Letter): Living {
     const seams = {
       clock: process.clock,
       source: spec(host, process),
-      plan: host.plan("office", process),
+      plan,
     };
     const signals = { stop: process.stop.signal, now: process.now.signal };
     await host.production.deliverNow(claim, {
@@ -195,7 +201,7 @@ export function program(
         const options = {
           claim: true,
           lease_seconds: leaseS,
-          per_destination: PER_DESTINATION,
+          per_destination: checker.state.rules.perDestination,
         } as const;
         claim = production.enqueueWithClaim(db, requestOf(host, letter), options, place).claim;
         if (rollback) throw ROLLBACK;
@@ -211,14 +217,12 @@ export function program(
       handle(dispatch, signal),
     );
   };
-  const handle = async (
-    { seq, lock_token, payload }: Dispatch,
-    signal: AbortSignal,
-  ): Promise<void> => {
+  const handle = async (row: Dispatch, signal: AbortSignal): Promise<void> => {
+    const { seq, kind, lock_token } = row;
     if (rollback) checker.accuse("a program ran its function although it had rolled back");
-    const act = nextAct(host.stage, seq, payload);
+    const act = nextAct(host.stage, row);
     const startedMs = clock.monotonicMs();
-    const options = { seq, token: lock_token ?? "", startedMs, ownTimeMs: OWN_TIME_MS };
+    const options = { seq, kind, token: lock_token ?? "", startedMs, ownTimeMs: OWN_TIME_MS };
     const command = newCommand(process, options, true);
     checker.starts(command);
     const fails = act.outcome === "fail" || act.outcome === "reject";

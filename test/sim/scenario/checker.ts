@@ -6,27 +6,47 @@ import type { Database } from "bun:sqlite";
 import { breaches } from "../../store/invariants.ts";
 import type { VirtualClock } from "../time.ts";
 import type { Command } from "./commands.ts";
-import { type AuditRow, type Entry, type Row, seenSince } from "./journal.ts";
+import { type AuditRow, type Row, seenSince } from "./journal.ts";
 import { wrongAlerts } from "./alerts.ts";
 import { wrongEntry } from "./inbox.ts";
-import { wrongWait } from "./late.ts";
 import { isMove, wrongMove } from "./moves.ts";
-import { wrongPace, wrongStart } from "./pace.ts";
 import type { Process } from "./process.ts";
-import { isLive, isOver, newState, type Settling, type State } from "./state.ts";
-import { CIRCUIT, CONCURRENCY, RETENTION } from "./settings.ts";
-import { QuietCommits, Samples, wrongEnd, wrongRunners } from "./reports.ts";
+import {
+  type CheckName,
+  isCaughtUp,
+  isLive,
+  isOver,
+  newState,
+  type Pass,
+  replaceKeyOf,
+  type State,
+  type Transaction,
+} from "./state.ts";
+import { LEASE_S, RETENTION } from "./settings.ts";
+import { QuietCommits, RunnerCounts, Samples, wrongEnd, wrongRunners } from "./reports.ts";
 import { wrongWhole } from "./whole.ts";
-import type { Rules } from "./actions.ts";
+import type { Rules } from "./rules.ts";
+import type { Counters } from "../../../src/runner/events.ts";
+import { arrival } from "./arrival.ts";
+import { catchUp } from "./catch_up.ts";
+import { wrongCircuits } from "./circuits.ts";
+import { copies } from "./copies.ts";
+import { occurrences } from "./occurrences.ts";
+import { order } from "./order.ts";
+import { pace } from "./pace.ts";
+import { prefetch } from "./prefetch.ts";
+import { status } from "./status.ts";
 
 export interface InvariantChecker {
   readonly state: State;
   look(by: Process, when: "before" | "after"): void;
-  /** Announces the outcomes that a runner passes to its next transaction. */
-  settles(settling: readonly Settling[]): void;
+  /** Announces what a runner passes to its next transaction; null once that is over. */
+  passes(by: Process, options: Pass["options"] | null): void;
+  /** Called with the counters that a runner returns. */
+  counted(by: Process, counters: Counters): void;
   starts(command: Command): void;
-  /** Called when the wall clock was changed. */
-  stepped(seconds: number): void;
+  /** Called before the wall clock is changed. */
+  steps(seconds: number): void;
   /** Called once a second. */
   pulse(): void;
   /** Called when a process ended by itself. */
@@ -44,19 +64,28 @@ const STALE_MS = 1_050;
 const WRITTEN_WITHIN_MS = 3_000;
 /** How long a runner may take to renew its leases, after problem or a change of the clock. */
 const RENEWED_WITHIN_MS = 1_600;
-/** How long the failures of a destination must be remembered after the latest one. */
-const FAILURES_KEPT_S = 86_400;
 
-export function createChecker(db: Database, clock: VirtualClock, rules?: Rules): InvariantChecker {
-  const state = newState(clock);
+export function createChecker(
+  db: Database,
+  clock: VirtualClock,
+  { rules, only }: { readonly rules: Rules; readonly only: CheckName | undefined },
+  askStatus: Parameters<typeof status>[1],
+): InvariantChecker {
+  const state = newState(clock, rules, (name, what) => {
+    if ((only ?? name) === name) accuse(`${name}: ${what}`);
+  });
+  const counts = new RunnerCounts();
+  // `pace` comes last, because the others ask it what was allowed before the transaction.
+  const features = [arrival, order, prefetch, occurrences, catchUp, copies].map((of) => of(state));
+  features.push(status(state, askStatus), pace(state));
   const verdict = Promise.withResolvers<never>();
   verdict.promise.catch(() => {});
   let found: string | null = null;
   let last = 0;
-  let settling: readonly Settling[] = [];
+  const passes = new Map<Process, Pass | null>();
   const quiet = new QuietCommits();
   const samples = new Samples();
-  /** When each destination last failed, in epoch seconds. */
+  /** When each receiver last failed, in epoch seconds. */
   const failedAt = new Map<string, number>();
 
   const accuse = (what: string): void => {
@@ -69,15 +98,22 @@ export function createChecker(db: Database, clock: VirtualClock, rules?: Rules):
 
   const enter = (row: Row): void => {
     const twin = [...state.rows.values()].find(
-      ({ dedup_key }) => dedup_key !== null && dedup_key === row.dedup_key,
+      ({ dedup_key }) =>
+        dedup_key !== null && dedup_key === row.dedup_key && replaceKeyOf(row) === null,
     );
     if (twin !== undefined) accuse(`row ${row.seq} has the dedup key of row ${twin.seq}`);
     if (row.status !== "pending" || row.attempt !== 0)
       accuse(`row ${row.seq} entered as ${row.status}, attempt ${row.attempt}`);
     state.tallies.set(row.seq, { moves: 1, claims: 0, starts: 0 });
   };
-  const move = (was: Row, is: Row, by: Process): void => {
+  const move = (was: Row, is: Row, { by, moves, claims }: Transaction): void => {
+    const tally = state.tallies.get(is.seq) ?? { moves: 0, claims: 0, starts: 0 };
+    if (isCaughtUp(was, is)) {
+      tally.backoffUntil = Math.max(tally.backoffUntil ?? 0, was.next_attempt_at);
+      return;
+    }
     if (!isMove(was, is)) {
+      if (was.replaced_by !== is.replaced_by && was.next_attempt_at === is.next_attempt_at) return;
       // After the wall clock was changed, any process may adjust `next_attempt_at` to the end of
       // the lease by the machine's clock. Only the holder may make the lease longer.
       const machine = clock.machine();
@@ -90,32 +126,36 @@ export function createChecker(db: Database, clock: VirtualClock, rules?: Rules):
         accuse(`row ${is.seq}: ${by.name} renewed a claim that is not its own`);
       if (isAligned) return;
       const claim = state.claims.get(was.lock_token ?? "");
-      if (claim !== undefined) claim.renewed = true;
+      if (claim !== undefined) claim.renewedAtMs = clock.monotonicMs();
       return;
     }
-    const tally = state.tallies.get(is.seq) ?? { moves: 0, claims: 0, starts: 0 };
+    moves.push({ was, is });
     tally.moves += 1;
     if (was.status === "delivering") state.attempts += 1;
-    if (was.status === "delivering" || is.status === "delivering")
-      state.workedAtMs = clock.monotonicMs();
-    if (is.status === "delivering") tally.claims += 1;
-    if (
-      is.reason_code === "dispatch.pending.released" ||
-      is.reason_code === "dispatch.pending.config_fault"
-    )
+    const { command = null } = state.claims.get(was.lock_token ?? "") ?? {};
+    // An attempt that was given back, or that failed in a catch-up, is not counted.
+    if (is.status === "pending" && was.status === "delivering" && is.attempt < was.attempt) {
       tally.claims -= 1;
+      if (command !== null) tally.starts -= 1;
+    }
+    if (is.status === "delivering") tally.claims += 1;
+    tally.askedUntil = is.updated_at + (command?.retryAfterMs ?? -Infinity) / 1_000;
     if (is.reason_code === "dispatch.pending.operator_retry")
-      Object.assign(tally, { claims: 0, starts: 0 });
+      Object.assign(tally, { claims: 0, starts: 0, wasRetried: true });
     check(
-      wrongMove(state, was, is, by) ?? wrongPace(state, is, by, rules),
+      wrongMove(state, was, is, by),
       `row ${is.seq} went from ${was.status} to ${is.status} (${is.reason_code})`,
     );
     if (is.status !== "delivering") return;
+    claims.push({ was, is });
+    if (was.attempt === 0) tally.backoffUntil = 0;
     state.claimed += 1;
     state.claims.set(is.lock_token ?? "", {
       by,
       atMs: clock.monotonicMs(),
-      renewed: false,
+      was,
+      earlyS: Math.max(0, (tally.backoffUntil ?? 0) - is.updated_at),
+      renewedAtMs: null,
       command: null,
     });
     by.tokens.add(is.lock_token ?? "");
@@ -141,52 +181,12 @@ export function createChecker(db: Database, clock: VirtualClock, rules?: Rules):
       )
         accuse(`row ${row.seq} was purged while it was live`);
       const keptS =
-        row.status === "delivered" || row.status === "acked"
+        row.status === "delivered" || row.status === "acked" || row.reason_code.endsWith("replaced")
           ? RETENTION.deliveredS
           : RETENTION.deadLetterS;
       if (purge === undefined && (!isOver(row) || row.updated_at + keptS > clock.now() + 0.001))
         accuse(`row ${row.seq} (${row.status}) was swept too early`);
     }
-  };
-  /**
-   * A sweep may delete the failures of a destination a day after the latest one. A purge deletes
-   * those of a destination for which no message waits.
-   */
-  const forget = (destinations: readonly string[], audits: readonly AuditRow[]): void => {
-    for (const to of audits.some(({ action }) => action === "dispatch.sweep") ? destinations : []) {
-      const isRecent = (failedAt.get(to) ?? 0) + FAILURES_KEPT_S > clock.now() + 0.001;
-      if (isRecent && (state.failures.get(to) ?? 0) > 0)
-        accuse(`the failures of destination ${to} were swept too early`);
-      state.failures.set(to, 0);
-    }
-    if (!audits.some(({ action }) => action === "dispatch.purge")) return;
-    const waiting = new Set(
-      [...state.rows.values()].filter((row) => !isOver(row)).map((row) => row.deliver_to),
-    );
-    for (const to of destinations) if (!waiting.has(to)) state.failures.set(to, 0);
-  };
-  /** Counts the failures in a row of each destination, from the outcomes that runners pass on. */
-  const count = (entries: readonly Entry[]): void => {
-    for (const { seq, token, to, outcome } of settling) {
-      const applied = entries
-        .filter((entry) => entry.what === "row")
-        .find(({ was, is }) => was?.lock_token === token && is?.lock_token !== token);
-      if (outcome === "ok" && (applied || state.rows.get(seq)?.status === "acked"))
-        state.failures.set(to, 0);
-      if (outcome !== "failed" || !applied) continue;
-      state.failures.set(to, (state.failures.get(to) ?? 0) + 1);
-      failedAt.set(to, applied.is?.updated_at ?? clock.now());
-    }
-    for (const [to, { failures, open_until }] of state.circuits) {
-      const own = state.failures.get(to) ?? 0;
-      if (failures !== own)
-        accuse(`destination ${to} failed ${own} times in a row, and ${failures} are noted`);
-      if ((open_until !== null) !== own >= CIRCUIT.failures)
-        accuse(
-          `destination ${to} failed ${own} times in a row, and its circuit is ${open_until === null ? "closed" : "open"}`,
-        );
-    }
-    settling = [];
   };
 
   return {
@@ -194,8 +194,13 @@ export function createChecker(db: Database, clock: VirtualClock, rules?: Rules):
     accuse,
     breach: verdict.promise,
     found: () => found,
-    settles: (all) => {
-      settling = all;
+    passes(by, options) {
+      passes.set(by, options && { options, atMs: clock.monotonicMs() });
+      if (options !== null) counts.settles(state, by, options);
+    },
+    counted(by, counters) {
+      const wrong = counts.wrong(by, counters);
+      if (wrong !== null) state.fail("counters", wrong);
     },
     look(by, when) {
       const seen = seenSince(db, last);
@@ -204,46 +209,44 @@ export function createChecker(db: Database, clock: VirtualClock, rules?: Rules):
       if (db.inTransaction) accuse("a transaction was left open");
       last = seen.last;
       if (when === "after") check(quiet.count(by, seen.entries.length > 0), "the tables");
-      if (seen.entries.length === 0) return;
+      const { entries } = seen;
+      const pass = passes.get(by) ?? null;
+      const transaction: Transaction = { by, pass, entries, entered: [], moves: [], claims: [] };
+
+      if (entries.length === 0) return;
       const touched = new Set<number>();
       let forgotten = 0;
       const left: Row[] = [];
       const audits: AuditRow[] = [];
-      const destinations: string[] = [];
+
       for (const entry of seen.entries) {
         if (entry.what === "audit" && entry.is !== null) audits.push(entry.is);
         if (entry.what === "audit" && entry.is === null) accuse("an audit row was deleted");
         if (entry.what === "hold" && entry.is === null) state.holds.delete(entry.was?.id ?? 0);
         if (entry.what === "hold" && entry.is !== null) state.holds.set(entry.is.id, entry.is);
-        if (entry.what === "circuit" && entry.is === null) {
+        if (entry.what === "circuit" && entry.is === null)
           state.circuits.delete(entry.was?.deliver_to ?? "");
-          state.claimedAtMs.delete(entry.was?.deliver_to ?? "");
-          state.startedAtMs.delete(entry.was?.deliver_to ?? "");
-          destinations.push(entry.was?.deliver_to ?? "");
-        }
-        if (entry.what === "circuit" && entry.is !== null) {
+        if (entry.what === "circuit" && entry.is !== null)
           state.circuits.set(entry.is.deliver_to, entry.is);
-          // An operator can close a circuit, and so can a success of a program.
-          const isClosed = by.isProgram || isClosedByHand(seen.entries, entry.is.deliver_to);
-          if (entry.is.failures === 0 && isClosed) state.failures.set(entry.is.deliver_to, 0);
-        }
         if (entry.what === "inbox" && entry.was !== null && entry.was.done_at !== null)
           forgotten += 1;
         if (entry.what === "inbox")
           check(wrongEntry(state, entry.was, entry.is, by), "an entry of the inbox");
         if (entry.what !== "row") continue;
         const { was, is } = entry;
-        if (was === null && is !== null) enter(is);
-        if (was !== null && is !== null) move(was, is, by);
+        if (was === null && is !== null) {
+          enter(is);
+          transaction.entered.push(is);
+        }
+        if (was !== null && is !== null) move(was, is, transaction);
         if (was !== null && is === null) left.push(was);
         if (is === null) state.rows.delete(was?.seq ?? 0);
         else state.rows.set(is.seq, is);
         if (is !== null) touched.add(is.seq);
       }
       leave(left, forgotten, audits);
-      forget(destinations, audits);
-      count(seen.entries);
-      if (rules !== undefined) check(wrongAlerts(state, seen.entries, by, rules), "alerts");
+      check(wrongCircuits(state, transaction, failedAt), "the circuits");
+      check(wrongAlerts(state, entries, by), "alerts");
       check(wrongWhole(db, state, touched), "the tables");
       check(samples.check(db, seen.entries, clock.now()), "the minutes");
       for (const { what, deliver_to, seq } of breaches(db, clock.now()))
@@ -251,6 +254,8 @@ export function createChecker(db: Database, clock: VirtualClock, rules?: Rules):
         // count may be too low, which keeps no message waiting.
         if (what !== "flight is not between" || !state.setBack)
           accuse(`cache of ${deliver_to}, row ${seq}: ${what}`);
+      counts.commit(transaction);
+      for (const feature of features) feature.commit?.(transaction);
     },
     starts(command) {
       const { seq, token, by, startedMs } = command;
@@ -264,7 +269,10 @@ export function createChecker(db: Database, clock: VirtualClock, rules?: Rules):
         accuse(`the command of row ${seq} started under the claim of ${claim.by.name}`);
       if (row?.status === "delivering" && row.lock_token !== token)
         accuse(`the command of row ${seq} started after its claim was lost`);
-      if (startedMs - claim.atMs > STALE_MS && !claim.renewed)
+      const ahead = by.house === "worker" ? rules.prefetch : 0;
+      // A claim that has waited for a slot needs half of its lease.
+      const staleMs = ahead > 0 ? (LEASE_S * 1_000) / 2 + 50 : STALE_MS;
+      if (startedMs - claim.atMs > staleMs && claim.renewedAtMs === null)
         accuse(
           `the command of row ${seq} started long after its claim, and nobody asked whether it was lost`,
         );
@@ -274,11 +282,12 @@ export function createChecker(db: Database, clock: VirtualClock, rules?: Rules):
           other.endedMs === null ||
           (state.rows.get(other.seq)?.lock_token === other.token && startedMs >= other.endedMs),
       );
-      if (unwritten.length >= CONCURRENCY)
+      const running = own.filter(({ endedMs }) => endedMs === null).length;
+      if (running >= rules.concurrency || unwritten.length >= rules.concurrency + ahead)
         accuse(
           `a command started although its runner had ${unwritten.length} that run or are not written`,
         );
-      check(wrongStart(state, command, row, rules), `the command of row ${seq}`);
+      for (const feature of features) feature.starts?.(command);
       claim.command = command;
       state.commands.push(command);
       if (tally === undefined || row === undefined) return;
@@ -286,7 +295,9 @@ export function createChecker(db: Database, clock: VirtualClock, rules?: Rules):
       if (tally.starts > row.max_attempts)
         accuse(`row ${seq} was sent ${tally.starts} times, ${row.max_attempts} are allowed`);
     },
-    stepped: (seconds) => {
+    steps: (seconds) => {
+      state.latest = Math.max(state.latest, clock.now());
+      state.steppedS = seconds;
       state.setBack ||= seconds < 0;
       state.steppedAtMs = clock.monotonicMs();
     },
@@ -301,7 +312,7 @@ export function createChecker(db: Database, clock: VirtualClock, rules?: Rules):
     },
     pulse() {
       const nowMs = clock.monotonicMs();
-      check(wrongWait(state, rules?.paceS), "nobody comes");
+      for (const feature of features) feature.pulse?.();
       check(wrongRunners(db, state), "the runners");
       for (const { seq, token, by, startedMs, ownTimeMs, endedMs, isProgram } of state.commands) {
         if (!by.isAlive() || by.mishaps.length > 0) continue;
@@ -322,16 +333,4 @@ export function createChecker(db: Database, clock: VirtualClock, rules?: Rules):
       }
     },
   };
-}
-
-/** Whether an operator closed the circuit of this destination, according to an audit row. */
-function isClosedByHand(entries: readonly Entry[], deliverTo: string): boolean {
-  return entries.some(({ what, is }) => {
-    if (what !== "audit" || is === null || is.action !== "dispatch.resume") return false;
-    const details = JSON.parse(is.details) as {
-      readonly deliver_to?: string;
-      readonly circuit_closed?: boolean;
-    };
-    return details.deliver_to === deliverTo && details.circuit_closed === true;
-  });
 }

@@ -1,59 +1,20 @@
-/**
- * Checks whether a claim was allowed, from the rows alone: without caches, and without the SQL of
- * the claim.
- */
+/** Checks whether a claim was allowed. */
+import { blockerOf } from "./blockers.ts";
 import type { Row } from "./journal.ts";
-import { isLive, isOver, type State } from "./state.ts";
-import { OWN_TIME_MS, PER_DESTINATION } from "./settings.ts";
+import { houseOf } from "./rules.ts";
+import { OWN_TIME_MS } from "./settings.ts";
+import type { State } from "./state.ts";
 
 /** Says what is wrong with this claim; null if nothing is. */
-export function wrongClaim(state: State, was: Row, is: Row): string | null {
-  const at = is.updated_at;
-  const token = is.lock_token ?? "";
-  const tally = state.tallies.get(is.seq);
-  const others = [...state.rows.values()].filter(({ seq }) => seq !== is.seq);
-  if (state.claims.has(token)) return "its lock token was used before";
-  if (was.next_attempt_at > at)
-    return was.status === "delivering" ? "its lease was not over" : "it was not due";
+export function wrongClaim(state: State, was: Row, is: Row, isProgram = false): string | null {
+  if (state.claims.has(is.lock_token ?? "")) return "its lock token was used before";
   if (is.attempt !== was.attempt + 1)
     return `the attempt number went from ${was.attempt} to ${is.attempt}`;
-  if (was.attempt >= was.max_attempts || (tally !== undefined && tally.claims > was.max_attempts))
+  if ((state.tallies.get(is.seq)?.claims ?? 0) > was.max_attempts)
     return "its attempts were used up";
-  if (was.expires_at !== null && was.expires_at <= at) return "its time was over";
-  if (
-    [...state.holds.values()].some(
-      (hold) => (hold.ends_at === null || hold.ends_at > at) && names(hold, was),
-    )
-  )
-    return "it was held";
-  if (was.ordering_key !== null) {
-    const mates = others.filter(({ ordering_key }) => ordering_key === was.ordering_key);
-    const earlier = mates.find((mate) => mate.seq < was.seq && !isOver(mate));
-    if (earlier !== undefined)
-      return `row ${earlier.seq} of its key, which is earlier, had not come to its end`;
-    const beside = mates.find((mate) => isLive(mate, at));
-    if (beside !== undefined) return `row ${beside.seq} of its key was live`;
-  }
-  const live = others.filter(
-    (other) => other.deliver_to === was.deliver_to && isLive(other, at),
-  ).length;
-  const openUntil = state.circuits.get(was.deliver_to)?.open_until ?? null;
-  if (openUntil !== null && openUntil > at) return "the circuit of its destination was open";
-  if (openUntil !== null && live > 0)
-    return "the open circuit of its destination had its probe already";
-  if (live >= PER_DESTINATION) return `${live} other claims of its destination were live`;
-  return was.status === "delivering" ? wrongTakeover(state, was) : null;
-}
-
-function names(
-  hold: { deliver_to: string | null; kind: string | null; ordering_key: string | null },
-  row: Row,
-): boolean {
-  return (
-    (hold.deliver_to ?? row.deliver_to) === row.deliver_to &&
-    (hold.kind ?? row.kind) === row.kind &&
-    (hold.ordering_key ?? row.ordering_key) === row.ordering_key
-  );
+  const house = isProgram ? null : houseOf(was.kind);
+  const blocker = blockerOf(state, was, { at: is.updated_at, house });
+  return blocker ?? (was.status === "delivering" ? wrongTakeover(state, was) : null);
 }
 
 /** Says what is wrong with taking over another claim; null if nothing is. */

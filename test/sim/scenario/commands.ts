@@ -2,17 +2,20 @@
  * The simulated commands that runners start. Each message says what its commands do. A command goes
  * on when its runner is killed.
  */
-import type { Database } from "bun:sqlite";
-import type { Outcome, Report } from "../../../src/core/dispatch.ts";
+
+import type { Dispatch, Outcome, Report } from "../../../src/core/dispatch.ts";
 import type { Transport } from "../../../src/transport/transport.ts";
-import type { VirtualClock } from "../time.ts";
+
 import type { Process } from "./process.ts";
 import { ownTimeMs } from "./settings.ts";
 import type { Act } from "./actions.ts";
+import { COPY, receiverOf } from "./rules.ts";
+import type { State } from "./state.ts";
 
 /** A command that started, or the handler of a program. */
 export interface Command {
   readonly seq: number;
+  readonly kind: string;
   readonly token: string;
   readonly by: Process;
   readonly isProgram: boolean;
@@ -25,15 +28,13 @@ export interface Command {
 }
 
 export interface Stage {
-  readonly db: Database;
-  readonly clock: VirtualClock;
+  readonly state: State;
   /**
    * What the next commands of each row do, in order. A row is missing until its first command
    * starts.
    */
   readonly acts: Map<number, Act[]>;
-  /** If true, every command succeeds. */
-  calm: boolean;
+
   /** Called at every start, so that the invariant checker can check it. */
   readonly starts: (command: Command) => void;
   /** Called if a command cannot start. */
@@ -47,34 +48,49 @@ const REFUSED: Act = { outcome: "reject", ms: 5 };
 /** How long a command goes on if nobody ends it. */
 const ORPHAN_MS = 40_000;
 
-/** Returns what the next command of this row does, as its message says. */
-export function nextAct({ acts, calm }: Stage, seq: number, payload: string): Act {
-  const { body } = JSON.parse(payload) as { body: { acts?: Act[] } };
-  // The body of an alert has no acts. Some alerts die, too.
-  const left = acts.get(seq) ?? [...(body.acts ?? (seq % 3 === 0 ? [REFUSED] : []))];
+/** Returns what the next command of this row does, as its receiver and its message say. */
+export function nextAct({ acts, state }: Stage, row: Dispatch): Act {
+  const { seq, kind, payload } = row;
+  const outage = state.outages.get(receiverOf(state.rules, row));
+  if (state.isCalm) return QUICK;
+  if (outage !== undefined && outage.untilMs > state.clock.monotonicMs())
+    return { outcome: outage.how, ms: 40 };
+  // A copy has the body of its original, but another receiver.
+  if (kind === COPY) return QUICK;
+  const { body } = JSON.parse(payload) as { body: { acts?: Act[]; isBad?: boolean } };
+  if (body.isBad === true) return { outcome: "fail", ms: 40 };
+  // Some alerts die, too.
+  const isRefused = kind === "dead_letter" && seq % 3 === 0;
+  const left = acts.get(seq) ?? [...(body.acts ?? (isRefused ? [REFUSED] : []))];
   acts.set(seq, left);
-  const act = left.shift();
-  return act === undefined || calm ? QUICK : act;
+  return left.shift() ?? QUICK;
 }
 
 export function newCommand(
   by: Process,
-  of: Pick<Command, "seq" | "token" | "startedMs" | "ownTimeMs">,
+  of: Pick<Command, "seq" | "kind" | "token" | "startedMs" | "ownTimeMs">,
   isProgram = false,
 ): Command {
   return { ...of, by, isProgram, endedMs: null, outcome: null, retryAfterMs: null };
 }
 
 export function senderOf(stage: Stage, process: Process): Transport["send"] {
-  const { clock, starts, refuses, acknowledge } = stage;
-  return async ({ seq, lock_token, payload }, { timeoutMs, abort: kill, force: now }) => {
-    const act = nextAct(stage, seq, payload);
+  const {
+    state: { clock },
+    starts,
+    refuses,
+    acknowledge,
+  } = stage;
+  return async (row, { timeoutMs, abort: kill, force: now }) => {
+    const { seq, kind, lock_token } = row;
+    const act = nextAct(stage, row);
     if (act.outcome === "fault" || act.outcome === "exhausted") refuses();
     if (act.outcome === "fault") return { kind: "fault", error: "no interpreter" };
     if (act.outcome === "exhausted")
       return { kind: "released", error: "no room (EAGAIN)", exhausted: true };
     const command = newCommand(process, {
       seq,
+      kind,
       token: lock_token ?? "",
       startedMs: clock.monotonicMs(),
       ownTimeMs: ownTimeMs(timeoutMs),

@@ -8,7 +8,7 @@ import { watch } from "./journal.ts";
 
 // By default, a handle keeps only twenty statements prepared. Here all processes of a world share
 // one handle.
-Database.MAX_QUERY_CACHE_SIZE = 200;
+Database.MAX_QUERY_CACHE_SIZE = 500;
 
 export function newDatabase({ install }: Production): Database {
   const db = new Database(":memory:", { strict: true });

@@ -13,7 +13,7 @@ export interface Fault {
    */
   readonly edits: readonly (readonly [file: string, text: string, becomes: string])[];
   /** The sort of scenarios that finds the fault; the mixed ones by default. */
-  readonly special?: WorldsOptions["special"];
+  readonly theme?: WorldsOptions["theme"];
   /** The scenario of the seed that finds the fault. */
   readonly scenario: string;
 }
@@ -460,13 +460,13 @@ export const FAULTS: readonly Fault[] = [
   {
     name: "a sweep forgets the failures of a destination after an hour",
     edits: [["store/sqlite/retention.ts", "destination: 86_400", "destination: 3_600"]],
-    special: "hours",
+    theme: "hours",
     scenario: "14",
   },
   {
     name: "the metrics forget what ended a day ago",
     edits: [["store/sqlite/stats.ts", "week: minute - WEEK_S", "week: minute - DAY_S"]],
-    special: "hours",
+    theme: "hours",
     scenario: "6",
   },
   {
@@ -569,7 +569,7 @@ export const FAULTS: readonly Fault[] = [
         "!this.isNamed",
       ],
     ],
-    special: "settings",
+    theme: "settings",
     scenario: "4",
   },
   {
@@ -581,7 +581,7 @@ export const FAULTS: readonly Fault[] = [
         "const plan = (this.first ??= this.deps.plan());\n    this.passBegan",
       ],
     ],
-    special: "settings",
+    theme: "settings",
     scenario: "13",
   },
   {
@@ -589,7 +589,7 @@ export const FAULTS: readonly Fault[] = [
     edits: [
       ["store/sqlite/lease_clock.ts", "AND s.lease_boot = $boot AND", "AND $boot = $boot AND"],
     ],
-    special: "hours",
+    theme: "hours",
     scenario: "2",
   },
   {
@@ -638,19 +638,19 @@ export const FAULTS: readonly Fault[] = [
         "for (const row of claimed) if (isPaced) noteStart(db, row, fresh());\n  const taken = [",
       ],
     ],
-    special: "paced",
+    theme: "paced",
     scenario: "2",
   },
   {
     name: "a pace is over when the wall clock says so, whoever has set it",
     edits: [[PACE, "iif(d.paced_boot = $boot,", "iif(d.paced_boot = $boot || '-',"]],
-    special: "paced",
+    theme: "paced",
     scenario: "2",
   },
   {
     name: "a pace that began while the clock was ahead lasts until that time",
     edits: [[PACE, "paced_until > $now + $pace + 0.1", "paced_until > $now + $pace + 1e9"]],
-    special: "paced",
+    theme: "paced",
     scenario: "6",
   },
   {
@@ -662,7 +662,7 @@ export const FAULTS: readonly Fault[] = [
         "AND d.next_at > $now AND d.paced_until IS NULL) AS at FROM level",
       ],
     ],
-    special: "paced",
+    theme: "paced",
     scenario: "2",
   },
   {
@@ -675,25 +675,25 @@ export const FAULTS: readonly Fault[] = [
         "throw error;",
       ],
     ],
-    special: "paced",
+    theme: "paced",
     scenario: "2",
   },
   {
     name: "each dead letter gets an alert of its own",
     edits: [["core/alert.ts", "dedup_key: key,", "dedup_key: `${key}:${ref}`,"]],
-    special: "paced",
+    theme: "paced",
     scenario: "0",
   },
   {
     name: "a dead-lettered alert gets an alert too",
     edits: [["core/alert.ts", "kind === ALERT_KIND", 'kind === ""']],
-    special: "paced",
+    theme: "paced",
     scenario: "5",
   },
   {
     name: "a message that a runner dead-letters without an attempt gets no alert",
     edits: [["store/sqlite/settle_and_claim.ts", "report(db, ended,", "tell(db, [],"]],
-    special: "paced",
+    theme: "paced",
     scenario: "15",
   },
 ];

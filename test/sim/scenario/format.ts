@@ -8,7 +8,7 @@ export function formatScenario({ rules, runners, steps, pauseMs, ending }: Scena
     return `${(atMs / 1_000).toFixed(3).padStart(9)} s  ${line(action)}`;
   });
   return [
-    `    first  ${runners} runners${rules === undefined ? "" : `; a pace of ${rules.paceS} s, and alerts go to ${rules.alertsTo}`}`,
+    `    first  ${runners} runners${rules === undefined ? "" : `, with ${JSON.stringify(rules)}`}`,
     ...lines,
     `${String(pauseMs / 1_000).padStart(3)} s later  all faults stop; ${ending === "once" ? "`run --once`, again and again" : "one more runner"} until all is at its end`,
   ].join("\n");
@@ -18,6 +18,12 @@ function line(action: Action): string {
   switch (action.do) {
     case "enqueue":
       return `enqueue ${letter(action.letter)}${action.mishap === "none" ? "" : `; its first transaction: ${action.mishap}`}`;
+    case "repeat":
+      return `enqueue ${action.times} times, every ${action.everyMs} ms, ${letter(action.letter)}`;
+    case "down":
+      return `the receiver of ${action.kinds.join(" and ")} to ${action.to} is down for ${action.ms} ms, and commands ${action.how}`;
+    case "work":
+      return "a worker begins";
     case "run":
       return action.mode === "once" ? "run --once begins" : "a runner begins";
     case "now":
@@ -67,11 +73,24 @@ function line(action: Action): string {
   }
 }
 
-function letter({ kind, to, max, key, dedup, ack, delayS, expiresS, acts }: Letter): string {
+function letter({
+  kind,
+  to,
+  max,
+  key,
+  dedup,
+  ack,
+  delayS,
+  expiresS,
+  acts,
+  ...rest
+}: Letter): string {
   const parts = [
     `a ${kind} to ${to}, ${max} attempts`,
     key === undefined ? "" : `ordering key ${key}`,
     dedup === undefined ? "" : `dedup key ${dedup}`,
+    rest.replaces === true ? "replacing the previous one" : "",
+    rest.isBad === true ? "always failing" : "",
     ack === true ? "with acknowledgement" : "",
     delayS === undefined ? "" : `in ${delayS} s`,
     expiresS === undefined ? "" : `expiring in ${expiresS} s`,

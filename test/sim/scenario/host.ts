@@ -1,6 +1,7 @@
 /** The world of a scenario: one database, its processes, their clock, and the invariant checker. */
 import type { Database } from "bun:sqlite";
-import type { Dispatch } from "../../../src/core/dispatch.ts";
+import type { Plan } from "../../../src/runner/plan.ts";
+import type { SettleAndClaimOptions } from "../../../src/store/delivery.ts";
 import type { Event } from "../../../src/runner/events.ts";
 import type { Store } from "../../../src/store/store.ts";
 import { countedEntropy, T0 } from "../../fixtures/world.ts";
@@ -10,9 +11,10 @@ import { type Stage, senderOf } from "./commands.ts";
 import { changesOf, handleOf, type Shared } from "./disk.ts";
 import { type InvariantChecker, createChecker } from "./checker.ts";
 import { type Process, startProcess } from "./process.ts";
-import type { Settling } from "./state.ts";
-import { type House, plan } from "./settings.ts";
-import type { Rules } from "./actions.ts";
+import { verdictOf } from "../status.ts";
+import type { House, Rules } from "./rules.ts";
+import { plan, schedules } from "./settings.ts";
+import type { CheckName } from "./state.ts";
 
 export interface SimulatedHost {
   readonly production: Production;
@@ -22,13 +24,12 @@ export interface SimulatedHost {
   readonly stage: Stage;
   /** For each kind, until when its command cannot be found, on the monotonic clock. */
   readonly brokenUntilMs: Map<string, number>;
-  readonly plan: (house: House, of: Process) => ReturnType<typeof plan>;
+  readonly plan: (house: House, of: Process) => Plan;
   /** Changes the wall clock by this many seconds. */
   setClock(seconds: number): void;
   /** Restarts the machine after this many seconds. All processes and commands are lost. */
   reboot(seconds: number): void;
-  /** Returns the latest time that the wall clock ever showed. */
-  latest(): number;
+
   spawn(options?: { readonly isProgram?: boolean; readonly house?: House }): Process;
   handle(of: Process): Database;
   store(of: Process): Store;
@@ -43,14 +44,29 @@ const WAKE_MS = 2;
 /** Time from a commit until its own process learns of it. Other processes run in between. */
 const ANSWER_MS = 1;
 
-export function host(db: Database, production: Production, rules?: Rules): SimulatedHost {
+/** @param only the one check of a feature to use; all by default */
+export function host(
+  db: Database,
+  production: Production,
+  rules: Rules,
+  only?: CheckName,
+): SimulatedHost {
   const clock = virtualClock(T0);
-  const checker = createChecker(db, clock, rules);
   const entropy = countedEntropy();
+  const checker: InvariantChecker = createChecker(db, clock, { rules, only }, (then) => {
+    const store = production.createStore(db, ":memory:", { clock, entropy });
+    const standingOf = (holder: string) =>
+      checker.state.processes.get(holder)?.isAlive() === true ? "alive" : "gone";
+    const verdict = verdictOf(production, store, { clock, entropy }, standingOf);
+    clock.standStill(
+      verdict.then(then, (error: unknown) => checker.accuse(`status failed: ${String(error)}`)),
+    );
+  });
   const { brokenUntilMs } = checker.state;
   const watchers: { readonly by: Process; readonly look: () => void }[] = [];
   let pids = 0;
-  let latest = T0;
+  /** A runner takes another object for other settings. */
+  const plans = new Map<string, Plan>();
   const broken = (kind: string): string | null =>
     (brokenUntilMs.get(kind) ?? 0) > clock.monotonicMs() ? "no such command" : null;
   const shared: Shared = {
@@ -69,10 +85,8 @@ export function host(db: Database, production: Production, rules?: Rules): Simul
     },
   };
   const stage: Stage = {
-    db,
-    clock,
+    state: checker.state,
     acts: new Map(),
-    calm: false,
     starts: (command) => checker.starts(command),
     refuses: () => {
       checker.state.refusedAtMs = clock.monotonicMs();
@@ -89,11 +103,19 @@ export function host(db: Database, production: Production, rules?: Rules): Simul
     entropy,
     stage,
     brokenUntilMs,
-    plan: (house, of) => plan(house, broken, senderOf(stage, of), rules),
+    plan(house, of) {
+      const { isCalm } = checker.state;
+      const key = `${of.name} ${house} ${isCalm}`;
+      const made = plans.get(key) ?? {
+        ...plan(house, rules, (kind) => ({ check: () => broken(kind), send: senderOf(stage, of) })),
+        schedules: schedules(production, isCalm ? "annex" : house, rules),
+      };
+      plans.set(key, made);
+      return made;
+    },
     setClock(seconds) {
-      latest = Math.max(latest, clock.now());
+      if (seconds !== 0) checker.steps(seconds);
       clock.step(seconds);
-      if (seconds !== 0) checker.stepped(seconds);
     },
     reboot(seconds) {
       for (const process of checker.state.processes.values()) process.kill();
@@ -101,7 +123,7 @@ export function host(db: Database, production: Production, rules?: Rules): Simul
       clock.reboot();
       place.setClock(seconds);
     },
-    latest: () => latest,
+
     spawn({ isProgram = false, house = "office" } = {}) {
       const pid = (pids += 1);
       const spins = (): void => checker.accuse(`process ${pid} spins: time does not go on`);
@@ -143,7 +165,15 @@ function crossing(store: Store, process: Process, { checker, clock }: SimulatedH
       if (typeof method !== "function" || name === "changeMany") return method;
       return async (...given: unknown[]): Promise<unknown> => {
         await process.cross(undefined);
-        checker.settles(name === "settleAndClaim" ? settling(given[0]) : []);
+        if (name === "settleAndClaim") {
+          const { claim, ...rest } = given[0] as SettleAndClaimOptions;
+          const options = {
+            ...rest,
+            claim: claim && { ...claim, forHandlers: process.house === "worker" },
+          };
+          given[0] = options;
+          checker.passes(process, options);
+        }
         try {
           const answer: unknown = await Reflect.apply(method, target, given);
           if (name === "settleAndClaim") await clock.sleep(ANSWER_MS);
@@ -153,7 +183,7 @@ function crossing(store: Store, process: Process, { checker, clock }: SimulatedH
           await process.cross(undefined);
           throw error;
         } finally {
-          checker.settles([]);
+          if (name === "settleAndClaim") checker.passes(process, null);
         }
       };
     },
@@ -169,16 +199,4 @@ export function isOfTheMachine(error: unknown): boolean {
     error.cause instanceof Error &&
     "errno" in error.cause
   );
-}
-
-function settling(options: unknown): Settling[] {
-  const { settle } = options as {
-    settle: readonly { claim: Dispatch; outcome: { kind: Settling["outcome"] } }[];
-  };
-  return settle.map(({ claim, outcome }) => ({
-    token: claim.lock_token ?? "",
-    seq: claim.seq,
-    to: claim.deliver_to,
-    outcome: outcome.kind,
-  }));
 }

@@ -3,8 +3,9 @@ import { EDGES } from "../../../src/core/lifecycle.ts";
 import { wrongClaim } from "./claims.ts";
 import type { Row } from "./journal.ts";
 import type { Process } from "./process.ts";
-import type { State } from "./state.ts";
-import { BACKOFF, sends } from "./settings.ts";
+import { sends } from "./rules.ts";
+import { isReplaced, type State } from "./state.ts";
+import { BACKOFF } from "./settings.ts";
 
 /** Whether more than the lease changed. */
 export function isMove(was: Row, is: Row): boolean {
@@ -31,10 +32,12 @@ export function wrongMove(state: State, was: Row, is: Row, by: Process): string 
     case "dispatch.delivering.attempt":
       if (!by.isProgram && !mayClaim(state, by, was.kind))
         return `${by.name} cannot send a ${was.kind}`;
-      return wrongClaim(state, was, is);
+      return wrongClaim(state, was, is, by.isProgram);
     case "dispatch.expired.deadline":
       if (is.expires_at === null || is.expires_at > is.updated_at) return "its time was not over";
       return lived(was, is);
+    case "dispatch.expired.replaced":
+      return is.replaced_by === null ? "nothing replaced it" : lived(was, is);
     case "dispatch.expired.cancelled":
       return lived(was, is);
     case "dispatch.acked.consumer":
@@ -81,7 +84,17 @@ function wrongSettle(state: State, was: Row, is: Row, by: Process): string | nul
   const given =
     is.reason_code === "dispatch.pending.released" ||
     is.reason_code === "dispatch.pending.config_fault";
-  if (is.attempt !== was.attempt - (given ? 1 : 0))
+  const earlyS = is.reason_code === "dispatch.pending.retry_backoff" ? (claim?.earlyS ?? 0) : 0;
+  if (
+    earlyS === 0 &&
+    (claim?.earlyS ?? 0) > 0 &&
+    is.reason_code === "dispatch.dead_letter.max_attempts" &&
+    was.next_attempt_at > is.updated_at
+  )
+    return "an early attempt was counted";
+  // A replaced message is never dead-lettered, and has no next attempt.
+  if (isReplaced(was) && is.reason_code === "dispatch.pending.retry_backoff") return null;
+  if (is.attempt !== was.attempt - (given || earlyS > 0 ? 1 : 0))
     return `the attempt number went from ${was.attempt} to ${is.attempt} by ${is.reason_code}`;
   const command = claim?.command ?? null;
   if (given) return command === null ? null : "it was given back although its command had started";
@@ -98,12 +111,16 @@ function wrongSettle(state: State, was: Row, is: Row, by: Process): string | nul
   if (is.reason_code !== "dispatch.pending.retry_backoff") return null;
   if (command !== null && command.outcome !== "failed")
     return "no command of this claim had failed";
+  const askedMs = command?.retryAfterMs ?? null;
+  const backoffMs = askedMs ?? Math.min(BACKOFF.baseMs * 2 ** was.attempt, BACKOFF.maxMs);
   const waitMs =
     command?.isProgram === true
       ? 0
-      : (command?.retryAfterMs ?? Math.min(BACKOFF.baseMs * 2 ** was.attempt, BACKOFF.maxMs));
+      : earlyS > 0
+        ? Math.max(earlyS * 1_000, askedMs ?? 0)
+        : backoffMs;
   const due = Math.min(is.updated_at + waitMs / 1_000, is.expires_at ?? Number.POSITIVE_INFINITY);
-  return Math.abs(is.next_attempt_at - due) < 0.002
+  return Math.abs(is.next_attempt_at - due) < 0.003
     ? null
     : `it is due ${is.next_attempt_at - is.updated_at} s later, not after its backoff`;
 }

@@ -1,9 +1,7 @@
-/** Checks that two starts for a destination are as far apart as `dispatch.pace` says. */
-import type { Command } from "./commands.ts";
+/** Checks that two starts for a destination are as far apart as their `pace` says. */
 import type { Row } from "./journal.ts";
-import type { Process } from "./process.ts";
-import type { State } from "./state.ts";
-import type { Rules } from "./actions.ts";
+import { paceOf } from "./rules.ts";
+import type { Check, State } from "./state.ts";
 
 /**
  * The invariant checker may see a claim this much later than it was made, because transactions can
@@ -12,39 +10,59 @@ import type { Rules } from "./actions.ts";
 const SEEN_AFTER_MS = 500;
 /** A command starts at most this long after its claim, unless the claim was renewed. */
 const STARTED_AFTER_MS = 1_050;
+/** Claims are a little further apart than the pace. */
+const MARGIN_MS = 60;
 
-/** Says what is wrong with a move that may be a claim; null if nothing is. */
-export function wrongPace(
-  { clock, claimedAtMs }: State,
-  { status, deliver_to }: Row,
-  by: Process,
-  rules: Rules | undefined,
-): string | null {
-  if (rules === undefined || status !== "delivering") return null;
-  const nowMs = clock.monotonicMs();
-  const lastMs = claimedAtMs.get(deliver_to);
-  // A program with the library has no settings, so its claims need not keep a pace. But runners
-  // keep their distance from them.
-  if (!by.isProgram || lastMs !== undefined) claimedAtMs.set(deliver_to, nowMs);
-  const goneMs = nowMs - (lastMs ?? -Infinity);
-  return by.isProgram || goneMs > rules.paceS * 1_000 - SEEN_AFTER_MS
-    ? null
-    : `the one before it to ${deliver_to} was claimed ${goneMs} ms ago`;
+/**
+ * Whether the pace certainly allows this row to start. A change of the clock may restart a pace.
+ * @param claims those of a transaction that `pace` has not seen yet
+ */
+export function isInPace(state: State, row: Row, claims: readonly Row[] = []): boolean {
+  const { rules } = state;
+  const { name } = paceOf(rules, row);
+  // A worker keeps no `dispatch.pace` itself, but waits for one that a runner has begun.
+  const ms = (rules.routes[row.kind]?.paceS ?? rules.paceS) * 1_000;
+  if (ms === 0) return true;
+  if (claims.some((claim) => paceOf(rules, claim).name === name)) return false;
+  const lastMs = Math.max(state.pacedAtMs.get(name) ?? -Infinity, state.steppedAtMs);
+  return state.clock.monotonicMs() > lastMs + ms + MARGIN_MS;
 }
 
-/** Says what is wrong with the start of a command; null if nothing is. */
-export function wrongStart(
-  { claims, startedAtMs }: State,
-  { token, startedMs, isProgram }: Command,
-  row: Row | undefined,
-  rules: Rules | undefined,
-): string | null {
-  if (rules === undefined || row === undefined || isProgram) return null;
-  // If the claim was renewed before the start, the command may start late.
-  if (claims.get(token)?.renewed !== false) return null;
-  const goneMs = startedMs - (startedAtMs.get(row.deliver_to) ?? -Infinity);
-  startedAtMs.set(row.deliver_to, startedMs);
-  return goneMs > rules.paceS * 1_000 - STARTED_AFTER_MS
-    ? null
-    : `started ${goneMs} ms after another one to ${row.deliver_to}`;
+export function pace(state: State): Check {
+  const { clock, rules } = state;
+  /** The latest claim and the latest start that must be kept apart from the next ones. */
+  const claimedAtMs = new Map<string, number>();
+  const startedAtMs = new Map<string, number>();
+  return {
+    commit({ by, claims, entries }) {
+      const nowMs = clock.monotonicMs();
+      for (const { what, was, is } of entries)
+        if (what === "circuit" && is === null && was !== null)
+          for (const times of [claimedAtMs, startedAtMs]) times.delete(was.deliver_to);
+      for (const { is } of claims) {
+        const own = paceOf(rules, is);
+        // A program with the library has no settings, so its claims need not keep a pace. But
+        // runners keep their distance from them.
+        const name = by.isProgram ? is.deliver_to : own.name;
+        state.pacedAtMs.set(name, nowMs);
+        if (by.isProgram && claimedAtMs.has(name)) claimedAtMs.set(name, nowMs);
+        if (by.isProgram || own.ms === 0) continue;
+        const goneMs = nowMs - (claimedAtMs.get(name) ?? -Infinity);
+        claimedAtMs.set(name, nowMs);
+        if (goneMs <= own.ms - SEEN_AFTER_MS)
+          state.fail("pace", `row ${is.seq} was claimed ${goneMs} ms after the one before it`);
+      }
+    },
+    starts({ seq, token, startedMs, isProgram }) {
+      const row = state.rows.get(seq);
+      // If the claim was renewed before the start, the command may start late.
+      if (row === undefined || isProgram || state.claims.get(token)?.renewedAtMs !== null) return;
+      const { name, ms } = paceOf(rules, row);
+      if (ms === 0) return;
+      const goneMs = startedMs - (startedAtMs.get(name) ?? -Infinity);
+      startedAtMs.set(name, startedMs);
+      if (goneMs <= ms - STARTED_AFTER_MS)
+        state.fail("pace", `row ${seq} started ${goneMs} ms after the one before it`);
+    },
+  };
 }

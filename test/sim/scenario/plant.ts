@@ -1,12 +1,22 @@
 /** Plants a fault in a copy of the sources. */
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Fault } from "./faults.ts";
 
 const SRC = join(import.meta.dir, "../../../src");
 /** The parts of src/ that a world runs. Nothing else is copied. */
-const MODULES = ["core", "library", "runner", "store", "transport", "platform", "diagnostics"];
+const MODULES = [
+  "core",
+  "library",
+  "runner",
+  "store",
+  "transport",
+  "platform",
+  "diagnostics",
+  "app",
+  "settings",
+];
 
 /**
  * Makes a directory with the changed sources. It is removed when the test ends: `using copy =
@@ -14,8 +24,11 @@ const MODULES = ["core", "library", "runner", "store", "transport", "platform", 
  */
 export function plant(edits: Fault["edits"]): { readonly src: string; [Symbol.dispose](): void } {
   using copy = new DisposableStack();
-  const src = mkdtempSync(join(tmpdir(), "outbox-planted-"));
-  copy.defer(() => rmSync(src, { recursive: true, force: true }));
+  const root = mkdtempSync(join(tmpdir(), "outbox-planted-"));
+  copy.defer(() => rmSync(root, { recursive: true, force: true }));
+  const src = join(root, "src");
+  for (const name of ["node_modules", "package.json"])
+    symlinkSync(join(SRC, "..", name), join(root, name));
   for (const module of MODULES) cpSync(join(SRC, module), join(src, module), { recursive: true });
   for (const [file, text] of editedFiles(edits)) writeFileSync(join(src, file), text);
   const planted = copy.move();

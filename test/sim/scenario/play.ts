@@ -16,11 +16,13 @@ import {
 } from "./cast.ts";
 import type { Row } from "./journal.ts";
 import type { Process } from "./process.ts";
-import { isOver } from "./state.ts";
+import { COPY, HANDLED, houseOf, PLAIN, receiverOf } from "./rules.ts";
+import { type CheckName, isOver } from "./state.ts";
 import { type SimulatedHost, host } from "./host.ts";
-import type { Action, Scope, Scenario } from "./actions.ts";
+import type { Action, Letter, Mishap, Scope, Scenario } from "./actions.ts";
 
 const RUNNERS = 3;
+const WORKERS = 2;
 /** How many seconds it may take until every message has ended. */
 const REST_S = 600;
 /** How many seconds a runner may take to end, including its commands. */
@@ -34,8 +36,9 @@ export async function play(
   db: Database,
   production: Production,
   scenario: Scenario,
+  only?: CheckName,
 ): Promise<void> {
-  const place = host(db, production, scenario.rules);
+  const place = host(db, production, { ...PLAIN, ...scenario.rules }, only);
   const { clock, checker } = place;
   const pulse = (): void => {
     checker.pulse();
@@ -49,14 +52,20 @@ async function acts(
   place: SimulatedHost,
   { runners, steps, pauseMs, ending }: Scenario,
 ): Promise<void> {
-  const cast: Living[] = [];
+  // The database has been used with these settings before.
+  await once(place, async (store) => {
+    await store.reserveKinds(HANDLED);
+    await place.production.publishOnce(store, place.plan("office", place.spawn()));
+  });
+  const needs = (house: string): boolean =>
+    steps.some(({ action }) => "letter" in action && houseOf(action.letter.kind) === house);
+  const cast = needs("worker") ? [runner(place, "forever", "worker")] : [];
   for (let started = 0; started < runners; started += 1) {
     cast.push(runner(place, "forever"));
     await place.clock.sleep(APART_MS);
   }
   // A runner with the settings of the annex sends the faxes. No action of the scenario affects it.
-  const hasFax = steps.some(({ action }) => "letter" in action && action.letter.kind === "fax");
-  const annex = hasFax ? [runner(place, "forever", "annex")] : [];
+  const annex = needs("annex") ? [runner(place, "forever", "annex")] : [];
   for (const { afterMs, action } of steps) {
     if (afterMs > 0) await place.clock.sleep(afterMs);
     perform(place, cast, action);
@@ -65,6 +74,14 @@ async function acts(
   // The machine may have restarted and killed it.
   if (annex.some(({ process }) => !process.isAlive()))
     annex.push(runner(place, "forever", "annex"));
+  // The worker may have been killed, or may be about to end.
+  const isWorking = ({ process }: Living): boolean =>
+    process.house === "worker" &&
+    process.isAlive() &&
+    !process.stop.signal.aborted &&
+    !process.isDoomed();
+  if (needs("worker") && !cast.some(isWorking)) cast.push(runner(place, "forever", "worker"));
+  place.checker.state.isCalm = true;
   for (const { process } of cast) changeSettings(place, process, { house: "office" });
   await rest(place, [...annex, ...cast], ending);
 }
@@ -90,13 +107,33 @@ function perform(place: SimulatedHost, cast: Living[], action: Action): void {
   const by = { actor: "anna", dryRun: false };
   const operate = (work: Parameters<typeof once>[1]): void =>
     void once(place, work).catch((error: unknown) => checker.accuse(String(error)));
+  const send = (letter: Letter, mishap: Mishap): void =>
+    void enqueue(place, letter, mishap).catch((error: unknown) =>
+      checker.accuse(`enqueue failed: ${String(error)}`),
+    );
+  const workers = alive.filter(({ process }) => process.house === "worker").length;
   switch (action.do) {
     case "enqueue":
-      return void enqueue(place, action.letter, action.mishap).catch((error: unknown) =>
-        checker.accuse(`enqueue failed: ${String(error)}`),
-      );
+      return send(action.letter, action.mishap);
+    case "repeat":
+      for (let n = 0; n < action.times; n += 1)
+        clock.at(clock.monotonicMs() + n * action.everyMs, () => {
+          if (!checker.state.isCalm) send(action.letter, "none");
+        });
+      return;
+    case "down":
+      for (const kind of action.kinds) {
+        const { rules, outages } = checker.state;
+        const to = (kind === COPY ? rules.routes["ping"]?.fallback?.to : null) ?? action.to;
+        const outage = { how: action.how, untilMs: clock.monotonicMs() + action.ms };
+        outages.set(receiverOf(rules, { kind, deliver_to: to }), outage);
+      }
+      return;
+    case "work":
+      if (workers < WORKERS) cast.push(runner(place, "forever", "worker"));
+      return;
     case "run":
-      if (alive.length < RUNNERS) cast.push(runner(place, action.mode));
+      if (alive.length - workers < RUNNERS) cast.push(runner(place, action.mode));
       return;
     case "now":
       return void cast.push(now(place, action.letter));
@@ -216,9 +253,10 @@ async function rest(
   const { clock, checker } = place;
   const { rows } = checker.state;
   // After the clock was set back, everything would be late by as much, so this sets it right.
-  place.setClock(Math.max(0, place.latest() - clock.now()));
-  place.brokenUntilMs.clear();
-  place.stage.calm = true;
+  place.setClock(Math.max(0, checker.state.latest - clock.now()));
+  for (const [kind, untilMs] of place.brokenUntilMs)
+    place.brokenUntilMs.set(kind, Math.min(untilMs, clock.monotonicMs()));
+  checker.state.outages.clear();
   for (const { process } of cast) {
     process.mishaps.length = 0;
     changeSettings(place, process, { isNamed: true });

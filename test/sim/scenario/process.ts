@@ -4,12 +4,14 @@
  */
 import type { Clock } from "../../../src/core/clock.ts";
 import type { VirtualClock } from "../time.ts";
-import type { House } from "./settings.ts";
+import type { House } from "./rules.ts";
 import type { Mishap } from "./actions.ts";
 
 export interface Process {
   /** Its name as a holder in the database: host, process ID, start time. */
   readonly name: string;
+  /** On the monotonic clock. */
+  readonly startedMs: number;
   readonly clock: Clock;
   /**
    * Resolves to the value, after a freeze if there is one. Never resolves if the process was
@@ -21,6 +23,7 @@ export interface Process {
   kill(): void;
   /** SIGKILL at the n-th await from now on. */
   doom(crossings: number): void;
+  isDoomed(): boolean;
   /** SIGSTOP, and SIGCONT after this many milliseconds. */
   freeze(ms: number): void;
   /** Says that the process ended by itself. */
@@ -84,6 +87,7 @@ export function startProcess(
   const never = <T>(): Promise<T> => new Promise(() => {});
   const process: Process = {
     name: `desk ${pid} 1`,
+    startedMs: clock.monotonicMs(),
     clock: {
       now: () => {
         clock.pass(process.lookMs);
@@ -119,6 +123,7 @@ export function startProcess(
     doom: (crossings) => {
       crossingsLeft = crossings;
     },
+    isDoomed: () => crossingsLeft < Infinity,
     freeze(ms) {
       thawsAtMs = clock.monotonicMs() + ms;
       faultAtMs = Math.max(faultAtMs, thawsAtMs);

@@ -5,7 +5,8 @@
 import type { Database } from "bun:sqlite";
 import type { Entry } from "./journal.ts";
 import type { Process } from "./process.ts";
-import type { State } from "./state.ts";
+import { isReplaced, type Pass, type State, type Transaction } from "./state.ts";
+import { type Counters, newCounters } from "../../../src/runner/events.ts";
 
 const MINUTE_S = 60;
 /** How long the metrics must remember that something ended. */
@@ -121,6 +122,49 @@ export class QuietCommits {
     const count = hasMoved ? 0 : (this.counts.get(by) ?? 0) + 1;
     this.counts.set(by, count);
     return count <= QUIET_COMMITS ? null : `${by.name} writes, and has nothing to do`;
+  }
+}
+
+/** Compares the counters that a runner returns with what its transactions did. */
+export class RunnerCounts {
+  private readonly counts = new Map<Process, Counters>();
+
+  /** A success counts even if the consumer has acknowledged the message first. */
+  settles({ rows }: State, by: Process, { settle }: Pass["options"]): void {
+    for (const { claim, outcome } of settle)
+      if (outcome.kind === "ok" && rows.get(claim.seq)?.status === "acked")
+        this.of(by).delivered += 1;
+  }
+
+  commit({ by, pass, moves }: Transaction): void {
+    const own = this.of(by);
+    for (const { was, is } of pass === null ? [] : moves) {
+      const isSettled =
+        is.status !== "delivering" &&
+        pass?.options.settle.some(
+          ({ claim }) =>
+            claim.lock_token === was.lock_token ||
+            (claim.seq === was.seq && was.status === "pending" && isReplaced(was)),
+        );
+      own.attempted += Number(isSettled !== true);
+      own.delivered += Number(is.reason_code === "dispatch.delivered.transport_ok");
+      own.dead_letter += Number(is.status === "dead_letter");
+      own.expired += Number(is.reason_code === "dispatch.expired.deadline");
+      own.retried += Number(is.reason_code === "dispatch.pending.retry_backoff" && !isReplaced(is));
+    }
+  }
+
+  /** A runner may not learn of a commit after an error, and a worker takes back unused claims. */
+  wrong(by: Process, counters: Counters): string | null {
+    const [said, done] = [counters, this.of(by)].map((each) => JSON.stringify(each));
+    const isExcused = by.faultAtMs() >= 0 || by.house === "worker";
+    return isExcused || said === done ? null : `${by.name} counted ${said}, and did ${done}`;
+  }
+
+  private of(by: Process): Counters {
+    const own = this.counts.get(by) ?? newCounters();
+    this.counts.set(by, own);
+    return own;
   }
 }
 

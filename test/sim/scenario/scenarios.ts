@@ -1,247 +1,10 @@
-/**
- * Generates random scenarios with fast-check, which also shortens a scenario that fails. Each theme
- * makes related actions meet more often.
- */
+/** Generates random scenarios with fast-check, which also shortens a scenario that fails. */
 import fc from "fast-check";
-import type { Act, Action, Letter, Mishap, Scope, Step, Scenario } from "./actions.ts";
+import type { Action, Letter, Mishap, Scope, Step, Scenario } from "./actions.ts";
+import { COPY, type RouteRules, type Rules } from "./rules.ts";
+import { type Often, type Theme, type ThemeName, THEMES } from "./themes.ts";
 
-/** A list of choices. A value that is there twice is twice as likely. */
-type Often<T> = readonly T[];
 const among = <T>(often: Often<T>): fc.Arbitrary<T> => fc.constantFrom(...often);
-
-interface Theme {
-  readonly acts: Often<Act["outcome"]>;
-  readonly ms: Often<number>;
-  /** The least number of acts in a letter. Later commands succeed at once. */
-  readonly scripted: number;
-  readonly max: Often<number>;
-  /** The percentage of letters with an ordering key, and with each of the rarer fields. */
-  readonly keyed: number;
-  readonly rare: number;
-  /** The percentage of letters that ask for an acknowledgement, and of acts that give it. */
-  readonly acked: number;
-  readonly to: Often<Letter["to"]>;
-  readonly gapsMs: Often<number>;
-  readonly pausesMs: Often<number>;
-  /** By how many seconds the wall clock changes. */
-  readonly clockS: Often<number>;
-  /** The weight of each action; 1 by default. */
-  readonly actions: Partial<Record<Action["do"], number>>;
-}
-
-const MIXED: Theme = {
-  acts: [
-    "ok",
-    "ok",
-    "fail",
-    "fail",
-    "fail",
-    "reject",
-    "fault",
-    "exhausted",
-    "hang",
-    "stuck",
-    "never",
-  ],
-  ms: [0, 40, 900, 1_900],
-  scripted: 1,
-  max: [1, 2, 3],
-  keyed: 40,
-  rare: 30,
-  acked: 30,
-  to: ["seat", "seat", "desk"],
-  gapsMs: [0, 0, 3, 50, 300, 1_000, 2_500, 8_000],
-  pausesMs: [0, 0, 10_000],
-  clockS: [-3_600, -10, 3, 6.5, 13, 15, 60, 3_600],
-  actions: {
-    enqueue: 10,
-    run: 4,
-    now: 2,
-    deliver: 2,
-    kill: 2,
-    crash: 3,
-    freeze: 2,
-    problem: 3,
-    clock: 2,
-    ack: 2,
-    retry: 2,
-  },
-};
-/** A destination that fails: limits, circuits and probes. */
-const OUTAGE: Theme = {
-  ...MIXED,
-  acts: ["fail", "fail", "fail", "fail", "hang", "ok"],
-  keyed: 0,
-  rare: 8,
-  acked: 40,
-  to: ["seat"],
-  gapsMs: [0, 0, 0, 3, 300, 1_000, 5_100],
-  actions: {
-    enqueue: 14,
-    run: 3,
-    now: 2,
-    deliver: 1,
-    kill: 2,
-    crash: 2,
-    hold: 1,
-    resume: 1,
-    purge: 0,
-    cancel: 0,
-    clock: 1,
-    handle: 0,
-    "change many": 0,
-  },
-};
-/** A single key: ordering, and retries by an operator. */
-const QUEUE: Theme = {
-  ...MIXED,
-  acts: ["ok", "fail", "reject", "reject", "hang", "stuck"],
-  keyed: 95,
-  rare: 8,
-  gapsMs: [0, 3, 300, 1_000, 2_500],
-  actions: {
-    enqueue: 10,
-    run: 3,
-    retry: 6,
-    ack: 2,
-    kill: 2,
-    crash: 2,
-    freeze: 2,
-    hold: 1,
-    purge: 1,
-    clock: 1,
-  },
-};
-/** Long commands, whose runners lose their claims meanwhile. */
-const STALE: Theme = {
-  ...MIXED,
-  acts: ["hang", "hang", "stuck", "ok", "fail"],
-  ms: [900, 1_900],
-  scripted: 3,
-  max: [2, 3, 3, 3],
-  keyed: 10,
-  rare: 15,
-  gapsMs: [0, 300, 1_000, 1_000, 4_000, 14_000],
-  pausesMs: [0, 18_000],
-  actions: {
-    enqueue: 6,
-    run: 4,
-    freeze: 8,
-    clock: 6,
-    problem: 4,
-    crash: 2,
-    now: 2,
-    deliver: 2,
-    kill: 1,
-    purge: 0,
-    hold: 0,
-    resume: 0,
-    handle: 0,
-    "change many": 0,
-  },
-};
-/** Wall clocks that change while commands run. */
-const DRIFT: Theme = {
-  ...STALE,
-  rare: 0,
-  gapsMs: [0, 300, 700, 1_000, 2_000, 4_000],
-  actions: {
-    ...STALE.actions,
-    clock: 10,
-    freeze: 1,
-    problem: 1,
-    crash: 1,
-    now: 3,
-    deliver: 3,
-    ack: 0,
-    retry: 0,
-    cancel: 0,
-    break: 0,
-  },
-};
-/** Settings that change while commands run. */
-const MOVING: Theme = {
-  ...STALE,
-  gapsMs: [0, 300, 1_000, 1_000, 2_500],
-  actions: { ...STALE.actions, unname: 8, settings: 12, freeze: 1, clock: 1, problem: 3 },
-};
-/**
- * Wall clocks that jump by hours, and machines that sleep or restart, with runners that live, were
- * killed or are frozen.
- */
-const HOURS: Theme = {
-  ...STALE,
-  scripted: 2,
-  rare: 8,
-  clockS: [-200_000, -7_200, -7_200, -3_600, -16, 16, 3_600, 7_200, 7_200, 200_000],
-  gapsMs: [0, 300, 700, 1_000, 2_500, 4_000],
-  actions: {
-    ...STALE.actions,
-    enqueue: 8,
-    clock: 10,
-    reboot: 1,
-    settings: 3,
-    freeze: 4,
-    kill: 2,
-    crash: 1,
-    problem: 1,
-    hold: 1,
-    handle: 1,
-  },
-};
-/** Keys whose first message fails, destinations that fail, and an operator who does not wait. */
-const HASTE: Theme = {
-  ...MIXED,
-  acts: ["fail", "fail", "fail", "ok", "hang", "reject"],
-  keyed: 50,
-  rare: 15,
-  gapsMs: [0, 3, 300, 1_000, 1_000, 2_500, 5_100],
-  actions: {
-    enqueue: 12,
-    run: 3,
-    "send now": 12,
-    retry: 2,
-    kill: 2,
-    crash: 2,
-    freeze: 2,
-    hold: 1,
-    purge: 0,
-    handle: 0,
-    clock: 1,
-  },
-};
-/** Receivers that take one message at a time, and messages that die. */
-const PACED: Theme = {
-  ...MIXED,
-  acts: ["ok", "ok", "fail", "reject", "reject", "hang"],
-  max: [1, 1, 2],
-  keyed: 10,
-  rare: 10,
-  gapsMs: [0, 0, 3, 300, 1_000, 2_500, 4_000],
-  clockS: [-3_600, -10, -1, 0.5, 2, 3, 15, 3_600],
-  actions: { ...MIXED.actions, enqueue: 14, clock: 4, handle: 0, break: 0 },
-};
-/** Operators and consumers at work. */
-const OFFICE: Theme = {
-  ...MIXED,
-  keyed: 20,
-  rare: 50,
-  gapsMs: [0, 3, 300, 1_000, 2_500],
-  actions: {
-    enqueue: 12,
-    run: 3,
-    ack: 5,
-    retry: 4,
-    cancel: 4,
-    purge: 4,
-    hold: 6,
-    resume: 2,
-    handle: 8,
-    "change many": 3,
-    kill: 2,
-    crash: 2,
-  },
-};
 
 const ACTIONS = (
   theme: Theme,
@@ -253,6 +16,22 @@ const ACTIONS = (
       letter,
       mishap: among<Mishap>(["none", "none", "none", "none", "busy", "lost", "kept"]),
     }),
+    repeat: fc.record({
+      do: is("repeat"),
+      letter,
+      times: among(theme.usually > 0 ? [3] : [4, 8]),
+      everyMs: among(theme.everyMs),
+    }),
+    down: fc.record({
+      do: is("down"),
+      kinds: fc
+        .tuple(among(theme.kinds), among([[], [], [COPY]]))
+        .map(([kind, more]) => [kind, ...more]),
+      to: among(theme.to),
+      how: among(["fail", "fail", "fail", "hang"]),
+      ms: among([8_000, 25_000, 60_000, 60_000]),
+    }),
+    work: fc.record({ do: is("work") }),
     run: fc.record({ do: is("run"), mode: among(["forever", "forever", "once"]) }),
     now: fc.record({ do: is("now"), letter }),
     deliver: fc.record({
@@ -321,6 +100,7 @@ function letterOf({
   rare,
   acked,
   to,
+  ...theme
 }: Theme): fc.Arbitrary<Letter> {
   const act = fc.record({
     outcome: among(acts),
@@ -328,19 +108,71 @@ function letterOf({
     retryAfterMs: sometimes(10, among([0, 1_500, 20_000])),
     acks: sometimes(acked, is(true)),
   });
-  return fc
+  return (
+    fc
+      .record({
+        kind: among(theme.kinds),
+        to: among(to),
+        max: among(max),
+        key: sometimes(keyed, among(["k", "k", "k", "l"] as const)),
+        dedup: sometimes(rare, among(["a", "b"] as const)),
+        replaces: sometimes(theme.replacing, is(true)),
+        isBad: sometimes(theme.bad, is(true)),
+        ack: sometimes(acked, is(true)),
+        delayS: sometimes(theme.delayed ?? Math.round(rare / 2), among(theme.delaysS)),
+        expiresS: sometimes(rare, among([-1, 0, 2, 9, 30])),
+        acts: sometimes(85, fc.array(act.map(given), { minLength: scripted, maxLength: 3 })),
+      })
+      .map(given)
+      // Nobody may acknowledge it, and then it is sent until its attempts are used up.
+      .map((letter) => (letter.ack ? { ...letter, max: Math.min(letter.max, 3) } : letter))
+  );
+}
+
+function rulesOf({ features }: Theme): fc.Arbitrary<Partial<Rules>> {
+  const limits = {
+    perDestination: sometimes(features.routeLimit, among([1, 3])),
+    paceS: sometimes(Math.round(features.routeLimit / 2), among([0, 2])),
+    priority: sometimes(features.priority, among(["high", "low"] as const)),
+  };
+  const handled: fc.Arbitrary<RouteRules> = fc.record(limits).map(given);
+  const fallback = fc.record({ afterS: among([6, 6, 12]), to: among([null, "phone"] as const) });
+  const route: fc.Arbitrary<RouteRules> = fc
     .record({
-      kind: among(["ping", "ping", "ping", "ping", "ping", "strict", "fax"] as const),
-      to: among(to),
-      max: among(max),
-      key: sometimes(keyed, among(["k", "k", "k", "l"] as const)),
-      dedup: sometimes(rare, among(["a", "b"] as const)),
-      ack: sometimes(acked, is(true)),
-      delayS: sometimes(Math.round(rare / 2), among([1, 8])),
-      expiresS: sometimes(rare, among([-1, 0, 2, 9, 30])),
-      acts: sometimes(85, fc.array(act.map(given), { minLength: scripted, maxLength: 3 })),
+      ...limits,
+      hasCircuit: sometimes(features.hasCircuit, is(true)),
+      fallback: sometimes(features.fallback, fallback),
     })
     .map(given);
+  const copy = handled.map((own) => ({ ...own, hasCircuit: true }));
+  const schedule = fc.record({
+    everyS: among([4, 4, 10]),
+    replace: among([true, true, false]),
+    expiresS: sometimes(25, is(2)),
+  });
+  return fc
+    .record({
+      concurrency: sometimes(features.concurrency, among([1, 2, 2, 5])),
+      perDestination: sometimes(features.perDestination, among([1, 4, 4])),
+      paceS: sometimes(features.paceS, is(3)),
+      alertsTo: sometimes(features.alerts, among(["boss", "boss", "nobody"] as const)),
+      catchUp: sometimes(features.catchUp, is(true)),
+      prefetch: sometimes(features.prefetch, among([1, 4, 8])),
+      schedule: sometimes(features.schedule, schedule.map(given)),
+      isWatched: sometimes(features.isWatched, is(true)),
+      routes: fc
+        .record({ ping: route, strict: route, [COPY]: copy, job: handled, chore: handled })
+        .map(withCopies),
+    })
+    .map(given);
+}
+
+/** Leaves out the routes that say nothing, and that of the copies if there are none. */
+function withCopies(routes: Rules["routes"]): Rules["routes"] {
+  const hasCopies = Object.values(routes).some(({ fallback }) => fallback !== undefined);
+  const isUsed = ([kind, route]: [string, RouteRules]): boolean =>
+    kind === COPY ? hasCopies : Object.keys(route).length > 0;
+  return Object.fromEntries(Object.entries(routes).filter(isUsed));
 }
 
 /** Removes the fields that are undefined. */
@@ -368,9 +200,9 @@ const scope: fc.Arbitrary<Scope> = fc.oneof(
 );
 
 function scenarioOf(theme: Theme): fc.Arbitrary<Scenario> {
-  // These actions occur only in themes that name them. So the scenarios of older seeds stay the
-  // same.
+  // These actions occur only in themes that name them.
   const often: Theme["actions"] = {
+    work: 0,
     unname: 0,
     settings: 0,
     reboot: 0,
@@ -378,38 +210,26 @@ function scenarioOf(theme: Theme): fc.Arbitrary<Scenario> {
     ...theme.actions,
   };
   const actions = Object.entries(ACTIONS(theme)).map(([name, arbitrary]) => ({
-    weight: often[name as Action["do"]] ?? 1,
+    weight: often[name as Action["do"]] ?? theme.usually,
     arbitrary,
   }));
   const action: fc.Arbitrary<Action> = fc.oneof(...actions.filter(({ weight }) => weight > 0));
   const step: fc.Arbitrary<Step> = fc.record({ afterMs: among(theme.gapsMs), action });
   return fc.record({
-    runners: fc.integer({ min: 0, max: 2 }),
-    steps: fc.array(step, { minLength: 1, maxLength: 26, size: "max" }),
+    rules: rulesOf(theme),
+    runners: among(theme.runners),
+    steps: fc.array(step, { minLength: 1, maxLength: theme.steps, size: "max" }),
     pauseMs: among(theme.pausesMs),
     ending: among(["once", "forever"] as const),
   });
 }
 
-export const scenarios: fc.Arbitrary<Scenario> = fc.oneof(
-  ...[MIXED, OUTAGE, QUEUE, STALE, DRIFT, OFFICE].map(scenarioOf),
-);
-
-/**
- * Scenarios that are not mixed with the others, so that the scenarios of older seeds stay the same.
- */
-export const SPECIAL = {
-  /**
-   * The settings of runners change while commands run: what they send, the timeout, whether they
-   * name the database.
-   */
-  settings: scenarioOf(MOVING),
-  /** Wall clocks jump by hours. */
-  hours: scenarioOf(HOURS),
-  /** An operator sends waiting messages at once. */
-  haste: scenarioOf(HASTE),
-  /** Runners keep a pace, and alerts tell of deaths. */
-  paced: fc
-    .tuple(scenarioOf(PACED), among(["boss", "boss", "nobody"] as const))
-    .map(([scenario, alertsTo]) => ({ ...scenario, rules: { paceS: 3, alertsTo } })),
-} satisfies Record<string, fc.Arbitrary<Scenario>>;
+/** Returns the scenarios of one theme, or of all. */
+export function scenariosOf(theme?: ThemeName): fc.Arbitrary<Scenario> {
+  const themes = theme === undefined ? Object.values(THEMES) : [THEMES[theme]];
+  const withGuests = ({ kinds, guests, ...rest }: Theme) =>
+    guests.map((guest) =>
+      scenarioOf({ ...rest, guests, kinds: guest === null ? kinds : [...kinds, guest, guest] }),
+    );
+  return fc.oneof(...themes.map((each) => fc.oneof(...withGuests(each))));
+}

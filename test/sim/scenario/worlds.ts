@@ -7,7 +7,9 @@ import type { Production } from "../production.ts";
 import { formatScenario } from "./format.ts";
 import { empty, newDatabase } from "./database.ts";
 import { play } from "./play.ts";
-import { SPECIAL, scenarios } from "./scenarios.ts";
+import { scenariosOf } from "./scenarios.ts";
+import type { CheckName } from "./state.ts";
+import type { ThemeName } from "./themes.ts";
 import type { Scenario } from "./actions.ts";
 
 export interface Worlds {
@@ -32,25 +34,24 @@ export interface WorldsOptions {
   readonly seed: number;
   /** The `path` of the scenario to begin with; the first scenario by default. */
   readonly from?: string;
-  /** The sort of scenarios; the mixed ones by default. */
-  readonly special?: keyof typeof SPECIAL | undefined;
+  /** The theme of the scenarios; all themes by default. */
+  readonly theme?: ThemeName | undefined;
+  /** The one check of a feature to use, beside the invariants; all by default. */
+  readonly only?: CheckName | undefined;
   /** Whether to shorten a scenario that fails. */
   readonly shorten: boolean;
 }
 
 export async function worlds(
   production: Production,
-  { count, seed, from, special, shorten }: WorldsOptions,
+  { count, seed, from, theme, only, shorten }: WorldsOptions,
 ): Promise<Worlds> {
-  const one = player(production);
+  const one = player(production, only);
   let played = 0;
-  const property = fc.asyncProperty(
-    special === undefined ? scenarios : SPECIAL[special],
-    (scenario) => {
-      played += 1;
-      return one(scenario);
-    },
-  );
+  const property = fc.asyncProperty(scenariosOf(theme), (scenario) => {
+    played += 1;
+    return one(scenario);
+  });
   const result = await fc.check(property, {
     numRuns: count,
     seed,
@@ -78,12 +79,15 @@ export async function worlds(
  * Returns a function that plays a scenario. All scenarios share a database, which is emptied after
  * each, and replaced after a failure.
  */
-export function player(production: Production): (scenario: Scenario) => Promise<void> {
+export function player(
+  production: Production,
+  only?: CheckName,
+): (scenario: Scenario) => Promise<void> {
   let reusable: Database | null = null;
   return async (scenario) => {
     const db = reusable ?? newDatabase(production);
     reusable = null;
-    await play(db, production, scenario);
+    await play(db, production, scenario, only);
     empty(db);
     reusable = db;
   };

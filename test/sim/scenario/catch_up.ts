@@ -1,0 +1,41 @@
+/** Checks that closing a circuit makes the messages due that failed there, and no others. */
+import type { Row } from "./journal.ts";
+import { HANDLED, receiverOf, sends } from "./rules.ts";
+import { type Check, isCaughtUp, type State } from "./state.ts";
+
+export function catchUp(state: State): Check {
+  const { clock, rules } = state;
+  const askedUntil = ({ seq }: Row): number => state.tallies.get(seq)?.askedUntil ?? 0;
+  return {
+    commit({ entries, by, pass }) {
+      const isOn = rules.catchUp && pass !== null && by.house !== "worker";
+      const closed = entries.flatMap(({ what, was, is }) =>
+        isOn && what === "circuit" && was?.open_until != null && is?.open_until === null
+          ? is.deliver_to
+          : [],
+      );
+      const isCovered = (row: Row): boolean =>
+        closed.includes(receiverOf(rules, row)) && !HANDLED.includes(row.kind);
+      for (const { what, was, is } of entries) {
+        if (what !== "row" || was === null || is === null || !isCaughtUp(was, is)) continue;
+        const isAsked = was.next_attempt_at > clock.now() && askedUntil(is) > clock.now() + 0.002;
+        if (!isCovered(is) || isAsked || is.reason_code !== "dispatch.pending.retry_backoff")
+          state.fail("catch-up", `row ${is.seq} was brought forward without a reason`);
+      }
+      if (closed.length === 0 || pass === null || pass.atMs < state.stalledAtMs) return;
+      for (const row of state.rows.values()) {
+        const isInBackoff =
+          row.reason_code === "dispatch.pending.retry_backoff" &&
+          row.next_attempt_at > Math.max(clock.now(), row.created_at) &&
+          Math.max(askedUntil(row), row.updated_at) < clock.now() - 0.002;
+        if (
+          isInBackoff &&
+          isCovered(row) &&
+          sends(by.house, row.kind) &&
+          by.formerHouses.size === 0
+        )
+          state.fail("catch-up", `row ${row.seq} was left in its backoff`);
+      }
+    },
+  };
+}

@@ -1,0 +1,111 @@
+/** Checks that a late message gets a fallback copy, and that no copy is early, needless or stale. */
+import { originalOf } from "../../../src/core/fallback.ts";
+import { attendedSinceMs, mayBeFaulty } from "./attendance.ts";
+import { isHeld, isOpen, predecessors } from "./blockers.ts";
+import type { Row } from "./journal.ts";
+import { type News, NewsDesk } from "./news.ts";
+import type { Process } from "./process.ts";
+import { type Check, isOver, isReplaced, isScheduled, replaceKeyOf, type State } from "./state.ts";
+
+/** At how many pulses a late message may be found without a copy. A runner searches once a second. */
+const SOON = 3;
+/** A runner notices a sleep that is longer than two of its intervals. */
+const SLEEP_S = 11;
+
+export function copies(state: State): Check {
+  const { clock, rows, rules } = state;
+  const desk = new NewsDesk(state);
+  /** The original of each copy, and the copies that a newer one has made stale. */
+  const originals = new Map<number, Row>();
+  const stale = new Set<number>();
+  const afterOf = ({ kind }: Row): number | undefined => rules.routes[kind]?.fallback?.afterS;
+
+  const checkTime = (row: Row, news: News, afterS: number, by: Process): void => {
+    const now = Math.max(clock.now() + 0.002, state.latest);
+    const what = `row ${row.seq} was copied`;
+    if (news.since + afterS > now) state.fail("early copy", `${what} before it was late`);
+    if (news.isTold && desk.dueOf(row) + afterS > now)
+      state.fail("needless copy", `${what}, although a copy has told of its predecessor`);
+    const [first] = predecessors(state, row);
+    if (first !== undefined && isScheduled(first, now))
+      state.fail("copy behind a key", `${what} while row ${first.seq} of its key was scheduled`);
+    if (row.ack_required === 1 && (news.sentAt ?? -Infinity) + afterS > now)
+      state.fail("copy before an ack", `${what} before its consumer had time to answer`);
+    const isBlocked = isOpen(state, row) || mayBeFaulty(state, row.kind) || first !== undefined;
+    const wokeMs = Math.max(by.startedMs, state.steppedS > SLEEP_S ? state.steppedAtMs : 0);
+    const isUntried = row.reason_code === "dispatch.pending.enqueued";
+    if (
+      isUntried &&
+      !isBlocked &&
+      state.runners.has(by) &&
+      clock.monotonicMs() - wokeMs < afterS * 1_000 - 1_100
+    )
+      state.fail("needless copy", `${what} before it had its own attempt`);
+  };
+
+  const checkCopy = (copy: Row, id: string, by: Process): void => {
+    const row = [...rows.values()].find((each) => each.id === id);
+    const afterS = row && afterOf(row);
+    if (row === undefined || afterS === undefined || (isOver(row) && row.status !== "dead_letter"))
+      return state.fail("needless copy", `the original of row ${copy.seq} needs no copy`);
+    const news = desk.of(row);
+    // A runner that stood still between its search and its write acts on what it saw before.
+    if (clock.monotonicMs() > Math.max(by.faultAtMs(), state.steppedAtMs) + 5) {
+      if (isHeld(state, row, clock.now() + 0.002) && desk.heldAtMs(row) < clock.monotonicMs() - 5)
+        state.fail("needless copy", `row ${row.seq} was copied while it was held`);
+      if (!isOver(row)) checkTime(row, news, afterS, by);
+    }
+    for (const [seq, earlier] of originals) {
+      if (earlier.id === id) state.fail("needless copy", `row ${row.seq} was copied twice`);
+      const isPredecessor = replaceKeyOf(row) !== null && earlier.dedup_key === row.dedup_key;
+      if (isPredecessor && desk.follows(row, earlier)) stale.add(seq);
+    }
+    originals.set(copy.seq, row);
+    news.isTold = true;
+  };
+
+  /** Whether the row is waiting for something that a copy is meant to get round. */
+  const isStuck = (row: Row): boolean =>
+    !isReplaced(row) &&
+    (!isOver(row) || row.status === "dead_letter") &&
+    !isScheduled(row, clock.now()) &&
+    (row.expires_at ?? Infinity) > clock.now() &&
+    state.holds.size === 0 &&
+    (isOver(row) ||
+      predecessors(state, row).every(
+        (it) =>
+          it.reason_code.endsWith("retry_backoff") &&
+          it.ack_required === 0 &&
+          desk.dueOf(it) <= it.created_at,
+      ));
+
+  return {
+    commit(transaction) {
+      desk.commit(transaction);
+      for (const copy of transaction.entered) {
+        const id = originalOf(copy);
+        if (id !== null) checkCopy(copy, id, transaction.by);
+      }
+      for (const { is } of transaction.moves)
+        if (is.reason_code === "dispatch.pending.operator_retry") stale.delete(is.seq);
+      for (const { is } of transaction.claims)
+        if (stale.has(is.seq))
+          state.fail("stale copy", `row ${is.seq} was sent after a newer copy was made`);
+    },
+    pulse() {
+      const nowMs = clock.monotonicMs();
+      for (const row of rows.values()) {
+        const afterS = afterOf(row);
+        if (afterS === undefined || isReplaced(row)) continue;
+        const news = desk.of(row);
+        if (!isStuck(row) || state.setBack) news.stuckSinceMs = nowMs + 1_000;
+        const stuckMs = nowMs - Math.max(news.stuckSinceMs, attendedSinceMs(state, row.kind));
+        const isLate = stuckMs > (isOver(row) ? 0 : afterS * 1_000) && !news.isTold;
+        // A running attempt may finish first.
+        news.missed = isLate ? news.missed + Number(row.status !== "delivering") : 0;
+        if (news.missed > SOON)
+          state.fail("missing copy", `row ${row.seq} is late, and has no copy`);
+      }
+    },
+  };
+}

@@ -1,0 +1,91 @@
+/** Follows what each message has to tell. A replacement of an overdue message tells the same news. */
+import type { Row } from "./journal.ts";
+import { isOver, isScheduled, replaceKeyOf, type State, type Transaction } from "./state.ts";
+
+export interface News {
+  /** When it was first due, and first sent without an acknowledgement, in epoch seconds. */
+  readonly since: number;
+  sentAt: number | null;
+  /** Whether a fallback copy has told it. */
+  isTold: boolean;
+  /** Since when nothing has excused its lateness, on the monotonic clock. */
+  stuckSinceMs: number;
+  /** At how many pulses it was late without a copy. */
+  missed: number;
+}
+
+export class NewsDesk {
+  private readonly state: State;
+  private readonly news = new Map<number, News>();
+  private readonly dues = new Map<number, number>();
+  /** The row that each replacement took its key from. */
+  private readonly heirs = new Map<number, number>();
+  private heldMs = 0;
+
+  constructor(state: State) {
+    this.state = state;
+  }
+
+  of({ seq }: Row): News {
+    return this.news.get(seq) ?? this.begin(seq, this.dues.get(seq) ?? 0);
+  }
+
+  /** When the row itself was first due. */
+  dueOf({ seq }: Row): number {
+    return this.dues.get(seq) ?? 0;
+  }
+
+  heldAtMs(_: Row): number {
+    return this.heldMs;
+  }
+
+  /** Whether one row has taken its key from the other, however indirectly. */
+  follows(row: Row, earlier: Row): boolean {
+    let seq = this.heirs.get(row.seq);
+    while (seq !== undefined && seq !== earlier.seq) seq = this.heirs.get(seq);
+    return seq !== undefined;
+  }
+
+  commit({ entered, moves, entries }: Transaction): void {
+    const { clock, rows } = this.state;
+    if (entries.some(({ what }) => what === "hold")) this.heldMs = clock.monotonicMs();
+    for (const row of entered) {
+      this.dues.set(row.seq, row.next_attempt_at);
+      const key = replaceKeyOf(row);
+      const last = [...rows.values()].findLast(
+        (it) => key !== null && it.dedup_key === key && it.seq < row.seq,
+      );
+      if (last === undefined) continue;
+      this.heirs.set(row.seq, last.seq);
+      const was = moves.find(({ is }) => is.seq === last.seq)?.was ?? last;
+      const hasArrived = was.status === "delivered" || was.status === "acked";
+      const news = this.of(last);
+      const isOverdue =
+        this.dueOf(last) <= row.created_at && !was.reason_code.endsWith("cancelled");
+      if (hasArrived || !(isOverdue || news.isTold)) continue;
+      this.news.set(row.seq, news);
+      if (isOver(was) || isScheduled(row, clock.now())) news.stuckSinceMs = clock.monotonicMs();
+    }
+    for (const { was, is } of moves) {
+      const news = this.of(is);
+      if (is.reason_code === "dispatch.pending.operator_retry") {
+        const due = isOver(was) ? is.next_attempt_at : Math.min(this.dueOf(is), is.next_attempt_at);
+        this.dues.set(is.seq, due);
+        this.begin(is.seq, isOver(was) ? due : Math.min(news.since, due)).isTold = news.isTold;
+      } else if (is.status === "delivered" || is.status === "acked") {
+        for (const [seq, other] of this.news)
+          if (other === news && seq !== is.seq) this.news.delete(seq);
+      } else if (is.reason_code === "dispatch.delivered.transport_ok" && news.sentAt === null) {
+        news.sentAt = is.updated_at;
+        news.stuckSinceMs = clock.monotonicMs();
+      }
+    }
+  }
+
+  private begin(seq: number, since: number): News {
+    const stuckSinceMs = this.state.clock.monotonicMs();
+    const news = { since, sentAt: null, isTold: false, stuckSinceMs, missed: 0 };
+    this.news.set(seq, news);
+    return news;
+  }
+}

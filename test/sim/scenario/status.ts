@@ -1,0 +1,107 @@
+/** Runs the real `status`, and compares its answer with the simulated world. */
+import type { Problem } from "../../../src/diagnostics/problems.ts";
+import { attendedSinceMs } from "./attendance.ts";
+import { isHeld, isOpen, predecessors } from "./blockers.ts";
+import type { Row } from "./journal.ts";
+import { receiverOf } from "./rules.ts";
+import { type Check, isOver, isReplaced, isScheduled, type State } from "./state.ts";
+
+export interface Verdict {
+  readonly headline: string;
+  /** The problems that need attention. */
+  readonly problems: readonly Problem[];
+}
+
+/** `status` runs at most at every second pulse. */
+const EVERY_MS = 2_000;
+/** A message that has been due for this long is delayed, even if it only waits for its turn. */
+const PICKUP_S = 55;
+
+export function status(state: State, ask: (then: (verdict: Verdict) => void) => void): Check {
+  const { clock, rows, rules } = state;
+  let askedAtMs = 0;
+  let hasChanged = false;
+  /** The receivers at whose open circuit a message has expired without an attempt, with its row. */
+  const missed = new Map<string, number>();
+
+  const isDown = (row: Row): boolean =>
+    (state.outages.get(receiverOf(rules, row))?.untilMs ?? 0) > clock.monotonicMs();
+  const waitsForCircuit = (row: Row): boolean =>
+    !isOver(row) &&
+    !isReplaced(row) &&
+    !isScheduled(row, clock.now()) &&
+    row.reason_code !== "dispatch.delivered.transport_ok" &&
+    row.attempt < row.max_attempts &&
+    (row.expires_at ?? Infinity) > clock.now() &&
+    !isHeld(state, row, clock.now() - 1) &&
+    predecessors(state, row).length === 0;
+
+  /** Whether the row has arrived, was withdrawn, or is on its way as intended. */
+  const isWell = (row: Row): boolean => {
+    if (isOver(row)) return row.status !== "dead_letter" && !row.reason_code.endsWith("deadline");
+    const { by } = state.claims.get(row.lock_token ?? "") ?? {};
+    const isOnTime =
+      by === undefined
+        ? row.next_attempt_at > clock.now() - PICKUP_S
+        : by.isAlive() && row.next_attempt_at > clock.now();
+    return (
+      isOnTime &&
+      attendedSinceMs(state, row.kind) < clock.monotonicMs() - 500 &&
+      (row.expires_at ?? Infinity) > clock.now() &&
+      (row.reason_code === "dispatch.pending.enqueued" ||
+        (row.attempt === 1 &&
+          (by !== undefined ||
+            (row.reason_code.endsWith("transport_ok") &&
+              row.max_attempts > 1 &&
+              row.expires_at === null))))
+    );
+  };
+
+  return {
+    commit({ moves }) {
+      hasChanged = true;
+      for (const { is } of moves)
+        if (
+          is.reason_code === "dispatch.expired.deadline" &&
+          is.attempt === 0 &&
+          isOpen(state, is) &&
+          waitsForCircuit({ ...is, status: "pending", expires_at: null }) &&
+          is.expires_at !== null &&
+          is.expires_at > is.created_at
+        )
+          missed.set(receiverOf(rules, is), is.seq);
+    },
+    pulse() {
+      if (!rules.isWatched || clock.monotonicMs() < askedAtMs + EVERY_MS) return;
+      const all = [...rows.values()];
+      const cutOff = all.filter((row) => isDown(row) && isOpen(state, row));
+      const waiting = cutOff.find(waitsForCircuit);
+      const expired = cutOff.find(
+        (row) =>
+          missed.get(receiverOf(rules, row)) === row.seq && row.reason_code.endsWith("deadline"),
+      );
+      const isCalm =
+        hasChanged &&
+        !state.setBack &&
+        state.refusedAtMs < 0 &&
+        state.brokenUntilMs.size + state.holds.size === 0 &&
+        [...state.failures.values()].every((count) => count === 0) &&
+        (rules.schedule === null || attendedSinceMs(state, "ping") < clock.monotonicMs() - 500) &&
+        all.every(isWell);
+      if (waiting === undefined && expired === undefined && !isCalm) return;
+      [askedAtMs, hasChanged] = [clock.monotonicMs(), false];
+      ask(({ headline, problems }) => {
+        const said = `status says "${[headline, ...problems.map(({ why }) => why)].join(" ")}"`;
+        // Dead letters need attention too, and must not stand in for the outage.
+        const others = problems.filter(({ why }) => !why.includes("dead letter"));
+        const row = waiting ?? expired;
+        if (row !== undefined && others.length === 0)
+          state.fail("silent status", `the receiver of row ${row.seq} is down, and ${said}`);
+        if (row === undefined && headline !== "All is well.")
+          state.fail("false alarm", `all is well, and ${said}`);
+        if (problems.some((it) => it.cause?.is === "destination" && it.said === null))
+          state.fail("last error", `${said}, but not why`);
+      });
+    },
+  };
+}

@@ -3,7 +3,8 @@
  * run bench -- --growth`. Commits are not synced: a sync costs the same at every size and would
  * hide the growth. The result is also drawn as an SVG, cost against size.
  */
-import { claimNext, type ClaimNextOptions, countLive } from "../../src/store/sqlite/claim.ts";
+import { type ClaimNextOptions, countLive } from "../../src/store/sqlite/claim.ts";
+import { claimDue } from "../../src/store/sqlite/claim_due.ts";
 import { Database } from "bun:sqlite";
 import { checkRequest } from "../../src/core/request.ts";
 import { hostEntropy } from "../../src/platform/host.ts";
@@ -11,7 +12,7 @@ import { enqueue } from "../../src/store/sqlite/enqueue.ts";
 import { countPending } from "../../src/store/sqlite/stats.ts";
 import { install } from "../../src/store/sqlite/migrate.ts";
 import { byRef, list, nextMoment } from "../../src/store/sqlite/read.ts";
-import { OPTIONS } from "./claim.ts";
+import { DEPS, OPTIONS } from "./claim.ts";
 import type { Place } from "./place.ts";
 import type { Line } from "./report.ts";
 import { median, shuffled } from "./rounds.ts";
@@ -47,7 +48,7 @@ const OPERATIONS: readonly Operation[] = [
     atMost: 1.5,
     act: (db) => {
       countLive(db, NOW);
-      for (let n = 0; n < 8; n += 1) claimNext(db, UNLIMITED, hostEntropy.token());
+      claimDue(db, UNLIMITED, { atMost: 8 }, DEPS);
     },
   },
   { name: "when something is due", atMost: 1.5, act: (db) => nextMoment(db, NOW) },

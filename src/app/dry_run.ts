@@ -1,5 +1,6 @@
 /** Predicts what a drain would do now, assuming that every attempt that can start succeeds. */
 import { type Dispatch, type Outcome, plainReport } from "../core/dispatch.ts";
+import { type Priorities, rankOf } from "../core/priority.ts";
 import type { CheckedRequest } from "../core/request.ts";
 import { dueOf, requestFor, type Schedule } from "../core/schedule.ts";
 import { needsMigration } from "../store/schema_errors.ts";
@@ -12,6 +13,7 @@ import {
   NO_ROUTE,
   type Plan,
   policyOf,
+  prioritiesOf,
   routeLimitsOf,
   routeName,
   routeOf,
@@ -61,7 +63,8 @@ export async function* dryRun(
       const moves = found.moves.filter(({ id }) => !due.some(({ replaced }) => replaced === id));
       const checked = yield* checkDestinations({ ...found, moves }, plan);
       const scheduled = due.map(({ request }) => request);
-      yield { ...checked, kind: "prediction", source, reserved, scheduled };
+      const ordered = byPriority(checked.moves, planned.priorities);
+      yield { ...checked, moves: ordered, kind: "prediction", source, reserved, scheduled };
     } catch (error) {
       if (!(error instanceof OutboxError)) throw error;
       yield { kind: "outage", source: source.name, error };
@@ -112,6 +115,22 @@ function* checkDestinations(found: DryRun, plan: Plan): Generator<DryRunResult, 
   return { ...found, moves, left };
 }
 
+/** Sorts moves, which come by due time. None goes before an earlier one of its ordering key. */
+function byPriority(moves: readonly DryMove[], priorities?: Priorities): readonly DryMove[] {
+  if (!priorities?.size) return moves;
+  const lastOfKey = new Map<string | null, number>();
+  return moves
+    .map((move, at) => ({ move, place: rankOf(priorities, move.kind) * moves.length + at }))
+    .toSorted((a, b) => a.move.seq - b.move.seq)
+    .map(({ move, place: own }) => {
+      const place = Math.max(own, lastOfKey.get(move.ordering_key) ?? 0);
+      if (move.ordering_key !== null) lastOfKey.set(move.ordering_key, place);
+      return { move, place };
+    })
+    .toSorted((a, b) => a.place - b.place)
+    .map(({ move }) => move);
+}
+
 const SUCCESS: Outcome = { kind: "ok", report: plainReport(0) };
 
 /**
@@ -147,6 +166,8 @@ export function dryRunOf(plan: Plan): {
     perDestination,
     catchUp: catchUpOf(plan),
     routeLimits: routeLimitsOf(plan),
+    priorities: prioritiesOf(plan),
+    takesTurns: plan.concurrency > 1,
   };
   return { options: { ...leases, ...limits, kindsDiffer, settlementOf }, faults };
 }

@@ -4,7 +4,7 @@ import type { CatchUp, CircuitOptions, ClaimLimits, Settlement } from "./deliver
 
 export interface DryRunOptions extends Pick<
   ClaimLimits,
-  "kinds" | "fallbackLeaseS" | "perDestination" | "routeLimits"
+  "kinds" | "fallbackLeaseS" | "perDestination" | "routeLimits" | "priorities" | "takesTurns"
 > {
   readonly circuit: CircuitOptions;
   readonly catchUp?: CatchUp | undefined;

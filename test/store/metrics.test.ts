@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { EDGES, shortReason, type Status, STATUSES } from "../../src/core/lifecycle.ts";
 import { moveAfter } from "../../src/core/transition.ts";
 import type { Outcome } from "../../src/core/dispatch.ts";
-import { claimNext, endNext } from "../../src/store/sqlite/claim.ts";
+import { endNext } from "../../src/store/sqlite/claim.ts";
 import { countPending, metrics } from "../../src/store/sqlite/stats.ts";
 import { type Metrics } from "../../src/store/view.ts";
 import {
@@ -18,6 +18,7 @@ import { cancel, purge, retry } from "../../src/store/sqlite/change.ts";
 import { ack } from "../../src/store/sqlite/acknowledge.ts";
 import { settle } from "../../src/store/sqlite/settle.ts";
 import {
+  claimNext,
   enqueueOne,
   entropy,
   memory,

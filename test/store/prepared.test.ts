@@ -4,22 +4,35 @@ import { DatabaseSync } from "node:sqlite";
 import { checkRequest } from "../../src/core/request.ts";
 import { handleOf } from "../../src/library/handle.ts";
 import { hostEntropy } from "../../src/platform/host.ts";
-import { claimNext, claimThis, endNext, refusalOf } from "../../src/store/sqlite/claim.ts";
-import { claimBatch } from "../../src/store/sqlite/claim_batch.ts";
-import { claimerByKind } from "../../src/store/sqlite/claim_by_kind.ts";
+import {
+  type ClaimNextOptions,
+  claimThis,
+  endNext,
+  refusalOf,
+} from "../../src/store/sqlite/claim.ts";
+import { claimDue } from "../../src/store/sqlite/claim_due.ts";
 import type { Handle } from "../../src/store/sqlite/driver.ts";
 import { enqueue } from "../../src/store/sqlite/enqueue.ts";
-import { kindsToSearch } from "../../src/store/sqlite/kinds.ts";
 import { install } from "../../src/store/sqlite/migrate.ts";
-import { T0, claimOptions } from "../fixtures/world.ts";
+import { probeFor } from "../../src/store/sqlite/probes.ts";
+import { T0, claimOptions, handClock } from "../fixtures/world.ts";
 
 const limits = claimOptions(T0, { routeLimits: new Map([["ping", { perDestination: 9 }]]) });
+const claiming = (otherwise: Partial<ClaimNextOptions>) => (db: Handle) =>
+  claimDue(
+    db,
+    claimOptions(T0, otherwise),
+    { atMost: 2, atFirst: 2 },
+    { clock: handClock(), entropy: hostEntropy },
+  );
 const CLAIMS: Record<string, (db: Handle, seq: number) => unknown> = {
-  claimNext: (db) => claimNext(db, limits, hostEntropy.token()),
+  "a claim by due time": claiming({}),
+  "a claim in turns": claiming({ takesTurns: true }),
+  "a claim with priorities": claiming({ priorities: new Map([["ping", "high"]]) }),
+  "a claim with a route's pace": claiming({ routeLimits: new Map([["ping", { paceS: 0 }]]) }),
+  "a claim by kind": claiming(limits),
+  probeFor: (db, seq) => probeFor(db, { seq, is_fragile: 0, is_probe: 1 }, limits),
   claimThis: (db, seq) => claimThis(db, seq, limits, hostEntropy.token()),
-  claimBatch: (db) => claimBatch(db, "seat", 2, limits, hostEntropy),
-  claimerByKind: (db) => claimerByKind(["ping"], 1)(db, limits, hostEntropy.token()),
-  kindsToSearch: (db) => kindsToSearch(db, limits, T0),
   refusalOf: (db, seq) => refusalOf(db, seq, limits),
   endNext: (db) => endNext(db, limits),
 };

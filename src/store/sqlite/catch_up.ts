@@ -1,6 +1,7 @@
 /**
  * Catches up after an outage: the messages that failed at a circuit become due when it closes. Each
- * takes its creation time as its due time, so the oldest is sent first.
+ * takes its creation time as its due time, so the oldest is sent first. A message whose last attempt
+ * was early goes last instead, or a few that always fail would reopen the circuit every time.
  */
 import { RETRY_AFTER } from "../../core/stored_text.ts";
 import type { CatchUp, Lane } from "../delivery.ts";
@@ -13,12 +14,18 @@ export const MAY_CATCH_UP: string = `reason_code = 'dispatch.pending.retry_backo
     AND updated_at + coalesce(metadata ->> '$.retry_after_ms', 0) / 1000.0 <= $now))`;
 
 /** @param closed the lane of the success that closed the circuit */
-export function catchUp(db: Handle, closed: Lane, options: CatchUp, now: number): void {
+export function catchUp(
+  db: Handle,
+  closed: Lane,
+  options: CatchUp,
+  { now, dueBy }: { readonly now: number; readonly dueBy: number | null },
+): void {
   statement(
     db,
     `UPDATE main.dispatch_outbox
      SET backoff_until = max(coalesce(backoff_until, 0), next_attempt_at),
-       next_attempt_at = min(created_at, $now)
+       next_attempt_at = iif(backoff_until > updated_at,
+         min(next_attempt_at, $due_by), min(created_at, $now))
      WHERE seq IN (
        SELECT seq FROM main.dispatch_outbox o INDEXED BY dispatch_tried
        WHERE status = 'pending' AND reason_code <> 'dispatch.pending.enqueued' AND ${MAY_CATCH_UP}
@@ -29,6 +36,7 @@ export function catchUp(db: Handle, closed: Lane, options: CatchUp, now: number)
        ORDER BY seq LIMIT $at_most + 0)`,
   ).run({
     now,
+    due_by: Math.min(dueBy ?? now, now),
     to: closed.deliverTo,
     route: routeOf(db, closed.kind),
     except: JSON.stringify(options.exceptKinds),

@@ -1,21 +1,20 @@
 /**
- * Claims messages: decides which one may be sent now, and which destination gets the next free
- * slot. The statement checks every condition for each row, so they hold within a batch too. Rows
- * that cannot be claimed cost nothing: they are not `ready`, or their destination is not due. Rows
- * without a route are the exception; `claim_by_kind.ts` takes over if there are many, and for kinds
- * with their own limits.
+ * The conditions of a claim, and the statements that ask them of one row. `claim_due.ts` fills a
+ * runner's slots. Rows that cannot be claimed cost nothing: they are not `ready`, or their
+ * destination is not due. Rows that a runner leaves out for their kind are the exception;
+ * `claim_by_kind.ts` takes over if there are many.
  *
  * A parameter written as `+$name` is hidden from the planner. If the planner looks at a value,
  * SQLite compiles the statement again on every call.
  */
-import { type ClaimLimits, type Refusal, type RouteLimits, SHORT_PAUSE_S } from "../delivery.ts";
+import { type ClaimLimits, type Refusal, SHORT_PAUSE_S } from "../delivery.ts";
 import type { MachineTime } from "../../core/clock.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import { vanishedSummary } from "../../core/stored_text.ts";
 import { DESTINATION, joinCircuit, keyOf } from "./circuits.ts";
 import { READY_BY_KIND } from "./kinds.ts";
 import { ALONE, ITS_TURN } from "./ordering.ts";
-import { IN_PACE, nextLaneStart, nextStart, paceParams } from "./pace.ts";
+import { nextLaneStart, nextStart, paceParams } from "./pace.ts";
 import { COLUMNS, type Handle, type Params, statement } from "./sqlite.ts";
 
 /** The contents of SQL string literals, into which the row's attempt counts are concatenated. */
@@ -23,7 +22,10 @@ const VANISHED = vanishedSummary("' || attempt || '");
 const VANISHED_IN_LAST = vanishedSummary("' || attempt || '", "' || max_attempts || '");
 
 /** What a claim may take. Times are epoch seconds. */
-export interface ClaimNextOptions extends Pick<ClaimLimits, "routeLimits" | "skip"> {
+export interface ClaimNextOptions extends Pick<
+  ClaimLimits,
+  "routeLimits" | "skip" | "priorities" | "takesTurns"
+> {
   readonly now: number;
   /** Claims only rows that were due at this time; `now` or earlier. */
   readonly dueBy: number;
@@ -43,12 +45,37 @@ export interface ClaimNextOptions extends Pick<ClaimLimits, "routeLimits" | "ski
   readonly perDestination: number;
   /** The shortest time between two starts for one destination, over all runners, in seconds. */
   readonly paceS: number;
-  /** Whether the settings have circuits. */
-  readonly circuits: boolean;
+  /** How many failures open a circuit; 0 if the settings have no circuits. */
+  readonly failures: number;
   /** The `seq` of messages that this runner is handling. It never claims them again. */
   readonly inFlight: readonly number[];
   /** The time of `now` on the machine's own clock. The end of a lease is stored for both clocks. */
   readonly machine: MachineTime | null;
+}
+
+/** A destination that has a row to claim. */
+export interface Offer extends Pick<Dispatch, "deliver_to"> {
+  /** Its live claims. */
+  readonly flight: number;
+  /** How many more it may have; null if the conditions have to be checked after each. */
+  readonly room: number | null;
+}
+
+/** A row that may be claimed. */
+export interface Choice extends Pick<Dispatch, "seq"> {
+  /** Whether a crash could harm it, so that it must not be claimed ahead. */
+  readonly is_fragile: number;
+  readonly is_probe?: number;
+}
+export const CHOICE = `o.seq, o.status = 'delivering' OR o.attempt + 1 >= o.max_attempts AS is_fragile`;
+
+export interface Search<Found extends Offer> {
+  /** Returns the destinations that are next, in order. */
+  offers(count: number): Found[];
+  /** Returns the first rows of a destination, which the caller then claims. */
+  rowsOf(offer: Found, count: number): Choice[];
+  /** Makes the next search begin where this one did. */
+  rewind?(): void;
 }
 
 /** The row is unfinished. SQLite uses the indexes only if a query says this as they do. */
@@ -81,7 +108,7 @@ const NOT_IN_FLIGHT = `($in_flight IS NULL OR o.seq NOT IN (SELECT value FROM js
  */
 const MAY_START = `o.${OURS} AND ${DUE} AND ${ITS_TURN} AND ${ALONE} AND ${NOT_IN_FLIGHT}`;
 /** Its receiver has not asked for a pause, or the pause is over. */
-const unpaused = (c: string): string =>
+export const unpaused = (c: string): string =>
   `(${c}.throttled_until IS NULL OR ${c}.throttled_until <= $now)`;
 /** It is not limited to a probe. */
 const healthy = (c: string): string =>
@@ -94,7 +121,7 @@ export const LIVE = `(SELECT count(*) FROM main.dispatch_outbox f INDEXED BY dis
  * The destination has room for another claim. After a cooldown or a pause it has room for only one,
  * the probe, over all runners.
  */
-const ROOM = `${LIVE}
+export const ROOM = `${LIVE}
   < CASE WHEN ${HEALTHY} THEN $per_destination ELSE 1 END`;
 
 // The same conditions for a kind that may have its own limits, and whose circuit is `c`. `kind` is
@@ -102,44 +129,57 @@ const ROOM = `${LIVE}
 
 /** The circuit is closed, or the cooldown is over. */
 const LET_THROUGH = `(c.open_until IS NULL OR $circuits = 0 OR c.open_until <= $due_by)`;
-export const UNPAUSED: string = unpaused("c");
+const UNPAUSED: string = unpaused("c");
 /** The destination has a due row, and the cooldown of the circuit is over. */
-export const AWAKE = `d.due_at <= $due_by AND coalesce(c.open_until <= $due_by, 1)`;
+const AWAKE = `d.due_at <= $due_by AND coalesce(c.open_until <= $due_by, 1)`;
 /** The circuit is limited to a probe, and has one in flight. */
 const PROBING = `(NOT ${healthy("c")} AND EXISTS (
   SELECT 1 FROM main.dispatch_outbox f INDEXED BY dispatch_flight
   WHERE f.status = 'delivering' AND f.deliver_to = d.deliver_to AND f.next_attempt_at > $now
     AND ${keyOf("f.kind", "f.deliver_to")} = c.deliver_to))`;
 
-const own = (limits: string, kind: string): string =>
-  `(SELECT j.value FROM json_each(${limits}) j WHERE j.key = ${kind})`;
+export const perDestination = (kind: string): string =>
+  `coalesce((SELECT j.value FROM json_each($own_room) j WHERE j.key = ${kind}), $per_destination)`;
+const hasOwnPace = (kind: string): string =>
+  `($own_pace IS NOT NULL AND ${kind} IN (SELECT value FROM json_each($own_pace)))`;
 
 const roomFor = (kind: string): string => `CASE
   WHEN ${PROBING} THEN 0
   WHEN $own_room IS NULL THEN ${LIVE} < $per_destination
-  WHEN ${LIVE} < coalesce(${own("$own_room", kind)}, $per_destination) THEN 1
+  WHEN ${LIVE} < ${perDestination(kind)} THEN 1
   ELSE (SELECT count(*) FROM main.dispatch_outbox f INDEXED BY dispatch_flight
     WHERE f.status = 'delivering' AND f.deliver_to = d.deliver_to AND f.next_attempt_at > $now
       AND (f.kind = ${kind} OR NOT EXISTS (
         SELECT 1 FROM json_each($own_room) j WHERE j.key = f.kind OR j.key = ${kind})))
-    < coalesce(${own("$own_room", kind)}, $per_destination) END`;
+    < ${perDestination(kind)} END`;
+
+const laneStart = (kind: string): string => `coalesce((
+  SELECT ${nextLaneStart("$now")} FROM main.dispatch_lanes l
+  WHERE l.kind = ${kind} AND l.deliver_to = d.deliver_to), 0)`;
 
 /** When the pace allows the next start; 0 if there is no pace. */
-const nextStartOf = (kind: string): string => `coalesce(CASE
-  WHEN $own_pace IS NULL OR ${own("$own_pace", kind)} IS NULL THEN ${nextStart("$now")}
-  ELSE (SELECT ${nextLaneStart("$now")} FROM main.dispatch_lanes l
-    WHERE l.kind = ${kind} AND l.deliver_to = d.deliver_to) END, 0)`;
+const nextStartOf = (kind: string): string =>
+  `iif(${hasOwnPace(kind)}, ${laneStart(kind)}, coalesce(${nextStart("$now")}, 0))`;
 
-export const inPace = (kind: string): string => `(${nextStartOf(kind)} <= $now + 0.001)`;
+const inPace = (kind: string): string => `(${nextStartOf(kind)} <= $now + 0.001)`;
+
+export const notSkipped = (
+  kind: string,
+): string => `($skip IS NULL OR (${kind}, d.deliver_to) NOT IN (
+  SELECT j.value ->> 'kind', j.value ->> 'deliverTo' FROM json_each($skip) j))`;
 
 /** Destination `d` has room for kind `k.value`, and the runner does not skip that lane. */
-export const LANE_OPEN = `($skip IS NULL OR (k.value, d.deliver_to) NOT IN (
-    SELECT j.value ->> 'kind', j.value ->> 'deliverTo' FROM json_each($skip) j))
-  AND ${roomFor("k.value")}`;
+const LANE_OPEN = `${notSkipped("k.value")} AND ${roomFor("k.value")}`;
+export const LANE_MAY_START: string = `${AWAKE} AND ${UNPAUSED} AND ${inPace("k.value")}
+  AND ${LANE_OPEN}`;
+
+/** Every condition, for row `o` with `WITH_CIRCUIT`. */
+export const MAY_BE_CLAIMED: string = `${LASTS} AND ${ROUTED} AND ${MAY_START} AND ${LET_THROUGH}
+  AND ${UNPAUSED} AND ${roomFor("o.kind")} AND ${inPace("o.kind")}`;
 
 type GateOptions = Pick<
   ClaimNextOptions,
-  "perDestination" | "paceS" | "circuits" | "machine" | "routeLimits" | "skip"
+  "perDestination" | "paceS" | "failures" | "machine" | "routeLimits" | "skip"
 >;
 
 function params(options: Omit<ClaimNextOptions, keyof GateOptions>): Params {
@@ -155,21 +195,17 @@ function params(options: Omit<ClaimNextOptions, keyof GateOptions>): Params {
 }
 
 function gates(options: GateOptions): Params {
+  const routes = [...(options.routeLimits ?? [])];
+  const rooms = routes.flatMap(([kind, { perDestination: n }]) => (n ? [[kind, n]] : []));
+  const paced = routes.flatMap(([kind, { paceS }]) => (paceS === undefined ? [] : kind));
   return {
     per_destination: options.perDestination,
-    circuits: options.circuits ? 1 : 0,
-    own_room: ownLimits(options, "perDestination"),
-    own_pace: ownLimits(options, "paceS"),
+    circuits: options.failures > 0 ? 1 : 0,
+    own_room: rooms.length === 0 ? null : JSON.stringify(Object.fromEntries(rooms)),
+    own_pace: paced.length === 0 ? null : JSON.stringify(paced),
     skip: options.skip?.length ? JSON.stringify(options.skip) : null,
     ...paceParams(options),
   };
-}
-
-/** One limit by kind, as JSON; null if no route sets it. */
-function ownLimits({ routeLimits }: GateOptions, name: keyof RouteLimits): string | null {
-  const set = [...(routeLimits ?? [])].filter(([, limits]) => limits[name] !== undefined);
-  if (set.length === 0) return null;
-  return JSON.stringify(Object.fromEntries(set.map(([kind, limits]) => [kind, limits[name]])));
 }
 
 export function claimParams(options: ClaimNextOptions): Params {
@@ -248,66 +284,25 @@ export const claimWith = (token: string): string => `UPDATE main.dispatch_outbox
       json_object('attempt', attempt + 1, 'early_ms', 1 + CAST((backoff_until - $now) * 1000 AS INTEGER)),
       json_object('attempt', attempt + 1)),
     updated_at = $now, source = 'scheduler', actor = $holder`;
-export const CLAIM: string = claimWith("$token");
-
-/**
- * Claims the first due row of the due destination that has the fewest live claims. Call it until it
- * returns null.
- *
- * The search takes destinations by `flight`, their number of live claims, and then by how long they
- * have waited. So full destinations come last and cost nothing. It stops at the first row that may
- * be claimed. CROSS JOIN keeps SQLite from changing the order. If the first row of a destination
- * has expired or has no attempt left, the destination waits for `endNext`. To look further would
- * mean to read all rows that ended in the same way.
- * @param token a new lock token
- */
-export function claimNext(db: Handle, options: ClaimNextOptions, token: string): Dispatch | null {
-  return statement<Dispatch>(db, options.paceS > 0 ? NEXT_IN_PACE : NEXT).get({
-    ...claimParams(options),
-    token,
-  });
-}
 
 /** The due rows of destination `d` that meet the conditions of a claim, except `LASTS`. */
 export const DUE_ROWS: string = `main.dispatch_outbox o INDEXED BY dispatch_ready
   WHERE o.deliver_to = d.deliver_to AND o.ready = 1 AND ${ROUTED} AND ${MAY_START}
+    AND NOT (${hasOwnPace("o.kind")} AND ${laneStart("o.kind")} > $now + 0.001)
   ORDER BY o.next_attempt_at, o.seq`;
-const FIRST = `(SELECT o.seq FROM ${DUE_ROWS} LIMIT 1)`;
+export const FIRST: string = `(SELECT o.seq FROM ${DUE_ROWS} LIMIT 1)`;
 
 /** The same among the rows of kind `k.value`, which has a route. */
-export const FIRST_OF_KIND: string = `(SELECT o.seq ${READY_BY_KIND}
+export const ROWS_OF_KIND: string = `SELECT o.seq ${READY_BY_KIND}
     AND o.kind = k.value AND o.deliver_to = d.deliver_to AND ${MAY_START}
-  ORDER BY o.next_attempt_at, o.seq LIMIT 1)`;
-
-/** The distinct values of `flight`, in order. */
-export const LEVELS = `WITH RECURSIVE level (n) AS (
-  SELECT min(flight) FROM main.dispatch_destinations INDEXED BY dispatch_wake
-  UNION ALL
-  SELECT (
-    SELECT min(d.flight) FROM main.dispatch_destinations d INDEXED BY dispatch_wake
-    WHERE d.flight > n)
-  FROM level WHERE n IS NOT NULL)`;
-
-/** @param isDue SQL for whether destination `d` may have a row to claim */
-const next = (isDue: string): string => `${CLAIM}
-  WHERE seq = (
-    ${LEVELS}
-    SELECT o.seq FROM level
-    CROSS JOIN main.dispatch_destinations d INDEXED BY dispatch_wake
-    CROSS JOIN main.dispatch_outbox o
-    WHERE d.flight = level.n AND ${isDue} AND ${unpaused("d")} AND ${ROOM}
-      AND o.seq = ${FIRST} AND ${LASTS}
-    LIMIT 1)
-  RETURNING ${COLUMNS}`;
-const NEXT = next(`d.next_at <= $due_by`);
-/** A run that drains claims what was due at its start, but not before the pace allows it. */
-const NEXT_IN_PACE = next(`d.next_at <= $now AND d.wake_at <= $due_by AND ${IN_PACE}`);
+  ORDER BY o.next_attempt_at, o.seq`;
+export const FIRST_OF_KIND: string = `(${ROWS_OF_KIND} LIMIT 1)`;
 
 /**
  * Returns the milliseconds until the next row may start that only a pace or a short pause keeps
  * back; null if there is none. A pace that has just ended gives 0, so that no row falls between
  * this query and the claim before it.
- * @param kinds the result of `kindsToSearch`
+ * @param kinds the due kinds that have a route, if they have to be searched one by one
  */
 export function nextInPaceMs(
   db: Handle,
@@ -318,9 +313,14 @@ export function nextInPaceMs(
     kinds === null
       ? [`coalesce(${nextStart("$now")}, 0)`, `d.wake_at <= $due_by AND ${ROOM}`, FIRST, "d"]
       : [nextStartOf("k.value"), `${AWAKE} AND ${LANE_OPEN}`, FIRST_OF_KIND, "c"];
-  const earliest = (from: string, where: string, order: string): string => `SELECT at FROM (
+  const earliest = (
+    from: string,
+    where: string,
+    order: string,
+    of = "$routed",
+  ): string => `SELECT at FROM (
     SELECT max(${start}, coalesce(${c}.throttled_until, 0)) AS at FROM ${from}
-    ${kinds === null ? "" : `CROSS JOIN json_each($routed) k ${joinCircuit("k.value", "d.deliver_to")}`}
+    ${kinds === null ? "" : `CROSS JOIN json_each(${of}) k ${joinCircuit("k.value", "d.deliver_to")}`}
     CROSS JOIN main.dispatch_outbox o
     WHERE ${where} AND coalesce(${c}.throttled_until, 0) <= $now + ${SHORT_PAUSE_S}
       AND ${isOpen} AND o.seq = ${first} AND ${LASTS}
@@ -335,7 +335,12 @@ export function nextInPaceMs(
       kinds === null ? "d.paced_until" : "at",
     ),
     earliest(`${paused} CROSS JOIN ${d}`, "d.deliver_to = paused.name", "at"),
-    earliest(`main.dispatch_lanes lane CROSS JOIN ${d}`, "d.deliver_to = lane.deliver_to", "at"),
+    earliest(
+      `main.dispatch_lanes lane CROSS JOIN ${d}`,
+      "d.deliver_to = lane.deliver_to AND lane.kind IN (SELECT value FROM json_each($routed))",
+      "at",
+      "json_array(lane.kind)",
+    ),
   ];
   const found = statement<{ at: number }>(db, `${waits.join(" UNION ALL ")} ORDER BY at`).get({
     ...claimParams(options),
@@ -357,12 +362,11 @@ export function claimThis(
 ): Dispatch | null {
   return statement<Dispatch>(
     db,
-    `${CLAIM}
+    `${claimWith("$token")}
      WHERE seq = (
        SELECT o.seq FROM main.dispatch_outbox o
        ${WITH_CIRCUIT}
-       WHERE o.seq = +$seq AND ${LASTS} AND ${ROUTED} AND ${MAY_START} AND ${LET_THROUGH}
-         AND ${UNPAUSED} AND ${roomFor("o.kind")} AND ${inPace("o.kind")})
+       WHERE o.seq = +$seq AND ${MAY_BE_CLAIMED})
      RETURNING ${COLUMNS}`,
   ).get({ ...claimParams(options), seq, token });
 }

@@ -1,40 +1,39 @@
 /**
- * Claims beside a backlog that has no route, or is stopped by its own limit or circuit, without
- * reading that backlog. As on PostgreSQL, a pass compares a few more destinations than it needs,
- * and the next pass continues after them.
+ * Searches beside a backlog that has no route or a lower priority, or is stopped by its own limit
+ * or circuit, without reading that backlog. As on PostgreSQL, a pass compares a few more
+ * destinations than it needs, and the next pass continues after them.
  */
 import type { Dispatch } from "../../core/dispatch.ts";
 import { joinCircuit } from "./circuits.ts";
 import {
-  AWAKE,
-  CLAIM,
+  CHOICE,
+  type Choice,
   claimParams,
-  type ClaimNextOptions,
   DUE,
   FIRST_OF_KIND,
-  inPace,
-  LANE_OPEN,
+  HEALTHY,
+  LANE_MAY_START,
   LASTS,
-  UNPAUSED,
+  LIVE,
+  type Offer,
+  ROWS_OF_KIND,
+  type Search,
 } from "./claim.ts";
 import { READY_BY_KIND } from "./kinds.ts";
-import { COLUMNS, type Handle, statement } from "./sqlite.ts";
+import type { Level } from "./levels.ts";
+import { type Handle, statement } from "./sqlite.ts";
 
 /** For each connection and kind, the destination after which the next search starts. */
 const cursors = new WeakMap<Handle, ReadonlyMap<string, string>>();
 
-interface Candidate extends Pick<Dispatch, "deliver_to" | "next_attempt_at" | "seq"> {
-  /** The destination's live claims. */
-  flight: number;
+interface Candidate extends Offer, Pick<Dispatch, "next_attempt_at" | "seq"> {
+  /** The lowest goes first. */
+  turn: number;
 }
 
 const SPARE_DESTINATIONS = 8;
 
 const CIRCUIT = joinCircuit("k.value", "d.deliver_to");
-
-/** Row `o` is the next one of kind `k` for destination `d`, and may start now. */
-const CLAIMABLE = `${AWAKE} AND ${UNPAUSED} AND ${inPace("k.value")} AND ${LANE_OPEN}
-  AND o.seq = ${FIRST_OF_KIND} AND ${LASTS}`;
 
 /** The unary plus keeps SQLite from a skip-scan over all destinations. */
 const destinationAfter = (previous: string): string => `(
@@ -46,59 +45,59 @@ const CANDIDATES = `WITH RECURSIVE walk (deliver_to) AS (
     SELECT ${destinationAfter("$after")}
     UNION ALL
     SELECT ${destinationAfter("walk.deliver_to")} FROM walk WHERE deliver_to IS NOT NULL)
-  SELECT d.deliver_to, d.flight, o.next_attempt_at, o.seq
+  SELECT d.deliver_to, d.flight, o.next_attempt_at, o.seq,
+    max(o.next_attempt_at, iif($turns AND d.started_at <= $now, d.started_at, 0)) AS turn,
+    iif($is_plain AND ${HEALTHY}, $per_destination - ${LIVE}, NULL) AS room
   FROM walk CROSS JOIN (SELECT +$kind AS value) k
   CROSS JOIN main.dispatch_destinations d ${CIRCUIT} CROSS JOIN main.dispatch_outbox o
-  WHERE d.deliver_to = walk.deliver_to AND ${CLAIMABLE}
+  WHERE d.deliver_to = walk.deliver_to AND ${LANE_MAY_START}
+    AND o.seq = ${FIRST_OF_KIND} AND ${LASTS}
   LIMIT $enough + (SELECT delivering FROM main.dispatch_figures)`;
 
-const CLAIM_BEST = `${CLAIM}
-  WHERE seq = (
-    SELECT o.seq FROM main.dispatch_destinations d
-    CROSS JOIN json_each($routed) k ${CIRCUIT} CROSS JOIN main.dispatch_outbox o
-    WHERE d.deliver_to = +$to AND ${CLAIMABLE}
-    ORDER BY o.next_attempt_at, o.seq LIMIT 1)
-  RETURNING ${COLUMNS}`;
+const ROWS = `SELECT ${CHOICE}, c.open_until IS NOT NULL AS is_probe
+  FROM main.dispatch_destinations d
+  CROSS JOIN json_each($routed) k ${CIRCUIT} CROSS JOIN main.dispatch_outbox o
+  WHERE d.deliver_to = +$to AND ${LANE_MAY_START}
+    AND o.seq IN (${ROWS_OF_KIND} LIMIT $count + 0) AND ${LASTS}
+  ORDER BY o.next_attempt_at, o.seq LIMIT $count + 0`;
 
-/** Returns a replacement for `claimNext` that serves `wanted` claims in this transaction. */
-export function claimerByKind(
-  kinds: readonly string[],
-  wanted: number,
-): (db: Handle, options: ClaimNextOptions, token: string) => Dispatch | null {
+/** Returns a search that serves `wanted` claims in this transaction. */
+export function searchByKind(db: Handle, level: Level, wanted: number): Search<Candidate> {
+  const { options, kinds, isLimited } = level;
+  const turns = Number(options.takesTurns === true);
+  const isPlain = Number(!isLimited && options.paceS === 0);
+  const params = { ...claimParams(options), turns, is_plain: isPlain };
   const routed = JSON.stringify(kinds);
-  let open: Candidate[] | undefined;
-  return (db, options, token) => {
-    open ??= candidates(db, options, kinds, wanted + SPARE_DESTINATIONS);
-    while (open.length > 0) {
-      const best = open.reduce((a, b) => (b.flight < a.flight ? b : a));
-      const params = { ...claimParams(options), to: best.deliver_to, routed, token };
-      const row = statement<Dispatch>(db, CLAIM_BEST).get(params);
-      best.flight += 1;
-      if (row !== null) return row;
-      open.splice(open.indexOf(best), 1);
-    }
-    return null;
-  };
-}
-
-/** Returns the next destinations that have a claimable row of these kinds, longest due first. */
-function candidates(
-  db: Handle,
-  options: ClaimNextOptions,
-  kinds: readonly string[],
-  enough: number,
-): Candidate[] {
-  const search = (kind: string, after: string): Candidate[] =>
-    statement<Candidate>(db, CANDIDATES).all({ ...claimParams(options), kind, after, enough });
-  const next = new Map<string, string>();
+  const enough = wanted + SPARE_DESTINATIONS;
+  const before = cursors.get(db) ?? new Map<string, string>();
+  const next = new Map(before);
   const all = kinds.flatMap((kind) => {
-    const after = cursors.get(db)?.get(kind) ?? "";
-    const found = search(kind, after);
-    if (found.length < enough) return after === "" ? found : found.concat(search(kind, ""));
+    // Only its own entry: reading those of all kinds for each kind would take quadratic time.
+    const pace = options.routeLimits?.get(kind)?.paceS;
+    const own = { kind, enough, own_pace: pace === undefined ? null : JSON.stringify([kind]) };
+    const search = (after: string): Candidate[] =>
+      statement<Candidate>(db, CANDIDATES).all({ ...params, ...own, after });
+    const after = before.get(kind) ?? "";
+    const found = search(after);
+    next.delete(kind);
+    if (found.length < enough) return after === "" ? found : found.concat(search(""));
     next.set(kind, found.at(-1)?.deliver_to ?? "");
     return found;
   });
   cursors.set(db, next);
-  all.sort((a, b) => a.next_attempt_at - b.next_attempt_at || a.seq - b.seq);
-  return [...new Map(all.map((each) => [each.deliver_to, each])).values()];
+  all.sort((a, b) => a.turn - b.turn || a.next_attempt_at - b.next_attempt_at || a.seq - b.seq);
+  const open = new Map<string, Candidate>();
+  for (const each of all) if (!open.has(each.deliver_to)) open.set(each.deliver_to, each);
+  return {
+    offers: (count) => [...open.values()].toSorted((a, b) => a.flight - b.flight).slice(0, count),
+    rowsOf(offer, count) {
+      const { deliver_to: to, flight, room } = offer;
+      const rows = statement<Choice>(db, ROWS).all({ ...params, to, routed, count });
+      const isOpen = rows.length === count && room !== count;
+      if (turns || !isOpen) open.delete(to);
+      if (isOpen) open.set(to, { ...offer, flight: flight + count, room: room && room - count });
+      return rows;
+    },
+    rewind: () => void cursors.set(db, before),
+  };
 }

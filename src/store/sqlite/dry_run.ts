@@ -195,10 +195,9 @@ const FOLLOWS = `(f.ordering_key IS NOT NULL AND f.seq <> o.seq
   AND o.why IN ('moved', 'circuit open', 'rate limited', 'destination full'))`;
 
 function left(copy: Handle, options: DryRunOptions, dueBy: number, now: number): readonly Left[] {
-  const circuits = options.circuit.failures > 0;
   const asked = {
     ...options,
-    circuits,
+    failures: options.circuit.failures,
     now,
     dueBy,
     paceS: 0,

@@ -173,7 +173,7 @@ function forRunners(
           fallbackLeaseS: leaseS,
           paceS,
           kinds: new Map<string, number>(),
-          circuits: circuit.failures > 0,
+          failures: circuit.failures,
         };
         return enqueueClaimed(db, request, { ...options, ...moment, ...claim }, entropy);
       }),

@@ -19,11 +19,10 @@ export function momentOf(clock: Clock): Moment {
 }
 
 /**
- * Reads the wall clock once and then counts on by the monotonic clock. So a wall clock that is set
- * during a transaction ends no lease.
+ * Counts on from a moment by the monotonic clock, so that it does not matter if the wall clock is
+ * set during a transaction.
  */
-export function steadyTime(clock: Clock): () => Moment {
-  const { now, machine } = momentOf(clock);
+export function steadyTime(clock: Clock, { now, machine }: Moment): () => Moment {
   const beganMs = clock.monotonicMs();
   return () => {
     const goneS = (clock.monotonicMs() - beganMs) / 1_000;

@@ -51,6 +51,10 @@ export const LIMIT_ENDS = `
   SELECT min(${nextLaneStart("$present")}) FROM main.dispatch_lanes l
   WHERE ${nextLaneStart("$present")} > $now`;
 
+export function isPaced({ paceS, routeLimits }: Omit<PaceOptions, keyof Moment>): boolean {
+  return paceS > 0 || [...(routeLimits?.values() ?? [])].some((each) => each.paceS);
+}
+
 /** Records that the attempt of this message starts now. */
 export function noteStart(
   db: Handle,
@@ -80,20 +84,7 @@ export function noteStart(
  * from a longer pace, or from a wall clock that was ahead. It writes only rows that change.
  */
 export function applyPace(db: Handle, options: PaceOptions): void {
-  for (const [kind, { paceS }] of options.routeLimits ?? []) {
-    if (paceS === undefined) continue;
-    const params = { kind, now: options.now, ...paceParams({ ...options, paceS }) };
-    statement(
-      db,
-      `UPDATE main.dispatch_lanes AS l
-       SET paced_until = $now + $pace, paced_boot = $boot, paced_s = $machine_s + $pace
-       WHERE kind = $kind AND ${nextLaneStart("$now")} > $now + $pace + 0.1`,
-    ).run(params);
-    statement(
-      db,
-      `DELETE FROM main.dispatch_lanes AS l WHERE kind = $kind AND ${nextLaneStart("$now")} <= $now`,
-    ).run(params);
-  }
+  if (options.routeLimits?.size) applyLanePaces(db, options);
   if (options.paceS === 0) return;
   statement(
     db,
@@ -101,6 +92,28 @@ export function applyPace(db: Handle, options: PaceOptions): void {
      SET paced_until = $now + $pace - iif(paced_boot = $boot, $machine_s - paced_s, 0)
      WHERE paced_until IS NOT NULL AND paced_until > $now + $pace + 0.1`,
   ).run({ now: options.now, ...paceParams(options) });
+}
+
+function applyLanePaces(db: Handle, options: PaceOptions): void {
+  const { now } = options;
+  const ends = statement<{ kind: string; at: number }>(
+    db,
+    `SELECT kind, max(${nextLaneStart("$now")}) AS at FROM main.dispatch_lanes l GROUP BY kind`,
+  ).all({ now, ...machineParams(options) });
+  for (const { kind, at } of ends) {
+    const paceS = options.routeLimits?.get(kind)?.paceS;
+    if (paceS === undefined || at <= now + claimGapS(paceS) + 0.1) continue;
+    statement(
+      db,
+      `UPDATE main.dispatch_lanes AS l
+       SET paced_until = $now + $pace, paced_boot = $boot, paced_s = $machine_s + $pace
+       WHERE kind = $kind AND ${nextLaneStart("$now")} > $now + $pace + 0.1`,
+    ).run({ kind, now, ...paceParams({ ...options, paceS }) });
+  }
+  statement(db, `DELETE FROM main.dispatch_lanes AS l WHERE ${nextLaneStart("$now")} <= $now`).run({
+    now,
+    ...machineParams(options),
+  });
 }
 
 /** Ends all waits, because the settings have no pace any more. */

@@ -22,21 +22,13 @@ import { deadLettersOf, enqueueAlerts } from "./alerts.ts";
 import { circuitKey } from "../../core/circuit_key.ts";
 import { catchUp } from "./catch_up.ts";
 import { applyCircuitOptions, noteFailure, noteSuccess, routeOf } from "./circuits.ts";
-import {
-  type ClaimNextOptions,
-  claimNext,
-  countExpired,
-  countLive,
-  endNext,
-  nextInPaceMs,
-} from "./claim.ts";
-import { claimBatch } from "./claim_batch.ts";
-import { claimerByKind } from "./claim_by_kind.ts";
+import { countExpired, countLive, endNext, nextInPaceMs } from "./claim.ts";
+import { claimDue } from "./claim_due.ts";
 import { endHolds } from "./holds.ts";
-import { kindsToSearch } from "./kinds.ts";
-import { alignLeases, momentOf, steadyTime } from "./lease_clock.ts";
+import { levelsToSearch } from "./levels.ts";
+import { alignLeases, momentOf } from "./lease_clock.ts";
 import { ownership } from "./file/ownership.ts";
-import { applyPace, noteStart } from "./pace.ts";
+import { applyPace, isPaced } from "./pace.ts";
 import { register } from "./runners.ts";
 import { finalMove, renew, settle, settleDelivered } from "./settle.ts";
 import type { Handle } from "./sqlite.ts";
@@ -50,17 +42,8 @@ export interface SettleAndClaimDeps {
 /** How many expired or exhausted messages one transaction ends, so that it stays short. */
 const ENDED_AT_ONCE = 256;
 
-/**
- * A transaction stops claiming after this many milliseconds. If claims are slow, other processes
- * can write between two transactions.
- */
-const LONGEST_CLAIM_MS = 50;
-
 /** Fewer rows are as cheap to write one by one. */
 const SMALLEST_BATCH = 2;
-
-/** Keeps one claim statement short, even with large messages. */
-const LARGEST_BATCH = 32;
 
 /** Runs in the caller's transaction. Each part reads the clock again. */
 export function settleAndClaim(
@@ -73,12 +56,10 @@ export function settleAndClaim(
     options.settle.map((settlement) => settleOne(db, settlement, options, deps));
   for (const [at, { claim }] of options.settle.entries())
     if (options.catchUp !== undefined && settled[at]?.circuit === "closed")
-      catchUp(
-        db,
-        { kind: claim.kind, deliverTo: claim.deliver_to },
-        options.catchUp,
-        deps.clock.now(),
-      );
+      catchUp(db, { kind: claim.kind, deliverTo: claim.deliver_to }, options.catchUp, {
+        now: deps.clock.now(),
+        dueBy: options.dueBy,
+      });
   const renewed = options.renew.map(({ seq, lockToken, leaseS }) =>
     renew(db, { seq, lockToken }, leaseS, momentOf(deps.clock)),
   );
@@ -187,32 +168,26 @@ const NOTHING: Taken = { taken: [], nextInPaceMs: null };
 function take(
   db: Handle,
   options: SettleAndClaimOptions,
-  { atMost, paceS = 0, ...limits }: ClaimLimits,
+  { atMost, freeSlots, paceS = 0, ...limits }: ClaimLimits,
   deps: SettleAndClaimDeps,
 ): Taken {
   const { holder, circuit, dueBy } = options;
-  const { clock, entropy } = deps;
-  const time = steadyTime(clock);
-  const { now: began } = time();
-  endHolds(db, began);
-  // A worker without circuits leaves those of other runners alone.
-  if (limits.forHandlers !== true || circuit.failures > 0) applyCircuitOptions(db, circuit, began);
-  const isPaced = [{ paceS }, ...(limits.routeLimits?.values() ?? [])].some((each) => each.paceS);
-  applyPace(db, { ...limits, ...time(), paceS });
-  const isThrottled = hasThrottled(db);
-  if (isThrottled) alignThrottles(db, began);
-  alignLeases(db, time(), longestLeaseS(limits));
-  const fixed = { ...limits, paceS, holder, circuits: circuit.failures > 0 };
-  const fresh = (): ClaimNextOptions => {
-    const moment = time();
-    return { ...fixed, ...moment, dueBy: dueBy ?? moment.now };
-  };
   // An empty pass ends `run --once`, so it must decide everything at one moment. Otherwise a row
-  // could be too early for `endNext`, too late for `claimNext`, and block its destination.
-  const first = fresh();
+  // could be too early for `endNext`, too late for a claim, and block its destination.
+  const moment = momentOf(deps.clock);
+  const { now } = moment;
+  const { failures } = circuit;
+  const rules = { ...limits, ...moment, paceS, holder, failures, dueBy: dueBy ?? now };
+  endHolds(db, now);
+  // A worker without circuits leaves those of other runners alone.
+  if (limits.forHandlers !== true || failures > 0) applyCircuitOptions(db, circuit, now);
+  applyPace(db, rules);
+  const isThrottled = hasThrottled(db);
+  if (isThrottled) alignThrottles(db, now);
+  alignLeases(db, moment, longestLeaseS(limits));
   const ended: Dispatch[] = [];
   while (ended.length < ENDED_AT_ONCE) {
-    const row = endNext(db, first);
+    const row = endNext(db, rules);
     if (row === null) break;
     ended.push(row);
   }
@@ -221,34 +196,17 @@ function take(
   // This must come after the ends. When a message ends, triggers update the next one of its key
   // and count its destination's live claims anew. They count by an old time, so leases that have
   // ended since count as live.
-  countLive(db, began);
-  const claimed: Dispatch[] = [];
-  const wanted = canClaim(limits) ? atMost : 0;
-  const kinds = wanted > 0 ? kindsToSearch(db, limits, began) : null;
-  const claim = kinds === null ? claimNext : claimerByKind(kinds, wanted);
-  const startedMs = clock.monotonicMs();
-  let spentMs = 0;
-  let mayBatch = !isPaced && kinds === null;
-  while (claimed.length < wanted && spentMs < LONGEST_CLAIM_MS) {
-    const now = ended.length + claimed.length === 0 ? first : fresh();
-    const row = claim(db, now, entropy.token());
-    if (row === null) break;
-    if (isPaced) noteStart(db, row, fresh());
-    claimed.push(row);
-    spentMs = clock.monotonicMs() - startedMs;
-    const size = Math.min(wanted - claimed.length, LARGEST_BATCH);
-    // A batch cannot be interrupted, so it must fit in the time limit at the speed so far.
-    const fits = spentMs + (size * spentMs) / claimed.length < LONGEST_CLAIM_MS;
-    if (!mayBatch || size < SMALLEST_BATCH || !fits) continue;
-    const rest = claimBatch(db, row.deliver_to, size, now, entropy);
-    if (rest === null) mayBatch = false;
-    else claimed.push(...rest);
-    spentMs = clock.monotonicMs() - startedMs;
-  }
-  const taken = [...ended, ...claimed];
-  const asksForPace =
-    (isPaced || isThrottled) && dueBy !== null && wanted > 0 && taken.length === 0;
-  return { taken, nextInPaceMs: asksForPace ? nextInPaceMs(db, first, kinds) : null };
+  countLive(db, now);
+  if (atMost === 0 || !canClaim(limits)) return { taken: ended, nextInPaceMs: null };
+  // The outcomes have just shown how many rows can be written in a short time.
+  const wanted = { atMost, freeSlots, atFirst: Math.max(1, options.settle.length) };
+  const levels = levelsToSearch(db, rules);
+  const taken = [...ended, ...claimDue(db, rules, wanted, deps, levels)];
+  if (taken.length > 0 || dueBy === null || !(isThrottled || isPaced(rules)))
+    return { taken, nextInPaceMs: null };
+  const level = levels.at(-1);
+  const kinds = level?.isByKind || level?.isLimited ? level.kinds : null;
+  return { taken, nextInPaceMs: nextInPaceMs(db, rules, kinds) };
 }
 
 type Leases = Pick<ClaimLimits, "kinds" | "fallbackLeaseS">;

@@ -9,7 +9,7 @@ export interface Fault extends Pick<SourceFault, "name" | "edits"> {
 }
 
 const CLAIM = "store/sqlite/claim.ts";
-const BATCH = "store/sqlite/claim_batch.ts";
+const BATCH = "store/sqlite/claim_due.ts";
 const BY_KIND = "store/sqlite/claim_by_kind.ts";
 const CLAIM_SQL = "store/postgres/schema/claim.sql";
 const LANES_SQL = "store/postgres/schema/lanes.sql";
@@ -19,6 +19,8 @@ const ALONE = ["ordering.test.ts", "only when the younger one is delivered"] as 
 const IN_FLIGHT = ["claim.test.ts", "what the runner has in flight"] as const;
 const LASTS = ["claim.test.ts", "that the pass had no room to end"] as const;
 const ROOM = ["claim.test.ts", "than a destination has room for"] as const;
+
+const BY_KIND_PATHS = ["SQLite, by kind", "SQLite, by kind in a batch"];
 
 /** What precedes the list of conditions in SQLite's search by kind. */
 const OF_KIND = "o.kind = k.value AND o.deliver_to = d.deliver_to AND ";
@@ -61,7 +63,7 @@ export const FAULTS: readonly Fault[] = [
     name: "only the search by kind ignores a running message of the key",
     edits: [[CLAIM, OF_KIND + "${MAY_START}", OF_KIND + '${MAY_START.replace(ALONE, "1")}']],
     foundBy: ALONE,
-    onlyIn: ["SQLite, by kind"],
+    onlyIn: BY_KIND_PATHS,
   },
   {
     name: "only the search by kind takes what its runner has in flight",
@@ -69,28 +71,28 @@ export const FAULTS: readonly Fault[] = [
       [CLAIM, OF_KIND + "${MAY_START}", OF_KIND + '${MAY_START.replace(NOT_IN_FLIGHT, "1")}'],
     ],
     foundBy: IN_FLIGHT,
-    onlyIn: ["SQLite, by kind"],
+    onlyIn: BY_KIND_PATHS,
   },
   {
-    name: "the search by kind and a batch take an expired message",
+    name: "the search by kind takes an expired message",
     edits: [
       [BY_KIND, "${FIRST_OF_KIND} AND ${LASTS}", "${FIRST_OF_KIND}"],
-      [BATCH, "json_each($tokens)) AND ${LASTS}", "json_each($tokens))"],
+      [BY_KIND, "LIMIT $count + 0) AND ${LASTS}", "LIMIT $count + 0)"],
     ],
     foundBy: LASTS,
-    onlyIn: ["SQLite, by kind", "SQLite, in a batch"],
+    onlyIn: BY_KIND_PATHS,
   },
   {
     name: "the search by kind ignores the limit of a destination",
-    edits: [[BY_KIND, "AND ${LANE_OPEN}", ""]],
+    edits: [[CLAIM, "AND ${LANE_OPEN}`;\n\n/** Every", "`;\n\n/** Every"]],
     foundBy: ROOM,
-    onlyIn: ["SQLite, by kind"],
+    onlyIn: BY_KIND_PATHS,
   },
   {
     name: "a batch ignores the limit of its destination",
-    edits: [[BATCH, "Math.min(room, atMost)", "atMost"]],
+    edits: [[BATCH, "if (best.share !== best.offer.room) ", ""]],
     foundBy: ROOM,
-    onlyIn: ["SQLite", "SQLite, in a batch"],
+    onlyIn: ["SQLite", "SQLite, in a batch", "SQLite, by kind in a batch"],
   },
   {
     name: "only the claim in one lane ignores a running message of the key",

@@ -7,14 +7,17 @@ import { FAULTS } from "./faults.ts";
 
 setDefaultTimeout(120_000);
 
-test.each(["claim.test.ts", "ordering.test.ts"])("%s passes in every claim path", async (file) => {
-  const results = await run(file);
-  expect(results.filter(({ failure }) => failure !== null)).toEqual([]);
-  expect(results.map(({ path }) => path)).toContainValues([
-    "SQLite, by kind",
-    "PostgreSQL, by kind",
-  ]);
-});
+test.each(["claim.test.ts", "ordering.test.ts", "priorities.test.ts", "probes.test.ts"])(
+  "%s passes in every claim path",
+  async (file) => {
+    const results = await run(file);
+    expect(results.filter(({ failure }) => failure !== null)).toEqual([]);
+    expect(results.map(({ path }) => path)).toContainValues([
+      "SQLite, by kind",
+      "PostgreSQL, by kind",
+    ]);
+  },
+);
 
 test.each(FAULTS)("the contract tests find that $name", async ({ name, foundBy, onlyIn }) => {
   const [file, title] = foundBy;

@@ -43,9 +43,11 @@ CREATE INDEX main.dispatch_ready ON dispatch_outbox (deliver_to, next_attempt_at
 CREATE INDEX main.dispatch_flight ON dispatch_outbox (deliver_to, next_attempt_at)
   WHERE status = 'delivering';
 
--- The order in which destinations get a free slot: the one with the fewest claims first, then the
--- one that has waited longest.
+-- The orders in which destinations get a free slot: the one with the fewest claims first, then the
+-- one that has been due for longest, or the one whose turn it is.
 CREATE INDEX main.dispatch_wake ON dispatch_destinations (flight, next_at);
+CREATE INDEX main.dispatch_turns
+  ON dispatch_destinations (flight, max(next_at, coalesce(started_at, 0)), next_at);
 
 -- These find open circuits by their end, by their beginning, and by the length of their cooldown.
 -- The last one finds cooldowns that are longer than the settings now allow.
@@ -80,6 +82,10 @@ CREATE INDEX main.dispatch_expired ON dispatch_outbox (reason_code, updated_at)
 -- This finds the ready messages of one kind, so that a claim can skip kinds without a route.
 CREATE INDEX main.dispatch_ready_kind ON dispatch_outbox (kind, deliver_to, next_attempt_at)
   WHERE status IN ('pending', 'delivering') AND ready = 1;
+
+-- This tells whether a kind has a due message, however many of its messages are due later.
+CREATE INDEX main.dispatch_due_kind ON dispatch_outbox (kind, next_attempt_at)
+  WHERE status = 'pending' AND ready = 1;
 
 -- This finds the destinations that asked for a pause.
 CREATE INDEX main.dispatch_throttled ON dispatch_destinations (throttled_until)

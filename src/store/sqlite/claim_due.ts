@@ -1,0 +1,124 @@
+/**
+ * Fills the slots of a pass: by priority, then by the live claims and the turns of destinations.
+ * Most of the cost of a claim is per statement, so it chooses many rows and claims them together.
+ */
+import type { Entropy } from "../../core/clock.ts";
+import type { Dispatch } from "../../core/dispatch.ts";
+import type { StoreDeps } from "../entry.ts";
+import {
+  type Choice,
+  type ClaimNextOptions,
+  claimParams,
+  claimWith,
+  type Offer,
+  type Search,
+} from "./claim.ts";
+import { searchByDestination } from "./claim_by_destination.ts";
+import { searchByKind } from "./claim_by_kind.ts";
+import { steadyTime } from "./lease_clock.ts";
+import { type Level, levelsToSearch } from "./levels.ts";
+import { isPaced, noteStart } from "./pace.ts";
+import { probeFor } from "./probes.ts";
+import { COLUMNS, type Handle, statement } from "./sqlite.ts";
+
+/**
+ * A transaction stops claiming after this many milliseconds. If claims are slow, other processes
+ * can write between two transactions.
+ */
+const LONGEST_CLAIM_MS = 50;
+
+/** Keeps one statement short, even with large messages. */
+const LARGEST_BATCH = 32;
+
+const CLAIM_ALL = `${claimWith("$tokens ->> ('$.' || seq)")}
+  WHERE seq IN (SELECT key + 0 FROM json_each($tokens))
+  RETURNING ${COLUMNS}`;
+
+export interface Wanted {
+  readonly atMost: number;
+  /** As in `ClaimLimits`. */
+  readonly freeSlots?: number | undefined;
+  /** How many rows the first statement may claim. Later ones follow from its speed. */
+  readonly atFirst?: number;
+}
+
+/** Decides everything at one moment, or a low kind could get a paced turn that has just begun. */
+export function claimDue(
+  db: Handle,
+  options: ClaimNextOptions,
+  { atMost, freeSlots = atMost, atFirst = 1 }: Wanted,
+  { clock, entropy }: StoreDeps,
+  levels: readonly Level[] = levelsToSearch(db, options),
+): Dispatch[] {
+  const claimed: Dispatch[] = [];
+  const beganMs = clock.monotonicMs();
+  const time = steadyTime(clock, options);
+  // A batch cannot be interrupted, so it must fit in the time limit at the speed so far.
+  const nextSize = (): number => {
+    const speed = claimed.length / (clock.monotonicMs() - beganMs);
+    const fits = claimed.length === 0 ? atFirst : speed * LONGEST_CLAIM_MS - claimed.length;
+    return Math.min(atMost - claimed.length, LARGEST_BATCH, Math.floor(fits));
+  };
+  for (const level of levels) {
+    if (nextSize() < 1) break;
+    const search: Search<Offer> = level.isByKind
+      ? searchByKind(db, level, atMost - claimed.length)
+      : searchByDestination(db, level.options);
+    for (;;) {
+      const size = nextSize();
+      if (size < 1) return claimed;
+      const offers = search.offers(size);
+      if (offers.length === 0) break;
+      const chosen = choose(search, offers, size, options).map((row) => probeFor(db, row, options));
+      const cut = chosen.findIndex((row, at) => row.is_fragile && claimed.length + at >= freeSlots);
+      const rows = claimAll(db, cut < 0 ? chosen : chosen.slice(0, cut), options, entropy);
+      if (isPaced(options)) for (const row of rows) noteStart(db, row, { ...options, ...time() });
+      claimed.push(...rows);
+      if (rows.length === chosen.length) continue;
+      search.rewind?.();
+      return claimed;
+    }
+  }
+  return claimed;
+}
+
+/** Gives each slot to the offer with the fewest claims, which then goes behind its equals. */
+function choose(
+  search: Search<Offer>,
+  offers: readonly Offer[],
+  slots: number,
+  { takesTurns }: ClaimNextOptions,
+): Choice[] {
+  // Unless the order of second claims is certain, only those with the fewest claims get one each.
+  if (offers.some(({ room }) => room === null) || (takesTurns !== true && offers.length > 1))
+    return offers.flatMap((each) =>
+      each.flight === offers[0]?.flight ? search.rowsOf(each, 1) : [],
+    );
+  const line = offers.map((offer) => ({ offer, share: 0, rows: null as Choice[] | null }));
+  const turns: typeof line = [];
+  while (turns.length < slots && line.length > 0) {
+    const best = line.reduce((a, b) =>
+      b.offer.flight + b.share < a.offer.flight + a.share ? b : a,
+    );
+    line.splice(line.indexOf(best), 1);
+    best.share += 1;
+    if (best.share !== best.offer.room) line.push(best);
+    turns.push(best);
+  }
+  return turns.flatMap(
+    (each) => (each.rows ??= search.rowsOf(each.offer, each.share)).shift() ?? [],
+  );
+}
+
+function claimAll(
+  db: Handle,
+  chosen: readonly Choice[],
+  options: ClaimNextOptions,
+  entropy: Entropy,
+): Dispatch[] {
+  if (chosen.length === 0) return [];
+  const seqs = chosen.map(({ seq }) => seq);
+  const tokens = JSON.stringify(Object.fromEntries(seqs.map((seq) => [seq, entropy.token()])));
+  const rows = statement<Dispatch>(db, CLAIM_ALL).all({ ...claimParams(options), tokens });
+  return rows.toSorted((a, b) => seqs.indexOf(a.seq) - seqs.indexOf(b.seq));
+}

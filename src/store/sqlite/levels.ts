@@ -1,0 +1,115 @@
+/** Plans the searches of a claim: one for each priority, by destination or by kind. */
+import { rankOf } from "../../core/priority.ts";
+import { kindsApart } from "./circuits.ts";
+import type { ClaimNextOptions } from "./claim.ts";
+import { KINDS, READY_BY_KIND } from "./kinds.ts";
+import { type Handle, type Params, statement } from "./sqlite.ts";
+
+export interface Level {
+  /** The options of the claim, without the kinds of lower priorities. */
+  readonly options: ClaimNextOptions;
+  /** Its due kinds, and those of higher priorities. Empty if they make no difference. */
+  readonly kinds: readonly string[];
+  readonly isByKind: boolean;
+  /** Whether a kind with its own limits or circuit is among them, or may be running. */
+  readonly isLimited: boolean;
+}
+
+/** With more due kinds than this, a search by kind is no faster way past unrouted messages. */
+const MAX_KINDS = 64;
+/** Backlogs are compared at these sizes, because counting them would take too long. */
+const BACKLOG_SIZES = [64, 512, 4_096];
+/** The search by destination steps over this many rows in the time that one kind takes. */
+const ROWS_PER_KIND = 16;
+
+const AMONG = `o.kind IN (SELECT value FROM json_each($among))`;
+const DUE_BY_KIND = `FROM main.dispatch_outbox o INDEXED BY dispatch_due_kind
+  WHERE o.status = 'pending' AND o.ready = 1 AND o.next_attempt_at <= $due_by`;
+const BY_TIME = `FROM main.dispatch_outbox INDEXED BY dispatch_due
+  WHERE status IN ('pending', 'delivering')`;
+const DUE_KINDS = `${KINDS} SELECT kind FROM kinds
+  WHERE EXISTS (SELECT 1 ${DUE_BY_KIND} AND o.kind = kinds.kind)
+    OR kind IN (SELECT kind ${BY_TIME} AND status = 'delivering' AND next_attempt_at <= $due_by)
+  LIMIT $at_most + 0`;
+const DUE_LATER = `${BY_TIME} AND status = 'pending' AND next_attempt_at > $due_by`;
+const PACED = `FROM main.dispatch_destinations INDEXED BY dispatch_paced WHERE paced_until > $now`;
+
+/**
+ * Returns a search for each priority that has due messages, highest first. The last one leaves no
+ * kind out, because the others have taken what they could. Only the search by kind knows skipped
+ * lanes, and the circuits and `per_destination` of routes.
+ */
+export function levelsToSearch(db: Handle, options: ClaimNextOptions): Level[] {
+  const { priorities, skip = [], now } = options;
+  const routes = [...(options.routeLimits ?? [])];
+  const anyWaits = (kinds: readonly string[]): boolean =>
+    kinds.length > 0 &&
+    exceeds(db, `${READY_BY_KIND} AND ${AMONG}`, { among: JSON.stringify(kinds) });
+  const paced = routes.flatMap(([kind, { paceS }]) => (paceS === undefined ? [] : kind));
+  const isPaced = anyWaits(paced);
+  const needsKinds =
+    anyWaits([
+      ...routes.flatMap(([kind, { perDestination }]) => (perDestination ? kind : [])),
+      ...skip.map(({ kind }) => kind),
+      ...kindsApart(db),
+    ]) ||
+    // The search by destination finds no destination that is waiting for the general pace.
+    (isPaced && (options.paceS > 0 || exceeds(db, PACED, { now })));
+  const isLimited = needsKinds || isPaced;
+  const differ = isLimited || anyWaits([...(priorities?.keys() ?? [])]);
+  const hasUnrouted = [options.fallbackLeaseS, ...options.kinds.values()].includes(null);
+  const due = differ || hasUnrouted ? dueKinds(db, options, differ ? -1 : MAX_KINDS + 1) : null;
+  if (due === null || (!differ && due.length > MAX_KINDS))
+    return [{ options, kinds: [], isByKind: false, isLimited }];
+  const routed = due.filter((kind) => leaseOf(options, kind) !== null);
+  const ranks = [...new Set(routed.map((kind) => rankOf(priorities, kind)))].toSorted(
+    (a, b) => a - b,
+  );
+  return ranks.map((rank) => {
+    const kinds = routed.filter((kind) => rankOf(priorities, kind) <= rank);
+    const leases = new Map(kinds.map((kind) => [kind, leaseOf(options, kind)]));
+    const steppedOver = [...due.filter((kind) => !leases.has(kind)), ...paced];
+    return {
+      options:
+        rank === ranks.at(-1) ? options : { ...options, kinds: leases, fallbackLeaseS: null },
+      kinds,
+      isByKind: needsKinds || isLarge(db, steppedOver, kinds.length, options),
+      isLimited,
+    };
+  });
+}
+
+export function leaseOf({ kinds, fallbackLeaseS }: ClaimNextOptions, kind: string): number | null {
+  return kinds.has(kind) ? (kinds.get(kind) ?? null) : fallbackLeaseS;
+}
+
+function dueKinds(db: Handle, { dueBy, now }: ClaimNextOptions, atMost: number): string[] {
+  return statement<{ kind: string }>(db, DUE_KINDS)
+    .all({ due_by: Math.min(dueBy, now), at_most: atMost })
+    .map(({ kind }) => kind);
+}
+
+/**
+ * Whether stepping over the due rows of these kinds costs more than a search by kind, which steps
+ * over the rows that are due later.
+ */
+function isLarge(
+  db: Handle,
+  kinds: string[],
+  searched: number,
+  { dueBy }: ClaimNextOptions,
+): boolean {
+  const params = { among: JSON.stringify(kinds), due_by: dueBy };
+  for (const size of kinds.length > 0 ? BACKLOG_SIZES : []) {
+    if (!exceeds(db, `${DUE_BY_KIND} AND ${AMONG}`, params, size + searched * ROWS_PER_KIND))
+      return false;
+    if (!exceeds(db, DUE_LATER, params, size)) break;
+  }
+  return kinds.length > 0;
+}
+
+/** Whether there are more than `size` of these rows. */
+function exceeds(db: Handle, rows: string, params: Params, size = 0): boolean {
+  const sql = `SELECT 1 ${rows} LIMIT 1 OFFSET $size + 0`;
+  return statement(db, sql).get({ ...params, size }) !== null;
+}

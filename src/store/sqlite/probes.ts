@@ -1,0 +1,35 @@
+/**
+ * Messages that always fail must not take every probe of a circuit. So after each probe by the next
+ * due message, the newest untried message gets one.
+ */
+import { keyOf } from "./circuits.ts";
+import {
+  CHOICE,
+  type Choice,
+  claimParams,
+  type ClaimNextOptions,
+  MAY_BE_CLAIMED,
+  notSkipped,
+  perDestination,
+  WITH_CIRCUIT,
+} from "./claim.ts";
+import { type Handle, statement } from "./sqlite.ts";
+
+/** Each failed probe adds one to `failures`. A `per_destination` of 1 asks for the usual order. */
+const UNTRIED = `SELECT ${CHOICE} FROM main.dispatch_outbox o WHERE o.seq = (
+  SELECT (
+    SELECT o.seq FROM main.dispatch_outbox o INDEXED BY dispatch_ready ${WITH_CIRCUIT}
+    WHERE o.deliver_to = due.deliver_to AND o.ready = 1 AND o.attempt = 0
+      AND c.deliver_to = probed.deliver_to AND ${perDestination("o.kind")} > 1
+      AND ${MAY_BE_CLAIMED} AND ${notSkipped("o.kind")}
+    ORDER BY o.next_attempt_at DESC, o.seq DESC LIMIT 1)
+  FROM main.dispatch_outbox due CROSS JOIN main.dispatch_destinations probed
+  WHERE due.seq = +$seq AND probed.deliver_to = ${keyOf("due.kind", "due.deliver_to")}
+    AND (probed.failures - $failures) % 2 AND ${perDestination("due.kind")} > 1)`;
+
+/** Returns the row to claim in place of the next due one, which as a rule is that row itself. */
+export function probeFor(db: Handle, due: Choice, options: ClaimNextOptions): Choice {
+  if (!due.is_probe || options.failures === 0) return due;
+  const params = { ...claimParams(options), seq: due.seq, failures: options.failures };
+  return statement<Choice>(db, UNTRIED).get(params) ?? due;
+}

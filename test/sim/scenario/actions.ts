@@ -72,6 +72,8 @@ export type Action =
       readonly how: "fail" | "hang";
       readonly ms: number;
     }
+  /** Cron starts `run --once` again and again. */
+  | { readonly do: "cron"; readonly everyMs: number }
   /** Starts a worker of the library. At most two live at a time. */
   | { readonly do: "work" }
   /** Starts a runner. At most three live at a time. */

@@ -6,9 +6,9 @@
 import { attendedSinceMs, hasFreeSlot, mayBeFaulty, undisturbedSinceMs } from "./attendance.ts";
 import { blockerOf, COOLDOWN, isOpen } from "./blockers.ts";
 import type { Row } from "./journal.ts";
-import { isOffered } from "./order.ts";
+import { isOffered, takesTurnsInProbing } from "./order.ts";
 import { isInPace } from "./pace.ts";
-import { houseOf, levelOf, perDestinationOf, receiverOf, sends } from "./rules.ts";
+import { houseOf, levelOf, receiverOf, sends } from "./rules.ts";
 import { CIRCUIT } from "./settings.ts";
 import { type Check, isOver, type State, type Transaction } from "./state.ts";
 
@@ -40,9 +40,7 @@ export function arrival(state: State): Check {
   /** Whether a probe may go before a row that waits for the same receiver. */
   const mayGoFirst = (probe: Row, row: Row, transaction: Transaction): boolean => {
     if (!isOffered(transaction, row) || levelOf(rules, probe) < levelOf(rules, row)) return true;
-    const limit = rules.routes[row.kind]?.perDestination;
-    const alternates = (limit ?? perDestinationOf(rules, houseOf(row.kind))) > 1;
-    if (!alternates || row.reason_code !== "dispatch.pending.enqueued")
+    if (!takesTurnsInProbing(state, row) || row.reason_code !== "dispatch.pending.enqueued")
       return probe.next_attempt_at <= row.next_attempt_at;
     return (
       probe.attempt === 0 && (probe.seq > row.seq || probe.next_attempt_at > row.next_attempt_at)
@@ -50,6 +48,25 @@ export function arrival(state: State): Check {
   };
 
   return {
+    drained({ startedMs }) {
+      const at = clock.now() - (clock.monotonicMs() - startedMs) / 1_000 - 0.002;
+      for (const row of rows.values()) {
+        const isLeft =
+          !isOver(row) &&
+          row.updated_at < at &&
+          sends("office", row.kind) &&
+          !mayBeFaulty(state, row.kind);
+        if (
+          isLeft &&
+          isInPace(state, row) &&
+          blockerOf(state, row, { at, house: "office" }) === null
+        )
+          state.fail(
+            "arrival",
+            `run --once left row ${row.seq}, which was due, and nothing keeps it`,
+          );
+      }
+    },
     commit(transaction) {
       for (const { is } of transaction.moves) waits.delete(is.seq);
       for (const { was } of transaction.claims)

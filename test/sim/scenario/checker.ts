@@ -83,6 +83,7 @@ export function createChecker(
   let found: string | null = null;
   let last = 0;
   const passes = new Map<Process, Pass | null>();
+  const wroteAtMs = new Map<Process, number>();
   const quiet = new QuietCommits();
   const samples = new Samples();
   /** When each receiver last failed, in epoch seconds. */
@@ -201,6 +202,15 @@ export function createChecker(
     counted(by, counters) {
       const wrong = counts.wrong(by, counters);
       if (wrong !== null) state.fail("counters", wrong);
+      const isDisturbed =
+        state.runners.has(by) ||
+        by.stop.signal.aborted ||
+        by.formerHouses.size > 0 ||
+        Math.max(by.faultAtMs(), state.steppedAtMs, state.stalledAtMs, state.refusedAtMs) >=
+          by.startedMs ||
+        // Another process may have written since its last look.
+        [...wroteAtMs].some(([other, ms]) => other !== by && ms > clock.monotonicMs() - 10);
+      if (!isDisturbed && by.isNamed) for (const feature of features) feature.drained?.(by);
     },
     look(by, when) {
       const seen = seenSince(db, last);
@@ -214,6 +224,7 @@ export function createChecker(
       const transaction: Transaction = { by, pass, entries, entered: [], moves: [], claims: [] };
 
       if (entries.length === 0) return;
+      wroteAtMs.set(by, clock.monotonicMs());
       const touched = new Set<number>();
       let forgotten = 0;
       const left: Row[] = [];

@@ -1,11 +1,11 @@
 /** Checks that a late message gets a fallback copy, and that no copy is early, needless or stale. */
 import { originalOf } from "../../../src/core/fallback.ts";
 import { attendedSinceMs, mayBeFaulty } from "./attendance.ts";
-import { isHeld, isOpen, predecessors } from "./blockers.ts";
+import { blockerOf, COOLDOWN, isHeld, isOpen, predecessors } from "./blockers.ts";
 import type { Row } from "./journal.ts";
 import { type News, NewsDesk } from "./news.ts";
 import type { Process } from "./process.ts";
-import { type Check, isOver, isReplaced, isScheduled, replaceKeyOf, type State } from "./state.ts";
+import { type Check, isOver, isScheduled, replaceKeyOf, type State } from "./state.ts";
 
 /** At how many pulses a late message may be found without a copy. A runner searches once a second. */
 const SOON = 3;
@@ -18,6 +18,7 @@ export function copies(state: State): Check {
   /** The original of each copy, and the copies that a newer one has made stale. */
   const originals = new Map<number, Row>();
   const stale = new Set<number>();
+  let heldAtMs = 0;
   const afterOf = ({ kind }: Row): number | undefined => rules.routes[kind]?.fallback?.afterS;
 
   const checkTime = (row: Row, news: News, afterS: number, by: Process): void => {
@@ -51,7 +52,7 @@ export function copies(state: State): Check {
     const news = desk.of(row);
     // A runner that stood still between its search and its write acts on what it saw before.
     if (clock.monotonicMs() > Math.max(by.faultAtMs(), state.steppedAtMs) + 5) {
-      if (isHeld(state, row, clock.now() + 0.002) && desk.heldAtMs(row) < clock.monotonicMs() - 5)
+      if (isHeld(state, row, clock.now() + 0.002) && heldAtMs < clock.monotonicMs() - 5)
         state.fail("needless copy", `row ${row.seq} was copied while it was held`);
       if (!isOver(row)) checkTime(row, news, afterS, by);
     }
@@ -66,7 +67,6 @@ export function copies(state: State): Check {
 
   /** Whether the row is waiting for something that a copy is meant to get round. */
   const isStuck = (row: Row): boolean =>
-    !isReplaced(row) &&
     (!isOver(row) || row.status === "dead_letter") &&
     !isScheduled(row, clock.now()) &&
     (row.expires_at ?? Infinity) > clock.now() &&
@@ -79,9 +79,34 @@ export function copies(state: State): Check {
           desk.dueOf(it) <= it.created_at,
       ));
 
+  /** A scheduled predecessor of its key gets its own `after`, which may be longer. */
+  const graceMs = (row: Row): number => {
+    const all = Object.values(rules.routes).map(({ fallback }) => fallback?.afterS ?? 0);
+    return isOver(row)
+      ? 0
+      : 1_000 * (row.ordering_key === null ? (afterOf(row) ?? 0) : Math.max(...all));
+  };
+
   return {
+    drained({ startedMs }) {
+      for (const row of rows.values()) {
+        if (afterOf(row) === undefined || desk.hasSuccessor(row) || !isStuck(row) || state.setBack)
+          continue;
+        const { isTold, stuckSinceMs } = desk.of(row);
+        const isFailing =
+          isOver(row) ||
+          (row.reason_code.endsWith("retry_backoff") && row.next_attempt_at > clock.now()) ||
+          blockerOf(state, row, { at: clock.now(), house: "office" }) === COOLDOWN;
+        if (isFailing && !isTold && stuckSinceMs + graceMs(row) < startedMs)
+          state.fail(
+            "missing copy",
+            `run --once left row ${row.seq}, which is late, without a copy`,
+          );
+      }
+    },
     commit(transaction) {
       desk.commit(transaction);
+      if (transaction.entries.some(({ what }) => what === "hold")) heldAtMs = clock.monotonicMs();
       for (const copy of transaction.entered) {
         const id = originalOf(copy);
         if (id !== null) checkCopy(copy, id, transaction.by);
@@ -96,11 +121,11 @@ export function copies(state: State): Check {
       const nowMs = clock.monotonicMs();
       for (const row of rows.values()) {
         const afterS = afterOf(row);
-        if (afterS === undefined || isReplaced(row)) continue;
+        if (afterS === undefined || desk.hasSuccessor(row)) continue;
         const news = desk.of(row);
         if (!isStuck(row) || state.setBack) news.stuckSinceMs = nowMs + 1_000;
         const stuckMs = nowMs - Math.max(news.stuckSinceMs, attendedSinceMs(state, row.kind));
-        const isLate = stuckMs > (isOver(row) ? 0 : afterS * 1_000) && !news.isTold;
+        const isLate = stuckMs > graceMs(row) && !news.isTold;
         // A running attempt may finish first.
         news.missed = isLate ? news.missed + Number(row.status !== "delivering") : 0;
         if (news.missed > SOON)

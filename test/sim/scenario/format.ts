@@ -22,6 +22,8 @@ function line(action: Action): string {
       return `enqueue ${action.times} times, every ${action.everyMs} ms, ${letter(action.letter)}`;
     case "down":
       return `the receiver of ${action.kinds.join(" and ")} to ${action.to} is down for ${action.ms} ms, and commands ${action.how}`;
+    case "cron":
+      return `cron starts run --once every ${action.everyMs} ms`;
     case "work":
       return "a worker begins";
     case "run":

@@ -4,7 +4,7 @@ import { isOver, isScheduled, replaceKeyOf, type State, type Transaction } from 
 
 export interface News {
   /** When it was first due, and first sent without an acknowledgement, in epoch seconds. */
-  readonly since: number;
+  since: number;
   sentAt: number | null;
   /** Whether a fallback copy has told it. */
   isTold: boolean;
@@ -20,7 +20,6 @@ export class NewsDesk {
   private readonly dues = new Map<number, number>();
   /** The row that each replacement took its key from. */
   private readonly heirs = new Map<number, number>();
-  private heldMs = 0;
 
   constructor(state: State) {
     this.state = state;
@@ -35,8 +34,8 @@ export class NewsDesk {
     return this.dues.get(seq) ?? 0;
   }
 
-  heldAtMs(_: Row): number {
-    return this.heldMs;
+  hasSuccessor({ seq }: Row): boolean {
+    return [...this.heirs.values()].includes(seq);
   }
 
   /** Whether one row has taken its key from the other, however indirectly. */
@@ -46,9 +45,9 @@ export class NewsDesk {
     return seq !== undefined;
   }
 
-  commit({ entered, moves, entries }: Transaction): void {
+  commit({ entered, moves }: Transaction): void {
     const { clock, rows } = this.state;
-    if (entries.some(({ what }) => what === "hold")) this.heldMs = clock.monotonicMs();
+
     for (const row of entered) {
       this.dues.set(row.seq, row.next_attempt_at);
       const key = replaceKeyOf(row);
@@ -64,6 +63,8 @@ export class NewsDesk {
         this.dueOf(last) <= row.created_at && !was.reason_code.endsWith("cancelled");
       if (hasArrived || !(isOverdue || news.isTold)) continue;
       this.news.set(row.seq, news);
+      // A dead letter is late at once. Its successor tells the news in its place.
+      if (was.status === "dead_letter") news.since = -Infinity;
       if (isOver(was) || isScheduled(row, clock.now())) news.stuckSinceMs = clock.monotonicMs();
     }
     for (const { was, is } of moves) {
@@ -71,7 +72,9 @@ export class NewsDesk {
       if (is.reason_code === "dispatch.pending.operator_retry") {
         const due = isOver(was) ? is.next_attempt_at : Math.min(this.dueOf(is), is.next_attempt_at);
         this.dues.set(is.seq, due);
-        this.begin(is.seq, isOver(was) ? due : Math.min(news.since, due)).isTold = news.isTold;
+        const { isTold, sentAt } = news;
+        const fresh = this.begin(is.seq, isOver(was) ? due : Math.min(news.since, due));
+        Object.assign(fresh, { isTold, sentAt: isOver(was) ? null : sentAt });
       } else if (is.status === "delivered" || is.status === "acked") {
         for (const [seq, other] of this.news)
           if (other === news && seq !== is.seq) this.news.delete(seq);

@@ -20,6 +20,14 @@ export function isOffered({ pass }: Transaction, row: Row): boolean {
   );
 }
 
+/** Whether the row waits for an open circuit whose probes alternate. */
+export function takesTurnsInProbing(state: State, row: Row): boolean {
+  const { rules } = state;
+  const limit =
+    rules.routes[row.kind]?.perDestination ?? perDestinationOf(rules, houseOf(row.kind));
+  return limit > 1 && isOpen(state, row);
+}
+
 export function order(state: State): Check {
   const { rules, rows, clock } = state;
   /** For each waiting row, how often each other destination was served since its own was. */
@@ -42,13 +50,9 @@ export function order(state: State): Check {
   };
 
   const checkAge = (claim: Row, waiting: readonly Row[]): void => {
-    const limit = rules.routes[claim.kind]?.perDestination;
-    const alternates = (limit ?? perDestinationOf(rules, houseOf(claim.kind))) > 1;
-    if (alternates && isOpen(state, claim)) return;
     const older = waiting.find(
       (row) =>
         row.deliver_to === claim.deliver_to &&
-        (!isOpen(state, row) || (!alternates && row.kind === claim.kind)) &&
         (row.next_attempt_at - claim.next_attempt_at || row.seq - claim.seq) < 0,
     );
     if (older !== undefined)
@@ -73,9 +77,11 @@ export function order(state: State): Check {
           passed.delete(seq);
       // In a slow transaction, each claim has another time.
       if (transaction.pass === null || transaction.pass.atMs < state.stalledAtMs) return;
-      const levels = Map.groupBy(claims, (claim) => levelOf(rules, claim));
+      // Every other probe goes to the newest untried message, whatever its priority and its age.
+      const ordered = claims.filter((it) => it.attempt > 0 || !takesTurnsInProbing(state, it));
+      const levels = Map.groupBy(ordered, (claim) => levelOf(rules, claim));
       for (const [level, own] of levels) {
-        const lower = claims.filter((claim) => levelOf(rules, claim) >= level);
+        const lower = ordered.filter((claim) => levelOf(rules, claim) >= level);
         const higher = passedOver(transaction, lower).find((row) => levelOf(rules, row) < level);
         if (higher !== undefined)
           state.fail("priority", `row ${own[0]?.seq} went before row ${higher.seq}`);

@@ -129,6 +129,12 @@ function perform(place: SimulatedHost, cast: Living[], action: Action): void {
         outages.set(receiverOf(rules, { kind, deliver_to: to }), outage);
       }
       return;
+    case "cron":
+      return clock.at(clock.monotonicMs() + action.everyMs, () => {
+        if (checker.state.isCalm) return;
+        perform(place, cast, { do: "run", mode: "once" });
+        perform(place, cast, action);
+      });
     case "work":
       if (workers < WORKERS) cast.push(runner(place, "forever", "worker"));
       return;
@@ -293,10 +299,12 @@ async function within(
   work: Promise<unknown>,
   what: string,
 ): Promise<void> {
+  // A drain waits for the pace.
+  const pacedS = checker.state.rows.size * Math.max(2, checker.state.rules.paceS);
   const late = new AbortController();
   const over = await Promise.race([
     work.then(() => true),
-    clock.sleep(ENDS_S * 1_000, late.signal).then(() => false),
+    clock.sleep((ENDS_S + pacedS) * 1_000, late.signal).then(() => false),
   ]);
   late.abort();
   if (!over) checker.accuse(`${what} does not end`);

@@ -31,6 +31,7 @@ const ACTIONS = (
       how: among(["fail", "fail", "fail", "hang"]),
       ms: among([8_000, 25_000, 60_000, 60_000]),
     }),
+    cron: fc.record({ do: is("cron"), everyMs: among([3_000, 7_000]) }),
     work: fc.record({ do: is("work") }),
     run: fc.record({ do: is("run"), mode: among(["forever", "forever", "once"]) }),
     now: fc.record({ do: is("now"), letter }),
@@ -203,6 +204,7 @@ function scenarioOf(theme: Theme): fc.Arbitrary<Scenario> {
   // These actions occur only in themes that name them.
   const often: Theme["actions"] = {
     work: 0,
+    cron: 0,
     unname: 0,
     settings: 0,
     reboot: 0,

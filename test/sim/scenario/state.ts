@@ -27,6 +27,7 @@ export const CHECKS = [
   "turns",
   "age",
   "claimed ahead",
+  "behind prefetch",
   "place",
   "counters",
 ] as const;
@@ -38,6 +39,8 @@ export interface Check {
   /** Called when the state includes the transaction. */
   commit?(transaction: Transaction): void;
   starts?(command: Command): void;
+  /** Called when a `run --once` of the office has ended that nothing disturbed. */
+  drained?(by: Process): void;
   /** Called once a second. */
   pulse?(): void;
 }

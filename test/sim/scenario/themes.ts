@@ -309,10 +309,12 @@ const DOWN: Theme = {
   acked: 10,
   replacing: 60,
   everyMs: [1_500, 4_000, 4_000, 8_000],
+  runners: [0, 1, 1, 1, 2],
   pausesMs: [20_000, 35_000],
   features: { ...FEATURES, fallback: 80, schedule: 50, isWatched: 50, hasCircuit: 50, paceS: 5 },
   actions: {
     down: 14,
+    cron: 3,
     repeat: 6,
     enqueue: 3,
     run: 1,
@@ -329,7 +331,7 @@ const POISON: Theme = {
   bad: 50,
   pausesMs: [25_000],
   features: { ...FEATURES, catchUp: 50, schedule: 0, fallback: 10, paceS: 5 },
-  actions: { repeat: 6, enqueue: 6, down: 1, run: 1, now: 1 },
+  actions: { repeat: 6, enqueue: 6, down: 1, cron: 1, run: 1, now: 1 },
 };
 /** Nothing fails: scheduled messages, ordering keys, acknowledgements, and a machine that sleeps. */
 const QUIET: Theme = {
@@ -342,7 +344,7 @@ const QUIET: Theme = {
   delaysS: [8, 20, 20],
   pausesMs: [10_000],
   features: { ...FEATURES, fallback: 70, isWatched: 70, schedule: 10 },
-  actions: { enqueue: 10, clock: 3, ack: 1, repeat: 1, run: 1, hold: 1 },
+  actions: { enqueue: 10, clock: 3, ack: 1, cron: 1, repeat: 1, run: 1, hold: 1 },
 };
 /** Backlogs of several kinds and destinations, which compete for the slots. */
 const CROWD: Theme = {

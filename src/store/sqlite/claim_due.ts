@@ -15,7 +15,7 @@ import {
 } from "./claim.ts";
 import { searchByDestination } from "./claim_by_destination.ts";
 import { searchByKind } from "./claim_by_kind.ts";
-import { steadyTime } from "./lease_clock.ts";
+import { momentOf } from "./lease_clock.ts";
 import { type Level, levelsToSearch } from "./levels.ts";
 import { isPaced, noteStart } from "./pace.ts";
 import { probeFor } from "./probes.ts";
@@ -52,31 +52,23 @@ export function claimDue(
 ): Dispatch[] {
   const claimed: Dispatch[] = [];
   const beganMs = clock.monotonicMs();
-  const time = steadyTime(clock, options);
-  // A batch cannot be interrupted, so it must fit in the time limit at the speed so far.
-  const nextSize = (): number => {
-    const speed = claimed.length / (clock.monotonicMs() - beganMs);
-    const fits = claimed.length === 0 ? atFirst : speed * LONGEST_CLAIM_MS - claimed.length;
-    return Math.min(atMost - claimed.length, LARGEST_BATCH, Math.floor(fits));
-  };
+  let size = Math.min(atMost, LARGEST_BATCH, atFirst);
   for (const level of levels) {
-    if (nextSize() < 1) break;
     const search: Search<Offer> = level.isByKind
       ? searchByKind(db, level, atMost - claimed.length)
       : searchByDestination(db, level.options);
-    for (;;) {
-      const size = nextSize();
-      if (size < 1) return claimed;
-      const offers = search.offers(size);
-      if (offers.length === 0) break;
+    for (let offers = search.offers(size); offers.length > 0; offers = search.offers(size)) {
       const chosen = choose(search, offers, size, options).map((row) => probeFor(db, row, options));
       const cut = chosen.findIndex((row, at) => row.is_fragile && claimed.length + at >= freeSlots);
       const rows = claimAll(db, cut < 0 ? chosen : chosen.slice(0, cut), options, entropy);
-      if (isPaced(options)) for (const row of rows) noteStart(db, row, { ...options, ...time() });
+      if (isPaced(options))
+        for (const row of rows) noteStart(db, row, { ...options, ...momentOf(clock) });
       claimed.push(...rows);
-      if (rows.length === chosen.length) continue;
-      search.rewind?.();
-      return claimed;
+      if (rows.length < chosen.length) search.rewind?.();
+      // A batch cannot be interrupted, so it must fit in the time limit at the speed so far.
+      const fit = Math.floor((claimed.length * LONGEST_CLAIM_MS) / (clock.monotonicMs() - beganMs));
+      if (rows.length > 0) size = Math.min(Math.min(atMost, fit) - claimed.length, LARGEST_BATCH);
+      if (size < 1 || rows.length < chosen.length) return claimed;
     }
   }
   return claimed;

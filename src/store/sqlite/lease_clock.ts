@@ -18,21 +18,6 @@ export function momentOf(clock: Clock): Moment {
   return { now: clock.now(), machine: clock.machine() };
 }
 
-/**
- * Counts on from a moment by the monotonic clock, so that it does not matter if the wall clock is
- * set during a transaction.
- */
-export function steadyTime(clock: Clock, { now, machine }: Moment): () => Moment {
-  const beganMs = clock.monotonicMs();
-  return () => {
-    const goneS = (clock.monotonicMs() - beganMs) / 1_000;
-    return {
-      now: now + goneS,
-      machine: machine === null ? null : { ...machine, s: machine.s + goneS },
-    };
-  };
-}
-
 export function machineParams({ machine }: Pick<Moment, "machine">): Params {
   return { boot: machine?.boot ?? null, machine_s: machine?.s ?? null };
 }

@@ -15,7 +15,10 @@ import {
 } from "./claim.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
-/** Each failed probe adds one to `failures`. A `per_destination` of 1 asks for the usual order. */
+/**
+ * Each failed probe adds one to `failures`. A `per_destination` of 1 asks for the usual order, and
+ * an operator who retries a message wants that one tried.
+ */
 const UNTRIED = `SELECT ${CHOICE} FROM main.dispatch_outbox o WHERE o.seq = (
   SELECT (
     SELECT o.seq FROM main.dispatch_outbox o INDEXED BY dispatch_ready ${WITH_CIRCUIT}
@@ -25,7 +28,8 @@ const UNTRIED = `SELECT ${CHOICE} FROM main.dispatch_outbox o WHERE o.seq = (
     ORDER BY o.next_attempt_at DESC, o.seq DESC LIMIT 1)
   FROM main.dispatch_outbox due CROSS JOIN main.dispatch_destinations probed
   WHERE due.seq = +$seq AND probed.deliver_to = ${keyOf("due.kind", "due.deliver_to")}
-    AND (probed.failures - $failures) % 2 AND ${perDestination("due.kind")} > 1)`;
+    AND (probed.failures - $failures) % 2 AND ${perDestination("due.kind")} > 1
+    AND due.reason_code <> 'dispatch.pending.operator_retry')`;
 
 /** Returns the row to claim in place of the next due one, which as a rule is that row itself. */
 export function probeFor(db: Handle, due: Choice, options: ClaimNextOptions): Choice {

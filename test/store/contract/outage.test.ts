@@ -139,7 +139,8 @@ forEachEngine((open) => {
       await fill(world, 2, "slow");
       await world.pass(61);
       const kinds = [...(await world.claim()), ...(await world.claim())].map(({ kind }) => kind);
-      expect(kinds.toSorted()).toEqual(["chat", "mail", "page", "page"]);
+      // "mail" and "slow" share a circuit, whose probe is the newest untried message this time.
+      expect(kinds.toSorted()).toEqual(["chat", "page", "page", "slow"]);
     });
 
     test("does not let a runner sleep through a due time of another route", async () => {

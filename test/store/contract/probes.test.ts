@@ -49,6 +49,17 @@ forEachClaimPath(
         expect(await failingProbes(world, 3, limits)).toEqual([1, 2, 3]);
       });
 
+      test("are the message that an operator has retried, whatever their turn", async () => {
+        await using world = await openAny();
+        await openCircuit(world);
+        await failingProbes(world, 1);
+        await world.store.retry(
+          { seq: 1 },
+          { actor: "anna", dryRun: false, dueInS: 0, expiresInS: null },
+        );
+        expect(await failingProbes(world, 1)).toEqual([1]);
+      });
+
       test("take no untried message that may not start", async () => {
         await using world = await open(
           "in one lane",

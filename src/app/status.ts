@@ -232,10 +232,12 @@ export async function readDatabase(
   const surroundings = await inspectSource(store, source.naming, inspector);
   const { runners, deliverer, faults } = surroundings;
   const groups = await store.waitingGroups(faults.groups);
-  const around = await surroundings.around(groups.map(({ first }) => first));
+  const metrics = await store.metrics();
+  const missed = metrics.status.expired > 0 ? await unseenMissed(store) : [];
+  const expired = missed.flatMap(({ newest }) => newest ?? []);
+  const around = await surroundings.around([...groups.map(({ first }) => first), ...expired]);
   const { now } = around;
   const seenAt = await store.seenAt();
-  const metrics = await store.metrics();
   const facts = {
     around,
     groups,
@@ -245,7 +247,7 @@ export async function readDatabase(
     setBackS: groups.some(({ ahead }) => ahead > 0) ? await store.setBackS() : 0,
     seenAt: seenAt !== null && seenAt > now - NEW_DEAD_LETTER_S ? seenAt : null,
     newDeadLetters: await store.newDeadLetters(NEW_DEAD_LETTER_S),
-    missed: metrics.status.expired > 0 ? await unseenMissed(store) : [],
+    missed,
     overdue: await store.notices(OVERDUE_TOPIC),
     tasks: await store.notices(TASK_TOPIC),
     schedules: await scheduleStates(context, (await inspector.reading()).settings, source, store),

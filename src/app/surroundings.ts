@@ -151,14 +151,19 @@ function runsElsewhere({ is }: Deliverer, { running, ended, once }: Runners): bo
   return standings.has("unknown") && !standings.has("alive");
 }
 
-/** Returns what explains these messages. If all have ended, it reads only the time. */
+/** Returns what explains these messages. If nothing delayed them, it reads only the time. */
 export async function surroundingsOf(
   rows: readonly Explainable[],
   store: Store,
   naming: Naming,
   inspector: Inspector,
 ): Promise<Around> {
-  if (rows.some(({ status }) => status === "pending" || status === "delivering"))
+  if (
+    rows.some(
+      ({ status, open_until }) =>
+        open_until !== null || status === "pending" || status === "delivering",
+    )
+  )
     return (await inspectSource(store, naming, inspector)).around(rows);
   return {
     ...inspector.view,

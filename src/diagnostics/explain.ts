@@ -43,7 +43,7 @@ export interface Situation {
   readonly held_by: number | null;
   /**
    * When the circuit of its destination ends its cooldown, in epoch seconds. After that, one row at
-   * a time may try.
+   * a time may try. An expired row has it only if it expired behind that circuit.
    */
   readonly open_until: number | null;
   /**
@@ -115,8 +115,9 @@ export function explain(row: Explainable, around: Around): Explained {
   if (row.status !== "pending" && row.status !== "delivering") return ended(row, around);
   const found = causeOf(row, around);
   const how = found.is === "running" ? "is being delivered" : "is waiting";
-  // The page shows a note nowhere else.
-  const then = [hasNote(found) && found.said !== null ? errorLine(found.said) : "", found.then];
+  // Nothing else shows a note, or the error that opened a circuit.
+  const isOthers = hasNote(found) || found.said !== row.last_error;
+  const then = [isOthers && found.said !== null ? errorLine(found.said) : "", found.then];
   return {
     ...summaryOf(row, found),
     is: found.is,
@@ -230,14 +231,17 @@ function ended(row: Explainable, around: Around): Explained {
     const why = `${name} was cancelled ${by}, ${ago}`;
     return { ...over, ...again, ...briefly(by), status: "cancelled", why };
   }
-  const why = "not delivered in time";
-  const missed = isMissed(row) ? ({ tone: "lost", said: row.last_error } as const) : {};
+  const isCutOff = row.open_until !== null;
+  const why = isCutOff ? "circuit breaker open" : "not delivered in time";
+  const said = lastErrorOf(row, around);
+  const missed = isMissed(row) || isCutOff ? ({ tone: "lost", said } as const) : {};
   return {
     ...over,
     ...again,
     ...missed,
     ...briefly(why),
     why: `${name} expired ${ago}: ${why}`,
+    then: said === null || said === row.last_error ? again.then : [errorLine(said), ...again.then],
   };
 }
 
@@ -355,17 +359,26 @@ function blocked(row: Explainable, around: Around): Cause | null {
     const first = around.firsts.get(row.waits_for);
     // The first message of a key waits for no other message.
     const its = first === undefined ? null : causeOf({ ...first, waits_for: null }, around);
-    return behind(row.waits_for, its, around);
+    const found = behind(row.waits_for, its, around);
+    const isDelayed = row.next_attempt_at <= around.now && its?.tone !== "waits";
+    return isDelayed ? found : { ...found, tone: "waits" };
   }
   // An open circuit delays only messages that are due before it lets one through.
   if (row.open_until === null || row.next_attempt_at > Math.max(row.open_until, around.now))
     return null;
-  const unknown = { deliver_to: row.deliver_to, failing_since: null, last_error: row.last_error };
-  const destination =
-    around.destinations.get(circuitKey(row.deliver_to, row.kind)) ??
-    around.destinations.get(row.deliver_to) ??
-    unknown;
-  return cutOff(row.seq, row.open_until, destination, around);
+  return cutOff(row.seq, row.open_until, circuitOf(row, around), around);
+}
+
+/** For a message whose circuit is open. */
+export function circuitOf(row: Explainable, { destinations }: Around): FailingDestination {
+  const { deliver_to, kind, last_error } = row;
+  const found = destinations.get(circuitKey(deliver_to, kind)) ?? destinations.get(deliver_to);
+  return found ?? { deliver_to, failing_since: null, last_error };
+}
+
+/** Returns the message's own error, or else that of its open circuit. */
+export function lastErrorOf(row: Explainable, around: Around): string | null {
+  return row.last_error ?? (row.open_until === null ? null : circuitOf(row, around).last_error);
 }
 
 /** For how many seconds after a pause that `dispatch.pace` asks for the next start counts as near. */
@@ -486,7 +499,7 @@ function unacknowledged(row: Explainable, end: string, around: Around): Cause {
 function ending(row: Explainable, why: string, around: Around): Cause {
   const then = "It will not be retried automatically.";
   const fixes = [sendAgain(row, around)];
-  return cause({ is: "ended", tone: "blocked", why, said: row.last_error, then, fixes });
+  return cause({ is: "ended", tone: "blocked", why, said: lastErrorOf(row, around), then, fixes });
 }
 
 function acknowledge({ seq, ack_token }: Explainable, { naming }: View): readonly Fix[] {

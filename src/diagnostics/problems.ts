@@ -8,11 +8,19 @@ import { circuitKey } from "../core/circuit_key.ts";
 import { shortDuration } from "../core/duration.ts";
 import { deadLetterReason, shortReason } from "../core/lifecycle.ts";
 import { commandFor, refOf } from "../core/ref.ts";
-import { type Around, causeOf, type Explainable, PACED_S } from "./explain.ts";
+import {
+  type Around,
+  causeOf,
+  circuitOf,
+  type Explainable,
+  lastErrorOf,
+  PACED_S,
+} from "./explain.ts";
 import {
   ahead,
   type Cause,
   CHECK_CRON,
+  cutOff,
   editSettings,
   type Held,
   heldBy,
@@ -127,7 +135,7 @@ export function waitingProblems(groups: readonly Group[], around: Around): reado
     found.set(name, { ...own, ...oldest, said, count, isLowerBound, why });
   }
   // The problem of an ordering key includes its first message.
-  const heads = new Set(groups.map(({ first }) => first.waits_for));
+  const heads = new Set([...found.values()].map(({ first }) => first?.waits_for));
   const isReported = ({ cause, count, first }: Problem): boolean =>
     cause?.is === "failing" && count === 1 && heads.has(first?.seq ?? null);
   return [...found.values()].filter((each) => !isReported(each));
@@ -135,7 +143,7 @@ export function waitingProblems(groups: readonly Group[], around: Around): reado
 
 /** Returns null if there is nothing to say about these messages. */
 function problemOf({ count, first }: Group, around: Around): Problem | null {
-  const own = causeOf(first, around);
+  const own = withCircuit(causeOf(first, around), first, around);
   if (own.is === "running") return retryInProgress({ count, first }, own, around);
   const hasWorker = [...(around.workers?.values() ?? [])].some(({ is }) => is === "running");
   // A runner ends what has expired. Without one, nobody would say why these messages still wait.
@@ -156,6 +164,7 @@ function problemOf({ count, first }: Group, around: Around): Problem | null {
     case "held":
       return keeps;
     case "key": {
+      if (first.next_attempt_at > around.now) return null;
       const { attempt = 0 } = around.firsts.get(first.waits_for ?? 0) ?? {};
       return attempt >= MANY_FAILURES ? blocks : keeps;
     }
@@ -169,7 +178,9 @@ function problemOf({ count, first }: Group, around: Around): Problem | null {
       if (first.attempt >= MANY_FAILURES) return blocks;
       return cause.tone === "blocked" ? keeps : null;
     case "ended":
-      return isMissed(first) ? blocks : null;
+      return isMissed(first) || (first.expires_at ?? Infinity) <= (first.open_until ?? 0)
+        ? blocks
+        : null;
     case "due":
     case "later":
       if (cause.tone === "blocked") return { ...blocks, isSymptom: cause.is === "due" };
@@ -182,6 +193,14 @@ function problemOf({ count, first }: Group, around: Around): Problem | null {
     default:
       return cause.is satisfies never;
   }
+}
+
+/** A message that is probing an open circuit, or will try it again, is waiting for that circuit. */
+function withCircuit(own: Cause, row: Explainable, around: Around): Cause {
+  if (row.open_until === null || !["running", "failing", "due"].includes(own.is)) return own;
+  const circuit = circuitOf(row, around);
+  if (own.is === "running") return { ...cutOff(row.seq, around.now, circuit, around), fixes: [] };
+  return cutOff(row.seq, Math.max(row.open_until, row.next_attempt_at), circuit, around);
 }
 
 /** Keeps a failing message on the list while its next attempt is running. */
@@ -391,7 +410,8 @@ export function clockProblem(setBackS: number, timeCommand: string): Problem {
 // Reports expired messages that somebody was counting on. Pure.
 
 /** Missed messages of one kind to one destination. The row fields are those of the newest. */
-export interface Missed extends Pick<Dispatch, "seq" | "kind" | "deliver_to" | "last_error"> {
+export interface Missed extends Pick<Dispatch, "seq" | "kind" | "deliver_to"> {
+  readonly newest?: Explainable | undefined;
   readonly count: number;
   /** When the first and the last of them expired, epoch seconds. */
   readonly firstAt: number;
@@ -402,7 +422,11 @@ export interface Missed extends Pick<Dispatch, "seq" | "kind" | "deliver_to" | "
 export const MAX_LISTED = 10;
 
 /** @param isOnly whether there is no other source */
-export function missedProblems(groups: readonly Missed[], isOnly: boolean, view: View): Problem[] {
+export function missedProblems(
+  groups: readonly Missed[],
+  isOnly: boolean,
+  view: Around,
+): Problem[] {
   const source = sourceFlags(view.naming, isOnly);
   const seen = inShell("Mark as seen", `outbox status --seen${source}`, "seen");
   const listed = groups
@@ -421,8 +445,8 @@ export function missedProblems(groups: readonly Missed[], isOnly: boolean, view:
   return [...listed, others];
 }
 
-function groupProblem(group: Missed, view: View): Problem {
-  const { seq, kind, deliver_to: to, count } = group;
+function groupProblem(group: Missed, view: Around): Problem {
+  const { seq, kind, deliver_to: to, count, newest } = group;
   const what = `(${kind} to ${view.shown(to)}) expired`;
   const ago = `${lasting(group.lastAt, view)} ago`;
   const since = String(Math.floor(group.firstAt));
@@ -437,7 +461,8 @@ function groupProblem(group: Missed, view: View): Problem {
       count === 1
         ? `Message ${refOf(seq, view.naming)} ${what} ${ago}`
         : `${count} messages ${what}, most recently ${ago}`,
-    said: group.last_error,
+    said: newest === undefined ? null : lastErrorOf(newest, view),
+    then: newest?.open_until == null ? "" : "Its circuit breaker is still open.",
     fixes: [
       ...(offersAll ? [byFilter("Retry all", "retry", filter, view.naming)] : []),
       onMessage(count === 1 ? "Retry" : retryNewest, "retry", seq, view.naming, NEW_EXPIRY),

@@ -16,6 +16,27 @@ export const EXACT_BACKLOG = 10_000;
 /** How many messages of a large backlog are searched for the last error of a destination. */
 export const ERRORS_READ = 2_000;
 
+/**
+ * Selects the messages that have ended since the last failure of a circuit. The one that failed
+ * then may be among them.
+ * @param from the table of messages, to be read by `dispatch_finished`
+ */
+export function endedSince(from: string, columns: string, failedAt: string, limit: string): string {
+  const ended = (status: string): string => `SELECT ${columns} FROM (
+    SELECT ${columns}, reason_code FROM ${from}
+    WHERE status NOT IN ('pending', 'delivering') AND status = '${status}'
+      AND updated_at >= ${failedAt} - 1 ORDER BY updated_at LIMIT ${limit}) ended
+    WHERE reason_code <> 'dispatch.dead_letter.rejected'`;
+  return `${ended("dead_letter")} UNION ALL ${ended("expired")}`;
+}
+
+/** The SQL order that begins with the message that had this failure, or else the one before. */
+export const LAST_FAILED = `updated_at < failed_at - 1, abs(updated_at - failed_at)`;
+
+/** The SQL condition that a message expired while circuit `c` kept it back, and `c` is still open. */
+export const CUT_OFF = `(reason_code = 'dispatch.expired.deadline'
+  AND expires_at BETWEEN c.opened_at AND c.open_until)`;
+
 /** Derives how many pending messages are due from two counts that stop at `EXACT_BACKLOG`. */
 export function dueCount(
   pending: number,

@@ -9,9 +9,11 @@ import { EXPLAINABLE } from "../columns.ts";
 import { MISSED } from "../search/missed.ts";
 import {
   awaitedBy,
+  endedSince,
   ERRORS_READ,
   EXACT_BACKLOG,
   type Group,
+  LAST_FAILED,
   MOST_GROUPS,
   MOST_NAMES,
   THROTTLED,
@@ -76,6 +78,8 @@ const placed = (circuit: string): string => `SELECT ${circuit} AS circuit,
       ?| ARRAY[to_key, kind || ' ' || to_key, ' ' || ${circuit}] AS is_paced
   FROM outbox.dispatch_outbox o`;
 
+const OPEN_CIRCUIT = `CASE WHEN open_until IS NOT NULL THEN ' ' || circuit END`;
+
 /**
  * Names the reasons of each row. `strong` counts even behind the first message of its key, `weak`
  * only if nothing else is in the way.
@@ -86,8 +90,9 @@ const NAMED = `SELECT seq, ordering_key, next_attempt_at, updated_at, attempt,
     CASE
       WHEN status = 'delivering' THEN concat('running ', next_attempt_at > $now::float8, holder,
         CASE WHEN attempt > ${MANY_FAILURES} THEN ' ' || to_key
-          ELSE (attempt > 1 AND last_error IS NOT NULL)::text END)
-      WHEN expires_at <= $now::float8 THEN concat('late ', CASE WHEN ${MISSED} THEN to_key END)
+          ELSE (attempt > 1 AND last_error IS NOT NULL)::text END, ${OPEN_CIRCUIT})
+      WHEN expires_at <= $now::float8
+        THEN concat('late ', CASE WHEN ${MISSED} OR expires_at <= open_until THEN to_key END)
       WHEN attempt >= max_attempts
         THEN concat('spent ', next_attempt_at > $now::float8, attempt >= ${MANY_FAILURES}, to_key)
       WHEN kind IN (SELECT unnest($faultyKinds::text[]))
@@ -104,7 +109,7 @@ const NAMED = `SELECT seq, ordering_key, next_attempt_at, updated_at, attempt,
       WHEN reason_code IN ('dispatch.pending.retry_backoff', 'dispatch.delivered.transport_ok')
         THEN concat('tried ', reason_code, next_attempt_at > $now::float8, CASE
           WHEN attempt >= ${MANY_FAILURES} OR (last_error IS NULL AND next_attempt_at >= expires_at)
-            THEN concat(attempt >= ${MANY_FAILURES}, to_key) END)
+            THEN concat(attempt >= ${MANY_FAILURES}, to_key) END, ${OPEN_CIRCUIT})
       WHEN (next_attempt_at <= $now::float8 OR ${THROTTLED}) AND is_paced THEN 'paced ' || circuit
       WHEN kind = ANY ($delegatedKinds::text[])
         THEN concat('command ', next_attempt_at > $now::float8, ' ', kind)
@@ -190,7 +195,7 @@ async function rowsOf(db: Queries, seqs: readonly number[]): Promise<Explainable
   return situated(db, rows);
 }
 
-/** Reads the circuits of these lanes, each with the last error of a message that still waits. */
+/** Reads the circuits of these lanes, each with its last error. */
 async function failing(db: Queries, lanes: readonly Lane[]): Promise<Blockers["destinations"]> {
   const rows = (await isLarge(db))
     ? `(SELECT * FROM outbox.dispatch_outbox
@@ -198,6 +203,8 @@ async function failing(db: Queries, lanes: readonly Lane[]): Promise<Blockers["d
         ORDER BY attempt DESC, to_key DESC LIMIT ${ERRORS_READ})`
     : "outbox.dispatch_outbox";
   const circuit = await circuitKeyOf(db, "o.");
+  const columns = "kind, to_key, last_error, updated_at";
+  const ended = endedSince("outbox.dispatch_outbox", columns, "d.failed_at", "$most::bigint");
   const found = await db.all<Blockers["destinations"][number]>(
     `WITH asked AS (
        SELECT ${circuit} AS circuit, min(o.to_key) AS key, min(place) AS place
@@ -205,16 +212,24 @@ async function failing(db: Queries, lanes: readonly Lane[]): Promise<Blockers["d
          SELECT outbox.short_key(whole) COLLATE "C" AS to_key, kind COLLATE "C" AS kind, place
          FROM unnest($destinations::text[], $kinds::text[]) WITH ORDINALITY AS given (whole, kind, place)
        ) o GROUP BY 1
+     ), circuits AS (
+       SELECT d.*, place FROM asked JOIN outbox.dispatch_destinations d ON to_key = circuit
+     ), tried AS (
+       SELECT ${columns} FROM ${rows} o
+       WHERE status IN ('pending', 'delivering') AND to_key = ANY (ARRAY(SELECT key FROM asked))
+       UNION ALL SELECT o.* FROM circuits d, LATERAL (${ended}) o
      ), errors AS MATERIALIZED (
-       SELECT DISTINCT ON (circuit) ${circuit} AS circuit, last_error FROM ${rows} o
-       WHERE status IN ('pending', 'delivering') AND last_error IS NOT NULL
-         AND to_key = ANY (ARRAY(SELECT key FROM asked))
-       ORDER BY circuit, updated_at DESC)
+       SELECT DISTINCT ON (d.to_key) d.to_key, last_error
+       FROM tried o JOIN circuits d ON d.to_key = ${circuit} WHERE last_error IS NOT NULL
+       ORDER BY d.to_key, ${LAST_FAILED})
      SELECT deliver_to, to_json(d) ->> 'route' AS route, failing_since, last_error
-     FROM asked JOIN outbox.dispatch_destinations d ON to_key = circuit
-     LEFT JOIN errors USING (circuit)
+     FROM circuits d LEFT JOIN errors USING (to_key)
      ORDER BY place`,
-    { destinations: lanes.map(({ deliverTo }) => deliverTo), kinds: lanes.map(({ kind }) => kind) },
+    {
+      destinations: lanes.map(({ deliverTo }) => deliverTo),
+      kinds: lanes.map(({ kind }) => kind),
+      most: Math.ceil(ERRORS_READ / lanes.length),
+    },
   );
   return found.map(withRouteIfOwn);
 }

@@ -3,6 +3,7 @@ import type { AdminEvent, Dispatch, MessageRef, Transition } from "../../core/di
 import { FREE, type Situation } from "../../diagnostics/explain.ts";
 import { statusesIn } from "../../core/filters.ts";
 import { STATUSES } from "../../core/lifecycle.ts";
+import { CUT_OFF } from "../blockers.ts";
 import { LISTED } from "../columns.ts";
 import type { Found, Hold, Listed, Page } from "../view.ts";
 import type { Queries } from "./queries.ts";
@@ -93,7 +94,7 @@ export async function situated<Row extends Pick<Dispatch, "seq" | "status">>(
   rows: readonly Row[],
 ): Promise<(Row & Situation)[]> {
   const seqs = rows.flatMap(({ seq, status }) =>
-    status === "pending" || status === "delivering" ? seq : [],
+    status === "pending" || status === "delivering" || status === "expired" ? seq : [],
   );
   const found = seqs.length === 0 ? [] : await situations(db, seqs);
   const bySeq = new Map(found.map((situation) => [situation.seq, situation]));
@@ -109,15 +110,17 @@ async function situations(
         (SELECT paced_until FROM outbox.dispatch_lanes WHERE to_key = o.to_key AND kind = o.kind),
         d.paced_until))`
     : "d.paced_until";
+  const from = `FROM outbox.dispatch_outbox o LEFT JOIN outbox.dispatch_destinations d USING (to_key)
+    LEFT JOIN outbox.dispatch_destinations c ON c.to_key = ${await circuitKeyOf(db, "o.")}
+    WHERE o.seq = ANY ($seqs::bigint[])`;
   return db.all(
     `SELECT o.seq, nullif(outbox.first_of_key(o.ordering_key), o.seq) AS waits_for,
        coalesce(
          o.moving_hold,
          outbox.hold_on(o.deliver_to, o.kind, o.ordering_key, (SELECT outbox.clock()))) AS held_by,
        c.open_until, ${limitedUntil} AS paced_until
-     FROM outbox.dispatch_outbox o LEFT JOIN outbox.dispatch_destinations d USING (to_key)
-     LEFT JOIN outbox.dispatch_destinations c ON c.to_key = ${await circuitKeyOf(db, "o.")}
-     WHERE o.seq = ANY ($seqs::bigint[])`,
+     ${from} AND status <> 'expired'
+     UNION ALL SELECT o.seq, NULL, NULL, c.open_until, NULL ${from} AND ${CUT_OFF}`,
     { seqs },
   );
 }

@@ -4,6 +4,7 @@ import type { Searcher } from "../search/search.ts";
 import type { Reach, Tables } from "../search/tables.ts";
 import { searcherOver } from "../search/searcher.ts";
 import type { Listed } from "../view.ts";
+import { circuitKeyOf } from "./circuits.ts";
 import type { Client } from "./connection/client.ts";
 import type { Queries } from "./queries.ts";
 import { situated } from "./read.ts";
@@ -19,6 +20,7 @@ async function tablesOf(db: Queries): Promise<Tables> {
     schema: "outbox",
     by: () => "outbox.dispatch_outbox",
     destination: "to_key",
+    circuitKey: () => circuitKeyOf(db, "dispatch_outbox."),
     moving: `SELECT seq FROM outbox.dispatch_outbox WHERE moving_hold IS NOT NULL`,
     inSeqs: `seq = ANY (ARRAY(SELECT json_array_elements_text($seqs::json)::bigint))`,
     payloadBytes: async () => "octet_length(payload)",

@@ -1,6 +1,8 @@
 /** Finds the expired messages that need attention. Both engines understand this SQL. */
 import type { Dispatch } from "../../core/dispatch.ts";
 import { MAX_LISTED, type Missed } from "../../diagnostics/problems.ts";
+import { CUT_OFF } from "../blockers.ts";
+import { listed } from "./content.ts";
 import type { Tables } from "./tables.ts";
 
 /** `isMissed` as an SQL condition. */
@@ -13,7 +15,6 @@ const MAX_DELIVERIES = 50_000;
 /** The condition of the partial index dispatch_finished. */
 const FINISHED = `status NOT IN ('pending', 'delivering')`;
 
-type Reader = Pick<Tables, "schema" | "by" | "all">;
 type Ended = Pick<Dispatch, "seq" | "kind" | "deliver_to" | "updated_at">;
 
 interface Expiry extends Ended {
@@ -23,9 +24,13 @@ interface Expiry extends Ended {
 
 /**
  * Returns the messages that were missed after `since` (epoch seconds), the latest first. Only the
- * groups that `status` lists have their error.
+ * groups that `status` lists have their newest message.
  */
-export async function missedSince(db: Reader, since: number): Promise<Missed[]> {
+export async function missedSince(db: Tables, since: number): Promise<Missed[]> {
+  const circuits = `${db.schema}.dispatch_destinations c WHERE open_until IS NOT NULL`;
+  // The first condition saves the look-ups while no circuit is open.
+  const cutOff = `expires_at >= (SELECT min(opened_at) FROM ${circuits}) AND EXISTS (
+    SELECT 1 FROM ${circuits} AND c.${db.destination} = ${await db.circuitKey()} AND ${CUT_OFF})`;
   const expiries = await db.all<Expiry>(
     `SELECT seq, kind, deliver_to, updated_at, coalesce((
          SELECT min(t.created_at) FROM ${db.schema}.status_transitions t
@@ -35,7 +40,7 @@ export async function missedSince(db: Reader, since: number): Promise<Missed[]> 
        SELECT seq, id, kind, deliver_to, attempt, expires_at, updated_at
        FROM ${db.by("dispatch_finished")}
        WHERE ${FINISHED} AND status = 'expired' AND updated_at > CAST($since AS double precision)
-         AND reason_code = 'dispatch.expired.deadline' AND ${MISSED}
+         AND reason_code = 'dispatch.expired.deadline' AND (${MISSED} OR ${cutOff})
        ORDER BY updated_at DESC LIMIT ${MAX_EXPIRIES}) o`,
     { since },
   );
@@ -48,14 +53,11 @@ export async function missedSince(db: Reader, since: number): Promise<Missed[]> 
   const groups = Array.from(Map.groupBy(open, keyOf).values(), summarize).toSorted(
     (one, other) => other.lastAt - one.lastAt || other.seq - one.seq,
   );
-  for (const [at, group] of groups.slice(0, MAX_LISTED).entries()) {
-    const [error] = await db.all<Pick<Dispatch, "last_error">>(
-      `SELECT last_error FROM ${db.by(null)} WHERE seq = CAST($seq AS bigint)`,
-      { seq: group.seq },
-    );
-    groups[at] = { ...group, ...error };
-  }
-  return groups;
+  const rows = await listed(
+    db,
+    groups.slice(0, MAX_LISTED).map(({ seq }) => seq),
+  );
+  return groups.map((group) => ({ ...group, newest: rows.find(({ seq }) => seq === group.seq) }));
 }
 
 /** A newer message that arrived before this one was even tried does not make up for it. */
@@ -65,7 +67,7 @@ function clears(delivery: Ended, expiry: Expiry): boolean {
     : delivery.updated_at > expiry.updated_at;
 }
 
-function latestDeliveries(db: Reader, since: number): Promise<Ended[]> {
+function latestDeliveries(db: Tables, since: number): Promise<Ended[]> {
   const latest = (status: string): string =>
     `SELECT kind, deliver_to, max(seq) AS seq, max(updated_at) AS updated_at
      FROM (
@@ -86,5 +88,5 @@ function summarize(group: readonly Expiry[]): Missed {
   );
   const times = group.map(({ updated_at }) => updated_at);
   const [firstAt, lastAt] = [Math.min(...times), Math.max(...times)];
-  return { seq, kind, deliver_to, last_error: null, count: group.length, firstAt, lastAt };
+  return { seq, kind, deliver_to, count: group.length, firstAt, lastAt };
 }

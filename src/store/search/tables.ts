@@ -17,6 +17,8 @@ export interface Tables {
   by(index: string | null): string;
   /** The column that stands for the destination in indexes. */
   readonly destination: string;
+  /** Returns the value of that column in the circuit of message `dispatch_outbox`. */
+  circuitKey(): Promise<string>;
   /** Selects the `seq` of the messages that are on their way to another database. */
   readonly moving: string;
   /** The condition that `seq` is in the JSON array `$seqs`. */

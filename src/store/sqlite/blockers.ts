@@ -9,9 +9,11 @@ import { EXPLAINABLE } from "../columns.ts";
 import { MISSED } from "../search/missed.ts";
 import {
   awaitedBy,
+  endedSince,
   ERRORS_READ,
   EXACT_BACKLOG,
   type Group,
+  LAST_FAILED,
   MOST_GROUPS,
   MOST_NAMES,
   THROTTLED,
@@ -54,7 +56,8 @@ const placed = (rows: string): string => `SELECT o.*,
       THEN (SELECT t.held_by FROM main.dispatch_turn t WHERE t.seq = o.seq) END AS held_by,
     CASE WHEN o.ready = 0 AND o.ordering_key IS NOT NULL
       THEN (SELECT t.waits_for FROM main.dispatch_turn t WHERE t.seq = o.seq) END AS waits_for,
-    c.deliver_to AS circuit, c.open_until, ${LIMITED_UNTIL} AS paced_until
+    c.deliver_to AS circuit, iif(c.open_until IS NULL, NULL, c.deliver_to) AS open_circuit,
+    c.open_until, ${LIMITED_UNTIL} AS paced_until
   FROM ${rows}
     LEFT JOIN main.dispatch_destinations d ON d.deliver_to = o.deliver_to
     ${joinCircuit("o.kind", "o.deliver_to")}
@@ -68,8 +71,10 @@ const SORTED = `SELECT seq, next_attempt_at, updated_at, attempt, ${THROTTLED} A
     CASE WHEN status = 'pending' AND held_by IS NULL THEN waits_for END AS first,
     CASE
       WHEN status = 'delivering' THEN json_array('running', holder, next_attempt_at > $now,
+        open_circuit,
         iif(attempt > ${MANY_FAILURES}, deliver_to, attempt > 1 AND last_error IS NOT NULL))
-      WHEN expires_at <= $now THEN json_array('late', iif(${MISSED}, deliver_to, NULL))
+      WHEN expires_at <= $now
+        THEN json_array('late', iif(${MISSED} OR expires_at <= open_until, deliver_to, NULL))
       WHEN attempt >= max_attempts
         THEN json_array('spent', next_attempt_at > $now, attempt >= ${MANY_FAILURES}, deliver_to)
       WHEN kind IN faulty OR ($is_fallback_faulty AND kind NOT IN routed)
@@ -80,7 +85,7 @@ const SORTED = `SELECT seq, next_attempt_at, updated_at, attempt, ${THROTTLED} A
       WHEN waits_for IS NOT NULL THEN json_array('key', waits_for)
       WHEN next_attempt_at <= max(open_until, $now) THEN json_array('destination', circuit)
       WHEN reason_code IN ('dispatch.pending.retry_backoff', 'dispatch.delivered.transport_ok')
-        THEN json_array('tried', reason_code, next_attempt_at > $now,
+        THEN json_array('tried', reason_code, next_attempt_at > $now, open_circuit,
           iif(attempt >= ${MANY_FAILURES} OR (last_error IS NULL AND next_attempt_at >= expires_at),
             json_array(attempt >= ${MANY_FAILURES}, deliver_to), NULL))
       WHEN (next_attempt_at <= $now OR ${THROTTLED}) AND paced_until > $now - ${PACED_S}
@@ -178,11 +183,14 @@ function rowsOf(db: Handle, seqs: readonly number[], now: number): Explainable[]
   return situated(db, rows, now);
 }
 
-/** Reads the circuits of these lanes, each with the last error of a message that still waits. */
+/** Reads the circuits of these lanes, each with its last error. */
 function failing(db: Handle, lanes: readonly Lane[]): Blockers["destinations"] {
   // In a long queue, a failed message is at either end: it is backing off, or next in line.
-  const limit = countPending(db) > EXACT_BACKLOG ? Math.ceil(ERRORS_READ / lanes.length) : -1;
-  const errors = (order: string): string => `SELECT o.kind, o.last_error, o.updated_at
+  const most = Math.ceil(ERRORS_READ / lanes.length);
+  const limit = countPending(db) > EXACT_BACKLOG ? most : -1;
+  const columns = "kind, deliver_to, last_error, updated_at";
+  const finished = DIALECT.by("dispatch_finished");
+  const errors = (order: string): string => `SELECT ${columns}
     FROM main.dispatch_outbox o INDEXED BY dispatch_ready
     WHERE o.deliver_to = j.name AND o.${OURS} AND o.ready = 1
     ORDER BY o.next_attempt_at ${order} LIMIT $limit + 0`;
@@ -191,13 +199,15 @@ function failing(db: Handle, lanes: readonly Lane[]): Blockers["destinations"] {
     db,
     `SELECT j.name AS deliver_to, c.route, c.failing_since, (
        SELECT last_error FROM (
-         SELECT * FROM (${errors("ASC")}) UNION ALL SELECT * FROM (${errors("DESC")})) e
-       WHERE last_error IS NOT NULL AND ${keyOf("e.kind", "j.name")} = j.circuit
-       ORDER BY updated_at DESC LIMIT 1) AS last_error
+         SELECT *, c.failed_at FROM (
+           SELECT * FROM (${errors("ASC")}) UNION ALL SELECT * FROM (${errors("DESC")})
+           UNION ALL ${endedSince(finished, columns, "c.failed_at", "$most + 0")})) e
+       WHERE last_error IS NOT NULL AND ${keyOf("e.kind", "e.deliver_to")} = j.circuit
+       ORDER BY ${LAST_FAILED} LIMIT 1) AS last_error
      FROM (SELECT DISTINCT ${to} AS name, ${keyOf(kind, to)} AS circuit FROM json_each($lanes)) j
        CROSS JOIN main.dispatch_destinations c ON c.deliver_to = j.circuit`,
   )
-    .all({ lanes: JSON.stringify(lanes), limit })
+    .all({ lanes: JSON.stringify(lanes), limit, most })
     .map(withRouteIfOwn);
 }
 

@@ -6,7 +6,7 @@ import type { AdminEvent, Dispatch, MessageRef, Transition } from "../../core/di
 import { fieldsWith } from "../../core/fields.ts";
 import { FREE, type Situation } from "../../diagnostics/explain.ts";
 import { LISTED } from "../columns.ts";
-import { dueCount, EXACT_BACKLOG } from "../blockers.ts";
+import { CUT_OFF, dueCount, EXACT_BACKLOG } from "../blockers.ts";
 import { LIMIT_ENDS, nextStart, paceParams, type PaceOptions } from "./pace.ts";
 import { joinCircuit } from "./circuits.ts";
 import type { Where } from "../selection.ts";
@@ -247,7 +247,7 @@ type Placed = Pick<Dispatch, "seq" | "status">;
 
 /**
  * Adds to each row what keeps it from being claimed, apart from its due time. This costs some index
- * look-ups for each unfinished message, and nothing for finished ones.
+ * look-ups for each unfinished or expired message, and nothing for the others.
  * @param now epoch seconds; holds that ended before do not count
  */
 export function situated<Row extends Placed>(
@@ -256,7 +256,7 @@ export function situated<Row extends Placed>(
   now: number,
 ): (Row & Situation)[] {
   const waiting = rows
-    .filter(({ status }) => status === "pending" || status === "delivering")
+    .filter(({ status }) => status === "pending" || status === "delivering" || status === "expired")
     .map(({ seq }) => seq);
   if (waiting.length === 0) return rows.map((row) => ({ ...row, ...FREE }));
   const found = statement<Situation & { seq: number }>(
@@ -268,7 +268,13 @@ export function situated<Row extends Placed>(
        LEFT JOIN main.dispatch_holds h
          ON h.id = t.held_by AND (h.ends_at IS NULL OR h.ends_at > $now)
        LEFT JOIN main.dispatch_destinations d ON d.deliver_to = o.deliver_to
-       ${joinCircuit("o.kind", "o.deliver_to")}`,
+       ${joinCircuit("o.kind", "o.deliver_to")}
+     WHERE o.status <> 'expired'
+     UNION ALL
+     SELECT o.seq, NULL, NULL, c.open_until, NULL
+     FROM json_each($seqs) s CROSS JOIN main.dispatch_outbox o ON o.seq = s.value
+       ${joinCircuit("o.kind", "o.deliver_to")}
+     WHERE ${CUT_OFF}`,
   ).all({ seqs: JSON.stringify(waiting), now });
   const bySeq = new Map(found.map(({ seq, ...situation }) => [seq, situation]));
   return rows.map((row) => ({ ...row, ...(bySeq.get(row.seq) ?? FREE) }));

@@ -4,6 +4,7 @@ import type { Searcher } from "../search/search.ts";
 import type { Params, Reach, Tables } from "../search/tables.ts";
 import { searcherOver } from "../search/searcher.ts";
 import type { Listed } from "../view.ts";
+import { keyOf } from "./circuits.ts";
 import { situated } from "./read.ts";
 import { whereOf } from "./selection.ts";
 import { type Handle, statement } from "./sqlite.ts";
@@ -15,6 +16,7 @@ export function searcher(db: Handle, clock: Clock, read: Transaction, reach?: Re
     schema: "main",
     by: (index) => `main.dispatch_outbox ${index === null ? "NOT INDEXED" : `INDEXED BY ${index}`}`,
     destination: "deliver_to",
+    circuitKey: async () => keyOf("dispatch_outbox.kind", "dispatch_outbox.deliver_to"),
     moving: `SELECT seq FROM main.dispatch_moving`,
     inSeqs: `seq IN (SELECT value FROM json_each($seqs))`,
     payloadBytes: () => read(() => payloadBytes(db)),

@@ -3,7 +3,7 @@ import { currentHolds } from "../../app/holds.ts";
 import type { OpenSource } from "../../app/open.ts";
 import type { Inspector } from "../../app/surroundings.ts";
 import { heldBy, lasting } from "../../diagnostics/causes.ts";
-import type { Situation } from "../../diagnostics/explain.ts";
+import type { Explainable } from "../../diagnostics/explain.ts";
 import { problem } from "../../diagnostics/problems.ts";
 import type { Hold, Selection } from "../../store/view.ts";
 import { capitalized } from "../page/words.ts";
@@ -13,7 +13,7 @@ import { resumeFix, scopeOf, shownProblem } from "./problems.ts";
 /** @param rows a page of the list. For a destination, their holds count whatever their scope. */
 export async function blockersOf(
   source: OpenSource,
-  { selection, rows }: { readonly selection: Selection; readonly rows: readonly Situation[] },
+  { selection, rows }: { readonly selection: Selection; readonly rows: readonly Explainable[] },
   inspector: Inspector,
   mayChange: boolean,
 ): Promise<Pick<Messages, "blockers" | "isHeld">> {
@@ -30,12 +30,14 @@ export async function blockersOf(
     return shownProblem(problem({ ...input, weight: "kept", tone: "waits" }), scopeOf(source));
   });
   const circuits = to.length === 0 ? [] : await store.circuits();
+  const destinations = circuits.length === 0 ? [] : (await store.blockers(rows)).destinations;
   const open = [...new Set(to)].flatMap((name) => {
     const circuit = circuits.find(({ deliver_to }) => deliver_to === name);
     if (circuit === undefined) return [];
     const why = `Circuit breaker is open for ${name}`;
     const then = `Failing for ${lasting(circuit.failing_since, view)}.`;
-    const shown = shownProblem(problem({ weight: "messages", why, then }));
+    const said = destinations.find(({ deliver_to }) => deliver_to === name)?.last_error ?? null;
+    const shown = shownProblem(problem({ weight: "messages", why, said, then }));
     return { ...shown, remedies: [resumeFix(name, source)] };
   });
   const prefix = source.isOneOfSeveral === true ? `${source.name}: ` : "";

@@ -6,6 +6,7 @@ import type { Outcome } from "../../../src/core/dispatch.ts";
 import { isConnectionUrl } from "../../../src/core/text.ts";
 import { hostClock, ownHolder } from "../../../src/platform/host.ts";
 import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { many } from "../../fixtures/store/reading.ts";
 import { FAILED, OK, only, type World } from "../../fixtures/store/world.ts";
 import { T0 } from "../../fixtures/world.ts";
 import { Looking } from "../../web/looking.ts";
@@ -18,6 +19,7 @@ setDefaultTimeout(60_000);
 const PING = { kind: "revival_ping", expires_at: T0 + 20 };
 const LATER = { kind: "revival_ping", not_before: T0 + 90_000 };
 const REFUSED = { ...FAILED, error: "connection refused" };
+const CUT_OFF = /circuit breaker is open for seat-1\n +connection refused/;
 const ONCE = { once: true, version: "1", path: "/bin", gone: [] };
 
 /** A workstation whose commands use the database and the clock of a world. */
@@ -300,6 +302,91 @@ forEachEngine((open) => {
       expect(only(await world.claim()).attempt).toBe(5);
       expect(await desk.status(1)).toContain("seat-1");
     });
+
+  scenario("an open circuit needs attention throughout an outage", async (desk, world) => {
+    for (let minute = 0; minute < 30; minute++) {
+      if (minute % 5 === 0) await world.enqueue({ dedup_key: "beat", on_duplicate: "replace" });
+      if (minute >= 10) expect(await desk.status(1)).toMatch(CUT_OFF);
+      await desk.tick(0, REFUSED);
+      if (minute >= 10) expect(await desk.status(1)).toMatch(CUT_OFF);
+      await world.pass(61);
+    }
+    await world.enqueue({ dedup_key: "beat", on_duplicate: "replace" });
+    const probe = only(await world.claim());
+    expect(await desk.everywhere(1)).toMatch(CUT_OFF);
+    await world.settle(probe);
+    expect(await desk.everywhere(0)).toStartWith("All is well.");
+  });
+
+  scenario("an open circuit that nothing is waiting for is no problem", async (desk, world) => {
+    await world.enqueueAll(many(5));
+    await desk.tick(0, REFUSED);
+    await world.enqueue(LATER);
+    await desk.type("cancel 1 2 3 4 5");
+    expect(await desk.everywhere(0)).toStartWith("All is well.");
+  });
+
+  for (const [how, ending] of Object.entries({
+    "dead-lettered": { max_attempts: 1 },
+    expired: { expires_at: T0 + 5 },
+    cancelled: {},
+  }))
+    scenario(`a circuit keeps the error of messages that were ${how}`, async (desk, world) => {
+      await world.enqueue();
+      await desk.tick(0, { ...FAILED, error: "an older error" });
+      await world.pass(2);
+      await world.enqueueAll([...many(4, () => ending), { deliver_to: "seat-2", max_attempts: 1 }]);
+      for (const row of await world.claim())
+        await world.settle(row, row.deliver_to === "seat-1" ? REFUSED : FAILED);
+      await desk.tick(10);
+      if (how === "cancelled") await desk.type("cancel 2 3 4 5");
+      await world.enqueue();
+      expect(await desk.status(1)).toMatch(CUT_OFF);
+      expect((await desk.type("show 7")).stdout).toContain(REFUSED.error);
+    });
+
+  for (const fix of ["status --seen", "resume --to seat-1", null])
+    scenario(
+      `an expiry behind a circuit lasts until ${fix ?? "a success"}`,
+      async (desk, world) => {
+        await world.enqueue({ expires_at: T0 + 1 });
+        await desk.tick(2);
+        await world.enqueueAll(many(5));
+        await desk.tick(0, REFUSED);
+        await desk.type("cancel 2 3 4 5 6");
+        await world.enqueue({ expires_at: T0 + 20 });
+        await world.pass(30);
+        expect(await desk.status(1)).toContain(REFUSED.error);
+        await desk.tick(0);
+        await desk.tick(60);
+        expect(await desk.everywhere(1)).toMatch(/Message 7 .* expired.*\n +connection refused/);
+        expect((await desk.type("show 7")).stdout).toMatch(/circuit breaker.*\nconnection refused/);
+        expect((await desk.type("show 1")).stdout).not.toContain("circuit");
+        await (fix === null ? world.enqueue({ kind: "other" }) : desk.type(fix));
+        await desk.tick(1);
+        expect(await desk.everywhere(0)).toStartWith("All is well.");
+      },
+    );
+
+  for (const [name, first, second] of [
+    ["both are due later", { not_before: T0 + 3_600 }, { not_before: T0 + 7_200 }],
+    ["the first is due later", { not_before: T0 + 3_600 }, {}],
+    ["the second is due later", {}, { not_before: T0 + 3_600 }],
+    ["the first has time for its ack", { ack_required: true }, {}],
+  ] as const)
+    scenario(`an ordering key is no delay if ${name}`, async (desk, world) => {
+      await world.enqueueAll([first, second].map((each) => ({ ...each, ordering_key: "k" })));
+      await desk.tick(0);
+      expect(await desk.everywhere(0)).toStartWith("All is well.");
+    });
+
+  scenario("a failing message delays those of its key that are due", async (desk, world) => {
+    await world.enqueueAll([{ ordering_key: "k" }, { ordering_key: "k", not_before: T0 + 10 }]);
+    await desk.tick(0, REFUSED);
+    expect(await desk.status(0)).toStartWith("Some attempts are failing.");
+    await world.pass(10);
+    expect(await desk.status(0)).toStartWith("Some messages are delayed.");
+  });
 
   scenario("a null route needs attention when no other runner takes it", async (desk, world) => {
     await world.enqueueAll([{ kind: "theirs", deliver_to: "paused" }]);

@@ -235,7 +235,10 @@ export async function readDatabase(
   const metrics = await store.metrics();
   const missed = metrics.status.expired > 0 ? await unseenMissed(store) : [];
   const expired = missed.flatMap(({ newest }) => newest ?? []);
-  const around = await surroundings.around([...groups.map(({ first }) => first), ...expired]);
+  const around = await surroundings.around(
+    [...groups.map(({ first }) => first), ...expired],
+    groups,
+  );
   const { now } = around;
   const seenAt = await store.seenAt();
   const facts = {

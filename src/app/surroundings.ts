@@ -5,6 +5,7 @@ import { isConnectionUrl, quoted } from "../core/text.ts";
 import type { View } from "../diagnostics/causes.ts";
 import { type Deliverer, delivererOf } from "../diagnostics/deliverer.ts";
 import type { Around, Explainable } from "../diagnostics/explain.ts";
+import type { Group } from "../diagnostics/problems.ts";
 import { users } from "../platform/files.ts";
 import { parseHolder, standingOf } from "../platform/host.ts";
 import { nameOf } from "../platform/users.ts";
@@ -55,8 +56,8 @@ export interface Surroundings {
   readonly runners: Runners;
   readonly deliverer: Deliverer;
   readonly faults: CommandFaults;
-  /** Reads what delays these messages. */
-  readonly around: (rows: readonly Explainable[]) => Promise<Around>;
+  /** Reads what delays these messages. With all `groups`, that includes higher priorities. */
+  readonly around: (rows: readonly Explainable[], groups?: readonly Group[]) => Promise<Around>;
 }
 
 /**
@@ -83,7 +84,8 @@ export async function inspectSource(
   // Other hosts have settings and commands of their own, which cannot be checked from here.
   const isElsewhere =
     known === undefined && isConnectionUrl(store.path) && runsElsewhere(deliverer, configured);
-  const faults = exceptKinds(
+  const isRanked = [deliverer, ...workers.values()].some((each) => each.priorities !== undefined);
+  const { faultOf, groups: grouping } = exceptKinds(
     reserved,
     isElsewhere
       ? NO_FAULTS
@@ -95,6 +97,7 @@ export async function inspectSource(
           await reportedFaults(store, await inspector.reading(), deliverer.path, context),
         ),
   );
+  const faults = { faultOf, groups: { ...grouping, isRanked } };
   const { isFallbackFaulty, soundKinds, delegatedKinds = [] } = faults.groups;
   const { settings } = await inspector.reading();
   const common = {
@@ -105,13 +108,16 @@ export async function inspectSource(
     standingOf: inspector.standingOf,
     faultOf: faults.faultOf,
     timeoutSettingOf: (kind: string) => settingFor(settings, kind, "timeout"),
+    hasOwnCircuit: (kind: string) => settings.dispatch.routes.get(kind)?.hasOwnTransport === true,
   };
-  const around = async (rows: readonly Explainable[]): Promise<Around> => {
+  const around: Surroundings["around"] = async (rows, groups = []) => {
     const { holds, firsts, destinations, isBusy } = await store.blockers(rows);
+    const isAsked = delegatedKinds.length > 0 || (isRanked && groups.length > 0);
     return {
       ...common,
       isBusy,
-      claimedKinds: new Set(isBusy ? await claimedAmong(delegatedKinds, store, view.now) : []),
+      claimed: isBusy && isAsked ? await liveClaims(store, view.now) : [],
+      waiting: groups.map(({ first }) => first),
       holds: new Map(holds.map((hold) => [hold.id, hold])),
       firsts: new Map(firsts.map((row) => [row.seq, row])),
       destinations: new Map(
@@ -134,12 +140,10 @@ function exceptKinds(kinds: readonly string[], { faultOf, groups }: CommandFault
   };
 }
 
-/** Returns those of these kinds that a runner is sending now. */
-async function claimedAmong(kind: readonly string[], store: Store, now: number): Promise<string[]> {
-  if (kind.length === 0) return [];
-  const selection = { status: ["delivering"], kind } as const;
+async function liveClaims(store: Store, now: number): Promise<Explainable[]> {
+  const selection = { status: ["delivering"] } as const;
   const rows = await store.list({ selection, limit: 0, oldestFirst: false, after: null });
-  return rows.filter((row) => row.next_attempt_at > now).map((row) => row.kind);
+  return rows.filter((row) => row.next_attempt_at > now);
 }
 
 /** Whether the runner that delivers, or did so last, is on another host. */
@@ -158,13 +162,13 @@ export async function surroundingsOf(
   naming: Naming,
   inspector: Inspector,
 ): Promise<Around> {
-  if (
-    rows.some(
-      ({ status, open_until }) =>
-        open_until !== null || status === "pending" || status === "delivering",
-    )
-  )
-    return (await inspectSource(store, naming, inspector)).around(rows);
+  const isOpen = ({ status }: Explainable): boolean => ["pending", "delivering"].includes(status);
+  if (rows.some((row) => isOpen(row) || row.open_until !== null)) {
+    const { around, faults } = await inspectSource(store, naming, inspector);
+    // A list is read in many parts, so only a single message is compared with all others.
+    const isCompared = faults.groups.isRanked === true && rows.length === 1;
+    return around(rows, isCompared ? await store.waitingGroups(faults.groups) : []);
+  }
   return {
     ...inspector.view,
     naming,

@@ -32,6 +32,7 @@ export interface Cause {
     | "failing"
     | "later"
     | "due"
+    | "priority"
     | "no runner";
   readonly tone: Tone;
   /** For a table that has the destination too: `circuit breaker open; retrying in 4m9s`. */

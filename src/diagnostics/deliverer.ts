@@ -1,8 +1,14 @@
 /** Finds out who delivers from a database, by the entries of its runners. Pure. */
 import type { Standing } from "../core/clock.ts";
+import type { Priority } from "../core/priority.ts";
+
+export interface Ranking {
+  /** The high and low kinds of a runner, if it has any. */
+  readonly priorities?: Readonly<Record<string, Priority>> | undefined;
+}
 
 /** The entry that a runner makes. */
-interface Registered {
+interface Registered extends Ranking {
   readonly holder: string;
   /** Epoch seconds. */
   readonly since: number;
@@ -24,7 +30,9 @@ export interface RegisteredRunners {
   readonly once: { readonly latest: Registered; readonly gap_s: number | null } | null;
 }
 
-export type Deliverer =
+export type Deliverer = Ranking & Presence;
+
+type Presence =
   | {
       readonly is: "running";
       /** The machine of the runner; null if unknown. */
@@ -67,13 +75,15 @@ export function delivererOf(
     heard.find(({ holder }) => standingOf(holder) === "alive") ??
     heard.findLast(({ holder }) => standingOf(holder) === "unknown");
   if (alive !== undefined) {
-    const { holder, since, path } = alive;
-    return { is: "running", host: parseHolder(holder)?.host ?? null, since, path };
+    const { holder, since, path, priorities } = alive;
+    return { is: "running", host: parseHolder(holder)?.host ?? null, since, path, priorities };
   }
   // After the first run the schedule is still unknown. `outbox service cron` runs every minute.
   const gapS = once?.gap_s ?? CRON_TICK_S;
-  if (once !== null && now - once.latest.since <= 2 * gapS)
-    return { is: "cron", since: once.latest.since, gapS, path: once.latest.path };
+  if (once !== null && now - once.latest.since <= 2 * gapS) {
+    const { since, path, priorities } = once.latest;
+    return { is: "cron", since, gapS, path, priorities };
+  }
   const known = [
     ...running.map(({ since, path, seen }) =>
       seen?.isFresh === false

@@ -3,11 +3,12 @@
  * Pure.
  */
 import { isMissed } from "../core/alert.ts";
-import { circuitKey } from "../core/circuit_key.ts";
+import { circuitKey, circuitName } from "../core/circuit_key.ts";
 import type { Standing } from "../core/clock.ts";
 import type { Dispatch } from "../core/dispatch.ts";
 import { errorLine } from "../core/error_line.ts";
 import { deadLetterReason, shortReason } from "../core/lifecycle.ts";
+import { rankOf } from "../core/priority.ts";
 import { refOf } from "../core/ref.ts";
 import {
   ahead,
@@ -76,14 +77,17 @@ export interface Around extends View {
   readonly canSend: boolean;
   /** Whether commands are running. Then a due message only waits for its turn. */
   readonly isBusy: boolean;
-  /** Of the kinds that are left to other runners, those that are being sent now. */
-  readonly claimedKinds?: ReadonlySet<string>;
+  /** The messages that are being sent, if kinds have priorities or are left to other runners. */
+  readonly claimed?: readonly Explainable[];
+  /** The first message of each group of unfinished messages. */
+  readonly waiting?: readonly Explainable[];
   /** Whether the process that claimed a message is still alive. */
   readonly standingOf: (holder: string) => Standing;
   /** Returns why no command can start for a kind; null if one can. */
   readonly faultOf: (kind: string, deliverTo?: string) => Cause | null;
   /** Returns the name of the timeout setting that applies to a kind. */
   readonly timeoutSettingOf?: (kind: string) => string;
+  readonly hasOwnCircuit?: (kind: string) => boolean;
   readonly holds: ReadonlyMap<number, Held>;
   /** The first message of each ordering key, by `seq`. */
   readonly firsts: ReadonlyMap<number, Explainable>;
@@ -390,9 +394,18 @@ function due(row: Explainable, around: Around): Cause {
   const deliverer = delivererFor(row, around);
   const delegated = around.faultOf(row.kind, row.deliver_to);
   if (delegated !== null) return dueElsewhere(row, delegated, around);
+  const higher = goesFirst(row, around);
+  if (higher !== undefined)
+    return cause({
+      is: "priority",
+      tone: now - row.next_attempt_at > pickupTimeoutS(deliverer) ? "blocked" : "waits",
+      why: `kind ${higher.kind} has a higher priority than kind ${row.kind}`,
+      then: `Due for ${lasting(row.next_attempt_at, around)}. Messages of a higher priority go first.`,
+    });
+  const isHandled = around.workers?.has(row.kind) === true;
   // A drain of the library does not register itself, but its claims show that it is running.
-  if (deliverer.is === "none" && around.claimedKinds?.has(row.kind) !== true)
-    return around.workers?.has(row.kind) === true
+  if (deliverer.is === "none" && !(isHandled && hasClaim(row, around)))
+    return isHandled
       ? noWorker(row.kind)
       : noRunner(`It has been due for ${lasting(row.next_attempt_at, around)}.`, around);
   if (isPaced(row, now)) return rateLimited(row, around);
@@ -408,10 +421,37 @@ function due(row: Explainable, around: Around): Cause {
   });
 }
 
-function rateLimited({ paced_until, deliver_to, last_error }: Explainable, view: View): Cause {
+/** Whether a message of the same kind is being sent. */
+function hasClaim({ kind }: Explainable, { claimed = [] }: Around): boolean {
+  return claimed.some((each) => each.kind === kind);
+}
+
+/** Returns a message of a higher priority, if such messages take all slots or this one's turns. */
+function goesFirst(row: Explainable, around: Around): Explainable | undefined {
+  const { priorities } = delivererFor(row, around);
+  if (priorities === undefined || row.attempt > 0 || row.last_error !== null) return undefined;
+  const own = new Map(Object.entries(priorities));
+  const isRival = (each: Explainable): boolean =>
+    delivererFor(each, around).priorities === priorities && around.faultOf(each.kind) === null;
+  const isHigher = ({ kind }: Explainable): boolean => rankOf(own, kind) < rankOf(own, row.kind);
+  const areHigher = (all: Explainable[]): boolean => all.length > 0 && all.every(isHigher);
+  const isHere = ({ deliver_to }: Explainable): boolean => deliver_to === row.deliver_to;
+  const { claimed = [], waiting = [], now } = around;
+  const ready = waiting
+    .filter((each) => each.next_attempt_at <= now && isRival(each) && isHigher(each))
+    .filter((each) => blocked(each, around) === null);
+  if (areHigher(claimed.filter(isRival)) && (row.paced_until ?? 0) <= now) return ready[0];
+  if (!isPaced(row, now) && !areHigher(claimed.filter(isHere))) return undefined;
+  // Routes that share a rate limit have the same end of it.
+  return ready.find((each) => isHere(each) && each.paced_until === row.paced_until);
+}
+
+function rateLimited(row: Explainable, view: Around): Cause {
+  const { paced_until, deliver_to, last_error, kind } = row;
   const until = paced_until ?? 0;
   const why = `rate limited${until > view.now ? ` until ${whenText(until, view)}` : ""}`;
-  const named = `${view.shown(deliver_to)} is ${why}`;
+  const route = last_error !== null && view.hasOwnCircuit?.(kind) === true ? kind : null;
+  const named = `${circuitName(view.shown(deliver_to), route)} is ${why}`;
   return cause({ is: "due", tone: "waits", why, named, said: last_error });
 }
 
@@ -421,9 +461,9 @@ function isPaced({ paced_until }: Explainable, now: number): boolean {
 
 /** For a due message whose route is null. The runner that takes its kind may be a cron job. */
 function dueElsewhere(row: Explainable, delegated: Cause, around: Around): Cause {
-  const { deliverer, claimedKinds, now } = around;
+  const { deliverer, now } = around;
   const graceS = deliverer.is === "none" ? 0 : Math.max(pickupTimeoutS(deliverer), 2 * CRON_TICK_S);
-  const isTaken = claimedKinds?.has(row.kind) === true || isPaced(row, now);
+  const isTaken = hasClaim(row, around) || isPaced(row, now);
   if (isTaken || now - row.next_attempt_at < graceS) return delegated;
   return cause({
     is: "no command",

@@ -162,6 +162,7 @@ function problemOf({ count, first }: Group, around: Around): Problem | null {
       if (cause.tone === "waits") return keeps;
       return around.canSend || hasWorker ? blocks : stops;
     case "held":
+    case "priority":
       return keeps;
     case "key": {
       if (first.next_attempt_at > around.now) return null;

@@ -3,6 +3,7 @@
  * its own transaction, so the runner never waits for it. If that transaction fails, the next claim
  * does it.
  */
+import type { Priorities } from "../core/priority.ts";
 import { isConnectionUrl } from "../core/text.ts";
 import type { Registration } from "../store/delivery.ts";
 import type { Store } from "../store/store.ts";
@@ -26,6 +27,8 @@ export class RunnerRegistration {
   private readonly once: boolean;
   /** Whether the open database has the registration. */
   private isThere = false;
+  /** The priorities of the latest attempt to register, as JSON. */
+  private priorities = "";
   /** The database of the latest attempt to register. A claim that failed may still be committed. */
   private path: string | null = null;
 
@@ -40,11 +43,15 @@ export class RunnerRegistration {
   }
 
   /** Returns the registration that the next claim has to write; null if there is none. */
-  async next(store: Store): Promise<Registration | null> {
+  async next(store: Store, priorities: Priorities = new Map()): Promise<Registration | null> {
     const { program } = this.deps;
+    const text = JSON.stringify([...priorities]);
+    this.isThere &&= text === this.priorities;
     if (program === null || this.isThere) return null;
     this.path = store.path;
-    return { ...program, once: this.once, gone: this.once ? [] : await this.gone(store) };
+    this.priorities = text;
+    const entry = { ...program, once: this.once, gone: this.once ? [] : await this.gone(store) };
+    return priorities.size === 0 ? entry : { ...entry, priorities: Object.fromEntries(priorities) };
   }
 
   /**

@@ -1,6 +1,6 @@
 /** Tells from the records of runners who delivers now, and who did last. */
 import { parseOrText } from "../core/json.ts";
-import { CRON_TICK_S } from "../diagnostics/deliverer.ts";
+import { CRON_TICK_S, type Ranking } from "../diagnostics/deliverer.ts";
 
 /**
  * The runners that have registered in a database. A killed runner stays registered. `standingOf` in
@@ -23,7 +23,7 @@ export interface Runners {
 }
 
 /** A runner, as it registered itself. */
-export interface KnownRunner {
+export interface KnownRunner extends Ranking {
   /** Its host, PID namespace, process ID and start time. `parseHolder` in `host.ts` splits them. */
   readonly holder: string;
   /** When it registered, epoch seconds. It does so with its first claim. */
@@ -69,7 +69,8 @@ export const STARTS = 9;
 /** A `run` that gives signs of life is gone after this silence, in which it has missed two. */
 const SILENT_S = 90;
 
-export interface RunnerRow extends KnownRunner {
+export interface RunnerRow extends Omit<KnownRunner, "priorities"> {
+  readonly priorities: string | null;
   readonly once: 0 | 1;
   readonly ended_at: number | null;
   /** The latest sign of life of a `run`, if the engine records those. */
@@ -83,11 +84,12 @@ export interface RunnerRow extends KnownRunner {
 export function runnersOf(rows: readonly RunnerRow[], now: number): Runners {
   // A recorded time may lie in the future if the clock was set back since.
   const past = (at: number): number => Math.min(at, now);
-  const known = ({ holder, since, version, path, seen_at }: RunnerRow): KnownRunner => ({
+  const known = ({ holder, since, version, path, seen_at, ...row }: RunnerRow): KnownRunner => ({
     holder,
     since: past(since),
     version,
     ...capabilities(path),
+    ...(row.priorities !== null && { priorities: Object(parseOrText(row.priorities)) }),
     ...(seen_at == null ? {} : { seen: { at: past(seen_at), isFresh: now - seen_at <= SILENT_S } }),
   });
   const forever = rows.filter(({ once }) => once === 0);

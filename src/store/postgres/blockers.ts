@@ -110,7 +110,11 @@ const NAMED = `SELECT seq, ordering_key, next_attempt_at, updated_at, attempt,
         THEN concat('tried ', reason_code, next_attempt_at > $now::float8, CASE
           WHEN attempt >= ${MANY_FAILURES} OR (last_error IS NULL AND next_attempt_at >= expires_at)
             THEN concat(attempt >= ${MANY_FAILURES}, to_key) END, ${OPEN_CIRCUIT})
-      WHEN (next_attempt_at <= $now::float8 OR ${THROTTLED}) AND is_paced THEN 'paced ' || circuit
+      WHEN (next_attempt_at <= $now::float8 OR ${THROTTLED}) AND is_paced
+        THEN concat('paced ', circuit, CASE WHEN $isRanked::boolean THEN ' ' || kind END)
+      WHEN $isRanked::boolean AND next_attempt_at <= $now::float8
+        THEN concat('paced  ', kind, CASE WHEN to_key = ANY (ARRAY(
+          SELECT to_key FROM outbox.dispatch_outbox WHERE status = 'delivering')) THEN ' ' || to_key END)
       WHEN kind = ANY ($delegatedKinds::text[])
         THEN concat('command ', next_attempt_at > $now::float8, ' ', kind)
       WHEN next_attempt_at <= $now::float8 THEN 'due'
@@ -147,6 +151,7 @@ export async function waitingGroups(db: Queries, options: GroupOptions): Promise
        SELECT ' ' || to_key FROM outbox.dispatch_destinations WHERE throttled_until ${recent} UNION ALL
        SELECT kind || ' ' || to_key FROM outbox.dispatch_lanes WHERE paced_until ${recent}`
     : paced;
+  const now = await db.now();
   const groups = await db.all<Group>(
     `WITH standing AS MATERIALIZED (
        SELECT * FROM outbox.dispatch_holds WHERE ends_at IS NULL OR ends_at > $now::float8
@@ -159,7 +164,7 @@ export async function waitingGroups(db: Queries, options: GroupOptions): Promise
      ORDER BY name LIKE 'key %' AND max(first_attempt) >= ${MANY_FAILURES} DESC,
        split_part(name, ' ', 1) IN ('key', 'paced'), count DESC, name
      LIMIT ${MOST_GROUPS}`,
-    { delegatedKinds: [], faultyDestinations: [], ...options, now: await db.now() },
+    { delegatedKinds: [], faultyDestinations: [], isRanked: false, ...options, now },
   );
   const seqs = groups.map(({ seq }) => seq);
   return withFirsts(groups, await rowsOf(db, seqs), isSampled);

@@ -3,12 +3,13 @@ import type { Registration } from "../delivery.ts";
 import { type RunnerRow, type Runners, runnersOf, STARTS } from "../runners.ts";
 import { WEEK_S } from "../samples.ts";
 import type { Queries } from "./queries.ts";
+import { hasRevision } from "./version.ts";
 
 export async function runners(db: Queries): Promise<Runners> {
   const rows = await db.all<RunnerRow>(
-    `SELECT holder, once, since, ended_at, version, path,
+    `SELECT holder, once, since, ended_at, version, path, to_json(r) ->> 'priorities' AS priorities,
        CASE WHEN once = 0 AND ended_at IS NULL THEN seen_at END AS seen_at
-     FROM outbox.dispatch_runners ORDER BY id`,
+     FROM outbox.dispatch_runners r ORDER BY id`,
   );
   return runnersOf(rows, await db.now());
 }
@@ -17,19 +18,21 @@ export async function runners(db: Queries): Promise<Runners> {
 export async function recordIdleRun(
   db: Queries,
   holder: string,
-  { version, path }: Registration,
+  { version, path, priorities }: Registration,
 ): Promise<void> {
+  const isRanked = priorities !== undefined && (await hasRevision(db, "priorities"));
+  const [column, value] = isRanked ? [", priorities", ", $priorities::text"] : ["", ""];
   await db.run(
     `WITH added AS (
-       INSERT INTO outbox.dispatch_runners (holder, once, since, seen_at, version, path)
-       SELECT $holder::text, 1, now, now, $version::text, $path::text FROM outbox.clock() now
+       INSERT INTO outbox.dispatch_runners (holder, once, since, seen_at, version, path${column})
+       SELECT $holder::text, 1, now, now, $version::text, $path::text${value} FROM outbox.clock() now
        ON CONFLICT (holder) DO NOTHING RETURNING id)
      DELETE FROM outbox.dispatch_runners WHERE id IN (
        SELECT id FROM outbox.dispatch_runners
        WHERE once = 1 AND claimed = 0 AND EXISTS (SELECT FROM added) AND id NOT IN (
          SELECT id FROM outbox.dispatch_runners WHERE once = 1 ORDER BY id DESC LIMIT ${STARTS - 1})
        FOR UPDATE SKIP LOCKED)`,
-    { holder, version, path },
+    { holder, version, path, ...(isRanked && { priorities: JSON.stringify(priorities) }) },
   );
 }
 

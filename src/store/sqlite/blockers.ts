@@ -89,7 +89,10 @@ const SORTED = `SELECT seq, next_attempt_at, updated_at, attempt, ${THROTTLED} A
           iif(attempt >= ${MANY_FAILURES} OR (last_error IS NULL AND next_attempt_at >= expires_at),
             json_array(attempt >= ${MANY_FAILURES}, deliver_to), NULL))
       WHEN (next_attempt_at <= $now OR ${THROTTLED}) AND paced_until > $now - ${PACED_S}
-        THEN json_array('paced', coalesce(circuit, deliver_to))
+        THEN json_array('paced', coalesce(circuit, deliver_to), iif($is_ranked, kind, NULL))
+      WHEN $is_ranked AND next_attempt_at <= $now THEN json_array('paced', kind,
+        iif(deliver_to IN (SELECT deliver_to FROM ${DIALECT.by("dispatch_flight")}
+          WHERE status = 'delivering'), deliver_to, NULL))
       WHEN kind IN delegated THEN json_array('command', kind, next_attempt_at > $now)
       WHEN next_attempt_at <= $now THEN '["due"]'
       WHEN reason_code = 'dispatch.pending.config_fault' THEN json_array('fault', last_error)
@@ -114,6 +117,7 @@ export function waitingGroups(
     soundKinds,
     delegatedKinds = [],
     isFallbackFaulty,
+    isRanked = false,
   }: GroupOptions,
   now: number,
 ): WaitingGroup[] {
@@ -140,6 +144,7 @@ export function waitingGroups(
     routed: JSON.stringify([...faultyKinds, ...soundKinds, ...delegatedKinds]),
     delegated: JSON.stringify(delegatedKinds),
     is_fallback_faulty: isFallbackFaulty ? 1 : 0,
+    is_ranked: isRanked ? 1 : 0,
   });
   const rows = rowsOf(
     db,

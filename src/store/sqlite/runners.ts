@@ -19,18 +19,20 @@ const RUNNERS = 64;
  */
 export function register(
   db: Handle,
-  { once, version, path, gone }: Registration,
+  { once, version, path, gone, priorities: ranks }: Registration,
   options: { readonly holder: string; readonly claimed: boolean; readonly now: number },
 ): void {
   const { holder, now } = options;
-  if (once) return noteOnce(db, { holder, now, version, path, claimed: options.claimed ? 1 : 0 });
+  const run = { holder, now, version, path, priorities: ranks ? JSON.stringify(ranks) : null };
+  if (once) return noteOnce(db, { ...run, claimed: options.claimed ? 1 : 0 });
   const { changes } = statement(
     db,
-    `INSERT INTO main.dispatch_runners (holder, once, since, version, path)
-     VALUES ($holder, 0, $now, $version, $path)
-     ON CONFLICT (holder) DO UPDATE SET since = excluded.since, ended_at = NULL
-       WHERE ended_at IS NOT NULL`,
-  ).run({ holder, now, version, path });
+    `INSERT INTO main.dispatch_runners (holder, once, since, version, path, priorities)
+     VALUES ($holder, 0, $now, $version, $path, $priorities)
+     ON CONFLICT (holder) DO UPDATE
+     SET since = iif(ended_at IS NULL, since, $now), ended_at = NULL, priorities = $priorities
+       WHERE ended_at IS NOT NULL OR priorities IS NOT $priorities`,
+  ).run(run);
   if (changes === 0) return;
   statement(
     db,
@@ -51,13 +53,14 @@ function noteOnce(
     readonly now: number;
     readonly version: string;
     readonly path: string;
+    readonly priorities: string | null;
     readonly claimed: 0 | 1;
   },
 ): void {
   const { changes } = statement(
     db,
-    `INSERT INTO main.dispatch_runners (holder, once, since, claimed, version, path)
-     VALUES ($holder, 1, $now, $claimed, $version, $path)
+    `INSERT INTO main.dispatch_runners (holder, once, since, claimed, version, path, priorities)
+     VALUES ($holder, 1, $now, $claimed, $version, $path, $priorities)
      ON CONFLICT (holder) DO UPDATE SET claimed = 1 WHERE excluded.claimed > claimed`,
   ).run({ ...run });
   if (changes === 0) return;
@@ -89,7 +92,7 @@ export function leave(db: Handle, holder: string, now: number): void {
 export function runners(db: Handle, now: number): Runners {
   const rows = statement<RunnerRow>(
     db,
-    `SELECT holder, once, since, ended_at, version, path
+    `SELECT holder, once, since, ended_at, version, path, priorities
      FROM main.dispatch_runners ORDER BY id`,
   ).all({});
   return runnersOf(rows, now);

@@ -3,11 +3,12 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import type { MachineTime } from "../../../src/core/clock.ts";
 import type { Outcome } from "../../../src/core/dispatch.ts";
+import type { Priority } from "../../../src/core/priority.ts";
 import { isConnectionUrl } from "../../../src/core/text.ts";
 import { hostClock, ownHolder } from "../../../src/platform/host.ts";
 import { forEachEngine } from "../../fixtures/store/engines.ts";
 import { many } from "../../fixtures/store/reading.ts";
-import { FAILED, OK, only, type World } from "../../fixtures/store/world.ts";
+import { type Claim, FAILED, OK, only, type World } from "../../fixtures/store/world.ts";
 import { T0 } from "../../fixtures/world.ts";
 import { Looking } from "../../web/looking.ts";
 import { inProcess } from "../in_process.ts";
@@ -19,6 +20,7 @@ setDefaultTimeout(60_000);
 const PING = { kind: "revival_ping", expires_at: T0 + 20 };
 const LATER = { kind: "revival_ping", not_before: T0 + 90_000 };
 const REFUSED = { ...FAILED, error: "connection refused" };
+const THROTTLED = { ...REFUSED, throttled: true, retryAfterMs: 30_000 };
 const CUT_OFF = /circuit breaker is open for seat-1\n +connection refused/;
 const ONCE = { once: true, version: "1", path: "/bin", gone: [] };
 
@@ -83,6 +85,12 @@ class Desk extends Workstation {
     const [, line = ""] = new RegExp(`  outbox (${verb} .*)`).exec(screen) ?? [];
     expect(await this.type(line)).toMatchObject({ code: 0 });
   }
+}
+
+/** Returns the claim of a runner with these priorities. */
+function ranking(world: World, once: boolean, priorities: Record<string, Priority>) {
+  const options = { holder: ownHolder(), enter: { ...ONCE, once, priorities } };
+  return (limits: Partial<Claim>) => world.claim(limits, options);
 }
 
 forEachEngine((open) => {
@@ -386,6 +394,59 @@ forEachEngine((open) => {
     expect(await desk.status(0)).toStartWith("Some attempts are failing.");
     await world.pass(10);
     expect(await desk.status(0)).toStartWith("Some messages are delayed.");
+  });
+
+  for (const once of [false, true])
+    scenario(`a higher priority takes the slots (once: ${once})`, async (desk, world) => {
+      const claim = ranking(world, once, { reset: "high", news: "low" });
+      await world.enqueueAll([
+        ...many(3, () => ({ kind: "reset" })),
+        { kind: "ping", deliver_to: "b" },
+      ]);
+      await world.enqueueAll(many(2, () => ({ kind: "news", deliver_to: "c" })));
+      await claim({ atMost: 1, inFlight: [4, 5, 6], fallbackLeaseS: 600 });
+      expect(await desk.everywhere(0)).toMatch(/2 messages .* reset has a higher .* kind news/);
+      expect((await desk.type("show 4")).stdout).toContain("higher priority than kind ping");
+      expect((await desk.type("show 2")).stdout).not.toContain("priority");
+      // Once its own kind has a slot, it only waits for its turn.
+      await claim({ atMost: 1, inFlight: [1, 2, 3, 4] });
+      expect(await desk.status(0)).not.toContain("priority");
+    });
+
+  for (const limit of [{ perDestination: 1 }, { paceS: 100 }])
+    scenario(
+      `a higher priority takes the turns of ${JSON.stringify(limit)}`,
+      async (desk, world) => {
+        const claim = ranking(world, false, { news: "low" });
+        await world.enqueueAll([{}, {}, { kind: "news" }]);
+        await world.enqueueAll(many(2, () => ({ kind: "news", deliver_to: "other" })));
+        const taken = await claim({ ...limit, fallbackLeaseS: 600 });
+        if ("paceS" in limit) for (const row of taken) await world.settle(row);
+        await world.pass(61);
+        const screen = await desk.status(0);
+        expect(screen).toStartWith("Some messages are delayed.");
+        expect(screen).toContain("1 message is waiting: kind ping has a higher priority");
+        expect((await desk.type("show 3")).stdout).toContain("higher priority");
+        expect((await desk.type("show 5")).stdout).not.toContain("priority");
+        await desk.type("hold --kind ping");
+        expect(await desk.status(0)).not.toContain("priority");
+      },
+    );
+
+  scenario("only the kinds of one runner compete for its slots", async (desk, world) => {
+    await world.enqueueAll([{ kind: "theirs" }, { kind: "theirs" }, { kind: "news" }]);
+    await ranking(world, false, { news: "low" })({ atMost: 1, inFlight: [3] });
+    expect(await desk.status(0)).not.toContain("priority");
+  });
+
+  scenario("a rate limit pause names its route", async (desk, world) => {
+    desk.settings({
+      database: world.path,
+      dispatch: { routes: { chat: { notify_template: ["/bin/true"] } } },
+    });
+    await world.enqueue({ kind: "chat" });
+    await desk.tick(0, THROTTLED);
+    expect(await desk.status(0)).toContain("seat-1 (route chat) is rate limited");
   });
 
   scenario("a null route needs attention when no other runner takes it", async (desk, world) => {

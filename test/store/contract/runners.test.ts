@@ -1,5 +1,7 @@
 /** Who delivers from a database. */
 import { expect, test } from "bun:test";
+import type { Priorities } from "../../../src/core/priority.ts";
+import { RunnerRegistration } from "../../../src/runner/registration.ts";
 import { forEachEngine } from "../../fixtures/store/engines.ts";
 import { only } from "../../fixtures/store/world.ts";
 import { T0 } from "../../fixtures/world.ts";
@@ -21,6 +23,40 @@ forEachEngine((open) => {
       running: [{ holder: "a", since: T0, version: "1.2.3", path: "/bin" }],
       ended: { holder: "b", since: T0 + 1, ended_at: T0 + 4 },
     });
+  });
+
+  test("a run stores its priorities, and again when they change", async () => {
+    await using world = await open();
+    const deps = { holder: "a", isGone: () => false, program: RUN };
+    const registration = new RunnerRegistration(deps, false);
+    const all: (Priorities | undefined)[] = [
+      new Map([["news", "low"]]),
+      new Map([["news", "high"]]),
+      undefined,
+    ];
+    for (const priorities of all) {
+      await world.claim(
+        {},
+        { holder: "a", enter: await registration.next(world.store, priorities) },
+      );
+      registration.claimed(false);
+      expect(await registration.next(world.store, priorities)).toBeNull();
+      const run = only((await world.store.runners()).running);
+      expect([run.since, run.priorities]).toEqual([
+        T0,
+        priorities && Object.fromEntries(priorities),
+      ]);
+      await world.pass(1);
+    }
+  });
+
+  test("every single run stores its priorities", async () => {
+    await using world = await open();
+    for (const news of ["low", "high"] as const) {
+      await world.claim({}, { holder: news, enter: { ...ONCE, priorities: { news } } });
+      const { once } = await world.store.runners();
+      expect(once?.latest.priorities).toEqual({ news });
+    }
   });
 
   test("a new run removes those that it knows to be gone", async () => {

@@ -13,13 +13,14 @@ BEGIN
   THEN
     RETURN;
   END IF;
-  INSERT INTO outbox.dispatch_runners AS r (holder, once, since, seen_at, claimed, version, path)
+  INSERT INTO outbox.dispatch_runners AS r (
+    holder, once, since, seen_at, claimed, version, path, priorities)
   VALUES (
     t.holder, is_once::integer, t.now, t.now, (is_once AND has_claimed)::integer,
-    entering ->> 'version', entering ->> 'path')
+    entering ->> 'version', entering ->> 'path', entering ->> 'priorities')
   ON CONFLICT (holder) DO UPDATE
   SET since = CASE WHEN r.ended_at IS NULL THEN r.since ELSE t.now END, ended_at = NULL,
-    seen_at = t.now, claimed = greatest(r.claimed, excluded.claimed);
+    seen_at = t.now, claimed = greatest(r.claimed, excluded.claimed), priorities = excluded.priorities;
   DELETE FROM outbox.dispatch_runners
   WHERE once = is_once::integer
     AND (

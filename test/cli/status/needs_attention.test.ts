@@ -6,6 +6,7 @@ import type { Outcome } from "../../../src/core/dispatch.ts";
 import type { Priority } from "../../../src/core/priority.ts";
 import { isConnectionUrl } from "../../../src/core/text.ts";
 import { hostClock, ownHolder } from "../../../src/platform/host.ts";
+import { workerPath } from "../../../src/store/runners.ts";
 import { forEachEngine } from "../../fixtures/store/engines.ts";
 import { many } from "../../fixtures/store/reading.ts";
 import { type Claim, FAILED, OK, only, type World } from "../../fixtures/store/world.ts";
@@ -351,6 +352,8 @@ forEachEngine((open) => {
       await world.enqueue();
       expect(await desk.status(1)).toMatch(CUT_OFF);
       expect((await desk.type("show 7")).stdout).toContain(REFUSED.error);
+      const { blockers } = await new Looking(desk).messages("to=seat-1");
+      expect(JSON.stringify(blockers)).toContain(REFUSED.error);
     });
 
   for (const fix of ["status --seen", "resume --to seat-1", null])
@@ -432,6 +435,22 @@ forEachEngine((open) => {
         expect(await desk.status(0)).not.toContain("priority");
       },
     );
+
+  scenario("the kinds of a library worker have its priorities", async (desk, world) => {
+    await world.store.reserveKinds(["reset", "news"]);
+    await world.enqueueAll([{ kind: "reset" }, { kind: "reset" }, { kind: "news" }, {}]);
+    const path = workerPath(["reset", "news"]);
+    const enter = { ...ONCE, once: false, path, priorities: { reset: "high" } } as const;
+    const claim = {
+      atMost: 1,
+      kinds: new Map([["reset", 15]]),
+      fallbackLeaseS: null,
+      forHandlers: true,
+    };
+    expect(await world.claimSeqs(claim, { holder: ownHolder(), enter })).toEqual([1]);
+    expect((await desk.type("show 3")).stdout).toContain("kind reset has a higher priority");
+    expect((await desk.type("show 4")).stdout).not.toContain("priority");
+  });
 
   scenario("only the kinds of one runner compete for its slots", async (desk, world) => {
     await world.enqueueAll([{ kind: "theirs" }, { kind: "theirs" }, { kind: "news" }]);

@@ -2,6 +2,8 @@
 import { expect, test } from "bun:test";
 import type { Priorities } from "../../../src/core/priority.ts";
 import { RunnerRegistration } from "../../../src/runner/registration.ts";
+import { PostgresWorld } from "../../fixtures/postgres/world.ts";
+import { BASELINE } from "../../fixtures/revisions.ts";
 import { forEachEngine } from "../../fixtures/store/engines.ts";
 import { only } from "../../fixtures/store/world.ts";
 import { T0 } from "../../fixtures/world.ts";
@@ -78,4 +80,12 @@ forEachEngine((open) => {
     expect((await world.store.runners()).once).toEqual({ latest, gap_s: 300 });
     expect(await world.count("dispatch_runners")).toBe(10);
   });
+});
+
+test("a runner with priorities is recorded before PostgreSQL is migrated", async () => {
+  await using world = await PostgresWorld.open(BASELINE);
+  for (const [holder, run] of Object.entries({ run: RUN, first: ONCE, second: ONCE }))
+    await world.claim({}, { holder, enter: { ...run, priorities: { news: "low" } } });
+  const { running, once } = await world.store.runners();
+  expect([only(running).holder, once?.latest.holder]).toEqual(["run", "second"]);
 });

@@ -617,8 +617,8 @@ export const FAULTS: readonly Fault[] = [
       ["runner/registration.ts", "this.isThere = hasFound || !this.once;", "this.isThere = false;"],
       [
         "store/sqlite/runners.ts",
-        "       WHERE ended_at IS NOT NULL`,\n  ).run({ holder, now, version",
-        "`,\n  ).run({ holder, now, version",
+        "since = iif(ended_at IS NULL, since, $now), ended_at = NULL, priorities = $priorities\n       WHERE ended_at IS NOT NULL OR priorities IS NOT $priorities",
+        "since = $now, ended_at = NULL",
       ],
     ],
     scenario: "0",

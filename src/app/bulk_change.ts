@@ -1,4 +1,5 @@
 /** Opens a database for a change by filter. */
+import type { Copied } from "../store/fallbacks.ts";
 import type { Step } from "../store/operations.ts";
 import type { Context } from "./context.ts";
 import type { Database } from "./databases.ts";
@@ -23,7 +24,7 @@ export async function changeDatabase(
   operation: ChangeByFilter,
   context: Context & ApplyOptions,
   earlier = 0,
-): Promise<Step> {
+): Promise<Step & { readonly copies?: readonly Copied[] }> {
   let changed = earlier;
   const onProgress = (here: number): void => {
     changed = earlier + here;
@@ -31,9 +32,11 @@ export async function changeDatabase(
   };
   const options = { ...openOptions(database, context), lockTimeoutMs: SHORT_BUSY_MS };
   try {
-    return await withStore(options, context, (store) =>
-      apply(store, operation, { ...context, onProgress }),
-    );
+    return await withStore(options, context, async (store) => {
+      const since = operation.verb === "cancel" ? await store.now() : null;
+      const step = await apply(store, operation, { ...context, onProgress });
+      return since === null ? step : { ...step, copies: await store.leftCopies(since) };
+    });
   } catch (error) {
     if (context.signal?.aborted === true && isBusy(error)) return NO_CHANGES;
     if (changed > 0 && context.dryRun !== true) context.warn(partlyChangedText(changed, operation));

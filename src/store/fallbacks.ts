@@ -7,6 +7,8 @@ export interface ForFallbacks {
   lateMessages(options: LateOptions): Promise<Late>;
   /** Enqueues each copy whose original is unchanged and has none yet. */
   fallBack(options: FallBackOptions): Promise<FellBack>;
+  /** Returns the unfinished copies of the messages that were cancelled since this time. */
+  leftCopies(since: number): Promise<readonly Copied[]>;
 }
 
 /** A set of kinds: those in `listed`, or with `isInverse` all others. */
@@ -72,6 +74,8 @@ export interface LateDialect {
   readonly isIn: (value: string, name: string) => string;
   /** Joins `o` to row `f`. */
   readonly join: string;
+  /** The column `sent_at` of row `f`, or NULL if the database lacks it. */
+  readonly sentAt: string;
   /** Whether row `c` of `dispatch_destinations` is its circuit. */
   readonly isCircuit: string;
   readonly isMoving: string;
@@ -84,46 +88,74 @@ export interface LateRow extends LatePlace {
 /**
  * Selects the late messages that need a copy, and those that have ended without needing one. Only
  * late messages without a copy are read. One that could be sent now gets that attempt first, unless
- * the runner has had `fallback.after` to make it. The query `last` selects `Late.last`.
+ * the runner has had `fallback.after` to make it; a replacement, which may be late from its start,
+ * gets at least half a second to be claimed. The query `last` selects `Late.last`.
  */
 export function lateSql(dialect: LateDialect): { readonly rows: string; readonly last: string } {
-  const { schema, number, isIn, join, isCircuit, isMoving } = dialect;
-  const [now, dueBy, afterS] = [number("now"), number("due_by"), "f.late_at - f.due_at"];
+  const { schema, number, isIn, join, sentAt, isCircuit, isMoving } = dialect;
+  const [now, dueBy] = [number("now"), number("due_by")];
+  const afterS = `(SELECT fallback_after_s FROM ${schema}.dispatch_routes
+    WHERE kind IN (o.kind, '') ORDER BY kind DESC LIMIT 1)`;
   const among = (name: string): string =>
     `(${isIn("o.kind", name)}) <> (${number(`${name}_inverse`)} = 1)`;
   const hasEnded = `(o.status IN ('delivered', 'acked', 'expired')
     OR (o.status = 'dead_letter' AND o.expires_at IS NOT NULL AND o.expires_at <= ${now}))`;
-  const isHeld = `${isMoving} OR EXISTS (SELECT 1 FROM ${schema}.dispatch_holds h
-    WHERE coalesce(h.deliver_to = o.deliver_to, TRUE) AND coalesce(h.kind = o.kind, TRUE)
-      AND (h.ordering_key IS NULL OR h.ordering_key = o.ordering_key)
+  const isHeld = (m: string): string => `EXISTS (SELECT 1 FROM ${schema}.dispatch_holds h
+    WHERE coalesce(h.deliver_to = ${m}.deliver_to, TRUE) AND coalesce(h.kind = ${m}.kind, TRUE)
+      AND (h.ordering_key IS NULL OR h.ordering_key = ${m}.ordering_key)
       AND coalesce(h.ends_at > ${now}, TRUE))`;
   const wasTried = `o.source = 'scheduler' AND (o.attempt > 0 OR o.last_error IS NOT NULL)
     AND (o.next_attempt_at > ${dueBy} OR o.updated_at >= f.late_at)`;
-  const isBehindKey = `(SELECT p.status = 'pending' AND p.next_attempt_at > ${dueBy}
+  const mayStillAck = (m: string, earlier: string): string => `${m}.ack_required = 1
+    AND coalesce(${earlier}, (SELECT min(t.created_at) FROM ${schema}.status_transitions t
+      WHERE t.entity_id = ${m}.id AND t.reason_code = 'dispatch.delivered.transport_ok'
+        AND t.created_at >= ${m === "o" ? "f.due_at" : 0})) + ${afterS} > ${now}`;
+  const ofFirst = (test: string): string => `(o.ordering_key IS NOT NULL AND (SELECT ${test}
     FROM ${schema}.dispatch_outbox p
     WHERE p.ordering_key = o.ordering_key AND p.ordering_key IS NOT NULL
       AND p.status IN ('pending', 'delivering') AND p.seq < o.seq
-    ORDER BY p.ordering_key, p.seq LIMIT 1)`;
+    ORDER BY p.ordering_key, p.seq LIMIT 1))`;
+  // For each ordering key, the first scheduled message that has not had its time yet.
+  const scheduled = `SELECT o.ordering_key, min(f.seq) AS seq FROM ${schema}.dispatch_fallbacks f ${join}
+    WHERE f.late_at > ${now} AND f.late_at < 1e15 AND o.ordering_key IS NOT NULL
+      AND f.due_at > o.created_at AND (o.status IN ('pending', 'delivering')
+        OR o.updated_at + f.late_at - f.due_at > ${now}) GROUP BY o.ordering_key`;
+  const waitsOnPurpose = `${ofFirst(`${isHeld("p")} OR ${mayStillAck("p", "NULL")}
+      OR (p.source <> 'scheduler' AND p.next_attempt_at > ${now})`)}
+    OR (o.ordering_key IS NOT NULL
+      AND o.seq > (SELECT seq FROM scheduled WHERE ordering_key = o.ordering_key))`;
   const isBlocked = `(SELECT c.open_until > ${dueBy} OR c.throttled_until > ${now}
       FROM ${schema}.dispatch_destinations c WHERE ${isCircuit})
     OR ${among("faulty")}
     OR ${isIn("length(o.kind) || ':' || o.kind || o.deliver_to", "faulty_lanes")}
-    OR (o.ordering_key IS NOT NULL AND ${isBehindKey})`;
+    OR ${ofFirst(`p.status = 'pending' AND p.next_attempt_at > ${dueBy}`)}`;
   const late = `FROM ${schema}.dispatch_fallbacks WHERE late_at <= ${now}
     AND (late_at, seq) > (${number("after_at")}, CAST($after_seq AS bigint)) ORDER BY late_at, seq`;
-  const rows = `SELECT f.seq, f.late_at, ${hasEnded} AS has_ended
-    FROM (SELECT seq, due_at, late_at ${late} LIMIT ${AT_ONCE.examined}) f ${join}
+  const rows = `WITH scheduled AS MATERIALIZED (${scheduled})
+    SELECT f.seq, f.late_at, ${hasEnded} AS has_ended
+    FROM (SELECT * ${late} LIMIT ${AT_ONCE.examined}) f ${join}
     WHERE CASE
       WHEN ${hasEnded} THEN TRUE
-      WHEN NOT (${among("kinds")}) OR o.expires_at <= ${now} OR ${isHeld}
+      WHEN NOT (${among("kinds")}) OR o.expires_at <= ${now} OR ${isMoving} OR ${isHeld("o")}
         OR o.kind IN (SELECT kind FROM ${schema}.dispatch_handler_kinds) THEN FALSE
       WHEN o.status = 'dead_letter' THEN TRUE
+      WHEN ${mayStillAck("o", sentAt)} OR ${waitsOnPurpose} THEN FALSE
       WHEN o.status = 'delivering' AND o.next_attempt_at > ${now}
         THEN o.updated_at + ${afterS} <= ${now}
       ELSE (o.status = 'pending' AND ${wasTried}) OR ${isBlocked}
-        OR (o.next_attempt_at <= ${dueBy} AND ${afterS} <= ${number("awake_s")}) END
+        OR (o.next_attempt_at <= ${dueBy} AND ${afterS} <= ${number("awake_s")}
+          AND (f.due_at + ${afterS} <= ${now} OR f.due_at + 0.5 <= ${now})) END
     ORDER BY f.late_at, f.seq LIMIT ${AT_ONCE.rows}`;
   return { rows, last: `SELECT late_at, seq ${late} LIMIT 1 OFFSET ${AT_ONCE.examined - 1}` };
+}
+
+export function leftCopiesSql(schema: string, hasEarlier = true): string {
+  return `SELECT o.seq AS "of", c.seq, c.id FROM ${schema}.dispatch_outbox o
+    CROSS JOIN ${schema}.dispatch_fallbacks f CROSS JOIN ${schema}.dispatch_outbox c
+    WHERE o.status = 'expired' AND o.reason_code = 'dispatch.expired.cancelled'
+      AND o.updated_at >= CAST($since AS double precision) AND f.seq = o.seq
+      AND c.id = coalesce(f.copy_id, ${hasEarlier ? "f.earlier_copy_id" : "NULL"})
+      AND (c.status IN ('pending', 'delivering')) IS TRUE ORDER BY c.seq`;
 }
 
 export function lateParams(options: LateOptions, now: number): Record<string, string | number> {

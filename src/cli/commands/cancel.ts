@@ -15,6 +15,7 @@ export default defineCommand<Arguments>({
     usage: "cancel ID... | filters | --all [flags]",
     details: [
       "Cancelled messages are stored as expired. To undo, retry them by ID or with --status cancelled.",
+      "A fallback copy that was already made is not cancelled with its original. The command names such copies, in --json as fallback_copies.",
       LEASE_HELP,
       ...FILTER_HELP,
     ],

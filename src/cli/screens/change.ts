@@ -36,6 +36,7 @@ import { STATUSES } from "../../core/lifecycle.ts";
 import { commandFor, commandIn, type Naming, refOf } from "../../core/ref.ts";
 import { copyable } from "../../core/text.ts";
 import { runnerFlags, sourceFlags } from "../../diagnostics/fixes.ts";
+import type { Copied } from "../../store/fallbacks.ts";
 import { countRefused, type OperatorOutcome, type Step } from "../../store/operations.ts";
 import { type Args, withSource } from "../args/args.ts";
 import { contextOf } from "../args/context.ts";
@@ -97,6 +98,8 @@ async function changeByIds(
   const changed: MessageId[] = [];
   const distinct = [...new Map(ids.map((id) => [id.text, id])).values()];
   const onProgress = await showProgress(call, change);
+  const perStore = new Map(verb === "cancel" ? ids.map((id) => [id.store, id]) : []).values();
+  const starts = await Promise.all(perStore.map(async (id) => [id, await id.store.now()] as const));
   for await (const [id, result] of applyToEach(distinct, change, context)) {
     outcomes.push(result);
     onProgress(outcomes.length);
@@ -116,7 +119,10 @@ async function changeByIds(
     } else warn(io, `${cannot} ${refusalOf(result, change)}`);
   }
   const refused = outcomes.filter((each) => isRefused(each, change, io.clock.now())).length;
-  await printResult(call, change, totalsOf(outcomes, change, io.clock.now()), refused);
+  const left: Left[] = [];
+  for (const [{ store, naming }, since] of starts)
+    left.push([naming, await store.leftCopies(since)]);
+  await printResult(call, change, totalsOf(outcomes, change, io.clock.now()), refused, left);
   if (isRetryNow(change, io.clock.now()) && !context.dryRun)
     printNotes(await blockerNotes(changed, context, io.terminal().stderr), io);
   return refused > 0 ? exitCode("no") : OK;
@@ -170,12 +176,17 @@ async function refuseSent(call: Call): Promise<void> {
   );
 }
 
-function printResult(
+/** The fallback copies that a cancel has left in one database. */
+type Left = readonly [Naming, readonly Copied[]];
+
+async function printResult(
   { args, io, context }: Call,
   change: MessageChange,
   totals: Totals,
   refused: number,
+  left: readonly Left[],
 ): Promise<void> {
+  const ids = left.flatMap(([, copies]) => copies.map(({ id }) => id));
   const counts = STATUSES.map((status) => [status, totals.statuses[status] ?? 0] as const);
   const statuses = change.verb === "purge" ? Object.fromEntries(counts) : undefined;
   const json = {
@@ -183,9 +194,14 @@ function printResult(
     refused,
     statuses,
     sent_early: totals.early || undefined,
+    fallback_copies: ids.length > 0 ? ids : undefined,
   };
-  if (args.on("json")) return io.outAsync(jsonLine(json));
-  return io.outAsync(`${changedText(totals, change, context)}\n`);
+  await io.outAsync(args.on("json") ? jsonLine(json) : `${changedText(totals, change, context)}\n`);
+  for (const [naming, copies] of left.filter(([, each]) => each.length > 0)) {
+    const refs = copies.map(({ seq }) => refOf(seq, naming)).join(" ");
+    const what = copies.length > 1 ? `${copies.length} fallback copies` : `fallback copy ${refs}`;
+    warn(io, `${what} will still be sent; to prevent that: outbox cancel ${refs}${naming.flags}`);
+  }
 }
 
 async function changeByFilter(call: Call, operation: ChangeByFilter): Promise<number> {
@@ -195,14 +211,17 @@ async function changeByFilter(call: Call, operation: ChangeByFilter): Promise<nu
   const options = { ...context, signal: io.interrupts().stop };
   const reporting = { ...options, onProgress: await showProgress(call, operation) };
   let result = NO_CHANGES;
+  const left: Left[] = [];
   for (const source of names.size === 0 ? [undefined] : names) {
     const database = databaseOf({ ...context, source }, settings);
-    result = sum(result, await changeDatabase(database, operation, reporting, result.changed));
+    const step = await changeDatabase(database, operation, reporting, result.changed);
+    left.push([namingOf(context, settings, database.path), step.copies ?? []]);
+    result = sum(result, step);
     if (!result.done) break;
   }
   for (const line of refusalLines(result.refused, operation, context.dryRun)) warn(io, line);
   const refused = countRefused(result.refused);
-  await printResult(call, operation, result, refused);
+  await printResult(call, operation, result, refused, left);
   if (!result.done) {
     warn(io, INTERRUPTED);
     return interruptedCode(options.signal);

@@ -3,6 +3,7 @@ import type { Dispatch } from "../../core/dispatch.ts";
 import { originalOf } from "../../core/fallback.ts";
 import type { StoreDeps } from "../entry.ts";
 import {
+  type Copied,
   type ForFallbacks,
   type Late,
   type LateOptions,
@@ -10,6 +11,7 @@ import {
   type LatePlace,
   type LateRow,
   lateSql,
+  leftCopiesSql,
   splitLate,
 } from "../fallbacks.ts";
 import type { Found, Link } from "../view.ts";
@@ -24,6 +26,11 @@ import { WHOLE } from "./whole.ts";
 export function forFallbacks(client: Client, { entropy }: StoreDeps): ForFallbacks {
   return {
     lateMessages: (options) => indexedRead(client)((db) => lateMessages(db, options)),
+    // This is only advice, so a role or an old schema that cannot give it is no error.
+    leftCopies: (since) =>
+      hasRevision(client, "inheritance")
+        .then((has) => client.all<Copied>(leftCopiesSql("outbox", has), { since }))
+        .catch(() => []),
     fallBack: ({ copies, ended, dueBy }) => {
       const prepared = copies.map(({ of: { seq, updated_at }, request }) => ({
         seq,
@@ -50,6 +57,7 @@ async function lateMessages(db: Queries, options: LateOptions): Promise<Late> {
     number: (name) => `$${name}::float8`,
     isIn: (value, name) => `(SELECT $${name}::jsonb) ? (${value})`,
     join: `CROSS JOIN LATERAL (SELECT * FROM outbox.dispatch_outbox WHERE seq = f.seq LIMIT 1) o`,
+    sentAt: (await hasRevision(db, "inheritance")) ? "f.sent_at" : "NULL",
     isCircuit: `c.to_key = ${await circuitKeyOf(db, "o.")}`,
     isMoving: `o.moving_hold IS NOT NULL`,
   });

@@ -18,6 +18,7 @@ const REVISIONS = {
   routes: 8,
   schedules: 10,
   runnerKeys: 12,
+  inheritance: 13,
   priorities: 13,
 } as const;
 type Migration = keyof typeof REVISIONS;

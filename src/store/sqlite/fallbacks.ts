@@ -3,6 +3,7 @@ import type { Dispatch } from "../../core/dispatch.ts";
 import { originalOf } from "../../core/fallback.ts";
 import type { StoreDeps } from "../entry.ts";
 import {
+  type Copied,
   type FallBackOptions,
   type FellBack,
   type ForFallbacks,
@@ -12,10 +13,12 @@ import {
   type LatePlace,
   type LateRow,
   lateSql,
+  leftCopiesSql,
   splitLate,
 } from "../fallbacks.ts";
 import type { Found, Link } from "../view.ts";
 import { keyOf } from "./circuits.ts";
+import { endReplaced } from "./dedup.ts";
 import { enqueueOwn } from "./enqueue.ts";
 import { byRef } from "./read.ts";
 import { type Handle, statement } from "./sqlite.ts";
@@ -29,6 +32,7 @@ export function forFallbacks(
   return {
     lateMessages: (options) => read(() => lateMessages(db, options, deps.clock.now())),
     fallBack: (options) => write(() => fallBack(db, options, deps)),
+    leftCopies: (since) => read(() => statement<Copied>(db, leftCopiesSql("main")).all({ since })),
   };
 }
 
@@ -38,6 +42,7 @@ function lateMessages(db: Handle, options: LateOptions, now: number): Late {
     number: (name) => `$${name}`,
     isIn: (value, name) => `${value} IN (SELECT value FROM json_each($${name}))`,
     join: `CROSS JOIN main.dispatch_outbox o ON o.seq = f.seq`,
+    sentAt: "f.sent_at",
     isCircuit: `c.deliver_to = ${keyOf("o.kind", "o.deliver_to")}`,
     isMoving: `o.seq IN (SELECT seq FROM main.dispatch_moving)`,
   });
@@ -60,12 +65,14 @@ function fallBack(
   { copies, ended, dueBy }: FallBackOptions,
   deps: StoreDeps,
 ): FellBack {
-  let { changes: changed } = statement(
-    db,
-    `DELETE FROM main.dispatch_fallbacks AS f
-     WHERE seq IN (SELECT value FROM json_each($ended)) AND copy_id IS NULL
-       AND (SELECT status FROM main.dispatch_outbox WHERE seq = f.seq) NOT IN ('pending', 'delivering')`,
-  ).run({ ended: JSON.stringify(ended) });
+  const hasEnded = `seq IN (SELECT value FROM json_each($ended)) AND late_at IS NOT NULL
+    AND (SELECT status FROM main.dispatch_outbox WHERE seq = f.seq) NOT IN ('pending', 'delivering')`;
+  let changed = 0;
+  for (const sql of [
+    `DELETE FROM main.dispatch_fallbacks AS f WHERE ${hasEnded} AND earlier_copy_id IS NULL`,
+    `UPDATE main.dispatch_fallbacks AS f SET late_at = 1e15 WHERE ${hasEnded}`,
+  ])
+    changed += statement(db, sql).run({ ended: JSON.stringify(ended) }).changes;
   const made = copies.flatMap(({ of: { seq, updated_at }, request }) => {
     const { changes } = statement(
       db,
@@ -76,8 +83,10 @@ function fallBack(
     changed += changes;
     if (changes === 0 || request === null) return [];
     const copy = enqueueOwn(db, request, deps, dueBy);
-    const link = `UPDATE main.dispatch_fallbacks SET copy_id = $id WHERE seq = $seq`;
-    statement(db, link).run({ seq, id: copy.id });
+    const link = `UPDATE main.dispatch_fallbacks SET copy_id = $id WHERE seq = $seq
+      RETURNING (SELECT o.seq FROM main.dispatch_outbox o WHERE id = earlier_copy_id) AS stale`;
+    const stale = statement<{ stale: number | null }>(db, link).get({ seq, id: copy.id })?.stale;
+    if (stale != null) endReplaced(db, stale, copy.id, deps.clock.now());
     return [{ of: seq, seq: copy.seq, id: copy.id }];
   });
   return { made, changed };

@@ -74,6 +74,35 @@ test.concurrent("the log and show link a dead letter and its fallback copy", asy
   ]);
 });
 
+test.concurrent.each(["sqlite", "postgres"])(
+  "cancel names the copies it leaves on %s",
+  async (engine) => {
+    await using schema = engine === "sqlite" ? null : await freshSchema();
+    const routes = {
+      chat: { ...chat, fallback: { kind: "sms", after: "1s" } },
+      sms: { notify_template: sh("exit 1") },
+    };
+    using place = new Workstation().settings({ database: schema?.address, dispatch: { routes } });
+    await place.enqueue(...Array.from({ length: 4 }, () => message("chat")));
+    await place.drain();
+    await Bun.sleep(1_100);
+    await place.run(["run", "--once"], { stderr: /fallback/ });
+    await place.here(["cancel", "1"], {
+      stdout: "1 message cancelled\n",
+      stderr: /fallback copy 5 .*outbox cancel 5\n$/,
+    });
+    await place.here(["cancel", "2", "--json"], {
+      stdout: /^\{"changed":1,"refused":0,"fallback_copies":\["\w{32}"\]\}\n$/,
+      stderr: /outbox cancel 6\n$/,
+    });
+    await place.here(["cancel", "--kind", "chat"], {
+      stdout: "2 messages cancelled\n",
+      stderr: /2 fallback copies .*outbox cancel 7 8\n$/,
+    });
+    await place.here(["cancel", "7", "8", "--json"], { stdout: '{"changed":2,"refused":0}\n' });
+  },
+);
+
 test.concurrent(
   "an older PostgreSQL schema keeps delivering, and asks for a migration",
   async () => {

@@ -191,6 +191,221 @@ forEachEngine((open) => {
     });
   });
 
+  describe("a replacement", () => {
+    const PULSE = { every: "5m", kind: "alert", to: "me", replace: true };
+    const BEAT = { dedup_key: "beat", on_duplicate: "replace" };
+    const statuses = async (world: World) =>
+      (
+        await world.sql<{ reason_code: string }>(
+          `SELECT reason_code FROM dispatch_outbox WHERE kind = 'sms' ORDER BY seq`,
+        )
+      ).map(({ reason_code }) => reason_code.split(".").at(-1));
+    /** Enqueues, runs, and lets three minutes pass, a number of times. */
+    async function beat(world: World, cron: Cron, count: number, enqueue: () => Promise<unknown>) {
+      for (let n = 0; n < count; n++) {
+        await enqueue();
+        await cron.run();
+        await cron.minutes(3);
+      }
+    }
+
+    test.each([
+      ["waiting", {}],
+      ["expired", { expires_in: "2m" }],
+    ])("of a %s occurrence gets one copy in each outage", async (_, more) => {
+      await using world = await open();
+      const cron = (await start(world)).schedule({ pulse: { ...PULSE, ...more } });
+      while (cron.sent.length === 0) await cron.minutes(1);
+      await cron.minutes(9);
+      expect(await copies(world)).toHaveLength(0);
+      await cron.minutes(1);
+      expect(await copies(world)).toHaveLength(1);
+      await cron.minutes(30);
+      expect(await copies(world)).toHaveLength(1);
+      cron.answers["alert"] = OK;
+      await cron.minutes(10);
+      cron.answers["alert"] = FAILED;
+      await cron.minutes(20);
+      expect(await copies(world)).toHaveLength(2);
+    });
+
+    const inSql = (world: World) =>
+      world.sql(
+        world.path.startsWith("postgres")
+          ? `SELECT outbox.enqueue(kind => 'alert', deliver_to => 'me', dedup_key => 'beat',
+               on_duplicate => 'replace')`
+          : `INSERT INTO dispatch_enqueue_dedup (kind, deliver_to, dedup_key, on_duplicate)
+             VALUES ('alert', 'me', 'beat', 'replace')`,
+      );
+    const ping = (world: World) => {
+      const asked = { kind: "revival_ping", deliver_to: "me", dedup_key: `ping:${world.now}` };
+      return world.store.enqueue([{ ...request(asked), replaces: "seat" }]);
+    };
+    test.each([
+      ["by key", FAILED, (world: World) => alerts(world, 1, BEAT)],
+      [
+        "of an expired message",
+        FAILED,
+        (world: World) => alerts(world, 1, { ...BEAT, expires_at: world.now + 30 }),
+      ],
+      ["by seat", FAILED, ping],
+      [
+        "that is never acknowledged",
+        OK,
+        (world: World) => alerts(world, 1, { ...BEAT, ack_required: true }),
+      ],
+    ])("%s inherits lateness once", async (_, answer, enqueue) => {
+      await using world = await open();
+      const routes = { sms: own("sms") };
+      const fallback = { kind: "sms", after: "10m" };
+      const cron = await start(world, answer, { ...own("default"), routes, fallback });
+      cron.answers["revival_ping"] = answer;
+      await beat(world, cron, 3, () => enqueue(world));
+      expect(await copies(world)).toHaveLength(0);
+      await beat(world, cron, 9, () => enqueue(world));
+      expect(await copies(world)).toHaveLength(1);
+    });
+
+    test.each([FAILED, REJECTED])(
+      "from SQL inherits from a message that has $kind",
+      async (answer) => {
+        await using world = await open();
+        await start(world);
+        await alerts(world, 1, BEAT);
+        await world.settle(only(await world.claim()), answer);
+        const [before] = await world.sql<{ late_at: number }>(`SELECT * FROM dispatch_fallbacks`);
+        await world.sql(`UPDATE dispatch_fallbacks SET due_at = 1, earlier_copy_id = 'c'`);
+        await inSql(world);
+        const rows = await world.sql<{ due_at: number }>(`SELECT * FROM dispatch_fallbacks`);
+        const late_at = Math.max(only(rows).due_at, before?.late_at ?? 0);
+        expect(rows).toMatchObject([{ seq: 2, earlier_copy_id: "c" }]);
+        expect((rows[0] as { late_at?: number }).late_at).toBeLessThanOrEqual(late_at);
+      },
+    );
+
+    test("inherits nothing from a message that arrives after it was replaced", async () => {
+      await using world = await open();
+      const cron = await start(world);
+      await alerts(world, 1, BEAT);
+      await world.pass(3_600);
+      const claim = only(await world.claim());
+      await alerts(world, 1, BEAT);
+      await alerts(world, 1, BEAT);
+      await world.settle(claim, OK);
+      expect(await cron.minutes(9)).toEqual([]);
+      expect(await cron.minutes(1)).toEqual([4]);
+    });
+
+    test("inherits nothing from a cancelled message", async () => {
+      await using world = await open();
+      const cron = await start(world);
+      await alerts(world, 1, BEAT);
+      await cron.minutes(9);
+      await world.store.cancel({ seq: 1 }, BY);
+      await alerts(world, 1, BEAT);
+      expect(await cron.minutes(9)).toEqual([]);
+    });
+
+    test("is not late before it is due, and a switch that is pushed back never is", async () => {
+      await using world = await open();
+      const cron = await start(world);
+      cron.faulty.add("alert");
+      await alerts(world, 1, BEAT);
+      await cron.minutes(9);
+      await beat(world, cron, 6, () => alerts(world, 1, { ...BEAT, not_before: world.now + 300 }));
+      expect(await cron.minutes(11)).toEqual([]);
+      expect(await cron.minutes(1)).toEqual([8]);
+    });
+
+    test.each([
+      ["late", FAILED],
+      ["dead-lettered", REJECTED],
+    ])("that is %s gets a copy that replaces the waiting one", async (_, answer) => {
+      await using world = await open();
+      const cron = await start(world, answer);
+      cron.answers["sms"] = FAILED;
+      for (let n = 0; n < 3; n++) {
+        await alerts(world, 1, BEAT);
+        await cron.minutes(11);
+      }
+      expect(await statuses(world)).toEqual(["replaced", "replaced", "retry_backoff"]);
+    });
+
+    test("gets a copy that replaces one from before a delivery", async () => {
+      await using world = await open();
+      const cron = await start(world);
+      cron.faulty.add("sms");
+      for (const answer of [FAILED, OK, OK, FAILED]) {
+        cron.answers["alert"] = answer;
+        await alerts(world, 1, BEAT);
+        await cron.minutes(11);
+      }
+      expect(await statuses(world)).toEqual(["replaced", "enqueued"]);
+    });
+
+    test("that is cancelled leaves the copy of its predecessor", async () => {
+      await using world = await open();
+      const cron = await start(world);
+      cron.faulty.add("sms");
+      await alerts(world, 1, BEAT);
+      await cron.minutes(10);
+      await alerts(world, 1, BEAT);
+      await world.store.cancel({ seq: 3 }, BY);
+      expect(await world.store.leftCopies(world.now)).toMatchObject([{ seq: 2 }]);
+      expect(await world.store.leftCopies(world.now + 1)).toEqual([]);
+    });
+  });
+
+  describe("no copy is made early", () => {
+    const KEY = { ordering_key: "k" };
+
+    test("of a message that was sent after sleep, or of one behind it", async () => {
+      await using world = await open();
+      const cron = await start(world, OK);
+      await alerts(world, 2, { ...KEY, ack_required: true });
+      await world.pass(8 * 3_600);
+      await cron.run();
+      await cron.minutes(9);
+      expect(await copies(world)).toHaveLength(0);
+      await cron.minutes(1);
+      expect(await copies(world)).toHaveLength(2);
+    });
+
+    test.each(["delivered", "cancelled"])("behind a scheduled message that is %s", async (end) => {
+      await using world = await open();
+      const cron = await start(world);
+      cron.answers["alert"] = ({ seq }) => (seq === 1 ? OK : FAILED);
+      await alerts(world, 1, { ...KEY, not_before: world.now + (end === "delivered" ? 900 : 9e4) });
+      await alerts(world, 2, KEY);
+      await cron.minutes(15);
+      if (end === "cancelled") await world.store.cancel({ seq: 1 }, BY);
+      await cron.minutes(9);
+      expect(await copies(world)).toHaveLength(0);
+      expect(await cron.minutes(1)).toEqual([4, 5]);
+    });
+
+    test("behind a scheduled message that follows a failing one", async () => {
+      await using world = await open();
+      const cron = await start(world);
+      await alerts(world, 1, KEY);
+      await alerts(world, 1, { ...KEY, not_before: world.now + 9e4 });
+      await alerts(world, 1, KEY);
+      expect(await cron.minutes(12)).toEqual([4]);
+    });
+
+    test("behind a scheduled or held message of a kind without a fallback", async () => {
+      await using world = await open();
+      const cron = await start(world);
+      cron.faulty.add("alert");
+      await world.store.hold({ ...ME, deliverTo: "you" }, { actor: "me", forS: null, note: null });
+      await world.enqueue({ kind: "other", ...KEY, not_before: world.now + 9e4 });
+      await world.enqueue({ kind: "other", deliver_to: "you", ordering_key: "held" });
+      await alerts(world, 1, KEY);
+      await alerts(world, 1, { ordering_key: "held" });
+      expect(await cron.minutes(12)).toEqual([]);
+    });
+  });
+
   describe("dispatch.fallback", () => {
     test("covers every kind that does not opt out, and never a copy", async () => {
       await using world = await open();

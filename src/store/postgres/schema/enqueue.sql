@@ -165,7 +165,7 @@ DECLARE
   now float8;
   since float8;
   older bigint[] := '{}';
-  older_seq bigint;
+  ended bigint;
   held record;
   entered_at float8;
   o outbox.dispatch_outbox;
@@ -201,7 +201,7 @@ BEGIN
     SELECT * INTO o FROM outbox.dispatch_outbox WHERE id = r.id;
     IF FOUND THEN RETURN outbox.duplicate_of(o, r); END IF;
     -- A later transaction's row also has no positive age, and is safe to treat as our own.
-    SELECT seq, enqueued_by, age(xmin) <= 0 AS is_own,
+    SELECT seq, status, enqueued_by, age(xmin) <= 0 AS is_own,
       replaces = 'key' AND status IN ('pending', 'delivering') AND created_at > since AS is_replaced
     INTO held FROM outbox.dispatch_outbox
     WHERE seq = answer.seq AND (
@@ -214,6 +214,8 @@ BEGIN
         MESSAGE = 'dispatch: permission denied to replace a message that another role enqueued',
         HINT = 'Use another dedup key, or a role with run access.';
     END IF;
+    IF replaces = 'key' AND held.status NOT IN ('pending', 'delivering')
+      AND outbox.caller_may('UPDATE', held.enqueued_by) THEN ended := held.seq; END IF;
     IF held.is_own THEN
       PERFORM set_config('outbox_dedup.has_provisional', 'on', true);
       entered_at := round(outbox.clock() * 1000) / 1000;
@@ -239,14 +241,8 @@ BEGIN
         AND outbox.caller_may('UPDATE', enqueued_by)
       ORDER BY created_at);
   END IF;
-  FOR older_seq IN SELECT unnest(older) ORDER BY 1 LOOP
-    -- IS TRUE keeps the planner from reading all unfinished messages in dispatch_due.
-    UPDATE outbox.dispatch_outbox
-    SET replaced_by = answer.id, dedup_released = seq,
-      expires_at = CASE status WHEN 'delivering' THEN least(expires_at, now) ELSE expires_at END,
-      updated_at = CASE status WHEN 'pending' THEN outbox.clock() ELSE updated_at END
-    WHERE seq = older_seq AND seq <> answer.seq AND (status IN ('pending', 'delivering')) IS TRUE;
-  END LOOP;
+  PERFORM outbox.replace_message(seq, answer, now)
+  FROM (SELECT unnest(older || ended) ORDER BY 1) replaced (seq) WHERE seq <> answer.seq;
   RETURN answer;
 END $$;
 
@@ -322,11 +318,7 @@ BEGIN
   IF answer.id IS NULL THEN
     PERFORM outbox.refuse('the row was not written, because its seq or another unique value exists');
   END IF;
-  UPDATE outbox.dispatch_outbox
-  SET replaced_by = answer.id,
-    expires_at = CASE status WHEN 'delivering' THEN least(expires_at, now) ELSE expires_at END,
-    updated_at = CASE status WHEN 'pending' THEN outbox.clock() ELSE updated_at END
-  WHERE request ? 'replaces' AND seq = ANY (older) AND (status IN ('pending', 'delivering')) IS TRUE;
+  PERFORM outbox.replace_message(seq, answer, now) FROM unnest(older) seq WHERE request ? 'replaces';
   RETURN answer;
 END $$;
 

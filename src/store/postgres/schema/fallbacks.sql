@@ -20,6 +20,53 @@ BEGIN
   WHERE f.late_at IS NOT NULL AND (is_anew OR excluded.due_at NOT BETWEEN f.due_at AND o.updated_at);
 END $$;
 
+-- Replaces message `older` unless it has ended, and lets its heir inherit from it. A role without
+-- the privileges for that still replaces it. IS TRUE keeps the planner from using dispatch_due.
+CREATE FUNCTION outbox.replace_message(older bigint, heir outbox.answer, now float8) RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+  UPDATE outbox.dispatch_outbox
+  SET replaced_by = heir.id, dedup_released = seq,
+    expires_at = CASE status WHEN 'delivering' THEN least(expires_at, now) ELSE expires_at END,
+    updated_at = CASE status WHEN 'pending' THEN outbox.clock() ELSE updated_at END
+  WHERE seq = older AND (status IN ('pending', 'delivering')) IS TRUE;
+  IF NOT EXISTS (SELECT FROM outbox.dispatch_routes WHERE fallback_after_s IS NOT NULL)
+    OR NOT (has_table_privilege('outbox.status_transitions', 'SELECT')
+      AND (SELECT bool_and(has_table_privilege('outbox.dispatch_fallbacks', privilege))
+        FROM unnest('{SELECT,UPDATE,DELETE}'::text[]) privilege))
+  THEN RETURN; END IF;
+  UPDATE outbox.dispatch_fallbacks
+  SET earlier_copy_id = coalesce(copy, earlier_copy_id), is_told = is_told OR told,
+    late_at = CASE WHEN told IS NOT TRUE AND late < late_at THEN greatest(due_at, late) ELSE late_at END,
+    sent_at = CASE WHEN told OR late IS NULL THEN sent_at ELSE sent END
+  FROM (
+    SELECT coalesce(copy_id, earlier_copy_id) AS copy,
+      status NOT IN ('delivered', 'acked') AND (copy_id IS NOT NULL OR is_told) AS told,
+      CASE WHEN status IN ('delivered', 'acked') OR reason_code LIKE '%.cancelled' OR due_at > now THEN NULL
+        ELSE coalesce(nullif(late_at, 1e15), CASE WHEN reason_code LIKE '%.deadline' THEN 0 END) END AS late,
+      coalesce(sent_at, (SELECT min(t.created_at) FROM outbox.status_transitions t
+        WHERE entity_id = o.id AND t.reason_code = 'dispatch.delivered.transport_ok')) AS sent
+    FROM outbox.dispatch_outbox o LEFT JOIN outbox.dispatch_fallbacks USING (seq) WHERE o.seq = older) p
+  WHERE seq = heir.seq;
+  DELETE FROM outbox.dispatch_fallbacks WHERE seq = older AND copy_id IS NULL AND due_at <= now;
+END $$;
+
+CREATE FUNCTION outbox.dispatch_fallback_arrives() RETURNS trigger LANGUAGE plpgsql
+SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
+BEGIN
+  UPDATE outbox.dispatch_fallbacks SET is_told = NULL, sent_at = NULL,
+    late_at = coalesce(due_at + (SELECT fallback_after_s FROM outbox.dispatch_routes
+      WHERE kind IN (NEW.kind, '') AND late_at > 0 ORDER BY kind DESC LIMIT 1), late_at)
+  WHERE seq = ANY (ARRAY(SELECT seq FROM outbox.dispatch_fallbacks WHERE seq = ANY (ARRAY(
+    WITH RECURSIVE h (n, i) AS (SELECT 0::bigint, NEW.replaced_by COLLATE "C"
+      UNION SELECT seq, replaced_by FROM h JOIN outbox.dispatch_outbox ON id = i)
+    SELECT n FROM h)) FOR UPDATE SKIP LOCKED));
+  RETURN NULL;
+END $$;
+CREATE TRIGGER dispatch_fallback_arrives AFTER UPDATE OF status ON outbox.dispatch_outbox
+FOR EACH ROW WHEN (NEW.replaced_by IS NOT NULL AND NEW.status IN ('delivered', 'acked'))
+EXECUTE FUNCTION outbox.dispatch_fallback_arrives();
+
 -- Enqueues each copy whose original has not changed since the runner read it, and forgets the
 -- messages in `ended`. Returns a `FellBack` of src/store/fallbacks.ts. Locked messages are left to
 -- the next call.
@@ -31,10 +78,13 @@ DECLARE
   made json[] := '{}';
   changed integer;
 BEGIN
-  DELETE FROM outbox.dispatch_fallbacks WHERE late_at IS NOT NULL AND seq = ANY (ARRAY(
+  ended := ARRAY(
     SELECT seq FROM outbox.dispatch_outbox
-    WHERE seq = ANY (ended) AND status NOT IN ('pending', 'delivering') FOR UPDATE SKIP LOCKED));
+    WHERE seq = ANY (ended) AND status NOT IN ('pending', 'delivering') FOR UPDATE SKIP LOCKED);
+  UPDATE outbox.dispatch_fallbacks SET late_at = 1e15 WHERE late_at IS NOT NULL AND seq = ANY (ended);
   GET DIAGNOSTICS changed = ROW_COUNT;
+  DELETE FROM outbox.dispatch_fallbacks
+  WHERE seq = ANY (ended) AND (late_at = 1e15 AND earlier_copy_id IS NULL) IS TRUE;
   FOR c IN SELECT * FROM jsonb_to_recordset(copies) AS (seq bigint, updated_at float8, request jsonb)
   LOOP
     PERFORM FROM outbox.dispatch_outbox
@@ -46,6 +96,8 @@ BEGIN
     CONTINUE WHEN c.request IS NULL;
     answer := outbox.enter_own(c.request, due_by, NULL);
     UPDATE outbox.dispatch_fallbacks SET copy_id = answer.id WHERE seq = c.seq;
+    PERFORM outbox.replace_message(seq, answer, outbox.clock()) FROM outbox.dispatch_outbox
+    WHERE id = (SELECT earlier_copy_id FROM outbox.dispatch_fallbacks WHERE seq = c.seq);
     made := made || json_build_object('of', c.seq, 'seq', answer.seq, 'id', answer.id);
   END LOOP;
   RETURN json_build_object('made', made, 'changed', changed);

@@ -279,7 +279,8 @@ CREATE TABLE outbox.dispatch_fallbacks (
   seq bigint PRIMARY KEY,
   due_at float8 NOT NULL,
   late_at float8,
-  copy_id text COLLATE "C"
+  copy_id text COLLATE "C",
+  earlier_copy_id text COLLATE "C", is_told boolean, sent_at float8
 );
 CREATE INDEX dispatch_late ON outbox.dispatch_fallbacks (late_at, seq) WHERE late_at IS NOT NULL;
 

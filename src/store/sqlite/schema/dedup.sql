@@ -72,4 +72,8 @@ BEGIN
     AND older.dedup_released = older.seq
     AND older.status IN ('pending', 'delivering') AND older.replaced_by IS NULL
     AND older.created_at > newer.created_at - coalesce(NEW.dedup_window_seconds, 1e15);
+  INSERT INTO dispatch_replace SELECT o.seq, n.id, n.created_at FROM dispatch_outbox n, dispatch_outbox o
+  WHERE NEW.on_duplicate = 'replace' AND n.dedup_key = NEW.dedup_key AND n.dedup_released = 0
+    AND o.seq = (SELECT max(dedup_released) FROM dispatch_outbox WHERE dedup_key = NEW.dedup_key AND dedup_released < 1e15)
+    AND o.status NOT IN ('pending', 'delivering') AND o.replaced_by IS NULL;
 END;

@@ -26,3 +26,26 @@ END;
 CREATE TRIGGER main.dispatch_fallback_leaves AFTER DELETE ON dispatch_outbox BEGIN
   DELETE FROM dispatch_fallbacks WHERE seq = OLD.seq;
 END;
+
+-- A replacement inherits the latest copy of its predecessor, which may have ended. It also inherits
+-- the lateness of one that was overdue, unless a copy has reported that since the last delivery.
+-- The row of an expired message is forgotten only after it has become late.
+CREATE TRIGGER main.dispatch_fallback_passes INSTEAD OF INSERT ON dispatch_replace BEGIN
+  UPDATE dispatch_fallbacks SET earlier_copy_id = coalesce(copy, earlier_copy_id), is_told = is_told OR told,
+    late_at = iif(told OR late IS NULL, late_at, max(due_at, min(late_at, late))), sent_at = iif(told OR late IS NULL, sent_at, sent)
+  FROM (SELECT coalesce(copy_id, earlier_copy_id) AS copy, status NOT IN ('delivered', 'acked') AND (copy_id NOTNULL OR is_told) AS told,
+      iif(status IN ('delivered', 'acked') OR reason_code GLOB '*.cancelled' OR due_at > NEW.at, NULL,
+        coalesce(nullif(late_at, 1e15), iif(reason_code GLOB '*.deadline', 0, NULL))) AS late,
+      coalesce(sent_at, (SELECT min(t.created_at) FROM status_transitions t WHERE entity_id = o.id AND t.reason_code GLOB '*_ok')) AS sent
+    FROM dispatch_outbox o LEFT JOIN dispatch_fallbacks USING (seq) WHERE o.seq = NEW.seq)
+  WHERE seq = (SELECT seq FROM dispatch_outbox WHERE id = NEW.replaced_by);
+  DELETE FROM dispatch_fallbacks WHERE seq = NEW.seq AND copy_id IS NULL AND due_at <= NEW.at;
+END;
+
+-- A message that was replaced during its attempt has arrived after all, so its heirs start afresh.
+CREATE TRIGGER main.dispatch_fallback_arrives AFTER UPDATE OF status ON dispatch_outbox
+WHEN NEW.status IN ('delivered', 'acked') AND NEW.replaced_by NOTNULL BEGIN
+  UPDATE dispatch_fallbacks SET is_told = NULL, sent_at = NULL, late_at = iif(late_at > 0, coalesce(due_at +
+    (SELECT fallback_after_s FROM dispatch_routes WHERE kind IN (NEW.kind, '') ORDER BY kind DESC), late_at), late_at)
+  WHERE seq IN (WITH h (n, i) AS (SELECT 0, NEW.replaced_by UNION SELECT seq, replaced_by FROM h JOIN dispatch_outbox ON id = i) SELECT n FROM h);
+END;

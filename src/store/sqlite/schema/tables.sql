@@ -260,13 +260,17 @@ CREATE TABLE main.dispatch_schedules (
 
 -- The messages that may need a fallback copy, or have had one.
 --
---   due_at    when the message was first due
---   late_at   when it needs the copy; 0 for a dead letter, and null once it has one
+--   due_at           when the message was first due
+--   late_at          when it needs the copy; 0 for a dead letter, and null once it has one. It is
+--                    1e15 if the message has ended and the row is kept only for `earlier_copy_id`
+--   earlier_copy_id  the latest copy of a message that it replaced, however indirectly
+--   is_told          1 if no message of its key has been delivered since that copy
+--   sent_at          when the first of those messages was sent that is not acknowledged
 CREATE TABLE main.dispatch_fallbacks (
   seq INTEGER PRIMARY KEY,
   due_at REAL NOT NULL,
   late_at REAL,
-  copy_id TEXT
+  copy_id TEXT, earlier_copy_id TEXT, is_told INTEGER, sent_at REAL
 ) STRICT;
 
 

@@ -1,0 +1,3 @@
+ALTER TABLE main.dispatch_fallbacks ADD COLUMN earlier_copy_id TEXT;
+ALTER TABLE main.dispatch_fallbacks ADD COLUMN is_told INTEGER;
+ALTER TABLE main.dispatch_fallbacks ADD COLUMN sent_at REAL;

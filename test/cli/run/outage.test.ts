@@ -83,8 +83,8 @@ test.concurrent.each(["sqlite", "postgres"])(
       sms: { notify_template: sh("exit 1") },
     };
     using place = new Workstation().settings({ database: schema?.address, dispatch: { routes } });
+    await place.sh("outbox run --once 2>/dev/null");
     await place.enqueue(...Array.from({ length: 4 }, () => message("chat")));
-    await place.drain();
     await Bun.sleep(1_100);
     await place.run(["run", "--once"], { stderr: /fallback/ });
     await place.here(["cancel", "1"], {
@@ -102,6 +102,22 @@ test.concurrent.each(["sqlite", "postgres"])(
     await place.here(["cancel", "7", "8", "--json"], { stdout: '{"changed":2,"refused":0}\n' });
   },
 );
+
+test.concurrent("fallbacks work before the migration for inherited lateness", async () => {
+  await using schema = await freshSchema();
+  await schema.db.run(`UPDATE outbox.dispatch_schema SET revision = 12;
+    ALTER TABLE outbox.dispatch_fallbacks DROP sent_at`);
+  const routes = {
+    chat: { ...chat, fallback: { kind: "sms", after: "1s" } },
+    sms: { notify_template: sh("exit 1") },
+  };
+  using place = new Workstation().settings({ database: schema.address, dispatch: { routes } });
+  await place.run(["run", "--once"], { stderr: /migration is pending/ });
+  await place.enqueue(message("chat"));
+  await Bun.sleep(1_100);
+  await place.run(["run", "--once"], { stderr: /fallback, message 2/ });
+  await place.here(["cancel", "1"], { stdout: /./, stderr: /outbox cancel 2\n$/ });
+});
 
 test.concurrent(
   "an older PostgreSQL schema keeps delivering, and asks for a migration",

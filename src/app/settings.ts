@@ -27,7 +27,8 @@ export function warnOfIgnoredFiles(origin: Origin, context: Context): void {
 }
 
 /**
- * Reads the settings for a command that executes something from them. Any mistake stops it.
+ * Reads the settings for a command that executes something from them. A mistake stops it, unless it
+ * only concerns some schedules.
  * @throws OutboxError `settings`, `permission`
  */
 export async function strictSettings(context: Context): Promise<Loaded> {
@@ -48,6 +49,7 @@ export async function lenientSettings(
   ofIds: readonly (string | null)[] = [null],
 ): Promise<Reading> {
   const reading = await readAndWarn(context);
+  if (reading.skipped) context.warn(errorText(reading.skipped.error));
   if (reading.wrong === null) return reading;
   if (!ofIds.every((ofId) => isDatabaseKnown(context, reading, ofId))) throw reading.wrong;
   warnOfInvalidSettings(reading.wrong, context);

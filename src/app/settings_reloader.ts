@@ -118,6 +118,8 @@ export class SettingsReloader {
     // The signature is taken before the file is read, so that a change in between is noticed.
     this.signature = this.currentSignature();
     const fresh = await this.deps.load();
+    if (fresh.skipped)
+      return { ...fresh, wrong: new OutboxError("settings", fresh.skipped.error.message, "") };
     const { file, origin } = this.loaded;
     if (fresh.wrong !== null || file === null || RANK[fresh.origin] <= RANK[origin]) return fresh;
     const hint = "restore it, or restart the runner to continue without it";

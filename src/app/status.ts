@@ -35,7 +35,7 @@ import {
   type Totals,
   withClaimed,
 } from "../diagnostics/overview.ts";
-import { scheduleProblems, type ScheduleState } from "../diagnostics/schedules.ts";
+import { scheduleProblems, type ScheduleState, skippedProblem } from "../diagnostics/schedules.ts";
 import { taskProblems } from "../diagnostics/tasks.ts";
 import { migrationProblem } from "../diagnostics/pending_migration.ts";
 import { type Uptime, unattendedProblems } from "../diagnostics/unattended.ts";
@@ -143,6 +143,7 @@ export async function getStatus(context: Context, options: StatusOptions): Promi
   const hasRunner = sources.some(({ content }) => content?.deliverer.is === "running");
   const runner = !isKnown ? "unknown" : hasRunner ? "at work" : "none";
   const common = reading.wrong === null ? [] : [wrongSettings(reading.wrong, runner, view)];
+  if (reading.skipped) common.push(skippedProblem(reading.skipped.error, view));
   const isUnborn = sources.length > 0 && sources.every(isMissing);
   const isFresh = common.length === 0 && isUnborn;
   // The first message makes a missing file.

@@ -54,7 +54,8 @@ export function createWorker(context: Context, loaded: Loaded, options: WorkerOp
     const byPath = new Map(
       all.map(({ path }) => [path, schedulesIn(context, read.settings, path)]),
     );
-    const schedules = { owner: `${hostName()} ${file}`, zone: context.zone, byPath };
+    const skipped = read.skipped?.names;
+    const schedules = { owner: `${hostName()} ${file}`, zone: context.zone, byPath, skipped };
     return [{ ...runnerPlan(read, context, spawn), schedules }, all];
   };
   let [plan, sources] = configured(loaded);

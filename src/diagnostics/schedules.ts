@@ -1,8 +1,9 @@
 /** Describes schedules, and reports those that send nothing. Pure. */
 import { formatDuration } from "../core/duration.ts";
+import type { OutboxError } from "../core/errors.ts";
 import { relative } from "../core/format.ts";
 import { recurrenceOf } from "../core/recurrence.ts";
-import { noRunner, type View, whenText } from "./causes.ts";
+import { editSettings, noRunner, type View, whenText } from "./causes.ts";
 import type { Deliverer } from "./deliverer.ts";
 import { inShell, runnerFlags } from "./fixes.ts";
 import { type Problem, problem } from "./problems.ts";
@@ -74,6 +75,13 @@ export function scheduleProblems(
       }),
     );
   return problems;
+}
+
+/** @param error the first mistake, with a hint that names the schedules */
+export function skippedProblem({ message, hint }: OutboxError, view: View): Problem {
+  const then = `Deliveries continue, but ${hint}. An active runner keeps its previous settings.`;
+  const fixes = [editSettings(view)];
+  return problem({ weight: "messages", why: `Invalid schedule: ${message}`, then, fixes });
 }
 
 function named([first, ...rest]: readonly ScheduleState[]): string {

@@ -78,6 +78,7 @@ export class Scheduler implements Task {
     const fired = new Map<string, number>();
     let nextAt = Infinity;
     for (const name of new Set([...mine.keys(), ...(stored?.keys() ?? [])])) {
+      if (plans.skipped?.includes(name) === true) continue;
       const [schedule, old] = [mine.get(name), stored?.get(name)];
       const next = advance(schedule, old ?? NEW, { owner, now, zone });
       if (schedule !== undefined && dueBy === null)

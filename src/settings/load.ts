@@ -23,6 +23,5 @@ async function read(source: SettingsFile, skipsSchedules = false): Promise<Readi
   const result = needed === null ? null : interpret(needed, place);
   if (result !== null && "settings" in result)
     return { ...result, file, origin, wrong: null, knowsDatabase: true, knowsSources: true };
-  const { explain } = await import("./mistakes.ts");
-  return explain(source);
+  return (await import("./mistakes.ts")).skippingSchedules(source);
 }

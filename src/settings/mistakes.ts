@@ -14,7 +14,7 @@ import type { Choice, Key, Problem, Reading } from "./settings.ts";
 import { settingName } from "./validators.ts";
 
 /** Settings with the line of each. */
-export interface Explained extends Reading {
+export interface Explained extends Reading, Pick<Recovered, "wrongSchedules"> {
   readonly wrong: SettingsError | null;
   /** Returns the line that sets this, or null. */
   readonly lineOf: (path: readonly Key[]) => number | null;
@@ -42,6 +42,24 @@ export function explain({ file, origin, text, place }: SettingsFile): Explained 
       : withCauses(text ?? "", mistakes, (repaired) => examine(repaired, place).mistakes);
   const wrong = all.length === 0 ? null : new SettingsError(file ?? "settings", all);
   return { ...read, wrong, file, origin };
+}
+
+/** Like `explain`, but if only some schedules are wrong, returns all other settings as valid. */
+export function skippingSchedules(source: SettingsFile): Reading {
+  const explained = explain(source);
+  // A cron expression that needs quotes spoils the YAML, so it is read as a wrong expression.
+  const masked = source.text?.replace(/^schedules:.*(?:\r?\n[ #].*|\r?\n$)*/m, (section) =>
+    section.replace(/(?:^|[{,]) *cron: +(?=[*@])/gm, "$&x"),
+  );
+  const isMasked = !explained.knowsDatabase && masked !== source.text;
+  const read = isMasked ? examine(masked ?? "", source.place) : explained;
+  const { wrongSchedules: names, settings, knowsDatabase } = read;
+  if (explained.wrong === null || names === undefined || !knowsDatabase) return explained;
+  const hint = `runners that start will skip schedule ${escapeControls(names.join(", "))} until this is fixed`;
+  const skipped = { names, error: new OutboxError("settings", explained.wrong.message, hint) };
+  const schedules = settings.schedules.filter(({ name }) => !names.includes(name));
+  const valid = { wrong: null, knowsDatabase, knowsSources: true };
+  return { ...explained, ...valid, skipped, settings: { ...settings, schedules } };
 }
 
 function examine(

@@ -14,6 +14,8 @@ import { isMapping } from "./yaml.ts";
 export interface Recovered extends Certainty, Pick<Reading, "settings" | "databases"> {
   /** The mistakes that a person has to correct. Those that only follow from them are left out. */
   readonly problems: readonly Problem[];
+  /** The names of the wrong schedules, if there are some and nothing else is wrong. */
+  readonly wrongSchedules?: readonly string[] | undefined;
 }
 
 type Certainty = Pick<Reading, "knowsDatabase" | "knowsSources">;
@@ -31,8 +33,10 @@ export function recover(raw: unknown, place: Place, lost: readonly Path[]): Reco
   for (let value = raw; ;) {
     const answer = interpret(value, place);
     databases ??= answer.databases; // later rounds lack the invalid ones
-    if ("settings" in answer)
-      return { ...answer, databases, problems: problems ?? [], ...certaintyOf(wrong, value) };
+    if ("settings" in answer) {
+      const found = { problems: problems ?? [], wrongSchedules: schedulesAt(wrong) };
+      return { ...answer, databases, ...found, ...certaintyOf(wrong, value) };
+    }
     problems ??= answer.problems.filter(({ lacks }) => !lost.some((path) => isIn(path, lacks)));
     const paths = answer.problems.map(({ path }) => path);
     const rest = without(value, paths);
@@ -64,6 +68,14 @@ function without(value: unknown, paths: readonly Path[]): unknown {
 }
 
 const KNOWN = Object.keys(metadataOf(FILE).entries ?? {});
+
+/** A wrong schedule with the name of a section is probably that section, wrongly indented. */
+function schedulesAt(wrong: readonly Path[]): string[] | undefined {
+  const isOwn = ([section, name = "schedules"]: Path): boolean =>
+    section === "schedules" && !KNOWN.includes(String(name));
+  const names = new Set(wrong.map(([, name]) => String(name)));
+  return names.size > 0 && wrong.every(isOwn) ? [...names] : undefined;
+}
 
 /**
  * Returns which databases the file names without doubt.

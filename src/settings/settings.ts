@@ -137,6 +137,8 @@ export interface Loaded {
   /** Absolute path with all links followed; null with built-in settings. */
   readonly file: string | null;
   readonly origin: Origin;
+  /** Set if only these schedules have mistakes. They are left out of `settings`. */
+  readonly skipped?: { readonly names: readonly string[]; readonly error: OutboxError };
 }
 
 /**
@@ -144,7 +146,7 @@ export interface Loaded {
  * and callers run no command from such a file.
  */
 export interface Reading extends Loaded {
-  /** What is wrong with the file, or why it cannot be read. Null if all is right. */
+  /** What is wrong with the file, or why it cannot be read. Null if all is right, or `skipped`. */
   readonly wrong: OutboxError | null;
   /** Whether `settings.database` is certainly the database that the file means. */
   readonly knowsDatabase: boolean;

@@ -217,6 +217,90 @@ test("before the migration, a runner says so and still delivers", async () => {
   expect(await listed(host)).toMatchObject([{ served: false }]);
 });
 
+describe("a mistake in one schedule", () => {
+  const file = (lines: string, database = ""): string =>
+    `${database}dispatch: ${JSON.stringify(dispatch)}
+schedules:
+  good: { every: 1h, kind: k }
+
+  bad:
+    kind: k
+    replace: true
+    ${lines}\n`;
+  const fired = (host: Host) => host.lines("log").map((line) => line.split("|")[0]);
+
+  test.each([
+    'cron: "0 25 * * *"',
+    "cron: */5 * * * *",
+    "cron: @daily",
+    'cron: "@hourly"\n    timezone: Mars/Olympus',
+    "every: 1h\n    mised: skip",
+    "every: 1h\n    expires_in: [1]",
+    "every: 1h\n    body: hello",
+    "every: 1h\n    source: shop",
+    "every: 1h\n    every: 2h",
+    "to: me",
+  ])("such as %j leaves the rest running", async (lines) => {
+    using host = new Host().settingsText(file(lines));
+    await host.type("enqueue --kind k --to me");
+    for (const time of ["28T08:30", "28T09:30"]) {
+      setClock(host, time);
+      expect(await host.type("run --once", { code: 78 })).toMatch(/yaml:\d.*skip schedule bad /);
+    }
+    expect(fired(host)).toEqual(["", "good"]);
+    await host.type("config check", { code: 78 });
+  });
+
+  test.each(["sqlite", "postgres"])("keeps its position and message on %s", async (engine) => {
+    await using schema = engine === "sqlite" ? null : await freshSchema();
+    const database = schema === null ? "" : `database: ${schema.address}\n`;
+    using host = new Host().settingsText(file("every: 1s", database));
+    await host.type("run --once");
+    await host.type("hold --kind k");
+    await Bun.sleep(1_100);
+    await host.type("run --once");
+    host.settingsText(file("every: 1 sek", database));
+    await Bun.sleep(1_100);
+    await host.type("run --once", { code: 78 });
+    expect(await host.type("run --dry-run", { code: 78 })).toContain("skip schedule bad");
+    const status = await host.type("status", { code: 1 });
+    expect(status).toContain("skip schedule bad");
+    expect(status).not.toContain("cannot start");
+    expect(await host.type("ls --json --status pending")).toContain('"bad@');
+    host.settingsText(file("every: 1s", database));
+    await host.type("run --once");
+    expect(await host.type("ls --json --status replaced")).toContain('"bad@');
+  });
+
+  test("is skipped until a reload finds it fixed, and a later one is not loaded", async () => {
+    using host = new Host().settingsText(file("every: 0s"));
+    const runner = host.background("run");
+    await until(() => runner.said().includes("skip schedule bad"));
+    host.settingsText(file("every: 1s"));
+    await until(() => fired(host).includes("bad"));
+    host.settingsText(file("every: 0s"));
+    await until(() => runner.said().includes("keeping the previous settings"));
+    const before = fired(host).length;
+    await until(() => fired(host).length > before + 1);
+  });
+
+  test("does not stop enqueue --now", async () => {
+    using host = new Host().settingsText(file("cron: @daily"));
+    await host.type("enqueue --now --kind k --to me");
+    expect(host.lines("log")).toHaveLength(1);
+  });
+
+  test.each(["every: 1h\n  retention: { delivered: 0 }", "every: 0s\nlog: 5"])(
+    "stops the runner if another setting is affected too: %j",
+    async (lines) => {
+      using host = new Host().settingsText(file(lines));
+      await host.type("enqueue --kind k --to me");
+      await host.type("run --once", { code: 78 });
+      expect(host.lines("log")).toEqual([]);
+    },
+  );
+});
+
 describe("config check", () => {
   test.each([
     ['cron: "0 25 * * *"', ":4:11: schedules.s.cron is invalid: invalid value for hour: 25"],
@@ -270,7 +354,7 @@ describe("config check", () => {
   test("a mistake in a schedule does not stop enqueue", async () => {
     using host = new Host().settings({ dispatch, schedules: { s: { ...PULSE, every: "0s" } } });
     expect(await host.type("enqueue --kind k --to me", { terminal: TERMINAL })).toContain(
-      "runners cannot start until this is fixed",
+      "runners that start will skip schedule s until this is fixed",
     );
     expect(await host.type("enqueue --kind k --to me")).toMatch(/^\w{32}$/);
     expect(host.rows()).toHaveLength(2);

@@ -23,7 +23,7 @@ import {
   type Totals,
   withClaimed,
 } from "../diagnostics/overview.ts";
-import type { ScheduleState } from "../diagnostics/schedules.ts";
+import { type ScheduleState, skippedProblem } from "../diagnostics/schedules.ts";
 import { type DatabaseFacts, sourceProblems } from "../diagnostics/status.ts";
 import type { Uptime } from "../diagnostics/unattended.ts";
 import { SettingsFileError } from "../settings/file_error.ts";
@@ -123,6 +123,7 @@ export async function getStatus(context: Context, options: StatusOptions): Promi
   const hasRunner = sources.some(({ content }) => content?.deliverer.is === "running");
   const runner = !isKnown ? "unknown" : hasRunner ? "at work" : "none";
   const common = reading.wrong === null ? [] : [wrongSettings(reading.wrong, runner, view)];
+  if (reading.skipped) common.push(skippedProblem(reading.skipped.error, view));
   const isUnborn = sources.length > 0 && sources.every(isMissing);
   const isFresh = common.length === 0 && isUnborn;
   // The first message makes a missing file.
@@ -232,10 +233,15 @@ export async function readDatabase(
   const surroundings = await inspectSource(store, source.naming, inspector);
   const { runners, deliverer, faults } = surroundings;
   const groups = await store.waitingGroups(faults.groups);
-  const around = await surroundings.around(groups.map(({ first }) => first));
+  const metrics = await store.metrics();
+  const missed = metrics.status.expired > 0 ? await unseenMissed(store) : [];
+  const expired = missed.flatMap(({ newest }) => newest ?? []);
+  const around = await surroundings.around(
+    [...groups.map(({ first }) => first), ...expired],
+    groups,
+  );
   const { now } = around;
   const seenAt = await store.seenAt();
-  const metrics = await store.metrics();
   const facts = {
     around,
     groups,
@@ -245,7 +251,7 @@ export async function readDatabase(
     setBackS: groups.some(({ ahead }) => ahead > 0) ? await store.setBackS() : 0,
     seenAt: seenAt !== null && seenAt > now - NEW_DEAD_LETTER_S ? seenAt : null,
     newDeadLetters: await store.newDeadLetters(NEW_DEAD_LETTER_S),
-    missed: metrics.status.expired > 0 ? await unseenMissed(store) : [],
+    missed,
     overdue: await store.notices(OVERDUE_TOPIC),
     tasks: await store.notices(TASK_TOPIC),
     schedules: await scheduleStates(context, (await inspector.reading()).settings, source, store),

@@ -11,7 +11,7 @@ export const SLOW: readonly string[] = [
   // Planted faults, and long random runs
   "sim/worlds.test.ts",
   "sim/guards.test.ts",
-  "sim/schedules.test.ts",
+
   "sim/outage.test.ts",
   "sim/prefetch.test.ts",
   "store/crowd.test.ts",

@@ -1,10 +1,10 @@
-/** One of several receivers is down or flapping, while runners start, overlap and are killed. */
+/** Catch-up and fallbacks while one of several receivers is down. */
 import { expect, setDefaultTimeout, test } from "bun:test";
-import fc from "fast-check";
+
 import type { Plan } from "../../src/runner/plan.ts";
 import { hold } from "../../src/store/sqlite/holds.ts";
 import { enqueueOne, T0 } from "../fixtures/world.ts";
-import { breaches } from "../store/invariants.ts";
+
 import { type Act, POLICY, route, type World, world } from "./world.ts";
 
 setDefaultTimeout(180_000);
@@ -24,7 +24,7 @@ function plan(chat: Parameters<typeof route>[0] = {}): Partial<Plan> {
     defaultRoute: route(QUICK),
     routes: new Map([
       ["chat", route({ ...QUICK, hasCircuit: true, fallsBackTo: SMS, ...chat })],
-      ["page", route({ hasCircuit: true, perDestination: 2 })],
+
       ["sms", route({ hasCircuit: true, perDestination: 2 })],
     ]),
     concurrency: 8,
@@ -39,77 +39,6 @@ const enqueue = ({ db, clock }: World, kind: string, more: object = {}) =>
   enqueueOne(db, { kind, deliver_to: "me", ...more }, clock.now());
 const pass = ({ clock }: World, seconds: number) => clock.until(clock.sleep(seconds * 1_000));
 const copies = ({ rows }: World) => rows().filter(({ kind }) => kind === "sms");
-
-const second = fc.integer({ min: 1, max: 150 });
-const scenario = fc.record({
-  /** The receiver of `chat` and of the default route changes between down and up at these times. */
-  flaps: fc.array(second, { maxLength: 12 }),
-  failure: fc.constantFrom<Act>({ outcome: "fail", ms: 50 }, { outcome: "hang", ms: 0 }),
-  messages: fc.array(
-    fc.record({
-      at: second,
-      kind: fc.constantFrom("chat", "chat", "mail", "page"),
-      delayS: fc.constantFrom(0, 0, 0, 70),
-    }),
-    { minLength: 8, maxLength: 25 },
-  ),
-  /** A runner is replaced by a new one, after the commit of its next transaction. */
-  kills: fc.array(second, { maxLength: 3 }),
-  runners: fc.integer({ min: 1, max: 2 }),
-  hasCron: fc.boolean(),
-});
-
-test("random outages delay no other route, spend no attempt early, and cause one copy", async () => {
-  await fc.assert(
-    fc.asyncProperty(scenario, async ({ flaps, failure, messages, kills, runners, hasCron }) => {
-      const isDown = (at: number) => flaps.filter((flap) => T0 + flap <= at).length % 2 === 0;
-      const place: World = world({
-        acts: (row) =>
-          ["chat", "mail"].includes(row?.kind ?? "") && isDown(place.clock.now()) ? failure : OK,
-      });
-      const { clock, commands } = place;
-      const alive = Array.from({ length: runners }, () => place.runner("forever", plan()));
-      const dueAt = new Map<number, number>();
-      for (const { at, kind, delayS } of messages)
-        clock.at(at * 1_000, () => {
-          const due = clock.now() + delayS;
-          dueAt.set(enqueue(place, kind, { not_before: due, max_attempts: 4 }).seq, due);
-          for (const runner of alive) runner.wake();
-        });
-      for (const at of kills)
-        clock.at(at * 1_000, () => {
-          alive.shift()?.mishaps.push("kill after");
-          alive.push(place.runner("forever", plan()));
-        });
-      for (let tick = hasCron ? 40 : 0; tick > 0; tick--)
-        clock.at(tick * 6_000, () => void place.runner("once", plan()));
-      await pass(place, 300);
-
-      const history = place.history();
-      for (const row of place.rows().filter(({ kind }) => kind !== "sms")) {
-        const due = dueAt.get(row.seq) ?? Number.NaN;
-        const own = history.filter(({ entity_id }) => entity_id === row.id);
-        const hasLostRunner = own.some(({ reason_summary }) => reason_summary.includes("vanished"));
-        const started = commands.find(({ seq }) => seq === row.seq)?.startedS ?? Infinity;
-        expect(started).toBeGreaterThanOrEqual(due - 0.001);
-        if (row.kind === "page" && kills.length === 0) expect(started - due).toBeLessThan(1);
-        if (row.status === "dead_letter" && !hasLostRunner)
-          expect(row.updated_at - due).toBeGreaterThanOrEqual(6 + 12 + 24 - 0.002);
-        const made = copies(place).filter(({ dedup_key }) => dedup_key?.endsWith(row.id));
-        const deliveredAt = row.status === "delivered" ? row.updated_at : Infinity;
-        if (row.kind !== "chat" || deliveredAt < due + AFTER_S) expect(made).toEqual([]);
-        else if (deliveredAt > due + AFTER_S + 15) {
-          expect(made).toMatchObject([{ status: "delivered" }]);
-          expect(made[0]?.created_at).toBeLessThan(due + AFTER_S + 15);
-        }
-        if (!hasLostRunner)
-          for (const copy of made) expect(copy.created_at).toBeGreaterThan(due + AFTER_S - 0.002);
-      }
-      expect(breaches(place.db, clock.now())).toEqual([]);
-    }),
-    { numRuns: 12 },
-  );
-});
 
 test("a runner sends the backlog as soon as a probe succeeds", async () => {
   const place: World = world({

@@ -11,11 +11,20 @@ setDefaultTimeout(120_000);
 const WORLDS = 400;
 
 describe("the simulation finds that", () => {
-  test.each(FAULTS)("$name", async ({ edits, scenario, theme }) => {
+  test.each(FAULTS)("$name", async ({ edits, scenario, theme, check }) => {
     using copy = plant(edits);
-    const options = { count: WORLDS, seed: SEED, from: scenario, theme, shorten: false };
+    const options = {
+      count: WORLDS,
+      seed: SEED,
+      from: scenario,
+      theme,
+      only: check,
+      shorten: false,
+    };
     const { failure } = await worlds(await production(copy.src), options);
-    expect(failure?.found ?? "nothing went wrong").toMatch(/^\d+\.\d{3} s: /);
+    expect(failure?.found ?? "nothing went wrong").toMatch(
+      new RegExp(`^\\d+\\.\\d{3} s: ${check ?? ""}`),
+    );
   });
 });
 

@@ -1,13 +1,13 @@
 /** Schedules in virtual time, with crashes, freezes, sleep and a clock that is set back. */
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+
 import { checkRequest } from "../../src/core/request.ts";
 import { scheduleIn, type ScheduleFields } from "../../src/core/schedule.ts";
 import { occurrenceOf } from "../../src/core/stored_text.ts";
 import { fixedZone } from "../../src/core/time_zones.ts";
 import type { Plan } from "../../src/runner/plan.ts";
 import { enqueueOne, T0 } from "../fixtures/world.ts";
-import { type Runner, type World, world } from "./world.ts";
+import { type World, world } from "./world.ts";
 
 const PERIOD_S = 20;
 const request = checkRequest({ kind: "ping", deliver_to: "seat-1" });
@@ -20,11 +20,10 @@ function planOf(owner: string, ...all: Partial<ScheduleFields>[]): Partial<Plan>
   return { schedules: { owner, zone: fixedZone(0), byPath: new Map([[":memory:", schedules]]) } };
 }
 
-/** The first two write the same times in different ways, as in a rolling deploy. */
+/** They write the same times in different ways, as in a rolling deploy. */
 const PLANS = [
   planOf("a", { every: PERIOD_S * 1_000 }),
   planOf("b", { cron: `*/${PERIOD_S} * * * * *`, timezone: "UTC" }),
-  planOf("c"),
 ] as const;
 
 const pass = ({ clock }: World, seconds: number) => clock.until(clock.sleep(seconds * 1_000));
@@ -37,67 +36,6 @@ function record({ db }: World): () => number[] {
   const all = db.query<{ schedule_run_id: string }, []>("SELECT * FROM fired");
   return () => all.all().map((row) => Number(occurrenceOf(row)?.scheduled_at) - T0);
 }
-
-const who = fc.nat(5);
-const action = fc.oneof(
-  fc.record({ do: fc.constantFrom("forever", "once"), plan: fc.constantFrom(...PLANS) }),
-  fc.record({ do: fc.constant("wait"), s: fc.constantFrom(0, 1, 19, 20, 45) }),
-  fc.record({ do: fc.constant("jump"), s: fc.constantFrom(-3_600, -50, -20, 20, 50, 86_400) }),
-  fc.record({ do: fc.constant("kill"), who }),
-  fc.record({ do: fc.constant("freeze"), who, s: fc.constantFrom(1, 30) }),
-  fc.record({
-    do: fc.constant("mishap"),
-    who,
-    mishap: fc.constantFrom("kill before", "kill after", "busy", "io"),
-  }),
-  fc.record({ do: fc.constantFrom("purge", "check") }),
-);
-
-test("each occurrence is enqueued once, and the latest is never missed", async () => {
-  const property = fc.asyncProperty(
-    fc.array(action, { minLength: 8, maxLength: 25 }),
-    async (steps) => {
-      const place = world();
-      const { clock } = place;
-      const fired = record(place);
-      const runners: Runner[] = [];
-      const once = () => clock.until(place.runner("once", PLANS[0]).ran);
-      await pass(place, 1);
-      await once();
-      let highest = 0;
-      for (const step of [...steps, { do: "check" } as const]) {
-        const alive = runners.filter((each) => each.isAlive());
-        const one = "who" in step ? alive[step.who % alive.length] : undefined;
-        const before = fired().length;
-        if ("plan" in step) runners.push(place.runner(step.do, step.plan));
-        else if (step.do === "wait") await pass(place, step.s);
-        else if (step.do === "kill") one?.kill();
-        else if (step.do === "freeze") one?.freeze(step.s * 1_000);
-        else if (step.do === "mishap") one?.mishaps.push(step.mishap);
-        else if (step.do === "purge")
-          place.db.run("DELETE FROM dispatch_outbox WHERE status <> 'delivering'");
-        else if (step.do === "jump") {
-          clock.step(step.s);
-          await pass(place, 2);
-          // One runner may still be writing the occurrence from before the jump.
-          expect(fired().length - before).toBeLessThanOrEqual(3);
-        } else {
-          const now = clock.now() - T0;
-          await once();
-          if (now >= highest)
-            expect(fired().at(-1) ?? 0).toBeGreaterThanOrEqual(now - (now % PERIOD_S));
-        }
-        highest = Math.max(highest, clock.now() - T0);
-        const times = fired();
-        const isWrong = (at: number, n: number) =>
-          at % PERIOD_S !== 0 || at <= (times[n - 1] ?? 0) || at > highest;
-        expect(times.filter(isWrong)).toEqual([]);
-      }
-      for (const each of runners) each.kill();
-    },
-  );
-  await fc.assert(property, { numRuns: 40 });
-});
 
 test("three runners, of which one dies at every commit in turn, miss no occurrence", async () => {
   const place = world();

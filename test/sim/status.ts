@@ -13,12 +13,13 @@ const KNOWN = { file: null, origin: "built-in", knowsDatabase: true, knowsSource
 const PROCESS = { env: {}, cwd: "/", uid: 0, allowSharedDir: false, actor: "anna" };
 
 export async function verdictOf(
-  code: Production,
+  production: Production,
   store: Store,
   host: { readonly clock: Clock; readonly entropy: Entropy },
   standingOf: (holder: string) => Standing,
 ): Promise<Verdict> {
   if (!("settings" in READ)) throw new Error("the settings of status are invalid");
+  const code = await production.status();
   const { path } = store;
   const context = { ...host, ...PROCESS, zone: fixedZone(0), warn: () => {} };
   const inspector = code.createInspector(context, { ...READ, ...KNOWN, wrong: null });

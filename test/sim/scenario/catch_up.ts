@@ -6,8 +6,23 @@ import { type Check, isCaughtUp, type State } from "./state.ts";
 export function catchUp(state: State): Check {
   const { clock, rules } = state;
   const askedUntil = ({ seq }: Row): number => state.tallies.get(seq)?.askedUntil ?? 0;
+  /** The rows whose latest attempt was early, and ended before their backoff would have. */
+  const failedEarly = new Set<number>();
   return {
-    commit({ entries, by, pass }) {
+    commit({ entries, moves, by, pass }) {
+      for (const { is } of moves)
+        if (
+          (state.tallies.get(is.seq)?.backoffUntil ?? 0) > is.updated_at + 0.002 &&
+          !entries.some(
+            (it) =>
+              it.what === "row" &&
+              it.was?.seq === is.seq &&
+              it.is !== null &&
+              isCaughtUp(it.was, it.is),
+          )
+        )
+          failedEarly.add(is.seq);
+        else failedEarly.delete(is.seq);
       const isOn = rules.catchUp && pass !== null && by.house !== "worker";
       const closed = entries.flatMap(({ what, was, is }) =>
         isOn && what === "circuit" && was?.open_until != null && is?.open_until === null
@@ -21,6 +36,13 @@ export function catchUp(state: State): Check {
         const isAsked = was.next_attempt_at > clock.now() && askedUntil(is) > clock.now() + 0.002;
         if (!isCovered(is) || isAsked || is.reason_code !== "dispatch.pending.retry_backoff")
           state.fail("catch-up", `row ${is.seq} was brought forward without a reason`);
+        const first = pass?.options.dueBy ?? was.updated_at;
+        if (
+          failedEarly.has(is.seq) &&
+          is.next_attempt_at < Math.min(first, was.next_attempt_at) &&
+          !state.setBack
+        )
+          state.fail("catch-up", `row ${is.seq} failed in the last catch-up, and goes first again`);
       }
       if (closed.length === 0 || pass === null || pass.atMs < state.stalledAtMs) return;
       for (const row of state.rows.values()) {

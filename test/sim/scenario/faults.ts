@@ -2,6 +2,7 @@
  * Faults that the simulation must find. Each is a small change to a copy of the production code. If
  * its text is no longer in the code, the test fails, and the fault must be adapted.
  */
+import { FEATURE_FAULTS } from "./feature_faults.ts";
 import type { WorldsOptions } from "./worlds.ts";
 
 export interface Fault {
@@ -12,8 +13,10 @@ export interface Fault {
    * `becomes`.
    */
   readonly edits: readonly (readonly [file: string, text: string, becomes: string])[];
-  /** The sort of scenarios that finds the fault; the mixed ones by default. */
+  /** The theme of the scenarios that find the fault; all themes by default. */
   readonly theme?: WorldsOptions["theme"];
+  /** The check that must find it; any by default. */
+  readonly check?: WorldsOptions["only"];
   /** The scenario of the seed that finds the fault. */
   readonly scenario: string;
 }
@@ -630,14 +633,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: "starts that one transaction claims are not kept apart",
-    edits: [
-      ["store/sqlite/settle_and_claim.ts", "if (isPaced) noteStart(db, row, fresh());", ""],
-      [
-        "store/sqlite/settle_and_claim.ts",
-        "const taken = [",
-        "for (const row of claimed) if (isPaced) noteStart(db, row, fresh());\n  const taken = [",
-      ],
-    ],
+    edits: [["store/sqlite/claim_by_destination.ts", "AND $pace = 0 AND $own_pace IS NULL,", ","]],
     theme: "paced",
     scenario: "2",
   },
@@ -696,4 +692,5 @@ export const FAULTS: readonly Fault[] = [
     theme: "paced",
     scenario: "15",
   },
+  ...FEATURE_FAULTS,
 ];

@@ -43,6 +43,8 @@ export interface SimulatedHost {
 const WAKE_MS = 2;
 /** Time from a commit until its own process learns of it. Other processes run in between. */
 const ANSWER_MS = 1;
+/** Time from what a task has read until it writes. Other runners may read the same meanwhile. */
+const WRITE_MS = 3;
 
 /** @param only the one check of a feature to use; all by default */
 export function host(
@@ -165,6 +167,7 @@ function crossing(store: Store, process: Process, { checker, clock }: SimulatedH
       if (typeof method !== "function" || name === "changeMany") return method;
       return async (...given: unknown[]): Promise<unknown> => {
         await process.cross(undefined);
+        if (name === "advanceSchedules" || name === "fallBack") await process.clock.sleep(WRITE_MS);
         if (name === "settleAndClaim") {
           const { claim, ...rest } = given[0] as SettleAndClaimOptions;
           const options = {

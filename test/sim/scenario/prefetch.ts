@@ -8,7 +8,7 @@ import { HANDLED, levelOf } from "./rules.ts";
 import { isOver, type Check, type Claimed, type State } from "./state.ts";
 
 /** A claim that has a free slot starts within this time. */
-const AT_ONCE_MS = 50;
+const AT_ONCE_MS = 4;
 
 export function prefetch(state: State): Check {
   const { clock, rules } = state;

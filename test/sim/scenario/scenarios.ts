@@ -25,7 +25,7 @@ const ACTIONS = (
     down: fc.record({
       do: is("down"),
       kinds: fc
-        .tuple(among(theme.kinds), among([[], [], [COPY]]))
+        .tuple(among(theme.kinds), among([[], [COPY]]))
         .map(([kind, more]) => [kind, ...more]),
       to: among(theme.to),
       how: among(["fail", "fail", "fail", "hang"]),
@@ -147,7 +147,7 @@ function rulesOf({ features }: Theme): fc.Arbitrary<Partial<Rules>> {
     .map(given);
   const copy = handled.map((own) => ({ ...own, hasCircuit: true }));
   const schedule = fc.record({
-    everyS: among([4, 4, 10]),
+    everyS: among([4, 10]),
     replace: among([true, true, false]),
     expiresS: sometimes(25, is(2)),
   });

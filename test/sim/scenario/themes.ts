@@ -307,11 +307,11 @@ const DOWN: Theme = {
   keyed: 10,
   rare: 15,
   acked: 10,
-  replacing: 60,
+  replacing: 40,
   everyMs: [1_500, 4_000, 4_000, 8_000],
   runners: [0, 1, 1, 1, 2],
-  pausesMs: [20_000, 35_000],
-  features: { ...FEATURES, fallback: 80, schedule: 50, isWatched: 50, hasCircuit: 50, paceS: 5 },
+  pausesMs: [15_000, 30_000],
+  features: { ...FEATURES, fallback: 80, schedule: 25, isWatched: 50, hasCircuit: 50, paceS: 5 },
   actions: {
     down: 14,
     cron: 3,
@@ -324,6 +324,19 @@ const DOWN: Theme = {
     retry: 1,
     hold: 1,
   },
+};
+/** Heartbeats and dead man's switches, whose receivers are down, and often their fallbacks too. */
+const BEATS: Theme = {
+  ...DOWN,
+  kinds: ["ping"],
+  guests: [null],
+  replacing: 90,
+  delayed: 35,
+  delaysS: [2, 5],
+  steps: 4,
+  pausesMs: [25_000],
+  features: { ...DOWN.features, fallback: 95, schedule: 70 },
+  actions: { down: 10, repeat: 5, cron: 2, kill: 1, clock: 1, cancel: 1 },
 };
 /** Messages that always fail, among good ones. */
 const POISON: Theme = {
@@ -374,7 +387,7 @@ const WORKERS: Theme = {
   kinds: ["job", "job", "chore"],
   guests: [null],
   max: [1, 2, 3, 3],
-  rare: 10,
+  rare: 25,
   to: ["seat", "seat", "desk"],
   gapsMs: [0, 50, 300, 1_000],
   steps: 9,
@@ -405,6 +418,7 @@ export const THEMES = {
   paced: PACED,
   office: OFFICE,
   down: DOWN,
+  beats: BEATS,
   poison: POISON,
   quiet: QUIET,
   crowd: CROWD,

@@ -46,7 +46,8 @@ export const FAULTS: readonly Fault[] = [
         "metadata = $metadata\n     WHERE seq = $seq AND status = 'delivering'`",
       ],
     ],
-    scenario: "59",
+    theme: "stale",
+    scenario: "0",
   },
   {
     name: "an outcome is written by id alone, whatever the status",
@@ -57,7 +58,8 @@ export const FAULTS: readonly Fault[] = [
         "metadata = $metadata\n     WHERE seq = $seq`",
       ],
     ],
-    scenario: "1",
+    theme: "mixed",
+    scenario: "0",
   },
   {
     name: "a lease is renewed whoever has the claim",
@@ -68,7 +70,8 @@ export const FAULTS: readonly Fault[] = [
         "WHERE seq = $seq AND status = 'delivering' AND $token <> ''`,\n  ).run({ seq: claim.seq, token: claim.lockToken, lease",
       ],
     ],
-    scenario: "259",
+    theme: "stale",
+    scenario: "0",
   },
   {
     name: "a claim does not ask whether the lease before it is over",
@@ -84,6 +87,7 @@ export const FAULTS: readonly Fault[] = [
         "NEW.status IN ('expired') AND OLD.next_attempt_at",
       ],
     ],
+    theme: "mixed",
     scenario: "0",
   },
   {
@@ -97,6 +101,7 @@ export const FAULTS: readonly Fault[] = [
         "SELECT RAISE(ABORT, 'dispatch: the attempt number does not follow from the move')\n  WHERE 0 AND NEW.attempt <> CASE",
       ],
     ],
+    theme: "mixed",
     scenario: "0",
   },
   {
@@ -118,6 +123,7 @@ export const FAULTS: readonly Fault[] = [
         "next_attempt_at = $now + 0 * $next,",
       ],
     ],
+    theme: "mixed",
     scenario: "0",
   },
   {
@@ -129,6 +135,7 @@ export const FAULTS: readonly Fault[] = [
         "return await (async () => settleAndClaim(db, options, { clock, entropy }))();",
       ],
     ],
+    theme: "mixed",
     scenario: "0",
   },
   {
@@ -145,7 +152,8 @@ export const FAULTS: readonly Fault[] = [
         "o.status = 'pending' AND o.attempt >= o.max_attempts AND ${DUE}",
       ],
     ],
-    scenario: "20",
+    theme: "stale",
+    scenario: "0",
   },
   {
     name: "the order of a key is not asked in the claim",
@@ -156,7 +164,8 @@ export const FAULTS: readonly Fault[] = [
         "p.status IN ('pending', 'delivering') AND p.seq < o.seq AND p.attempt < 0\n     ORDER BY p.seq LIMIT 1) AS waits_for",
       ],
     ],
-    scenario: "6",
+    theme: "queue",
+    scenario: "0",
   },
   {
     name: "a row that was brought back starts beside a younger one of its key",
@@ -167,7 +176,8 @@ export const FAULTS: readonly Fault[] = [
         "p.next_attempt_at > $now AND p.seq < o.seq",
       ],
     ],
-    scenario: "198",
+    theme: "queue",
+    scenario: "0",
   },
   {
     name: "a destination's limit does not see the claims of its own batch",
@@ -178,6 +188,7 @@ export const FAULTS: readonly Fault[] = [
         "ROOM = `(SELECT count(*) FROM main.dispatch_outbox f INDEXED BY dispatch_flight WHERE f.status = 'delivering' AND f.deliver_to = d.deliver_to AND f.next_attempt_at > $now AND f.updated_at < $now)",
       ],
     ],
+    theme: "mixed",
     scenario: "0",
   },
   {
@@ -189,12 +200,14 @@ export const FAULTS: readonly Fault[] = [
         "ROOM = `(SELECT count(*) FROM main.dispatch_outbox f INDEXED BY dispatch_flight WHERE f.status = 'delivering' AND f.deliver_to = d.deliver_to AND f.next_attempt_at > $now - 1e9)",
       ],
     ],
-    scenario: "29",
+    theme: "stale",
+    scenario: "0",
   },
   {
     name: "an expiry is asked only where rows are ended",
     edits: [[GUARDS, " AND (o.expires_at IS NULL OR o.expires_at > $now)`;", "`;"]],
-    scenario: "17",
+    theme: "mixed",
+    scenario: "0",
   },
   {
     name: "an open circuit has a probe for each runner",
@@ -210,7 +223,8 @@ export const FAULTS: readonly Fault[] = [
         "return { holder: options.holder, per_destination: options.perDestination,",
       ],
     ],
-    scenario: "9",
+    theme: "outage",
+    scenario: "0",
   },
   {
     name: "an open circuit lets everything through after its cooldown",
@@ -221,7 +235,8 @@ export const FAULTS: readonly Fault[] = [
         "THEN $per_destination ELSE $per_destination END`;",
       ],
     ],
-    scenario: "4",
+    theme: "outage",
+    scenario: "0",
   },
   {
     name: "a probe whose runner vanished is never given up",
@@ -232,7 +247,8 @@ export const FAULTS: readonly Fault[] = [
         "ROOM = `(SELECT count(*) FROM main.dispatch_outbox f INDEXED BY dispatch_flight WHERE f.status = 'delivering' AND f.deliver_to = d.deliver_to AND (d.open_until IS NOT NULL OR f.next_attempt_at > $now))",
       ],
     ],
-    scenario: "29",
+    theme: "outage",
+    scenario: "0",
   },
   {
     name: "no circuit opens",
@@ -243,6 +259,7 @@ export const FAULTS: readonly Fault[] = [
         "WHEN failures < 0 * $limit THEN $now + $cooldown END\n",
       ],
     ],
+    theme: "outage",
     scenario: "0",
   },
   {
@@ -254,12 +271,14 @@ export const FAULTS: readonly Fault[] = [
         "a.open_until > $now + $cooldown + 1e9)",
       ],
     ],
-    scenario: "112",
+    theme: "outage",
+    scenario: "0",
   },
   {
     name: "a stale claim starts without asking whether it is still ours",
     edits: [[PASS, "const FRESH_CLAIM_S = 1;", "const FRESH_CLAIM_S = 1e9;"]],
-    scenario: "259",
+    theme: "stale",
+    scenario: "0",
   },
   {
     name: "a success is lost where the consumer was faster",
@@ -270,7 +289,8 @@ export const FAULTS: readonly Fault[] = [
         `return status === "none" ? "acked" : "lost";`,
       ],
     ],
-    scenario: "9",
+    theme: "outage",
+    scenario: "0",
   },
   {
     name: "a row is cancelled while its command runs",
@@ -283,17 +303,20 @@ export const FAULTS: readonly Fault[] = [
         "NEW.status IN ('delivering') AND OLD.next_attempt_at",
       ],
     ],
-    scenario: "5",
+    theme: "office",
+    scenario: "0",
   },
   {
     name: "a row is purged while its command runs, and nobody insisted",
     edits: [[OBJECTIONS, 'return isLive(row, now) ? "live" :', "return"]],
-    scenario: "5",
+    theme: "office",
+    scenario: "0",
   },
   {
     name: "a purge leaves no audit row",
     edits: [[OPERATOR, "record(db, purgeEntry(row, options.force === true), options);", ""]],
-    scenario: "5",
+    theme: "office",
+    scenario: "0",
   },
   {
     name: "a purge leaves the history",
@@ -304,7 +327,8 @@ export const FAULTS: readonly Fault[] = [
         "DELETE FROM main.status_transitions WHERE entity_id = $id AND id < 0 AND",
       ],
     ],
-    scenario: "5",
+    theme: "office",
+    scenario: "0",
   },
   {
     name: "a hold is not asked in the claim",
@@ -315,7 +339,8 @@ export const FAULTS: readonly Fault[] = [
         "(SELECT h.id FROM dispatch_holds h\n     WHERE h.id < 0 AND (h.deliver_to",
       ],
     ],
-    scenario: "4",
+    theme: "office",
+    scenario: "0",
   },
   {
     name: "a hold of a kind holds nothing that comes later",
@@ -331,7 +356,8 @@ export const FAULTS: readonly Fault[] = [
         "ITS_TURN = `o.ready`;",
       ],
     ],
-    scenario: "4",
+    theme: "office",
+    scenario: "0",
   },
   {
     name: "a claim that is given back costs an attempt",
@@ -343,7 +369,8 @@ export const FAULTS: readonly Fault[] = [
         "IN ('dispatch.pending.released', 'dispatch.pending.config_fault') THEN NEW.attempt",
       ],
     ],
-    scenario: "19",
+    theme: "mixed",
+    scenario: "0",
   },
   {
     name: "a fault of the configuration is a failed attempt",
@@ -354,7 +381,8 @@ export const FAULTS: readonly Fault[] = [
         `if (policy.onConfigError !== null)`,
       ],
     ],
-    scenario: "78",
+    theme: "mixed",
+    scenario: "0",
   },
   {
     name: "a kind without a route is claimed all the same",
@@ -365,6 +393,7 @@ export const FAULTS: readonly Fault[] = [
         "const isClaimed = plan.defaultRoute === null ||",
       ],
     ],
+    theme: "mixed",
     scenario: "0",
   },
   {
@@ -376,12 +405,14 @@ export const FAULTS: readonly Fault[] = [
         "isBlocked(kind) ? null : leaseS(route)",
       ],
     ],
+    theme: "mixed",
     scenario: "0",
   },
   {
     name: "a machine that had no room once is not tried again",
     edits: [["runner/capacity.ts", "retryAtMs: nowMs + waitMs,", "retryAtMs: Infinity,"]],
-    scenario: "8",
+    theme: "mixed",
+    scenario: "0",
   },
   {
     name: "a lease ends when the wall clock says so, whoever has set it",
@@ -392,7 +423,8 @@ export const FAULTS: readonly Fault[] = [
         "if (machine === null || now > 0) return;",
       ],
     ],
-    scenario: "23",
+    theme: "drift",
+    scenario: "0",
   },
   {
     name: "outcomes that a lock kept from being written are dropped",
@@ -403,7 +435,8 @@ export const FAULTS: readonly Fault[] = [
         '      return { result: "failed", error: answer };',
       ],
     ],
-    scenario: "85",
+    theme: "stale",
+    scenario: "0",
   },
   {
     name: "a message that a lock kept from being settled is sent again by its own runner",
@@ -414,7 +447,8 @@ export const FAULTS: readonly Fault[] = [
         "NOT_IN_FLIGHT = `($in_flight IS NULL OR $in_flight IS NOT NULL OR",
       ],
     ],
-    scenario: "115",
+    theme: "stale",
+    scenario: "0",
   },
   {
     name: "two that ask for one dedup key at once both get the outcome created",
@@ -425,7 +459,8 @@ export const FAULTS: readonly Fault[] = [
         "const first = null;",
       ],
     ],
-    scenario: "5",
+    theme: "office",
+    scenario: "0",
   },
   {
     name: "the history trigger is not there",
@@ -436,6 +471,7 @@ export const FAULTS: readonly Fault[] = [
         "source, actor, metadata ON dispatch_outbox WHEN 0 BEGIN",
       ],
     ],
+    theme: "mixed",
     scenario: "0",
   },
   {
@@ -447,7 +483,8 @@ export const FAULTS: readonly Fault[] = [
         "removed.length + inbox < 1e9 ? before.auditId",
       ],
     ],
-    scenario: "34",
+    theme: "mixed",
+    scenario: "0",
   },
   {
     name: "a sweep does not ask how old a row is",
@@ -458,19 +495,20 @@ export const FAULTS: readonly Fault[] = [
         "oldestOf(db, status, options.now + keptS, reason)",
       ],
     ],
-    scenario: "1",
+    theme: "mixed",
+    scenario: "0",
   },
   {
     name: "a sweep forgets the failures of a destination after an hour",
     edits: [["store/sqlite/retention.ts", "destination: 86_400", "destination: 3_600"]],
     theme: "hours",
-    scenario: "14",
+    scenario: "0",
   },
   {
     name: "the metrics forget what ended a day ago",
     edits: [["store/sqlite/stats.ts", "week: minute - WEEK_S", "week: minute - DAY_S"]],
     theme: "hours",
-    scenario: "6",
+    scenario: "0",
   },
   {
     name: "a counter is not kept when rows are deleted",
@@ -481,7 +519,8 @@ export const FAULTS: readonly Fault[] = [
         "delivered = delivered - 0, acked",
       ],
     ],
-    scenario: "17",
+    theme: "mixed",
+    scenario: "0",
   },
   {
     name: "a program's function runs although its claim was rolled back",
@@ -497,7 +536,8 @@ export const FAULTS: readonly Fault[] = [
         "  begun.add(claim);\n  return row ?? claim.dispatch;",
       ],
     ],
-    scenario: "16",
+    theme: "mixed",
+    scenario: "0",
   },
   {
     name: "a runner that is asked to stop goes without writing what it knows",
@@ -513,7 +553,8 @@ export const FAULTS: readonly Fault[] = [
         "this.prefetched.count === 0;",
       ],
     ],
-    scenario: "192",
+    theme: "mixed",
+    scenario: "0",
   },
   {
     name: "a consumer begins what another one works at",
@@ -524,7 +565,8 @@ export const FAULTS: readonly Fault[] = [
         'if (!isAbandoned && known !== "alive") return',
       ],
     ],
-    scenario: "19",
+    theme: "office",
+    scenario: "0",
   },
   {
     name: "a consumer begins what was done already",
@@ -535,16 +577,19 @@ export const FAULTS: readonly Fault[] = [
         "if (entry.done_at !== null) return begun;",
       ],
     ],
-    scenario: "121",
+    theme: "office",
+    scenario: "0",
   },
   {
     name: "a change of many leaves no audit row",
     edits: [["store/sqlite/change.ts", "dryRun || !needsAudit(progress, next)", "true"]],
-    scenario: "17",
+    theme: "office",
+    scenario: "0",
   },
   {
     name: "open circuits are not counted",
     edits: [[COUNTERS_SQL, "open_circuits + (NEW.open_until IS NOT NULL)", "open_circuits + 0"]],
+    theme: "outage",
     scenario: "0",
   },
   {
@@ -556,12 +601,14 @@ export const FAULTS: readonly Fault[] = [
         "nextMoment(db, now + 0 * (claimedAt ?? 0),",
       ],
     ],
-    scenario: "1280",
+    theme: "mixed",
+    scenario: "0",
   },
   {
     name: "an idle runner does not know when something comes due",
     edits: [["runner/source.ts", "dueInMs === null ? ownMs", "true ? ownMs"]],
-    scenario: "13",
+    theme: "mixed",
+    scenario: "0",
   },
   {
     name: "a database that the settings no longer name is let go while its commands run",
@@ -573,7 +620,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "settings",
-    scenario: "4",
+    scenario: "0",
   },
   {
     name: "a runner sends for ever by the settings that it began with",
@@ -585,7 +632,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "settings",
-    scenario: "13",
+    scenario: "0",
   },
   {
     name: "the lease of an earlier boot counts on the clock of this one",
@@ -593,18 +640,20 @@ export const FAULTS: readonly Fault[] = [
       ["store/sqlite/lease_clock.ts", "AND s.lease_boot = $boot AND", "AND $boot = $boot AND"],
     ],
     theme: "hours",
-    scenario: "2",
+    scenario: "0",
   },
   {
     name: "an idle runner does not hear that others committed",
     edits: [["runner/loop.ts", "if (await runner.hasNews()) return;", "await runner.hasNews();"]],
-    scenario: "9",
+    theme: "mixed",
+    scenario: "0",
   },
   {
     name: "a minute in which something happened is noted with what happened in it",
     edits: [
       ["store/sqlite/stats.ts", "keep(db, minute, before);", "keep(db, minute, totals(db));"],
     ],
+    theme: "mixed",
     scenario: "0",
   },
   {
@@ -612,7 +661,8 @@ export const FAULTS: readonly Fault[] = [
     edits: [
       ["store/sqlite/sync.ts", "return sampled(db, clock.now(), change);", "return change();"],
     ],
-    scenario: "115",
+    theme: "office",
+    scenario: "0",
   },
   {
     name: "a runner enters itself with every claim",
@@ -624,30 +674,32 @@ export const FAULTS: readonly Fault[] = [
         "since = $now, ended_at = NULL",
       ],
     ],
+    theme: "mixed",
     scenario: "0",
   },
   {
     name: "a runner that ends stays among those who deliver",
     edits: [["runner/source.ts", "await this.registration.remove(this.connection);", ""]],
+    theme: "mixed",
     scenario: "0",
   },
   {
     name: "starts that one transaction claims are not kept apart",
     edits: [["store/sqlite/claim_by_destination.ts", "AND $pace = 0 AND $own_pace IS NULL,", ","]],
     theme: "paced",
-    scenario: "2",
+    scenario: "0",
   },
   {
     name: "a pace is over when the wall clock says so, whoever has set it",
     edits: [[PACE, "iif(d.paced_boot = $boot,", "iif(d.paced_boot = $boot || '-',"]],
     theme: "paced",
-    scenario: "2",
+    scenario: "0",
   },
   {
     name: "a pace that began while the clock was ahead lasts until that time",
     edits: [[PACE, "paced_until > $now + $pace + 0.1", "paced_until > $now + $pace + 1e9"]],
     theme: "paced",
-    scenario: "6",
+    scenario: "0",
   },
   {
     name: "an idle runner does not know when the pace allows the next start",
@@ -659,7 +711,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "paced",
-    scenario: "2",
+    scenario: "0",
   },
   {
     name: "an outcome is lost with what should tell of it",
@@ -672,7 +724,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "paced",
-    scenario: "2",
+    scenario: "0",
   },
   {
     name: "each dead letter gets an alert of its own",
@@ -684,13 +736,13 @@ export const FAULTS: readonly Fault[] = [
     name: "a dead-lettered alert gets an alert too",
     edits: [["core/alert.ts", "kind === ALERT_KIND", 'kind === ""']],
     theme: "paced",
-    scenario: "5",
+    scenario: "0",
   },
   {
     name: "a message that a runner dead-letters without an attempt gets no alert",
     edits: [["store/sqlite/settle_and_claim.ts", "report(db, ended,", "tell(db, [],"]],
     theme: "paced",
-    scenario: "15",
+    scenario: "0",
   },
   ...FEATURE_FAULTS,
 ];

@@ -121,7 +121,7 @@ function letterOf({
         isBad: sometimes(theme.bad, is(true)),
         ack: sometimes(acked, is(true)),
         delayS: sometimes(theme.delayed ?? Math.round(rare / 2), among(theme.delaysS)),
-        expiresS: sometimes(rare, among([-1, 0, 2, 9, 30])),
+        expiresS: sometimes(rare, among([-1, 0, 1, 2, 9, 30])),
         acts: sometimes(85, fc.array(act.map(given), { minLength: scripted, maxLength: 3 })),
       })
       .map(given)

@@ -373,6 +373,7 @@ const CROWD: Theme = {
   features: {
     ...FEATURES,
     priority: 50,
+    routeLimit: 30,
     concurrency: 70,
     perDestination: 60,
     schedule: 0,
@@ -392,7 +393,7 @@ const WORKERS: Theme = {
   gapsMs: [0, 50, 300, 1_000],
   steps: 9,
   runners: [0],
-  features: { ...CROWD.features, prefetch: 90 },
+  features: { ...CROWD.features, prefetch: 90, routeLimit: 10 },
   actions: {
     repeat: 9,
     enqueue: 4,

@@ -31,6 +31,7 @@ export function runnerPlan(loaded: Loaded, host: Host, spawn = createSpawn(host.
           transport: transportFor(policy, loaded, host, spawn),
           timeoutMs: policy.timeoutMs,
           policy: policyOf(policy, loaded),
+          priority: policy.priority,
           hasCircuit: policy.hasOwnTransport === true,
           fallsBackTo: fallbackOf(policy, loaded),
           ...(policy.perDestination === undefined ? {} : { perDestination: policy.perDestination }),

@@ -12,3 +12,7 @@ export type Priorities = ReadonlyMap<string, Priority>;
 export function rankOf(priorities: Priorities | undefined, kind: string): number {
   return PRIORITIES.indexOf(priorities?.get(kind) ?? "normal");
 }
+
+/** For those who try to set the priority of one message. */
+export const PRIORITY_HINT =
+  "priority belongs to a kind: set dispatch.routes.KIND.priority to high, normal or low";

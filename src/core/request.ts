@@ -8,6 +8,7 @@ import type { Answer } from "./dispatch.ts";
 import { OutboxError } from "./errors.ts";
 import { compactJson, objectProblem, trimJson } from "./json.ts";
 import { keptRoles, type Origin, ORIGIN_FIELDS, originProblem } from "./origin.ts";
+import { PRIORITY_HINT } from "./priority.ts";
 import { bytesOf, nameProblem, textProblem } from "./text.ts";
 import { MAX_TIME } from "./time.ts";
 import { validTraceparent } from "./traceparent.ts";
@@ -144,6 +145,12 @@ export function checkRequest(
   const given = Object.entries(request).filter(
     ([, value]) => value !== undefined && value !== null,
   );
+  if (given.some(([name]) => name === "priority"))
+    throw bad(
+      'unknown field "priority"',
+      PRIORITY_HINT,
+      "priority belongs to a kind: set kinds.KIND.priority in createOutbox()",
+    );
   for (const [name] of given)
     if (!REQUEST_FIELDS.includes(name))
       throw bad(`unknown field "${name}"`, validFields(), `${validFields()}, delay, expires_in`);

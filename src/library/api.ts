@@ -47,6 +47,8 @@ export interface KindOptions {
   /** The delay after attempt n is `base * 2^n`, up to `max`. The defaults are 30s, 30m and 0.2. */
   readonly backoff?:
     { readonly base?: Duration; readonly max?: Duration; readonly jitter?: number } | undefined;
+  /** Due messages of a higher priority start first; `normal` by default. A lower one can starve. */
+  readonly priority?: "high" | "normal" | "low" | undefined;
   /** How many handlers of this kind run at once: in each worker, and for each destination. */
   readonly concurrency?: number | undefined;
   /** The least time between two starts of this kind for one destination, across all workers. */

@@ -99,6 +99,7 @@ export function handlerPlan(
     transport,
     timeoutMs: parseDuration(kind.timeout ?? "5m"),
     leaseS: seconds(options.lease ?? DEFAULT_LEASE),
+    priority: kind.priority,
     concurrency: kind.concurrency,
     perDestination: kind.concurrency,
     paceS: kind.pace === undefined ? undefined : seconds(kind.pace),

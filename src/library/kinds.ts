@@ -1,6 +1,7 @@
 /** The kinds that an application declares, and the validation of their bodies. */
 import { type Backoff, DEFAULT_BACKOFF, MAX_ATTEMPTS_LIMIT } from "../core/backoff.ts";
 import { parseDuration } from "../core/duration.ts";
+import { PRIORITIES } from "../core/priority.ts";
 import { nameProblem } from "../core/text.ts";
 import type { BodySchema, KindOptions, Kinds, Validation } from "./api.ts";
 import { bad, boolean, type Check, checkOptions } from "./arguments.ts";
@@ -21,6 +22,8 @@ const KIND_OPTIONS: Readonly<Record<keyof KindOptions, Check>> = {
   }),
   on_invalid: (value) =>
     value === "dead_letter" || value === "retry" ? null : 'must be "dead_letter" or "retry"',
+  priority: (value) =>
+    PRIORITIES.some((each) => each === value) ? null : 'must be "high", "normal" or "low"',
   concurrency: countUpTo(10_000),
   pace: duration(),
   handler: boolean,

@@ -131,6 +131,7 @@ function policy(
     one(Object.keys(route.env), "env"),
     ...(route.perDestination === undefined ? [] : [one(route.perDestination, "per_destination")]),
     ...(route.paceMs === undefined ? [] : [one(formatDuration(route.paceMs), "pace")]),
+    ...(route.priority === undefined ? [] : [one(route.priority, "priority")]),
     ...(fallback === undefined
       ? levels.length === 1
         ? [one(null, "fallback")]

@@ -3,6 +3,7 @@
  * has to change, so that following it gives a valid file.
  */
 import type * as v from "valibot";
+import { PRIORITY_HINT } from "../core/priority.ts";
 import { isConnectionUrl, nearest } from "../core/text.ts";
 import { childrenOf } from "./reference.ts";
 import { daysOf, exampleOf, KEPT, nested, rewritten } from "./rewrite.ts";
@@ -143,6 +144,8 @@ export function guessKey(path: Path, file: unknown): Guess | null {
   const section = settingAt(path.slice(0, -1));
   if (section === undefined) return null;
   if (plain(key) === "destinations" && !path.includes("http")) return { hint: DESTINATIONS };
+  if (/^priorit(?:y|ies)$/.test(plain(key)) && !path.includes("routes"))
+    return { hint: PRIORITY_HINT };
   const candidates = candidatesFor(key, value, section, file);
   const own = firstFit(candidates, key, value, valueAt(file, [...section.path, "every"]));
   if (own !== null) return hintFor(own.setting, own.text, path, file);

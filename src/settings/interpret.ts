@@ -191,11 +191,12 @@ function policyOf(
 
 function ownLimits(
   route: RouteSettings | null,
-): Pick<RoutePolicy, "hasOwnTimeout" | "perDestination" | "paceMs"> {
+): Pick<RoutePolicy, "hasOwnTimeout" | "perDestination" | "paceMs" | "priority"> {
   return {
     ...(route?.timeout === undefined ? {} : { hasOwnTimeout: true }),
     ...(route?.per_destination === undefined ? {} : { perDestination: route.per_destination }),
     ...(route?.pace === undefined ? {} : { paceMs: route.pace }),
+    ...(route?.priority === undefined ? {} : { priority: route.priority }),
   };
 }
 

@@ -6,6 +6,7 @@ import * as v from "valibot";
 import { DEFAULT_BACKOFF, DEFAULT_MAX_ATTEMPTS, MAX_ATTEMPTS_LIMIT } from "../core/backoff.ts";
 import { STDIN_CONTENTS } from "../core/template.ts";
 import { formatDuration, MAX_DURATION_MS } from "../core/duration.ts";
+import { PRIORITIES } from "../core/priority.ts";
 import { DEFAULT_LIMITS } from "../core/request.ts";
 import { BAD_NAME, SCHEDULE_NAME } from "../core/schedule.ts";
 import { httpSchema } from "./http.ts";
@@ -117,7 +118,17 @@ const shared = {
   ),
 };
 
-const route = v.pipe(is.section(shared), v.description("Overrides dispatch for one kind."));
+const priority = setting(
+  is.oneOf(PRIORITIES),
+  "Due messages of this kind start before those of a lower priority. A lower priority can starve.",
+  undefined,
+  { example: "high", unset: "normal" },
+);
+
+const route = v.pipe(
+  is.section({ ...shared, priority }),
+  v.description("Overrides dispatch for one kind."),
+);
 const sourceName = v.pipe(
   v.string(),
   v.notValue("default", "is reserved for the database setting; choose another name"),
@@ -172,7 +183,7 @@ const dispatch = is.section({
   ),
   routes: setting(
     is.dictionary(kind, v.nullable(route)),
-    "Per-kind overrides of notify_template (with its stdin) or http, timeout, max_attempts or retry_for, backoff, permanent_exit_codes, env, per_destination, pace and fallback. A route with its own command or URL has its own circuit breakers. A null route leaves the kind to other runners.",
+    "Per-kind overrides of notify_template (with its stdin) or http, timeout, max_attempts or retry_for, backoff, permanent_exit_codes, env, per_destination, pace and fallback. A route can also set its priority: high, normal or low. A route with its own command or URL has its own circuit breakers. A null route leaves the kind to other runners.",
     {},
     { example: '{ revival_ping: { notify_template: [ping-seat, --, "{deliver_to}"] } }' },
   ),

@@ -5,6 +5,7 @@
 import type { Backoff } from "../core/backoff.ts";
 import type { Fallback } from "../core/fallback.ts";
 import type { Endpoint, HttpRoute } from "../core/http.ts";
+import type { Priority } from "../core/priority.ts";
 import type { ScheduleFields } from "../core/schedule.ts";
 import type { StdinContent } from "../core/template.ts";
 import type { OutboxError } from "../core/errors.ts";
@@ -72,6 +73,7 @@ export interface RoutePolicy {
   /** These two are set only if the route overrides the limit in `dispatch`. */
   readonly perDestination?: number;
   readonly paceMs?: number;
+  readonly priority?: Priority;
   /** Attempts of a message that names no number. `retry_for` is already turned into a number. */
   readonly maxAttempts: number;
   readonly backoff: Backoff;

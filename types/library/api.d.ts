@@ -53,6 +53,8 @@ export interface KindOptions {
         readonly max?: Duration;
         readonly jitter?: number;
     } | undefined;
+    /** Due messages of a higher priority start first; `normal` by default. A lower one can starve. */
+    readonly priority?: "high" | "normal" | "low" | undefined;
     /** How many handlers of this kind run at once: in each worker, and for each destination. */
     readonly concurrency?: number | undefined;
     /** The least time between two starts of this kind for one destination, across all workers. */

@@ -3,6 +3,7 @@
  */
 import type { AlertOptions } from "../core/alert.js";
 import type { Answer, Dispatch, Outcome } from "../core/dispatch.js";
+import type { Priorities, Priority } from "../core/priority.js";
 import type { Move, Policy } from "../core/transition.js";
 /** The work of one transaction of a runner. Each part may be empty. */
 export interface SettleAndClaimOptions {
@@ -42,6 +43,8 @@ export interface Registration {
     readonly version: string;
     /** The PATH in which the runner looks for commands. */
     readonly path: string;
+    /** The priorities of its kinds, so that `status` can tell why a message is waiting. */
+    readonly priorities?: Readonly<Record<string, Priority>>;
     /** The holders of other runners that no longer live. Their entries are deleted. */
     readonly gone: readonly string[];
 }
@@ -61,6 +64,18 @@ export interface Lane {
 /** Which messages may be claimed, and how many. */
 export interface ClaimLimits {
     readonly atMost: number;
+    /**
+     * How many of these can start at once; all by default. The others are claimed ahead, up to the
+     * first message that is on its last attempt or whose runner has vanished.
+     */
+    readonly freeSlots?: number;
+    /** A message is claimed only if none of a higher priority may start. */
+    readonly priorities?: Priorities;
+    /**
+     * Whether destinations with equally few live claims take turns. Otherwise the one that has been
+     * due for longest goes first.
+     */
+    readonly takesTurns?: boolean;
     /** The most live claims for one destination, over all runners. */
     readonly perDestination: number;
     /** The shortest time between two starts for one destination, over all runners; 0 by default. */

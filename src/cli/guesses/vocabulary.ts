@@ -1,4 +1,5 @@
 /** The words that users of other programs type, and what outbox calls the same things. */
+import { PRIORITY_HINT } from "../../core/priority.ts";
 
 /** A command line without the program's name, and what to say about it. */
 export interface Meaning {
@@ -99,6 +100,7 @@ export const COMMANDS = table([
     "help settings",
     "the settings max_attempts, retry_for and backoff under dispatch control retries",
   ],
+  ["priority priorities prioritize", "help settings", PRIORITY_HINT],
   ["upgrade migrate+up db+migrate db+upgrade", "migrate"],
   ["snapshot save db+backup", "backup"],
   ["restore", "help backup"],
@@ -200,6 +202,7 @@ export const ELSEWHERE = table([
     "help settings",
     "the settings control concurrency, backoff and logging",
   ],
+  ["enqueue+priority enqueue+prio enqueue+urgent", "help settings", PRIORITY_HINT],
   [
     "enqueue+cron enqueue+every enqueue+repeat enqueue+interval schedules+cron",
     "help schedules",

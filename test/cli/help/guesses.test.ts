@@ -168,6 +168,7 @@ const GUESSES: readonly (readonly [string, string, string | RegExp])[] = [
   [`${TO} --ttl 9am`, `${TO} --expires-at 9am`, `${NEW} {} expires=540`],
   [`${TO} --expires-at 1h`, `${TO} --expires-in 1h`, `${NEW} {} expires=60`],
   [`${TO} --every 1h`, "help schedules", /cron/],
+  [`${TO} --priority high`, "help settings", /priority/],
 
   ["hold erp", "hold --to erp", "hold erp"],
   ["pause erp", "hold --to erp", "hold erp"],

@@ -298,7 +298,7 @@ function moveOf(
   return moveAfter({ ...outcome, retryAfterMs, throttled: canPause }, options);
 }
 
-/** Returns the due time that `outbox.settle` has written at this time. */
+/** Returns the due time that `outbox.settle` has written; for a release, the latest possible. */
 function dueAtOf(
   { claim, outcome, move, waitsInPause }: Decided,
   now: number,
@@ -306,7 +306,8 @@ function dueAtOf(
 ): number {
   if (move.to !== "pending") return now;
   const latest = outcome.kind === "released" || waitsInPause ? dueBy : null;
-  return Math.min(now + move.nextAttemptAt, claim.expires_at ?? Infinity, latest ?? Infinity);
+  const from = outcome.kind === "released" ? claim.updated_at : now;
+  return Math.min(from + move.nextAttemptAt, claim.expires_at ?? Infinity, latest ?? Infinity);
 }
 
 function deadLetterOf({ claim, move }: Decided): readonly Dead[] {

@@ -1,6 +1,17 @@
 -- Settles, renews and releases claims. Only the lock token has to match: a claim whose lease is
 -- over still counts if nobody else has claimed the message.
 
+-- The due time of a released message, which keeps its place. The lease has overwritten the old due
+-- time, so it takes that of the next message at its destination. That never counts a delay as lag.
+CREATE FUNCTION outbox.old_place(key text, own_kind text, created float8, claimed float8)
+RETURNS float8 LANGUAGE plpgsql STABLE AS $$
+BEGIN
+  RETURN greatest(created, least(claimed,
+    (SELECT min(due_at) FROM outbox.lanes_of(key, '', NULL)),
+    (SELECT min(next_attempt_at) FROM outbox.dispatch_outbox
+     WHERE status = 'pending' AND (is_later OR NOT ready) AND kind = own_kind AND to_key = key)));
+END $$;
+
 -- Writes outcomes, and returns the lock tokens of those that it wrote. A message that was released,
 -- or has no `wait_s`, stays due for a run that drains.
 CREATE FUNCTION outbox.settle(t outbox.claim_terms, settlements outbox.settlement[]) RETURNS text[]
@@ -15,8 +26,10 @@ BEGIN
       attempt = s.attempt, unresolved = s.unresolved, last_error = s.last_error,
       next_attempt_at = CASE
         WHEN s.status <> 'pending' THEN t.now
-        WHEN s.wait_s IS NULL OR (s.wait_s = 0 AND s.reason_code = 'dispatch.pending.released')
-          THEN least(t.now, t.due_by, o.expires_at)
+        WHEN s.wait_s IS NULL THEN least(t.now, t.due_by, o.expires_at)
+        WHEN s.wait_s = 0 AND s.reason_code = 'dispatch.pending.released' THEN least(
+          t.now, t.due_by, o.expires_at,
+          outbox.old_place(o.to_key, o.kind, o.created_at, o.updated_at))
         ELSE least(t.now + s.wait_s, o.expires_at) END,
       is_later = coalesce(s.wait_s > 0, false),
       settled_token = o.lock_token, lock_token = NULL, holder = NULL,

@@ -108,6 +108,8 @@ BEGIN
     ORDER BY seq LIMIT (options ->> 'atMost')::integer FOR UPDATE SKIP LOCKED);
   UPDATE outbox.dispatch_outbox
   SET backoff_until = greatest(backoff_until, next_attempt_at),
-    next_attempt_at = least(created_at, at), is_later = false
+    -- A message whose early attempt has failed may be bad itself, so it goes behind the others.
+    next_attempt_at = least(at, CASE WHEN backoff_until > at THEN expires_at ELSE created_at END),
+    is_later = false
   WHERE seq = ANY (failed);
 END $$;

@@ -202,6 +202,38 @@ BEGIN
   walked_to := choice.walked_to;
 END $$;
 
+-- Replaces every second probe of a circuit with its newest untried message, and locks that. So
+-- messages that always fail cannot take all probes. A `per_destination` of 1 keeps its order.
+CREATE FUNCTION outbox.vary_probes(t outbox.claim_terms, chosen bigint[]) RETURNS bigint[]
+LANGUAGE plpgsql AS $$
+DECLARE
+  scopes constant text[] := outbox.live_scopes(t);
+  probe record;
+BEGIN
+  t.leases := outbox.allowed_leases(t);
+  FOR probe IN
+    SELECT o.seq, o.to_key, o.deliver_to, outbox.route_of(o.kind) AS route
+    FROM outbox.dispatch_outbox o
+    WHERE o.seq = ANY (chosen) AND outbox.free_slots(t, o.to_key, o.kind, '{}') > 1 AND (
+      SELECT open_until IS NOT NULL AND failures % 2 = 1 FROM outbox.dispatch_destinations
+      WHERE to_key = (SELECT outbox.circuit_key(o.to_key, o.kind)))
+  LOOP
+    chosen[array_position(chosen, probe.seq)] := coalesce((
+      SELECT newest.seq FROM outbox.lanes_of(probe.to_key, '', NULL) l CROSS JOIN LATERAL (
+        SELECT seq, next_attempt_at FROM outbox.dispatch_outbox o
+        WHERE to_key = probe.to_key AND kind = l.kind AND next_attempt_at <= t.due_by
+          AND status IN ('pending', 'delivering') AND ready AND NOT is_later AND moving_hold IS NULL
+          AND attempt = 0 AND seq <> ALL (t.in_hand) AND outbox.obstacle(t, o) IS NULL
+        ORDER BY next_attempt_at DESC, seq DESC LIMIT 1 FOR UPDATE SKIP LOCKED) newest
+      WHERE outbox.route_of(l.kind) IS NOT DISTINCT FROM probe.route
+        AND outbox.lease_of(t, l.kind) IS NOT NULL
+        AND outbox.hold_on(probe.deliver_to, l.kind, NULL, t.now) IS NULL
+        AND outbox.lane_room(t, probe.deliver_to, l.kind, scopes) > 0
+      ORDER BY newest.next_attempt_at DESC, newest.seq DESC LIMIT 1), probe.seq);
+  END LOOP;
+  RETURN CASE WHEN FOUND THEN outbox.within_shared_limits(t, chosen, scopes) ELSE chosen END;
+END $$;
+
 -- Claims messages that the caller has chosen and locked.
 CREATE FUNCTION outbox.claim(t outbox.claim_terms, chosen bigint[]) RETURNS void
 LANGUAGE plpgsql AS $$

@@ -87,6 +87,10 @@ BEGIN
     has_more := outbox.fill_lanes(t.now) OR has_more;
   END IF;
   choice := outbox.choose_and_lock(t, walked_to);
+  IF t.failures > 0 AND EXISTS (SELECT FROM outbox.dispatch_destinations WHERE open_until <= t.due_by)
+  THEN
+    choice.chosen := outbox.vary_probes(t, choice.chosen);
+  END IF;
   IF choice.chosen <> '{}' THEN PERFORM outbox.claim(t, choice.chosen); END IF;
   walked_to := choice.walked_to;
   taken := ended || choice.chosen;

@@ -4,13 +4,15 @@ import type { Dispatch } from "../../src/core/dispatch.ts";
 import { createStore } from "../../src/store/postgres/engine.ts";
 import { migrationScript } from "../../src/store/postgres/migration_script.ts";
 import { migrationSql } from "../../src/store/postgres/schema.ts";
+import { readSchemaState } from "../../src/store/postgres/version.ts";
 import type { Store } from "../../src/store/store.ts";
 import { inProcess } from "../cli/in_process.ts";
 import { until, Workstation } from "../cli/running.ts";
 import { clientAt } from "../fixtures/postgres/connecting.ts";
-import { admin, freshSchema } from "../fixtures/postgres/database.ts";
+import { admin, type Fresh, freshSchema } from "../fixtures/postgres/database.ts";
 import { CIRCUIT, claiming, FAILED, only, request, settlement } from "../fixtures/store/world.ts";
 import { countedEntropy, handClock } from "../fixtures/world.ts";
+import { freshRoles, restorePostgres } from "./postgres_dump.ts";
 import { type Run, succeed } from "./releases.ts";
 import { SETTINGS } from "./scenario.ts";
 import { BASELINE } from "../fixtures/revisions.ts";
@@ -47,14 +49,28 @@ const CALLS: Record<string, (store: Store, claim: Dispatch) => Promise<void>> = 
   },
 };
 
-test.each(Object.entries(CALLS))("%s survives a migration", async (_, call) => {
-  await using schema = await freshSchema(BASELINE);
+/** Returns a database of release 0.3.0 without messages. */
+async function emptyRelease(): Promise<Fresh> {
+  const database = await restorePostgres("197ea76b", await freshRoles());
+  await database.db.run(`TRUNCATE outbox.dispatch_outbox, outbox.dispatch_holds,
+    outbox.dispatch_destinations RESTART IDENTITY CASCADE`);
+  return database;
+}
+
+const CASES = Object.entries(CALLS).flatMap(([name, call]) => [
+  { name, call, from: "revision 1", open: () => freshSchema(BASELINE) },
+  { name, call, from: "0.3.0", open: emptyRelease },
+]);
+
+test.each(CASES)("$name survives a migration from $from", async ({ call, open }) => {
+  await using schema = await open();
   await using client = clientAt(schema.address);
   const store = createStore(client, { clock: handClock(), entropy: countedEntropy() });
   await store.enqueue([request({ ack_required: true }), request()]);
   const claim = only((await store.settleAndClaim(ONE)).taken);
 
-  await schema.db.run(`BEGIN; ${migrationScript(schema.name, 1)}`);
+  const revision = (await readSchemaState(schema.db))?.revision ?? 1;
+  await schema.db.run(`BEGIN; ${migrationScript(schema.db.schema, revision)}`);
   const pid = await schema.db.value<number>(`SELECT pg_backend_pid()`);
   const commitOnceWaitedFor = async (): Promise<void> => {
     await until(() =>

@@ -52,6 +52,30 @@ test("a pass reads few rows beside unrouted messages to many destinations", asyn
 });
 
 test.each([
+  ["low messages to its destination", { kind: "'low'" }],
+  ["low messages to many destinations", { kind: "'low'", deliver_to: "'a' || n" }],
+  ["normal messages of 70 kinds", { kind: "'k' || n % 70", deliver_to: "'a' || n" }],
+  ["high messages that are not due", { ...SORTS["due later"], deliver_to: "'a' || n" }],
+  ["held high messages", { kind: "'held'", deliver_to: "'a' || n" }],
+])("a high message is found at once beside %s", async (_, others) => {
+  await using schema = await freshSchema();
+  const { db } = schema;
+  await db.run(`BEGIN; ALTER TABLE outbox.dispatch_outbox DISABLE TRIGGER dispatch_enters;
+    INSERT INTO outbox.dispatch_holds (kind, created_at, actor) VALUES ('held', 0, 'test')`);
+  await db.run(`${load({ deliver_to: "'z'", ...others })} ${load({ deliver_to: "'z'" }, 1)}`);
+  const before = await readSoFar(db);
+  const priorities = new Map([
+    ["ping", "high"],
+    ["held", "high"],
+    ["low", "low"],
+  ] as const);
+  const options = claiming({ atMost: 1, priorities, takesTurns: true });
+  const { taken } = await new Claimant(db, hostEntropy).settleAndClaim(options);
+  expect(taken).toMatchObject([{ seq: MANY + 1 }]);
+  expect((await readSoFar(db)) - before).toBeLessThan(120);
+});
+
+test.each([
   ["no row", ""],
   ["only finished rows", load(SORTS.finished)],
   ["only one key", load(SORTS["behind a key"])],

@@ -18,6 +18,9 @@ const limits = fc.record({
   perDestination: fc.integer({ min: 1, max: 5 }),
   inFlight: fc.subarray([1, 2, 3]),
 });
+const lastStarts = fc.option(
+  fc.dictionary(fc.constantFrom("a", "b", "c"), fc.integer({ min: 94, max: NOW })),
+);
 
 const LOAD = `INSERT INTO outbox.dispatch_outbox (seq, id, payload, created_at, updated_at, kind,
     deliver_to, ordering_key, next_attempt_at, status, lock_token, is_later) OVERRIDING SYSTEM VALUE
@@ -39,11 +42,11 @@ test("for any messages and limits", async () => {
     rows.map((row) => ({ ...row, deliver_to: "a", kind: rows[0]?.kind })),
   );
   const messages = fc.oneof(mixed, oneLane);
-  const property = fc.asyncProperty(messages, limits, async (rows, claim) => {
+  const property = fc.asyncProperty(messages, limits, lastStarts, async (rows, claim, starts) => {
     await db.run("DELETE FROM outbox.dispatch_outbox");
     await db.run(LOAD, { rows: JSON.stringify(rows.map((row, at) => ({ ...row, seq: at + 1 }))) });
     const options = claiming({ ...claim, kinds: new Map([["unrouted", null]]) });
-    const terms = JSON.stringify({ ...claimOptions(options, ""), now: NOW, due_by: NOW });
+    const terms = JSON.stringify({ ...claimOptions(options, ""), now: NOW, due_by: NOW, starts });
     const [short, general] = await db.value<number[][]>(BOTH, { terms });
     expect(short).toEqual(general);
     chosen += short?.length ?? 0;

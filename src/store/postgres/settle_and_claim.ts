@@ -9,6 +9,7 @@ import {
   attemptMetadata,
   type CatchUp,
   type CircuitChange,
+  type ClaimLimits,
   needsOwnPause,
   type Registration,
   type SettleAndClaimOptions,
@@ -19,7 +20,7 @@ import {
   staysDue,
 } from "../delivery.ts";
 import { missingVersion } from "../schema_errors.ts";
-import { claimOptions, dispatchesOf, newTokenPrefix, type Taken } from "./claim.ts";
+import { claimOptions, dispatchesOf, newTokenPrefix, type Taken, Turns } from "./claim.ts";
 import { withFinalMoves } from "./dedup.ts";
 import { prepareRequest } from "./enqueue.ts";
 import { jsonOf, type Queries } from "./queries.ts";
@@ -79,6 +80,8 @@ type Decided = Settlement & {
 const CALLS = 16;
 /** How many unanswered calls are remembered. The leases of the others run out. */
 const MOST_UNANSWERED = 64;
+/** For how many sets of kinds the turns are remembered. */
+const MOST_TURNS = 1_024;
 /**
  * How many calls count as contended after one that waited for the lock. Waits become rarer once all
  * runners skip the sync, so a short memory would switch back and forth.
@@ -102,8 +105,7 @@ export class Claimant {
    * The token prefixes of calls that may have claimed something of which the runner does not know.
    */
   private readonly unanswered: Set<string>;
-  /** The destination after which the next claim begins to look. */
-  private walkedTo = "";
+  private readonly turns = new Map<string, Turns>();
   /** How many more calls count as contended. */
   private contendedCalls = 0;
   private gatherMs = 0;
@@ -140,6 +142,9 @@ export class Claimant {
   ): Promise<SettledAndClaimed> {
     const feature = featureNeedingMigration(options);
     const isSupported = feature === null || (await hasRevision(this.db, "delivery"));
+    const ignoresPriorities =
+      Boolean(options.claim?.priorities?.size) && !(await hasRevision(this.db, "priorities"));
+    const turns = this.turnsOf(options.claim);
     const pauses = await this.lastPausesMs(options.settle);
     const decided = options.settle.map((each) => {
       const move = moveOf(each, this.entropy.random(), isSupported, pauses?.get(each.claim.seq));
@@ -151,14 +156,16 @@ export class Claimant {
     const dead = decided
       .flatMap(deadLetterOf)
       .filter((each) => alerts != null && needsAlert(each, alerts));
-    const first = await this.call(options, { tokenPrefix, decided, dead });
+    const first = await this.call(options, { tokenPrefix, turns, decided, dead });
     let last = first;
     for (let calls = 1; calls < CALLS && last.has_more && last.taken.length === 0; calls += 1)
       last = await this.call(
         { ...options, renew: [] },
-        { tokenPrefix, decided: [], dead: last.dying ?? [] },
+        { tokenPrefix, turns, decided: [], dead: last.dying ?? [] },
       );
     const nextInS = last.has_more && options.dueBy !== null ? 0 : last.next_in_pace_s;
+    const taken = await dispatchesOf(this.db, last, { tokenPrefix, holder: options.holder });
+    if (options.claim?.takesTurns) turns.noteStarts(taken, options.claim);
     return {
       settled: await withFinalMoves(
         this.db,
@@ -171,21 +178,35 @@ export class Claimant {
       ),
       ...(decided.length > 0 && { settledAt: first.settled_at }),
       renewed: first.renewed ?? [],
-      taken: await dispatchesOf(this.db, last, { tokenPrefix, holder: options.holder }),
+      taken,
       nextInPaceMs: nextInS === null ? null : nextInS * 1_000,
       outdated: last.is_outdated === true,
       ...(this.gatherMs >= 1 && { gatherMs: this.gatherMs }),
+      ...(ignoresPriorities && { unsupported: "priority" }),
       ...(!isSupported && { unsupported: feature }),
     };
   }
 
+  /**
+   * A claim that leaves out some kinds, such as those at their `concurrency`, has its own turns.
+   * Otherwise it would move the search past the destinations of those kinds.
+   */
+  private turnsOf(claim: ClaimLimits | null): Turns {
+    const kinds = claim?.takesTurns ? [...claim.kinds] : [];
+    const leftOut = kinds.flatMap(([kind, leaseS]) => (leaseS === null ? [kind] : [])).join("\n");
+    const turns = this.turns.get(leftOut) ?? new Turns();
+    if (this.turns.size > MOST_TURNS) this.turns.clear();
+    this.turns.set(leftOut, turns);
+    return turns;
+  }
+
   private async call(
     options: SettleAndClaimOptions,
-    work: { tokenPrefix: string; decided: readonly Decided[]; dead: readonly Dead[] },
+    work: { tokenPrefix: string; turns: Turns; decided: readonly Decided[]; dead: readonly Dead[] },
   ): Promise<Reply> {
     const call: Call = {
       version: SCHEMA_VERSION,
-      terms: claimOptions(options, work.tokenPrefix),
+      terms: claimOptions(options, work.tokenPrefix, work.turns),
       settle: work.decided.map(toSettle),
       renew: options.renew.map(({ seq, lockToken, leaseS }) => ({
         seq,
@@ -196,7 +217,7 @@ export class Claimant {
       catch_up: options.catchUp,
       enter: options.enter ?? null,
       unanswered: [...this.unanswered],
-      walked_to: this.walkedTo,
+      walked_to: work.turns.walkedTo,
       short_pause_s: SHORT_PAUSE_S,
       // Only a client commits each statement. Other `Queries` belong to their caller's transaction.
       skip_sync: this.isContended && this.db instanceof Client,
@@ -211,7 +232,7 @@ export class Claimant {
       // This call has had the lock of all claims, so the earlier ones have ended.
       for (const tokenPrefix of call.unanswered) this.unanswered.delete(tokenPrefix);
       this.claimedAt = reply.claimed_at;
-      this.walkedTo = reply.walked_to;
+      work.turns.walkedTo = reply.walked_to;
       this.hasMore = reply.has_more;
     }
     return reply;

@@ -36,13 +36,18 @@ BEGIN
     ORDER BY next_attempt_at) live;
 END $$;
 
+-- Orders destinations with equally few live claims: the later of a due time and the last start.
+CREATE FUNCTION outbox.turn_at(t outbox.claim_terms, key text, due_at float8) RETURNS float8
+LANGUAGE sql IMMUTABLE AS $$ SELECT greatest(due_at, (t.starts -> key)::float8) $$;
+
 -- Chooses the messages for the free slots. Each slot goes to the destination with the fewest live
--- claims, and among those to the message that has been due for longest.
+-- claims, and among those by `turn_at`.
 --
 -- Lanes that are held, full, without a route or behind an open circuit are passed over whole. Of
 -- the destinations that are left it compares only some more than it needs, each with all its lanes.
 -- It begins after `walked_to` and returns where it stopped, so that thousands of destinations take
--- turns at a fixed cost.
+-- turns at a fixed cost. A caller remembers the starts of only a few destinations, so more than 16
+-- take their turns by name. With `starts`, the returned `walked_to` only says whether they did.
 --
 -- Only destinations with a routed kind are searched. Where limits differ between lanes, each lane
 -- offers what it could start if it were alone.
@@ -57,7 +62,7 @@ DECLARE
     by_circuit OR num_nonnulls(t.route_limits, t.route_paces, t.skip, t.look_ahead_s) > 0;
   scopes constant text[] := CASE WHEN is_by_lane THEN outbox.live_scopes(t) END;
   kinds constant text[] := outbox.kinds_to_search(t);
-  enough constant integer := t.at_most + cardinality(live.to_keys) + 8;
+  needed constant integer := t.at_most + cardinality(live.to_keys);
 BEGIN
   WITH walk AS (
     SELECT * FROM outbox.destinations_with(kinds, walked_to)
@@ -78,6 +83,8 @@ BEGIN
     LEFT JOIN LATERAL (
       SELECT open_until, paced_until, throttled_until FROM outbox.dispatch_destinations
       WHERE has_circuits AND to_key = w.to_key LIMIT 1) d ON true
+  ), by_name AS MATERIALIZED (
+    SELECT to_key FROM open WHERE t.starts IS NOT NULL OFFSET 16 LIMIT 1
   ), offer AS MATERIALIZED (
     SELECT d.to_key, d.flight, d.room, first.seqs, first.due_ats
     FROM open d
@@ -90,17 +97,21 @@ BEGIN
       WHERE outbox.lease_of(t, l.kind) IS NOT NULL
         AND (NOT has_holds OR outbox.hold_on(d.deliver_to, l.kind, NULL, t.now) IS NULL)) first
     WHERE d.room > 0 AND first.seqs IS NOT NULL
-    LIMIT enough
+    LIMIT CASE WHEN t.starts IS NULL THEN needed + 8 WHEN EXISTS (TABLE by_name) THEN needed END
   ), ranked AS (
     SELECT seq, due_at, flight, room,
+      CASE WHEN EXISTS (TABLE by_name) THEN step ELSE outbox.turn_at(t, to_key, due_at) END AS turn,
       row_number() OVER (PARTITION BY to_key COLLATE "C" ORDER BY due_at, seq) AS place
-    FROM (SELECT to_key, flight, room, unnest(seqs) AS seq, unnest(due_ats) AS due_at FROM offer) o
+    FROM (
+      SELECT to_key, flight, room, row_number() OVER () AS step, unnest(seqs) AS seq,
+        unnest(due_ats) AS due_at
+      FROM offer) o
   )
   SELECT
-    coalesce((SELECT to_key FROM offer OFFSET enough - 1), ''),
+    coalesce((TABLE by_name), (SELECT to_key FROM offer WHERE t.starts IS NULL OFFSET needed + 7), ''),
     ARRAY(
       SELECT seq FROM ranked WHERE place <= room
-      ORDER BY flight + place, due_at, seq LIMIT CASE WHEN NOT is_by_lane THEN t.at_most END)
+      ORDER BY flight + place, turn, due_at, seq LIMIT CASE WHEN NOT is_by_lane THEN t.at_most END)
   INTO walked_to, chosen;
   IF is_by_lane AND t.look_ahead_s IS NULL THEN
     chosen := outbox.within_shared_limits(t, chosen, scopes);
@@ -142,7 +153,8 @@ BEGIN
   RETURN ARRAY(
     SELECT seq FROM (
       SELECT o.*, l.flight
-        + row_number() OVER (PARTITION BY l.key ORDER BY o.next_attempt_at, o.seq) AS slot
+        + row_number() OVER (PARTITION BY l.key ORDER BY o.next_attempt_at, o.seq) AS slot,
+        outbox.turn_at(t, l.key, o.next_attempt_at) AS turn
       FROM (
         SELECT *, cardinality(array_positions(live.to_keys, key)) AS flight
         FROM unnest(lanes.keys, lanes.kinds, lanes.due_ats) lane (key, kind, due_at)
@@ -151,7 +163,7 @@ BEGIN
         t, l.key, l.kind, l.due_at, live.ordering_keys, false,
         least(t.at_most, greatest(0, t.per_destination - l.flight))) o) offered
     WHERE slot <= t.per_destination
-    ORDER BY slot, next_attempt_at, seq LIMIT t.at_most);
+    ORDER BY slot, turn, next_attempt_at, seq LIMIT t.at_most);
 END $$;
 
 -- Chooses by the same rule, but reads less where many destinations wait. There, those without a
@@ -243,7 +255,8 @@ BEGIN
   WITH claimed AS (
     UPDATE outbox.dispatch_outbox o
     SET status = 'delivering', reason_code = 'dispatch.delivering.attempt', attempt = attempt + 1,
-      lock_token = t.seed || lpad(to_hex(array_position(chosen, seq)), 8, '0'), holder = t.holder,
+      lock_token = t.seed || lpad(to_hex(array_position(chosen, seq)), 32 - length(t.seed), '0'),
+      holder = t.holder,
       reason_summary = 'attempt ' || (attempt + 1) || ' of ' || max_attempts || CASE
         WHEN status = 'delivering' THEN '; the runner of attempt ' || attempt || ' vanished'
         ELSE '' END,
@@ -273,6 +286,79 @@ BEGIN
   FROM moved;
   setting := outbox.batch_history(false);
   IF t.pace_s > 0 OR t.route_paces IS NOT NULL THEN PERFORM outbox.note_starts(t, chosen); END IF;
+END $$;
+
+-- Claims messages of one priority. `leases` has its waiting kinds, or is null if there are no
+-- priorities. `is_cut` says that the next message must not be claimed ahead: a crash would use up
+-- its last attempt, or it may have caused one. The search then does not move past that message.
+CREATE FUNCTION outbox.claim_level(
+  t outbox.claim_terms, rank integer, leases jsonb,
+  INOUT walked_to text, OUT chosen bigint[], OUT is_cut boolean
+) LANGUAGE plpgsql AS $$
+DECLARE
+  level outbox.claim_terms := t;
+  choice record;
+  cut_at integer;
+BEGIN
+  level.starts := t.starts -> rank;
+  IF leases IS NOT NULL THEN
+    level.leases := leases;
+    level.fallback_s := NULL;
+  END IF;
+  choice := outbox.choose_and_lock(level, walked_to);
+  chosen := choice.chosen;
+  IF t.failures > 0 AND EXISTS (SELECT FROM outbox.dispatch_destinations WHERE open_until <= t.due_by)
+  THEN
+    chosen := outbox.vary_probes(t, chosen);
+  END IF;
+  IF cardinality(chosen) > t.free_slots THEN
+    SELECT min(array_position(chosen, seq)) INTO cut_at FROM outbox.dispatch_outbox
+    WHERE seq = ANY (chosen[t.free_slots + 1:])
+      AND (attempt + 1 >= max_attempts OR status = 'delivering');
+    chosen := coalesce(chosen[:cut_at - 1], chosen);
+  END IF;
+  is_cut := cut_at IS NOT NULL;
+  IF t.starts IS NOT NULL AND choice.walked_to <> '' THEN
+    walked_to := coalesce(
+      (SELECT to_key FROM outbox.dispatch_outbox WHERE seq = chosen[cardinality(chosen)]), walked_to);
+  ELSIF NOT is_cut THEN
+    walked_to := choice.walked_to;
+  END IF;
+  IF chosen <> '{}' THEN PERFORM outbox.claim(t, chosen); END IF;
+END $$;
+
+-- Claims for each priority that has a waiting kind, the highest first. So its claims count for the
+-- limits of the next. `walked_to` joins the positions of the priorities with a control character.
+CREATE FUNCTION outbox.claim_by_priority(
+  t outbox.claim_terms, INOUT walked_to text, OUT chosen bigint[]
+) LANGUAGE plpgsql AS $$
+DECLARE
+  positions text[] := string_to_array(walked_to || E'\x1f\x1f', E'\x1f');
+  seed constant text := t.seed;
+  level record;
+  claimed record;
+BEGIN
+  chosen := '{}';
+  t.leases := outbox.allowed_leases(t);
+  FOR level IN
+    WITH waiting AS (SELECT kind, outbox.lease_of(t, kind) AS lease_s FROM outbox.lane_kinds())
+    SELECT coalesce((t.ranks -> kind)::integer, 1) AS rank, jsonb_object_agg(kind, lease_s) AS leases,
+      CASE WHEN count(*) < (SELECT count(*) FROM waiting) THEN array_agg(kind) END AS kinds
+    FROM waiting
+    WHERE lease_s IS NOT NULL AND (
+      NOT EXISTS (SELECT FROM outbox.dispatch_holds) OR outbox.hold_on(NULL, kind, NULL, t.now) IS NULL)
+    GROUP BY 1 ORDER BY 1
+  LOOP
+    t.kinds := level.kinds;
+    t.seed := seed || level.rank;
+    claimed := outbox.claim_level(t, level.rank, level.leases, positions[level.rank + 1]);
+    positions[level.rank + 1] := claimed.walked_to;
+    chosen := chosen || claimed.chosen;
+    t.at_most := t.at_most - cardinality(claimed.chosen);
+    t.free_slots := t.free_slots - least(t.free_slots, cardinality(claimed.chosen));
+    EXIT WHEN t.at_most = 0 OR claimed.is_cut;
+  END LOOP;
+  walked_to := array_to_string(positions[:3], E'\x1f');
 END $$;
 
 -- Why one unfinished message cannot be claimed; null if it can. The values are those of `Refusal`

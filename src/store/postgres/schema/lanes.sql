@@ -88,6 +88,7 @@ LANGUAGE plpgsql STABLE AS $$
 DECLARE
   max_kinds constant integer := 64;
 BEGIN
+  IF t.kinds IS NOT NULL THEN RETURN t.kinds; END IF;
   IF t.fallback_s IS NOT NULL AND t.leases = jsonb_strip_nulls(t.leases) THEN RETURN NULL; END IF;
   RETURN (
     SELECT coalesce(array_agg(kind) FILTER (WHERE is_routed), '{}')

@@ -86,12 +86,11 @@ BEGIN
     has_more := outbox.read_marks();
     has_more := outbox.fill_lanes(t.now) OR has_more;
   END IF;
-  choice := outbox.choose_and_lock(t, walked_to);
-  IF t.failures > 0 AND EXISTS (SELECT FROM outbox.dispatch_destinations WHERE open_until <= t.due_by)
-  THEN
-    choice.chosen := outbox.vary_probes(t, choice.chosen);
+  IF t.ranks IS NULL THEN
+    choice := outbox.claim_level(t, 1, NULL, walked_to);
+  ELSE
+    choice := outbox.claim_by_priority(t, walked_to);
   END IF;
-  IF choice.chosen <> '{}' THEN PERFORM outbox.claim(t, choice.chosen); END IF;
   walked_to := choice.walked_to;
   taken := ended || choice.chosen;
 END $$;

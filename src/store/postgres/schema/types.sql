@@ -29,6 +29,11 @@ CREATE TYPE outbox.enqueued AS (id text, seq bigint, outcome text);
 --   skip           the destinations to leave out, by kind
 --   for_handlers   whether the caller is a library worker; null for programs that predate this
 --   look_ahead_s   ignore paces, and pauses that end within this time
+--   free_slots     how many claims can start at once; null means all
+--   ranks          the priority by kind: 0 is high, 2 is low, and other kinds have 1
+--   starts         the caller's latest start by `to_key`, in an array by rank until `claim_level`
+--                  picks one; null if destinations do not take turns
+--   kinds          set by `claim_by_priority`: the only kinds to search
 CREATE TYPE outbox.claim_terms AS (
   holder text,
   due_by float8,
@@ -46,7 +51,11 @@ CREATE TYPE outbox.claim_terms AS (
   route_paces jsonb,
   skip jsonb,
   for_handlers boolean,
-  look_ahead_s float8
+  look_ahead_s float8,
+  free_slots integer,
+  ranks jsonb,
+  starts jsonb,
+  kinds text[]
 );
 
 -- The outcome of an attempt, as src/core/transition.ts has decided it.

@@ -86,8 +86,11 @@ BEGIN
     has_more := outbox.read_marks();
     has_more := outbox.fill_lanes(t.now) OR has_more;
   END IF;
-  choice := outbox.choose_and_lock(t, walked_to);
-  IF choice.chosen <> '{}' THEN PERFORM outbox.claim(t, choice.chosen); END IF;
+  IF t.ranks IS NULL THEN
+    choice := outbox.claim_level(t, 1, NULL, walked_to);
+  ELSE
+    choice := outbox.claim_by_priority(t, walked_to);
+  END IF;
   walked_to := choice.walked_to;
   taken := ended || choice.chosen;
 END $$;

@@ -3,7 +3,7 @@ import { OutboxError } from "../core/errors.ts";
 import { openStore, watchDatabase } from "../store/open.ts";
 import { databaseFile } from "../store/sqlite/drivers/node.ts";
 import { createStore } from "../store/sqlite/engine.ts";
-import { enqueue } from "../store/sqlite/enqueue.ts";
+import { enqueueAll } from "../store/sqlite/enqueue.ts";
 import { enqueueThroughView } from "../store/sqlite/enqueue_view.ts";
 import {
   ensureBusyTimeout,
@@ -103,7 +103,7 @@ function join(tx: ReturnType<typeof adapt>): Joined {
     enqueue: (requests, reserve) =>
       withSchema(tx.handle, (db) => {
         for (const kind of reserve) reserveKind(db, kind);
-        return requests.map((request) => enqueue(db, request, HERE.clock.now(), HERE.entropy));
+        return enqueueAll(db, requests, HERE);
       }),
     record: (consumer, id) =>
       withSchema(tx.handle, (db) => {

@@ -12,8 +12,10 @@ import { invariant } from "../../core/errors.ts";
 import type { Entropy } from "../../core/clock.ts";
 import { RUNNER_KEY } from "../../core/stored_text.ts";
 import { endReplaced, releaseKey, releaseRunnerKey, replaceOthers } from "./dedup.ts";
-import { insertMessage } from "./insert.ts";
+import { fitTogether, insertBatch, insertMessage, type NewRow } from "./insert.ts";
 import { type Handle, statement } from "./sqlite.ts";
+
+const LARGEST_BATCH = 100;
 
 const STATE = ["seq", "status", "attempt", "reason_code"] as const;
 
@@ -39,10 +41,38 @@ export function enqueue(
   const first = request.dedup_key === null ? null : byDedupKey(db, request.dedup_key);
   const result =
     first === null || releaseKey(db, first, request, now)
-      ? insert(db, request, now, entropy, dueBy)
+      ? insert(db, rowOf(request, now, entropy, dueBy))
       : answer(first, "duplicate", differences(first, request));
   replaceOthers(db, result.id, request, now);
   return result;
+}
+
+/** Enqueues messages in their order. Those without a dedup key share statements. */
+export function enqueueAll(
+  db: Handle,
+  requests: readonly CheckedRequest[],
+  { clock, entropy, onBatchProgress }: StoreDeps,
+): Answer[] {
+  const answers: Answer[] = [];
+  const batch: NewRow[] = [];
+  const flush = (): void => {
+    const seqs = batch.length > 1 ? insertBatch(db, batch) : null;
+    for (const row of batch.splice(0))
+      answers.push(seqs === null ? insert(db, row) : created(row, seqs.get(row.id) ?? null));
+  };
+  for (let from = 0; from < requests.length; from += LARGEST_BATCH) {
+    const now = clock.now();
+    for (const request of requests.slice(from, from + LARGEST_BATCH)) {
+      onBatchProgress?.(answers.length + batch.length + 1);
+      const isPlain = request.dedup_key === null && request.replaces === undefined;
+      const row = isPlain ? rowOf(request, now, entropy, Infinity) : null;
+      if (row === null || !fitTogether(batch[0] ?? row, row)) flush();
+      if (row === null) answers.push(enqueue(db, request, now, entropy));
+      else batch.push(row);
+    }
+    flush();
+  }
+  return answers;
 }
 
 /**
@@ -59,7 +89,8 @@ export function enqueueOwn(
 ): Answer {
   const now = clock.now();
   const older = releaseRunnerKey(db, request.dedup_key, previousId);
-  const made = insert(db, { ...request, heldAs: RUNNER_KEY }, now, entropy, dueBy ?? Infinity);
+  const row = rowOf(request, now, entropy, dueBy ?? Infinity);
+  const made = insert(db, { ...row, dedup_released: RUNNER_KEY });
   if (request.replaces === "key") for (const seq of older) endReplaced(db, seq, made.id, now);
   return made;
 }
@@ -84,23 +115,21 @@ export function endings(db: Handle, seqs: readonly number[]): Ending[] {
   ).all({ seqs: JSON.stringify(seqs) });
 }
 
-function insert(
-  db: Handle,
-  request: CheckedRequest & { readonly heldAs?: number },
-  now: number,
-  entropy: Entropy,
-  dueBy: number,
-): Answer {
+function insert(db: Handle, row: NewRow): Answer {
+  return created(row, insertMessage(db, row));
+}
+
+function rowOf(request: CheckedRequest, now: number, entropy: Entropy, dueBy: number): NewRow {
   const id = entropy.id();
   const ackToken = request.ack_required ? entropy.token() : null;
   const createdAt = Math.round(now * 1_000) / 1_000; // as in the envelope
   const dueAt = Math.min(firstDue(request.not_before, createdAt, request.expires_at), dueBy);
-  const seq = insertMessage(db, {
+  return {
     id,
     kind: request.kind,
     deliver_to: request.deliver_to,
     dedup_key: request.dedup_key,
-    dedup_released: request.heldAs ?? 0,
+    dedup_released: 0,
     ordering_key: request.ordering_key,
     max_attempts: request.max_attempts,
     next_attempt_at: dueAt,
@@ -128,7 +157,13 @@ function insert(
       ackToken,
       body: request.body,
     }),
-  });
+  };
+}
+
+function created(
+  { id, next_attempt_at, expires_at, ack_token }: NewRow,
+  seq: number | null,
+): Answer {
   invariant(seq !== null, "an INSERT that succeeds returns its row");
   return {
     id,
@@ -136,9 +171,9 @@ function insert(
     outcome: "created",
     status: "pending",
     attempt: 0,
-    next_attempt_at: dueAt,
-    expires_at: request.expires_at,
-    ack_token: ackToken,
+    next_attempt_at,
+    expires_at,
+    ack_token,
     differs: [],
   };
 }

@@ -2,7 +2,7 @@
 import type { Entry, KeyHolder, StoreDeps } from "../entry.ts";
 import type { Answer } from "../../core/dispatch.ts";
 import type { CheckedRequest } from "../../core/request.ts";
-import { endings, enqueue } from "./enqueue.ts";
+import { endings, enqueue, enqueueAll } from "./enqueue.ts";
 import { type Handle, statement } from "./sqlite.ts";
 import { writerOf } from "./connection.ts";
 import { openDatabase, type OpenOptions } from "./open.ts";
@@ -27,7 +27,7 @@ export function createEntry(db: Handle, path: string, deps: StoreDeps): Entry {
     return enqueue(db, request, clock.now(), entropy);
   };
   return {
-    enqueue: (requests) => transact(() => requests.map(write)),
+    enqueue: (requests) => transact(() => enqueueAll(db, requests, deps)),
     enqueueNew: async (requests) => {
       const answers: Answer[] = [];
       try {

@@ -3,7 +3,7 @@ import type { Dispatch } from "../../core/dispatch.ts";
 import { fieldsWith, type FieldWith } from "../../core/fields.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
-type NewRow = {
+export type NewRow = {
   readonly [F in FieldWith<"given"> | "updated_at" | "reason_summary" | "actor"]: Exclude<
     Dispatch[F],
     undefined
@@ -19,4 +19,31 @@ const INSERT = `INSERT INTO main.dispatch_outbox (${NAMES.join(", ")}, reason_co
 /** Returns the new row's `seq`, or null if a trigger of the application ignored the row. */
 export function insertMessage(db: Handle, row: NewRow): number | null {
   return statement<{ seq: number }>(db, INSERT).get(row)?.seq ?? null;
+}
+
+/** These columns travel as JSON. Numbers are bound, because SQLite may round them when it parses. */
+const OWN = "id kind deliver_to ordering_key ack_token reason_summary payload".split(" ");
+const SHARED = NAMES.filter((name) => !OWN.includes(name)) as (keyof NewRow)[];
+
+const INSERT_BATCH = `INSERT INTO main.dispatch_outbox
+    (${[...OWN, ...SHARED].join(", ")}, reason_code, source)
+  SELECT ${OWN.map((_, at) => `value ->> ${at}`).join(", ")}, $${SHARED.join(", $")},
+    'dispatch.pending.enqueued', 'system'
+  FROM json_each($rows) RETURNING id, seq`;
+
+/** Whether two rows can share an INSERT. A large payload is cheaper to bind than to parse. */
+export function fitTogether(one: NewRow, other: NewRow): boolean {
+  const isSmall = Math.max(one.payload.length, other.payload.length) < 4_096;
+  return isSmall && SHARED.every((name) => one[name] === other[name]);
+}
+
+/**
+ * Inserts rows that fit together, and returns the `seq` of each ID. Every statement copies the pages
+ * that it changes to a journal, and these rows share that cost.
+ */
+export function insertBatch(db: Handle, rows: readonly NewRow[]): Map<string, number> {
+  const values = rows.map((row) => OWN.map((name) => row[name as keyof NewRow]));
+  const params = { ...rows[0], rows: JSON.stringify(values) };
+  const inserted = statement<{ id: string; seq: number }>(db, INSERT_BATCH).all(params);
+  return new Map(inserted.map(({ id, seq }) => [id, seq]));
 }

@@ -1,11 +1,13 @@
 /**
  * The claims that a worker has made ahead of its slots (docs/library.md#prefetch). They wait here
- * in claim order, and `InFlight` renews their leases. The database counts them as live claims, so
- * ordering keys, `per_destination` and probes need no rule here.
+ * by priority and then in claim order, and `InFlight` renews their leases. The database counts them
+ * as live claims, so ordering keys, `per_destination` and probes need no rule here.
  */
 import { type Moment, momentOf } from "../core/clock.ts";
 import type { Dispatch } from "../core/dispatch.ts";
-import type { Renewal } from "../store/delivery.ts";
+import { PRIORITIES } from "../core/priority.ts";
+import { vanishedAttemptIn } from "../core/stored_text.ts";
+import type { ClaimLimits, Renewal } from "../store/delivery.ts";
 import { type Release, STOPPED } from "./in_flight.ts";
 import { ageS, leaseS } from "./leases.ts";
 import { type Plan, type Route, routeOf } from "./plan.ts";
@@ -33,14 +35,27 @@ interface Waiting {
   beforeLease: Moment;
 }
 
+export type ClaimSize = Required<Pick<ClaimLimits, "atMost" | "freeSlots">>;
+
 export class Prefetched {
   private readonly source: RunnerSource;
-  /** By lock token, oldest first. */
-  private readonly waiting = new Map<string | null, Waiting>();
+  /** For each priority, highest first: the claims by lock token, oldest first. */
+  private readonly queues = PRIORITIES.map(() => new Map<string | null, Waiting>());
   /** When recent quick attempts ended, on the monotonic clock. Null until a claim waits too long. */
   private quickEndsMs: number[] | null = null;
   /** Whether the next claim is made ahead, and so leaves out the kinds with their own limits. */
   private skipsLimited = false;
+  /** Set if the next claim is only for kinds of a higher priority than this rank. */
+  private onlyAbove = Infinity;
+  /**
+   * Claims of a lower priority than this rank leave the next free slot to the database. It is set
+   * after a short claim, which may have stopped at a message that cannot be claimed ahead.
+   */
+  private yieldsBelow = Infinity;
+  /** Whether the next pass directly follows a claim that brought messages. */
+  private hasJustClaimed = false;
+  /** Set while a schema that ignores `freeSlots` brings messages that must not wait. */
+  private isPaused = false;
   private chainSinceMs = 0;
 
   constructor(source: RunnerSource) {
@@ -48,13 +63,23 @@ export class Prefetched {
   }
 
   get count(): number {
-    return this.waiting.size;
+    return this.queues.reduce((sum, { size }) => sum + size, 0);
   }
 
-  /** How many messages the next claim may take beyond the free slots. It may be negative. */
-  extraSlots(plan: Plan): number {
+  /** Decides what the next claim asks for. @param slots how many more attempts may start */
+  nextClaim(plan: Plan, slots: number): ClaimSize {
     const room = this.roomIn(plan);
-    return (room > 0 && (this.skipsLimited || !hasLimited(plan)) ? room : 0) - this.count;
+    const ahead = room > 0 && (this.skipsLimited || !hasLimited(plan)) ? room : 0;
+    const atMost = slots + ahead - this.count;
+    const first = this.queues.findIndex(({ size }) => size > 0);
+    const isYielding = slots > 0 && first > this.yieldsBelow;
+    // A full queue still takes one message that would be the next to start.
+    const isFull = atMost <= 0 && !this.hasJustClaimed && first > 0 && first > topRank(plan);
+    this.hasJustClaimed = false;
+    this.onlyAbove = isYielding || isFull ? first : Infinity;
+    return isYielding || isFull
+      ? { atMost: Math.max(1, slots), freeSlots: Math.max(0, slots) }
+      : { atMost: Math.max(0, atMost), freeSlots: Math.max(0, slots - this.count) };
   }
 
   /** Whether the waiting claims may run out before a pass brings more. */
@@ -64,16 +89,22 @@ export class Prefetched {
 
   /** Whether the next claim must leave out this route. */
   skips(route: Route | null): boolean {
-    return this.skipsLimited && isLimited(route);
+    return (this.skipsLimited && isLimited(route)) || rankOf(route) >= this.onlyAbove;
   }
 
   /**
-   * Notes the result of a claim. Limited kinds are claimed only for free slots, and constant
-   * refilling would leave none. So a worker that has such kinds claims ahead once after each claim
-   * that filled its free slots without them.
-   * @returns whether this claim left them out, so that another one has to follow
+   * Notes the result of a claim, and starts what can start. Limited kinds are claimed only for free
+   * slots, and constant refilling would leave none. So a worker that has such kinds claims ahead
+   * once after each claim that filled its free slots without them.
+   * @returns whether this claim left out kinds, so that another one has to follow
    */
   claimed(plan: Plan, atMost: number, taken: readonly Dispatch[]): boolean {
+    const isForHigher = this.onlyAbove < Infinity;
+    this.yieldsBelow = Infinity;
+    this.advance();
+    if (!isForHigher && taken.length < atMost && this.count > 0) this.yieldsBelow = topRank(plan);
+    this.hasJustClaimed = taken.length > 0;
+    this.isPaused &&= taken.some(mustNotWait);
     const hasSkipped = this.skipsLimited;
     this.skipsLimited =
       !hasSkipped &&
@@ -81,7 +112,7 @@ export class Prefetched {
       hasLimited(plan) &&
       taken.length >= atMost &&
       !taken.some(({ kind }) => isLimited(routeOf(plan, kind)));
-    return hasSkipped;
+    return hasSkipped || (isForHigher && this.count === 0);
   }
 
   /** Keeps a new claim if it has to wait for a slot or for older claims. Returns whether it does. */
@@ -92,8 +123,13 @@ export class Prefetched {
   ): boolean {
     if (!plan.prefetch || isLimited(routeOf(plan, claim.kind))) return false;
     if (this.count === 0 && !this.isFull(plan)) return false;
+    if (mustNotWait(claim)) {
+      this.isPaused ||= this.isFull(plan);
+      return false;
+    }
     const { running, deps } = this.source;
-    this.waiting.set(claim.lock_token, { claim, plan, since: momentOf(deps.clock), ...moments });
+    const waiting = { claim, plan, since: momentOf(deps.clock), ...moments };
+    this.queues[rankOf(routeOf(plan, claim.kind))]?.set(claim.lock_token, waiting);
     running.keepWaiting(claim, plan, moments.beforeLease);
     return true;
   }
@@ -101,7 +137,7 @@ export class Prefetched {
   /** @param asked a moment before the renewals were written */
   renewed(renewals: readonly Renewal[], results: readonly (boolean | null)[], asked: Moment): void {
     for (const [index, { lockToken }] of renewals.entries()) {
-      const each = this.waiting.get(lockToken);
+      const each = this.queues.find((queue) => queue.has(lockToken))?.get(lockToken);
       if (each === undefined) continue;
       if (results[index] === true) each.beforeLease = asked;
       if (results[index] === false) this.giveBack(each, LEASE_LOST);
@@ -109,7 +145,7 @@ export class Prefetched {
   }
 
   circuitOpened(deliverTo: string): void {
-    for (const each of this.waiting.values())
+    for (const each of this.queues.flatMap((queue) => [...queue.values()]))
       if (each.claim.deliver_to === deliverTo) this.giveBack(each, CIRCUIT_OPEN);
   }
 
@@ -128,22 +164,27 @@ export class Prefetched {
 
   /** Gives back the claims that may wait no longer, and starts others while slots are free. */
   advance(): void {
+    for (const [rank, queue] of this.queues.entries())
+      if (queue.size > 0) this.advanceIn(queue, rank > this.yieldsBelow);
+  }
+
+  private advanceIn(queue: Map<string | null, Waiting>, isYielding: boolean): void {
     const { source } = this;
     const { clock } = source.deps;
     let failing: ReadonlySet<string> | undefined;
-    for (const each of this.waiting.values()) {
+    for (const each of queue.values()) {
       const { claim, plan } = each;
       if (source.claimsNoMore || source.isClosed) this.giveBack(each, STOPPED);
       else if (ageS(clock, each.since) >= LONGEST_WAIT_S) {
         this.quickEndsMs ??= [];
         this.giveBack(each, WAITED);
-      } else if (this.isFull(plan)) return;
+      } else if (isYielding || this.isFull(plan)) return;
       // `updated_at` is the time of the claim, so this compares times of the database only. The
       // database ends the message once it is back.
       else if (claim.updated_at + ageS(clock, each.beforeClaim) >= (claim.expires_at ?? Infinity))
         this.giveBack(each, EXPIRING);
       else if (this.isLeased(each) && !(failing ??= this.failing(plan)).has(claim.deliver_to)) {
-        this.waiting.delete(claim.lock_token);
+        queue.delete(claim.lock_token);
         source.running.start(claim, plan);
       }
     }
@@ -151,18 +192,20 @@ export class Prefetched {
 
   /** Milliseconds until a claim has to be given back; Infinity if none is waiting. */
   giveBackInMs(): number {
-    const [oldest] = this.waiting.values();
-    if (oldest === undefined) return Infinity;
+    if (this.count === 0) return Infinity;
     if (this.source.claimsNoMore) return 0;
-    return Math.max(1, (LONGEST_WAIT_S - ageS(this.source.deps.clock, oldest.since)) * 1_000);
+    const { clock } = this.source.deps;
+    const agesS = this.queues.map(([oldest]) => (oldest ? ageS(clock, oldest[1].since) : 0));
+    return Math.max(1, (LONGEST_WAIT_S - Math.max(...agesS)) * 1_000);
   }
 
   /**
    * How many claims may wait. Once a claim has waited too long, only as many may wait as quick
    * attempts have just ended. So slow or hanging handlers cause no loop of claims and releases.
    */
-  private roomIn({ prefetch = 0 }: Plan): number {
-    if (this.quickEndsMs === null) return prefetch;
+  private roomIn(plan: Plan): number {
+    const prefetch = this.isPaused ? 0 : prefetchOf(plan);
+    if (this.quickEndsMs === null || prefetch === 0) return prefetch;
     const sinceMs = this.source.deps.clock.monotonicMs() - QUICK_MS;
     this.quickEndsMs = this.quickEndsMs.slice(-prefetch).filter((endMs) => endMs > sinceMs);
     return this.quickEndsMs.length;
@@ -185,7 +228,7 @@ export class Prefetched {
   }
 
   private giveBack({ claim, plan }: Waiting, why: Release): void {
-    this.waiting.delete(claim.lock_token);
+    for (const queue of this.queues) queue.delete(claim.lock_token);
     this.source.deps.counters.attempted -= 1;
     this.source.running.release(claim, plan, why);
   }
@@ -201,4 +244,31 @@ function isLimited(route: Route | null): boolean {
 
 function hasLimited({ routes }: Plan): boolean {
   return [...routes.values()].some(isLimited);
+}
+
+/** Whether a crash during the wait could end the message, or has cost it an attempt already. */
+function mustNotWait({ attempt, max_attempts, reason_summary }: Dispatch): boolean {
+  return attempt >= max_attempts || (attempt > 1 && vanishedAttemptIn(reason_summary) !== null);
+}
+
+function rankOf(route: Route | null): number {
+  return PRIORITIES.indexOf(route?.priority ?? "normal");
+}
+
+function ranksIn({ routes, defaultRoute }: Plan): number[] {
+  return [defaultRoute, ...routes.values()].filter((route) => route !== null).map(rankOf);
+}
+
+function topRank(plan: Plan): number {
+  return Math.min(...ranksIn(plan));
+}
+
+/**
+ * Waiting claims must not keep a higher priority from being claimed: by filling the slots that a
+ * limited kind needs, or by using up `per_destination`.
+ */
+function prefetchOf(plan: Plan): number {
+  const { prefetch = 0, perDestination, concurrency } = plan;
+  if (prefetch === 0 || new Set(ranksIn(plan)).size < 2) return prefetch;
+  return hasLimited(plan) ? 0 : Math.max(0, Math.min(prefetch, perDestination - concurrency));
 }

@@ -8,16 +8,23 @@ import { MODULES, run } from "./project.ts";
 const VITEST = ["node", join(MODULES, "vitest/vitest.mjs"), "run"];
 const OUTBOX_BIN = join(import.meta.dir, "../../dist/outbox");
 
-test.each(["failures", "enqueue", "limits", "fake_time", "connections", "schedules", "prefetch"])(
-  "test/library/%s.test.ts passes under Vitest",
-  async (name) => {
-    await using db = await freshDatabase();
-    const env = ["env", "NO_COLOR=1", `DATABASE_URL=${db.address}`, `OUTBOX_BIN=${OUTBOX_BIN}`];
-    const config = ["--config", join(import.meta.dir, "dist/vitest/config.js")];
-    const output = await run([...env, ...VITEST, ...config, `${name}.test.ts`]);
-    expect(output).toMatch(/Tests +(\d+) passed \(\1\)/);
-  },
-);
+test.each([
+  "failures",
+  "enqueue",
+  "limits",
+  "fake_time",
+  "connections",
+  "schedules",
+  "prefetch",
+  "batch",
+  "priority",
+])("test/library/%s.test.ts passes under Vitest", async (name) => {
+  await using db = await freshDatabase();
+  const env = ["env", "NO_COLOR=1", `DATABASE_URL=${db.address}`, `OUTBOX_BIN=${OUTBOX_BIN}`];
+  const config = ["--config", join(import.meta.dir, "dist/vitest/config.js")];
+  const output = await run([...env, ...VITEST, ...config, `${name}.test.ts`]);
+  expect(output).toMatch(/Tests +(\d+) passed \(\1\)/);
+});
 
 test.each([
   ["Jest", ["node", join(MODULES, "jest/bin/jest.js"), "--testMatch", "**/dist/fake_timers.cjs"]],

@@ -54,7 +54,7 @@ describe.each([...ENGINES])("%s", (engine) => {
   });
 
   test.each([false, true])("stop gives them back at once (abandon: %j)", async (abandon) => {
-    await using app = await gated(batch(3), { k: { max_attempts: 1 } });
+    await using app = await gated(batch(3), { k: { max_attempts: 2 } });
     const stopped = (await app.work()).stop({ grace: abandon ? "0" : "1h", abandon });
     await until(async () => (await app.fates()).includes("pending 0"));
     if (!abandon) app.gate.open();

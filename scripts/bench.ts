@@ -10,6 +10,7 @@
  *   npm run bench -- --only 12,13       HTTP delivery: rate and memory
  *   npm run bench -- --only 14          HTTP delivery against a release
  *   npm run bench -- --only 15          what schedules cost
+ *   npm run bench -- --only 16          the SQLite worker: beside other queues, and with priorities
  *   npm run bench -- --growth           growth to 5 million rows: takes minutes more, and 15 GB
  *   npm run bench -- --only 6 --growth --sizes 1000,100000
  *   npm run bench -- postgres           the goals of PostgreSQL, on servers that it starts itself
@@ -51,6 +52,7 @@ import { statusOfFile, statusOfServer } from "./bench/status.ts";
 import { unrouted } from "./bench/unrouted.ts";
 import { waking } from "./bench/wake.ts";
 import { viewsOfFile, viewsOfServer } from "./bench/web/views.ts";
+import { sqliteWorker } from "./bench/worker.ts";
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -92,6 +94,7 @@ const ON_SQLITE: readonly Measurement[] = [
   { goals: [13], measure: httpMemory },
   { goals: [14], measure: (place) => httpAgainstRelease(place, Math.ceil(ROUNDS / 3)) },
   { goals: [15], measure: (place) => scheduleCosts(place, ROUNDS) },
+  { goals: [16], measure: (place) => sqliteWorker(place, ROUNDS) },
   { goals: [20], measure: (place) => statusOfFile(place, 20) },
 ];
 

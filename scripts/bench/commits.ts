@@ -1,11 +1,7 @@
-/**
- * Measures durable commits within a program, against what the disk allows (goal 9) and against
- * peers that are as durable.
- */
+/** Measures durable commits within a program, against what the disk allows (goal 9). */
 import { Database } from "bun:sqlite";
 import { closeSync, fdatasyncSync, openSync, writeSync } from "node:fs";
 import { enqueue, install } from "../../src/index.ts";
-import { peers } from "./peers.ts";
 import type { Place } from "./place.ts";
 import type { Line } from "./report.ts";
 import { median, quantile, shuffled } from "./rounds.ts";
@@ -26,8 +22,7 @@ interface Worker {
 export async function commits(place: Place, count: number): Promise<readonly Line[]> {
   const raw = overwriting(place);
   const [one, hundred] = [library(place, 1), library(place, 100)];
-  const { workers, missing } = await peers(place);
-  const sides: readonly Worker[] = [raw, one, hundred, ...workers];
+  const sides: readonly Worker[] = [raw, one, hundred];
   const rates = sides.map((): number[] => []);
   for (let round = 0; round < count; round += 1)
     for (const at of shuffled(sides.map((_, index) => index)))
@@ -52,20 +47,6 @@ export async function commits(place: Place, count: number): Promise<readonly Lin
       unit: "x",
       note: note(2),
     },
-    ...workers.map(({ name }, at): Line => ({
-      goal: 9,
-      what: name,
-      value: median(rates[at + 3] ?? []),
-      unit: "/s",
-      note: note(at + 3),
-    })),
-    ...missing.map((what): Line => ({
-      goal: 9,
-      what,
-      value: null,
-      unit: "/s",
-      note: "missing: `npm ci --prefix scripts/bench/peers` gets it",
-    })),
   ];
 }
 

@@ -19,6 +19,8 @@ const LONGEST_WAIT_S = 3;
 const QUICK_MS = 1_000;
 /** Handlers that never wait for I/O follow each other for this long. Then the event loop runs. */
 const LONGEST_CHAIN_MS = 10;
+/** A full queue that has not been refilled for this long asks for messages of a higher priority. */
+const STANDSTILL_MS = 50;
 
 const WAITED = { reason: `no slot became free for ${LONGEST_WAIT_S}s`, busy: true };
 const LEASE_LOST = { reason: "the lease was lost", busy: true };
@@ -52,8 +54,8 @@ export class Prefetched {
    * after a short claim, which may have stopped at a message that cannot be claimed ahead.
    */
   private yieldsBelow = Infinity;
-  /** Whether the next pass directly follows a claim that brought messages. */
-  private hasJustClaimed = false;
+  /** When a full queue may ask for a higher priority, on the monotonic clock; 0 is any time. */
+  private asksAtMs = 0;
   /** Set while a schema that ignores `freeSlots` brings messages that must not wait. */
   private isPaused = false;
   private chainSinceMs = 0;
@@ -71,11 +73,11 @@ export class Prefetched {
     const room = this.roomIn(plan);
     const ahead = room > 0 && (this.skipsLimited || !hasLimited(plan)) ? room : 0;
     const atMost = slots + ahead - this.count;
-    const first = this.queues.findIndex(({ size }) => size > 0);
+    const first = this.firstRank;
+    if (this.asksAtMs <= this.nowMs) this.asksAtMs = 0;
     const isYielding = slots > 0 && first > this.yieldsBelow;
     // A full queue still takes one message that would be the next to start.
-    const isFull = atMost <= 0 && !this.hasJustClaimed && first > 0 && first > topRank(plan);
-    this.hasJustClaimed = false;
+    const isFull = atMost <= 0 && this.asksAtMs === 0 && first > 0 && first > topRank(plan);
     this.onlyAbove = isYielding || isFull ? first : Infinity;
     return isYielding || isFull
       ? { atMost: Math.max(1, slots), freeSlots: Math.max(0, slots) }
@@ -100,10 +102,12 @@ export class Prefetched {
    */
   claimed(plan: Plan, atMost: number, taken: readonly Dispatch[]): boolean {
     const isForHigher = this.onlyAbove < Infinity;
-    this.yieldsBelow = Infinity;
+    const isShort = !isForHigher && taken.length < atMost;
+    if (!isShort) this.yieldsBelow = Infinity;
     this.advance();
-    if (!isForHigher && taken.length < atMost && this.count > 0) this.yieldsBelow = topRank(plan);
-    this.hasJustClaimed = taken.length > 0;
+    const isOutranked = this.count > 0 && this.firstRank > topRank(plan);
+    if (isShort && this.count > 0) this.yieldsBelow = topRank(plan);
+    this.asksAtMs = isOutranked && taken.length > 0 ? this.nowMs + STANDSTILL_MS : 0;
     this.isPaused &&= taken.some(mustNotWait);
     const hasSkipped = this.skipsLimited;
     this.skipsLimited =
@@ -190,13 +194,23 @@ export class Prefetched {
     }
   }
 
-  /** Milliseconds until a claim has to be given back; Infinity if none is waiting. */
-  giveBackInMs(): number {
+  /** Milliseconds until the waiting claims need a pass; Infinity if none is waiting. */
+  passInMs(): number {
     if (this.count === 0) return Infinity;
     if (this.source.claimsNoMore) return 0;
     const { clock } = this.source.deps;
     const agesS = this.queues.map(([oldest]) => (oldest ? ageS(clock, oldest[1].since) : 0));
-    return Math.max(1, (LONGEST_WAIT_S - Math.max(...agesS)) * 1_000);
+    const askInMs = (this.asksAtMs || Infinity) - this.nowMs;
+    return Math.max(1, Math.min(askInMs, (LONGEST_WAIT_S - Math.max(...agesS)) * 1_000));
+  }
+
+  /** The rank of the claim that starts next; -1 if none is waiting. */
+  private get firstRank(): number {
+    return this.queues.findIndex(({ size }) => size > 0);
+  }
+
+  private get nowMs(): number {
+    return this.source.deps.clock.monotonicMs();
   }
 
   /**
@@ -206,7 +220,7 @@ export class Prefetched {
   private roomIn(plan: Plan): number {
     const prefetch = this.isPaused ? 0 : prefetchOf(plan);
     if (this.quickEndsMs === null || prefetch === 0) return prefetch;
-    const sinceMs = this.source.deps.clock.monotonicMs() - QUICK_MS;
+    const sinceMs = this.nowMs - QUICK_MS;
     this.quickEndsMs = this.quickEndsMs.slice(-prefetch).filter((endMs) => endMs > sinceMs);
     return this.quickEndsMs.length;
   }

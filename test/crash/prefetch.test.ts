@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { application, ENGINES } from "../fixtures/library.ts";
 import { SERVER_URL } from "../fixtures/postgres/database.ts";
 
-/** Message 8 has the last slot, so every other handler that starts with it has printed its `seq`. */
+/** Message 8 has the last slot, so each handler that starts with it has printed its `seq`. */
 const WORKER = `
   import { Database } from "bun:sqlite";
   import { writeSync } from "node:fs";

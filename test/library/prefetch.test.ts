@@ -148,7 +148,9 @@ describe.each([...ENGINES])("%s", (engine) => {
     "a kind with %j is not claimed ahead, but others are",
     async (limit) => {
       const limited = batch(6, (n) => ({ kind: "limited", deliver_to: `customer ${n}` }));
-      await using app = await gated([...batch(3), ...limited], { k: {}, limited: limit });
+      await using app = await gated(batch(3), { k: {}, limited: limit });
+      await sleep(2); // destinations that are due in the same millisecond have no order
+      await app.outbox.enqueueMany(app.db, limited);
       const worker = app.outbox.work({ k: app.k, limited: app.k }, app.options);
       await until(async () => (await app.fates())[2] === "delivering 1");
       expect((await app.fates()).slice(3)).toEqual(Array(6).fill("pending 0"));

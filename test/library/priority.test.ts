@@ -1,4 +1,4 @@
-/** Priorities in a worker, also beside prefetched claims. test:integrations runs this on Node too. */
+/** Priorities beside prefetched claims. test:integrations runs this on Node too. */
 import { describe, expect, test } from "bun:test";
 import type { KindOptions, WorkOptions } from "../../src/index.ts";
 import { application, ENGINES, until } from "../fixtures/library.ts";
@@ -30,13 +30,19 @@ describe.each([...ENGINES])("%s", (engine) => {
       started.push(kind);
       if (!isOver) await new Promise<void>((end) => ends.push(end));
     };
-    const worker = outbox.work({ urgent: run, bulk: run }, { concurrency: 2, ...options });
+    const events: unknown[] = [];
+    const on_event = (event: unknown): number => events.push(event);
+    const worker = outbox.work(
+      { urgent: run, bulk: run },
+      { concurrency: 2, on_event, ...options },
+    );
     await until(() => started.length === 2);
-    const count = async (status: "delivering" | "delivered"): Promise<number> =>
+    const count = async (status: "delivering"): Promise<number> =>
       (await outbox.list({ status })).length;
     return {
       started,
       ends,
+      events,
       count,
       enqueue: () => outbox.enqueueMany(app.db, batch("urgent", 1)),
       async [Symbol.asyncDispose]() {
@@ -62,9 +68,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     await app.enqueue();
     for (const ended of [1, 2]) {
       app.ends.shift()?.();
-      await until(
-        async () => app.started.length > ended + 1 && (await app.count("delivered")) === ended,
-      );
+      await until(() => app.started.length > ended + 1 && app.events.length === ended);
     }
     expect(app.started.slice(2)).toContain("urgent");
   });

@@ -21,7 +21,7 @@ export function insertMessage(db: Handle, row: NewRow): number | null {
   return statement<{ seq: number }>(db, INSERT).get(row)?.seq ?? null;
 }
 
-/** These columns travel as JSON. Numbers are bound, because SQLite may round them when it parses. */
+/** These columns travel as JSON. Numbers are bound, because SQLite may round them in parsing. */
 const OWN = "id kind deliver_to ordering_key ack_token reason_summary payload".split(" ");
 const SHARED = NAMES.filter((name) => !OWN.includes(name)) as (keyof NewRow)[];
 
@@ -38,8 +38,8 @@ export function fitTogether(one: NewRow, other: NewRow): boolean {
 }
 
 /**
- * Inserts rows that fit together, and returns the `seq` of each ID. Every statement copies the pages
- * that it changes to a journal, and these rows share that cost.
+ * Inserts rows that fit together, and returns the `seq` of each ID. Every statement copies the
+ * pages that it changes to a journal, and these rows share that cost.
  */
 export function insertBatch(db: Handle, rows: readonly NewRow[]): Map<string, number> {
   const values = rows.map((row) => OWN.map((name) => row[name as keyof NewRow]));

@@ -42,19 +42,24 @@ export function finalMove(db: Handle, seq: number, move: Move): Move {
  * The due time of a released message, which keeps its place. The lease has overwritten the old due
  * time, so it takes that of the next message at its destination. That never counts a delay as lag.
  */
-const OLD_PLACE = `max(created_at, min(updated_at,
-  coalesce((SELECT due_at FROM main.dispatch_destinations WHERE deliver_to = o.deliver_to), $now),
-  coalesce((SELECT min(next_attempt_at) FROM main.dispatch_outbox INDEXED BY dispatch_parked
-    WHERE status = 'pending' AND ready = 0 AND kind = o.kind AND deliver_to = o.deliver_to), $now)))`;
+const OLD_PLACE = `SELECT min($next, max(created_at, min(updated_at,
+    coalesce((SELECT due_at FROM main.dispatch_destinations WHERE deliver_to = o.deliver_to), $next),
+    coalesce((SELECT min(next_attempt_at) FROM main.dispatch_outbox INDEXED BY dispatch_parked
+      WHERE status = 'pending' AND ready = 0 AND kind = o.kind AND deliver_to = o.deliver_to), $next)
+  ))) AS at FROM main.dispatch_outbox o WHERE seq = $seq`;
+
+function dueAt(db: Handle, seq: number, move: Move, now: number): number {
+  const { reason, lastError, nextAttemptAt: next } = move;
+  if (reason !== "dispatch.pending.released" || lastError !== null || next > now) return next;
+  return statement<{ at: number }>(db, OLD_PLACE).get({ seq, next })?.at ?? next;
+}
 
 function write(db: Handle, claim: Held, move: Move, now: number, holder: string): Settled {
   const changed = statement(
     db,
-    `UPDATE main.dispatch_outbox AS o
+    `UPDATE main.dispatch_outbox
      SET status = $status, reason_code = $reason, reason_summary = $summary, attempt = $attempt,
        next_attempt_at = CASE
-         WHEN $reason = 'dispatch.pending.released' AND $next <= $now AND $error IS NULL
-           THEN min($next, coalesce(expires_at, $next), ${OLD_PLACE})
          WHEN $status = 'pending' AND expires_at < $next THEN expires_at
          ELSE $next
        END,
@@ -68,7 +73,7 @@ function write(db: Handle, claim: Held, move: Move, now: number, holder: string)
     reason: move.reason,
     summary: move.summary,
     attempt: move.attempt,
-    next: move.nextAttemptAt,
+    next: dueAt(db, claim.seq, move, now),
     error: move.lastError,
     unresolved: move.unresolved,
     now,

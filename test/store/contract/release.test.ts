@@ -17,7 +17,7 @@ forEachEngine((open) => {
       await world.enqueue({ kind });
       await world.pass(1);
     }
-    for (const _round of [1, 2]) {
+    for (let round = 0; round < 2; round += 1) {
       const claims = await world.claim({ atMost: 3 });
       expect(claims.map(({ seq }) => seq)).toEqual([1, 2, 3]);
       await world.pass(1);

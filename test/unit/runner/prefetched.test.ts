@@ -6,8 +6,8 @@ import { route, world } from "../../sim/world.ts";
 
 const AHEAD = { concurrency: 2, prefetch: 6, perDestination: 1_000 };
 
-function filled(count: number, maxAttempts: (seq: number) => number = () => 8) {
-  const place = world({ acts: () => ({ outcome: "ok", ms: 100 }) });
+function filled(count: number, maxAttempts: (seq: number) => number = () => 8, ms = 100) {
+  const place = world({ acts: () => ({ outcome: "ok", ms }) });
   for (let seq = 1; seq <= count; seq += 1)
     enqueueOne(place.db, { max_attempts: maxAttempts(seq) });
   return { ...place, pass: (ms: number) => place.clock.until(place.clock.sleep(ms)) };
@@ -40,15 +40,40 @@ describe.each(["forever", "once"] as const)("running %s", (mode) => {
 test("a priority with nothing due costs no more transactions, and leaves no slot idle", async () => {
   const results = [];
   for (const priority of ["normal", "high"] as const) {
-    const place = filled(200);
+    const place = filled(200, () => 8, 20);
     const routes = new Map([["reset", route({ priority })]]);
-    const links = [new Link(place.clock, 10)];
+    const links = [new Link(place.clock, 4)];
     const transactions = counted(place.runner("forever", { ...AHEAD, routes }, { links }));
-    await place.pass(5_000);
+    await place.pass(1_500);
     results.push([transactions(), place.commands.map(({ startedMs }) => startedMs)]);
   }
   expect(results[1]).toEqual(results[0]);
 });
+
+// One of these times falls into a claim.
+test.each([250, 260, 270, 280, 290, 300])(
+  "the second slot, free at %d ms, goes to a high last attempt",
+  async (endMs) => {
+    const place = filled(20, () => 8, 1_000);
+    place.script.set(1, [{ outcome: "ok", ms: 100 }]).set(2, [{ outcome: "ok", ms: endMs }]);
+    const routes = new Map([["reset", route({ priority: "high" })]]);
+    const links = [new Link(place.clock, 20)];
+    const runner = place.runner("forever", { ...AHEAD, routes }, { links });
+    await place.clock.until(
+      (async () => {
+        while (place.commands.length === 0) await place.clock.sleep(1);
+      })(),
+    );
+    const { seq } = enqueueOne(place.db, { kind: "reset", max_attempts: 1 });
+    // Other writers keep the runner claiming.
+    for (let ms = 0; ms < 400; ms += 5) {
+      enqueueOne(place.db);
+      runner.wake();
+      await place.pass(5);
+    }
+    expect(place.commands.slice(2, 4).map((each) => each.seq)).toContain(seq);
+  },
+);
 
 test("waiting claims that a higher priority keeps passing are given back", async () => {
   const place = filled(8);

@@ -92,9 +92,6 @@ export function performanceTable(): string {
     const [subject, baseline] = sides(sqlite, prefix);
     return [label, subject, `${baselineName}: ${baseline}`];
   };
-  const peers = ["plainjob", "bunqueue"].map(
-    (name) => `${result(sqlite, name).what.split(",")[0]}: ${sides(sqlite, name)[0]}`,
-  );
   const value = (prefix: string): string => figure(result(sqlite, prefix));
   const growth = result(sqlite, "claim of 8,").what.replace(/^.*?, /, "");
   return [
@@ -124,11 +121,7 @@ export function performanceTable(): string {
           sides(sqlite, "HTTP peak memory, 1,000")[0],
           "",
         ],
-        [
-          "Library enqueue, one per commit",
-          sides(sqlite, "library, a commit")[0],
-          peers.join("; "),
-        ],
+        compare("Library enqueue, one per commit", "library, a commit", "synced 4 KiB writes"),
         compare("Library enqueue, 100 per commit", "library, 100", "synced 4 KiB writes"),
         [
           "Disk syncs per `enqueue`, beside a runner",
@@ -164,6 +157,56 @@ export function performanceTable(): string {
       "The same idle run with extended cron syntax, such as `L`":
         "100 schedules, CPU added to a run that",
     }),
+  ].join("\n\n");
+}
+
+export function workerTable(): string {
+  const loads = ["enqueue", "enqueueMany", "worker at 8", "worker at 64"];
+  const onNode = ["outbox", "plainjob", "liteque"].map((name) => `${name} on Node`);
+  const onBun = ["outbox", "plainjob", "bunqueue"].map((name) => `${name} on Bun`);
+  const rate = (prefix: string): string => `${grouped(result(sqlite, prefix).value?.toFixed(0))}/s`;
+  const urgent = {
+    "`high` beside `normal`": "high message, prefetch 0",
+    "`normal` beside `low`": "normal message, prefetch 0",
+    "`high` beside `normal`, with `prefetch: 24`": "high message, prefetch 24",
+  };
+  return [
+    table(
+      [
+        "Queue",
+        "Enqueue",
+        "Enqueue, 100 per call",
+        "Handled, 8 at a time",
+        "Handled, 64 at a time",
+      ],
+      [...onNode, ...onBun].map((queue) => [
+        queue,
+        ...loads.map((load) => rate(`synced, ${queue}, ${load}:`)),
+      ]),
+    ),
+    values(sqlite, ["outbox", "Ratio"], {
+      "CPU time of a worker at concurrency 8, relative to 0.3.0":
+        "CPU against 197ea76b: worker at 8",
+      "The same at concurrency 64": "CPU against 197ea76b: worker at 64",
+      "CPU time of `enqueueMany`, relative to 0.3.0": "CPU against 197ea76b: enqueueMany",
+      "Rate with a priority that has nothing due, relative to no priorities": "rate with a level",
+      "Rate with messages due in all three priorities": "rate with messages due",
+      "Time of `run --once` if each of 300 routes has a `pace`, relative to none": "300 routes",
+    }),
+    table(
+      [
+        "Starts before an urgent message, beside 100,000",
+        "To 1 destination",
+        "To 20",
+        "To 100,000",
+      ],
+      Object.entries(urgent).map(([label, name]) => [
+        label,
+        ...[1, 20, 100_000].map((count) =>
+          figure(result(sqlite, `slots before a ${name}, ${count} dest`)),
+        ),
+      ]),
+    ),
   ].join("\n\n");
 }
 

@@ -12,6 +12,7 @@ import {
   postgresTable,
   proofTable,
   webTable,
+  workerTable,
 } from "./docs-figures.ts";
 import {
   commandTable,
@@ -40,7 +41,12 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, () => string>>>>
   "ARCHITECTURE.md": { "lifecycle-diagram": lifecycleDiagram },
   "docs/commands.md": { commands: commandTable, "exit-codes": exitCodeTable },
   "docs/cron.md": { crontab: cronSection, ping: pingSection, unit: unitSection },
-  "docs/performance.md": { performance: performanceTable, postgres: postgresTable, web: webTable },
+  "docs/performance.md": {
+    performance: performanceTable,
+    worker: workerTable,
+    postgres: postgresTable,
+    web: webTable,
+  },
   "docs/settings.md": { settings: settingsTable },
   "docs/sql.md": { "drop-tables": dropStatements },
   "docs/transports.md": { given: givenTable },

@@ -1,6 +1,6 @@
 /**
  * Runs outbox and other SQLite queues, each workload in a new process with a new file. The others
- * are not dependencies of this project: peers/ pins their versions, and they are installed in dist/.
+ * are not dependencies of this project: peers/ pins them, and they are installed in dist/.
  */
 import { cpSync, existsSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -22,7 +22,7 @@ export interface Run {
   readonly concurrency?: number;
   /** The priorities of the five kinds, and of a sixth that has no messages. */
   readonly priorities?: readonly Priority[];
-  /** For `overtake`: the destinations of the backlog, and the workers that run one after another. */
+  /** For `overtake`: the destinations of the backlog, and the workers that run in turn. */
   readonly destinations?: number;
   readonly cases?: readonly (readonly [urgent: Priority, backlog: Priority, prefetch: number])[];
 }

@@ -12,7 +12,7 @@ const goal = 16;
 const BASELINE = "197ea76b";
 
 /** liteque needs Node, and bunqueue needs Bun. */
-export const QUEUES = [
+const QUEUES = [
   { queue: "outbox", runtime: "Node" },
   { queue: "plainjob", runtime: "Node" },
   { queue: "liteque", runtime: "Node" },
@@ -21,7 +21,7 @@ export const QUEUES = [
   { queue: "bunqueue", runtime: "Bun" },
 ] as const;
 
-export const LOADS = {
+const LOADS = {
   enqueue: { load: "add", count: 500 },
   enqueueMany: { load: "addMany", count: 3_000 },
   "worker at 8": { load: "work", count: 1_000, concurrency: 8 },

@@ -6,7 +6,7 @@ import { createRequire } from "node:module";
 import { setTimeout as sleep } from "node:timers/promises";
 
 const [file, json] = process.argv.slice(2);
-const { queue: name, library, load, count, concurrency, priorities = [], ...more } = JSON.parse(json);
+const { queue: name, library, load, count, concurrency, ...more } = JSON.parse(json);
 const isBun = process.versions.bun !== undefined;
 const Database = isBun
   ? (await import("bun:sqlite")).Database
@@ -31,7 +31,7 @@ const QUEUES = {
   async outbox() {
     // A sixth priority belongs to a kind without messages.
     const names = [...KINDS, "idle"];
-    const kinds = names.map((kind, at) => [kind, priorities[at] ? { priority: priorities[at] } : {}]);
+    const kinds = names.map((kind, at) => [kind, { priority: more.priorities?.[at] }]);
     const { db, outbox } = await openOutbox(Object.fromEntries(kinds));
     return {
       add: (kind, n) => outbox.enqueue(db, kind, body(n)),
@@ -137,7 +137,7 @@ async function timed() {
   return { perS: (count * 1_000) / ms, cpuUs: (user + system) / count };
 }
 
-/** Counts the messages of a backlog that start between the enqueue and the start of an urgent one. */
+/** Counts the messages that start between the enqueue and the start of an urgent one. */
 async function overtake() {
   const { db, outbox: producer } = await openOutbox();
   const message = (_, n) => ({ kind: "bulk", body: {}, deliver_to: `d${n % more.destinations}` });

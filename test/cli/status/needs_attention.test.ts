@@ -3,10 +3,13 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import type { MachineTime } from "../../../src/core/clock.ts";
 import type { Outcome } from "../../../src/core/dispatch.ts";
+import type { Priority } from "../../../src/core/priority.ts";
 import { isConnectionUrl } from "../../../src/core/text.ts";
 import { hostClock, ownHolder } from "../../../src/platform/host.ts";
+import { workerPath } from "../../../src/store/runners.ts";
 import { forEachEngine } from "../../fixtures/store/engines.ts";
-import { FAILED, OK, only, type World } from "../../fixtures/store/world.ts";
+import { many } from "../../fixtures/store/reading.ts";
+import { type Claim, FAILED, OK, only, type World } from "../../fixtures/store/world.ts";
 import { T0 } from "../../fixtures/world.ts";
 import { Looking } from "../../web/looking.ts";
 import { inProcess } from "../in_process.ts";
@@ -18,6 +21,8 @@ setDefaultTimeout(60_000);
 const PING = { kind: "revival_ping", expires_at: T0 + 20 };
 const LATER = { kind: "revival_ping", not_before: T0 + 90_000 };
 const REFUSED = { ...FAILED, error: "connection refused" };
+const THROTTLED = { ...REFUSED, throttled: true, retryAfterMs: 30_000 };
+const CUT_OFF = /circuit breaker is open for seat-1\n +connection refused/;
 const ONCE = { once: true, version: "1", path: "/bin", gone: [] };
 
 /** A workstation whose commands use the database and the clock of a world. */
@@ -81,6 +86,12 @@ class Desk extends Workstation {
     const [, line = ""] = new RegExp(`  outbox (${verb} .*)`).exec(screen) ?? [];
     expect(await this.type(line)).toMatchObject({ code: 0 });
   }
+}
+
+/** Returns the claim of a runner with these priorities. */
+function ranking(world: World, once: boolean, priorities: Record<string, Priority>) {
+  const options = { holder: ownHolder(), enter: { ...ONCE, once, priorities } };
+  return (limits: Partial<Claim>) => world.claim(limits, options);
 }
 
 forEachEngine((open) => {
@@ -300,6 +311,162 @@ forEachEngine((open) => {
       expect(only(await world.claim()).attempt).toBe(5);
       expect(await desk.status(1)).toContain("seat-1");
     });
+
+  scenario("an open circuit needs attention throughout an outage", async (desk, world) => {
+    for (let minute = 0; minute < 30; minute++) {
+      if (minute % 5 === 0) await world.enqueue({ dedup_key: "beat", on_duplicate: "replace" });
+      if (minute >= 10) expect(await desk.status(1)).toMatch(CUT_OFF);
+      await desk.tick(0, REFUSED);
+      if (minute >= 10) expect(await desk.status(1)).toMatch(CUT_OFF);
+      await world.pass(61);
+    }
+    await world.enqueue({ dedup_key: "beat", on_duplicate: "replace" });
+    const probe = only(await world.claim());
+    expect(await desk.everywhere(1)).toMatch(CUT_OFF);
+    await world.settle(probe);
+    expect(await desk.everywhere(0)).toStartWith("All is well.");
+  });
+
+  scenario("an open circuit that nothing is waiting for is no problem", async (desk, world) => {
+    await world.enqueueAll(many(5));
+    await desk.tick(0, REFUSED);
+    await world.enqueue(LATER);
+    await desk.type("cancel 1 2 3 4 5");
+    expect(await desk.everywhere(0)).toStartWith("All is well.");
+  });
+
+  for (const [how, ending] of Object.entries({
+    "dead-lettered": { max_attempts: 1 },
+    expired: { expires_at: T0 + 5 },
+    cancelled: {},
+  }))
+    scenario(`a circuit keeps the error of messages that were ${how}`, async (desk, world) => {
+      await world.enqueue();
+      await desk.tick(0, { ...FAILED, error: "an older error" });
+      await world.pass(2);
+      await world.enqueueAll([...many(4, () => ending), { deliver_to: "seat-2", max_attempts: 1 }]);
+      for (const row of await world.claim())
+        await world.settle(row, row.deliver_to === "seat-1" ? REFUSED : FAILED);
+      await desk.tick(10);
+      if (how === "cancelled") await desk.type("cancel 2 3 4 5");
+      await world.enqueue();
+      expect(await desk.status(1)).toMatch(CUT_OFF);
+      expect((await desk.type("show 7")).stdout).toContain(REFUSED.error);
+      const { blockers } = await new Looking(desk).messages("to=seat-1");
+      expect(JSON.stringify(blockers)).toContain(REFUSED.error);
+    });
+
+  for (const fix of ["status --seen", "resume --to seat-1", null])
+    scenario(
+      `an expiry behind a circuit lasts until ${fix ?? "a success"}`,
+      async (desk, world) => {
+        await world.enqueue({ expires_at: T0 + 1 });
+        await desk.tick(2);
+        await world.enqueueAll(many(5));
+        await desk.tick(0, REFUSED);
+        await desk.type("cancel 2 3 4 5 6");
+        await world.enqueue({ expires_at: T0 + 20 });
+        await world.pass(30);
+        expect(await desk.status(1)).toContain(REFUSED.error);
+        await desk.tick(0);
+        await desk.tick(60);
+        expect(await desk.everywhere(1)).toMatch(/Message 7 .* expired.*\n +connection refused/);
+        expect((await desk.type("show 7")).stdout).toMatch(/circuit breaker.*\nconnection refused/);
+        expect((await desk.type("show 1")).stdout).not.toContain("circuit");
+        await (fix === null ? world.enqueue({ kind: "other" }) : desk.type(fix));
+        await desk.tick(1);
+        expect(await desk.everywhere(0)).toStartWith("All is well.");
+      },
+    );
+
+  for (const [name, first, second] of [
+    ["both are due later", { not_before: T0 + 3_600 }, { not_before: T0 + 7_200 }],
+    ["the first is due later", { not_before: T0 + 3_600 }, {}],
+    ["the second is due later", {}, { not_before: T0 + 3_600 }],
+    ["the first has time for its ack", { ack_required: true }, {}],
+  ] as const)
+    scenario(`an ordering key is no delay if ${name}`, async (desk, world) => {
+      await world.enqueueAll([first, second].map((each) => ({ ...each, ordering_key: "k" })));
+      await desk.tick(0);
+      expect(await desk.everywhere(0)).toStartWith("All is well.");
+    });
+
+  scenario("a failing message delays those of its key that are due", async (desk, world) => {
+    await world.enqueueAll([{ ordering_key: "k" }, { ordering_key: "k", not_before: T0 + 10 }]);
+    await desk.tick(0, REFUSED);
+    expect(await desk.status(0)).toStartWith("Some attempts are failing.");
+    await world.pass(10);
+    expect(await desk.status(0)).toStartWith("Some messages are delayed.");
+  });
+
+  for (const once of [false, true])
+    scenario(`a higher priority takes the slots (once: ${once})`, async (desk, world) => {
+      const claim = ranking(world, once, { reset: "high", news: "low" });
+      await world.enqueueAll([
+        ...many(3, () => ({ kind: "reset" })),
+        { kind: "ping", deliver_to: "b" },
+      ]);
+      await world.enqueueAll(many(2, () => ({ kind: "news", deliver_to: "c" })));
+      await claim({ atMost: 1, inFlight: [4, 5, 6], fallbackLeaseS: 600 });
+      expect(await desk.everywhere(0)).toMatch(/2 messages .* reset has a higher .* kind news/);
+      expect((await desk.type("show 4")).stdout).toContain("higher priority than kind ping");
+      expect((await desk.type("show 2")).stdout).not.toContain("priority");
+      // Once its own kind has a slot, it only waits for its turn.
+      await claim({ atMost: 1, inFlight: [1, 2, 3, 4] });
+      expect(await desk.status(0)).not.toContain("priority");
+    });
+
+  for (const limit of [{ perDestination: 1 }, { paceS: 100 }])
+    scenario(
+      `a higher priority takes the turns of ${JSON.stringify(limit)}`,
+      async (desk, world) => {
+        const claim = ranking(world, false, { news: "low" });
+        await world.enqueueAll([{}, {}, { kind: "news" }]);
+        await world.enqueueAll(many(2, () => ({ kind: "news", deliver_to: "other" })));
+        const taken = await claim({ ...limit, fallbackLeaseS: 600 });
+        if ("paceS" in limit) for (const row of taken) await world.settle(row);
+        await world.pass(61);
+        const screen = await desk.status(0);
+        expect(screen).toStartWith("Some messages are delayed.");
+        expect(screen).toContain("1 message is waiting: kind ping has a higher priority");
+        expect((await desk.type("show 3")).stdout).toContain("higher priority");
+        expect((await desk.type("show 5")).stdout).not.toContain("priority");
+        await desk.type("hold --kind ping");
+        expect(await desk.status(0)).not.toContain("priority");
+      },
+    );
+
+  scenario("the kinds of a library worker have its priorities", async (desk, world) => {
+    await world.store.reserveKinds(["reset", "news"]);
+    await world.enqueueAll([{ kind: "reset" }, { kind: "reset" }, { kind: "news" }, {}]);
+    const path = workerPath(["reset", "news"]);
+    const enter = { ...ONCE, once: false, path, priorities: { reset: "high" } } as const;
+    const claim = {
+      atMost: 1,
+      kinds: new Map([["reset", 15]]),
+      fallbackLeaseS: null,
+      forHandlers: true,
+    };
+    expect(await world.claimSeqs(claim, { holder: ownHolder(), enter })).toEqual([1]);
+    expect((await desk.type("show 3")).stdout).toContain("kind reset has a higher priority");
+    expect((await desk.type("show 4")).stdout).not.toContain("priority");
+  });
+
+  scenario("only the kinds of one runner compete for its slots", async (desk, world) => {
+    await world.enqueueAll([{ kind: "theirs" }, { kind: "theirs" }, { kind: "news" }]);
+    await ranking(world, false, { news: "low" })({ atMost: 1, inFlight: [3] });
+    expect(await desk.status(0)).not.toContain("priority");
+  });
+
+  scenario("a rate limit pause names its route", async (desk, world) => {
+    desk.settings({
+      database: world.path,
+      dispatch: { routes: { chat: { notify_template: ["/bin/true"] } } },
+    });
+    await world.enqueue({ kind: "chat" });
+    await desk.tick(0, THROTTLED);
+    expect(await desk.status(0)).toContain("seat-1 (route chat) is rate limited");
+  });
 
   scenario("a null route needs attention when no other runner takes it", async (desk, world) => {
     await world.enqueueAll([{ kind: "theirs", deliver_to: "paused" }]);

@@ -327,8 +327,7 @@ function dueAtOf(
 ): number {
   if (move.to !== "pending") return now;
   const latest = outcome.kind === "released" || waitsInPause ? dueBy : null;
-  const from = outcome.kind === "released" ? claim.updated_at : now;
-  return Math.min(from + move.nextAttemptAt, claim.expires_at ?? Infinity, latest ?? Infinity);
+  return Math.min(now + move.nextAttemptAt, claim.expires_at ?? Infinity, latest ?? Infinity);
 }
 
 function deadLetterOf({ claim, move }: Decided): readonly Dead[] {

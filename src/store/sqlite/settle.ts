@@ -38,15 +38,21 @@ export function finalMove(db: Handle, seq: number, move: Move): Move {
   return move.to === "delivered" || replacedBy(db, seq) === null ? move : asReplaced(move);
 }
 
+const PARKED = `FROM main.dispatch_outbox INDEXED BY dispatch_parked
+  WHERE status = 'pending' AND ready = 0`;
+
 /**
  * The due time of a released message, which keeps its place. The lease has overwritten the old due
- * time, so it takes that of the next message at its destination. That never counts a delay as lag.
+ * time, so it takes that of the first message that waits at its destination.
  */
-const OLD_PLACE = `SELECT min($next, max(created_at, min(updated_at,
+const OLD_PLACE = `WITH RECURSIVE kinds (name) AS (
+    SELECT (SELECT min(kind) ${PARKED})
+    UNION ALL SELECT (SELECT min(kind) ${PARKED} AND kind > name) FROM kinds WHERE name IS NOT NULL)
+  SELECT min($next, max(created_at, min(
     coalesce((SELECT due_at FROM main.dispatch_destinations WHERE deliver_to = o.deliver_to), $next),
-    coalesce((SELECT min(next_attempt_at) FROM main.dispatch_outbox INDEXED BY dispatch_parked
-      WHERE status = 'pending' AND ready = 0 AND kind = o.kind AND deliver_to = o.deliver_to), $next)
-  ))) AS at FROM main.dispatch_outbox o WHERE seq = $seq`;
+    (SELECT min(coalesce((SELECT min(next_attempt_at) ${PARKED}
+      AND kind = name AND deliver_to = o.deliver_to), $next)) FROM kinds)))) AS at
+  FROM main.dispatch_outbox o WHERE seq = $seq`;
 
 function dueAt(db: Handle, seq: number, move: Move, now: number): number {
   const { reason, lastError, nextAttemptAt: next } = move;

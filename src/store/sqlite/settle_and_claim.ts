@@ -115,11 +115,11 @@ function settleOne(
   const at = { deliver_to, updated_at, route: routeOf(db, claim.kind) };
   const paused = needsOwnPause(outcome) && { lastPauseMs: lastPauseMs(db, at) };
   const next = moveAfter(outcome, { claim, policy, now, random: entropy.random(), ...paused });
-  const nextAttemptAt = Math.min(
-    next.nextAttemptAt,
-    outcome.kind === "released" ? updated_at : Infinity,
-    staysDue(outcome, next) ? (options.dueBy ?? Infinity) : Infinity,
-  );
+  const nextAttemptAt = (
+    options.dueBy === null ? outcome.kind === "released" : staysDue(outcome, next)
+  )
+    ? Math.min(next.nextAttemptAt, options.dueBy ?? now)
+    : next.nextAttemptAt;
   const move = { ...next, nextAttemptAt };
   const held = { seq: claim.seq, attempt: claim.attempt, lockToken: claim.lock_token ?? "" };
   const result = settle(db, held, move, now, options.holder);

@@ -60,7 +60,7 @@ forEachEngine((open) => {
     const claim = only(await world.claim({ kinds }));
     await world.pass(1);
     await world.settle(claim, RELEASED);
-    expect((await world.row(2)).next_attempt_at).toBe(T0 + 61);
+    expect((await world.row(2)).next_attempt_at).toBe(world.now);
   });
 
   test("a snooze and a missing command still go to the back", async () => {

@@ -25,8 +25,7 @@ forEachEngine((open, engine) => {
     [{ ...FAILED, retryAfterMs: 500_000 }, "pending.retry_backoff", 1, 99],
     [{ kind: "rejected", report: REPORT, error: "never" }, "dead_letter.rejected", 1, 0],
     [{ kind: "fault", error: "no such command" }, "pending.config_fault", 0, 30],
-    // It has been due since it was claimed, at least.
-    [{ kind: "released", error: "shut down", exhausted: false }, "pending.released", 0, -1],
+    [{ kind: "released", error: "shut down", exhausted: false }, "pending.released", 0, 0],
   ])("$kind is written as the runner reports it (%#)", async (outcome, reason, attempt, waitS) => {
     await using world = await open();
     await world.enqueue({ expires_at: T0 + 100 });

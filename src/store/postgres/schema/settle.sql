@@ -2,14 +2,25 @@
 -- over still counts if nobody else has claimed the message.
 
 -- The due time of a released message, which keeps its place. The lease has overwritten the old due
--- time, so it takes that of the next message at its destination. That never counts a delay as lag.
-CREATE FUNCTION outbox.old_place(key text, own_kind text, created float8, claimed float8)
-RETURNS float8 LANGUAGE plpgsql STABLE AS $$
+-- time, so it takes that of the first message that waits at its destination; infinity if none does.
+-- The comparison of rows keeps the planner on the index dispatch_parked.
+CREATE FUNCTION outbox.old_place(key text) RETURNS float8 LANGUAGE plpgsql STABLE AS $$
 BEGIN
-  RETURN greatest(created, least(claimed,
-    (SELECT min(due_at) FROM outbox.lanes_of(key, '', NULL)),
-    (SELECT min(next_attempt_at) FROM outbox.dispatch_outbox
-     WHERE status = 'pending' AND (is_later OR NOT ready) AND kind = own_kind AND to_key = key)));
+  RETURN (
+    WITH RECURSIVE parked AS NOT MATERIALIZED (
+      SELECT kind, to_key, next_attempt_at FROM outbox.dispatch_outbox
+      WHERE status = 'pending' AND (is_later OR NOT ready)
+    ), kinds (name) AS (
+      SELECT min(kind) FROM parked
+      UNION ALL
+      SELECT (SELECT min(kind) FROM parked WHERE kind > name) FROM kinds WHERE name IS NOT NULL)
+    SELECT least('infinity', min(p.next_attempt_at) FILTER (WHERE p.to_key = key),
+      (SELECT min(due_at) FROM outbox.lanes_of(key, '', NULL)),
+      (SELECT min(next_attempt_at) FILTER (WHERE to_key = key) FROM outbox.dispatch_outbox
+       WHERE status = 'delivering'))
+    FROM kinds CROSS JOIN LATERAL (
+      SELECT * FROM parked WHERE (kind, to_key) >= (name, key)
+      ORDER BY kind, to_key, next_attempt_at LIMIT 1) p);
 END $$;
 
 -- Writes outcomes, and returns the lock tokens of those that it wrote. A message that was released,
@@ -28,8 +39,7 @@ BEGIN
         WHEN s.status <> 'pending' THEN t.now
         WHEN s.wait_s IS NULL THEN least(t.now, t.due_by, o.expires_at)
         WHEN s.wait_s = 0 AND s.reason_code = 'dispatch.pending.released' THEN least(
-          t.now, t.due_by, o.expires_at,
-          outbox.old_place(o.to_key, o.kind, o.created_at, o.updated_at))
+          t.now, t.due_by, o.expires_at, greatest(o.created_at, outbox.old_place(o.to_key)))
         ELSE least(t.now + s.wait_s, o.expires_at) END,
       is_later = coalesce(s.wait_s > 0, false),
       settled_token = o.lock_token, lock_token = NULL, holder = NULL,

@@ -23,7 +23,7 @@ import {
   type Totals,
   withClaimed,
 } from "../diagnostics/overview.ts";
-import type { ScheduleState } from "../diagnostics/schedules.ts";
+import { type ScheduleState, skippedProblem } from "../diagnostics/schedules.ts";
 import { type DatabaseFacts, sourceProblems } from "../diagnostics/status.ts";
 import type { Uptime } from "../diagnostics/unattended.ts";
 import { SettingsFileError } from "../settings/file_error.ts";
@@ -123,6 +123,7 @@ export async function getStatus(context: Context, options: StatusOptions): Promi
   const hasRunner = sources.some(({ content }) => content?.deliverer.is === "running");
   const runner = !isKnown ? "unknown" : hasRunner ? "at work" : "none";
   const common = reading.wrong === null ? [] : [wrongSettings(reading.wrong, runner, view)];
+  if (reading.skipped) common.push(skippedProblem(reading.skipped.error, view));
   const isUnborn = sources.length > 0 && sources.every(isMissing);
   const isFresh = common.length === 0 && isUnborn;
   // The first message makes a missing file.

@@ -146,11 +146,7 @@ export function checkRequest(
     ([, value]) => value !== undefined && value !== null,
   );
   if (given.some(([name]) => name === "priority"))
-    throw bad(
-      'unknown field "priority"',
-      PRIORITY_HINT,
-      "priority belongs to a kind: set kinds.KIND.priority in createOutbox()",
-    );
+    throw bad('unknown field "priority"', PRIORITY_HINT, "set kinds.KIND.priority instead");
   for (const [name] of given)
     if (!REQUEST_FIELDS.includes(name))
       throw bad(`unknown field "${name}"`, validFields(), `${validFields()}, delay, expires_in`);

@@ -49,15 +49,10 @@ export class Prefetched {
   private skipsLimited = false;
   /** Set if the next claim is only for kinds of a higher priority than this rank. */
   private onlyAbove = Infinity;
-  /**
-   * Claims of a lower priority than this rank leave the next free slot to the database. It is set
-   * after a short claim, which may have stopped at a message that cannot be claimed ahead.
-   */
+  /** Lower priorities leave a slot open after a short claim, which a last attempt may have cut. */
   private yieldsBelow = Infinity;
   /** When a full queue may ask for a higher priority, on the monotonic clock; 0 is any time. */
   private asksAtMs = 0;
-  /** Set while a schema that ignores `freeSlots` brings messages that must not wait. */
-  private isPaused = false;
   private chainSinceMs = 0;
 
   constructor(source: RunnerSource) {
@@ -73,11 +68,11 @@ export class Prefetched {
     const room = this.roomIn(plan);
     const ahead = room > 0 && (this.skipsLimited || !hasLimited(plan)) ? room : 0;
     const atMost = slots + ahead - this.count;
-    const first = this.firstRank;
-    if (this.asksAtMs <= this.nowMs) this.asksAtMs = 0;
+    const first = this.queues.findIndex(({ size }) => size > 0);
+    if (this.asksAtMs <= this.source.deps.clock.monotonicMs()) this.asksAtMs = 0;
     const isYielding = slots > 0 && first > this.yieldsBelow;
     // A full queue still takes one message that would be the next to start.
-    const isFull = atMost <= 0 && this.asksAtMs === 0 && first > 0 && first > topRank(plan);
+    const isFull = atMost <= 0 && this.asksAtMs === 0 && this.isOutranked(plan);
     this.onlyAbove = isYielding || isFull ? first : Infinity;
     return isYielding || isFull
       ? { atMost: Math.max(1, slots), freeSlots: Math.max(0, slots) }
@@ -105,10 +100,9 @@ export class Prefetched {
     const isShort = !isForHigher && taken.length < atMost;
     if (!isShort) this.yieldsBelow = Infinity;
     this.advance();
-    const isOutranked = this.count > 0 && this.firstRank > topRank(plan);
-    if (isShort && this.count > 0) this.yieldsBelow = topRank(plan);
-    this.asksAtMs = isOutranked && taken.length > 0 ? this.nowMs + STANDSTILL_MS : 0;
-    this.isPaused &&= taken.some(mustNotWait);
+    const asks = taken.length > 0 && this.isOutranked(plan);
+    if (isShort && this.count > 0) this.yieldsBelow = Math.min(...ranksIn(plan));
+    this.asksAtMs = asks ? this.source.deps.clock.monotonicMs() + STANDSTILL_MS : 0;
     const hasSkipped = this.skipsLimited;
     this.skipsLimited =
       !hasSkipped &&
@@ -126,11 +120,10 @@ export class Prefetched {
     moments: Pick<Waiting, "beforeClaim" | "beforeLease">,
   ): boolean {
     if (!plan.prefetch || isLimited(routeOf(plan, claim.kind))) return false;
-    if (this.count === 0 && !this.isFull(plan)) return false;
-    if (mustNotWait(claim)) {
-      this.isPaused ||= this.isFull(plan);
-      return false;
-    }
+    const { attempt, max_attempts, reason_summary: summary } = claim;
+    // The store claims these only for a free slot, and a crash must not find them waiting.
+    const isFragile = attempt >= max_attempts || (attempt > 1 && vanishedAttemptIn(summary));
+    if ((this.count === 0 || isFragile) && !this.isFull(plan)) return false;
     const { running, deps } = this.source;
     const waiting = { claim, plan, since: momentOf(deps.clock), ...moments };
     this.queues[rankOf(routeOf(plan, claim.kind))]?.set(claim.lock_token, waiting);
@@ -200,17 +193,14 @@ export class Prefetched {
     if (this.source.claimsNoMore) return 0;
     const { clock } = this.source.deps;
     const agesS = this.queues.map(([oldest]) => (oldest ? ageS(clock, oldest[1].since) : 0));
-    const askInMs = (this.asksAtMs || Infinity) - this.nowMs;
+    const askInMs = (this.asksAtMs || Infinity) - clock.monotonicMs();
     return Math.max(1, Math.min(askInMs, (LONGEST_WAIT_S - Math.max(...agesS)) * 1_000));
   }
 
-  /** The rank of the claim that starts next; -1 if none is waiting. */
-  private get firstRank(): number {
-    return this.queues.findIndex(({ size }) => size > 0);
-  }
-
-  private get nowMs(): number {
-    return this.source.deps.clock.monotonicMs();
+  /** Whether a kind has a higher priority than the waiting claim that starts next. */
+  private isOutranked(plan: Plan): boolean {
+    const first = this.queues.findIndex(({ size }) => size > 0);
+    return first > 0 && first > Math.min(...ranksIn(plan));
   }
 
   /**
@@ -218,9 +208,9 @@ export class Prefetched {
    * attempts have just ended. So slow or hanging handlers cause no loop of claims and releases.
    */
   private roomIn(plan: Plan): number {
-    const prefetch = this.isPaused ? 0 : prefetchOf(plan);
+    const prefetch = prefetchOf(plan);
     if (this.quickEndsMs === null || prefetch === 0) return prefetch;
-    const sinceMs = this.nowMs - QUICK_MS;
+    const sinceMs = this.source.deps.clock.monotonicMs() - QUICK_MS;
     this.quickEndsMs = this.quickEndsMs.slice(-prefetch).filter((endMs) => endMs > sinceMs);
     return this.quickEndsMs.length;
   }
@@ -260,21 +250,12 @@ function hasLimited({ routes }: Plan): boolean {
   return [...routes.values()].some(isLimited);
 }
 
-/** Whether a crash during the wait could end the message, or has cost it an attempt already. */
-function mustNotWait({ attempt, max_attempts, reason_summary }: Dispatch): boolean {
-  return attempt >= max_attempts || (attempt > 1 && vanishedAttemptIn(reason_summary) !== null);
-}
-
 function rankOf(route: Route | null): number {
   return PRIORITIES.indexOf(route?.priority ?? "normal");
 }
 
 function ranksIn({ routes, defaultRoute }: Plan): number[] {
   return [defaultRoute, ...routes.values()].filter((route) => route !== null).map(rankOf);
-}
-
-function topRank(plan: Plan): number {
-  return Math.min(...ranksIn(plan));
 }
 
 /**

@@ -118,17 +118,9 @@ const shared = {
   ),
 };
 
-const priority = setting(
-  is.oneOf(PRIORITIES),
-  "Due messages of this kind start before those of a lower priority. A lower priority can starve.",
-  undefined,
-  { example: "high", unset: "normal" },
-);
-
-const route = v.pipe(
-  is.section({ ...shared, priority }),
-  v.description("Overrides dispatch for one kind."),
-);
+const priority = setting(is.oneOf(PRIORITIES), "Higher priorities start first. Default: normal.");
+const forKind = is.section({ ...shared, priority });
+const route = v.pipe(forKind, v.description("Overrides dispatch for one kind."));
 const sourceName = v.pipe(
   v.string(),
   v.notValue("default", "is reserved for the database setting; choose another name"),

@@ -35,7 +35,6 @@ export const SYNONYMS: Readonly<Record<string, string>> = {
   concurrency: "worker thread parallel parallelism max_worker max_concurrency max_concurrent",
   per_destination: "concurrency parallel parallelism max_concurrency max_in_flight",
   pace: "rate rate_limit max_rate throttle rps per_second per_minute min_interval",
-  priority: "prio urgency importance",
   fallback: "failover escalate escalation",
   after: "delay timeout wait",
   circuit: "circuit_breaker breaker",

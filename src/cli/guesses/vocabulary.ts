@@ -100,7 +100,6 @@ export const COMMANDS = table([
     "help settings",
     "the settings max_attempts, retry_for and backoff under dispatch control retries",
   ],
-  ["priority priorities prioritize", "help settings", PRIORITY_HINT],
   ["upgrade migrate+up db+migrate db+upgrade", "migrate"],
   ["snapshot save db+backup", "backup"],
   ["restore", "help backup"],

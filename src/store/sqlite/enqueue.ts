@@ -60,8 +60,7 @@ export function enqueueAll(
   const batch: NewRow[] = [];
   const flush = (): void => {
     const seqs = batch.length > 1 ? insertBatch(db, batch) : null;
-    for (const row of batch.splice(0))
-      answers.push(seqs === null ? insert(db, row) : created(row, seqs.get(row.id) ?? null));
+    for (const row of batch.splice(0)) answers.push(insert(db, row, seqs?.get(row.id)));
   };
   for (let from = 0; from < requests.length; from += LARGEST_BATCH) {
     const now = clock.now();
@@ -118,10 +117,6 @@ export function endings(db: Handle, seqs: readonly number[]): Ending[] {
   ).all({ seqs: JSON.stringify(seqs) });
 }
 
-function insert(db: Handle, row: NewRow): Answer {
-  return created(row, insertMessage(db, row));
-}
-
 function rowOf(request: CheckedRequest, now: number, entropy: Entropy, dueBy: number): NewRow {
   const id = entropy.id();
   const ackToken = request.ack_required ? entropy.token() : null;
@@ -163,22 +158,12 @@ function rowOf(request: CheckedRequest, now: number, entropy: Entropy, dueBy: nu
   };
 }
 
-function created(
-  { id, next_attempt_at, expires_at, ack_token }: NewRow,
-  seq: number | null,
-): Answer {
+/** @param seq given if the row was inserted with a batch */
+function insert(db: Handle, row: NewRow, seq = insertMessage(db, row)): Answer {
+  const { id, next_attempt_at, expires_at, ack_token } = row;
   invariant(seq !== null, "an INSERT that succeeds returns its row");
-  return {
-    id,
-    seq,
-    outcome: "created",
-    status: "pending",
-    attempt: 0,
-    next_attempt_at,
-    expires_at,
-    ack_token,
-    differs: [],
-  };
+  const state = { outcome: "created", status: "pending", attempt: 0 } as const;
+  return { id, seq, ...state, next_attempt_at, expires_at, ack_token, differs: [] };
 }
 
 /**

@@ -1,5 +1,6 @@
 /** Inserts a pending message for `enqueue` and `move`. A trigger adds its first row of history. */
 import type { Dispatch } from "../../core/dispatch.ts";
+import { invariant } from "../../core/errors.ts";
 import { fieldsWith, type FieldWith } from "../../core/fields.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
@@ -37,13 +38,11 @@ export function fitTogether(one: NewRow, other: NewRow): boolean {
   return isSmall && SHARED.every((name) => one[name] === other[name]);
 }
 
-/**
- * Inserts rows that fit together, and returns the `seq` of each ID. Every statement copies the
- * pages that it changes to a journal, and these rows share that cost.
- */
+/** Returns the `seq` of each ID. The rows share the cost of the statement's journal. */
 export function insertBatch(db: Handle, rows: readonly NewRow[]): Map<string, number> {
   const values = rows.map((row) => OWN.map((name) => row[name as keyof NewRow]));
   const params = { ...rows[0], rows: JSON.stringify(values) };
   const inserted = statement<{ id: string; seq: number }>(db, INSERT_BATCH).all(params);
+  invariant(inserted.length === rows.length, "an INSERT that succeeds returns its row");
   return new Map(inserted.map(({ id, seq }) => [id, seq]));
 }

@@ -1,7 +1,5 @@
 /** What a worker claims ahead, in virtual time. */
 import { describe, expect, test } from "bun:test";
-import type { SourceSpec } from "../../../src/runner/deps.ts";
-import type { Store } from "../../../src/store/store.ts";
 import { enqueueOne } from "../../fixtures/world.ts";
 import { Link } from "../../sim/link.ts";
 import { route, world } from "../../sim/world.ts";
@@ -87,26 +85,4 @@ test("waiting claims that a higher priority keeps passing are given back", async
   await place.pass(3_500);
   expect(place.commands.filter(({ seq }) => seq <= 8).length).toBeLessThan(8);
   expect(place.rows().filter(({ seq, status }) => seq <= 8 && status === "delivering")).toEqual([]);
-});
-
-/** A server that has not been migrated, and so claims last attempts ahead. */
-class OldServer extends Link {
-  override to(file: SourceSpec): SourceSpec {
-    const open = async (): Promise<Store> => {
-      const store = await file.open();
-      const settleAndClaim: Store["settleAndClaim"] = ({ claim, ...options }) =>
-        store.settleAndClaim({ ...options, claim: claim && { ...claim, freeSlots: claim.atMost } });
-      return { ...store, settleAndClaim };
-    };
-    return super.to({ ...file, open });
-  }
-}
-
-test("last attempts that an old schema claims ahead are given back once, without a loop", async () => {
-  const place = filled(20, () => 1);
-  place.runner("forever", AHEAD, { links: [new OldServer(place.clock, 2)] });
-  await place.pass(1_200);
-  expect(place.rows().filter(({ status }) => status === "delivered")).toHaveLength(20);
-  const released = place.history().filter(({ reason_code }) => reason_code.endsWith("released"));
-  expect(released).toHaveLength(AHEAD.prefetch);
 });

@@ -1,43 +1,48 @@
 /** Tests the simulation: it must find each fault that is planted in a copy of the sources. */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
-import { production } from "./production.ts";
-import { FAULTS, SEED } from "./scenario/faults.ts";
+import { type Production, production } from "./production.ts";
+import { type Fault, FAULTS, SEED } from "./scenario/faults.ts";
 import { plant } from "./scenario/plant.ts";
-import { worlds } from "./scenario/worlds.ts";
+import { player, worlds } from "./scenario/worlds.ts";
 
 setDefaultTimeout(120_000);
 
 /** The most scenarios to play for a fault. The scenario that is known to find it comes first. */
 const WORLDS = 400;
 
-describe("the simulation finds that", () => {
-  test.each(FAULTS)("$name", async ({ edits, scenario, theme, check }) => {
-    using copy = plant(edits);
-    const options = {
-      count: WORLDS,
-      seed: SEED,
-      from: scenario,
-      theme,
-      only: check,
-      shorten: false,
-    };
-    const { failure } = await worlds(await production(copy.src), options);
-    expect(failure?.found ?? "nothing went wrong").toMatch(
-      new RegExp(`^\\d+\\.\\d{3} s: ${check ?? ""}`),
+/** Returns the first mistake in this many scenarios; null if there is none. */
+async function mistake(code: Production, fault: Fault, count: number): Promise<string | null> {
+  const { scenario, theme, check: only } = fault;
+  if (typeof scenario !== "string")
+    return player(
+      code,
+      only,
+    )(scenario).then(
+      () => null,
+      (error: Error) => error.message,
     );
+  const options = { count, seed: SEED, from: scenario, theme, only, shorten: false };
+  return (await worlds(code, options)).failure?.found ?? null;
+}
+
+describe("the simulation finds that", () => {
+  test.each(FAULTS)("$name", async (fault) => {
+    using copy = plant(fault.edits);
+    const found = await mistake(await production(copy.src), fault, WORLDS);
+    expect(found ?? "nothing went wrong").toMatch(
+      new RegExp(`^\\d+\\.\\d{3} s: ${fault.check ?? ""}`),
+    );
+    // An edit that no longer fits the code fails in any scenario, and proves nothing.
+    expect(found).not.toContain("ReferenceError");
   });
 });
 
 test("the same scenarios go well with a copy in which nothing was changed", async () => {
   using copy = plant([]);
   const code = await production(copy.src);
-  const scenarios = new Map(
-    FAULTS.map(({ scenario, theme }) => [`${scenario} ${theme}`, { from: scenario, theme }]),
-  );
-  for (const scenario of scenarios.values()) {
-    const { failure } = await worlds(code, { count: 1, seed: SEED, ...scenario, shorten: false });
-    expect(failure?.text ?? null).toBeNull();
-  }
+  const distinct = new Map(FAULTS.map((it) => [JSON.stringify([it.scenario, it.theme]), it]));
+  for (const fault of distinct.values())
+    expect(await mistake(code, { ...fault, check: undefined }, 1)).toBeNull();
 });
 
 test("a fault whose text is not in the sources any more is reported", () => {

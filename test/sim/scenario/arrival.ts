@@ -87,7 +87,10 @@ export function arrival(state: State): Check {
         const blocker = blockerOf(state, row, { at: clock.now(), house: houseOf(row.kind) });
         const isWaiting = (blocker ?? COOLDOWN) === COOLDOWN && isAwaited(row);
         wait.all += Number(isWaiting);
-        wait.free = isWaiting && blocker === null ? wait.free + 1 : 0;
+        // A clock that was set back must not make a cooldown longer.
+        const openUntil = state.circuits.get(receiverOf(rules, row))?.open_until ?? 0;
+        const isFree = blocker === null || openUntil > clock.now() + CIRCUIT.cooldownS + 1;
+        wait.free = isWaiting && isFree ? wait.free + 1 : 0;
         if (wait.free > SOON)
           state.fail("arrival", `row ${row.seq} is due, nothing keeps it, and a runner is idle`);
         if (wait.all > PROBED)

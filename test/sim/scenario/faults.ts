@@ -2,6 +2,7 @@
  * Faults that the simulation must find. Each is a small change to a copy of the production code. If
  * its text is no longer in the code, the test fails, and the fault must be adapted.
  */
+import type { Letter, Scenario } from "./actions.ts";
 import { FEATURE_FAULTS } from "./feature_faults.ts";
 import type { WorldsOptions } from "./worlds.ts";
 
@@ -17,12 +18,14 @@ export interface Fault {
   readonly theme?: WorldsOptions["theme"];
   /** The check that must find it; any by default. */
   readonly check?: WorldsOptions["only"];
-  /** The scenario of the seed that finds the fault. */
-  readonly scenario: string;
+  /** The scenario of the seed that finds the fault, or one for a fault that chance rarely finds. */
+  readonly scenario: string | Scenario;
 }
 
 /** The seed of all these scenarios. */
 export const SEED = 1;
+
+const PING: Letter = { kind: "ping", to: "seat", max: 1 };
 
 const CLAIM = "store/sqlite/claim.ts";
 const GUARDS = "store/sqlite/claim.ts";
@@ -47,7 +50,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "stale",
-    scenario: "0",
+    scenario: "23",
   },
   {
     name: "an outcome is written by id alone, whatever the status",
@@ -59,7 +62,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "mixed",
-    scenario: "0",
+    scenario: "3",
   },
   {
     name: "a lease is renewed whoever has the claim",
@@ -88,7 +91,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "mixed",
-    scenario: "0",
+    scenario: "2",
   },
   {
     name: "an attempt counts when it is settled, not when it is claimed",
@@ -153,7 +156,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "stale",
-    scenario: "0",
+    scenario: "20",
   },
   {
     name: "the order of a key is not asked in the claim",
@@ -165,7 +168,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "queue",
-    scenario: "0",
+    scenario: "1",
   },
   {
     name: "a row that was brought back starts beside a younger one of its key",
@@ -177,7 +180,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "queue",
-    scenario: "0",
+    scenario: "13",
   },
   {
     name: "a destination's limit does not see the claims of its own batch",
@@ -189,7 +192,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "mixed",
-    scenario: "0",
+    scenario: "3",
   },
   {
     name: "rows of dead runners fill their destination",
@@ -201,13 +204,13 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "stale",
-    scenario: "0",
+    scenario: "8",
   },
   {
     name: "an expiry is asked only where rows are ended",
     edits: [[GUARDS, " AND (o.expires_at IS NULL OR o.expires_at > $now)`;", "`;"]],
     theme: "mixed",
-    scenario: "0",
+    scenario: "34",
   },
   {
     name: "an open circuit has a probe for each runner",
@@ -224,7 +227,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "outage",
-    scenario: "0",
+    scenario: "7",
   },
   {
     name: "an open circuit lets everything through after its cooldown",
@@ -236,7 +239,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "outage",
-    scenario: "0",
+    scenario: "7",
   },
   {
     name: "a probe whose runner vanished is never given up",
@@ -248,7 +251,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "outage",
-    scenario: "0",
+    scenario: "41",
   },
   {
     name: "no circuit opens",
@@ -260,7 +263,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "outage",
-    scenario: "0",
+    scenario: "3",
   },
   {
     name: "a circuit that opened while the clock was ahead stays open until that time",
@@ -278,7 +281,7 @@ export const FAULTS: readonly Fault[] = [
     name: "a stale claim starts without asking whether it is still ours",
     edits: [[PASS, "const FRESH_CLAIM_S = 1;", "const FRESH_CLAIM_S = 1e9;"]],
     theme: "stale",
-    scenario: "0",
+    scenario: "21",
   },
   {
     name: "a success is lost where the consumer was faster",
@@ -290,7 +293,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "outage",
-    scenario: "0",
+    scenario: "23",
   },
   {
     name: "a row is cancelled while its command runs",
@@ -304,19 +307,19 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "office",
-    scenario: "0",
+    scenario: "92",
   },
   {
     name: "a row is purged while its command runs, and nobody insisted",
     edits: [[OBJECTIONS, 'return isLive(row, now) ? "live" :', "return"]],
     theme: "office",
-    scenario: "0",
+    scenario: "1",
   },
   {
     name: "a purge leaves no audit row",
     edits: [[OPERATOR, "record(db, purgeEntry(row, options.force === true), options);", ""]],
     theme: "office",
-    scenario: "0",
+    scenario: "1",
   },
   {
     name: "a purge leaves the history",
@@ -328,7 +331,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "office",
-    scenario: "0",
+    scenario: "1",
   },
   {
     name: "a hold is not asked in the claim",
@@ -340,7 +343,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "office",
-    scenario: "0",
+    scenario: "7",
   },
   {
     name: "a hold of a kind holds nothing that comes later",
@@ -357,7 +360,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "office",
-    scenario: "0",
+    scenario: "11",
   },
   {
     name: "a claim that is given back costs an attempt",
@@ -370,7 +373,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "mixed",
-    scenario: "0",
+    scenario: "3",
   },
   {
     name: "a fault of the configuration is a failed attempt",
@@ -382,7 +385,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "mixed",
-    scenario: "0",
+    scenario: "6",
   },
   {
     name: "a kind without a route is claimed all the same",
@@ -394,7 +397,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "mixed",
-    scenario: "0",
+    scenario: "9",
   },
   {
     name: "a kind that is left to other runners is sent like all others",
@@ -406,13 +409,13 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "mixed",
-    scenario: "0",
+    scenario: "9",
   },
   {
     name: "a machine that had no room once is not tried again",
     edits: [["runner/capacity.ts", "retryAtMs: nowMs + waitMs,", "retryAtMs: Infinity,"]],
     theme: "mixed",
-    scenario: "0",
+    scenario: "21",
   },
   {
     name: "a lease ends when the wall clock says so, whoever has set it",
@@ -424,7 +427,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "drift",
-    scenario: "0",
+    scenario: "1",
   },
   {
     name: "outcomes that a lock kept from being written are dropped",
@@ -436,7 +439,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "stale",
-    scenario: "0",
+    scenario: "90",
   },
   {
     name: "a message that a lock kept from being settled is sent again by its own runner",
@@ -448,7 +451,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "stale",
-    scenario: "0",
+    scenario: "114",
   },
   {
     name: "two that ask for one dedup key at once both get the outcome created",
@@ -484,7 +487,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "mixed",
-    scenario: "0",
+    scenario: "3",
   },
   {
     name: "a sweep does not ask how old a row is",
@@ -502,13 +505,13 @@ export const FAULTS: readonly Fault[] = [
     name: "a sweep forgets the failures of a destination after an hour",
     edits: [["store/sqlite/retention.ts", "destination: 86_400", "destination: 3_600"]],
     theme: "hours",
-    scenario: "0",
+    scenario: "9",
   },
   {
     name: "the metrics forget what ended a day ago",
     edits: [["store/sqlite/stats.ts", "week: minute - WEEK_S", "week: minute - DAY_S"]],
     theme: "hours",
-    scenario: "0",
+    scenario: "7",
   },
   {
     name: "a counter is not kept when rows are deleted",
@@ -520,7 +523,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "mixed",
-    scenario: "0",
+    scenario: "13",
   },
   {
     name: "a program's function runs although its claim was rolled back",
@@ -537,7 +540,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "mixed",
-    scenario: "0",
+    scenario: "12",
   },
   {
     name: "a runner that is asked to stop goes without writing what it knows",
@@ -554,7 +557,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "mixed",
-    scenario: "0",
+    scenario: "186",
   },
   {
     name: "a consumer begins what another one works at",
@@ -562,11 +565,11 @@ export const FAULTS: readonly Fault[] = [
       [
         "store/sqlite/inbox.ts",
         "if (!isAbandoned) return",
-        'if (!isAbandoned && known !== "alive") return',
+        "if (!isAbandoned && other === null) return",
       ],
     ],
     theme: "office",
-    scenario: "0",
+    scenario: "10",
   },
   {
     name: "a consumer begins what was done already",
@@ -578,19 +581,19 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "office",
-    scenario: "0",
+    scenario: "34",
   },
   {
     name: "a change of many leaves no audit row",
     edits: [["store/sqlite/change.ts", "dryRun || !needsAudit(progress, next)", "true"]],
     theme: "office",
-    scenario: "0",
+    scenario: "32",
   },
   {
     name: "open circuits are not counted",
     edits: [[COUNTERS_SQL, "open_circuits + (NEW.open_until IS NOT NULL)", "open_circuits + 0"]],
     theme: "outage",
-    scenario: "0",
+    scenario: "3",
   },
   {
     name: "what comes due while a pass goes on is left until the interval is over",
@@ -601,14 +604,21 @@ export const FAULTS: readonly Fault[] = [
         "nextMoment(db, now + 0 * (claimedAt ?? 0),",
       ],
     ],
-    theme: "mixed",
-    scenario: "0",
+    scenario: {
+      runners: 1,
+      steps: [
+        { afterMs: 0, action: { do: "enqueue", letter: { ...PING, delayS: 1 }, mishap: "none" } },
+        { afterMs: 997, action: { do: "enqueue", letter: { ...PING, delayS: 8 }, mishap: "none" } },
+      ],
+      pauseMs: 6_000,
+      ending: "once",
+    },
   },
   {
     name: "an idle runner does not know when something comes due",
     edits: [["runner/source.ts", "dueInMs === null ? ownMs", "true ? ownMs"]],
     theme: "mixed",
-    scenario: "0",
+    scenario: "8",
   },
   {
     name: "a database that the settings no longer name is let go while its commands run",
@@ -620,7 +630,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "settings",
-    scenario: "0",
+    scenario: "14",
   },
   {
     name: "a runner sends for ever by the settings that it began with",
@@ -632,7 +642,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "settings",
-    scenario: "0",
+    scenario: "4",
   },
   {
     name: "the lease of an earlier boot counts on the clock of this one",
@@ -640,13 +650,13 @@ export const FAULTS: readonly Fault[] = [
       ["store/sqlite/lease_clock.ts", "AND s.lease_boot = $boot AND", "AND $boot = $boot AND"],
     ],
     theme: "hours",
-    scenario: "0",
+    scenario: "22",
   },
   {
     name: "an idle runner does not hear that others committed",
     edits: [["runner/loop.ts", "if (await runner.hasNews()) return;", "await runner.hasNews();"]],
     theme: "mixed",
-    scenario: "0",
+    scenario: "11",
   },
   {
     name: "a minute in which something happened is noted with what happened in it",
@@ -662,7 +672,7 @@ export const FAULTS: readonly Fault[] = [
       ["store/sqlite/sync.ts", "return sampled(db, clock.now(), change);", "return change();"],
     ],
     theme: "office",
-    scenario: "0",
+    scenario: "23",
   },
   {
     name: "a runner enters itself with every claim",
@@ -675,31 +685,31 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "mixed",
-    scenario: "0",
+    scenario: "1",
   },
   {
     name: "a runner that ends stays among those who deliver",
     edits: [["runner/source.ts", "await this.registration.remove(this.connection);", ""]],
     theme: "mixed",
-    scenario: "0",
+    scenario: "1",
   },
   {
     name: "starts that one transaction claims are not kept apart",
     edits: [["store/sqlite/claim_by_destination.ts", "AND $pace = 0 AND $own_pace IS NULL,", ","]],
     theme: "paced",
-    scenario: "0",
+    scenario: "16",
   },
   {
     name: "a pace is over when the wall clock says so, whoever has set it",
     edits: [[PACE, "iif(d.paced_boot = $boot,", "iif(d.paced_boot = $boot || '-',"]],
     theme: "paced",
-    scenario: "0",
+    scenario: "11",
   },
   {
     name: "a pace that began while the clock was ahead lasts until that time",
     edits: [[PACE, "paced_until > $now + $pace + 0.1", "paced_until > $now + $pace + 1e9"]],
     theme: "paced",
-    scenario: "0",
+    scenario: "32",
   },
   {
     name: "an idle runner does not know when the pace allows the next start",
@@ -711,7 +721,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "paced",
-    scenario: "0",
+    scenario: "2",
   },
   {
     name: "an outcome is lost with what should tell of it",
@@ -730,17 +740,17 @@ export const FAULTS: readonly Fault[] = [
     name: "each dead letter gets an alert of its own",
     edits: [["core/alert.ts", "dedup_key: key,", "dedup_key: `${key}:${ref}`,"]],
     theme: "paced",
-    scenario: "0",
+    scenario: "8",
   },
   {
     name: "a dead-lettered alert gets an alert too",
     edits: [["core/alert.ts", "kind === ALERT_KIND", 'kind === ""']],
     theme: "paced",
-    scenario: "0",
+    scenario: "9",
   },
   {
     name: "a message that a runner dead-letters without an attempt gets no alert",
-    edits: [["store/sqlite/settle_and_claim.ts", "report(db, ended,", "tell(db, [],"]],
+    edits: [["store/sqlite/settle_and_claim.ts", "report(db, ended,", "report(db, [],"]],
     theme: "paced",
     scenario: "0",
   },

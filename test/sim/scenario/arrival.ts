@@ -8,6 +8,7 @@ import { blockerOf, COOLDOWN, isOpen } from "./blockers.ts";
 import type { Row } from "./journal.ts";
 import { isOffered, takesTurnsInProbing } from "./order.ts";
 import { isInPace } from "./pace.ts";
+import type { Process } from "./process.ts";
 import { houseOf, levelOf, receiverOf, sends } from "./rules.ts";
 import { CIRCUIT } from "./settings.ts";
 import { type Check, isOver, type State, type Transaction } from "./state.ts";
@@ -25,14 +26,19 @@ export function arrival(state: State): Check {
   /** By `seq`: at how many pulses the row waited, and at how many in a row it could have started. */
   const waits = new Map<number, { all: number; free: number }>();
 
+  /** At how many pulses in a row a cooldown was too long, as after the clock was set back. */
+  let overlong = 0;
+
+  const isIdle = (runner: Process, kind: string): boolean =>
+    sends(runner.house, kind) &&
+    !mayBeFaulty(state, kind) &&
+    undisturbedSinceMs(state, runner) <= clock.monotonicMs() &&
+    hasFreeSlot(state, runner, kind);
   const isAwaited = (row: Row): boolean =>
-    !mayBeFaulty(state, row.kind) &&
     isInPace(state, row) &&
     [...state.runners.keys()].some(
       (runner) =>
-        sends(runner.house, row.kind) &&
-        undisturbedSinceMs(state, runner) <= clock.monotonicMs() &&
-        hasFreeSlot(state, runner, row.kind) &&
+        isIdle(runner, row.kind) &&
         // A runner never claims a message whose earlier command it could not end.
         !state.commands.some((it) => it.seq === row.seq && it.by === runner && it.endedMs === null),
     );
@@ -78,6 +84,12 @@ export function arrival(state: State): Check {
         }
     },
     pulse() {
+      const isLooking = [...state.runners.keys()].some((runner) => isIdle(runner, "ping"));
+      const ends = [...state.circuits.values()].map(({ open_until }) => open_until ?? 0);
+      overlong =
+        isLooking && Math.max(...ends) > clock.now() + CIRCUIT.cooldownS + 1 ? overlong + 1 : 0;
+      if (overlong > SOON)
+        state.fail("arrival", "a circuit stays open for longer than its cooldown");
       for (const row of rows.values()) {
         if (isOver(row)) continue;
         const wait = waits.get(row.seq) ?? { all: 0, free: 0 };
@@ -87,10 +99,7 @@ export function arrival(state: State): Check {
         const blocker = blockerOf(state, row, { at: clock.now(), house: houseOf(row.kind) });
         const isWaiting = (blocker ?? COOLDOWN) === COOLDOWN && isAwaited(row);
         wait.all += Number(isWaiting);
-        // A clock that was set back must not make a cooldown longer.
-        const openUntil = state.circuits.get(receiverOf(rules, row))?.open_until ?? 0;
-        const isFree = blocker === null || openUntil > clock.now() + CIRCUIT.cooldownS + 1;
-        wait.free = isWaiting && isFree ? wait.free + 1 : 0;
+        wait.free = isWaiting && blocker === null ? wait.free + 1 : 0;
         if (wait.free > SOON)
           state.fail("arrival", `row ${row.seq} is due, nothing keeps it, and a runner is idle`);
         if (wait.all > PROBED)

@@ -74,7 +74,7 @@ export const FAULTS: readonly Fault[] = [
       ],
     ],
     theme: "stale",
-    scenario: "0",
+    scenario: "415",
   },
   {
     name: "a claim does not ask whether the lease before it is over",
@@ -274,8 +274,18 @@ export const FAULTS: readonly Fault[] = [
         "a.open_until > $now + $cooldown + 1e9)",
       ],
     ],
-    theme: "outage",
-    scenario: "0",
+    scenario: {
+      runners: 1,
+      steps: [
+        {
+          afterMs: 0,
+          action: { do: "repeat", letter: { ...PING, isBad: true }, times: 3, everyMs: 100 },
+        },
+        { afterMs: 1_000, action: { do: "clock", seconds: -3_600 } },
+      ],
+      pauseMs: 6_000,
+      ending: "once",
+    },
   },
   {
     name: "a stale claim starts without asking whether it is still ours",
@@ -752,7 +762,7 @@ export const FAULTS: readonly Fault[] = [
     name: "a message that a runner dead-letters without an attempt gets no alert",
     edits: [["store/sqlite/settle_and_claim.ts", "report(db, ended,", "report(db, [],"]],
     theme: "paced",
-    scenario: "0",
+    scenario: "10",
   },
   ...FEATURE_FAULTS,
 ];

@@ -112,7 +112,7 @@ export const FEATURE_FAULTS: readonly Fault[] = [
     edits: [["store/search/missed.ts", "(${MISSED} OR ${cutOff})", "${MISSED}"]],
     theme: "beats",
     check: "silent status",
-    scenario: "0",
+    scenario: "203",
   },
   {
     name: "status forgets a circuit's last error when its messages have ended",
@@ -369,14 +369,35 @@ export const FEATURE_FAULTS: readonly Fault[] = [
     ],
     theme: "workers",
     check: "claimed ahead",
-    scenario: "0",
+    scenario: "23",
   },
   {
     name: "a claim that has waited starts after its expiry",
     edits: [[PREFETCHED, ">= (claim.expires_at ?? Infinity)", ">= Infinity"]],
-    theme: "workers",
     check: "claimed ahead",
-    scenario: "0",
+    scenario: {
+      rules: { prefetch: 8 },
+      runners: 0,
+      steps: [
+        {
+          afterMs: 0,
+          action: {
+            do: "repeat",
+            letter: {
+              kind: "job",
+              to: "seat",
+              max: 3,
+              expiresS: 1,
+              acts: [{ outcome: "ok", ms: 900 }],
+            },
+            times: 8,
+            everyMs: 0,
+          },
+        },
+      ],
+      pauseMs: 5_000,
+      ending: "once",
+    },
   },
   {
     name: "a high kind waits behind prefetched claims",

@@ -14,6 +14,7 @@
  *   npm run bench -- --only 6 --growth --sizes 1000,100000
  *   npm run bench -- postgres           the goals of PostgreSQL, on servers that it starts itself
  *   npm run bench -- postgres --only 10 several workers on a slow disk; 11 is one on a fast disk
+ *   npm run bench -- postgres --only 12 priorities and turns, against a release
  *   npm run bench -- web                the page with a million messages: 1 SQLite, 2 PostgreSQL
  *
  * Other options: --rounds N (30; 15 for postgres, 7 for web), --json, --save FILE (the output of
@@ -40,6 +41,7 @@ import {
   IN_THE_WAY,
   peersBehindKey,
 } from "./bench/postgres/flat.ts";
+import { priorityRates, slotsUntilServed } from "./bench/postgres/priorities.ts";
 import { batchRate, drainRates, enqueueRates } from "./bench/postgres/rates.ts";
 import { idleToStart, takeover } from "./bench/postgres/runners.ts";
 import { oneWorker, severalWorkers } from "./bench/postgres/workers.ts";
@@ -107,6 +109,8 @@ const ON_POSTGRES: readonly Measurement[] = [
   { goals: [9], measure: () => batchRate(ROUNDS) },
   { goals: [10], measure: () => severalWorkers(Math.ceil(ROUNDS / 5)) },
   { goals: [11], measure: () => oneWorker(Math.ceil(ROUNDS / 5)) },
+  { goals: [12], measure: () => priorityRates(Math.ceil(ROUNDS / 5)) },
+  { goals: [12], measure: slotsUntilServed },
   { goals: [20], measure: (place) => statusOfServer(place, 20) },
 ];
 

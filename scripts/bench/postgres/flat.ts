@@ -14,11 +14,11 @@ interface Burden {
   readonly unrouted?: string;
 }
 
-const MANY = 100_000;
+export const MANY = 100_000;
 const LATER = `outbox.clock() + ${HOUR_S}`;
 
 /** Returns an INSERT. The values are SQL, in which `n` is the number of the row. */
-function rows(count: number, otherwise: Readonly<Record<string, string>> = {}): string {
+export function rows(count: number, otherwise: Readonly<Record<string, string>> = {}): string {
   const columns = {
     id: "lpad(to_hex(n), 32, '0')",
     kind: "'ping'",

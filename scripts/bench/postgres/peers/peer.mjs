@@ -18,9 +18,12 @@ const pool = new pg.Pool({ connectionString, idleTimeoutMillis: 0 });
 
 const forEachKind = (value) => Object.fromEntries(KINDS.map((kind) => [kind, value]));
 
-async function ours(options) {
+/** @param priorities by kind. A kind that is not in `KINDS` has a handler, but gets no jobs. */
+async function ours(options, priorities = {}) {
   const { createOutbox } = await import(library);
-  const outbox = createOutbox(pool, { kinds: forEachKind({}) });
+  const kinds = forEachKind({});
+  for (const [kind, priority] of Object.entries(priorities)) kinds[kind] = { priority };
+  const outbox = createOutbox(pool, { kinds });
   await outbox.install();
   return {
     unfinished: () => "outbox.dispatch_outbox WHERE status IN ('pending', 'delivering')",
@@ -31,7 +34,8 @@ async function ours(options) {
         [JSON.stringify(BODY), length, KINDS.length],
       ),
     work: (onJob, concurrency) => {
-      const handlers = forEachKind(({ id }) => onJob(id));
+      const handle = ({ id }) => onJob(id);
+      const handlers = Object.fromEntries(Object.keys(kinds).map((kind) => [kind, handle]));
       const worker = outbox.work(handlers, { concurrency, ...options });
       return () => worker.stop();
     },
@@ -103,6 +107,9 @@ const bursts = (batchSize) => ({ batchSize, pollingIntervalSeconds: 0.5, burstWh
 const QUEUES = {
   outbox: () => ours({}),
   "outbox with prefetch": () => ours({ prefetch: 24 }),
+  "outbox with an idle level": () => ours({}, { idle: "high" }),
+  // Most jobs are high, so that all three levels have jobs for most of a drain.
+  "outbox with three levels": () => ours({}, { k0: "high", k1: "high", k2: "high", k4: "low" }),
   "pg-boss": () => pgBoss("standard", (localConcurrency) => ({ localConcurrency })),
   "pg-boss in batches": () => pgBoss("standard", bursts),
   "pg-boss with keys": () => pgBoss("key_strict_fifo", bursts),

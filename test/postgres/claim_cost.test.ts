@@ -75,6 +75,17 @@ test.each([
   expect((await readSoFar(db)) - before).toBeLessThan(120);
 });
 
+test("a priority without messages reads no rows of other kinds", async () => {
+  await using schema = await freshSchema();
+  const { db } = schema;
+  await db.run("BEGIN; ALTER TABLE outbox.dispatch_outbox DISABLE TRIGGER dispatch_enters");
+  await db.run(`${load({})} ANALYZE outbox.dispatch_outbox`);
+  const before = await readSoFar(db);
+  const options = claiming({ atMost: 1, priorities: new Map([["alarm", "high"]]) });
+  expect((await new Claimant(db, hostEntropy).settleAndClaim(options)).taken).toHaveLength(1);
+  expect((await readSoFar(db)) - before).toBeLessThan(50);
+});
+
 test.each([
   ["no row", ""],
   ["only finished rows", load(SORTS.finished)],

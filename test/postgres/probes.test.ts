@@ -5,12 +5,14 @@ import { FAILED, only } from "../fixtures/store/world.ts";
 
 const circuit = { failures: 1, cooldownS: 3_600 };
 
-/** Opens the circuit with the failure of message 1, and waits until it is due and may be probed. */
+/** Lets message 1 open the circuit and fail its first probe, and waits for the next cooldown. */
 async function afterCooldown(): Promise<PostgresWorld> {
   const world = await PostgresWorld.open();
   await world.enqueue();
-  await world.settle(only(await world.claim()), FAILED, { circuit });
-  await world.pass(circuit.cooldownS);
+  for (let failures = 0; failures < 2; failures += 1) {
+    await world.settle(only(await world.claim({}, { circuit })), FAILED, { circuit });
+    await world.pass(circuit.cooldownS);
+  }
   return world;
 }
 

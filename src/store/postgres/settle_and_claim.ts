@@ -37,7 +37,7 @@ interface Call {
   readonly renew: readonly object[];
   /** The alerts for endings that may be recorded, by `seq`, and `on`; null if alerts are off. */
   readonly alerts: object | null;
-  readonly catch_up: CatchUp | undefined;
+  readonly catch_up: (CatchUp & { readonly dueBy: number | null }) | undefined;
   readonly enter: Registration | null;
   readonly unanswered: readonly string[];
   readonly walked_to: string;
@@ -214,7 +214,7 @@ export class Claimant {
         lease_s: leaseS,
       })),
       alerts: options.alerts == null ? null : await this.alertsFor(work.dead, options.alerts),
-      catch_up: options.catchUp,
+      catch_up: options.catchUp && { ...options.catchUp, dueBy: options.dueBy },
       enter: options.enter ?? null,
       unanswered: [...this.unanswered],
       walked_to: work.turns.walkedTo,

@@ -85,8 +85,8 @@ BEGIN
 END $$;
 
 -- Makes the messages due that failed at the circuit that this message has closed, by the rules of
--- ../../sqlite/catch_up.ts. `options` is a `CatchUp` of src/store/delivery.ts. The metadata is cut
--- and not parsed, because PostgreSQL cannot read every escape of JSON.
+-- ../../sqlite/catch_up.ts. `options` is a `CatchUp` of src/store/delivery.ts, with `dueBy`. The
+-- metadata is cut and not parsed, because PostgreSQL cannot read every escape of JSON.
 CREATE FUNCTION outbox.catch_up(at float8, closed_by bigint, options jsonb) RETURNS void
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -109,7 +109,8 @@ BEGIN
   UPDATE outbox.dispatch_outbox
   SET backoff_until = greatest(backoff_until, next_attempt_at),
     -- A message whose early attempt has failed may be bad itself, so it goes behind the others.
-    next_attempt_at = least(at, CASE WHEN backoff_until > at THEN expires_at ELSE created_at END),
+    next_attempt_at = CASE WHEN backoff_until > updated_at
+      THEN least(next_attempt_at, at, (options ->> 'dueBy')::float8) ELSE least(created_at, at) END,
     is_later = false
   WHERE seq = ANY (failed);
 END $$;

@@ -47,7 +47,8 @@ LANGUAGE sql IMMUTABLE AS $$ SELECT greatest(due_at, (t.starts -> key)::float8) 
 -- the destinations that are left it compares only some more than it needs, each with all its lanes.
 -- It begins after `walked_to` and returns where it stopped, so that thousands of destinations take
 -- turns at a fixed cost. A caller remembers the starts of only a few destinations, so more than 16
--- take their turns by name. With `starts`, the returned `walked_to` only says whether they did.
+-- take their turns by name. It then returns only a suffix for the last claimed name, which sorts
+-- before any other character: \x01 if it has seen all destinations, and otherwise \x02.
 --
 -- Only destinations with a routed kind are searched. Where limits differ between lanes, each lane
 -- offers what it could start if it were alone.
@@ -108,7 +109,9 @@ BEGIN
       FROM offer) o
   )
   SELECT
-    coalesce((TABLE by_name), (SELECT to_key FROM offer WHERE t.starts IS NULL OFFSET needed + 7), ''),
+    CASE WHEN EXISTS (TABLE by_name)
+      THEN (SELECT CASE WHEN count(*) < needed THEN E'\x01' ELSE E'\x02' END FROM offer)
+      ELSE coalesce((SELECT to_key FROM offer WHERE t.starts IS NULL OFFSET needed + 7), '') END,
     ARRAY(
       SELECT seq FROM ranked WHERE place <= room
       ORDER BY flight + place, turn, due_at, seq LIMIT CASE WHEN NOT is_by_lane THEN t.at_most END)
@@ -172,6 +175,7 @@ CREATE FUNCTION outbox.choose_quickly(
   t outbox.claim_terms, INOUT walked_to text, OUT chosen bigint[]
 ) LANGUAGE plpgsql STABLE AS $$
 DECLARE
+  are_many constant boolean := walked_to <> '' AND right(walked_to, 1) <> E'\x01';
   one_each outbox.claim_terms;
   choice record;
 BEGIN
@@ -179,9 +183,9 @@ BEGIN
   IF walked_to = '' THEN chosen := outbox.choose_in_few_lanes(t); END IF;
   IF chosen IS NOT NULL THEN RETURN; END IF;
   one_each := t;
-  IF walked_to <> '' THEN one_each.per_destination := 1; END IF;
+  IF are_many THEN one_each.per_destination := 1; END IF;
   choice := outbox.choose(one_each, walked_to);
-  IF walked_to <> '' AND cardinality(choice.chosen) < t.at_most THEN
+  IF are_many AND cardinality(choice.chosen) < t.at_most THEN
     choice := outbox.choose(t, walked_to);
   END IF;
   walked_to := choice.walked_to;
@@ -227,8 +231,8 @@ BEGIN
     SELECT o.seq, o.to_key, o.deliver_to, outbox.route_of(o.kind) AS route
     FROM outbox.dispatch_outbox o
     WHERE o.seq = ANY (chosen) AND outbox.free_slots(t, o.to_key, o.kind, '{}') > 1 AND (
-      SELECT open_until IS NOT NULL AND failures % 2 = 1 FROM outbox.dispatch_destinations
-      WHERE to_key = (SELECT outbox.circuit_key(o.to_key, o.kind)))
+      SELECT open_until IS NOT NULL AND (failures - t.failures) % 2 <> 0
+      FROM outbox.dispatch_destinations WHERE to_key = (SELECT outbox.circuit_key(o.to_key, o.kind)))
   LOOP
     chosen[array_position(chosen, probe.seq)] := coalesce((
       SELECT newest.seq FROM outbox.lanes_of(probe.to_key, '', NULL) l CROSS JOIN LATERAL (
@@ -238,7 +242,7 @@ BEGIN
           AND attempt = 0 AND seq <> ALL (t.in_hand) AND outbox.obstacle(t, o) IS NULL
         ORDER BY next_attempt_at DESC, seq DESC LIMIT 1 FOR UPDATE SKIP LOCKED) newest
       WHERE outbox.route_of(l.kind) IS NOT DISTINCT FROM probe.route
-        AND outbox.lease_of(t, l.kind) IS NOT NULL
+        AND outbox.lease_of(t, l.kind) IS NOT NULL AND outbox.free_slots(t, '', l.kind, '{}') > 1
         AND outbox.hold_on(probe.deliver_to, l.kind, NULL, t.now) IS NULL
         AND outbox.lane_room(t, probe.deliver_to, l.kind, scopes) > 0
       ORDER BY newest.next_attempt_at DESC, newest.seq DESC LIMIT 1), probe.seq);
@@ -288,14 +292,16 @@ BEGIN
   IF t.pace_s > 0 OR t.route_paces IS NOT NULL THEN PERFORM outbox.note_starts(t, chosen); END IF;
 END $$;
 
--- Claims messages of one priority. `leases` has its waiting kinds, or is null if there are no
--- priorities. `is_cut` says that the next message must not be claimed ahead: a crash would use up
+-- Claims messages of one priority. `leases` has its waiting kinds, or is null if all are
+-- normal. `is_cut` says that the next message must not be claimed ahead: a crash would use up
 -- its last attempt, or it may have caused one. The search then does not move past that message.
+-- Here `walked_to` joins the positions of all priorities with a control character.
 CREATE FUNCTION outbox.claim_level(
   t outbox.claim_terms, rank integer, leases jsonb,
   INOUT walked_to text, OUT chosen bigint[], OUT is_cut boolean
 ) LANGUAGE plpgsql AS $$
 DECLARE
+  positions text[] := string_to_array(walked_to || E'\x1f\x1f', E'\x1f');
   level outbox.claim_terms := t;
   choice record;
   cut_at integer;
@@ -305,7 +311,7 @@ BEGIN
     level.leases := leases;
     level.fallback_s := NULL;
   END IF;
-  choice := outbox.choose_and_lock(level, walked_to);
+  choice := outbox.choose_and_lock(level, positions[rank + 1]);
   chosen := choice.chosen;
   IF t.failures > 0 AND EXISTS (SELECT FROM outbox.dispatch_destinations WHERE open_until <= t.due_by)
   THEN
@@ -318,22 +324,22 @@ BEGIN
     chosen := coalesce(chosen[:cut_at - 1], chosen);
   END IF;
   is_cut := cut_at IS NOT NULL;
-  IF t.starts IS NOT NULL AND choice.walked_to <> '' THEN
-    walked_to := coalesce(
-      (SELECT to_key FROM outbox.dispatch_outbox WHERE seq = chosen[cardinality(chosen)]), walked_to);
-  ELSIF NOT is_cut THEN
-    walked_to := choice.walked_to;
+  IF t.starts IS NULL OR choice.walked_to = '' THEN
+    IF NOT is_cut THEN positions[rank + 1] := choice.walked_to; END IF;
+  ELSIF chosen <> '{}' THEN
+    positions[rank + 1] :=
+      to_key || choice.walked_to FROM outbox.dispatch_outbox WHERE seq = chosen[cardinality(chosen)];
   END IF;
+  walked_to := array_to_string(positions[:3], E'\x1f');
   IF chosen <> '{}' THEN PERFORM outbox.claim(t, chosen); END IF;
 END $$;
 
 -- Claims for each priority that has a waiting kind, the highest first. So its claims count for the
--- limits of the next. `walked_to` joins the positions of the priorities with a control character.
+-- limits of the next.
 CREATE FUNCTION outbox.claim_by_priority(
   t outbox.claim_terms, INOUT walked_to text, OUT chosen bigint[]
 ) LANGUAGE plpgsql AS $$
 DECLARE
-  positions text[] := string_to_array(walked_to || E'\x1f\x1f', E'\x1f');
   seed constant text := t.seed;
   level record;
   claimed record;
@@ -351,14 +357,13 @@ BEGIN
   LOOP
     t.kinds := level.kinds;
     t.seed := seed || level.rank;
-    claimed := outbox.claim_level(t, level.rank, level.leases, positions[level.rank + 1]);
-    positions[level.rank + 1] := claimed.walked_to;
+    claimed := outbox.claim_level(t, level.rank, level.leases, walked_to);
+    walked_to := claimed.walked_to;
     chosen := chosen || claimed.chosen;
     t.at_most := t.at_most - cardinality(claimed.chosen);
     t.free_slots := t.free_slots - least(t.free_slots, cardinality(claimed.chosen));
     EXIT WHEN t.at_most = 0 OR claimed.is_cut;
   END LOOP;
-  walked_to := array_to_string(positions[:3], E'\x1f');
 END $$;
 
 -- Why one unfinished message cannot be claimed; null if it can. The values are those of `Refusal`

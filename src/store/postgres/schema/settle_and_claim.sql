@@ -86,10 +86,16 @@ BEGIN
     has_more := outbox.read_marks();
     has_more := outbox.fill_lanes(t.now) OR has_more;
   END IF;
-  IF t.ranks IS NULL THEN
-    choice := outbox.claim_level(t, 1, NULL, walked_to);
-  ELSE
+  -- While only normal kinds are waiting, priorities cost no more than this query.
+  IF t.ranks IS NOT NULL THEN
+    PERFORM FROM jsonb_object_keys(t.ranks) k (kind) CROSS JOIN LATERAL (
+      SELECT FROM outbox.dispatch_in_lane o WHERE o.kind || '' BETWEEN k.kind AND k.kind
+      ORDER BY o.kind || '' LIMIT 1) waiting LIMIT 1;
+  END IF;
+  IF t.ranks IS NOT NULL AND FOUND THEN
     choice := outbox.claim_by_priority(t, walked_to);
+  ELSE
+    choice := outbox.claim_level(t, 1, NULL, walked_to);
   END IF;
   walked_to := choice.walked_to;
   taken := ended || choice.chosen;

@@ -3,11 +3,12 @@
  * Pure.
  */
 import { isMissed } from "../core/alert.ts";
-import { circuitKey } from "../core/circuit_key.ts";
+import { circuitKey, circuitName } from "../core/circuit_key.ts";
 import type { Standing } from "../core/clock.ts";
 import type { Dispatch } from "../core/dispatch.ts";
 import { errorLine } from "../core/error_line.ts";
 import { deadLetterReason, shortReason } from "../core/lifecycle.ts";
+import { rankOf } from "../core/priority.ts";
 import { refOf } from "../core/ref.ts";
 import {
   ahead,
@@ -43,7 +44,7 @@ export interface Situation {
   readonly held_by: number | null;
   /**
    * When the circuit of its destination ends its cooldown, in epoch seconds. After that, one row at
-   * a time may try.
+   * a time may try. An expired row has it only if it expired behind that circuit.
    */
   readonly open_until: number | null;
   /**
@@ -76,14 +77,17 @@ export interface Around extends View {
   readonly canSend: boolean;
   /** Whether commands are running. Then a due message only waits for its turn. */
   readonly isBusy: boolean;
-  /** Of the kinds that are left to other runners, those that are being sent now. */
-  readonly claimedKinds?: ReadonlySet<string>;
+  /** The messages that are being sent, if kinds have priorities or are left to other runners. */
+  readonly claimed?: readonly Explainable[];
+  /** The first message of each group of unfinished messages. */
+  readonly waiting?: readonly Explainable[];
   /** Whether the process that claimed a message is still alive. */
   readonly standingOf: (holder: string) => Standing;
   /** Returns why no command can start for a kind; null if one can. */
   readonly faultOf: (kind: string, deliverTo?: string) => Cause | null;
   /** Returns the name of the timeout setting that applies to a kind. */
   readonly timeoutSettingOf?: (kind: string) => string;
+  readonly hasOwnCircuit?: (kind: string) => boolean;
   readonly holds: ReadonlyMap<number, Held>;
   /** The first message of each ordering key, by `seq`. */
   readonly firsts: ReadonlyMap<number, Explainable>;
@@ -115,8 +119,9 @@ export function explain(row: Explainable, around: Around): Explained {
   if (row.status !== "pending" && row.status !== "delivering") return ended(row, around);
   const found = causeOf(row, around);
   const how = found.is === "running" ? "is being delivered" : "is waiting";
-  // The page shows a note nowhere else.
-  const then = [hasNote(found) && found.said !== null ? errorLine(found.said) : "", found.then];
+  // Nothing else shows a note, or the error that opened a circuit.
+  const isOthers = hasNote(found) || found.said !== row.last_error;
+  const then = [isOthers && found.said !== null ? errorLine(found.said) : "", found.then];
   return {
     ...summaryOf(row, found),
     is: found.is,
@@ -230,14 +235,17 @@ function ended(row: Explainable, around: Around): Explained {
     const why = `${name} was cancelled ${by}, ${ago}`;
     return { ...over, ...again, ...briefly(by), status: "cancelled", why };
   }
-  const why = "not delivered in time";
-  const missed = isMissed(row) ? ({ tone: "lost", said: row.last_error } as const) : {};
+  const isCutOff = row.open_until !== null;
+  const why = isCutOff ? "circuit breaker open" : "not delivered in time";
+  const said = lastErrorOf(row, around);
+  const missed = isMissed(row) || isCutOff ? ({ tone: "lost", said } as const) : {};
   return {
     ...over,
     ...again,
     ...missed,
     ...briefly(why),
     why: `${name} expired ${ago}: ${why}`,
+    then: said === null || said === row.last_error ? again.then : [errorLine(said), ...again.then],
   };
 }
 
@@ -355,17 +363,26 @@ function blocked(row: Explainable, around: Around): Cause | null {
     const first = around.firsts.get(row.waits_for);
     // The first message of a key waits for no other message.
     const its = first === undefined ? null : causeOf({ ...first, waits_for: null }, around);
-    return behind(row.waits_for, its, around);
+    const found = behind(row.waits_for, its, around);
+    const isDelayed = row.next_attempt_at <= around.now && its?.tone !== "waits";
+    return isDelayed ? found : { ...found, tone: "waits" };
   }
   // An open circuit delays only messages that are due before it lets one through.
   if (row.open_until === null || row.next_attempt_at > Math.max(row.open_until, around.now))
     return null;
-  const unknown = { deliver_to: row.deliver_to, failing_since: null, last_error: row.last_error };
-  const destination =
-    around.destinations.get(circuitKey(row.deliver_to, row.kind)) ??
-    around.destinations.get(row.deliver_to) ??
-    unknown;
-  return cutOff(row.seq, row.open_until, destination, around);
+  return cutOff(row.seq, row.open_until, circuitOf(row, around), around);
+}
+
+/** For a message whose circuit is open. */
+export function circuitOf(row: Explainable, { destinations }: Around): FailingDestination {
+  const { deliver_to, kind, last_error } = row;
+  const found = destinations.get(circuitKey(deliver_to, kind)) ?? destinations.get(deliver_to);
+  return found ?? { deliver_to, failing_since: null, last_error };
+}
+
+/** Returns the message's own error, or else that of its open circuit. */
+export function lastErrorOf(row: Explainable, around: Around): string | null {
+  return row.last_error ?? (row.open_until === null ? null : circuitOf(row, around).last_error);
 }
 
 /** For how many seconds after a pause that `dispatch.pace` asks for the next start counts as near. */
@@ -377,9 +394,18 @@ function due(row: Explainable, around: Around): Cause {
   const deliverer = delivererFor(row, around);
   const delegated = around.faultOf(row.kind, row.deliver_to);
   if (delegated !== null) return dueElsewhere(row, delegated, around);
+  const higher = goesFirst(row, around);
+  if (higher !== undefined)
+    return cause({
+      is: "priority",
+      tone: now - row.next_attempt_at > pickupTimeoutS(deliverer) ? "blocked" : "waits",
+      why: `kind ${higher.kind} has a higher priority than kind ${row.kind}`,
+      then: `Due for ${lasting(row.next_attempt_at, around)}. Messages of a higher priority go first.`,
+    });
+  const isHandled = around.workers?.has(row.kind) === true;
   // A drain of the library does not register itself, but its claims show that it is running.
-  if (deliverer.is === "none" && around.claimedKinds?.has(row.kind) !== true)
-    return around.workers?.has(row.kind) === true
+  if (deliverer.is === "none" && !(isHandled && hasClaim(row, around)))
+    return isHandled
       ? noWorker(row.kind)
       : noRunner(`It has been due for ${lasting(row.next_attempt_at, around)}.`, around);
   if (isPaced(row, now)) return rateLimited(row, around);
@@ -395,10 +421,37 @@ function due(row: Explainable, around: Around): Cause {
   });
 }
 
-function rateLimited({ paced_until, deliver_to, last_error }: Explainable, view: View): Cause {
+/** Whether a message of the same kind is being sent. */
+function hasClaim({ kind }: Explainable, { claimed = [] }: Around): boolean {
+  return claimed.some((each) => each.kind === kind);
+}
+
+/** Returns a message of a higher priority, if such messages take all slots or this one's turns. */
+function goesFirst(row: Explainable, around: Around): Explainable | undefined {
+  const { priorities } = delivererFor(row, around);
+  if (priorities === undefined || row.attempt > 0 || row.last_error !== null) return undefined;
+  const own = new Map(Object.entries(priorities));
+  const isRival = (each: Explainable): boolean =>
+    delivererFor(each, around).priorities === priorities && around.faultOf(each.kind) === null;
+  const isHigher = ({ kind }: Explainable): boolean => rankOf(own, kind) < rankOf(own, row.kind);
+  const areHigher = (all: Explainable[]): boolean => all.length > 0 && all.every(isHigher);
+  const isHere = ({ deliver_to }: Explainable): boolean => deliver_to === row.deliver_to;
+  const { claimed = [], waiting = [], now } = around;
+  const ready = waiting
+    .filter((each) => each.next_attempt_at <= now && isRival(each) && isHigher(each))
+    .filter((each) => blocked(each, around) === null);
+  if (areHigher(claimed.filter(isRival)) && (row.paced_until ?? 0) <= now) return ready[0];
+  if (!isPaced(row, now) && !areHigher(claimed.filter(isHere))) return undefined;
+  // Routes that share a rate limit have the same end of it.
+  return ready.find((each) => isHere(each) && each.paced_until === row.paced_until);
+}
+
+function rateLimited(row: Explainable, view: Around): Cause {
+  const { paced_until, deliver_to, last_error, kind } = row;
   const until = paced_until ?? 0;
   const why = `rate limited${until > view.now ? ` until ${whenText(until, view)}` : ""}`;
-  const named = `${view.shown(deliver_to)} is ${why}`;
+  const route = last_error !== null && view.hasOwnCircuit?.(kind) === true ? kind : null;
+  const named = `${circuitName(view.shown(deliver_to), route)} is ${why}`;
   return cause({ is: "due", tone: "waits", why, named, said: last_error });
 }
 
@@ -408,9 +461,9 @@ function isPaced({ paced_until }: Explainable, now: number): boolean {
 
 /** For a due message whose route is null. The runner that takes its kind may be a cron job. */
 function dueElsewhere(row: Explainable, delegated: Cause, around: Around): Cause {
-  const { deliverer, claimedKinds, now } = around;
+  const { deliverer, now } = around;
   const graceS = deliverer.is === "none" ? 0 : Math.max(pickupTimeoutS(deliverer), 2 * CRON_TICK_S);
-  const isTaken = claimedKinds?.has(row.kind) === true || isPaced(row, now);
+  const isTaken = hasClaim(row, around) || isPaced(row, now);
   if (isTaken || now - row.next_attempt_at < graceS) return delegated;
   return cause({
     is: "no command",
@@ -486,7 +539,7 @@ function unacknowledged(row: Explainable, end: string, around: Around): Cause {
 function ending(row: Explainable, why: string, around: Around): Cause {
   const then = "It will not be retried automatically.";
   const fixes = [sendAgain(row, around)];
-  return cause({ is: "ended", tone: "blocked", why, said: row.last_error, then, fixes });
+  return cause({ is: "ended", tone: "blocked", why, said: lastErrorOf(row, around), then, fixes });
 }
 
 function acknowledge({ seq, ack_token }: Explainable, { naming }: View): readonly Fix[] {

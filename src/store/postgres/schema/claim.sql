@@ -219,7 +219,8 @@ BEGIN
 END $$;
 
 -- Replaces every second probe of a circuit with its newest untried message, and locks that. So
--- messages that always fail cannot take all probes. A `per_destination` of 1 keeps its order.
+-- messages that always fail cannot take all probes. A `per_destination` of 1 keeps its order,
+-- and a message that an operator has retried keeps its probe.
 CREATE FUNCTION outbox.vary_probes(t outbox.claim_terms, chosen bigint[]) RETURNS bigint[]
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -230,7 +231,8 @@ BEGIN
   FOR probe IN
     SELECT o.seq, o.to_key, o.deliver_to, outbox.route_of(o.kind) AS route
     FROM outbox.dispatch_outbox o
-    WHERE o.seq = ANY (chosen) AND outbox.free_slots(t, o.to_key, o.kind, '{}') > 1 AND (
+    WHERE o.seq = ANY (chosen) AND o.reason_code <> 'dispatch.pending.operator_retry'
+      AND outbox.free_slots(t, o.to_key, o.kind, '{}') > 1 AND (
       SELECT open_until IS NOT NULL AND (failures - t.failures) % 2 <> 0
       FROM outbox.dispatch_destinations WHERE to_key = (SELECT outbox.circuit_key(o.to_key, o.kind)))
   LOOP

@@ -36,12 +36,8 @@ BEGIN
     ORDER BY next_attempt_at) live;
 END $$;
 
--- Orders destinations with equally few live claims: the later of a due time and the last start.
-CREATE FUNCTION outbox.turn_at(t outbox.claim_terms, key text, due_at float8) RETURNS float8
-LANGUAGE sql IMMUTABLE AS $$ SELECT greatest(due_at, (t.starts -> key)::float8) $$;
-
 -- Chooses the messages for the free slots. Each slot goes to the destination with the fewest live
--- claims, and among those by `turn_at`.
+-- claims, and among those by the later of the message's due time and the destination's last start.
 --
 -- Lanes that are held, full, without a route or behind an open circuit are passed over whole. Of
 -- the destinations that are left it compares only some more than it needs, each with all its lanes.
@@ -101,7 +97,8 @@ BEGIN
     LIMIT CASE WHEN t.starts IS NULL THEN needed + 8 WHEN EXISTS (TABLE by_name) THEN needed END
   ), ranked AS (
     SELECT seq, due_at, flight, room,
-      CASE WHEN EXISTS (TABLE by_name) THEN step ELSE outbox.turn_at(t, to_key, due_at) END AS turn,
+      CASE WHEN EXISTS (TABLE by_name) THEN step
+        ELSE greatest(due_at, (t.starts -> to_key)::float8) END AS turn,
       row_number() OVER (PARTITION BY to_key COLLATE "C" ORDER BY due_at, seq) AS place
     FROM (
       SELECT to_key, flight, room, row_number() OVER () AS step, unnest(seqs) AS seq,
@@ -157,9 +154,10 @@ BEGIN
     SELECT seq FROM (
       SELECT o.*, l.flight
         + row_number() OVER (PARTITION BY l.key ORDER BY o.next_attempt_at, o.seq) AS slot,
-        outbox.turn_at(t, l.key, o.next_attempt_at) AS turn
+        greatest(o.next_attempt_at, l.started_at) AS turn
       FROM (
-        SELECT *, cardinality(array_positions(live.to_keys, key)) AS flight
+        SELECT *, cardinality(array_positions(live.to_keys, key)) AS flight,
+          (t.starts -> key)::float8 AS started_at
         FROM unnest(lanes.keys, lanes.kinds, lanes.due_ats) lane (key, kind, due_at)
         WHERE outbox.lease_of(t, kind) IS NOT NULL OFFSET 0) l
       CROSS JOIN outbox.due_in_lane(
@@ -175,13 +173,14 @@ CREATE FUNCTION outbox.choose_quickly(
   t outbox.claim_terms, INOUT walked_to text, OUT chosen bigint[]
 ) LANGUAGE plpgsql STABLE AS $$
 DECLARE
-  are_many constant boolean := walked_to <> '' AND right(walked_to, 1) <> E'\x01';
+  are_many boolean;
   one_each outbox.claim_terms;
   choice record;
 BEGIN
   t.leases := outbox.allowed_leases(t);
   IF walked_to = '' THEN chosen := outbox.choose_in_few_lanes(t); END IF;
   IF chosen IS NOT NULL THEN RETURN; END IF;
+  are_many := walked_to <> '' AND right(walked_to, 1) <> E'\x01';
   one_each := t;
   IF are_many THEN one_each.per_destination := 1; END IF;
   choice := outbox.choose(one_each, walked_to);
@@ -224,18 +223,21 @@ END $$;
 CREATE FUNCTION outbox.vary_probes(t outbox.claim_terms, chosen bigint[]) RETURNS bigint[]
 LANGUAGE plpgsql AS $$
 DECLARE
-  scopes constant text[] := outbox.live_scopes(t);
+  scopes text[];
   probe record;
 BEGIN
-  t.leases := outbox.allowed_leases(t);
+  PERFORM FROM outbox.dispatch_destinations WHERE open_until <= t.due_by LIMIT 1;
+  IF NOT FOUND THEN RETURN chosen; END IF;
   FOR probe IN
     SELECT o.seq, o.to_key, o.deliver_to, outbox.route_of(o.kind) AS route
     FROM outbox.dispatch_outbox o
     WHERE o.seq = ANY (chosen) AND o.reason_code <> 'dispatch.pending.operator_retry'
       AND outbox.free_slots(t, o.to_key, o.kind, '{}') > 1 AND (
-      SELECT open_until IS NOT NULL AND (failures - t.failures) % 2 <> 0
-      FROM outbox.dispatch_destinations WHERE to_key = (SELECT outbox.circuit_key(o.to_key, o.kind)))
+        SELECT open_until IS NOT NULL AND (failures - t.failures) % 2 <> 0
+        FROM outbox.dispatch_destinations WHERE to_key = (SELECT outbox.circuit_key(o.to_key, o.kind)))
   LOOP
+    scopes := outbox.live_scopes(t);
+    t.leases := outbox.allowed_leases(t);
     chosen[array_position(chosen, probe.seq)] := coalesce((
       SELECT newest.seq FROM outbox.lanes_of(probe.to_key, '', NULL) l CROSS JOIN LATERAL (
         SELECT seq, next_attempt_at FROM outbox.dispatch_outbox o
@@ -294,16 +296,16 @@ BEGIN
   IF t.pace_s > 0 OR t.route_paces IS NOT NULL THEN PERFORM outbox.note_starts(t, chosen); END IF;
 END $$;
 
--- Claims messages of one priority. `leases` has its waiting kinds, or is null if all are
--- normal. `is_cut` says that the next message must not be claimed ahead: a crash would use up
--- its last attempt, or it may have caused one. The search then does not move past that message.
+-- Claims messages of one priority. `leases` has its waiting kinds, or is null if all are normal.
+-- `is_cut` says that the next message must not be claimed ahead, because a crash would use up its
+-- last attempt, or because it may have caused a crash. The search does not move past that message.
 -- Here `walked_to` joins the positions of all priorities with a control character.
 CREATE FUNCTION outbox.claim_level(
   t outbox.claim_terms, rank integer, leases jsonb,
   INOUT walked_to text, OUT chosen bigint[], OUT is_cut boolean
 ) LANGUAGE plpgsql AS $$
 DECLARE
-  positions text[] := string_to_array(walked_to || E'\x1f\x1f', E'\x1f');
+  positions text[];
   level outbox.claim_terms := t;
   choice record;
   cut_at integer;
@@ -313,31 +315,31 @@ BEGIN
     level.leases := leases;
     level.fallback_s := NULL;
   END IF;
-  choice := outbox.choose_and_lock(level, positions[rank + 1]);
+  choice := outbox.choose_and_lock(level, split_part(walked_to, E'\x1f', rank + 1));
   chosen := choice.chosen;
-  IF t.failures > 0 AND EXISTS (SELECT FROM outbox.dispatch_destinations WHERE open_until <= t.due_by)
-  THEN
-    chosen := outbox.vary_probes(t, chosen);
-  END IF;
+  IF t.failures > 0 AND chosen <> '{}' THEN chosen := outbox.vary_probes(t, chosen); END IF;
   IF cardinality(chosen) > t.free_slots THEN
     SELECT min(array_position(chosen, seq)) INTO cut_at FROM outbox.dispatch_outbox
     WHERE seq = ANY (chosen[t.free_slots + 1:])
       AND (attempt + 1 >= max_attempts OR status = 'delivering');
     chosen := coalesce(chosen[:cut_at - 1], chosen);
+    is_cut := cut_at IS NOT NULL;
   END IF;
-  is_cut := cut_at IS NOT NULL;
-  IF t.starts IS NULL OR choice.walked_to = '' THEN
-    IF NOT is_cut THEN positions[rank + 1] := choice.walked_to; END IF;
-  ELSIF chosen <> '{}' THEN
-    positions[rank + 1] :=
-      to_key || choice.walked_to FROM outbox.dispatch_outbox WHERE seq = chosen[cardinality(chosen)];
+  IF walked_to <> '' OR choice.walked_to <> '' THEN
+    positions := string_to_array(walked_to || E'\x1f\x1f', E'\x1f');
+    IF t.starts IS NULL OR choice.walked_to = '' THEN
+      IF cut_at IS NULL THEN positions[rank + 1] := choice.walked_to; END IF;
+    ELSIF chosen <> '{}' THEN
+      positions[rank + 1] := to_key || choice.walked_to
+      FROM outbox.dispatch_outbox WHERE seq = chosen[cardinality(chosen)];
+    END IF;
+    walked_to := rtrim(array_to_string(positions, E'\x1f'), E'\x1f');
   END IF;
-  walked_to := array_to_string(positions[:3], E'\x1f');
   IF chosen <> '{}' THEN PERFORM outbox.claim(t, chosen); END IF;
 END $$;
 
--- Claims for each priority that has a waiting kind, the highest first. So its claims count for the
--- limits of the next.
+-- Claims for each priority that has a waiting kind, the highest first. Each claim is written at
+-- once, so that it counts for the limits of lower priorities. The rank keeps the lock tokens apart.
 CREATE FUNCTION outbox.claim_by_priority(
   t outbox.claim_terms, INOUT walked_to text, OUT chosen bigint[]
 ) LANGUAGE plpgsql AS $$

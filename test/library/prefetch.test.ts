@@ -54,7 +54,7 @@ describe.each([...ENGINES])("%s", (engine) => {
   });
 
   test.each([false, true])("stop gives them back at once (abandon: %j)", async (abandon) => {
-    await using app = await gated(batch(3), { k: { max_attempts: 1 } });
+    await using app = await gated(batch(3), { k: { max_attempts: 2 } });
     const stopped = (await app.work()).stop({ grace: abandon ? "0" : "1h", abandon });
     await until(async () => (await app.fates()).includes("pending 0"));
     if (!abandon) app.gate.open();
@@ -148,7 +148,9 @@ describe.each([...ENGINES])("%s", (engine) => {
     "a kind with %j is not claimed ahead, but others are",
     async (limit) => {
       const limited = batch(6, (n) => ({ kind: "limited", deliver_to: `customer ${n}` }));
-      await using app = await gated([...batch(3), ...limited], { k: {}, limited: limit });
+      await using app = await gated(batch(3), { k: {}, limited: limit });
+      await sleep(2); // destinations that are due in the same millisecond have no order
+      await app.outbox.enqueueMany(app.db, limited);
       const worker = app.outbox.work({ k: app.k, limited: app.k }, app.options);
       await until(async () => (await app.fates())[2] === "delivering 1");
       expect((await app.fates()).slice(3)).toEqual(Array(6).fill("pending 0"));

@@ -319,7 +319,7 @@ function moveOf(
   return moveAfter({ ...outcome, retryAfterMs, throttled: canPause }, options);
 }
 
-/** Returns the due time that `outbox.settle` has written at this time. */
+/** Returns the due time that `outbox.settle` has written; for a release, the latest possible. */
 function dueAtOf(
   { claim, outcome, move, waitsInPause }: Decided,
   now: number,

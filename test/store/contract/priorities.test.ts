@@ -13,6 +13,8 @@ const LEVELS = {
 const TURNS = { takesTurns: true };
 /** The paths of PostgreSQL that depend on which kinds are waiting. */
 const SEVERAL_KINDS = ["in one lane", "in a few lanes", "by kind"] as const;
+/** PostgreSQL searches each priority by kind, and continues a search among many destinations. */
+const SEVERAL_LEVELS = [...SEVERAL_KINDS, "by destination"] as const;
 
 /** Enqueues messages to these destinations, a moment after the earlier ones. */
 async function add(world: World, kind: string, to: readonly string[], more: object = {}) {
@@ -40,7 +42,7 @@ forEachClaimPath(
         ["one destination", ["a", "a", "a"]],
         ["several destinations", ["a", "b", "c"]],
       ])("orders the claims for %s", async (_, [first = "", second = "", third = ""]) => {
-        await using world = await open(...SEVERAL_KINDS);
+        await using world = await open(...SEVERAL_LEVELS);
         const low = await add(world, "news", [first, first]);
         const normal = await add(world, "ping", [second, second]);
         const high = await add(world, "reset", [third, third]);
@@ -55,7 +57,7 @@ forEachClaimPath(
       });
 
       test.each([1, 20, 300])("finds its message beside a backlog for %i", async (count) => {
-        await using world = await open(...SEVERAL_KINDS);
+        await using world = await open(...SEVERAL_LEVELS);
         const backlog = times(600, (n) => `to-${n % count}`);
         await add(world, "news", backlog);
         await add(world, "reset", backlog, { not_before: world.now + 3_600 });
@@ -74,7 +76,7 @@ forEachClaimPath(
       ])(
         "gets the next turn of a destination's %s, and leaves others their slots",
         async (_, own) => {
-          await using world = await open(...SEVERAL_KINDS, "one by one", "in a batch");
+          await using world = await open(...SEVERAL_LEVELS, "one by one", "in a batch");
           const limits = { ...LEVELS, ...TURNS, ...own };
           await add(world, "news", ["a", "a"]);
           const running = only(await world.claim(limits));
@@ -88,7 +90,7 @@ forEachClaimPath(
       );
 
       test("passes no ordering key, hold or circuit", async () => {
-        await using world = await open(...SEVERAL_KINDS, "by destination");
+        await using world = await open(...SEVERAL_LEVELS);
         const circuit = { failures: 1, cooldownS: 60 };
         await add(world, "news", ["down"]);
         await world.settle(only(await world.claim()), FAILED, { circuit });
@@ -101,7 +103,7 @@ forEachClaimPath(
       });
 
       test("counts for a message whose runner has vanished, and not for an unrouted one", async () => {
-        await using world = await open(...SEVERAL_KINDS);
+        await using world = await open(...SEVERAL_LEVELS);
         const low = await add(world, "news", ["a", "a"]);
         const high = await add(world, "reset", ["b"]);
         expect(await world.claimSeqs({ ...LEVELS, atMost: 1 })).toEqual(high);
@@ -114,7 +116,7 @@ forEachClaimPath(
 
     describe("destinations", () => {
       test.each([2, 8, 30])("take turns with %i older backlogs", async (count) => {
-        await using world = await open(...SEVERAL_KINDS);
+        await using world = await open(...(count > 16 ? SEVERAL_LEVELS : SEVERAL_KINDS));
         const backlog = times(count * 6, (n) => `busy-${n % count}`);
         await add(world, "news", backlog);
         await serve(world, count + 1, TURNS);
@@ -123,7 +125,12 @@ forEachClaimPath(
       });
 
       test("take turns within a level", async () => {
-        await using world = await open(...SEVERAL_KINDS, "one by one", "with a pace", "in a batch");
+        await using world = await open(
+          ...SEVERAL_LEVELS,
+          "one by one",
+          "with a pace",
+          "in a batch",
+        );
         await add(
           world,
           "news",
@@ -154,7 +161,7 @@ forEachClaimPath(
       });
 
       test("stops before a message whose runner has vanished, at every level", async () => {
-        await using world = await open(...SEVERAL_KINDS);
+        await using world = await open(...SEVERAL_LEVELS);
         const vanished = await add(world, "ping", ["a", "a", "a"]);
         await world.claim();
         await world.pass(20);

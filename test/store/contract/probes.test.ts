@@ -81,7 +81,12 @@ forEachClaimPath(
       });
 
       test("reach a good message behind bad ones of a higher priority", async () => {
-        await using world = await open("in one lane", "in a few lanes", "by kind");
+        await using world = await open(
+          "in one lane",
+          "in a few lanes",
+          "by kind",
+          "by destination",
+        );
         await openCircuit(world);
         const { seq } = await world.enqueue({ kind: "news" });
         const priorities = new Map([["ping", "high"] as const]);

@@ -36,18 +36,15 @@ BEGIN
     ORDER BY next_attempt_at) live;
 END $$;
 
--- Orders destinations with equally few live claims: the later of a due time and the last start.
-CREATE FUNCTION outbox.turn_at(t outbox.claim_terms, key text, due_at float8) RETURNS float8
-LANGUAGE sql IMMUTABLE AS $$ SELECT greatest(due_at, (t.starts -> key)::float8) $$;
-
 -- Chooses the messages for the free slots. Each slot goes to the destination with the fewest live
--- claims, and among those by `turn_at`.
+-- claims, and among those by the later of the message's due time and the destination's last start.
 --
 -- Lanes that are held, full, without a route or behind an open circuit are passed over whole. Of
 -- the destinations that are left it compares only some more than it needs, each with all its lanes.
 -- It begins after `walked_to` and returns where it stopped, so that thousands of destinations take
 -- turns at a fixed cost. A caller remembers the starts of only a few destinations, so more than 16
--- take their turns by name. With `starts`, the returned `walked_to` only says whether they did.
+-- take their turns by name. It then returns only a suffix for the last claimed name, which sorts
+-- before any other character: \x01 if it has seen all destinations, and otherwise \x02.
 --
 -- Only destinations with a routed kind are searched. Where limits differ between lanes, each lane
 -- offers what it could start if it were alone.
@@ -100,7 +97,8 @@ BEGIN
     LIMIT CASE WHEN t.starts IS NULL THEN needed + 8 WHEN EXISTS (TABLE by_name) THEN needed END
   ), ranked AS (
     SELECT seq, due_at, flight, room,
-      CASE WHEN EXISTS (TABLE by_name) THEN step ELSE outbox.turn_at(t, to_key, due_at) END AS turn,
+      CASE WHEN EXISTS (TABLE by_name) THEN step
+        ELSE greatest(due_at, (t.starts -> to_key)::float8) END AS turn,
       row_number() OVER (PARTITION BY to_key COLLATE "C" ORDER BY due_at, seq) AS place
     FROM (
       SELECT to_key, flight, room, row_number() OVER () AS step, unnest(seqs) AS seq,
@@ -108,7 +106,9 @@ BEGIN
       FROM offer) o
   )
   SELECT
-    coalesce((TABLE by_name), (SELECT to_key FROM offer WHERE t.starts IS NULL OFFSET needed + 7), ''),
+    CASE WHEN EXISTS (TABLE by_name)
+      THEN (SELECT CASE WHEN count(*) < needed THEN E'\x01' ELSE E'\x02' END FROM offer)
+      ELSE coalesce((SELECT to_key FROM offer WHERE t.starts IS NULL OFFSET needed + 7), '') END,
     ARRAY(
       SELECT seq FROM ranked WHERE place <= room
       ORDER BY flight + place, turn, due_at, seq LIMIT CASE WHEN NOT is_by_lane THEN t.at_most END)
@@ -154,9 +154,10 @@ BEGIN
     SELECT seq FROM (
       SELECT o.*, l.flight
         + row_number() OVER (PARTITION BY l.key ORDER BY o.next_attempt_at, o.seq) AS slot,
-        outbox.turn_at(t, l.key, o.next_attempt_at) AS turn
+        greatest(o.next_attempt_at, l.started_at) AS turn
       FROM (
-        SELECT *, cardinality(array_positions(live.to_keys, key)) AS flight
+        SELECT *, cardinality(array_positions(live.to_keys, key)) AS flight,
+          (t.starts -> key)::float8 AS started_at
         FROM unnest(lanes.keys, lanes.kinds, lanes.due_ats) lane (key, kind, due_at)
         WHERE outbox.lease_of(t, kind) IS NOT NULL OFFSET 0) l
       CROSS JOIN outbox.due_in_lane(
@@ -172,16 +173,18 @@ CREATE FUNCTION outbox.choose_quickly(
   t outbox.claim_terms, INOUT walked_to text, OUT chosen bigint[]
 ) LANGUAGE plpgsql STABLE AS $$
 DECLARE
+  are_many boolean;
   one_each outbox.claim_terms;
   choice record;
 BEGIN
   t.leases := outbox.allowed_leases(t);
   IF walked_to = '' THEN chosen := outbox.choose_in_few_lanes(t); END IF;
   IF chosen IS NOT NULL THEN RETURN; END IF;
+  are_many := walked_to <> '' AND right(walked_to, 1) <> E'\x01';
   one_each := t;
-  IF walked_to <> '' THEN one_each.per_destination := 1; END IF;
+  IF are_many THEN one_each.per_destination := 1; END IF;
   choice := outbox.choose(one_each, walked_to);
-  IF walked_to <> '' AND cardinality(choice.chosen) < t.at_most THEN
+  IF are_many AND cardinality(choice.chosen) < t.at_most THEN
     choice := outbox.choose(t, walked_to);
   END IF;
   walked_to := choice.walked_to;
@@ -215,21 +218,26 @@ BEGIN
 END $$;
 
 -- Replaces every second probe of a circuit with its newest untried message, and locks that. So
--- messages that always fail cannot take all probes. A `per_destination` of 1 keeps its order.
+-- messages that always fail cannot take all probes. A `per_destination` of 1 keeps its order,
+-- and a message that an operator has retried keeps its probe.
 CREATE FUNCTION outbox.vary_probes(t outbox.claim_terms, chosen bigint[]) RETURNS bigint[]
 LANGUAGE plpgsql AS $$
 DECLARE
-  scopes constant text[] := outbox.live_scopes(t);
+  scopes text[];
   probe record;
 BEGIN
-  t.leases := outbox.allowed_leases(t);
+  PERFORM FROM outbox.dispatch_destinations WHERE open_until <= t.due_by LIMIT 1;
+  IF NOT FOUND THEN RETURN chosen; END IF;
   FOR probe IN
     SELECT o.seq, o.to_key, o.deliver_to, outbox.route_of(o.kind) AS route
     FROM outbox.dispatch_outbox o
-    WHERE o.seq = ANY (chosen) AND outbox.free_slots(t, o.to_key, o.kind, '{}') > 1 AND (
-      SELECT open_until IS NOT NULL AND failures % 2 = 1 FROM outbox.dispatch_destinations
-      WHERE to_key = (SELECT outbox.circuit_key(o.to_key, o.kind)))
+    WHERE o.seq = ANY (chosen) AND o.reason_code <> 'dispatch.pending.operator_retry'
+      AND outbox.free_slots(t, o.to_key, o.kind, '{}') > 1 AND (
+        SELECT open_until IS NOT NULL AND (failures - t.failures) % 2 <> 0
+        FROM outbox.dispatch_destinations WHERE to_key = (SELECT outbox.circuit_key(o.to_key, o.kind)))
   LOOP
+    scopes := outbox.live_scopes(t);
+    t.leases := outbox.allowed_leases(t);
     chosen[array_position(chosen, probe.seq)] := coalesce((
       SELECT newest.seq FROM outbox.lanes_of(probe.to_key, '', NULL) l CROSS JOIN LATERAL (
         SELECT seq, next_attempt_at FROM outbox.dispatch_outbox o
@@ -238,7 +246,7 @@ BEGIN
           AND attempt = 0 AND seq <> ALL (t.in_hand) AND outbox.obstacle(t, o) IS NULL
         ORDER BY next_attempt_at DESC, seq DESC LIMIT 1 FOR UPDATE SKIP LOCKED) newest
       WHERE outbox.route_of(l.kind) IS NOT DISTINCT FROM probe.route
-        AND outbox.lease_of(t, l.kind) IS NOT NULL
+        AND outbox.lease_of(t, l.kind) IS NOT NULL AND outbox.free_slots(t, '', l.kind, '{}') > 1
         AND outbox.hold_on(probe.deliver_to, l.kind, NULL, t.now) IS NULL
         AND outbox.lane_room(t, probe.deliver_to, l.kind, scopes) > 0
       ORDER BY newest.next_attempt_at DESC, newest.seq DESC LIMIT 1), probe.seq);
@@ -288,14 +296,16 @@ BEGIN
   IF t.pace_s > 0 OR t.route_paces IS NOT NULL THEN PERFORM outbox.note_starts(t, chosen); END IF;
 END $$;
 
--- Claims messages of one priority. `leases` has its waiting kinds, or is null if there are no
--- priorities. `is_cut` says that the next message must not be claimed ahead: a crash would use up
--- its last attempt, or it may have caused one. The search then does not move past that message.
+-- Claims messages of one priority. `leases` has its waiting kinds, or is null if all are normal.
+-- `is_cut` says that the next message must not be claimed ahead, because a crash would use up its
+-- last attempt, or because it may have caused a crash. The search does not move past that message.
+-- Here `walked_to` joins the positions of all priorities with a control character.
 CREATE FUNCTION outbox.claim_level(
   t outbox.claim_terms, rank integer, leases jsonb,
   INOUT walked_to text, OUT chosen bigint[], OUT is_cut boolean
 ) LANGUAGE plpgsql AS $$
 DECLARE
+  positions text[];
   level outbox.claim_terms := t;
   choice record;
   cut_at integer;
@@ -305,35 +315,35 @@ BEGIN
     level.leases := leases;
     level.fallback_s := NULL;
   END IF;
-  choice := outbox.choose_and_lock(level, walked_to);
+  choice := outbox.choose_and_lock(level, split_part(walked_to, E'\x1f', rank + 1));
   chosen := choice.chosen;
-  IF t.failures > 0 AND EXISTS (SELECT FROM outbox.dispatch_destinations WHERE open_until <= t.due_by)
-  THEN
-    chosen := outbox.vary_probes(t, chosen);
-  END IF;
+  IF t.failures > 0 AND chosen <> '{}' THEN chosen := outbox.vary_probes(t, chosen); END IF;
   IF cardinality(chosen) > t.free_slots THEN
     SELECT min(array_position(chosen, seq)) INTO cut_at FROM outbox.dispatch_outbox
     WHERE seq = ANY (chosen[t.free_slots + 1:])
       AND (attempt + 1 >= max_attempts OR status = 'delivering');
     chosen := coalesce(chosen[:cut_at - 1], chosen);
+    is_cut := cut_at IS NOT NULL;
   END IF;
-  is_cut := cut_at IS NOT NULL;
-  IF t.starts IS NOT NULL AND choice.walked_to <> '' THEN
-    walked_to := coalesce(
-      (SELECT to_key FROM outbox.dispatch_outbox WHERE seq = chosen[cardinality(chosen)]), walked_to);
-  ELSIF NOT is_cut THEN
-    walked_to := choice.walked_to;
+  IF walked_to <> '' OR choice.walked_to <> '' THEN
+    positions := string_to_array(walked_to || E'\x1f\x1f', E'\x1f');
+    IF t.starts IS NULL OR choice.walked_to = '' THEN
+      IF cut_at IS NULL THEN positions[rank + 1] := choice.walked_to; END IF;
+    ELSIF chosen <> '{}' THEN
+      positions[rank + 1] := to_key || choice.walked_to
+      FROM outbox.dispatch_outbox WHERE seq = chosen[cardinality(chosen)];
+    END IF;
+    walked_to := rtrim(array_to_string(positions, E'\x1f'), E'\x1f');
   END IF;
   IF chosen <> '{}' THEN PERFORM outbox.claim(t, chosen); END IF;
 END $$;
 
--- Claims for each priority that has a waiting kind, the highest first. So its claims count for the
--- limits of the next. `walked_to` joins the positions of the priorities with a control character.
+-- Claims for each priority that has a waiting kind, the highest first. Each claim is written at
+-- once, so that it counts for the limits of lower priorities. The rank keeps the lock tokens apart.
 CREATE FUNCTION outbox.claim_by_priority(
   t outbox.claim_terms, INOUT walked_to text, OUT chosen bigint[]
 ) LANGUAGE plpgsql AS $$
 DECLARE
-  positions text[] := string_to_array(walked_to || E'\x1f\x1f', E'\x1f');
   seed constant text := t.seed;
   level record;
   claimed record;
@@ -351,14 +361,13 @@ BEGIN
   LOOP
     t.kinds := level.kinds;
     t.seed := seed || level.rank;
-    claimed := outbox.claim_level(t, level.rank, level.leases, positions[level.rank + 1]);
-    positions[level.rank + 1] := claimed.walked_to;
+    claimed := outbox.claim_level(t, level.rank, level.leases, walked_to);
+    walked_to := claimed.walked_to;
     chosen := chosen || claimed.chosen;
     t.at_most := t.at_most - cardinality(claimed.chosen);
     t.free_slots := t.free_slots - least(t.free_slots, cardinality(claimed.chosen));
     EXIT WHEN t.at_most = 0 OR claimed.is_cut;
   END LOOP;
-  walked_to := array_to_string(positions[:3], E'\x1f');
 END $$;
 
 -- Why one unfinished message cannot be claimed; null if it can. The values are those of `Refusal`

@@ -1,6 +1,6 @@
 /**
  * Runs the simulation for a long time: `bun scripts/sim.ts --worlds 100000 [--seed N]`. It plays
- * this many scenarios. If one fails, it shortens the scenario, prints it with its seed, and exits 1.
+ * this many scenarios. If one fails, it shortens that one, prints it with its seed, and exits 1.
  * `--theme` selects a theme, `--only` a single check of a feature, and `--src` other sources.
  */
 import { parseArgs } from "node:util";

@@ -5,6 +5,7 @@
  */
 import { attendedSinceMs, hasFreeSlot, mayBeFaulty, undisturbedSinceMs } from "./attendance.ts";
 import { blockerOf, COOLDOWN, isOpen } from "./blockers.ts";
+import { BAD, outageOf } from "./commands.ts";
 import type { Row } from "./journal.ts";
 import { isOffered, takesTurnsInProbing } from "./order.ts";
 import { isInPace } from "./pace.ts";
@@ -102,8 +103,12 @@ export function arrival(state: State): Check {
         wait.free = isWaiting && blocker === null ? wait.free + 1 : 0;
         if (wait.free > SOON)
           state.fail("arrival", `row ${row.seq} is due, nothing keeps it, and a runner is idle`);
+        const isGood = row.correlation_id !== BAD && outageOf(state, row) === null;
         if (wait.all > PROBED)
-          state.fail("probes", `row ${row.seq} waited ${wait.all} s, and got no probe`);
+          state.fail(
+            isGood ? "good message" : "probes",
+            `row ${row.seq} waited ${wait.all} s, and got no probe`,
+          );
       }
     },
   };

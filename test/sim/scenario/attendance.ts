@@ -9,7 +9,7 @@ import type { Claimed, State } from "./state.ts";
  */
 export const PAUSE_MS = 6_500;
 
-/** Returns since when the runner has been undisturbed, on the monotonic clock; Infinity if it is not. */
+/** Returns since when it has been undisturbed, on the monotonic clock; Infinity if it is not. */
 export function undisturbedSinceMs(state: State, runner: Process): number {
   const startedMs = state.runners.get(runner);
   const isLeaving = !runner.isAlive() || !runner.isNamed || runner.stop.signal.aborted;

@@ -6,7 +6,7 @@ import type { Dispatch } from "../../../src/core/dispatch.ts";
 import type { CheckedRequest } from "../../../src/core/request.ts";
 import { routeLimitsOf } from "../../../src/runner/plan.ts";
 import type { Store } from "../../../src/store/store.ts";
-import { newCommand, nextAct } from "./commands.ts";
+import { BAD, newCommand, nextAct } from "./commands.ts";
 import type { Process } from "./process.ts";
 import { workerPath } from "../../../src/store/runners.ts";
 import { HANDLED } from "./rules.ts";
@@ -106,7 +106,8 @@ export function requestOf(host: SimulatedHost, letter: Letter): CheckedRequest {
   return host.production.checkRequest({
     kind,
     // Tells the simulated transport what the commands of this message do.
-    body: { acts: letter.acts ?? [], isBad: isBad ?? false },
+    body: { acts: letter.acts ?? [] },
+    correlation_id: isBad === true ? BAD : undefined,
     deliver_to: to,
     max_attempts: max,
     ordering_key: key,

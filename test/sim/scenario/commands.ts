@@ -9,7 +9,7 @@ import type { Transport } from "../../../src/transport/transport.ts";
 import type { Process } from "./process.ts";
 import { ownTimeMs } from "./settings.ts";
 import type { Act } from "./actions.ts";
-import { COPY, receiverOf } from "./rules.ts";
+import { COPY, type Lane, receiverOf } from "./rules.ts";
 import type { State } from "./state.ts";
 
 /** A command that started, or the handler of a program. */
@@ -48,17 +48,25 @@ const REFUSED: Act = { outcome: "reject", ms: 5 };
 /** How long a command goes on if nobody ends it. */
 const ORPHAN_MS = 40_000;
 
+/** The correlation ID of a message that its receiver never accepts. */
+export const BAD = "bad";
+
+/** Returns how the receiver of this row fails; null if it is up. */
+export function outageOf({ outages, rules, clock }: State, row: Lane): "fail" | "hang" | null {
+  const outage = outages.get(receiverOf(rules, row));
+  return outage !== undefined && outage.untilMs > clock.monotonicMs() ? outage.how : null;
+}
+
 /** Returns what the next command of this row does, as its receiver and its message say. */
 export function nextAct({ acts, state }: Stage, row: Dispatch): Act {
   const { seq, kind, payload } = row;
-  const outage = state.outages.get(receiverOf(state.rules, row));
+  const outage = outageOf(state, row);
   if (state.isCalm) return QUICK;
-  if (outage !== undefined && outage.untilMs > state.clock.monotonicMs())
-    return { outcome: outage.how, ms: 40 };
+  if (outage !== null) return { outcome: outage, ms: 40 };
   // A copy has the body of its original, but another receiver.
   if (kind === COPY) return QUICK;
-  const { body } = JSON.parse(payload) as { body: { acts?: Act[]; isBad?: boolean } };
-  if (body.isBad === true) return { outcome: "fail", ms: 40 };
+  if (row.correlation_id === BAD) return { outcome: "fail", ms: 40 };
+  const { body } = JSON.parse(payload) as { body: { acts?: Act[] } };
   // Some alerts die, too.
   const isRefused = kind === "dead_letter" && seq % 3 === 0;
   const left = acts.get(seq) ?? [...(body.acts ?? (isRefused ? [REFUSED] : []))];

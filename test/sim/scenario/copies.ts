@@ -1,4 +1,4 @@
-/** Checks that a late message gets a fallback copy, and that no copy is early, needless or stale. */
+/** Checks that a late message gets its copy, and that no copy is early, needless or stale. */
 import { originalOf } from "../../../src/core/fallback.ts";
 import { attendedSinceMs, mayBeFaulty } from "./attendance.ts";
 import { blockerOf, COOLDOWN, isHeld, isOpen, predecessors } from "./blockers.ts";
@@ -7,7 +7,7 @@ import { type News, NewsDesk } from "./news.ts";
 import type { Process } from "./process.ts";
 import { type Check, isOver, isScheduled, replaceKeyOf, type State } from "./state.ts";
 
-/** At how many pulses a late message may be found without a copy. A runner searches once a second. */
+/** At how many pulses a late message may lack its copy. A runner searches once a second. */
 const SOON = 3;
 /** A runner notices a sleep that is longer than two of its intervals. */
 const SLEEP_S = 11;

@@ -145,7 +145,7 @@ export const FEATURE_FAULTS: readonly Fault[] = [
     name: "every probe goes to the next due message",
     edits: [[PROBES, "AND (probed.failures - $failures) % 2 AND", "AND 0 * $failures AND"]],
     theme: "poison",
-    check: "probes",
+    check: "good message",
     scenario: "4",
   },
   {

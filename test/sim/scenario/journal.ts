@@ -23,6 +23,7 @@ export interface Row {
   readonly lease_ends_s: number | null;
   readonly holder: string | null;
   readonly expires_at: number | null;
+  readonly correlation_id: string | null;
   readonly replaced_by: string | null;
   readonly schedule_run_id: string | null;
   readonly created_at: number;
@@ -68,7 +69,7 @@ export type Entry =
 
 const COLUMNS = {
   dispatch_outbox:
-    "seq id kind deliver_to dedup_key ordering_key status attempt max_attempts next_attempt_at ack_required ack_token lock_token lease_boot lease_ends_s holder expires_at replaced_by schedule_run_id created_at updated_at reason_code",
+    "seq id kind deliver_to dedup_key ordering_key status attempt max_attempts next_attempt_at ack_required ack_token lock_token lease_boot lease_ends_s holder expires_at correlation_id replaced_by schedule_run_id created_at updated_at reason_code",
   dispatch_holds: "id deliver_to kind ordering_key ends_at",
   dispatch_destinations: "deliver_to failures open_until",
   dispatch_inbox: "consumer dispatch_id holder token done_at",

@@ -1,4 +1,4 @@
-/** Follows what each message has to tell. A replacement of an overdue message tells the same news. */
+/** Follows what each message has to tell. The replacement of an overdue one tells the same news. */
 import type { Row } from "./journal.ts";
 import { isOver, isScheduled, replaceKeyOf, type State, type Transaction } from "./state.ts";
 
@@ -47,7 +47,6 @@ export class NewsDesk {
 
   commit({ entered, moves }: Transaction): void {
     const { clock, rows } = this.state;
-
     for (const row of entered) {
       this.dues.set(row.seq, row.next_attempt_at);
       const key = replaceKeyOf(row);

@@ -1,4 +1,4 @@
-/** Checks that a schedule enqueues each occurrence once, and that a replacement leaves one message. */
+/** Checks that each occurrence is enqueued once, and that a replacement leaves one message. */
 import { occurrenceOf } from "../../../src/core/stored_text.ts";
 import { attendedSinceMs } from "./attendance.ts";
 import { COPY } from "./rules.ts";

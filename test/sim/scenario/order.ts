@@ -8,7 +8,7 @@ import { type Check, isLive, isOver, type State, type Transaction } from "./stat
 /** How often one destination may be served while another waits. Equal times allow a second turn. */
 const TURNS = 2;
 
-/** Whether the runner was ready to take this row: it can send the kind, and is not sending the row. */
+/** Whether the runner could take this row: it can send the kind, and is not sending the row. */
 export function isOffered({ pass }: Transaction, row: Row): boolean {
   if (pass?.options.claim == null) return false;
   const { claim, dueBy } = pass.options;

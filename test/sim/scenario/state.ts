@@ -10,6 +10,7 @@ import { PLAIN, type Rules } from "./rules.ts";
 export const CHECKS = [
   "arrival",
   "probes",
+  "good message",
   "missing copy",
   "early copy",
   "needless copy",
@@ -85,7 +86,7 @@ export interface Tally {
   starts: number;
   /** Whether an operator has ever retried it. */
   wasRetried?: boolean;
-  /** When it would be due without a catch-up, and when its receiver wants it again; epoch seconds. */
+  /** When it would be due without a catch-up, and when its receiver wants it; epoch seconds. */
   backoffUntil?: number;
   askedUntil?: number;
 }

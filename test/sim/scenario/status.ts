@@ -2,6 +2,7 @@
 import type { Problem } from "../../../src/diagnostics/problems.ts";
 import { attendedSinceMs } from "./attendance.ts";
 import { isHeld, isOpen, predecessors } from "./blockers.ts";
+import { outageOf } from "./commands.ts";
 import type { Row } from "./journal.ts";
 import { receiverOf } from "./rules.ts";
 import { type Check, isOver, isReplaced, isScheduled, type State } from "./state.ts";
@@ -24,8 +25,6 @@ export function status(state: State, ask: (then: (verdict: Verdict) => void) => 
   /** The receivers at whose open circuit a message has expired without an attempt, with its row. */
   const missed = new Map<string, number>();
 
-  const isDown = (row: Row): boolean =>
-    (state.outages.get(receiverOf(rules, row))?.untilMs ?? 0) > clock.monotonicMs();
   const waitsForCircuit = (row: Row): boolean =>
     !isOver(row) &&
     !isReplaced(row) &&
@@ -74,7 +73,7 @@ export function status(state: State, ask: (then: (verdict: Verdict) => void) => 
     pulse() {
       if (!rules.isWatched || clock.monotonicMs() < askedAtMs + EVERY_MS) return;
       const all = [...rows.values()];
-      const cutOff = all.filter((row) => isDown(row) && isOpen(state, row));
+      const cutOff = all.filter((row) => outageOf(state, row) !== null && isOpen(state, row));
       const waiting = cutOff.find(waitsForCircuit);
       const expired = cutOff.find(
         (row) =>

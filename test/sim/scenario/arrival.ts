@@ -24,7 +24,7 @@ const PROBED = 2 * (CIRCUIT.cooldownS + 1) + SOON;
 
 export function arrival(state: State): Check {
   const { clock, rows, rules } = state;
-  /** By `seq`: at how many pulses the row waited, and at how many in a row it could have started. */
+  /** By `seq`: at how many pulses the row waited, and at how many in a row it was free. */
   const waits = new Map<number, { all: number; free: number }>();
 
   /** At how many pulses in a row a cooldown was too long, as after the clock was set back. */

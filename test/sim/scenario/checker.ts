@@ -308,7 +308,9 @@ export function createChecker(
     },
     steps: (seconds) => {
       state.latest = Math.max(state.latest, clock.now());
-      state.steppedS = seconds;
+      // A runner sees only the sum of changes that come close together.
+      const isClose = state.steppedAtMs > clock.monotonicMs() - 1_100;
+      state.steppedS = seconds + (isClose ? state.steppedS : 0);
       state.setBack ||= seconds < 0;
       state.steppedAtMs = clock.monotonicMs();
     },

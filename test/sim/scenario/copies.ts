@@ -5,7 +5,7 @@ import { blockerOf, COOLDOWN, isHeld, isOpen, predecessors } from "./blockers.ts
 import type { Row } from "./journal.ts";
 import { type News, NewsDesk } from "./news.ts";
 import type { Process } from "./process.ts";
-import { type Check, isOver, isScheduled, replaceKeyOf, type State } from "./state.ts";
+import { type Check, isOver, isScheduled, type State } from "./state.ts";
 
 /** At how many pulses a late message may lack its copy. A runner searches once a second. */
 const SOON = 3;
@@ -58,8 +58,8 @@ export function copies(state: State): Check {
     }
     for (const [seq, earlier] of originals) {
       if (earlier.id === id) state.fail("needless copy", `row ${row.seq} was copied twice`);
-      const isPredecessor = replaceKeyOf(row) !== null && earlier.dedup_key === row.dedup_key;
-      if (isPredecessor && desk.follows(row, earlier)) stale.add(seq);
+      // A replaced message that an operator has brought back stands for itself.
+      if (!desk.hasSuccessor(row) && desk.follows(row, earlier)) stale.add(seq);
     }
     originals.set(copy.seq, row);
     news.isTold = true;

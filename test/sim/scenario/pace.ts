@@ -33,9 +33,14 @@ export function pace(state: State): Check {
   /** The latest claim and the latest start that must be kept apart from the next ones. */
   const claimedAtMs = new Map<string, number>();
   const startedAtMs = new Map<string, number>();
+  let boot = clock.machine()?.boot;
   return {
     commit({ by, claims, entries }) {
       const nowMs = clock.monotonicMs();
+      // While the machine was off, time passed that the monotonic clock has not counted.
+      if (boot !== clock.machine()?.boot)
+        for (const times of [claimedAtMs, startedAtMs]) times.clear();
+      boot = clock.machine()?.boot;
       for (const { what, was, is } of entries)
         if (what === "circuit" && is === null && was !== null)
           for (const times of [claimedAtMs, startedAtMs]) times.delete(was.deliver_to);

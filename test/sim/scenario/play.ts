@@ -56,6 +56,7 @@ async function acts(
   await once(place, async (store) => {
     await store.reserveKinds(HANDLED);
     await place.production.publishOnce(store, place.plan("office", place.spawn()));
+    while (await store.applyRoutes());
   });
   const needs = (house: string): boolean =>
     steps.some(({ action }) => "letter" in action && houseOf(action.letter.kind) === house);

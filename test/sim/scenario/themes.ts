@@ -346,7 +346,7 @@ const POISON: Theme = {
   features: { ...FEATURES, catchUp: 50, schedule: 0, fallback: 10, paceS: 5 },
   actions: { repeat: 6, enqueue: 6, down: 1, cron: 1, run: 1, now: 1 },
 };
-/** Nothing fails: scheduled messages, ordering keys, acknowledgements, and a machine that sleeps. */
+/** Nothing fails. There are scheduled messages, ordering keys, acknowledgements and sleep. */
 const QUIET: Theme = {
   ...STEADY,
   keyed: 50,

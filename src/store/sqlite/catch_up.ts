@@ -1,7 +1,7 @@
 /**
  * Catches up after an outage: the messages that failed at a circuit become due when it closes. Each
- * takes its creation time as its due time, so the oldest is sent first. A message whose last attempt
- * was early goes last instead, or a few that always fail would reopen the circuit every time.
+ * takes its creation time as its due time, so the oldest is sent first. A message whose last
+ * attempt was early goes last, or a few that always fail would reopen the circuit every time.
  */
 import { RETRY_AFTER } from "../../core/stored_text.ts";
 import type { CatchUp, Lane } from "../delivery.ts";

@@ -34,7 +34,8 @@ const FLIGHTS = `WITH RECURSIVE level (n) AS (
   FROM level WHERE n IS NOT NULL)`;
 
 const offers = (index: string, isDue: string): string => `${FLIGHTS}
-  SELECT d.deliver_to, d.flight, ${CHOICE}, d.open_until IS NOT NULL AS is_probe,
+  SELECT d.deliver_to, d.flight, max(d.next_at, o.next_attempt_at) AS due_at, ${CHOICE},
+    d.open_until IS NOT NULL AS is_probe,
     iif(${HEALTHY} AND $pace = 0 AND $own_pace IS NULL, $per_destination - ${LIVE}, NULL) AS room
   FROM level
   CROSS JOIN main.dispatch_destinations d INDEXED BY ${index}
@@ -60,16 +61,33 @@ const ROWS = `SELECT ${CHOICE} FROM main.dispatch_outbox o
     AND ${LASTS}
   ORDER BY o.next_attempt_at, o.seq`;
 
-export function searchByDestination(db: Handle, options: ClaimNextOptions): Search<Offer & Choice> {
+/** The messages of one batch share a due time, and the index has their destinations by name. */
+const MOST_TIES = 100;
+
+type Found = Offer & Choice & { readonly due_at: number };
+
+export function searchByDestination(db: Handle, options: ClaimNextOptions): Search<Found> {
   const params = claimParams(options);
   const { byTurn, byDueTime } = options.paceS > 0 ? PACED : UNPACED;
+  const find = (sql: string, count: number, dueBy = Infinity): Found[] =>
+    statement<Found>(db, sql).all({
+      ...params,
+      count,
+      due_by: Math.min(dueBy, options.dueBy, options.now),
+    });
   return {
     offers(count) {
-      const find = (sql: string): (Offer & Choice)[] =>
-        statement<Offer & Choice>(db, sql).all({ ...params, count });
-      const found = options.takesTurns === true ? find(byTurn) : [];
+      const inTurn = options.takesTurns === true ? find(byTurn, count) : [];
+      if (inTurn.length > 0) return inTurn;
       // After the clock was set back, the last start of a due destination may be in the future.
-      return found.length > 0 ? found : find(byDueTime);
+      const found = find(byDueTime, count);
+      const [first] = found;
+      if (first === undefined) return [];
+      const isTie = ({ flight, due_at }: Found): boolean =>
+        flight === first.flight && due_at === first.due_at;
+      const ties = find(byDueTime, MOST_TIES, first.due_at).filter(isTie);
+      ties.sort((a, b) => a.seq - b.seq);
+      return [...ties, ...found.filter((each) => !isTie(each))].slice(0, count);
     },
     rowsOf: (first, count) =>
       count === 1

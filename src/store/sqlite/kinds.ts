@@ -1,11 +1,11 @@
 /** Reads waiting messages by kind, at a cost that does not grow with the size of a backlog. */
-import { type Handle, statement } from "./sqlite.ts";
+import { type Handle, type Params, statement } from "./sqlite.ts";
 
 export const READY_BY_KIND = `FROM main.dispatch_outbox o INDEXED BY dispatch_ready_kind
   WHERE o.status IN ('pending', 'delivering') AND o.ready = 1`;
 
 /** The kinds that have ready messages, then null. Each kind costs one index search. */
-export const KINDS: string = `WITH RECURSIVE kinds (kind) AS (
+const KINDS = `WITH RECURSIVE kinds (kind) AS (
   SELECT min(o.kind) ${READY_BY_KIND}
   UNION ALL
   SELECT (SELECT min(o.kind) ${READY_BY_KIND} AND o.kind > kinds.kind)
@@ -32,4 +32,62 @@ export function dueKinds(db: Handle, except: readonly string[], dueBy: number): 
   )
     .all({ due_by: dueBy, except: JSON.stringify(except) })
     .map(({ kind }) => kind);
+}
+
+/** With more waiting kinds than this, a search by kind is no faster way past unrouted messages. */
+const MAX_KINDS = 64;
+/**
+ * To find that a kind has nothing due, all its rows are read. If there are more than these, the
+ * kind is asleep for these seconds, or until one of its messages is due or enqueued. It is then
+ * searched last.
+ */
+const ASLEEP = { rows: 1_000, s: 1 };
+
+interface Asleep {
+  readonly kinds: readonly string[];
+  readonly until: number;
+  /** The newest message when they were found. */
+  readonly seq: number;
+}
+const lastAsleep = new WeakMap<Handle, Asleep>();
+
+export const AMONG = `o.kind IN (SELECT value FROM json_each($among))`;
+const OF_KIND = `${READY_BY_KIND} AND o.kind = kinds.kind`;
+/** `due_at` is 0 for a due kind. The unary plus keeps SQLite from a skip-scan. */
+const WAITING = `${KINDS} SELECT kind, (SELECT max(seq) FROM main.dispatch_outbox) AS seq, CASE
+    WHEN kind IN (SELECT value FROM json_each($among)) THEN NULL
+    WHEN EXISTS (SELECT 1 ${OF_KIND} AND +o.next_attempt_at <= $due_by) THEN 0
+    ELSE (SELECT iif(count(*) > ${ASLEEP.rows}, min(o.next_attempt_at), NULL) ${OF_KIND}) END AS due_at
+  FROM kinds WHERE kind IS NOT NULL LIMIT $at_most + 0`;
+const NEWER = `FROM main.dispatch_outbox o NOT INDEXED WHERE o.seq > +$seq AND ${AMONG}`;
+
+/** Returns null if there are too many kinds, unless they are `isNeeded`. */
+export function waitingKinds(
+  db: Handle,
+  { dueBy, now }: { readonly dueBy: number; readonly now: number },
+  isNeeded: boolean,
+): { readonly due: string[]; readonly asleep: readonly string[] } | null {
+  const last = lastAsleep.get(db) ?? { kinds: [], until: 0, seq: 0 };
+  const isValid =
+    now < last.until &&
+    last.until <= now + ASLEEP.s &&
+    !exceeds(db, NEWER, { seq: last.seq, among: JSON.stringify(last.kinds) });
+  const rows = statement<{ kind: string; seq: number; due_at: number | null }>(db, WAITING).all({
+    among: JSON.stringify(isValid ? last.kinds : []),
+    due_by: Math.min(dueBy, now),
+    at_most: isNeeded ? -1 : MAX_KINDS + 1,
+  });
+  if (!isNeeded && rows.length > MAX_KINDS) return null;
+  const due = rows.flatMap(({ kind, due_at }) => (due_at === 0 ? kind : []));
+  const found = rows.filter(({ due_at }) => due_at);
+  const kinds = found.map(({ kind }) => kind);
+  const until = Math.min(now + ASLEEP.s, ...found.map(({ due_at }) => due_at ?? 0));
+  if (!isValid) lastAsleep.set(db, { kinds, until: kinds.length && until, seq: rows[0]?.seq ?? 0 });
+  return { due, asleep: isValid ? last.kinds : kinds };
+}
+
+/** Whether there are more than `size` of these rows. */
+export function exceeds(db: Handle, rows: string, params: Params, size = 0): boolean {
+  const sql = `SELECT 1 ${rows} LIMIT 1 OFFSET $size + 0`;
+  return statement(db, sql).get({ ...params, size }) !== null;
 }

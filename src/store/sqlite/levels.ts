@@ -1,9 +1,9 @@
 /** Plans the searches of a claim: one for each priority, by destination or by kind. */
-import { rankOf } from "../../core/priority.ts";
+import { PRIORITIES, rankOf } from "../../core/priority.ts";
 import { kindsApart } from "./circuits.ts";
 import type { ClaimNextOptions } from "./claim.ts";
-import { KINDS, READY_BY_KIND } from "./kinds.ts";
-import { type Handle, type Params, statement } from "./sqlite.ts";
+import { AMONG, exceeds, READY_BY_KIND, waitingKinds } from "./kinds.ts";
+import type { Handle } from "./sqlite.ts";
 
 export interface Level {
   /** The options of the claim, without the kinds of lower priorities. */
@@ -15,23 +15,13 @@ export interface Level {
   readonly isLimited: boolean;
 }
 
-/** With more due kinds than this, a search by kind is no faster way past unrouted messages. */
-const MAX_KINDS = 64;
 /** Backlogs are compared at these sizes, because counting them would take too long. */
 const BACKLOG_SIZES = [64, 512, 4_096];
 /** The search by destination steps over this many rows in the time that one kind takes. */
 const ROWS_PER_KIND = 16;
 
-const AMONG = `o.kind IN (SELECT value FROM json_each($among))`;
-const DUE_BY_KIND = `FROM main.dispatch_outbox o INDEXED BY dispatch_due_kind
-  WHERE o.status = 'pending' AND o.ready = 1 AND o.next_attempt_at <= $due_by`;
-const BY_TIME = `FROM main.dispatch_outbox INDEXED BY dispatch_due
-  WHERE status IN ('pending', 'delivering')`;
-const DUE_KINDS = `${KINDS} SELECT kind FROM kinds
-  WHERE EXISTS (SELECT 1 ${DUE_BY_KIND} AND o.kind = kinds.kind)
-    OR kind IN (SELECT kind ${BY_TIME} AND status = 'delivering' AND next_attempt_at <= $due_by)
-  LIMIT $at_most + 0`;
-const DUE_LATER = `${BY_TIME} AND status = 'pending' AND next_attempt_at > $due_by`;
+const DUE_LATER = `FROM main.dispatch_outbox INDEXED BY dispatch_due
+  WHERE status IN ('pending', 'delivering') AND status = 'pending' AND next_attempt_at > $due_by`;
 const PACED = `FROM main.dispatch_destinations INDEXED BY dispatch_paced WHERE paced_until > $now`;
 
 /**
@@ -58,20 +48,20 @@ export function levelsToSearch(db: Handle, options: ClaimNextOptions): Level[] {
   const isLimited = needsKinds || isPaced;
   const differ = isLimited || anyWaits([...(priorities?.keys() ?? [])]);
   const hasUnrouted = [options.fallbackLeaseS, ...options.kinds.values()].includes(null);
-  const due = differ || hasUnrouted ? dueKinds(db, options, differ ? -1 : MAX_KINDS + 1) : null;
-  if (due === null || (!differ && due.length > MAX_KINDS))
-    return [{ options, kinds: [], isByKind: false, isLimited }];
-  const routed = due.filter((kind) => leaseOf(options, kind) !== null);
-  const ranks = [...new Set(routed.map((kind) => rankOf(priorities, kind)))].toSorted(
-    (a, b) => a - b,
-  );
-  return ranks.map((rank) => {
-    const kinds = routed.filter((kind) => rankOf(priorities, kind) <= rank);
+  const waiting = differ || hasUnrouted ? waitingKinds(db, options, differ) : null;
+  if (waiting === null) return [{ options, kinds: [], isByKind: false, isLimited }];
+  const { due, asleep } = waiting;
+  const levelOf = (kind: string): number =>
+    asleep.includes(kind) ? PRIORITIES.length : rankOf(priorities, kind);
+  const routed = [...due, ...asleep].filter((kind) => leaseOf(options, kind) !== null);
+  const levels = [...new Set(routed.map(levelOf))].toSorted((a, b) => a - b);
+  return levels.map((level) => {
+    const kinds = routed.filter((kind) => levelOf(kind) <= level);
     const leases = new Map(kinds.map((kind) => [kind, leaseOf(options, kind)]));
     const steppedOver = [...due.filter((kind) => !leases.has(kind)), ...paced];
     return {
       options:
-        rank === ranks.at(-1) ? options : { ...options, kinds: leases, fallbackLeaseS: null },
+        level === levels.at(-1) ? options : { ...options, kinds: leases, fallbackLeaseS: null },
       kinds,
       isByKind: needsKinds || isLarge(db, steppedOver, kinds.length, options),
       isLimited,
@@ -83,14 +73,8 @@ export function leaseOf({ kinds, fallbackLeaseS }: ClaimNextOptions, kind: strin
   return kinds.has(kind) ? (kinds.get(kind) ?? null) : fallbackLeaseS;
 }
 
-function dueKinds(db: Handle, { dueBy, now }: ClaimNextOptions, atMost: number): string[] {
-  return statement<{ kind: string }>(db, DUE_KINDS)
-    .all({ due_by: Math.min(dueBy, now), at_most: atMost })
-    .map(({ kind }) => kind);
-}
-
 /**
- * Whether stepping over the due rows of these kinds costs more than a search by kind, which steps
+ * Whether stepping over the rows of these kinds costs more than a search by kind, which steps
  * over the rows that are due later.
  */
 function isLarge(
@@ -101,15 +85,9 @@ function isLarge(
 ): boolean {
   const params = { among: JSON.stringify(kinds), due_by: dueBy };
   for (const size of kinds.length > 0 ? BACKLOG_SIZES : []) {
-    if (!exceeds(db, `${DUE_BY_KIND} AND ${AMONG}`, params, size + searched * ROWS_PER_KIND))
+    if (!exceeds(db, `${READY_BY_KIND} AND ${AMONG}`, params, size + searched * ROWS_PER_KIND))
       return false;
     if (!exceeds(db, DUE_LATER, params, size)) break;
   }
   return kinds.length > 0;
-}
-
-/** Whether there are more than `size` of these rows. */
-function exceeds(db: Handle, rows: string, params: Params, size = 0): boolean {
-  const sql = `SELECT 1 ${rows} LIMIT 1 OFFSET $size + 0`;
-  return statement(db, sql).get({ ...params, size }) !== null;
 }

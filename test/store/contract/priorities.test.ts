@@ -89,6 +89,32 @@ forEachClaimPath(
         },
       );
 
+      test("counts for a kind with many messages that are due later", async () => {
+        await using world = await open(...SEVERAL_KINDS, "by destination");
+        const limits = { ...LEVELS, ...TURNS, atMost: 1 };
+        const next = async () => only(await world.claim(limits)).kind;
+        await add(
+          world,
+          "ping",
+          times(9, () => "a"),
+        );
+        await add(
+          world,
+          "reset",
+          times(1_100, () => "b"),
+          { not_before: world.now + 3_600 },
+        );
+        await add(world, "reset", ["b"], { not_before: world.now + 0.5 });
+        expect([await next(), await next()]).toEqual(["ping", "ping"]);
+        await world.pass(0.5);
+        expect([await next(), await next()]).toEqual(["reset", "ping"]);
+        await add(world, "reset", ["b"]);
+        expect([await next(), await next()]).toEqual(["reset", "ping"]);
+        const now = { actor: "anna", dryRun: false, dueInS: 0, expiresInS: null };
+        await world.store.retry({ seq: 10 }, now);
+        expect(await world.claimSeqs({ ...limits, atMost: 100 })).toContain(10);
+      });
+
       test("passes no ordering key, hold or circuit", async () => {
         await using world = await open(...SEVERAL_LEVELS);
         const circuit = { failures: 1, cooldownS: 60 };
@@ -197,6 +223,12 @@ forEachClaimPath(
         await add(world, "ping", ["b", "b", "b"]);
         await add(world, "ping", ["a"]);
         expect(await serve(world, 4, {})).toEqual(["b", "b", "b", "a"]);
+      });
+
+      test("go by seq if they have one due time and do not take turns", async () => {
+        await using world = await open(...SEVERAL_KINDS);
+        await add(world, "ping", ["c", "a", "b", "a", "c"]);
+        expect(await serve(world, 5, {})).toEqual(["c", "a", "b", "a", "c"]);
       });
 
       test("are served after the clock was set back", async () => {

@@ -83,10 +83,6 @@ CREATE INDEX main.dispatch_expired ON dispatch_outbox (reason_code, updated_at)
 CREATE INDEX main.dispatch_ready_kind ON dispatch_outbox (kind, deliver_to, next_attempt_at)
   WHERE status IN ('pending', 'delivering') AND ready = 1;
 
--- This tells whether a kind has a due message, however many of its messages are due later.
-CREATE INDEX main.dispatch_due_kind ON dispatch_outbox (kind, next_attempt_at)
-  WHERE status = 'pending' AND ready = 1;
-
 -- This finds the destinations that asked for a pause.
 CREATE INDEX main.dispatch_throttled ON dispatch_destinations (throttled_until)
   WHERE throttled_until IS NOT NULL;

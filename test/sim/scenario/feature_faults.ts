@@ -287,8 +287,8 @@ export const FEATURE_FAULTS: readonly Fault[] = [
     edits: [
       [
         "store/sqlite/levels.ts",
-        "return ranks.map((rank) => {",
-        "return ranks.slice(-1).map((rank) => {",
+        "return levels.map((level) => {",
+        "return levels.slice(-1).map((level) => {",
       ],
     ],
     theme: "crowd",
@@ -310,7 +310,7 @@ export const FEATURE_FAULTS: readonly Fault[] = [
   },
   {
     name: "the search by destination takes no turns",
-    edits: [[BY_DESTINATION, "options.takesTurns === true ? find(byTurn) : []", "[]"]],
+    edits: [[BY_DESTINATION, "options.takesTurns === true ? find(byTurn, count) : []", "[]"]],
     theme: "crowd",
     check: "turns",
     scenario: "34",
@@ -342,6 +342,38 @@ export const FEATURE_FAULTS: readonly Fault[] = [
     ],
     theme: "crowd",
     scenario: "6",
+  },
+  {
+    name: "a batch by kind, past a large backlog, takes more than its destination has room for",
+    edits: [
+      [BY_KIND, "$per_destination - ${LIVE}, NULL) AS room", "$per_destination + 1, NULL) AS room"],
+    ],
+    scenario: {
+      rules: { concurrency: 5, routes: { ping: { priority: "high" } } },
+      runners: 0,
+      steps: [
+        {
+          afterMs: 0,
+          action: {
+            do: "repeat",
+            letter: { kind: "strict", to: "desk", max: 1 },
+            times: 90,
+            everyMs: 0,
+          },
+        },
+        {
+          afterMs: 0,
+          action: {
+            do: "repeat",
+            letter: { kind: "ping", to: "seat", max: 1 },
+            times: 8,
+            everyMs: 0,
+          },
+        },
+      ],
+      pauseMs: 50,
+      ending: "once",
+    },
   },
   {
     name: "a last attempt is claimed ahead",

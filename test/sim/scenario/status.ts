@@ -4,7 +4,7 @@ import { attendedSinceMs } from "./attendance.ts";
 import { isHeld, isOpen, predecessors } from "./blockers.ts";
 import { outageOf } from "./commands.ts";
 import type { Row } from "./journal.ts";
-import { receiverOf } from "./rules.ts";
+import { type Lane, receiverOf } from "./rules.ts";
 import { type Check, isOver, isReplaced, isScheduled, type State } from "./state.ts";
 
 export interface Verdict {
@@ -25,6 +25,12 @@ export function status(state: State, ask: (then: (verdict: Verdict) => void) => 
   /** The receivers at whose open circuit a message has expired without an attempt, with its row. */
   const missed = new Map<string, number>();
 
+  /** The row of each receiver's latest failure. Its error goes when it is deleted or retried. */
+  const failed = new Map<string, number>();
+  const hasError = (lane: Lane | null): boolean => {
+    const row = rows.get((lane && failed.get(receiverOf(rules, lane))) ?? 0);
+    return row !== undefined && /retry_backoff|max_attempts|expired/.test(row.reason_code);
+  };
   const waitsForCircuit = (row: Row): boolean =>
     !isOver(row) &&
     !isReplaced(row) &&
@@ -57,8 +63,10 @@ export function status(state: State, ask: (then: (verdict: Verdict) => void) => 
   };
 
   return {
-    commit({ moves }) {
+    commit({ moves, pass }) {
       hasChanged = true;
+      for (const { claim, outcome } of pass?.options.settle ?? [])
+        if (outcome.kind === "failed") failed.set(receiverOf(rules, claim), claim.seq);
       for (const { is } of moves)
         if (
           is.reason_code === "dispatch.expired.deadline" &&
@@ -98,7 +106,11 @@ export function status(state: State, ask: (then: (verdict: Verdict) => void) => 
           state.fail("silent status", `the receiver of row ${row.seq} is down, and ${said}`);
         if (row === undefined && headline !== "All is well.")
           state.fail("false alarm", `all is well, and ${said}`);
-        if (problems.some((it) => it.cause?.is === "destination" && it.said === null))
+        if (
+          problems.some(
+            (it) => it.cause?.is === "destination" && it.said === null && hasError(it.first),
+          )
+        )
           state.fail("last error", `${said}, but not why`);
       });
     },

@@ -200,6 +200,43 @@ describe.each(PAIRS)("%s on %s", (release, engine) => {
       expect(JSON.parse(listed)).toMatchObject({ last_result: "delivered" });
     }));
 
+  test("priorities and turns hold after an old runner, and beside it each message arrives once", () => {
+    const notify_template = [
+      "sh",
+      "-c",
+      'echo "$*" >> "$HOME/log"',
+      "sh",
+      "{kind}",
+      "{deliver_to}",
+      "{id}",
+    ];
+    return withBoth({ dispatch: { notify_template } }, async (old, current, place) => {
+      await succeed(current, "migrate");
+      const settings = Bun.YAML.parse(await Bun.file(place.settingsFile).text()) as object;
+      const routes = { reset: { priority: "high" } };
+      const dispatch = { notify_template, routes, concurrency: 2, per_destination: 1 };
+      await Bun.write(place.file("new.yaml"), JSON.stringify({ ...settings, dispatch }));
+      const news = Array.from({ length: 60 }, (_, n) => `{"kind":"news","deliver_to":"d${n % 3}"}`);
+      await Bun.write(place.file("news"), news.join("\n"));
+      const fillAndRun = async (...runners: (readonly [Run, string])[]): Promise<string[]> => {
+        const before = place.lines("log").length;
+        await succeed(old, "enqueue --batch news");
+        await succeed(old, "enqueue --kind news --to late");
+        await succeed(old, "enqueue --kind reset --to d0");
+        await Promise.all(runners.map(([run, flags]) => succeed(run, `run --once${flags}`)));
+        return place.lines("log").slice(before);
+      };
+      const newer = [current, " --config new.yaml"] as const;
+      expect(await fillAndRun([old, ""])).toHaveLength(62);
+      const sent = await fillAndRun(newer);
+      expect(sent.findIndex((line) => line.startsWith("reset"))).toBeWithin(0, 4);
+      expect(sent.findIndex((line) => line.startsWith("news late"))).toBeWithin(0, 10);
+      await fillAndRun([old, ""], newer);
+      await succeed(old, "run --once");
+      expect([place.lines("log").length, new Set(place.lines("log")).size]).toEqual([186, 186]);
+    });
+  });
+
   test("an old runner and old producers keep working during the migration", () =>
     withBoth({ dispatch: { notify_template: sh(LOG) } }, async (old, current, place) => {
       const command = [await binaryOf(release), "run"];

@@ -18,6 +18,8 @@ export function copies(state: State): Check {
   /** The original of each copy, and the copies that a newer one has made stale. */
   const originals = new Map<number, Row>();
   const stale = new Set<number>();
+  /** The copies of replaced messages that an operator has brought back. Each stands for itself. */
+  const apart = new Set<number>();
   let heldAtMs = 0;
   const afterOf = ({ kind }: Row): number | undefined => rules.routes[kind]?.fallback?.afterS;
 
@@ -56,11 +58,12 @@ export function copies(state: State): Check {
         state.fail("needless copy", `row ${row.seq} was copied while it was held`);
       if (!isOver(row)) checkTime(row, news, afterS, by);
     }
+    const isApart = desk.hasSuccessor(row);
     for (const [seq, earlier] of originals) {
       if (earlier.id === id) state.fail("needless copy", `row ${row.seq} was copied twice`);
-      // A replaced message that an operator has brought back stands for itself.
-      if (!desk.hasSuccessor(row) && desk.follows(row, earlier)) stale.add(seq);
+      if (!isApart && !apart.has(seq) && desk.follows(row, earlier)) stale.add(seq);
     }
+    if (isApart) apart.add(copy.seq);
     originals.set(copy.seq, row);
     news.isTold = true;
   };

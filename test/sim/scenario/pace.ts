@@ -1,4 +1,5 @@
 /** Checks that two starts for a destination are as far apart as their `pace` says. */
+import { ROUTE_MARK } from "../../../src/core/circuit_key.ts";
 import type { Row } from "./journal.ts";
 import { paceOf } from "./rules.ts";
 import type { Check, State } from "./state.ts";
@@ -41,9 +42,13 @@ export function pace(state: State): Check {
       if (boot !== clock.machine()?.boot)
         for (const times of [claimedAtMs, startedAtMs]) times.clear();
       boot = clock.machine()?.boot;
-      for (const { what, was, is } of entries)
-        if (what === "circuit" && is === null && was !== null)
-          for (const times of [claimedAtMs, startedAtMs]) times.delete(was.deliver_to);
+      // A purge of a destination's last message forgets the destination, and so all its paces.
+      const gone = entries.flatMap(({ what, was, is }) =>
+        what === "circuit" && is === null ? (was?.deliver_to ?? []) : [],
+      );
+      for (const times of gone.length > 0 ? [claimedAtMs, startedAtMs] : [])
+        for (const name of times.keys())
+          if (gone.includes(name.split(ROUTE_MARK)[0] ?? "")) times.delete(name);
       for (const { is } of claims) {
         const own = paceOf(rules, is);
         // A program with the library has no settings, so its claims need not keep a pace. But

@@ -1,7 +1,12 @@
 /** Finds out who delivers from a database, by the entries of its runners. Pure. */
 import type { Standing } from "../core/clock.js";
+import type { Priority } from "../core/priority.js";
+export interface Ranking {
+    /** The high and low kinds of a runner, if it has any. */
+    readonly priorities?: Readonly<Record<string, Priority>> | undefined;
+}
 /** The entry that a runner makes. */
-interface Registered {
+interface Registered extends Ranking {
     readonly holder: string;
     /** Epoch seconds. */
     readonly since: number;
@@ -29,7 +34,8 @@ export interface RegisteredRunners {
         readonly gap_s: number | null;
     } | null;
 }
-export type Deliverer = {
+export type Deliverer = Ranking & Presence;
+type Presence = {
     readonly is: "running";
     /** The machine of the runner; null if unknown. */
     readonly host: string | null;

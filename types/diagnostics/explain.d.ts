@@ -15,7 +15,7 @@ export interface Situation {
     readonly held_by: number | null;
     /**
      * When the circuit of its destination ends its cooldown, in epoch seconds. After that, one row at
-     * a time may try.
+     * a time may try. An expired row has it only if it expired behind that circuit.
      */
     readonly open_until: number | null;
     /**
@@ -37,14 +37,17 @@ export interface Around extends View {
     readonly canSend: boolean;
     /** Whether commands are running. Then a due message only waits for its turn. */
     readonly isBusy: boolean;
-    /** Of the kinds that are left to other runners, those that are being sent now. */
-    readonly claimedKinds?: ReadonlySet<string>;
+    /** The messages that are being sent, if kinds have priorities or are left to other runners. */
+    readonly claimed?: readonly Explainable[];
+    /** The first message of each group of unfinished messages. */
+    readonly waiting?: readonly Explainable[];
     /** Whether the process that claimed a message is still alive. */
     readonly standingOf: (holder: string) => Standing;
     /** Returns why no command can start for a kind; null if one can. */
     readonly faultOf: (kind: string, deliverTo?: string) => Cause | null;
     /** Returns the name of the timeout setting that applies to a kind. */
     readonly timeoutSettingOf?: (kind: string) => string;
+    readonly hasOwnCircuit?: (kind: string) => boolean;
     readonly holds: ReadonlyMap<number, Held>;
     /** The first message of each ordering key, by `seq`. */
     readonly firsts: ReadonlyMap<number, Explainable>;
@@ -78,5 +81,9 @@ export declare function summarize(row: Explainable, around: Around): Summary;
 export declare function causeOf(row: Explainable, around: Around): Cause;
 /** Whether a message expires before it can be sent again. Its due time is then its expiry. */
 export declare function expiresFirst(row: Pick<Explainable, "expires_at" | "next_attempt_at">): boolean;
+/** For a message whose circuit is open. */
+export declare function circuitOf(row: Explainable, { destinations }: Around): FailingDestination;
+/** Returns the message's own error, or else that of its open circuit. */
+export declare function lastErrorOf(row: Explainable, around: Around): string | null;
 /** For how many seconds after a pause that `dispatch.pace` asks for the next start counts as near. */
 export declare const PACED_S = 60;

@@ -60,6 +60,8 @@ export interface GroupOptions {
     readonly delegatedKinds?: readonly string[];
     /** Whether no command can start for all other kinds. */
     readonly isFallbackFaulty: boolean;
+    /** Whether kinds have priorities. Due messages are then grouped by kind and busy destination. */
+    readonly isRanked?: boolean;
 }
 /** Unfinished messages that wait for the same reason. */
 export interface WaitingGroup {

@@ -106,10 +106,12 @@ export function lateSql(dialect: LateDialect): { readonly rows: string; readonly
       AND coalesce(h.ends_at > ${now}, TRUE))`;
   const wasTried = `o.source = 'scheduler' AND (o.attempt > 0 OR o.last_error IS NOT NULL)
     AND (o.next_attempt_at > ${dueBy} OR o.updated_at >= f.late_at)`;
+  // The consumer has `after` to answer, from the first send of `m` or of an `earlier` predecessor.
   const mayStillAck = (m: string, earlier: string): string => `${m}.ack_required = 1
     AND coalesce(${earlier}, (SELECT min(t.created_at) FROM ${schema}.status_transitions t
       WHERE t.entity_id = ${m}.id AND t.reason_code = 'dispatch.delivered.transport_ok'
         AND t.created_at >= ${m === "o" ? "f.due_at" : 0})) + ${afterS} > ${now}`;
+  // Asks this of `p`, the first unfinished message of the ordering key, unless that is `o` itself.
   const ofFirst = (test: string): string => `(o.ordering_key IS NOT NULL AND (SELECT ${test}
     FROM ${schema}.dispatch_outbox p
     WHERE p.ordering_key = o.ordering_key AND p.ordering_key IS NOT NULL
@@ -120,6 +122,7 @@ export function lateSql(dialect: LateDialect): { readonly rows: string; readonly
     WHERE f.late_at > ${now} AND f.late_at < 1e15 AND o.ordering_key IS NOT NULL
       AND f.due_at > o.created_at AND (o.status IN ('pending', 'delivering')
         OR o.updated_at + f.late_at - f.due_at > ${now}) GROUP BY o.ordering_key`;
+  // A message ahead of it in its ordering key is on hold, may still be answered, or is scheduled.
   const waitsOnPurpose = `${ofFirst(`${isHeld("p")} OR ${mayStillAck("p", "NULL")}
       OR (p.source <> 'scheduler' AND p.next_attempt_at > ${now})`)}
     OR (o.ordering_key IS NOT NULL

@@ -5,8 +5,7 @@ import migration4 from "./migrations/0004_delivery.sql" with { type: "text" };
 import migration8 from "./migrations/0008_routes.sql" with { type: "text" };
 import migration10 from "./migrations/0010_schedules.sql" with { type: "text" };
 import migration11 from "./migrations/0011_throughput.sql" with { type: "text" };
-import fallbacks13 from "./migrations/0013_fallbacks.sql" with { type: "text" };
-import migration13 from "./migrations/0013_turns.sql" with { type: "text" };
+import migration13 from "./migrations/0013_priorities_and_copies.sql" with { type: "text" };
 import circuits from "./schema/circuits.sql" with { type: "text" };
 import claim from "./schema/claim.sql" with { type: "text" };
 import clock from "./schema/clock.sql" with { type: "text" };
@@ -83,7 +82,7 @@ export const MIGRATIONS: readonly string[] = [
   migration10,
   migration11,
   "",
-  migration13 + fallbacks13,
+  migration13,
 ];
 
 /** Returns the SQL that leads from a revision to the latest one. Revision 0 is an empty schema. */

@@ -12,8 +12,7 @@ import migration11 from "./migrations/0011_handlers.sql" with { type: "text" };
 import migration13 from "./migrations/0013_lag.sql" with { type: "text" };
 import migration14 from "./migrations/0014_routes.sql" with { type: "text" };
 import migration15 from "./migrations/0015_schedules.sql" with { type: "text" };
-import fallbacks17 from "./migrations/0017_fallbacks.sql" with { type: "text" };
-import migration17 from "./migrations/0017_turns.sql" with { type: "text" };
+import migration17 from "./migrations/0017_priorities_and_copies.sql" with { type: "text" };
 import counters from "./schema/counters.sql" with { type: "text" };
 import dedup from "./schema/dedup.sql" with { type: "text" };
 import destinations from "./schema/destinations.sql" with { type: "text" };
@@ -58,7 +57,7 @@ export const MIGRATIONS: readonly string[] = [
   migration14,
   migration15,
   "",
-  migration17 + fallbacks17,
+  migration17,
 ];
 
 /** Every upgrade writes the allowed transitions again. A new message has the previous status ''. */

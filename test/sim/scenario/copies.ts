@@ -27,7 +27,7 @@ export function copies(state: State): Check {
     const now = Math.max(clock.now() + 0.002, state.latest);
     const what = `row ${row.seq} was copied`;
     if (news.since + afterS > now) state.fail("early copy", `${what} before it was late`);
-    if (news.isTold && desk.dueOf(row) + afterS > now)
+    if (news.isTold && news.isLost !== true && desk.dueOf(row) + afterS > now)
       state.fail("needless copy", `${what}, although a copy has told of its predecessor`);
     const [first] = predecessors(state, row);
     if (first !== undefined && isScheduled(first, now))
@@ -65,7 +65,7 @@ export function copies(state: State): Check {
     }
     if (isApart) apart.add(copy.seq);
     originals.set(copy.seq, row);
-    news.isTold = true;
+    Object.assign(news, { isTold: true, isLost: false });
   };
 
   /** Whether the row is waiting for something that a copy is meant to get round. */
@@ -114,8 +114,11 @@ export function copies(state: State): Check {
         const id = originalOf(copy);
         if (id !== null) checkCopy(copy, id, transaction.by);
       }
-      for (const { is } of transaction.moves)
+      for (const { is } of transaction.moves) {
         if (is.reason_code === "dispatch.pending.operator_retry") stale.delete(is.seq);
+        const original = is.reason_code.endsWith("deadline") ? originals.get(is.seq) : undefined;
+        if (original !== undefined) desk.of(original).isLost = true;
+      }
       for (const { is } of transaction.claims)
         if (stale.has(is.seq))
           state.fail("stale copy", `row ${is.seq} was sent after a newer copy was made`);

@@ -8,6 +8,8 @@ export interface News {
   sentAt: number | null;
   /** Whether a fallback copy has told it. */
   isTold: boolean;
+  /** Whether that copy has expired, so that another may follow. */
+  isLost?: boolean;
   /** Since when nothing has excused its lateness, on the monotonic clock. */
   stuckSinceMs: number;
   /** At how many pulses it was late without a copy. */

@@ -296,6 +296,18 @@ forEachEngine((open) => {
       expect(await cron.minutes(1)).toEqual([4]);
     });
 
+    test("inherits lateness again once the one copy has expired undelivered", async () => {
+      await using world = await open();
+      const cron = await start(world);
+      const next = () => alerts(world, 1, { ...BEAT, expires_at: world.now + 300 });
+      cron.answers["sms"] = FAILED;
+      await beat(world, cron, 12, next);
+      cron.answers["sms"] = OK;
+      await beat(world, cron, 24, next);
+      const arrived = cron.sent.filter(({ kind, outcome }) => kind === "sms" && outcome === "ok");
+      expect(arrived).toHaveLength(1);
+    });
+
     test("inherits nothing from a cancelled message", async () => {
       await using world = await open();
       const cron = await start(world);

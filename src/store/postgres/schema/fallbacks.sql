@@ -41,7 +41,9 @@ BEGIN
     sent_at = CASE WHEN told OR late IS NULL THEN sent_at ELSE sent END
   FROM (
     SELECT coalesce(copy_id, earlier_copy_id) AS copy,
-      status NOT IN ('delivered', 'acked') AND (copy_id IS NOT NULL OR is_told) AS told,
+      status NOT IN ('delivered', 'acked') AND (copy_id IS NOT NULL OR is_told) AND NOT EXISTS (
+        SELECT FROM outbox.dispatch_outbox
+        WHERE id = coalesce(copy_id, earlier_copy_id) AND reason_code LIKE '%.deadline') AS told,
       CASE WHEN status IN ('delivered', 'acked') OR reason_code LIKE '%.cancelled' OR due_at > now THEN NULL
         ELSE coalesce(nullif(late_at, 1e15), CASE WHEN reason_code LIKE '%.deadline' THEN 0 END) END AS late,
       coalesce(sent_at, (SELECT min(t.created_at) FROM outbox.status_transitions t

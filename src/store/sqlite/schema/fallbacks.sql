@@ -27,13 +27,19 @@ CREATE TRIGGER main.dispatch_fallback_leaves AFTER DELETE ON dispatch_outbox BEG
   DELETE FROM dispatch_fallbacks WHERE seq = OLD.seq;
 END;
 
--- A replacement inherits the latest copy of its predecessor, which may have ended. It also inherits
--- the lateness of one that was overdue, unless a copy has reported that since the last delivery.
--- The row of an expired message is forgotten only after it has become late.
+-- A replacement inherits from its predecessor, which may have ended:
+--
+--   copy  the latest copy for the key, which its own copy will replace
+--   told  whether that copy stands for this outage. One that expired has told nobody
+--   late  when the predecessor was late, if it was overdue. The row of an expired message is
+--         forgotten only after it has become late
+--   sent  when it was first sent, if it waits for an acknowledgement
 CREATE TRIGGER main.dispatch_fallback_passes INSTEAD OF INSERT ON dispatch_replace BEGIN
   UPDATE dispatch_fallbacks SET earlier_copy_id = coalesce(copy, earlier_copy_id), is_told = is_told OR told,
     late_at = iif(told OR late IS NULL, late_at, max(due_at, min(late_at, late))), sent_at = iif(told OR late IS NULL, sent_at, sent)
-  FROM (SELECT coalesce(copy_id, earlier_copy_id) AS copy, status NOT IN ('delivered', 'acked') AND (copy_id NOTNULL OR is_told) AS told,
+  FROM (SELECT coalesce(copy_id, earlier_copy_id) AS copy,
+      status NOT IN ('delivered', 'acked') AND (copy_id NOTNULL OR is_told) AND NOT EXISTS (
+        SELECT 1 FROM dispatch_outbox WHERE id = coalesce(copy_id, earlier_copy_id) AND reason_code GLOB '*.deadline') AS told,
       iif(status IN ('delivered', 'acked') OR reason_code GLOB '*.cancelled' OR due_at > NEW.at, NULL,
         coalesce(nullif(late_at, 1e15), iif(reason_code GLOB '*.deadline', 0, NULL))) AS late,
       coalesce(sent_at, (SELECT min(t.created_at) FROM status_transitions t WHERE entity_id = o.id AND t.reason_code GLOB '*_ok')) AS sent

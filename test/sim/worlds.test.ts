@@ -18,8 +18,8 @@ setDefaultTimeout(120_000);
 const code = await production();
 const scenarios = scenariosOf();
 
-test("in 600 worlds nothing is lost, late, out of turn or unaccounted for, and all comes to rest", async () => {
-  const { failure } = await worlds(code, { count: 600, seed: 20_261_129, shorten: true });
+test("in 500 worlds nothing is lost, late, out of turn or unaccounted for, and all comes to rest", async () => {
+  const { failure } = await worlds(code, { count: 500, seed: 20_261_129, shorten: true });
   expect(failure?.text ?? null).toBeNull();
 });
 

@@ -158,8 +158,8 @@ export const FEATURE_FAULTS: readonly Fault[] = [
   {
     name: "probes alternate although per_destination is 1",
     edits: [
-      [PROBES, ' AND ${perDestination("o.kind")} > 1', ""],
-      [PROBES, ' AND ${perDestination("due.kind")} > 1', ""],
+      [PROBES, "perDestination, WITH_CIRCUIT,", "WITH_CIRCUIT,"],
+      [PROBES, "const UNTRIED =", 'const perDestination = () => "2"; const UNTRIED ='],
     ],
     theme: "poison",
     check: "age",

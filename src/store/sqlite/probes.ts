@@ -28,7 +28,7 @@ const UNTRIED = `SELECT ${CHOICE} FROM main.dispatch_outbox o WHERE o.seq = (
     ORDER BY o.next_attempt_at DESC, o.seq DESC LIMIT 1)
   FROM main.dispatch_outbox due CROSS JOIN main.dispatch_destinations probed
   WHERE due.seq = +$seq AND probed.deliver_to = ${keyOf("due.kind", "due.deliver_to")}
-    AND (probed.failures - $failures) % 2 AND ${perDestination("due.kind")} > 1
+    AND (probed.failures - $failures) % 2
     AND due.reason_code <> 'dispatch.pending.operator_retry')`;
 
 /** Returns the row to claim in place of the next due one, which as a rule is that row itself. */

@@ -49,6 +49,22 @@ forEachClaimPath(
         expect(await failingProbes(world, 3, limits)).toEqual([1, 2, 3]);
       });
 
+      test("reach another kind beside bad messages whose route keeps its order", async () => {
+        await using world = await open(
+          "one by one",
+          "with a pace",
+          "in a batch",
+          "in one lane",
+          "in a few lanes",
+          "by kind",
+          "by destination",
+        );
+        await openCircuit(world);
+        const { seq } = await world.enqueue({ kind: "news" });
+        const routeLimits = new Map([["ping", { perDestination: 1 }]]);
+        expect(await failingProbes(world, 4, { routeLimits })).toEqual([1, seq, 2, 3]);
+      });
+
       test("are the message that an operator has retried, whatever their turn", async () => {
         await using world = await openAny();
         await openCircuit(world);

@@ -232,7 +232,7 @@ BEGIN
     SELECT o.seq, o.to_key, o.deliver_to, outbox.route_of(o.kind) AS route
     FROM outbox.dispatch_outbox o
     WHERE o.seq = ANY (chosen) AND o.reason_code <> 'dispatch.pending.operator_retry'
-      AND outbox.free_slots(t, o.to_key, o.kind, '{}') > 1 AND (
+      AND (
         SELECT open_until IS NOT NULL AND (failures - t.failures) % 2 <> 0
         FROM outbox.dispatch_destinations WHERE to_key = (SELECT outbox.circuit_key(o.to_key, o.kind)))
   LOOP

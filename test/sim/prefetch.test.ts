@@ -176,7 +176,7 @@ test("an outage leaves no more unwritten outcomes than the runner may claim", as
   expect(place.commands.length - written.length).toBe(4);
 });
 
-test("a crash costs each waiting claim an attempt, even its only one", async () => {
+test("a crash costs each waiting claim an attempt, and a last attempt never waits", async () => {
   const place = filled(2, () => 1_000);
   enqueueOne(place.db, { max_attempts: 1 });
   const runner = place.runner("forever", AHEAD);
@@ -184,10 +184,10 @@ test("a crash costs each waiting claim an attempt, even its only one", async () 
   runner.kill();
   place.runner("forever");
   await place.pass(14);
-  expect(place.commands).toHaveLength(1);
+  expect(place.commands.map(({ seq }) => seq)).toEqual([1, 3]);
   await place.pass(3);
-  expect(place.fates()).toEqual(["delivered 2", "delivered 2", "dead_letter 1"]);
-  expect(place.commands.map(({ seq }) => seq)).toEqual([1, 1, 2]);
+  expect(place.fates()).toEqual(["delivered 2", "delivered 2", "delivered 1"]);
+  expect(place.commands.map(({ seq }) => seq)).toEqual([1, 3, 1, 2]);
 });
 
 const optional = <T>(values: fc.Arbitrary<T>) => fc.option(values, { nil: undefined, freq: 2 });

@@ -55,7 +55,12 @@ async function run(file: string, { title = "", fault = "" } = {}) {
     /<testcase name="([^"]*)" classname="([^"]*)"[^>]*>(?:\s*(<failure [^>]*>))?/g,
   );
   const results = [...cases]
-    .map(([, name = "", path = "", failure = null]) => ({ name, path, failure }))
+    .map(([, name = "", groups = "", failure = null]) => ({
+      name,
+      // The report lists a test's groups from the inside out, and the path is the outermost.
+      path: groups.split(" &gt; ").at(-1) ?? "",
+      failure,
+    }))
     .filter(({ name }) => name.includes(title));
   expect(exitCode).toBe(results.some(({ failure }) => failure !== null) ? 1 : 0);
   return results;

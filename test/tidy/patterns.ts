@@ -24,24 +24,21 @@ const REPEATED = [
   "--",
 ];
 const AFTER = ["", "!", "\n", "a", " "];
+const TEXTS = REPEATED.flatMap((piece) => {
+  const many = piece.repeat(LENGTH / piece.length);
+  return BEFORE.flatMap((before) => AFTER.map((after) => before + many + after));
+});
 
 /** @param code without comments */
 export function slowPatterns(code: string): readonly string[] {
   return [...code.matchAll(LITERAL)].flatMap(([literal, source = "", flags]) => {
     const pattern = new RegExp(source, flags);
-    const slow = texts().find((text) => isSlow(pattern, text));
+    const slow = TEXTS.find((text) => isSlow(pattern, text));
     return slow === undefined
       ? []
       : [
           `${literal} takes long over ${JSON.stringify(slow.slice(0, 10))}…${JSON.stringify(slow.slice(-3))}`,
         ];
-  });
-}
-
-function texts(): readonly string[] {
-  return REPEATED.flatMap((piece) => {
-    const many = piece.repeat(LENGTH / piece.length);
-    return BEFORE.flatMap((before) => AFTER.map((after) => before + many + after));
   });
 }
 

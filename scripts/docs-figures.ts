@@ -224,6 +224,11 @@ function workerTables(): string {
     "No-op handlers, one kind": "no-op handlers of 1",
     "10 to 30 ms handlers, five kinds": "waiting handlers of 5",
   };
+  const priorities = {
+    "No priorities, relative to 0.3.0": "outbox: of outbox 197ea76b",
+    "A priority that has nothing due, relative to no priorities": "outbox with an idle level",
+    "Messages due in all three priorities, relative to 0.3.0": "outbox with three levels",
+  };
   return [
     table(
       ["Slow disk, 10 to 30 ms handlers", "1 worker", "4 workers", "8 workers"],
@@ -238,6 +243,15 @@ function workerTables(): string {
         const line = result(postgres, `fast disk, 1 worker, ${workload}`);
         return [label, figure(line), line.note.replace(/^.* interval (.*)-/, "$1 to ")];
       }),
+    ),
+    table(
+      ["Rate", "1 worker, fast disk", "8 workers, slow disk"],
+      Object.entries(priorities).map(([label, peer]) => [
+        label,
+        ...["fast disk, 1 worker", "slow disk, 8 workers"].map((load) =>
+          figure(result(postgres, `${load}, ${peer}`)),
+        ),
+      ]),
     ),
   ].join("\n\n");
 }
@@ -291,6 +305,7 @@ export function postgresTable(): string {
     }),
     values(postgres, ["Latency", "Result"], {
       "Enqueue to command start": "call of enqueue",
+      "Free slots until an urgent message has one, beside 100,000 of low priority": "free slots",
       "Takeover from a runner killed 1 s into a 15 s lease": "kill -9",
       "`status`, 1,000,000 pending messages relative to 1,000": "status with",
     }),

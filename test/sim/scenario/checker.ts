@@ -25,7 +25,7 @@ import {
 import { LEASE_S, RETENTION } from "./settings.ts";
 import { QuietCommits, RunnerCounts, Samples, wrongEnd, wrongRunners } from "./reports.ts";
 import { wrongWhole } from "./whole.ts";
-import type { Rules } from "./rules.ts";
+import { mostAhead, type Rules } from "./rules.ts";
 import type { Counters } from "../../../src/runner/events.ts";
 import { arrival } from "./arrival.ts";
 import { catchUp } from "./catch_up.ts";
@@ -280,7 +280,7 @@ export function createChecker(
         accuse(`the command of row ${seq} started under the claim of ${claim.by.name}`);
       if (row?.status === "delivering" && row.lock_token !== token)
         accuse(`the command of row ${seq} started after its claim was lost`);
-      const ahead = by.house === "worker" ? rules.prefetch : 0;
+      const ahead = by.house === "worker" ? mostAhead(rules) : 0;
       // A claim that has waited for a slot needs half of its lease.
       const staleMs = ahead > 0 ? (LEASE_S * 1_000) / 2 + 50 : STALE_MS;
       if (startedMs - claim.atMs > staleMs && claim.renewedAtMs === null)

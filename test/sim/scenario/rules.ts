@@ -78,6 +78,12 @@ export function levelOf({ routes }: Rules, { kind }: Lane): number {
   return PRIORITIES.indexOf(routes[kind]?.priority ?? "normal");
 }
 
+/** A worker whose queue is full still claims one message for each priority above its lowest. */
+export function mostAhead({ prefetch, routes }: Rules): number {
+  const priorities = new Set(HANDLED.map((kind) => routes[kind]?.priority ?? "normal"));
+  return prefetch === 0 ? 0 : prefetch + priorities.size - 1;
+}
+
 /** The limit of the kinds that have none of their own. By default, a worker has no real limit. */
 export function perDestinationOf(rules: Rules, house: House | null): number {
   return house === "worker" ? 100 : rules.perDestination;

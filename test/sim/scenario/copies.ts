@@ -65,7 +65,7 @@ export function copies(state: State): Check {
     }
     if (isApart) apart.add(copy.seq);
     originals.set(copy.seq, row);
-    Object.assign(news, { isTold: true, isLost: false });
+    desk.tell(row);
   };
 
   /** Whether the row is waiting for something that a copy is meant to get round. */

@@ -22,6 +22,8 @@ export class NewsDesk {
   private readonly dues = new Map<number, number>();
   /** The row that each replacement took its key from. */
   private readonly heirs = new Map<number, number>();
+  /** The rows that have a copy of their own. They keep it when a predecessor arrives after all. */
+  private readonly copied = new Set<number>();
 
   constructor(state: State) {
     this.state = state;
@@ -34,6 +36,11 @@ export class NewsDesk {
   /** When the row itself was first due. */
   dueOf({ seq }: Row): number {
     return this.dues.get(seq) ?? 0;
+  }
+
+  tell(row: Row): void {
+    this.copied.add(row.seq);
+    Object.assign(this.of(row), { isTold: true, isLost: false });
   }
 
   hasSuccessor({ seq }: Row): boolean {
@@ -88,7 +95,7 @@ export class NewsDesk {
 
   private begin(seq: number, since: number): News {
     const stuckSinceMs = this.state.clock.monotonicMs();
-    const news = { since, sentAt: null, isTold: false, stuckSinceMs, missed: 0 };
+    const news = { since, sentAt: null, isTold: this.copied.has(seq), stuckSinceMs, missed: 0 };
     this.news.set(seq, news);
     return news;
   }

@@ -202,10 +202,14 @@ function failing(db: Handle, lanes: readonly Lane[]): Blockers["destinations"] {
   const [kind, to] = ["(value ->> 'kind')", "(value ->> 'deliverTo')"];
   return statement<Required<Blockers["destinations"][number]>>(
     db,
-    `SELECT j.name AS deliver_to, c.route, c.failing_since, (
+    `WITH held AS MATERIALIZED (
+       SELECT ${columns} FROM main.dispatch_outbox INDEXED BY dispatch_due
+       WHERE $limit < 0 AND ${OURS} AND ready <> 1 AND last_error IS NOT NULL LIMIT ${ERRORS_READ})
+     SELECT j.name AS deliver_to, c.route, c.failing_since, (
        SELECT last_error FROM (
          SELECT *, c.failed_at FROM (
            SELECT * FROM (${errors("ASC")}) UNION ALL SELECT * FROM (${errors("DESC")})
+           UNION ALL SELECT * FROM held WHERE deliver_to = j.name
            UNION ALL ${endedSince(finished, columns, "c.failed_at", "$most + 0")})) e
        WHERE last_error IS NOT NULL AND ${keyOf("e.kind", "e.deliver_to")} = j.circuit
        ORDER BY ${LAST_FAILED} LIMIT 1) AS last_error

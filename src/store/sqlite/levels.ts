@@ -22,6 +22,8 @@ const ROWS_PER_KIND = 16;
 
 const DUE_LATER = `FROM main.dispatch_outbox INDEXED BY dispatch_due
   WHERE status IN ('pending', 'delivering') AND status = 'pending' AND next_attempt_at > $due_by`;
+/** A running message that was put on hold is no longer ready, but still takes its route's room. */
+const RUNNING = `FROM main.dispatch_outbox o INDEXED BY dispatch_flight WHERE o.status = 'delivering'`;
 const PACED = `FROM main.dispatch_destinations INDEXED BY dispatch_paced WHERE paced_until > $now`;
 
 /**
@@ -32,21 +34,21 @@ const PACED = `FROM main.dispatch_destinations INDEXED BY dispatch_paced WHERE p
 export function levelsToSearch(db: Handle, options: ClaimNextOptions): Level[] {
   const { priorities, skip = [], now } = options;
   const routes = [...(options.routeLimits ?? [])];
-  const anyWaits = (kinds: readonly string[]): boolean =>
-    kinds.length > 0 &&
-    exceeds(db, `${READY_BY_KIND} AND ${AMONG}`, { among: JSON.stringify(kinds) });
+  const anyOf = (kinds: readonly string[], rows = READY_BY_KIND): boolean =>
+    kinds.length > 0 && exceeds(db, `${rows} AND ${AMONG}`, { among: JSON.stringify(kinds) });
   const paced = routes.flatMap(([kind, { paceS }]) => (paceS === undefined ? [] : kind));
-  const isPaced = anyWaits(paced);
+  const isPaced = anyOf(paced);
+  const apart = [
+    ...routes.flatMap(([kind, { perDestination }]) => (perDestination ? kind : [])),
+    ...kindsApart(db),
+  ];
   const needsKinds =
-    anyWaits([
-      ...routes.flatMap(([kind, { perDestination }]) => (perDestination ? kind : [])),
-      ...skip.map(({ kind }) => kind),
-      ...kindsApart(db),
-    ]) ||
+    anyOf([...apart, ...skip.map(({ kind }) => kind)]) ||
+    anyOf(apart, RUNNING) ||
     // The search by destination finds no destination that is waiting for the general pace.
     (isPaced && (options.paceS > 0 || exceeds(db, PACED, { now })));
   const isLimited = needsKinds || isPaced;
-  const differ = isLimited || anyWaits([...(priorities?.keys() ?? [])]);
+  const differ = isLimited || anyOf([...(priorities?.keys() ?? [])]);
   const hasUnrouted = [options.fallbackLeaseS, ...options.kinds.values()].includes(null);
   const waiting = differ || hasUnrouted ? waitingKinds(db, options, differ) : null;
   if (waiting === null) return [{ options, kinds: [], isByKind: false, isLimited }];

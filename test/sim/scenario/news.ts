@@ -86,7 +86,10 @@ export class NewsDesk {
       } else if (is.status === "delivered" || is.status === "acked") {
         for (const [seq, other] of this.news)
           if (other === news && seq !== is.seq) this.news.delete(seq);
-      } else if (is.reason_code === "dispatch.delivered.transport_ok" && news.sentAt === null) {
+      } else if (
+        is.reason_code.endsWith("transport_ok") &&
+        is.updated_at < (news.sentAt ?? Infinity)
+      ) {
         news.sentAt = is.updated_at;
         news.stuckSinceMs = clock.monotonicMs();
       }

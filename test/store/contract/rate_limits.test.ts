@@ -133,6 +133,17 @@ forEachEngine((open) => {
       },
     );
 
+    test("per_destination still counts a running message after it is put on hold", async () => {
+      await using world = await open();
+      const limits = { perDestination: 1, ...chat({ perDestination: 1 }) };
+      await fill(world, "chat");
+      expect(await lanes(world, limits)).toEqual({ "chat seat-1": 1 });
+      const scope = { deliverTo: null, kind: "chat", orderingKey: null };
+      await world.store.hold(scope, { actor: "anna", forS: null, note: null });
+      await fill(world, "mail");
+      expect(await lanes(world, limits)).toEqual({ "mail seat-1": 1 });
+    });
+
     test("pace delays no other kind or destination", async () => {
       await using world = await open();
       const limits = chat({ paceS: 2 });

@@ -91,6 +91,17 @@ forEachEngine((open) => {
     expect(await world.store.blockers([])).toMatchObject({ firsts: [], isBusy: true });
   });
 
+  test("a circuit has the error of a message that is on hold", async () => {
+    await using world = await open();
+    await attempt(world, [{ kind: "held" }], FAILED, TOUCHY);
+    await world.enqueueAll([{}]);
+    await hold(world, { kind: "held" });
+    const rows = await world.store.list({ selection: {}, limit: 1, oldestFirst: true, after: 1 });
+    expect((await world.store.blockers(rows)).destinations).toMatchObject([
+      { last_error: "exit 1" },
+    ]);
+  });
+
   test("failing destinations and open circuits come oldest first", async () => {
     await using world = await open();
     await attempt(world, [{ deliver_to: "c" }], FAILED);

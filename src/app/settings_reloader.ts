@@ -6,7 +6,8 @@
 import { statSync } from "node:fs";
 import type { Clock } from "../core/clock.ts";
 import { OutboxError } from "../core/errors.ts";
-import type { Loaded, Reading, Settings } from "../settings/settings.ts";
+import { namedFile, SYSTEM_FILE, userFile } from "../settings/file.ts";
+import type { Choice, Loaded, Reading, Settings } from "../settings/settings.ts";
 
 export interface ReloaderDeps {
   readonly clock: Clock;
@@ -16,6 +17,8 @@ export interface ReloaderDeps {
    * Changes there count too.
    */
   readonly candidate: string;
+  /** Whether the file has changed since the first settings were read. */
+  readonly isStale: () => boolean;
   /** Applies new settings. If it throws, the old settings stay in force. */
   readonly onChange: (loaded: Loaded) => void;
   readonly log: (level: "info" | "error", text: string) => void;
@@ -57,6 +60,7 @@ export class SettingsReloader {
     this.deps = deps;
     this.loaded = first;
     this.signature = this.currentSignature();
+    if (deps.isStale()) this.signature = "";
   }
 
   reloadIfChanged(): void {
@@ -155,6 +159,13 @@ function withDatabasesOf(fresh: Reading, before: Settings): Settings {
   const others = fresh.knowsSources ? [] : before.sources;
   const sources = new Map([...others, ...fresh.settings.sources]).set("default", database);
   return { ...before, database, databaseIsDefault, sources };
+}
+
+/** Returns a function that says whether a settings file has changed since this call. */
+export function changesFromNow(choice: Choice): () => boolean {
+  const files = [namedFile(choice)?.path ?? userFile(choice.env), SYSTEM_FILE];
+  const before = files.map(signatureOf);
+  return () => files.some((file, at) => signatureOf(file) !== before[at]);
 }
 
 function signatureOf(file: string): string {

@@ -25,6 +25,8 @@ export interface WorkerOptions extends Pick<RunnerDeps, "stop" | "now" | "isWatc
   readonly allowNetworkFs: boolean;
   /** The program version that other processes see for this runner. */
   readonly version: string;
+  /** Whether the settings file has changed since it was read. */
+  readonly isStale: () => boolean;
   readonly onSettingsChange: (settings: Settings) => void;
   /** Called when a configured database file was missing, perhaps by mistake, and was created. */
   readonly onDatabaseCreated: (source: Source) => void;
@@ -64,6 +66,7 @@ export function createWorker(context: Context, loaded: Loaded, options: WorkerOp
     clock,
     load: () => readSettings(context),
     candidate: file,
+    isStale: options.isStale,
     log: options.log,
     onChange(fresh) {
       // One assignment, so that neither changes if the other throws.

@@ -43,7 +43,7 @@ export function builtInSource(env: Choice["env"]): SettingsFile {
   return { file: null, origin: "built-in", text: null, place: placeOf(home, home, env) };
 }
 
-const SYSTEM_FILE = "/etc/outbox/settings.yaml";
+export const SYSTEM_FILE = "/etc/outbox/settings.yaml";
 const MISNAMED = [
   "settings.yml",
   "settings.json",

@@ -2,7 +2,7 @@
 import { afterAll, expect, test } from "bun:test";
 import { mkdirSync, renameSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { SettingsReloader } from "../../../src/app/settings_reloader.ts";
+import { changesFromNow, SettingsReloader } from "../../../src/app/settings_reloader.ts";
 import { hostClock } from "../../../src/platform/host.ts";
 import { readSettings } from "../../../src/settings/load.ts";
 import type { Loaded } from "../../../src/settings/settings.ts";
@@ -15,10 +15,12 @@ const RIGHT = "database: /a.db\nsources: { shop: /shop.db }\nrun: { interval: 7s
 /**
  * Reads a file again after a change.
  * @param meanwhile what happens to it before a wrong file gets its second look
+ * @param isEarly whether the change comes right after the first read, before there is a reloader
  */
 async function changed(
   change: (file: string) => void,
   meanwhile: (file: string) => void = () => {},
+  isEarly = false,
 ): Promise<{ readonly now: Loaded | null; readonly said: readonly string[] }> {
   const home = directory();
   const file = join(home, ".config/outbox/settings.yaml");
@@ -27,14 +29,18 @@ async function changed(
   const load = () => readSettings({ env: { HOME: home }, uid: UID });
   const said: string[] = [];
   const { promise, resolve } = Promise.withResolvers<Loaded | null>();
-  const settings = new SettingsReloader(await load(), {
+  const isStale = changesFromNow({ env: { HOME: home }, uid: UID });
+  const first = await load();
+  if (isEarly) change(file);
+  const settings = new SettingsReloader(first, {
+    isStale,
     clock: { ...hostClock, sleep: async () => meanwhile(file) },
     load,
     candidate: file,
     onChange: resolve,
     log: (level, text) => said.push(`${level}: ${text.replaceAll(home, "~")}`),
   });
-  change(file);
+  if (!isEarly) change(file);
   settings.reloadIfChanged();
   const now = await promise;
   await Promise.resolve(); // what it says comes right after the change
@@ -47,6 +53,11 @@ test("a file that its editor takes away, or empties, for a moment is no wrong on
     const answer = await changed(begin, (file) => write(file, "database: /b.db\n"));
     expect(answer).toMatchObject({ now: { settings: { database: "/b.db" } }, said });
   }
+});
+
+test("a change while the runner starts is not missed", async () => {
+  const { now } = await changed((file) => write(file, "database: /b.db\n"), undefined, true);
+  expect(now?.settings.database).toBe("/b.db");
 });
 
 test("of a wrong file the databases are taken that it tells, and nothing else", async () => {

@@ -1,6 +1,6 @@
 /** Finds what still delays retried messages, and the commands that help. */
 import { refOf } from "../core/ref.ts";
-import { causeOf, type Explainable } from "../diagnostics/explain.ts";
+import { causeOf, type Explainable } from "../diagnostics/waiting_cause.ts";
 import type { Cause } from "../diagnostics/causes.ts";
 import type { Note } from "../diagnostics/fixes.ts";
 import type { Context } from "./context.ts";

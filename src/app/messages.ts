@@ -5,7 +5,8 @@
 import type { MessageRef } from "../core/dispatch.ts";
 import { OutboxError } from "../core/errors.ts";
 import type { Naming } from "../core/ref.ts";
-import { type Around, summarize, type Summary } from "../diagnostics/explain.ts";
+import { summarize, type Summary } from "../diagnostics/explain.ts";
+import type { Around } from "../diagnostics/waiting_cause.ts";
 import { merged, needsAttention, type Problem, waitingProblems } from "../diagnostics/problems.ts";
 import type { Store } from "../store/store.ts";
 import type { Page } from "../store/view.ts";

@@ -4,7 +4,7 @@ import type { Naming } from "../core/ref.ts";
 import { isConnectionUrl, quoted } from "../core/text.ts";
 import type { View } from "../diagnostics/causes.ts";
 import { type Deliverer, delivererOf } from "../diagnostics/deliverer.ts";
-import type { Around, Explainable } from "../diagnostics/explain.ts";
+import type { Around, Explainable } from "../diagnostics/waiting_cause.ts";
 import type { Group } from "../diagnostics/problems.ts";
 import { users } from "../platform/files.ts";
 import { parseHolder, standingOf } from "../platform/host.ts";

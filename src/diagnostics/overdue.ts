@@ -3,7 +3,7 @@ import { formatDuration } from "../core/duration.ts";
 import { count } from "../core/format.ts";
 import { parseOrText } from "../core/json.ts";
 import { commandFor, refOf } from "../core/ref.ts";
-import type { Around } from "./explain.ts";
+import type { Around } from "./waiting_cause.ts";
 import { inShell } from "./fixes.ts";
 import { type Problem, problem } from "./problems.ts";
 

@@ -15,7 +15,7 @@ import {
   type Explainable,
   lastErrorOf,
   PACED_S,
-} from "./explain.ts";
+} from "./waiting_cause.ts";
 import {
   ahead,
   type Cause,

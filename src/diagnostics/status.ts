@@ -10,7 +10,7 @@ import {
   unwritableProblem,
 } from "./database_problems.ts";
 import type { RegisteredRunners } from "./deliverer.ts";
-import type { Around } from "./explain.ts";
+import type { Around } from "./waiting_cause.ts";
 import { overdueProblems } from "./overdue.ts";
 import { migrationProblem } from "./pending_migration.ts";
 import {

@@ -2,7 +2,7 @@
 import { shortDuration } from "../core/duration.ts";
 import { CHECK_CRON, lasting, noRunner, printCronLine } from "./causes.ts";
 import { CRON_TICK_S, type RegisteredRunners } from "./deliverer.ts";
-import type { Around, Explainable } from "./explain.ts";
+import type { Around, Explainable } from "./waiting_cause.ts";
 import { inShell } from "./fixes.ts";
 import { type Group, type Problem, problem } from "./problems.ts";
 

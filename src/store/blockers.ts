@@ -1,5 +1,5 @@
 /** What every engine needs to say why messages wait. */
-import type { Explainable } from "../diagnostics/explain.ts";
+import type { Explainable } from "../diagnostics/waiting_cause.ts";
 import type { FailingDestination } from "../diagnostics/causes.ts";
 import { circuitKey } from "../core/circuit_key.ts";
 import type { Lane } from "./delivery.ts";

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { noCommand } from "../../src/diagnostics/causes.ts";
-import { type Around, causeOf, type Explainable } from "../../src/diagnostics/explain.ts";
+import { type Around, causeOf, type Explainable } from "../../src/diagnostics/waiting_cause.ts";
 import { hostClock, hostEntropy } from "../../src/platform/host.ts";
 import { openStore } from "../../src/store/open.ts";
 import type { Store } from "../../src/store/store.ts";

@@ -1,8 +1,8 @@
 /**
  * Finds out why messages wait: groups them by reason, and reads the blockers. `causeOf` in
- * diagnostics/explain.ts has the same order of reasons.
+ * diagnostics/waiting_cause.ts has the same order of reasons.
  */
-import { type Explainable, PACED_S, type Situation } from "../../diagnostics/explain.ts";
+import { type Explainable, PACED_S, type Situation } from "../../diagnostics/waiting_cause.ts";
 import { MANY_FAILURES } from "../../diagnostics/problems.ts";
 import { type SampleDialect, sampleSql } from "../backlog_sample.ts";
 import { EXPLAINABLE } from "../columns.ts";

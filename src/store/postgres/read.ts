@@ -1,6 +1,6 @@
 /** Reads single messages with their history, and lists of messages. */
 import type { AdminEvent, Dispatch, MessageRef, Transition } from "../../core/dispatch.ts";
-import { FREE, type Situation } from "../../diagnostics/explain.ts";
+import { FREE, type Situation } from "../../diagnostics/waiting_cause.ts";
 import { statusesIn } from "../../core/filters.ts";
 import { STATUSES } from "../../core/lifecycle.ts";
 import { CUT_OFF } from "../blockers.ts";

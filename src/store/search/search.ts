@@ -5,7 +5,7 @@
  */
 import type { AdminEvent } from "../../core/dispatch.ts";
 import type { Missed } from "../../diagnostics/problems.ts";
-import type { Situation } from "../../diagnostics/explain.ts";
+import type { Situation } from "../../diagnostics/waiting_cause.ts";
 import type { Status } from "../../core/lifecycle.ts";
 import type { ChangeManyOptions, Tally } from "../operations.ts";
 import type { Listed, Page, Selection } from "../view.ts";

@@ -1,8 +1,8 @@
 /**
  * Finds out why messages wait: groups them by reason, and reads the blockers. `causeOf` in
- * diagnostics/explain.ts has the same order of reasons, and a test compares the two.
+ * diagnostics/waiting_cause.ts has the same order of reasons, and a test compares the two.
  */
-import { type Explainable, PACED_S, type Situation } from "../../diagnostics/explain.ts";
+import { type Explainable, PACED_S, type Situation } from "../../diagnostics/waiting_cause.ts";
 import { MANY_FAILURES } from "../../diagnostics/problems.ts";
 import { type SampleDialect, sampleSql } from "../backlog_sample.ts";
 import { EXPLAINABLE } from "../columns.ts";
@@ -199,6 +199,7 @@ function failing(db: Handle, lanes: readonly Lane[]): Blockers["destinations"] {
     FROM main.dispatch_outbox o INDEXED BY dispatch_ready
     WHERE o.deliver_to = j.name AND o.${OURS} AND o.ready = 1
     ORDER BY o.next_attempt_at ${order} LIMIT $limit + 0`;
+  // No index finds the held messages of a destination, so they are read only in a short queue.
   const [kind, to] = ["(value ->> 'kind')", "(value ->> 'deliverTo')"];
   return statement<Required<Blockers["destinations"][number]>>(
     db,

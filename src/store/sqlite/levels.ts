@@ -22,7 +22,7 @@ const ROWS_PER_KIND = 16;
 
 const DUE_LATER = `FROM main.dispatch_outbox INDEXED BY dispatch_due
   WHERE status IN ('pending', 'delivering') AND status = 'pending' AND next_attempt_at > $due_by`;
-/** A running message that was put on hold is no longer ready, but still takes its route's room. */
+/** A running message that was put on hold is no longer ready, but still counts for its route. */
 const RUNNING = `FROM main.dispatch_outbox o INDEXED BY dispatch_flight WHERE o.status = 'delivering'`;
 const PACED = `FROM main.dispatch_destinations INDEXED BY dispatch_paced WHERE paced_until > $now`;
 

@@ -4,7 +4,7 @@
 import type { Claimed, Listed, Page, Selection, Waiting } from "../view.ts";
 import type { AdminEvent, Dispatch, MessageRef, Transition } from "../../core/dispatch.ts";
 import { fieldsWith } from "../../core/fields.ts";
-import { FREE, type Situation } from "../../diagnostics/explain.ts";
+import { FREE, type Situation } from "../../diagnostics/waiting_cause.ts";
 import { LISTED } from "../columns.ts";
 import { CUT_OFF, dueCount, EXACT_BACKLOG } from "../blockers.ts";
 import { LIMIT_ENDS, nextStart, paceParams, type PaceOptions } from "./pace.ts";

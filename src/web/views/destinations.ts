@@ -6,7 +6,7 @@ import { shortDuration } from "../../core/duration.ts";
 import { shortReason } from "../../core/lifecycle.ts";
 import { escapeControls } from "../../core/text.ts";
 import { heldBy } from "../../diagnostics/causes.ts";
-import { causeOf } from "../../diagnostics/explain.ts";
+import { causeOf } from "../../diagnostics/waiting_cause.ts";
 import type { Traffic } from "../../store/search/search.ts";
 import type { Store } from "../../store/store.ts";
 import { age, formatCount } from "../page/words.ts";

@@ -132,7 +132,7 @@ export const FEATURE_FAULTS: readonly Fault[] = [
     edits: [
       [PROBLEMS, "if (first.next_attempt_at > around.now) return null;", ""],
       [
-        "diagnostics/explain.ts",
+        "diagnostics/waiting_cause.ts",
         'return isDelayed ? found : { ...found, tone: "waits" };',
         "return found;",
       ],

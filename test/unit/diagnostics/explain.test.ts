@@ -2,14 +2,14 @@ import { describe, expect, test } from "bun:test";
 import { cutOff, noCommand } from "../../../src/diagnostics/causes.ts";
 import type { Standing } from "../../../src/core/clock.ts";
 import type { Deliverer } from "../../../src/diagnostics/deliverer.ts";
+import { explain } from "../../../src/diagnostics/explain.ts";
 import {
   type Around,
   causeOf,
-  explain,
   type Explainable,
   FREE,
   type Situation,
-} from "../../../src/diagnostics/explain.ts";
+} from "../../../src/diagnostics/waiting_cause.ts";
 import { inShell } from "../../../src/diagnostics/fixes.ts";
 
 const NOW = 1_000_000;

@@ -1,0 +1,388 @@
+/** Finds the first reason why an unfinished message has not been delivered. Pure. */
+import { circuitKey, circuitName } from "../core/circuit_key.ts";
+import type { Standing } from "../core/clock.ts";
+import type { Dispatch } from "../core/dispatch.ts";
+import { errorLine } from "../core/error_line.ts";
+import { shortReason } from "../core/lifecycle.ts";
+import { rankOf } from "../core/priority.ts";
+import { refOf } from "../core/ref.ts";
+import {
+  ahead,
+  behind,
+  type Cause,
+  cause,
+  cutOff,
+  type FailingDestination,
+  type Held,
+  heldBy,
+  lasting,
+  noRunner,
+  noWorker,
+  runOnce,
+  type View,
+  whenText,
+} from "./causes.ts";
+import { CRON_TICK_S, type Deliverer, pickupTimeoutS } from "./deliverer.ts";
+import { inShell, NEW_EXPIRY, onMessage, type Fix, sendAgain } from "./fixes.ts";
+import type { FieldWith } from "../core/fields.ts";
+import { count } from "../core/format.ts";
+import { isTimeout } from "../core/stored_text.ts";
+
+/**
+ * The blockers that keep a row from being claimed, apart from its due time. Null: no such
+ * blocker.
+ */
+export interface Situation {
+  /** `seq` of the earlier row with the same ordering key that has to finish first. */
+  readonly waits_for: number | null;
+  /** Number of the hold that stops the row. */
+  readonly held_by: number | null;
+  /**
+   * When the circuit of its destination ends its cooldown, in epoch seconds. After that, one row at
+   * a time may try. An expired row has it only if it expired behind that circuit.
+   */
+  readonly open_until: number | null;
+  /**
+   * When `pace` and the receiver's rate limit allow the next start, in epoch seconds. Null if
+   * there is neither.
+   */
+  readonly paced_until: number | null;
+}
+
+/** No blocker. */
+export const FREE: Situation = {
+  waits_for: null,
+  held_by: null,
+  open_until: null,
+  paced_until: null,
+};
+
+export type Explainable = Situation &
+  Pick<Dispatch, FieldWith<"explained">> &
+  // Not every list selects these.
+  Partial<Pick<Dispatch, "ack_token" | "unresolved">>;
+
+/** What the explanation depends on, besides the message. */
+export interface Around extends View {
+  /** Who delivers the kinds that have no handler. */
+  readonly deliverer: Deliverer;
+  /** For each kind that belongs to a handler, the library worker that delivers it. */
+  readonly workers?: ReadonlyMap<string, Deliverer>;
+  /** Whether a command can start for at least one kind. */
+  readonly canSend: boolean;
+  /** Whether commands are running. Then a due message only waits for its turn. */
+  readonly isBusy: boolean;
+  /** The messages that are being sent, if kinds have priorities or are left to other runners. */
+  readonly claimed?: readonly Explainable[];
+  /** The first message of each group of unfinished messages. */
+  readonly waiting?: readonly Explainable[];
+  /** Whether the process that claimed a message is still alive. */
+  readonly standingOf: (holder: string) => Standing;
+  /** Returns why no command can start for a kind; null if one can. */
+  readonly faultOf: (kind: string, deliverTo?: string) => Cause | null;
+  /** Returns the name of the timeout setting that applies to a kind. */
+  readonly timeoutSettingOf?: (kind: string) => string;
+  readonly hasOwnCircuit?: (kind: string) => boolean;
+  readonly holds: ReadonlyMap<number, Held>;
+  /** The first message of each ordering key, by `seq`. */
+  readonly firsts: ReadonlyMap<number, Explainable>;
+  /** By `circuitKey`. */
+  readonly destinations: ReadonlyMap<string, FailingDestination>;
+}
+
+/** Returns why the message waits, or that its command is running. */
+export function causeOf(row: Explainable, around: Around): Cause {
+  const found = findCause(row, around);
+  if (around.workers?.has(row.kind) !== true || found.is === "key") return found;
+  // Neither a runner nor its settings can help a handler.
+  const fixes = found.fixes.filter(({ purpose }) => purpose !== "runner");
+  return { ...found, fixes };
+}
+
+function delivererFor({ kind }: Explainable, { workers, deliverer }: Around): Deliverer {
+  return workers?.get(kind) ?? deliverer;
+}
+
+function findCause(row: Explainable, around: Around): Cause {
+  if (row.status === "delivering") return underWay(row, around);
+  const { now, naming } = around;
+  if (row.expires_at !== null && row.expires_at <= now)
+    return ending(row, "not delivered in time", around);
+  // Blockers only delay attempts. A message without an attempt left ends in spite of them.
+  if (row.attempt >= row.max_attempts) return lastSent(row, around);
+  const block = blocked(row, around);
+  if (block !== null) return block;
+  const dueIn = ahead(row.next_attempt_at, around);
+  const action = row.attempt === 0 ? "Deliver" : "Retry";
+  const sendNow = onMessage(
+    [`${action} now`, (message) => `${action} ${message} now`],
+    "retry",
+    row.seq,
+    naming,
+  );
+  const isAhead = row.next_attempt_at > now;
+  const reason = shortReason(row.reason_code);
+  const ifDue = isAhead ? null : due(row, around);
+  if (ifDue?.tone === "blocked") return { ...ifDue, said: row.last_error };
+  if (reason === "transport_ok") {
+    if (expiresFirst(row)) return unacknowledged(row, `expires in ${dueIn}`, around);
+    const left = row.max_attempts - row.attempt;
+    const again = isAhead ? `in ${dueIn}` : "now";
+    return cause({
+      is: "unacknowledged",
+      tone: "waits",
+      brief: `awaiting ack; resending ${again}`,
+      why: "sent but not acknowledged",
+      then: `Resending ${again} unless it is acknowledged (${count(left, "attempt")} left).`,
+      fixes: [...acknowledge(row, around), sendNow],
+    });
+  }
+  if (reason !== "retry_backoff") {
+    const usual = ifDue ?? around.faultOf(row.kind, row.deliver_to);
+    if (usual !== null) return usual;
+    if (reason === "released" && row.last_error !== null && isPaced(row, now))
+      return { ...rateLimited(row, around), fixes: [sendNow] };
+    const isFault = reason === "config_fault" && row.last_error !== null;
+    const why = isFault ? errorLine(row.last_error) : `due in ${dueIn}`;
+    return cause({ is: "later", tone: isFault ? "blocked" : "waits", why, fixes: [sendNow] });
+  }
+  const failed = `attempt ${row.attempt}/${row.max_attempts} failed`;
+  const when = isAhead
+    ? `in ${dueIn}`
+    : delivererFor(row, around).is === "cron"
+      ? "on the next run"
+      : "now";
+  // `retry` does not start a message that is due already.
+  const send = isAhead ? [sendNow] : runUnlessRunning(around);
+  return cause({
+    is: "failing",
+    tone: "blocked",
+    brief: `${failed}; ${expiresFirst(row) ? "expires" : "retrying"} ${when}`,
+    why: failed,
+    named: `${failed} for ${around.shown(row.deliver_to)}`,
+    said: row.last_error,
+    then: `${expiresFirst(row) ? "It expires" : "Retrying"} ${when}.`,
+    fixes: [...changeCommand(row, around), ...send],
+  });
+}
+
+function runUnlessRunning(around: Around): readonly Fix[] {
+  return around.deliverer.is === "running" ? [] : [runOnce(around)];
+}
+
+/** Offers the settings if the error says that the command in them cannot succeed. */
+function changeCommand({ kind, last_error: error }: Explainable, around: Around): readonly Fix[] {
+  const edit = `outbox config edit${around.configFlag}`;
+  if (isTimeout(error)) {
+    const setting = around.timeoutSettingOf?.(kind) ?? "dispatch.timeout";
+    return [inShell(`Increase ${setting}`, edit, "runner")];
+  }
+  // As shells and `env` say it: `sh: 1: /opt/notify: not found`.
+  const isMissing =
+    /^\S*(?:sh|env): .*: (?:command not found|not found|No such file or directory)$/;
+  return isMissing.test(errorLine(error ?? "")) ? [inShell("Fix the command", edit, "runner")] : [];
+}
+
+/** Whether a message expires before it can be sent again. Its due time is then its expiry. */
+export function expiresFirst(row: Pick<Explainable, "expires_at" | "next_attempt_at">): boolean {
+  return row.expires_at !== null && row.next_attempt_at >= row.expires_at;
+}
+
+/** Returns what delays the message, apart from its due time. Null if nothing does. */
+function blocked(row: Explainable, around: Around): Cause | null {
+  const fault = around.faultOf(row.kind, row.deliver_to);
+  if (fault?.tone === "blocked") return fault;
+  if (row.held_by !== null) {
+    const hold = around.holds.get(row.held_by);
+    return hold === undefined
+      ? cause({ is: "held", tone: "waits", why: "on hold" })
+      : heldBy(hold, around);
+  }
+  if (row.waits_for !== null) {
+    const first = around.firsts.get(row.waits_for);
+    // The first message of a key waits for no other message.
+    const its = first === undefined ? null : causeOf({ ...first, waits_for: null }, around);
+    const found = behind(row.waits_for, its, around);
+    const isDelayed = row.next_attempt_at <= around.now && its?.tone !== "waits";
+    return isDelayed ? found : { ...found, tone: "waits" };
+  }
+  // An open circuit delays only messages that are due before it lets one through.
+  if (row.open_until === null || row.next_attempt_at > Math.max(row.open_until, around.now))
+    return null;
+  return cutOff(row.seq, row.open_until, circuitOf(row, around), around);
+}
+
+/** For a message whose circuit is open. */
+export function circuitOf(row: Explainable, { destinations }: Around): FailingDestination {
+  const { deliver_to, kind, last_error } = row;
+  const found = destinations.get(circuitKey(deliver_to, kind)) ?? destinations.get(deliver_to);
+  return found ?? { deliver_to, failing_since: null, last_error };
+}
+
+/** Returns the message's own error, or else that of its open circuit. */
+export function lastErrorOf(row: Explainable, around: Around): string | null {
+  return row.last_error ?? (row.open_until === null ? null : circuitOf(row, around).last_error);
+}
+
+/** For how many seconds after a pause that `dispatch.pace` asks for the next start counts as near. */
+export const PACED_S = 60;
+
+/** For a due message without a blocker. */
+function due(row: Explainable, around: Around): Cause {
+  const { isBusy, now } = around;
+  const deliverer = delivererFor(row, around);
+  const delegated = around.faultOf(row.kind, row.deliver_to);
+  if (delegated !== null) return dueElsewhere(row, delegated, around);
+  const higher = goesFirst(row, around);
+  if (higher !== undefined)
+    return cause({
+      is: "priority",
+      tone: now - row.next_attempt_at > pickupTimeoutS(deliverer) ? "blocked" : "waits",
+      why: `kind ${higher.kind} has a higher priority than kind ${row.kind}`,
+      then: `Due for ${lasting(row.next_attempt_at, around)}. Messages of a higher priority go first.`,
+    });
+  const isHandled = around.workers?.has(row.kind) === true;
+  // A drain of the library does not register itself, but its claims show that it is running.
+  if (deliverer.is === "none" && !(isHandled && hasClaim(row, around)))
+    return isHandled
+      ? noWorker(row.kind)
+      : noRunner(`It has been due for ${lasting(row.next_attempt_at, around)}.`, around);
+  if (isPaced(row, now)) return rateLimited(row, around);
+  const lateS = now - row.next_attempt_at;
+  const why = lateS < 1 ? "due now" : `due for ${lasting(row.next_attempt_at, around)}`;
+  if (isBusy || lateS <= pickupTimeoutS(deliverer)) return cause({ is: "due", tone: "waits", why });
+  return cause({
+    is: "due",
+    tone: "blocked",
+    brief: why,
+    why: `${why}, but no runner has claimed it`,
+    fixes: [runOnce(around)],
+  });
+}
+
+/** Whether a message of the same kind is being sent. */
+function hasClaim({ kind }: Explainable, { claimed = [] }: Around): boolean {
+  return claimed.some((each) => each.kind === kind);
+}
+
+/** Returns a message of a higher priority, if such messages take all slots or this one's turns. */
+function goesFirst(row: Explainable, around: Around): Explainable | undefined {
+  const { priorities } = delivererFor(row, around);
+  if (priorities === undefined || row.attempt > 0 || row.last_error !== null) return undefined;
+  const own = new Map(Object.entries(priorities));
+  const isRival = (each: Explainable): boolean =>
+    delivererFor(each, around).priorities === priorities && around.faultOf(each.kind) === null;
+  const isHigher = ({ kind }: Explainable): boolean => rankOf(own, kind) < rankOf(own, row.kind);
+  const areHigher = (all: Explainable[]): boolean => all.length > 0 && all.every(isHigher);
+  const isHere = ({ deliver_to }: Explainable): boolean => deliver_to === row.deliver_to;
+  const { claimed = [], waiting = [], now } = around;
+  const ready = waiting
+    .filter((each) => each.next_attempt_at <= now && isRival(each) && isHigher(each))
+    .filter((each) => blocked(each, around) === null);
+  if (areHigher(claimed.filter(isRival)) && (row.paced_until ?? 0) <= now) return ready[0];
+  if (!isPaced(row, now) && !areHigher(claimed.filter(isHere))) return undefined;
+  // Routes that share a rate limit have the same end of it.
+  return ready.find((each) => isHere(each) && each.paced_until === row.paced_until);
+}
+
+function rateLimited(row: Explainable, view: Around): Cause {
+  const { paced_until, deliver_to, last_error, kind } = row;
+  const until = paced_until ?? 0;
+  const why = `rate limited${until > view.now ? ` until ${whenText(until, view)}` : ""}`;
+  const route = last_error !== null && view.hasOwnCircuit?.(kind) === true ? kind : null;
+  const named = `${circuitName(view.shown(deliver_to), route)} is ${why}`;
+  return cause({ is: "due", tone: "waits", why, named, said: last_error });
+}
+
+function isPaced({ paced_until }: Explainable, now: number): boolean {
+  return paced_until !== null && paced_until > now - PACED_S;
+}
+
+/** For a due message whose route is null. The runner that takes its kind may be a cron job. */
+function dueElsewhere(row: Explainable, delegated: Cause, around: Around): Cause {
+  const { deliverer, now } = around;
+  const graceS = deliverer.is === "none" ? 0 : Math.max(pickupTimeoutS(deliverer), 2 * CRON_TICK_S);
+  const isTaken = hasClaim(row, around) || isPaced(row, now);
+  if (isTaken || now - row.next_attempt_at < graceS) return delegated;
+  return cause({
+    is: "no command",
+    tone: "blocked",
+    why: `no runner is handling kind ${row.kind}`,
+    then: `Due for ${lasting(row.next_attempt_at, around)}. Its route is null or empty, so another runner must deliver it.`,
+    fixes: delegated.fixes,
+  });
+}
+
+function underWay(row: Explainable, around: Around): Cause {
+  const hasVanished = row.holder !== null && around.standingOf(row.holder) === "gone";
+  if (row.next_attempt_at > around.now && !hasVanished)
+    return cause({
+      is: "running",
+      tone: "waits",
+      why: `running for ${lasting(row.updated_at, around)}`,
+    });
+  const isLate = row.expires_at !== null && row.expires_at <= around.now;
+  const isNobodyThere = delivererFor(row, around).is === "none";
+  const isAhead = row.next_attempt_at > around.now;
+  const leaseEnd = `lease ends in ${ahead(row.next_attempt_at, around)}`;
+  const lease = isAhead ? `Its ${leaseEnd}, at ${whenText(row.next_attempt_at, around)}. ` : "";
+  const when = isAhead ? " then" : "";
+  const retryFlags = { ...(isAhead && FORCE), ...(isLate && NEW_EXPIRY) };
+  const retry = onMessage("Retry", "retry", row.seq, around.naming, retryFlags);
+  const cancel = onMessage("Cancel", "cancel", row.seq, around.naming, FORCE);
+  const afterLease = isLate || row.attempt >= row.max_attempts ? [retry] : runUnlessRunning(around);
+  const next = isLate
+    ? "It has expired and will not be retried."
+    : row.attempt >= row.max_attempts
+      ? "It has no attempts left and will not be retried."
+      : `A runner will${when} retry it${isNobodyThere ? ", but none is active" : ""}.`;
+  const silence = `for ${lasting(row.next_attempt_at, around)}`;
+  return cause({
+    is: "vanished",
+    tone: "blocked",
+    // A runner that lives without renewing its lease is stopped, or cannot reach the database.
+    why: hasVanished ? "runner exited during delivery" : `runner unresponsive ${silence}`,
+    ...(isAhead && { brief: `runner exited; ${leaseEnd}` }),
+    then: `It may have been delivered. ${lease}${next}`,
+    fixes: isAhead ? [retry, cancel] : afterLease,
+  });
+}
+
+const FORCE = { force: "" };
+
+/** For a message without an attempt left. */
+function lastSent(row: Explainable, around: Around): Cause {
+  const isSent = shortReason(row.reason_code) === "transport_ok";
+  if (!isSent || row.next_attempt_at <= around.now)
+    return ending(row, isSent ? "never acknowledged" : "no attempts left", around);
+  const ends = expiresFirst(row) ? "expires" : "times out";
+  return unacknowledged(row, `${ends} in ${ahead(row.next_attempt_at, around)}`, around);
+}
+
+/**
+ * For a message that was sent and is not sent again.
+ * @param end how it ends without an acknowledgement, such as `times out in 5m`
+ */
+function unacknowledged(row: Explainable, end: string, around: Around): Cause {
+  return cause({
+    is: "unacknowledged",
+    tone: "blocked",
+    brief: `awaiting ack; ${end}`,
+    why: "sent but not acknowledged",
+    then: `It ${end} unless it is acknowledged.`,
+    fixes: acknowledge(row, around),
+  });
+}
+
+/** For a message that the next runner ends instead of sending it. */
+function ending(row: Explainable, why: string, around: Around): Cause {
+  const then = "It will not be retried automatically.";
+  const fixes = [sendAgain(row, around)];
+  return cause({ is: "ended", tone: "blocked", why, said: lastErrorOf(row, around), then, fixes });
+}
+
+function acknowledge({ seq, ack_token }: Explainable, { naming }: View): readonly Fix[] {
+  if (ack_token == null) return [];
+  const command = `outbox ack ${refOf(seq, naming)} ${ack_token}${naming.flags}`;
+  return [inShell("Acknowledge", command)];
+}

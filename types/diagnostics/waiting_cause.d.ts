@@ -1,8 +1,7 @@
 import type { Standing } from "../core/clock.js";
 import type { Dispatch } from "../core/dispatch.js";
-import { type Cause, type FailingDestination, type Held, type Tone, type View } from "./causes.js";
+import { type Cause, type FailingDestination, type Held, type View } from "./causes.js";
 import { type Deliverer } from "./deliverer.js";
-import { type Fix } from "./fixes.js";
 import type { FieldWith } from "../core/fields.js";
 /**
  * The blockers that keep a row from being claimed, apart from its due time. Null: no such
@@ -54,29 +53,6 @@ export interface Around extends View {
     /** By `circuitKey`. */
     readonly destinations: ReadonlyMap<string, FailingDestination>;
 }
-/** The explanation of one message. */
-export interface Explained {
-    /** What delays it, or that it is running. Null if the message has ended. */
-    readonly is: Cause["is"] | null;
-    readonly tone: Tone;
-    /** Its status, or `cancelled` or `replaced` if that is why it ended. */
-    readonly status: string;
-    /** For a table: `attempt 6/8 failed; retrying in 9m23s`. */
-    readonly brief: string;
-    /** `brief` without the time since the message ended, for a table with a column for that. */
-    readonly undated: string;
-    /** The last error. Null if there is none, or if `then` has it. */
-    readonly said: string | null;
-    /** `Message 2871 is waiting: circuit breaker is open for its destination`. */
-    readonly why: string;
-    /** What happens next, as lines. */
-    readonly then: readonly string[];
-    readonly fixes: readonly Fix[];
-}
-export declare function explain(row: Explainable, around: Around): Explained;
-/** The part of an explanation that a table shows. */
-export type Summary = Pick<Explained, "tone" | "status" | "brief" | "undated" | "said">;
-export declare function summarize(row: Explainable, around: Around): Summary;
 /** Returns why the message waits, or that its command is running. */
 export declare function causeOf(row: Explainable, around: Around): Cause;
 /** Whether a message expires before it can be sent again. Its due time is then its expiry. */

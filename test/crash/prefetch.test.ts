@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { application, ENGINES } from "../fixtures/library.ts";
 import { SERVER_URL } from "../fixtures/postgres/database.ts";
 
-/** Message 8 has the last slot, so each handler that starts with it has printed its `seq`. */
+/** The killer yields once, so that every handler that got a slot with it has printed its `seq`. */
 const WORKER = `
   import { Database } from "bun:sqlite";
   import { writeSync } from "node:fs";
@@ -14,7 +14,8 @@ const WORKER = `
   const db = FILE ? new Database(FILE) : new pg.Pool({ connectionString: SERVER });
   const k = async ({ dispatch }) => {
     writeSync(1, dispatch.seq + " ");
-    if (dispatch.seq === 8) process.kill(process.pid, "SIGKILL");
+    await null;
+    if (dispatch.seq === 4) process.kill(process.pid, "SIGKILL");
   };
   await createOutbox(db, { schema: SCHEMA }).drain({ k }, { prefetch: 24, lease: "1s" });
   process.exit(0);`;
@@ -41,7 +42,7 @@ test.each([...ENGINES])("on %s, only messages that ran are dead-lettered", async
     await Bun.sleep(1_000); // the leases run out
   }
   const dead = (await outbox.list({ status: "dead_letter", limit: 100 })).map(({ seq }) => seq);
-  expect(dead).toContain(8);
+  expect(dead).toContain(4);
   expect(dead.filter((seq) => !ran.has(seq))).toEqual([]);
   expect(dead.length).toBeLessThanOrEqual(8);
 });

@@ -1,19 +1,20 @@
 /**
- * Tells the README's story: a message fails, waits, and arrives once its receiver is back.
+ * Tells the README's outage: a message fails, waits, and arrives once its receiver is back.
  * `npm start` runs it after the build, with dist/outbox in a temporary home directory. It exits
  * non-zero if a result is wrong.
  */
-import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { onTerminal } from "./terminal.ts";
 
 const SETTINGS = `dispatch:
-  notify_template: [sh, -c, "awk 1 | tee -a nas/alerts.txt"]   # runs in your home directory
-  stdin: text             # the command reads the text, and awk 1 ends it with a newline
-  retry_for: 3d           # keep trying for three days, which here takes 153 attempts
-  backoff: { base: 2s }   # wait twice as long after each failure: about 4 s, 8 s, 16 s...
-  catch_up: true          # once the receiver is back, send the whole backlog at once
+  retry_for: 3d
+  routes:
+    alert:
+      notify_template: [sh, -c, "awk 1 | tee -a nas/alerts.txt"]   # runs in your home directory
+      stdin: text             # the command reads the text, and awk 1 ends it with a newline
+      backoff: { base: 2s }   # wait about 4 s, 8 s, 16 s... for the three days that init allows
 `;
 
 const home = realpathSync(mkdtempSync(join(tmpdir(), "outbox-demo-")));
@@ -33,31 +34,32 @@ try {
 async function demo(): Promise<void> {
   mkdirSync(join(home, ".config/outbox"), { recursive: true, mode: 0o700 });
   writeFileSync(join(home, ".config/outbox/settings.yaml"), SETTINGS, { mode: 0o600 });
-  console.log("These settings append each message to a file on a network drive, ~/nas:\n");
+  console.log("These settings append each alert to a file on a network drive, ~/nas:\n");
   console.log(indent(SETTINGS));
+  // In the README, cron is active by now, so enqueue does not ask for a runner.
+  await onTerminal("outbox run --once", home, env);
 
   console.log("The drive is not mounted, so the first attempt fails and the message waits.\n");
-  await show("outbox enqueue --kind alert --to ops --text 'disk is full'");
-  await show("outbox run --once");
-  await show("outbox ls");
+  await show(
+    "outbox enqueue --quiet --kind alert --to ops --text 'disk is full' && outbox run --once",
+  );
+  await show("outbox ls --failing");
   await expectStatus("pending");
 
   console.log("\nThe drive comes back, and the next run delivers the message.\n");
-  await show("mkdir ~/nas && sleep 5");
-  await show("outbox run --once");
-  const received = await show("cat ~/nas/alerts.txt");
+  await show("mkdir ~/nas && sleep 5 && outbox run --once && cat ~/nas/alerts.txt");
   await expectStatus("delivered");
+  const received = readFileSync(join(home, "nas/alerts.txt"), "utf8");
   if (received !== "disk is full\n") throw new Error("demo: the message did not arrive once");
   console.log("\nThe message survived the outage and arrived once the receiver was back.");
 }
 
-/** Runs a command, prints it with its output, and returns that output. */
-async function show(command: string): Promise<string> {
+/** Runs a command, and prints it with its output. */
+async function show(command: string): Promise<void> {
   console.log(indent(`$ ${command}`));
   const { code, text } = await onTerminal(command, home, env);
   process.stdout.write(indent(text));
   if (code !== 0) throw new Error(`demo: ${command} exited with code ${code}`);
-  return text;
 }
 
 async function expectStatus(expected: string): Promise<void> {

@@ -40,17 +40,13 @@ function grouped(number: unknown): string {
   return Number(number).toLocaleString("en-US");
 }
 
-/** The command, date and machine of the whole run, and of each later run of some parts. */
-function conditions(benchmark: Benchmark, command: string): string {
-  const of = ({ date, machine, server, bun, rounds }: Conditions, line: string): string => {
-    const setup = [`${machine}, Bun ${bun}`, server].filter((part) => part !== undefined);
-    return `\`${line}\`, medians of up to ${rounds} rounds on ${date}:\n${setup.join(",\n")}.`;
-  };
-  const later = (benchmark.updates ?? [])
-    .filter((update) => of(update, command) !== of(benchmark, command))
-    .map((update) => of(update, `${command} --only ${update.goals.join()}`))
-    .map((text) => `Some rows come from a separate run:\n${text}`);
-  return [of(benchmark, command), ...later].join("\n\n");
+/** The command, date and machine of a benchmark, or of one part of it. */
+function conditions(benchmark: Benchmark, command: string, part?: number): string {
+  const own = benchmark.updates?.find(({ goals }) => goals.some((goal) => goal === part));
+  const { date, machine, server, bun, rounds }: Conditions = own ?? benchmark;
+  const line = part === undefined ? command : `${command} --only ${part}`;
+  const setup = [`${machine}, Bun ${bun}`, server].filter((each) => each !== undefined);
+  return `\`${line}\`, medians of up to ${rounds} rounds on ${date}:\n${setup.join(",\n")}.`;
 }
 
 /** The rate of a queue with so many workers on a slow disk. */
@@ -148,6 +144,7 @@ export function performanceTable(): string {
       "Delivery CPU, with 100,000 messages that have no route": "run --once beside",
       "`status`, from 1,000 to 1,000,000 pending messages": "status with",
     }),
+    conditions(sqlite, "npm run bench --", 17),
     table(
       ["Rate-limited backlog", "Time until all have arrived", "Refused requests"],
       ["90 messages to ntfy", "20 messages to nginx"].map((name) => [
@@ -156,9 +153,8 @@ export function performanceTable(): string {
         `${result(sqlite, `${name}: refusals`).value}`,
       ]),
     ),
+    conditions(sqlite, "npm run bench --", 15),
     values(sqlite, ["Schedules", "CPU time"], {
-      "No schedules: `enqueue`, relative to 0.2.0": "no schedules, CPU of enqueue",
-      "No schedules: idle `run --once`, relative to 0.2.0": "no schedules, CPU of an idle run",
       "100 schedules in four time zones: added to `enqueue`": "100 schedules, CPU added to enqueue",
       "100 schedules in four time zones: added to an idle run":
         "100 schedules, CPU added to an idle run",
@@ -179,6 +175,7 @@ export function workerTable(): string {
     "`high` beside `normal`, with `prefetch: 24`": "high message, prefetch 24",
   };
   return [
+    conditions(sqlite, "npm run bench --", 16),
     table(
       [
         "Queue",
@@ -193,10 +190,6 @@ export function workerTable(): string {
       ]),
     ),
     values(sqlite, ["outbox", "Ratio"], {
-      "CPU time of a worker at concurrency 8, relative to 0.3.0":
-        "CPU against 197ea76b: worker at 8",
-      "The same at concurrency 64": "CPU against 197ea76b: worker at 64",
-      "CPU time of `enqueueMany`, relative to 0.3.0": "CPU against 197ea76b: enqueueMany",
       "Rate with a priority that has nothing due, relative to no priorities": "rate with a level",
       "Rate with messages due in all three priorities": "rate with messages due",
       "Time of `run --once` if each of 300 routes has a `pace`, relative to none": "300 routes",
@@ -218,50 +211,39 @@ export function workerTable(): string {
   ].join("\n\n");
 }
 
-function workerTables(): string {
+function slowDiskTable(): string {
   const queues = {
     "Limit set by the handlers": "limit",
-    "outbox 0.2.0": "outbox a25a2cf",
     outbox: "outbox",
     "outbox, `prefetch: 24`": "outbox with prefetch",
     "graphile-worker": "graphile-worker",
     "graphile-worker, batched": "graphile-worker in batches",
   };
-  const workloads = {
-    "No-op handlers, five kinds": "no-op handlers of 5",
-    "No-op handlers, one kind": "no-op handlers of 1",
-    "10 to 30 ms handlers, five kinds": "waiting handlers of 5",
+  return table(
+    ["Slow disk, 10 to 30 ms handlers", "1 worker", "4 workers", "8 workers"],
+    Object.entries(queues).map(([label, queue]) => [
+      label,
+      ...[1, 4, 8].map((workers) => onSlowDisk(queue, workers)),
+    ]),
+  );
+}
+
+/** The cost of priorities. All rates of a workload come from the same rounds. */
+function priorityTable(): string {
+  const rate = (load: string, setup: string): string => sides(postgres, `${load}, ${setup}`)[0];
+  const setups = {
+    None: "outbox:",
+    "One that has nothing due": "outbox with an idle level",
+    "Messages due in all three": "outbox with three levels",
   };
-  const priorities = {
-    "No priorities, relative to 0.3.0": "outbox: of outbox 197ea76b",
-    "A priority that has nothing due, relative to no priorities": "outbox with an idle level",
-    "Messages due in all three priorities, relative to 0.3.0": "outbox with three levels",
-  };
-  return [
-    table(
-      ["Slow disk, 10 to 30 ms handlers", "1 worker", "4 workers", "8 workers"],
-      Object.entries(queues).map(([label, queue]) => [
-        label,
-        ...[1, 4, 8].map((workers) => onSlowDisk(queue, workers)),
-      ]),
-    ),
-    table(
-      ["One worker on a fast disk", "Rate relative to 0.2.0", "95% confidence interval"],
-      Object.entries(workloads).map(([label, workload]) => {
-        const line = result(postgres, `fast disk, 1 worker, ${workload}`);
-        return [label, figure(line), line.note.replace(/^.* interval (.*)-/, "$1 to ")];
-      }),
-    ),
-    table(
-      ["Rate", "1 worker, fast disk", "8 workers, slow disk"],
-      Object.entries(priorities).map(([label, peer]) => [
-        label,
-        ...["fast disk, 1 worker", "slow disk, 8 workers"].map((load) =>
-          figure(result(postgres, `${load}, ${peer}`)),
-        ),
-      ]),
-    ),
-  ].join("\n\n");
+  return table(
+    ["Priorities", "1 worker, fast disk", "8 workers, slow disk"],
+    Object.entries(setups).map(([label, setup]) => [
+      label,
+      rate("fast disk, 1 worker", setup),
+      rate("slow disk, 8 workers", setup),
+    ]),
+  );
 }
 
 export function postgresTable(): string {
@@ -291,7 +273,7 @@ export function postgresTable(): string {
         ["Bare table in pgbench", enqueue("a bare table")[1] ?? "", "", ""],
       ],
     ),
-    workerTables(),
+    slowDiskTable(),
     table(
       ["2,000 messages in one transaction", "Enqueue"],
       [
@@ -313,9 +295,13 @@ export function postgresTable(): string {
     }),
     values(postgres, ["Latency", "Result"], {
       "Enqueue to command start": "call of enqueue",
-      "Free slots until an urgent message has one, beside 100,000 of low priority": "free slots",
       "Takeover from a runner killed 1 s into a 15 s lease": "kill -9",
       "`status`, 1,000,000 pending messages relative to 1,000": "status with",
+    }),
+    conditions(postgres, "npm run bench -- postgres", 12),
+    priorityTable(),
+    values(postgres, ["Urgent message", "Result"], {
+      "Free slots until it has one, beside 100,000 of low priority": "free slots",
     }),
   ].join("\n\n");
 }

@@ -39,19 +39,19 @@ const { check: checkOnly } = parseArgs({
 const SECTIONS: Readonly<Record<string, Readonly<Record<string, () => string>>>> = {
   "README.md": { headline: headlineFigures },
   "ARCHITECTURE.md": { "lifecycle-diagram": lifecycleDiagram },
-  "docs/commands.md": { commands: commandTable, "exit-codes": exitCodeTable },
-  "docs/cron.md": { crontab: cronSection, ping: pingSection, unit: unitSection },
-  "docs/performance.md": {
+  "docs/cron.md": { crontab: cronSection, ping: pingSection },
+  "docs/internals/testing.md": { proof: proofTable },
+  "docs/reference/commands.md": { commands: commandTable, "exit-codes": exitCodeTable },
+  "docs/reference/guarantees.md": { "lifecycle-table": lifecycleTable },
+  "docs/reference/performance.md": {
     performance: performanceTable,
     worker: workerTable,
     postgres: postgresTable,
     web: webTable,
   },
-  "docs/settings.md": { settings: settingsTable },
-  "docs/sql.md": { "drop-tables": dropStatements },
-  "docs/transports.md": { given: givenTable },
-  "docs/guarantees.md": { "lifecycle-table": lifecycleTable },
-  "docs/testing.md": { proof: proofTable },
+  "docs/reference/runner.md": { given: givenTable, unit: unitSection },
+  "docs/reference/settings.md": { settings: settingsTable },
+  "docs/reference/sqlite.md": { "drop-tables": dropStatements },
 };
 
 let stale = 0;

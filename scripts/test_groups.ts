@@ -41,6 +41,7 @@ export const SLOW: readonly string[] = [
   "install/",
   "types.test.ts",
   "docs.test.ts",
+  "docs/stories.test.ts",
   "postgres/docs.test.ts",
   "recipes/",
   // Every command, or every kind of bad input, in turn

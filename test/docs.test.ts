@@ -8,7 +8,7 @@
  */
 import { Database } from "bun:sqlite";
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
-import { existsSync, mkdirSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { COMMANDS } from "./fixtures/cli/commands.ts";
 import { hostClock } from "../src/platform/host.ts";
@@ -27,7 +27,7 @@ import {
   strangers,
 } from "./docs/markdown.ts";
 import { firstWrong, follower } from "./docs/follow.ts";
-import { blockWith, LOCAL_PAGES, PAGES, readerOf, textOf } from "./docs/pages.ts";
+import { blockWith, GUIDES, LOCAL_PAGES, PAGES, readerOf, textOf } from "./docs/pages.ts";
 import { Reader, ROOT } from "./docs/reader.ts";
 
 setDefaultTimeout(60_000);
@@ -47,10 +47,6 @@ const block = (language: string, text: string, file: string | null = null): Bloc
  * were given what they should.
  */
 const LEFT: Readonly<Record<string, readonly (readonly [file: string, text: string])[]>> = {
-  "README.md": [
-    ["~/nas/alerts.txt", "disk is full"],
-    ["~/crontab.txt", " run --once"],
-  ],
   "docs/cron.md": [
     ["~/crontab.txt", " run --once"],
     ["~/asked.txt", "systemctl --user enable --now outbox.service"],
@@ -60,7 +56,7 @@ const LEFT: Readonly<Record<string, readonly (readonly [file: string, text: stri
     ["~/typed.txt", "read your mail"],
     ["~/crontab.txt", " run --once"],
   ],
-  "docs/library.md": [["~/messages.txt", '{"order":7}']],
+  "docs/enqueue.md": [["~/messages.txt", "main is green"]],
   "docs/outages.md": [["~/sms.txt", "this one arrives at once"]],
   "docs/sql.md": [
     ["~/messages.txt", '{"order": 9}'],
@@ -77,24 +73,8 @@ test.each(LOCAL_PAGES)("the examples of %s, in order, but for those in python", 
   expect(firstWrong(reader, blocksOf(textOf(page)))).toBeNull();
   for (const [file, text] of LEFT[page] ?? [])
     expect(readFileSync(reader.path(file), "utf8")).toContain(text);
-  // What the stand-ins for other programs note is no part of an example.
-  const noted = reader.path("~/asked.txt");
-  expect(messagesForAll(reader.home).filter((path) => path !== noted)).toEqual([]);
+  expect(reader.exposed()).toEqual([]);
 });
-
-/**
- * The files below a home with messages or tokens that every user can read, where that home lets
- * others in.
- */
-function messagesForAll(directory: string): string[] {
-  return readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
-    const path = join(directory, entry.name);
-    const { mode } = statSync(path, { throwIfNoEntry: false }) ?? { mode: 0 };
-    if (entry.isDirectory()) return (mode & 0o001) === 0 ? [] : messagesForAll(path);
-    const isOpen = entry.isFile() && (mode & 0o004) !== 0;
-    return isOpen && readFileSync(path).includes('"ack_token":') ? [path] : [];
-  });
-}
 
 test("every kind of example is there, and every page of those that leave something", () => {
   const languages = new Set(
@@ -234,6 +214,11 @@ describe("an example that does not do what it says is noticed", () => {
       "kind is missing",
       block("sh", shell("INSERT INTO dispatch_enqueue (deliver_to) VALUES ('a');")),
     ],
+    [
+      "a route without a place in the settings",
+      "no line routes:",
+      block("yaml", '    # Add below the line "routes:"\n    a: {}\n'),
+    ],
     ["a language that nobody runs", "ruby", block("ruby", "puts 1\n")],
     ["a file in a directory that was never created", "no directory", block("sh", "", "~/bin/a")],
   ])("%s", (_, said, wrong) => {
@@ -303,7 +288,7 @@ test("a heartbeat has expired when that of the next hour comes, so that never tw
 });
 
 test("the dead man's switch fires only when its last delay is over, and can be rearmed", () => {
-  const page = "docs/heartbeats.md";
+  const page = "docs/scripts.md";
   using reader = readerOf(page);
   expect(firstWrong(reader, blocksOf(textOf(page)).slice(0, 1))).toBeNull();
   const arm = blockWith(page, "--delay 25h").text;
@@ -337,8 +322,9 @@ test("the hook for Claude Code turns a limit notice into a prompt in its pane", 
   expect(reader.sh("outbox run --once && cat ~/typed.txt").text).toBe("go on\n");
 });
 
-test("docs/transports.md names every placeholder and every variable that a command is given, and no others", () => {
-  const table = /^\| Placeholder \|[\s\S]*?\n\n/m.exec(textOf("docs/transports.md"))?.[0] ?? "";
+test("docs/reference/runner.md names every placeholder and every variable that a command is given, and no others", () => {
+  const table =
+    /^\| Placeholder \|[\s\S]*?\n\n/m.exec(textOf("docs/reference/runner.md"))?.[0] ?? "";
   expect([...table.matchAll(/`\{(\w+)\}`/g)].map((match) => match[1] ?? "").toSorted()).toEqual(
     [...PLACEHOLDERS].toSorted(),
   );
@@ -363,11 +349,13 @@ test("docs/transports.md names every placeholder and every variable that a comma
   );
 });
 
-test("docs/sql.md takes out every table and view, and no other", () => {
+test("docs/reference/sqlite.md takes out every table and view, and no other", () => {
   using db = new Database(":memory:");
   db.run("CREATE TABLE orders (id INTEGER PRIMARY KEY)");
   install(db);
-  db.run(blockWith("docs/sql.md", "DROP TABLE").text.split("\n").slice(1, -2).join("\n"));
+  db.run(
+    blockWith("docs/reference/sqlite.md", "DROP TABLE").text.split("\n").slice(1, -2).join("\n"),
+  );
   const left = db
     .query<{ name: string }, []>("SELECT name FROM sqlite_schema WHERE name NOT LIKE 'sqlite%'")
     .all();
@@ -381,7 +369,7 @@ test("the texts for cron and systemd are what the program prints", () => {
   for (const [page, text, args] of [
     ["docs/cron.md", "run --once\n", "cron"],
     ["docs/cron.md", url, `cron --ping ${url}`],
-    ["docs/cron.md", "ExecStart", "systemd"],
+    ["docs/reference/runner.md", "ExecStart", "systemd"],
   ] as const) {
     const command = `PATH=${PATH.replaceAll("/home/me", reader.home)} outbox service ${args}`;
     const printed = reader.sh(command).text.replaceAll(reader.home, "/home/me");
@@ -402,7 +390,8 @@ test("who follows docs/install.md has nothing of it left", () => {
   const found = "find . -name '*outbox*' -not -path './src/*' -not -path './stand-ins/*'";
   expect(reader.sh("outbox init && outbox enqueue --kind a --to b").code).toBe(0);
   expect(reader.sh(`cd\n${found}`).text).toContain("./.config/outbox");
-  expect(firstWrong(reader, blocksOf(textOf("docs/install.md")))).toBeNull();
+  for (const page of ["docs/reference/packages.md", "docs/install.md"])
+    expect(firstWrong(reader, blocksOf(textOf(page)))).toBeNull();
   expect(reader.sh(`cd\n${found}`).text).toBe("");
 });
 
@@ -544,20 +533,24 @@ function foundIn(files: string, pattern: RegExp): string[] {
 test("every page that the code names is there, with its heading", () => {
   // The released PostgreSQL schema is left out because it is frozen, including its comments.
   const links = ["{src,scripts,test}/**/*.{ts,cjs,sh}", "src/store/**/*.sql"].flatMap((files) =>
-    foundIn(files, /\b(docs\/[\w-]+\.md(?:#[\w-]+)?)/g),
+    foundIn(files, /\b(docs\/[\w/-]+\.md(?:#[\w-]+)?)/g),
   );
   expect(links.length).toBeGreaterThan(0);
   expect(brokenLinks(links.map((link) => `[x](${link})`).join(" "), read)).toEqual([]);
 });
 
-test("npm start prints the README's story, and ends with the recovery", () => {
+test("npm start prints the README's outage, and ends with the recovery", () => {
   using reader = new Reader();
   const demo = reader.sh(`bun ${quoted(join(ROOT, "scripts/demo.ts"))}`);
   expect(demo.code, demo.text).toBe(0);
   // Settings, commands and output are indented, and the narration is not.
   const shown = demo.text.replaceAll(/^(?! {2}).*\n/gm, "");
-  const [, ...settings] = blockWith("README.md", "notify_template").text.split("\n");
-  const story = settings.join("\n") + blockWith("README.md", "$ outbox enqueue").text;
+  const [, ...route] = blockWith("README.md", "alert:").text.split("\n");
+  // The demo leaves out the heartbeat and the scheduled ping that come before.
+  const screen = blockWith("README.md", "outbox ls")
+    .text.replace(" 3  pending", " 1  pending")
+    .replace(" Next due in 5h.", "");
+  const story = `dispatch:\n retry_for: 3d\n routes:\n${route.join("\n")}${screen}`;
   const { documented, seen } = screens();
   expect(seen(shown)).toBe(documented(story));
   expect(demo.text).toMatch(/disk is full\n\n.*arrived.*\n$/);
@@ -570,6 +563,19 @@ test("the README is short, and leads to every page", () => {
     expect(text).toContain(`](${page})`);
 });
 
+const wordsOf = (text: string): number => text.trim().split(/\s+/).length;
+
+test.each(GUIDES)("%s starts with an example, and is read in five minutes", (page) => {
+  const text = textOf(page);
+  const [introduction = ""] = text.split("```");
+  expect(wordsOf(introduction)).toBeLessThanOrEqual(120);
+  expect(wordsOf(text)).toBeLessThanOrEqual(1_000);
+});
+
+test("the guides have at most 15,000 words", () => {
+  expect(wordsOf(GUIDES.map(textOf).join(""))).toBeLessThanOrEqual(15_000);
+});
+
 test.each([...PAGES, "ARCHITECTURE.md"])(
   "%s: no line is longer than 100 columns, but for tables and screens",
   (page) => {
@@ -577,17 +583,17 @@ test.each([...PAGES, "ARCHITECTURE.md"])(
   },
 );
 
-test("docs/guarantees.md explains every status and every reason", () => {
-  const explained = [...textOf("docs/guarantees.md").matchAll(/^\| `(\w+)` \|/gm)].map(
+test("docs/reference/guarantees.md explains every status and every reason", () => {
+  const explained = [...textOf("docs/reference/guarantees.md").matchAll(/^\| `(\w+)` \|/gm)].map(
     (match) => match[1] ?? "",
   );
   expect(explained.toSorted()).toEqual([...STATUSES, ...REASONS.map(shortReason)].toSorted());
 });
 
-test("docs/monitoring.md explains every metric", () => {
-  const explained = [...textOf("docs/monitoring.md").matchAll(/^\| `(outbox_\w+)` \|/gm)].map(
-    (match) => match[1] ?? "",
-  );
+test("docs/reference/monitoring.md explains every metric", () => {
+  const explained = [
+    ...textOf("docs/reference/monitoring.md").matchAll(/^\| `(outbox_\w+)` \|/gm),
+  ].map((match) => match[1] ?? "");
   const named = foundIn("src/**/*.ts", /name: "(outbox_\w+)"/g);
   expect(named.length).toBeGreaterThan(5);
   expect(explained.toSorted()).toEqual(named.toSorted());

@@ -44,8 +44,8 @@ export type { AckOutcome, Answer, Changed, ChangeFilter, Claim, ClaimedAnswer, C
 export declare function install(db: Database): void;
 /**
  * Enqueues one message. If its dedup key is known already, returns the existing message instead
- * (docs/decisions.md#enqueue), unless `on_duplicate` or `dedup_window_seconds` says otherwise.
- * `max_attempts` is 8 by default.
+ * (docs/internals/decisions.md#enqueue), unless `on_duplicate` or `dedup_window_seconds` says
+ * otherwise. `max_attempts` is 8 by default.
  *
  * A request that names no tenant, user, roles or correlation id takes all four from the variables
  * OUTBOX_TENANT_ID, OUTBOX_USER_ID, OUTBOX_USER_ROLES and OUTBOX_CORRELATION_ID. A command gets
@@ -83,16 +83,16 @@ export interface RevivalOptions {
     readonly replace?: boolean | undefined;
 }
 /**
- * Enqueues one `revival_ping` for each seat, all or none (docs/decisions.md#heartbeats). A second
- * call with the same seat and reset returns the existing message.
+ * Enqueues one `revival_ping` for each seat, all or none (docs/internals/decisions.md#heartbeats).
+ * A second call with the same seat and reset returns the existing message.
  * @returns one answer for each seat, in the given order
  * @throws OutboxError as `enqueue`
  * @example revive(db, ["seat-1", "seat-2"], { reset_epoch: 1767225600 }).map((answer) => answer.id)
  */
 export declare function revive(db: Database, seats: readonly string[], options: RevivalOptions): Answer[];
 /**
- * Records that the consumer has received the message (docs/decisions.md#acknowledgement). A second
- * call with the right token returns `already_acked`.
+ * Records that the consumer has received the message (docs/internals/decisions.md#acknowledgement).
+ * A second call with the right token returns `already_acked`.
  * @throws OutboxError `data` if the token is not a string, `no` if the tables are missing, `busy`
  *   if the database is locked
  * @example ack(db, id, token) === "acked"
@@ -114,9 +114,9 @@ export declare function get(db: Database, id: Id): StoredMessage | null;
  */
 export declare function list(db: Database, filter?: ListFilter): Listed[];
 /**
- * Counts the messages that are pending or claimed (docs/decisions.md#counters). It reads a
- * counter, so it takes microseconds for any number of rows. Inside a transaction, it includes that
- * transaction's changes.
+ * Counts the messages that are pending or claimed (docs/internals/decisions.md#counters). It reads
+ * a counter, so it takes microseconds for any number of rows. Inside a transaction, it includes
+ * that transaction's changes.
  * @throws OutboxError `no` if the tables are missing
  * @example if (countPending(db) > 1_000) throw new Error("nobody drains the outbox");
  */

@@ -32,7 +32,7 @@ const MANIFEST = {
 /** The manual and every file that it links to. `files` in package.json has the same. */
 const MANUAL = [
   "{README,ARCHITECTURE,CHANGELOG,CONTRIBUTING}.md",
-  "docs/*",
+  "docs/**",
   "examples/README.md",
   "examples/*/{*.conf,*.js,*.jsonl,*.md,package.json}",
 ];

@@ -4,7 +4,7 @@ import type { Context } from "./context.ts";
 
 /**
  * Returns by how many seconds the clock of the database is ahead. The time that the question takes
- * does not count, so the answer for a file is 0 (docs/decisions.md#postgresql).
+ * does not count, so the answer for a file is 0 (docs/internals/decisions.md#postgresql).
  */
 export async function clockAheadS(
   store: Pick<Store, "now">,

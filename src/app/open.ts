@@ -24,7 +24,7 @@ export async function withStore<T>(
   }
 }
 
-/** How long a command waits for a lock (docs/decisions.md#locks). */
+/** How long a command waits for a lock (docs/internals/decisions.md#locks). */
 const BUSY_MS = 30_000;
 /** How long a silent server may keep a command from showing the other sources. */
 const BRIEF_CONNECT_MS = 3_000;

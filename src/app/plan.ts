@@ -19,7 +19,7 @@ import { VERSION } from "./version.ts";
 
 /**
  * How long a runner waits for a lock in one call. Timers and signals are blocked meanwhile
- * (docs/decisions.md#locks).
+ * (docs/internals/decisions.md#locks).
  */
 export const RUNNER_BUSY_MS = 100;
 

@@ -8,7 +8,7 @@ export interface Backoff {
   readonly jitter: number;
 }
 
-/** The waits without jitter are 60, 120, 240, 480, 960 and 1800 s (docs/decisions.md#backoff). */
+/** Without jitter, waits are 1, 2, 4, 8, 16 and 30 min (docs/internals/decisions.md#backoff). */
 export const DEFAULT_BACKOFF: Backoff = { baseMs: 30_000, maxMs: 1_800_000, jitter: 0.2 };
 
 /**

@@ -1,6 +1,6 @@
 /**
  * Writes and reads the envelope, the JSON document that the command gets
- * (docs/decisions.md#envelope). It is written once, at enqueue.
+ * (docs/internals/decisions.md#envelope). It is written once, at enqueue.
  */
 import { parseOrText } from "./json.ts";
 import type { CheckedRequest } from "./request.ts";
@@ -37,7 +37,7 @@ export function envelope(parts: EnvelopeParts): string {
     dispatch_id: parts.dispatchId,
     kind: parts.kind,
     deliver_to: parts.deliverTo,
-    attempt: 0, // the live number is in the command's environment (docs/decisions.md#envelope)
+    attempt: 0, // the live number is in OUTBOX_ATTEMPT (docs/internals/decisions.md#envelope)
     ack_token: parts.ackToken,
   });
   return `${head.slice(0, -1)},"body":${parts.body}}`;

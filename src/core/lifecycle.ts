@@ -1,7 +1,7 @@
 /**
  * The statuses of a message and the moves between them, as data. The database holds the same
- * moves, and a trigger refuses all others. docs/guarantees.md is printed from here. `move.ts`
- * decides which move follows an outcome.
+ * moves, and a trigger refuses all others. docs/reference/guarantees.md is printed from here.
+ * `move.ts` decides which move follows an outcome.
  */
 
 export const STATUSES = [
@@ -14,7 +14,7 @@ export const STATUSES = [
 ] as const;
 export type Status = (typeof STATUSES)[number];
 
-/** All moves (docs/decisions.md#lifecycle). A new row has `from: null`. */
+/** All moves (docs/internals/decisions.md#lifecycle). A new row has `from: null`. */
 export const EDGES = [
   { from: null, to: "pending", reason: "dispatch.pending.enqueued", by: "system" },
   { from: "pending", to: "delivering", reason: "dispatch.delivering.attempt", by: "scheduler" },

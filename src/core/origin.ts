@@ -1,7 +1,7 @@
 /**
  * The origin of a dispatch: for whom it is sent, and what it is a part of
- * (docs/transports.md#origin). Its command gets the origin in variables, and messages that the
- * command enqueues inherit it.
+ * (docs/reference/enqueue.md#origin). Its command gets the origin in variables, and messages that
+ * the command enqueues inherit it.
  */
 import { OutboxError } from "./errors.ts";
 import { textProblem } from "./text.ts";
@@ -25,7 +25,7 @@ export const ORIGIN_FIELDS = [
 /** Longest tenant, user and correlation id, in code points, as SQLite counts them. */
 const ID_LIMIT = 64;
 
-/** Longest list of roles that is stored, in code points (docs/transports.md#origin). */
+/** Longest list of roles that is stored, in code points (docs/reference/limits.md#messages). */
 const ROLES_LIMIT = 512;
 
 /**

@@ -1,7 +1,8 @@
 /**
- * Finds the reset times in the output of a rate-limited agent (docs/enqueue.md#rate-limit-notices).
- * A time counts only directly after words such as "resets" or "try again", so that versions, prices
- * and log timestamps are ignored. `time.ts` reads and validates what is found.
+ * Finds the reset times in the output of a rate-limited agent
+ * (docs/reference/agents.md#rate-limit-notices). A time counts only directly after words such as
+ * "resets" or "try again", so that versions, prices and log timestamps are ignored. `time.ts` reads
+ * and validates what is found.
  */
 import { MONTHS, WEEKDAYS } from "./time_syntax.ts";
 import { abbreviatedZone, namedZone } from "./time_zones.ts";

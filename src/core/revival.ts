@@ -1,6 +1,6 @@
 /**
  * Makes heartbeats: one `revival_ping` for each seat, which wakes the seat after its limit was
- * reset (docs/decisions.md#heartbeats).
+ * reset (docs/internals/decisions.md#heartbeats).
  */
 import { OutboxError } from "./errors.ts";
 import type { EnqueueRequest } from "./request.ts";
@@ -9,7 +9,7 @@ import { MAX_TIME } from "./time.ts";
 
 /**
  * How long after the reset a heartbeat is still sent by default, in seconds
- * (docs/decisions.md#heartbeats).
+ * (docs/internals/decisions.md#heartbeats).
  */
 export const DEFAULT_REVIVAL_TTL_S = 3_600;
 

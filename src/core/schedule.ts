@@ -1,4 +1,4 @@
-/** Decides which occurrence of a schedule becomes a message (docs/decisions.md#schedules). */
+/** Decides which occurrence becomes a message (docs/internals/decisions.md#schedules). */
 import type { Zone } from "./clock.ts";
 import { recurrenceOf, type Timing, withShortNames } from "./recurrence.ts";
 import type { CheckedRequest } from "./request.ts";

@@ -1,7 +1,7 @@
 /**
  * Makes the arguments, stdin and environment of a command from a message
- * (docs/decisions.md#commands). Each value of the row becomes a whole argument, a whole variable or
- * all of stdin. No value is inserted into another text.
+ * (docs/internals/decisions.md#commands). Each value of the row becomes a whole argument, a whole
+ * variable or all of stdin. No value is inserted into another text.
  */
 import { withoutFiles } from "./connection_url.ts";
 import { compactJson } from "./json.ts";

@@ -1,5 +1,5 @@
 /**
- * Reads and writes points in time (docs/enqueue.md#scheduling). A date with a local time that
+ * Reads and writes points in time (docs/reference/enqueue.md#times). A date with a local time that
  * does not exist or comes twice is refused: every guess could be an hour wrong. A clock time
  * without a date is always accepted, because a daily job must work on every day.
  */

@@ -59,7 +59,7 @@ export interface LastPause {
   readonly accepted: number;
 }
 
-/** Longest error that a row keeps, in characters (docs/transports.md#command-results). */
+/** Longest error that a row keeps, in characters (docs/reference/limits.md#delivery). */
 export const LAST_ERROR_LIMIT = 2_000;
 
 /** Longest wait that a command may ask for with `retry-after`. */

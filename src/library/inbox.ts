@@ -1,7 +1,7 @@
 /**
  * Remembers what a consumer has handled, so that it handles each message once
- * (docs/library.md#inbox). Begin the work, then complete or abandon it. Do all of that in one
- * transaction with the changes of the work, or around asynchronous work.
+ * (docs/reference/library.md#inbox). Begin the work, then complete or abandon it. Do all of that in
+ * one transaction with the changes of the work, or around asynchronous work.
  *
  * @example
  * // In one transaction: the changes and the mark commit together, and a rollback abandons both.

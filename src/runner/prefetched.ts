@@ -1,7 +1,7 @@
 /**
- * The claims that a worker has made ahead of its slots (docs/library.md#prefetch). They wait here
- * by priority and then in claim order, and `InFlight` renews their leases. The database counts them
- * as live claims, so ordering keys, `per_destination` and probes need no rule here.
+ * The claims that a worker has made ahead of its slots (docs/reference/library.md#prefetch). They
+ * wait here by priority and then in claim order, and `InFlight` renews their leases. The database
+ * counts them as live claims, so ordering keys, `per_destination` and probes need no rule here.
  */
 import { type Moment, momentOf } from "../core/clock.ts";
 import type { Dispatch } from "../core/dispatch.ts";

@@ -1,6 +1,6 @@
 /**
  * A source on a server, which may be slow or silent. A call that is late goes on by itself, and the
- * source misses its turns until then (docs/decisions.md#slow-servers).
+ * source misses its turns until then (docs/internals/decisions.md#slow-servers).
  */
 import { OutboxError } from "../core/errors.ts";
 import { isConnectionUrl } from "../core/text.ts";

@@ -9,6 +9,7 @@ import { CLAUDE, CODEX, GEMINI, OPENCODE } from "./programs.ts";
 import { Seat } from "./seat.ts";
 
 const PAGE = "docs/heartbeats.md";
+const REFERENCE = "docs/reference/agents.md";
 const DRAFT = "delete the old backups in";
 const DELIVERED = { status: "delivered" };
 const UUID = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/;
@@ -25,9 +26,9 @@ async function expectPingAtReset(seat: Seat, text: string): Promise<void> {
   expect(Math.abs((ping?.next_attempt_at ?? 0) - seat.api.resetsAt - 30)).toBeLessThanOrEqual(35);
 }
 
-test("the guide names the tested versions", () => {
+test("the reference names the tested versions", () => {
   for (const version of Object.values(dependencies))
-    expect(textOf(PAGE)).toContain(` ${version} |`);
+    expect(textOf(REFERENCE)).toContain(` ${version} |`);
 });
 
 describe.each([CLAUDE, CODEX, GEMINI, OPENCODE])("$name", (program) => {
@@ -168,7 +169,7 @@ describe("the guide's recipe", () => {
 
   test("for codex queue wakes an open and a closed session, and leaves a draft alone", async () => {
     await using seat = await new Seat(CODEX).start();
-    seat.write(".config/outbox/settings.yaml", blockWith(PAGE, "codex queue").text);
+    seat.write(".config/outbox/settings.yaml", blockWith(REFERENCE, "codex queue").text);
     await seat.say("first task", "All done");
     const files = readdirSync(join(seat.home, ".codex/sessions"), { recursive: true });
     const id = UUID.exec(files.join())?.[0];
@@ -184,7 +185,7 @@ describe("the guide's recipe", () => {
 
   test("for claude -p fails while the limit lasts, and then resumes the session", async () => {
     await using seat = await new Seat(CLAUDE).start();
-    seat.write(".config/outbox/settings.yaml", blockWith(PAGE, "claude -p").text);
+    seat.write(".config/outbox/settings.yaml", blockWith(REFERENCE, "claude -p").text);
     await seat.say("first task", "All done");
     await seat.keys("/exit", "Enter");
     const files = readdirSync(join(seat.home, ".claude/projects"), { recursive: true });

@@ -1,5 +1,5 @@
 /** Follows a document block by block, and returns what does not work as written. */
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { parse } from "../fixtures/cli/commands.ts";
 import { EXIT_CODES } from "../../src/cli/exit.ts";
@@ -73,6 +73,8 @@ export function follower(reader: Reader): Follow {
         return null;
       }
       case "yaml": {
+        const unplaced = addToSettings(reader, text);
+        if (unplaced !== null) return unplaced;
         const screen = reader.sh("outbox config check");
         return screen.code === 0 &&
           screen.text.trim().endsWith(": ok") &&
@@ -108,6 +110,19 @@ export function follower(reader: Reader): Follow {
         return `nobody knows what to do with a block of ${language || "no language"}`;
     }
   };
+}
+
+/** Pastes a block into the settings, if its first comment says below which line. */
+function addToSettings(reader: Reader, text: string): string | null {
+  const below = /^ *# Add below the line "(.+)"\n/.exec(text)?.[1];
+  if (below === undefined) return null;
+  const file = "~/.config/outbox/settings.yaml";
+  const settings = existsSync(reader.path(file)) ? readFileSync(reader.path(file), "utf8") : "";
+  const lines = settings.split("\n");
+  const at = lines.findIndex((line) => line.trim() === below);
+  if (at === -1) return `the settings have no line ${below}`;
+  reader.write(file, lines.toSpliced(at + 1, 0, text.trimEnd()).join("\n"));
+  return null;
 }
 
 function failure({ code, text }: Screen): string | null {

@@ -1,4 +1,4 @@
-/** The figures of docs/limits.md are the real ones: input at a limit passes, and one more does not. */
+/** Input at a limit of docs/reference/limits.md passes, and one more does not. */
 import { expect, test } from "bun:test";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,11 +10,11 @@ const UNITS: Readonly<Record<string, number>> = { KiB: 1_024, MiB: 1_048_576 };
 
 /** Returns the limit in the row with this subject. Sizes are in bytes. */
 function documented(what: string): number {
-  const row = textOf("docs/limits.md")
+  const row = textOf("docs/reference/limits.md")
     .split("\n")
     .map((line) => line.split("|").map((cell) => cell.trim()))
-    .find((cells) => cells[2]?.startsWith(what));
-  const [figure = "", unit = ""] = row?.[3]?.split(" ") ?? [];
+    .find((cells) => cells[1]?.startsWith(what));
+  const [figure = "", unit = ""] = row?.[2]?.split(" ") ?? [];
   return Number(figure.replaceAll(",", "")) * (UNITS[unit] ?? 1);
 }
 

@@ -5,11 +5,13 @@ import { type Block, blocksOf } from "./markdown.ts";
 import { writeRelease } from "../fixtures/release.ts";
 import { Reader, ROOT } from "./reader.ts";
 
+const found = (pattern: string): string[] =>
+  [...new Bun.Glob(pattern).scanSync({ cwd: ROOT })].toSorted();
+
+export const GUIDES: readonly string[] = found("docs/*.md");
+
 /** All pages. They are found in the directory, so that none can be forgotten. */
-export const PAGES: readonly string[] = [
-  "README.md",
-  ...[...new Bun.Glob("docs/*.md").scanSync({ cwd: ROOT })].toSorted(),
-];
+export const PAGES: readonly string[] = ["README.md", ...found("docs/**/*.md")];
 
 /** The page that needs a PostgreSQL server. test/docs/server.ts follows it. */
 export const SERVER_PAGE = "docs/postgres.md";
@@ -17,12 +19,30 @@ export const SERVER_PAGE = "docs/postgres.md";
 /** The page that needs a browser. test/browser/docs.test.ts follows it. */
 export const BROWSER_PAGE = "docs/dashboard.md";
 
-/** The page that needs ORMs. test/integrations/schema_tools.test.ts runs its examples. */
-const ORM_PAGE = "docs/orms.md";
+/** The pages that need ORMs and frameworks. The tests in test/integrations run their examples. */
+const ORM_PAGES = ["docs/orms.md", "docs/reference/clients.md"];
+
+/** The pages that need a web server. test/docs/stories.test.ts follows them. */
+const STORY_PAGES = ["README.md", "docs/webhooks.md"];
 
 export const LOCAL_PAGES: readonly string[] = PAGES.filter(
-  (page) => ![SERVER_PAGE, BROWSER_PAGE, ORM_PAGE].includes(page),
+  (page) => ![SERVER_PAGE, BROWSER_PAGE, ...ORM_PAGES, ...STORY_PAGES].includes(page),
 );
+
+/** The pages that continue in the project of docs/library.md. */
+const SHOP_PAGES = [
+  "docs/library-tests.md",
+  "docs/reference/library.md",
+  "docs/schedules.md",
+  "docs/workers.md",
+];
+
+/** For a reference page, the block of its guide that the reader has already run. */
+const SET_UP: Readonly<Record<string, readonly [page: string, text: string]>> = {
+  "docs/reference/agents.md": ["docs/heartbeats.md", "init --tmux"],
+  "docs/reference/runner.md": ["docs/cron.md", "systemctl --user"],
+  "docs/reference/sqlite.md": ["docs/sql.md", "migrate --install"],
+};
 
 export function textOf(page: string): string {
   return readFileSync(join(ROOT, page), "utf8");
@@ -38,19 +58,26 @@ export function blockWith(page: string, text: string): Block {
   return block;
 }
 
-/** Creates a reader who has installed outbox, but has no settings and no database. */
+/** Creates a reader who has installed outbox, and has only what the page builds on. */
 export function readerOf(page: string, machine = false): Reader {
   const reader = new Reader(machine);
   if (page === "README.md") reader.hasTerminal = true;
-  if (page === "docs/install.md") writeFirstRelease(reader);
-  if (page === "docs/library.md" || page === "docs/schedules.md")
-    mkdirSync(reader.path("~/shop"), { mode: 0o700 });
+  if (["docs/install.md", "docs/reference/packages.md"].includes(page)) writeFirstRelease(reader);
+  if (SHOP_PAGES.includes(page)) writeShop(reader);
   // These pages import npm packages.
-  if (["docs/library.md", "docs/monitoring.md", "docs/schedules.md"].includes(page))
+  if (["docs/library.md", "docs/reference/monitoring.md", ...SHOP_PAGES].includes(page))
     symlinkSync(join(ROOT, "node_modules"), reader.path("~/node_modules"));
   mkdirSync(reader.path("~/.local/bin"), { recursive: true, mode: 0o700 });
   symlinkSync(join(ROOT, "dist/outbox"), reader.path("~/.local/bin/outbox"));
+  const setUp = SET_UP[page];
+  if (setUp !== undefined) reader.sh(blockWith(...setUp).text);
   return reader;
+}
+
+function writeShop(reader: Reader): void {
+  reader.write("~/shop/kinds.ts", blockWith("docs/library.md", "// ~/shop/kinds.ts").text);
+  mkdirSync(reader.path("~/shop/node_modules"));
+  symlinkSync(reader.clone, reader.path("~/shop/node_modules/outbox"));
 }
 
 /** Puts the files of a release where the reader would download them. */

@@ -8,9 +8,11 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   realpathSync,
   rmSync,
+  statSync,
   symlinkSync,
   writeFileSync,
 } from "node:fs";
@@ -21,8 +23,14 @@ import { quoted } from "../../src/core/text.ts";
 export const ROOT = join(import.meta.dir, "../..");
 const TSC = join(ROOT, "node_modules/typescript/bin/tsc");
 
-/** Accepts only the scripts in package.json. */
+/** Really packs and installs the library, with Bun. Any other script only has to exist. */
 const NPM = `#!/bin/sh
+case $* in
+  'run pack:library -- '*) shift 3; exec bun ${quoted(join(ROOT, "scripts/release/library_tarball.ts"))} "$@" ;;
+  'init -y') echo '{}' > package.json; exit ;;
+  'pkg set '*) shift; exec bun pm pkg "$@" ;;
+  'install ./'*) exec bun add --cache-dir=node_modules/.cache "$2" ;;
+esac
 [ "$1" = run ] && shift
 grep -q "^    \\"$1\\": " package.json || { echo "no script $1" >&2; exit 1; }
 `;
@@ -61,6 +69,7 @@ exec bun -e 'console.log((await Bun.stdin.json())[process.argv[1].slice(1)])' "$
 const STAND_INS: Readonly<Record<string, string>> = {
   curl: `#!/bin/sh\necho "curl $*" >> "$HOME/asked.txt"\n`,
   npm: NPM,
+  node: `#!/bin/sh\nexec bun "$@"\n`,
   systemctl: `#!/bin/sh\necho "systemctl $*" >> "$HOME/asked.txt"\n`,
   sqlite3: `#!/bin/sh\nexec bun "$HOME/stand-ins/sqlite3.ts" "$@"\n`,
   "sqlite3.ts": SQLITE,
@@ -104,7 +113,8 @@ export class Reader implements Disposable {
       if (!machine || !name.startsWith("sqlite3")) this.write(`~/stand-ins/${name}`, text);
     symlinkSync(process.execPath, join(this.home, "stand-ins/bun"));
     const path = [join(this.home, "stand-ins"), join(ROOT, "dist"), "/usr/bin", "/bin"].join(":");
-    this.#env = { HOME: this.home, PATH: path, TZ: "UTC" };
+    // Bun would cache the library's code in the home, where `exposed` takes it for a message.
+    this.#env = { HOME: this.home, PATH: path, TZ: "UTC", BUN_RUNTIME_TRANSPILER_CACHE_PATH: "0" };
   }
 
   /** Writes a file that only the reader can open. A script becomes executable. */
@@ -124,6 +134,11 @@ export class Reader implements Disposable {
   asked(): string {
     const notes = this.path("~/asked.txt");
     return existsSync(notes) ? readFileSync(notes, "utf8") : "";
+  }
+
+  /** Returns the files with messages that other users can read, apart from the stand-ins' notes. */
+  exposed(): string[] {
+    return messagesForAll(this.home).filter((path) => path !== this.path("~/asked.txt"));
   }
 
   /** Runs a script in the clone. It ends at the first command that fails. */
@@ -170,6 +185,7 @@ export class Reader implements Disposable {
       strict: true,
       skipLibCheck: false,
       noEmit: true,
+      allowImportingTsExtensions: true,
       types: ["bun"],
       typeRoots: [join(ROOT, "node_modules/@types")],
       ...otherwise,
@@ -186,4 +202,18 @@ export class Reader implements Disposable {
   [Symbol.dispose](): void {
     rmSync(this.home, { recursive: true, force: true });
   }
+}
+
+/**
+ * The files below a home with messages or tokens that every user can read, where that home lets
+ * others in.
+ */
+function messagesForAll(directory: string): string[] {
+  return readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
+    const path = join(directory, entry.name);
+    const { mode } = statSync(path, { throwIfNoEntry: false }) ?? { mode: 0 };
+    if (entry.isDirectory()) return (mode & 0o001) === 0 ? [] : messagesForAll(path);
+    const isOpen = entry.isFile() && (mode & 0o004) !== 0;
+    return isOpen && readFileSync(path).includes('"ack_token":') ? [path] : [];
+  });
 }

@@ -42,7 +42,7 @@ test.each([
   await user.sh(`tar -xzf ${quoted(await pack())}`);
   const read = (file: string) => (existsSync(file) ? readFileSync(file, "utf8") : null);
   const pages = [...new Bun.Glob("package/**/*.md").scanSync(user.home)];
-  expect(pages).toContain("package/docs/library.md");
+  expect(pages).toContain("package/docs/reference/library.md");
   const broken = pages.flatMap((page) =>
     brokenLinks(read(user.file(page)) ?? "", (to) => read(user.file(join(dirname(page), to)))).map(
       (link) => `${page}: ${link}`,

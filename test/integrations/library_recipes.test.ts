@@ -1,10 +1,10 @@
-/** Runs the recipes of docs/library.md and docs/orms.md as they are printed, in Node. */
+/** Runs the recipes for the library as they are printed, in Node. */
 import { describe, expect, test } from "bun:test";
 import { symlinkSync } from "node:fs";
-import { join } from "node:path";
-import { blockWith } from "../docs/pages.ts";
+import { dirname, join } from "node:path";
+import { blockWith, readerOf } from "../docs/pages.ts";
 import { application, ENGINES, until } from "../fixtures/library.ts";
-import { SERVER_URL } from "../fixtures/postgres/database.ts";
+import { freshDatabase, SERVER_URL } from "../fixtures/postgres/database.ts";
 import { Project, TARBALLS } from "./packed.ts";
 import { MODULES, nodePath } from "./project.ts";
 
@@ -12,12 +12,13 @@ type App = Awaited<ReturnType<typeof application>>;
 
 const KINDS = { order_paid: { backoff: { base: "10ms" } } };
 
-function fromLibraryPage(name: string): string {
-  const { text } = blockWith("docs/library.md", `// ~/shop/${name}.ts`);
-  return new Bun.Transpiler({ loader: "ts" }).transformSync(text);
+function fromWorkersPage(name: string): string {
+  const { text } = blockWith("docs/workers.md", `// ~/shop/${name}.ts`);
+  return new Bun.Transpiler({ loader: "ts" }).transformSync(text.replaceAll('.ts";', '.js";'));
 }
 
-const fromOrmPage = (name: string): string => blockWith("docs/orms.md", `// ${name}`).text;
+const fromClientsPage = (name: string): string =>
+  blockWith("docs/reference/clients.md", `// ${name}`).text;
 
 /** Stands in for the manual's module, and opens the database of the test. */
 function kindsModule(app: App): string {
@@ -87,8 +88,8 @@ describe.each([...ENGINES])("%s", (engine) => {
     });
     using project = shop({
       "kinds.js": kindsModule(app),
-      "batch.js": fromLibraryPage("batch"),
-      "bulk.js": fromLibraryPage("bulk").replace("https://billing.example", billing.url.origin),
+      "batch.js": fromWorkersPage("batch"),
+      "bulk.js": fromWorkersPage("bulk").replace("https://billing.example", billing.url.origin),
     });
     const isDone = async () => (await outbox.stats()).depth === 0;
 
@@ -117,7 +118,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     const outbox = app.outbox(KINDS);
     using project = shop({
       "kinds.js": kindsModule(app),
-      "deploy.js": fromLibraryPage("deploy").replace("new Snooze", thrown),
+      "deploy.js": fromWorkersPage("deploy").replace("new Snooze", thrown),
       "main.js": `import { setTimeout } from "node:timers/promises";
         import { workUntilSigterm } from "./deploy.js";
         import { pool } from "./kinds.js";
@@ -147,8 +148,8 @@ test("Next.js lets a handler finish after SIGTERM, but only with the variable", 
   const outbox = app.outbox(KINDS);
   using project = new Project({
     "kinds.js": `${kindsModule(app)}\nawait outbox.install();`,
-    "instrumentation.js": fromOrmPage("instrumentation.js"),
-    "worker.js": fromOrmPage("worker.js"),
+    "instrumentation.js": fromClientsPage("instrumentation.js"),
+    "worker.js": fromClientsPage("worker.js"),
     "handlers.js": `export const handlers = {
       async order_paid() {
         console.log("handling");
@@ -189,7 +190,7 @@ test("Next.js lets a handler finish after SIGTERM, but only with the variable", 
 
 test("PGlite commits, rolls back, retries, and runs the queries of handlers", async () => {
   using project = shop({
-    "pglite.js": fromOrmPage("pglite.js"),
+    "pglite.js": fromClientsPage("pglite.js"),
     "main.js": `import assert from "node:assert/strict";
       import { close, outbox, pool } from "./pglite.js";
       for (const end of ["COMMIT", "ROLLBACK"]) {
@@ -208,4 +209,30 @@ test("PGlite commits, rolls back, retries, and runs the queries of handlers", as
       await close();`,
   });
   expect(await project.run("node", "main.js")).toBe("30 30 30\n");
+});
+
+test("the Drizzle example commits its message with the order", async () => {
+  await using database = await freshDatabase();
+  await database.db.run("CREATE TABLE orders AS SELECT 7 AS id, false AS paid");
+  using project = shop({ "pay.js": blockWith("docs/orms.md", "// pay.js").text });
+  await project.run("env", `DATABASE_URL=${database.address}`, nodePath("26"), "pay.js");
+  const stored = await database.db.all("SELECT paid, kind FROM orders, outbox.dispatch_outbox");
+  expect(stored).toEqual([{ paid: true, kind: "order_paid" }]);
+});
+
+test.each([
+  ["README.md", "shop.mjs", "invoice for order 7\n"],
+  ["docs/library.md", "first.ts", 'invoice for {"order":7}\n'],
+])("the first program of %s runs after its install step, with npm and Node", (page, name, said) => {
+  using reader = readerOf(page);
+  const [pack = "", install = ""] = blockWith(page, "npm install").text.split("\n");
+  expect(reader.sh(pack).code).toBe(0);
+  reader.write(`~/shop/${name}`, blockWith(page, `// ~/shop/${name}`).text);
+  const env = {
+    HOME: reader.home,
+    PATH: `${dirname(nodePath("22"))}:${process.env["PATH"]}`,
+    npm_config_offline: "true",
+  };
+  expect(reader.sh(install, env)).toMatchObject({ code: 0 });
+  expect(reader.sh(`cd ~/shop && node --no-warnings ${name}`, env).text).toBe(said);
 });

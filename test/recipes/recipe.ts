@@ -1,4 +1,4 @@
-/** Takes a recipe from docs/webhooks.md, and follows it with a loopback server as its host. */
+/** Takes a recipe from the manual, and follows it with a loopback server as its host. */
 import { expect } from "bun:test";
 import type { Workstation } from "../cli/running.ts";
 import { blocksOf } from "../docs/markdown.ts";
@@ -10,10 +10,12 @@ export interface Recipe {
   readonly yaml: string;
 }
 
+const PAGES = ["docs/chat.md", "docs/push.md", "docs/email.md", "docs/reference/http.md"];
+
 export function sectionOf(heading: string): string {
-  const sections = textOf("docs/webhooks.md").split(/^#+ (?!~)/m);
+  const sections = PAGES.flatMap((page) => textOf(page).split(/^#+ (?!~)/m));
   const section = sections.find((each) => each.startsWith(`${heading}\n`));
-  if (section === undefined) throw new Error(`docs/webhooks.md has no section ${heading}`);
+  if (section === undefined) throw new Error(`the manual has no section ${heading}`);
   return section;
 }
 

@@ -1,4 +1,4 @@
-/** The recipes of docs/webhooks.md on a bad day, against the receivers of services.ts. */
+/** The recipes of the manual on a bad day, against the receivers of services.ts. */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { Workstation } from "../cli/running.ts";
 import { blocksOf } from "../docs/markdown.ts";
@@ -71,8 +71,8 @@ const MARKUP = '@everyone <!channel> @room *a* <b>"é"</b> \\ {id} ${A} a&b=c+d%
 /** Characters that take 1, 2, 3, 4 and 6 bytes in JSON. Each text exceeds every limit. */
 const LONG = ["a", '"', "日", "😀", "\u001b"].map((c) => ({ text: `»${c.repeat(70_000)}` }));
 
-test("every recipe on the page has a receiver", () => {
-  const linked = sectionOf("Webhooks: chat, push, paging, email and your own");
+test("every recipe in the list has a receiver", () => {
+  const linked = sectionOf("Recipes");
   expect([...linked.matchAll(/^\| \[(.+?)\]/gm)].map(([, name]) => name)).toEqual(NAMES);
 });
 
@@ -174,7 +174,7 @@ test.concurrent("the executable sends each kind to its service", async () => {
   using trial = await Trial.of("ntfy");
   using telegram = new Receiver(SERVICES.Telegram);
   await follow(trial.place, recipeOf("Telegram"), telegram.origin);
-  const [settings, commands] = blocksOf(sectionOf("Several services"));
+  const [, settings, commands] = blocksOf(sectionOf("Several services"));
   trial.place.settingsText(settings?.text ?? "");
   await trial.place.enqueue({ body: HI });
   expect(await trial.place.sh(`${commands?.text}outbox run --once`)).toMatchObject({ code: 0 });

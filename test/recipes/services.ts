@@ -265,7 +265,7 @@ const resend: Service = {
   },
 };
 
-/** The keys are the headings of docs/webhooks.md. */
+/** The keys are the headings of the recipes. */
 export const SERVICES = {
   Slack: slack,
   "Slack Web API": slackWebApi,

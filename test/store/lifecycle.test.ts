@@ -138,7 +138,7 @@ describe("the lifecycle in the database", () => {
     return true;
   }
 
-  /** The attempt number that the move demands (docs/decisions.md#attempts). */
+  /** The attempt number that the move demands (docs/internals/decisions.md#attempts). */
   function attemptAfter(to: Status, reason: string, old: number): number {
     if (to === "delivering") return old + 1;
     if (reason === "dispatch.pending.released" || reason === "dispatch.pending.config_fault")

@@ -20,7 +20,7 @@ test.each(LOCAL_PAGES)(
 
 test("what python, JavaScript and the sqlite3 shell enter is delivered", () => {
   using reader = readerOf("docs/sql.md", true);
-  const blocks = blocksOf(textOf("docs/sql.md")).filter(({ text }) => !text.includes("DROP TABLE"));
+  const blocks = blocksOf(textOf("docs/sql.md"));
   expect(firstWrong(reader, blocks)).toBeNull();
   using db = new Database(reader.path("~/shop/shop.db"), { readonly: true });
   const entered = db.query<{ body: string; status: string }, []>(

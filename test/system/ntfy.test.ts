@@ -1,5 +1,5 @@
 /**
- * The ntfy recipe of docs/webhooks.md against a real server with the defaults of a self-hosted one,
+ * The ntfy recipe of docs/push.md against a real server with the defaults of a self-hosted one,
  * which has no attachment cache. `scripts/system.ts` runs this; it needs ntfy, but not root.
  */
 import { expect, setDefaultTimeout, test } from "bun:test";

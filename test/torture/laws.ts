@@ -32,7 +32,7 @@ export const NOTHING: Promised = { ids: [], moves: [], gone: [] };
 const LAWFUL: ReadonlySet<string> = new Set(
   EDGES.map(({ from, to, reason }) => `${from ?? ""} ${to} ${reason}`),
 );
-/** An attempt that is given back: what never started costs nothing (docs/decisions.md#attempts). */
+/** An attempt that never started is given back (docs/internals/decisions.md#attempts). */
 const GIVEN_BACK: ReadonlySet<string> = new Set([
   "dispatch.pending.released",
   "dispatch.pending.config_fault",

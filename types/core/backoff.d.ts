@@ -4,7 +4,7 @@ export interface Backoff {
     /** From 0 to 1. Each wait is multiplied by a random factor in [1 - jitter, 1 + jitter]. */
     readonly jitter: number;
 }
-/** The waits without jitter are 60, 120, 240, 480, 960 and 1800 s (docs/decisions.md#backoff). */
+/** Without jitter, waits are 1, 2, 4, 8, 16 and 30 min (docs/internals/decisions.md#backoff). */
 export declare const DEFAULT_BACKOFF: Backoff;
 /**
  * The attempts of a message for which neither the caller nor the settings name a number. The

@@ -11,7 +11,7 @@ export interface Dispatch {
     readonly id: string;
     readonly kind: string;
     readonly deliver_to: string;
-    /** The envelope. Every attempt sends the same bytes (docs/decisions.md#envelope). */
+    /** The envelope. Every attempt sends the same bytes (docs/internals/decisions.md#envelope). */
     readonly payload: string;
     readonly dedup_key: string | null;
     readonly ordering_key: string | null;
@@ -49,7 +49,7 @@ export interface Dispatch {
     readonly actor: string;
     readonly metadata: string;
 }
-/** One row of `status_transitions` (docs/decisions.md#lifecycle). */
+/** One row of `status_transitions` (docs/internals/decisions.md#lifecycle). */
 export interface Transition {
     readonly id: number;
     readonly entity_type: string;

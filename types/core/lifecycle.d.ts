@@ -1,11 +1,11 @@
 /**
  * The statuses of a message and the moves between them, as data. The database holds the same
- * moves, and a trigger refuses all others. docs/guarantees.md is printed from here. `move.ts`
- * decides which move follows an outcome.
+ * moves, and a trigger refuses all others. docs/reference/guarantees.md is printed from here.
+ * `move.ts` decides which move follows an outcome.
  */
 export declare const STATUSES: readonly ["pending", "delivering", "delivered", "acked", "dead_letter", "expired"];
 export type Status = (typeof STATUSES)[number];
-/** All moves (docs/decisions.md#lifecycle). A new row has `from: null`. */
+/** All moves (docs/internals/decisions.md#lifecycle). A new row has `from: null`. */
 export declare const EDGES: readonly [{
     readonly from: null;
     readonly to: "pending";

@@ -51,7 +51,7 @@ export interface LastPause {
     /** How many messages the receiver has accepted since. */
     readonly accepted: number;
 }
-/** Longest error that a row keeps, in characters (docs/transports.md#command-results). */
+/** Longest error that a row keeps, in characters (docs/reference/limits.md#delivery). */
 export declare const LAST_ERROR_LIMIT = 2000;
 /** A drain waits for a rate-limited destination whose pause ends within this many seconds. */
 export declare const SHORT_PAUSE_S = 10;

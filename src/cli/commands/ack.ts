@@ -1,5 +1,6 @@
 /**
- * `outbox ack`: a consumer confirms that it has the message (docs/decisions.md#acknowledgement).
+ * `outbox ack`: a consumer confirms that it has the message
+ * (docs/internals/decisions.md#acknowledgement).
  */
 import { defineCommand } from "citty";
 import { namedDatabase } from "../../app/databases.ts";

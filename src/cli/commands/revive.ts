@@ -1,6 +1,6 @@
 /**
  * `outbox revive`: enqueues a heartbeat for each seat, once per epoch
- * (docs/decisions.md#heartbeats).
+ * (docs/internals/decisions.md#heartbeats).
  */
 import { defineCommand } from "citty";
 import { enqueue } from "../../app/enqueue.ts";

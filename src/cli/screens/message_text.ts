@@ -1,7 +1,7 @@
 /**
  * Formats everything about a message as text: its explanation, the row, the envelope, each attempt
  * with its output, the history and the audit. That includes the token, which belongs to the user
- * (docs/decisions.md#acknowledgement).
+ * (docs/internals/decisions.md#acknowledgement).
  */
 import { envelopeLines, fieldsOf } from "../../app/message_details.ts";
 import { personOf } from "../../app/surroundings.ts";

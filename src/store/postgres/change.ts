@@ -83,7 +83,7 @@ export async function purge(db: Queries, row: Dispatch, options: PurgeRowOptions
   await forgetDestinations(db, [row]);
 }
 
-/** Acknowledges a message (docs/decisions.md#acknowledgement). */
+/** Acknowledges a message (docs/internals/decisions.md#acknowledgement). */
 export async function ack(db: Queries, ref: MessageRef, token: string): Promise<AckOutcome> {
   const target = await targetOf(db, ref, { dryRun: false });
   if (target === null) return "not_found";

@@ -1,4 +1,4 @@
-/** Enqueues a message and claims it in the same commit (docs/decisions.md#claim-at-enqueue). */
+/** Enqueues and claims a message in one commit (docs/internals/decisions.md#claim-at-enqueue). */
 import type { Entropy } from "../../core/clock.ts";
 import type { Answer } from "../../core/dispatch.ts";
 import type { CheckedRequest } from "../../core/request.ts";

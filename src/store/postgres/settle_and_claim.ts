@@ -245,7 +245,8 @@ export class Claimant {
   }
 
   /**
-   * Waits until a call that skipped the sync is durable (docs/decisions.md#syncing-a-pass).
+   * Waits until a call that skipped the sync is durable
+   * (docs/internals/decisions.md#syncing-a-pass).
    * @throws OutboxError `busy` if a crash or a failover has undone the call
    */
   private async confirm(token: string): Promise<void> {

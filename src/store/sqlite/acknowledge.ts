@@ -5,8 +5,8 @@ import { type Handle, statement } from "./sqlite.ts";
 import { byRef } from "./read.ts";
 
 /**
- * Acknowledges a message (docs/decisions.md#acknowledgement). A second call with the right token
- * returns `already_acked`.
+ * Acknowledges a message (docs/internals/decisions.md#acknowledgement). A second call with the
+ * right token returns `already_acked`.
  */
 export function ack(db: Handle, ref: MessageRef, token: string, now: number): AckOutcome {
   const row = byRef(db, ref);

@@ -82,7 +82,7 @@ function setUp(db: Handle, { lockTimeoutMs }: OpenOptions): void {
 
 const PRAGMAS = [
   "synchronous = FULL",
-  "fullfsync = ON", // Apple's SQLite makes this a write barrier: see docs/guarantees.md
+  "fullfsync = ON", // Apple's SQLite makes this a write barrier: see docs/reference/guarantees.md
   "checkpoint_fullfsync = ON",
   "journal_size_limit = 4194304", // `LOG_LIMIT`, from a module that an enqueue does not load
   "foreign_keys = ON",

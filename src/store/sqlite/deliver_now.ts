@@ -1,6 +1,6 @@
 /**
  * Enqueues a message and claims it at once, so that the same program can send it
- * (docs/decisions.md#claim-at-enqueue).
+ * (docs/internals/decisions.md#claim-at-enqueue).
  */
 import type { EnqueuedClaimed } from "../delivery.ts";
 import type { CheckedRequest } from "../../core/request.ts";

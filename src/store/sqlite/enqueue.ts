@@ -1,6 +1,6 @@
 /**
  * Enqueues a dispatch: inserts its row, and a trigger adds its first row of history
- * (docs/decisions.md#enqueue).
+ * (docs/internals/decisions.md#enqueue).
  */
 import { compactJson } from "../../core/json.ts";
 import type { Ending, StoreDeps } from "../entry.ts";

@@ -50,7 +50,7 @@ export function repair(db: Handle): string | null {
     throw new OutboxError(
       "io",
       `database ${db.filename} has lost outbox tables: ${lost.join(", ")}`,
-      "restore a backup, or remove the remaining tables (docs/sql.md) and install again",
+      "restore a backup, or remove the other tables (docs/reference/sqlite.md) and install again",
     );
   const missing = toReplace(({ name }) => !found.has(name));
   if (revision === SCHEMA_REVISION) replaceDefinitions(db, missing);

@@ -7,7 +7,7 @@ import { lookUp } from "./look_up.ts";
 import type { Spawn } from "./spawn.ts";
 import type { Job } from "./start.ts";
 
-/** The fault of a route without a command (docs/decisions.md#attempts). */
+/** The fault of a route without a command (docs/internals/decisions.md#attempts). */
 export const NO_TEMPLATE = "no dispatch.notify_template configured";
 
 /** How long the result of a PATH search is cached, so that a busy runner does not repeat it. */

@@ -4,15 +4,16 @@ import { expect, test } from "bun:test";
 import { createOutbox, type OutboxError } from "../../../src/index.ts";
 import { textOf } from "../../docs/pages.ts";
 
-test("docs/library.md lists exactly the options that enqueue accepts", async () => {
-  const [table = ""] = /^\| Enqueue option \|[^]*?\n\n/m.exec(textOf("docs/library.md")) ?? [];
+test("docs/reference/enqueue.md lists exactly the options that enqueue accepts", async () => {
+  const [table = ""] = /^\| Field \|[^]*?\n\n/m.exec(textOf("docs/reference/enqueue.md")) ?? [];
   const documented = table
     .split("\n")
+    .filter((row) => !row.endsWith("| SQL |"))
     .flatMap((row) => row.split("|")[1]?.match(/\w+(?=`)/g) ?? []);
   using db = new Database(":memory:");
   const hint = await Promise.try(() => createOutbox(db).enqueue(db, "k", {}, { id: 1 } as object))
     .then(() => "")
     .catch((error: OutboxError) => error.hint);
   const accepted = hint.replace("valid fields: ", "").split(", ");
-  expect([...documented, "kind", "body"].toSorted()).toEqual(accepted.toSorted());
+  expect(documented.toSorted()).toEqual(accepted.toSorted());
 });

@@ -230,7 +230,8 @@ function slowDiskTable(): string {
 
 /** The cost of priorities. All rates of a workload come from the same rounds. */
 function priorityTable(): string {
-  const rate = (load: string, setup: string): string => sides(postgres, `${load}, ${setup}`)[0];
+  const part = { ...postgres, lines: postgres.lines.filter(({ goal }) => goal === 12) };
+  const rate = (load: string, setup: string): string => sides(part, `${load}, ${setup}`)[0];
   const setups = {
     None: "outbox:",
     "One that has nothing due": "outbox with an idle level",

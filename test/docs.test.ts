@@ -572,6 +572,14 @@ test.each(GUIDES)("%s starts with an example, and is read in five minutes", (pag
   expect(wordsOf(text)).toBeLessThanOrEqual(1_000);
 });
 
+test("a guide with a whole settings file says how to keep the reader's own", () => {
+  const overwriting = GUIDES.filter((page) =>
+    blocksOf(textOf(page)).some(({ file }) => file?.endsWith("settings.yaml")),
+  );
+  expect(overwriting).toContain("docs/webhooks.md");
+  expect(overwriting.filter((page) => !textOf(page).includes("#following-the-"))).toEqual([]);
+});
+
 test("the guides have at most 15,000 words", () => {
   expect(wordsOf(GUIDES.map(textOf).join(""))).toBeLessThanOrEqual(15_000);
 });

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs outbox for the user who runs this, or takes it away. It needs neither root nor Node.
-# docs/install.md explains it.
+# docs/reference/packages.md explains it.
 set -eu
 # Only sh leaves a pattern as it is that matches nothing.
 [ -z "${ZSH_VERSION:-}" ] || emulate sh

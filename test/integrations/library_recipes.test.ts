@@ -1,7 +1,7 @@
 /** Runs the recipes for the library as they are printed, in Node. */
 import { describe, expect, test } from "bun:test";
 import { symlinkSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { blockWith, readerOf } from "../docs/pages.ts";
 import { application, ENGINES, until } from "../fixtures/library.ts";
 import { freshDatabase, SERVER_URL } from "../fixtures/postgres/database.ts";
@@ -211,6 +211,27 @@ test("PGlite commits, rolls back, retries, and runs the queries of handlers", as
   expect(await project.run("node", "main.js")).toBe("30 30 30\n");
 });
 
+test("the service of the library guide enqueues, handles and stops, on PostgreSQL", async () => {
+  await using database = await freshDatabase();
+  const invoices: string[] = [];
+  using billing = Bun.serve({
+    hostname: "127.0.0.1",
+    port: 0,
+    fetch: ({ url }) => Response.json(invoices.push(new URL(url).pathname)),
+  });
+  const files = ["kinds.ts", "enqueue.ts", "worker.ts"].map((name) => {
+    const { text } = blockWith("docs/library.md", `// ~/shop/${name}`);
+    return [name, text.replace("https://billing.example", billing.url.origin)];
+  });
+  using project = shop(Object.fromEntries(files));
+  await project.run("env", `DATABASE_URL=${database.address}`, nodePath("26"), "enqueue.ts");
+  using worker = start(project, ["worker.ts"], { DATABASE_URL: database.address });
+  await worker.prints("text to +15550100");
+  await until(() => invoices.length > 0);
+  expect(await worker.end("SIGTERM")).toBe(0);
+  expect(invoices).toEqual(["/invoices/7"]);
+});
+
 test("the Drizzle example commits its message with the order", async () => {
   await using database = await freshDatabase();
   await database.db.run("CREATE TABLE orders AS SELECT 7 AS id, false AS paid");
@@ -228,11 +249,7 @@ test.each([
   const [pack = "", install = ""] = blockWith(page, "npm install").text.split("\n");
   expect(reader.sh(pack).code).toBe(0);
   reader.write(`~/shop/${name}`, blockWith(page, `// ~/shop/${name}`).text);
-  const env = {
-    HOME: reader.home,
-    PATH: `${dirname(nodePath("22"))}:${process.env["PATH"]}`,
-    npm_config_offline: "true",
-  };
+  const env = { HOME: reader.home, PATH: `${process.env["PATH"]}`, npm_config_offline: "true" };
   expect(reader.sh(install, env)).toMatchObject({ code: 0 });
-  expect(reader.sh(`cd ~/shop && node --no-warnings ${name}`, env).text).toBe(said);
+  expect(reader.sh(`cd ~/shop && '${nodePath("26")}' --no-warnings ${name}`, env).text).toBe(said);
 });

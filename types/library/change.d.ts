@@ -24,7 +24,7 @@ export declare const OPERATOR_OPTIONS: {
 };
 /**
  * Sends a waiting, dead-lettered or expired message now: it becomes pending again, at attempt 0 and
- * without its error (docs/operations.md). With a filter, does so for all dead and
+ * without its error (docs/reference/operations.md). With a filter, does so for all dead and
  * expired messages that match, and for pending ones with that `status`, `failing` or `scheduled`;
  * oldest first, in one transaction; they keep their errors. A filter skips cancelled and replaced
  * messages unless its `status` or `reason` asks for them. Writes an audit entry.

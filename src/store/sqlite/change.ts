@@ -49,7 +49,7 @@ import type { Status } from "../../core/lifecycle.ts";
 
 /**
  * Makes a message pending again, with all its attempts and without its error
- * (docs/operations.md). It keeps its place in its ordering key. If its destination
+ * (docs/reference/operations.md). It keeps its place in its ordering key. If its destination
  * has a cooldown, this ends, and the message is the probe. With `dueAt` the cooldown stays.
  */
 export function retry(db: Handle, ref: MessageRef, options: RetryRowOptions): OperatorOutcome {

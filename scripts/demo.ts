@@ -14,7 +14,7 @@ const SETTINGS = `dispatch:
     alert:
       notify_template: [sh, -c, "awk 1 | tee -a nas/alerts.txt"]   # runs in your home directory
       stdin: text             # the command reads the text, and awk 1 ends it with a newline
-      backoff: { base: 2s }   # wait about 4 s, 8 s, 16 s... for the three days that init allows
+      backoff: { base: 2s }   # wait about 4 s, 8 s, 16 s... for up to three days (retry_for)
 `;
 
 const home = realpathSync(mkdtempSync(join(tmpdir(), "outbox-demo-")));

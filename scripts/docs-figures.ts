@@ -40,13 +40,26 @@ function grouped(number: unknown): string {
   return Number(number).toLocaleString("en-US");
 }
 
-/** The command, date and machine of a benchmark, or of one part of it. */
-function conditions(benchmark: Benchmark, command: string, part?: number): string {
-  const own = benchmark.updates?.find(({ goals }) => goals.some((goal) => goal === part));
-  const { date, machine, server, bun, rounds }: Conditions = own ?? benchmark;
-  const line = part === undefined ? command : `${command} --only ${part}`;
-  const setup = [`${machine}, Bun ${bun}`, server].filter((each) => each !== undefined);
-  return `\`${line}\`, medians of up to ${rounds} rounds on ${date}:\n${setup.join(",\n")}.`;
+/** The command, date and machine of a run. */
+function described({ date, machine, server, bun, rounds }: Conditions, command: string): string {
+  const setup = [`${machine}, Bun ${bun}`, server].filter((part) => part !== undefined);
+  return `\`${command}\`, medians of up to ${rounds} rounds on ${date}:\n${setup.join(",\n")}.`;
+}
+
+/** Describes the run of a part that has its own tables. */
+function conditionsOf(benchmark: Benchmark, command: string, part: number): string {
+  const run = benchmark.updates?.find(({ goals }) => goals.includes(part)) ?? benchmark;
+  return described(run, `${command} --only ${part}`);
+}
+
+/** Describes the whole run, and each later run of parts other than those with `ownTables`. */
+function conditions(benchmark: Benchmark, command: string, ownTables: number[] = []): string {
+  const later = (benchmark.updates ?? [])
+    .filter((run) => described(run, command) !== described(benchmark, command))
+    .filter(({ goals }) => goals.some((goal) => !ownTables.includes(goal)))
+    .map((run) => described(run, `${command} --only ${run.goals.join()}`))
+    .map((text) => `Some rows come from a separate run:\n${text}`);
+  return [described(benchmark, command), ...later].join("\n\n");
 }
 
 /** The rate of a queue with so many workers on a slow disk. */
@@ -91,7 +104,7 @@ export function performanceTable(): string {
   const value = (prefix: string): string => figure(result(sqlite, prefix));
   const growth = result(sqlite, "claim of 8,").what.replace(/^.*?, /, "");
   return [
-    conditions(sqlite, "npm run bench -- --growth"),
+    conditions(sqlite, "npm run bench -- --growth", [15, 16, 17]),
     table(
       ["Measurement", "outbox", "Compared with"],
       [
@@ -144,7 +157,7 @@ export function performanceTable(): string {
       "Delivery CPU, with 100,000 messages that have no route": "run --once beside",
       "`status`, from 1,000 to 1,000,000 pending messages": "status with",
     }),
-    conditions(sqlite, "npm run bench --", 17),
+    conditionsOf(sqlite, "npm run bench --", 17),
     table(
       ["Rate-limited backlog", "Time until all have arrived", "Refused requests"],
       ["90 messages to ntfy", "20 messages to nginx"].map((name) => [
@@ -153,7 +166,7 @@ export function performanceTable(): string {
         `${result(sqlite, `${name}: refusals`).value}`,
       ]),
     ),
-    conditions(sqlite, "npm run bench --", 15),
+    conditionsOf(sqlite, "npm run bench --", 15),
     values(sqlite, ["Schedules", "CPU time"], {
       "100 schedules in four time zones: added to `enqueue`": "100 schedules, CPU added to enqueue",
       "100 schedules in four time zones: added to an idle run":
@@ -175,7 +188,7 @@ export function workerTable(): string {
     "`high` beside `normal`, with `prefetch: 24`": "high message, prefetch 24",
   };
   return [
-    conditions(sqlite, "npm run bench --", 16),
+    conditionsOf(sqlite, "npm run bench --", 16),
     table(
       [
         "Queue",
@@ -261,7 +274,7 @@ export function postgresTable(): string {
   const [many, calls] = sides(postgres, "enqueueMany");
   const beside = "cost of a claim beside";
   return [
-    conditions(postgres, "npm run bench -- postgres"),
+    conditions(postgres, "npm run bench -- postgres", [12]),
     table(
       ["Queue", "Enqueue", "Handled, 8 at a time", "Handled, 64 at a time"],
       [
@@ -299,7 +312,7 @@ export function postgresTable(): string {
       "Takeover from a runner killed 1 s into a 15 s lease": "kill -9",
       "`status`, 1,000,000 pending messages relative to 1,000": "status with",
     }),
-    conditions(postgres, "npm run bench -- postgres", 12),
+    conditionsOf(postgres, "npm run bench -- postgres", 12),
     priorityTable(),
     values(postgres, ["Urgent message", "Result"], {
       "Free slots until it has one, beside 100,000 of low priority": "free slots",

@@ -580,6 +580,11 @@ test("a guide with a whole settings file says how to keep the reader's own", () 
   expect(overwriting.filter((page) => !textOf(page).includes("#following-the-"))).toEqual([]);
 });
 
+test("the figures and limits name no older release", () => {
+  for (const page of ["docs/reference/performance.md", "docs/reference/limits.md"])
+    expect(textOf(page)).not.toMatch(/(?:outbox|relative to|than|since|before) 0\.\d\.0/);
+});
+
 test("the guides have at most 15,000 words", () => {
   expect(wordsOf(GUIDES.map(textOf).join(""))).toBeLessThanOrEqual(15_000);
 });

@@ -70,7 +70,8 @@ export function readerOf(page: string, machine = false): Reader {
   mkdirSync(reader.path("~/.local/bin"), { recursive: true, mode: 0o700 });
   symlinkSync(join(ROOT, "dist/outbox"), reader.path("~/.local/bin/outbox"));
   const setUp = SET_UP[page];
-  if (setUp !== undefined) reader.sh(blockWith(...setUp).text);
+  const screen = setUp === undefined ? null : reader.sh(blockWith(...setUp).text);
+  if (screen !== null && screen.code !== 0) throw new Error(`set-up of ${page}: ${screen.text}`);
   return reader;
 }
 

@@ -169,9 +169,9 @@ describe.each([...COMPATIBLE])("from release %s", (release) => {
     const roles: (Role & { name: string; address: string })[] = [];
     for (const [name, role] of Object.entries(ROLES))
       roles.push({ ...role, name, address: await roleWith(database, role.grants) });
-    // Release 0.3.0 already has the triggers that need more than `FOR_TRIGGERS`.
+    // Since 0.3.0, the triggers need more than `FOR_TRIGGERS`.
     const working = roles.filter(
-      ({ grants }) => release !== "197ea76b" || !grants.includes(FOR_TRIGGERS),
+      ({ grants }) => ["05bde28", "a25a2cf"].includes(release) || !grants.includes(FOR_TRIGGERS),
     );
     for (const { name, address, does } of working)
       expect([name, await failuresOf(address, does)]).toEqual([name, []]);

@@ -16,11 +16,12 @@ import {
   TSC,
 } from "../test/integrations/project.ts";
 import { packLibrary } from "./release/library_tarball.ts";
+import { ensureRequirements } from "./requirements.ts";
 
 const root = join(import.meta.dir, "..");
 const INSTALL_MS = 900_000;
 
-if (Bun.which("node") === null || Bun.which("npm") === null) fail("install Node with npm");
+ensureRequirements("test:integrations");
 await run(["node", join(root, "scripts/in-step.mjs")]).catch(() =>
   installPackages(join(MODULES, "..")),
 );

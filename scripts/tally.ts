@@ -1,4 +1,4 @@
-/** Reads the report of one `bun test` run. `check.ts` adds up the counts and lists the failures. */
+/** Reads the report of one `bun test` run. `steps.ts` adds up the counts and lists the failures. */
 
 export interface Tally {
   readonly passed: number;

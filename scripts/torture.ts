@@ -14,7 +14,8 @@ import { disks } from "../test/torture/disks.ts";
 import { power } from "../test/torture/power.ts";
 import { lineOf, type Part, part, show } from "../test/torture/report.ts";
 import { races } from "../test/torture/races.ts";
-import { faketime } from "./faketime.ts";
+import { ensureRequirements } from "./requirements.ts";
+import { conclude } from "./steps.ts";
 
 const root = join(import.meta.dir, "..");
 /**
@@ -25,23 +26,6 @@ const {
   values: { quick },
   positionals: wanted,
 } = parseArgs({ options: { quick: { type: "boolean", default: false } }, allowPositionals: true });
-
-/** The required tools, and how to get them. */
-const NEEDED: readonly (readonly [what: string, there: boolean, advice: string])[] = [
-  [
-    "Linux",
-    process.platform === "linux",
-    "run it there: it mounts small disks and traces system calls",
-  ],
-  ["root", process.getuid?.() === 0, "run it as root, in a machine or container of its own"],
-  ["strace", Bun.which("strace") !== null, "install the package strace"],
-  [
-    "libfaketime",
-    faketime() !== null,
-    "install the package libfaketime, or name its library in LIBFAKETIME",
-  ],
-  ["dist/outbox", Bun.file(join(root, "dist", "outbox")).size > 0, "run npm run build"],
-];
 
 const PARTS: Readonly<
   Record<string, (scratch: string) => Promise<Omit<Part, "name" | "seconds">>>
@@ -57,12 +41,11 @@ const PARTS: Readonly<
     races(scratch, quick ? { enqueues: 40, freezes: 2 } : { enqueues: 200, freezes: 8 }),
 };
 
-const missing = NEEDED.filter(([, there]) => !there);
-for (const [what, , advice] of missing) console.error(`torture: ${what} is missing; ${advice}`);
 const unknown = wanted.filter((name) => !Object.hasOwn(PARTS, name));
 for (const name of unknown)
   console.error(`torture: there is no part ${name}; name some of ${Object.keys(PARTS).join(" ")}`);
-if (missing.length > 0 || unknown.length > 0) process.exit(1);
+if (unknown.length > 0) process.exit(1);
+ensureRequirements("torture");
 
 // A disk in memory is enough, because killing a process leaves the machine running. It also wears
 // out no real disk.
@@ -94,8 +77,10 @@ await Bun.write(
 );
 const violations = done.reduce((sum, { violations }) => sum + violations.length, 0);
 console.log(`torture: ${violations === 0 ? "passed" : "FAILED"}, ${violations} violations`);
+const failed = done.filter((part) => part.violations.length > 0).length;
+conclude([{ tally: { passed: done.length - failed, failed } }]);
 finished = true;
-process.exit(violations === 0 ? 0 : 1);
+process.exit();
 
 function mount(options: readonly string[]): void {
   const { exitCode, stderr } = Bun.spawnSync(["mount", ...options]);

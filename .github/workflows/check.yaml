@@ -1,17 +1,56 @@
+# The suites of .ci/run, each in a job of its own.
 name: check
-on: [push, pull_request]
+on:
+  # A tag runs these jobs through release.yaml.
+  push: { branches: ["**"] }
+  pull_request:
+  workflow_call:
 permissions: { contents: read }
 jobs:
-  check:
+  # It runs without root, and with nothing installed for it.
+  test:
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v6
       - run: npm test
-      - run: npm run test:slow
-  # The program is built there, and a message goes its way.
-  other-machines:
-    strategy: { fail-fast: false, matrix: { machine: [macos-latest, ubuntu-24.04-arm] } }
-    runs-on: ${{ matrix.machine }}
+
+  suite:
+    name: ${{ matrix.suite }}
+    strategy:
+      fail-fast: false
+      matrix:
+        suite:
+          - test:slow
+          - test:first-use
+          - test:upgrade
+          - test:postgres
+          - test:system
+          - test:web
+          - torture:quick
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    # Debian 12, as root. The tests mount disks and create namespaces, and need an init that reaps orphans.
+    container: { image: "node:20-bookworm", options: --privileged --init --shm-size=2g }
+    steps:
+      - uses: actions/checkout@v6
+        with: { fetch-depth: 0 }
+      # git refuses a repository that belongs to another user.
+      - run: chown -R root:root .
+      - uses: mamba-org/setup-micromamba@v2
+        with: { init-shell: none }
+      - run: npm run provision ${{ matrix.suite }}
+      - run: npm run ${{ matrix.suite }}
+
+  macos:
+    runs-on: macos-latest
+    steps:
+      - uses: actions/checkout@v6
+      - run: npm start
+      - run: brew install tmux
+      - run: npm run test:first-use
+
+  arm64:
+    runs-on: ubuntu-24.04-arm
     steps:
       - uses: actions/checkout@v6
       - run: npm start

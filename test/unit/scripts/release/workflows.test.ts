@@ -1,35 +1,42 @@
 /** What GitHub runs is what anybody can run. */
 import { expect, test } from "bun:test";
-import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, cpSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { scripts, version } from "../../../../package.json" with { type: "json" };
+import { commandsOf, jobsOf } from "../../../fixtures/workflows.ts";
 import { scratch } from "../../../fixtures/world.ts";
 
 const ROOT = join(import.meta.dir, "../../../..");
 
-interface Workflow {
-  readonly jobs: Readonly<
-    Record<string, { readonly steps: readonly { readonly uses?: string; readonly run?: string }[] }>
-  >;
-}
+/** These prepare a machine, or carry files between jobs. */
+const ACTIONS = /^(?:actions\/(?:checkout|(?:up|down)load-artifact)|mamba-org\/setup-micromamba)@/;
+const PREPARATIONS = ["chown -R root:root .", "brew install tmux"];
 
 test.each(["check", "release"])(
-  "the workflow %s calls scripts of this repository, and nothing else",
+  "the workflow %s prepares its machines, and otherwise calls only scripts of this repository",
   (name) => {
-    const text = readFileSync(join(ROOT, `.github/workflows/${name}.yaml`), "utf8");
-    const { jobs } = Bun.YAML.parse(text) as Workflow;
-    for (const { uses, run } of Object.values(jobs).flatMap(({ steps }) => steps)) {
-      if (run === undefined) expect(uses).toStartWith("actions/checkout@");
-      else if (run.startsWith("npm "))
-        expect(scripts).toHaveProperty([run.split(" ").at(-1) ?? ""]);
-      else
-        expect({ run, there: existsSync(join(ROOT, run.replace(/^sh /, ""))) }).toEqual({
-          run,
-          there: true,
-        });
+    const jobs = Object.values(jobsOf(name));
+    for (const { uses } of jobs.flatMap(({ steps }) => steps ?? []))
+      if (uses !== undefined) expect(uses).toMatch(ACTIONS);
+    for (const run of jobs.flatMap(commandsOf).filter((line) => !PREPARATIONS.includes(line))) {
+      const [program, ...words] = run.split(" ").filter((word) => word !== "run");
+      if (program === "npm") expect(Object.keys(scripts)).toContainValues(words);
+      else expect([run, existsSync(join(ROOT, run.replace(/^sh /, "")))]).toEqual([run, true]);
     }
   },
 );
+
+test("a release is published only after every suite, test:integrations and test:release", () => {
+  const { publish, ...others } = jobsOf("release");
+  expect(commandsOf(publish)).toEqual(["sh scripts/release/publish.sh"]);
+  expect(publish?.needs).toEqual(Object.keys(others));
+  expect(others["check"]?.uses).toBe("./.github/workflows/check.yaml");
+  expect(commandsOf(others["integrations"]).at(-1)).toBe("npm run test:integrations");
+  expect(commandsOf(others["build"]).slice(-2)).toEqual([
+    "npm run release",
+    "npm run test:release",
+  ]);
+});
 
 test("a release is published at the tag of its version, if its files are whole", () => {
   using place = scratch();

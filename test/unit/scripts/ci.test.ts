@@ -1,0 +1,88 @@
+/** `.ci/run` runs and counts every suite, and GitHub runs the same ones. */
+import { expect, test } from "bun:test";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { scripts } from "../../../package.json" with { type: "json" };
+import { REQUIREMENTS } from "../../../scripts/requirements.ts";
+import { commandsOf, jobsOf } from "../../fixtures/workflows.ts";
+import { scratch } from "../../fixtures/world.ts";
+
+const ROOT = join(import.meta.dir, "../../..");
+const SUITES = [
+  "test:slow",
+  "test:first-use",
+  "test:upgrade",
+  "test:postgres",
+  "test:system",
+  "test:web",
+  "torture:quick",
+];
+
+/** Runs CI with an npm that passes three tests in each suite, but runs `script` for these arguments. */
+function ci(args = "none", script = ":"): { code: number; lines: string[]; calls: string[] } {
+  using bin = scratch();
+  const npm = `#!/bin/sh
+    echo "npm $*" >> "$TMPDIR/calls"
+    case "$*" in "${args}") ${script};; "run provision"*) ;; *) echo "3 passed, 0 failed";; esac`;
+  writeFileSync(bin.file("npm"), npm, { mode: 0o700 });
+  const run = Bun.spawnSync(["bash", join(ROOT, ".ci/run")], {
+    env: { PATH: `${bin.path}:/usr/bin:/bin`, TMPDIR: bin.path },
+  });
+  const linesOf = (text: string): string[] => text.trimEnd().split("\n");
+  const calls = linesOf(readFileSync(bin.file("calls"), "utf8"));
+  return { code: run.exitCode, lines: linesOf(run.stdout.toString()), calls };
+}
+
+test("CI runs npm test, then installs and runs each suite, and prints their times", () => {
+  const { code, lines, calls } = ci();
+  const provisioned = SUITES.flatMap((name) => [`npm run provision ${name}`, `npm run ${name}`]);
+  expect(calls).toEqual(["npm test", ...provisioned]);
+  const timed = lines.flatMap((line) => /^ok +(\S+) +\d+ s +3 passed$/.exec(line)?.[1] ?? []);
+  expect(timed).toEqual(["test", ...SUITES]);
+  expect([code, lines.at(-1)]).toEqual([0, "24 passed, 0 failed"]);
+});
+
+test.each([
+  ["test", 'echo "2 passed, 1 failed"; echo "npm error"; exit 1', 1, "23 passed, 1 failed"],
+  ["run torture:quick", 'echo "1 passed, 2 failed"; exit 1', 1, "22 passed, 2 failed"],
+  ["run test:slow", "exit 7", 7, "21 passed, 1 failed"],
+  ["run provision test:system", "exit 100", 100, "21 passed, 1 failed"],
+  ["run test:postgres", 'echo "3 passed, 0 failed"; exit 9', 9, "24 passed, 1 failed"],
+  ["run test:postgres", 'echo "2 passed, 1 failed"', 1, "23 passed, 1 failed"],
+  ["run test:upgrade", 'echo "0 passed, 0 failed"', 1, "21 passed, 1 failed"],
+  ["run test:upgrade", "exit 0", 1, "21 passed, 1 failed"],
+])("CI goes on, and fails, if npm %s does: %s", (args, script, exitCode, lastLine) => {
+  const { code, lines, calls } = ci(args, script);
+  expect([code, lines.at(-1), calls.at(-1)]).toEqual([exitCode, lastLine, "npm run torture:quick"]);
+  const failed = lines.flatMap((line) => /^FAILED +(\S+)/.exec(line)?.[1] ?? []);
+  expect(failed).toEqual(args.split(" ").slice(-1));
+});
+
+test("GitHub runs the commands of CI, with root, Debian 12 and the full history", () => {
+  const { test: quick, suite } = jobsOf("check");
+  const commands = [quick, suite].flatMap(commandsOf).filter((line) => line.startsWith("npm "));
+  expect(commands).toEqual(ci().calls);
+  expect(suite?.container?.image).toEndWith("bookworm");
+  expect(suite?.container?.options).toContain("--privileged");
+  expect(suite?.steps?.[0]?.with).toEqual({ "fetch-depth": 0 });
+});
+
+test("the macOS job runs the first use", () => {
+  expect(commandsOf(jobsOf("check")["macos"])).toContain("npm run test:first-use");
+});
+
+test("requirements are listed only for scripts that exist", () => {
+  expect(Object.keys(scripts)).toContainValues(Object.keys(REQUIREMENTS));
+});
+
+test.each([
+  ["scripts/system.ts", /cannot run: install the Debian package tmux\n.*provision test:system\n$/s],
+  ["scripts/provision.ts test:first-use", /^provision: cannot install tmux.*as root on Debian 12/],
+  ["scripts/provision.ts test:sistem", /^there is no suite test:sistem; name one of .*test:system/],
+  ["scripts/provision.ts", /^provision: name one or more of .*test:system/],
+])("on a machine without tools, %s names the fix", (line, error) => {
+  using empty = scratch();
+  const env = { PATH: empty.path };
+  const run = Bun.spawnSync([process.execPath, ...line.split(" ")], { cwd: ROOT, env });
+  expect([run.exitCode, run.stderr.toString()]).toEqual([1, expect.stringMatching(error)]);
+});

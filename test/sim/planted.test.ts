@@ -1,14 +1,17 @@
 /** Tests the simulation: it must find each fault that is planted in a copy of the sources. */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { type Production, production } from "./production.ts";
-import { type Fault, FAULTS, SEED } from "./scenario/faults.ts";
+import { type Fault, FAULTS, OWN_WORLDS, SEED } from "./scenario/faults.ts";
 import { plant } from "./scenario/plant.ts";
 import { player, worlds } from "./scenario/worlds.ts";
 
 setDefaultTimeout(120_000);
 
 /** The most scenarios to play for a fault. The scenario that is known to find it comes first. */
-const WORLDS = 400;
+function worldsFor({ theme, scenario }: Fault): number {
+  const played = theme && OWN_WORLDS[theme];
+  return played === undefined ? 400 : played - Number(scenario);
+}
 
 /** Returns the first mistake in this many scenarios; null if there is none. */
 async function mistake(code: Production, fault: Fault, count: number): Promise<string | null> {
@@ -28,7 +31,7 @@ async function mistake(code: Production, fault: Fault, count: number): Promise<s
 describe("the simulation finds that", () => {
   test.each(FAULTS)("$name", async (fault) => {
     using copy = plant(fault.edits);
-    const found = await mistake(await production(copy.src), fault, WORLDS);
+    const found = await mistake(await production(copy.src), fault, worldsFor(fault));
     expect(found ?? "nothing went wrong").toMatch(
       new RegExp(`^\\d+\\.\\d{3} s: ${fault.check ?? ""}`),
     );

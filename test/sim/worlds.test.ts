@@ -7,21 +7,38 @@ import fc from "fast-check";
 import { production } from "./production.ts";
 import { formatScenario } from "./scenario/format.ts";
 import { newDatabase } from "./scenario/database.ts";
+import { OWN_WORLDS, SEED } from "./scenario/faults.ts";
 import { KEPT } from "./scenario/kept.ts";
 import { play } from "./scenario/play.ts";
 import { scenariosOf } from "./scenario/scenarios.ts";
 import type { Scenario } from "./scenario/actions.ts";
+import { type ThemeName, THEMES } from "./scenario/themes.ts";
 import { player, worlds } from "./scenario/worlds.ts";
 
-setDefaultTimeout(120_000);
+setDefaultTimeout(300_000);
 
 const code = await production();
+const themes = Object.keys(THEMES) as ThemeName[];
 const scenarios = scenariosOf();
 
 test("in 500 worlds nothing is lost, late, out of turn or unaccounted for, and all comes to rest", async () => {
-  const { failure } = await worlds(code, { count: 500, seed: 20_261_129, shorten: true });
+  const theme = themes.filter((name) => !(name in OWN_WORLDS));
+  const { failure } = await worlds(code, { count: 500, seed: 20_261_129, theme, shorten: true });
   expect(failure?.text ?? null).toBeNull();
 });
+
+test.each(Object.entries(OWN_WORLDS))(
+  "the same holds for the theme %s in %d worlds",
+  async (name, count) => {
+    const { failure } = await worlds(code, {
+      count,
+      seed: SEED,
+      theme: name as ThemeName,
+      shorten: true,
+    });
+    expect(failure?.text ?? null).toBeNull();
+  },
+);
 
 test("the same scenario plays the same way, to the last move", async () => {
   const some = fc.sample(scenarios, { numRuns: 6, seed: 7 });

@@ -13,9 +13,13 @@ export interface Act {
   readonly ms: number;
   /** The wait that a failed command asks for. */
   readonly retryAfterMs?: number;
+  /** Makes a failure the response of an HTTP receiver, with that wait as its `Retry-After`. */
+  readonly status?: HttpStatus;
   /** Whether the command acknowledges its own message before it ends. */
   readonly acks?: boolean;
 }
+
+export type HttpStatus = 429 | 500 | 503;
 
 export interface Letter {
   readonly kind: "ping" | "strict" | "fax" | "job" | "chore";
@@ -71,6 +75,24 @@ export type Action =
       readonly to: Letter["to"];
       readonly how: "fail" | "hang";
       readonly ms: number;
+    }
+  /** The receiver of this kind responds with an HTTP error for a while. */
+  | {
+      readonly do: "refuse";
+      readonly kind: string;
+      readonly to: Letter["to"];
+      readonly status: HttpStatus;
+      readonly retryAfterMs?: number;
+      readonly ms: number;
+    }
+  /** Runs `revive`. The reset counts from the start of the scenario, so that it can be repeated. */
+  | {
+      readonly do: "revive";
+      readonly seats: readonly Letter["to"][];
+      readonly resetS: number;
+      readonly ttlS: number;
+      readonly replaces: boolean;
+      readonly ping: Pick<Letter, "max" | "ack" | "acts">;
     }
   /** Cron starts `run --once` again and again. */
   | { readonly do: "cron"; readonly everyMs: number }

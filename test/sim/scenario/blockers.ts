@@ -33,8 +33,12 @@ export function blockerOf(
   if (mate !== undefined) return `row ${mate.seq} of its key was live`;
   const receiver = receiverOf(rules, row);
   const openUntil = state.circuits.get(receiver)?.open_until ?? null;
-  if (openUntil !== null && live.some((other) => receiverOf(rules, other) === receiver))
+  const isBusy = live.some((other) => receiverOf(rules, other) === receiver);
+  if (openUntil !== null && isBusy)
     return "the open circuit of its destination had its probe already";
+  const pausedUntil = pauseEndOf(state, row);
+  if (pausedUntil !== null && pausedUntil > at) return "its receiver had asked for a pause";
+  if (pausedUntil !== null && isBusy) return "its receiver took one at a time after a pause";
   const limitOf = ({ kind }: Row): number | undefined => routeIn(rules, house, kind).perDestination;
   const rivals = live.filter(
     (other) =>
@@ -64,4 +68,9 @@ export function predecessors({ rows }: State, { seq, ordering_key: key }: Row): 
 
 export function isOpen({ circuits, rules }: State, row: Row): boolean {
   return (circuits.get(receiverOf(rules, row))?.open_until ?? null) !== null;
+}
+
+/** Returns when the pause of its receiver ends or ended; null once that is forgotten. */
+export function pauseEndOf({ circuits, rules }: State, row: Row): number | null {
+  return circuits.get(receiverOf(rules, row))?.throttled_until ?? null;
 }

@@ -6,6 +6,7 @@ import type { Dispatch } from "../../../src/core/dispatch.ts";
 import type { CheckedRequest } from "../../../src/core/request.ts";
 import { routeLimitsOf } from "../../../src/runner/plan.ts";
 import type { Store } from "../../../src/store/store.ts";
+import { T0 } from "../../fixtures/world.ts";
 import { BAD, newCommand, nextAct } from "./commands.ts";
 import type { Process } from "./process.ts";
 import { workerPath } from "../../../src/store/runners.ts";
@@ -13,7 +14,7 @@ import { HANDLED } from "./rules.ts";
 import type { House } from "./rules.ts";
 import { CIRCUIT, LEASE_S, OWN_TIME_MS, TIMEOUT_MS } from "./settings.ts";
 import { isOfTheMachine, type SimulatedHost } from "./host.ts";
-import type { Letter, Mishap } from "./actions.ts";
+import type { Action, Letter, Mishap } from "./actions.ts";
 
 /** A running process. `over` resolves when it ends by itself or is killed. */
 export interface Living {
@@ -134,6 +135,25 @@ export async function enqueue(host: SimulatedHost, letter: Letter, mishap: Misha
     host.checker.accuse(`enqueue answered with row ${answer.seq}, which is not there`);
   if (answer?.outcome === "duplicate" && row !== undefined && row.dedup_key !== request.dedup_key)
     host.checker.accuse(`enqueue answered that row ${row.seq} has its key`);
+  process.end();
+}
+
+/** Runs `outbox revive`. */
+export async function revive(
+  host: SimulatedHost,
+  { seats, resetS, ttlS, replaces, ping }: Extract<Action, { do: "revive" }>,
+): Promise<void> {
+  const { revivalRequests, checkRequest } = host.production;
+  const process = host.spawn();
+  const resetAt = T0 + resetS;
+  host.checker.state.revivals.set(process, { seats, resetAt, ttlS, replaces });
+  const options = { resetEpoch: resetAt, ttlS, maxAttempts: ping.max, ackRequired: ping.ack };
+  await host.store(process).enqueue(
+    revivalRequests(seats, options).map((request) => ({
+      ...checkRequest({ ...request, body: { acts: ping.acts ?? [] } }),
+      replaces: replaces ? "seat" : undefined,
+    })),
+  );
   process.end();
 }
 

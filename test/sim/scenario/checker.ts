@@ -25,7 +25,7 @@ import {
 import { LEASE_S, RETENTION } from "./settings.ts";
 import { QuietCommits, RunnerCounts, Samples, wrongEnd, wrongRunners } from "./reports.ts";
 import { wrongWhole } from "./whole.ts";
-import { mostAhead, type Rules } from "./rules.ts";
+import { mostAhead, REVIVAL, type Rules } from "./rules.ts";
 import type { Counters } from "../../../src/runner/events.ts";
 import { arrival } from "./arrival.ts";
 import { catchUp } from "./catch_up.ts";
@@ -34,11 +34,14 @@ import { copies } from "./copies.ts";
 import { occurrences } from "./occurrences.ts";
 import { order } from "./order.ts";
 import { pace } from "./pace.ts";
+import { pauses } from "./pauses.ts";
 import { prefetch } from "./prefetch.ts";
+import { revivals } from "./revivals.ts";
 import { status } from "./status.ts";
 
 export interface InvariantChecker {
   readonly state: State;
+  begins(by: Process): void;
   look(by: Process, when: "before" | "after"): void;
   /** Announces what a runner passes to its next transaction; null once that is over. */
   passes(by: Process, options: Pass["options"] | null): void;
@@ -76,7 +79,9 @@ export function createChecker(
   });
   const counts = new RunnerCounts();
   // `pace` comes last, because the others ask it what was allowed before the transaction.
-  const features = [arrival, order, prefetch, occurrences, catchUp, copies].map((of) => of(state));
+  const features = [pauses, arrival, order, prefetch, occurrences, revivals, catchUp, copies].map(
+    (of) => of(state),
+  );
   features.push(status(state, askStatus), pace(state));
   const verdict = Promise.withResolvers<never>();
   verdict.promise.catch(() => {});
@@ -102,7 +107,9 @@ export function createChecker(
       ({ dedup_key }) =>
         dedup_key !== null && dedup_key === row.dedup_key && replaceKeyOf(row) === null,
     );
-    if (twin !== undefined) accuse(`row ${row.seq} has the dedup key of row ${twin.seq}`);
+    // `revivals` knows when a ping may take the key of another.
+    if (twin !== undefined && row.kind !== REVIVAL)
+      accuse(`row ${row.seq} has the dedup key of row ${twin.seq}`);
     if (row.status !== "pending" || row.attempt !== 0)
       accuse(`row ${row.seq} entered as ${row.status}, attempt ${row.attempt}`);
     state.tallies.set(row.seq, { moves: 1, claims: 0, starts: 0 });
@@ -155,6 +162,7 @@ export function createChecker(
       by,
       atMs: clock.monotonicMs(),
       was,
+      is,
       earlyS: Math.max(0, (tally.backoffUntil ?? 0) - is.updated_at),
       renewedAtMs: null,
       command: null,
@@ -211,6 +219,9 @@ export function createChecker(
         // Another process may have written since its last look.
         [...wroteAtMs].some(([other, ms]) => other !== by && ms > clock.monotonicMs() - 10);
       if (!isDisturbed && by.isNamed) for (const feature of features) feature.drained?.(by);
+    },
+    begins(by) {
+      for (const feature of features) feature.begins?.(by);
     },
     look(by, when) {
       const seen = seenSince(db, last);

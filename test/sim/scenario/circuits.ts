@@ -42,7 +42,8 @@ export function wrongCircuits(
     const applied = moves.find(({ was }) => was.lock_token === claim.lock_token);
     if (outcome.kind === "ok" && (applied || rows.get(claim.seq)?.status === "acked"))
       failures.set(receiver, 0);
-    if (outcome.kind !== "failed" || !applied) continue;
+    const isRateLimited = state.claims.get(claim.lock_token ?? "")?.command?.isRateLimited;
+    if (outcome.kind !== "failed" || !applied || isRateLimited === true) continue;
     failures.set(receiver, (failures.get(receiver) ?? 0) + 1);
     failedAt.set(receiver, applied.is.updated_at);
   }
@@ -56,7 +57,8 @@ export function wrongCircuits(
   return null;
 }
 
-function closes({ action, details }: AuditRow, to: string | undefined): boolean {
+/** Whether an operator closed the circuits of this destination, and ended its pauses. */
+export function closes({ action, details }: AuditRow, to: string | undefined): boolean {
   if (action !== "dispatch.resume") return false;
   const said = JSON.parse(details) as { deliver_to?: string; circuit_closed?: boolean };
   return said.deliver_to === to && said.circuit_closed === true;

@@ -6,6 +6,7 @@
 import type { Dispatch, Outcome, Report } from "../../../src/core/dispatch.ts";
 import type { Transport } from "../../../src/transport/transport.ts";
 
+import type { Production } from "../production.ts";
 import type { Process } from "./process.ts";
 import { ownTimeMs } from "./settings.ts";
 import type { Act } from "./actions.ts";
@@ -24,11 +25,15 @@ export interface Command {
   readonly ownTimeMs: number;
   endedMs: number | null;
   outcome: Outcome["kind"] | null;
+  /** What its receiver responded, whatever the runner made of it. */
   retryAfterMs: number | null;
+  isHttp: boolean;
+  isRateLimited: boolean;
 }
 
 export interface Stage {
   readonly state: State;
+  readonly http: Production["http"];
   /**
    * What the next commands of each row do, in order. A row is missing until its first command
    * starts.
@@ -52,9 +57,9 @@ const ORPHAN_MS = 40_000;
 export const BAD = "bad";
 
 /** Returns how the receiver of this row fails; null if it is up. */
-export function outageOf({ outages, rules, clock }: State, row: Lane): "fail" | "hang" | null {
+export function outageOf({ outages, rules, clock }: State, row: Lane): Act | null {
   const outage = outages.get(receiverOf(rules, row));
-  return outage !== undefined && outage.untilMs > clock.monotonicMs() ? outage.how : null;
+  return outage !== undefined && outage.untilMs > clock.monotonicMs() ? outage.act : null;
 }
 
 /** Returns what the next command of this row does, as its receiver and its message say. */
@@ -62,7 +67,7 @@ export function nextAct({ acts, state }: Stage, row: Dispatch): Act {
   const { seq, kind, payload } = row;
   const outage = outageOf(state, row);
   if (state.isCalm) return QUICK;
-  if (outage !== null) return { outcome: outage, ms: 40 };
+  if (outage !== null) return outage;
   // A copy has the body of its original, but another receiver.
   if (kind === COPY) return QUICK;
   if (row.correlation_id === BAD) return { outcome: "fail", ms: 40 };
@@ -79,7 +84,8 @@ export function newCommand(
   of: Pick<Command, "seq" | "kind" | "token" | "startedMs" | "ownTimeMs">,
   isProgram = false,
 ): Command {
-  return { ...of, by, isProgram, endedMs: null, outcome: null, retryAfterMs: null };
+  const noResponse = { retryAfterMs: null, isHttp: false, isRateLimited: false };
+  return { ...of, by, isProgram, endedMs: null, outcome: null, ...noResponse };
 }
 
 export function senderOf(stage: Stage, process: Process): Transport["send"] {
@@ -116,10 +122,14 @@ export function senderOf(stage: Stage, process: Process): Transport["send"] {
       ? failed("stopped by the runner")
       : hangs
         ? failed("timed out")
-        : cameTo(act);
+        : cameTo(act, stage);
     command.endedMs = clock.monotonicMs();
     command.outcome = outcome.kind;
-    command.retryAfterMs = outcome.kind === "failed" ? outcome.retryAfterMs : null;
+    if (act.outcome === "fail" && !kill.aborted) {
+      const { status, retryAfterMs = null } = act;
+      const isRateLimited = status === 429 || (status === 503 && retryAfterMs !== null);
+      Object.assign(command, { retryAfterMs, isHttp: status !== undefined, isRateLimited });
+    }
     return process.cross(outcome);
   };
 }
@@ -130,9 +140,16 @@ function failed(error: string, retryAfterMs: number | null = null): Outcome {
   return { kind: "failed", report: { ...REPORT, exit: 1 }, error, retryAfterMs };
 }
 
-function cameTo({ outcome, retryAfterMs }: Act): Outcome {
+function cameTo({ outcome, retryAfterMs, status }: Act, { http, state }: Stage): Outcome {
   if (outcome === "reject") return { kind: "rejected", report: REPORT, error: "never" };
-  return outcome === "fail"
-    ? failed("exit 1", retryAfterMs ?? null)
-    : { kind: "ok", report: REPORT };
+  if (outcome !== "fail") return { kind: "ok", report: REPORT };
+  if (status === undefined) return failed("exit 1", retryAfterMs ?? null);
+  const headers = new Headers();
+  if (retryAfterMs !== undefined) headers.set("retry-after", String(retryAfterMs / 1_000));
+  const rules = {
+    settings: { successStatuses: [], permanentStatuses: [] },
+    now: state.clock.now(),
+  };
+  const report = { ...REPORT, exit: null, status };
+  return http.outcomeOf(new Response(null, { status, headers }), report, rules as never);
 }

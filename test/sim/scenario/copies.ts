@@ -1,10 +1,11 @@
 /** Checks that a late message gets its copy, and that no copy is early, needless or stale. */
 import { originalOf } from "../../../src/core/fallback.ts";
 import { attendedSinceMs, mayBeFaulty } from "./attendance.ts";
-import { blockerOf, COOLDOWN, isHeld, isOpen, predecessors } from "./blockers.ts";
+import { blockerOf, COOLDOWN, isHeld, isOpen, pauseEndOf, predecessors } from "./blockers.ts";
 import type { Row } from "./journal.ts";
 import { type News, NewsDesk } from "./news.ts";
 import type { Process } from "./process.ts";
+import { COPY } from "./rules.ts";
 import { type Check, isOver, isScheduled, type State } from "./state.ts";
 
 /** At how many pulses a late message may lack its copy. A runner searches once a second. */
@@ -34,7 +35,11 @@ export function copies(state: State): Check {
       state.fail("copy behind a key", `${what} while row ${first.seq} of its key was scheduled`);
     if (row.ack_required === 1 && (news.sentAt ?? -Infinity) + afterS > now)
       state.fail("copy before an ack", `${what} before its consumer had time to answer`);
-    const isBlocked = isOpen(state, row) || mayBeFaulty(state, row.kind) || first !== undefined;
+    const isBlocked =
+      isOpen(state, row) ||
+      pauseEndOf(state, row) !== null ||
+      mayBeFaulty(state, row.kind) ||
+      first !== undefined;
     const wokeMs = Math.max(by.startedMs, state.steppedS > SLEEP_S ? state.steppedAtMs : 0);
     const isUntried = row.reason_code === "dispatch.pending.enqueued";
     if (
@@ -46,11 +51,25 @@ export function copies(state: State): Check {
       state.fail("needless copy", `${what} before it had its own attempt`);
   };
 
+  const checkFields = (copy: Row, row: Row): void => {
+    const expected: Partial<Row> = {
+      kind: COPY,
+      deliver_to: rules.routes[row.kind]?.fallback?.to ?? row.deliver_to,
+      correlation_id: row.correlation_id,
+      ordering_key: null,
+      ack_required: 0,
+    };
+    for (const [field, value] of Object.entries(copy))
+      if (field in expected && value !== expected[field as keyof Row])
+        state.fail("wrong copy", `the copy of row ${row.seq} has the ${field} ${String(value)}`);
+  };
+
   const checkCopy = (copy: Row, id: string, by: Process): void => {
     const row = [...rows.values()].find((each) => each.id === id);
     const afterS = row && afterOf(row);
     if (row === undefined || afterS === undefined || (isOver(row) && row.status !== "dead_letter"))
       return state.fail("needless copy", `the original of row ${copy.seq} needs no copy`);
+    checkFields(copy, row);
     const news = desk.of(row);
     // A runner that stood still between its search and its write acts on what it saw before.
     if (clock.monotonicMs() > Math.max(by.faultAtMs(), state.steppedAtMs) + 5) {

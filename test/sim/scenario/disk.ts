@@ -19,6 +19,8 @@ export interface Shared {
    * there must be no new changes.
    */
   readonly look: (by: Process, when: "before" | "after") => void;
+  /** Called before each write transaction, also one that will change nothing. */
+  readonly begins: (by: Process) => void;
   /** Called after a slow transaction, during which no other process could write. */
   readonly stalled: () => void;
   /** Called after a commit, to wake the other processes. */
@@ -60,6 +62,7 @@ export function handleOf(shared: Shared, process: Process): Database {
     if (next !== "none") process.faulty();
     if (next === "busy") throw sqliteError(5);
     if (next === "lost") throw sqliteError(10);
+    shared.begins(process);
     db.run("BEGIN IMMEDIATE");
     mishap = next;
     shared.writing = true;

@@ -22,6 +22,10 @@ function line(action: Action): string {
       return `enqueue ${action.times} times, every ${action.everyMs} ms, ${letter(action.letter)}`;
     case "down":
       return `the receiver of ${action.kinds.join(" and ")} to ${action.to} is down for ${action.ms} ms, and commands ${action.how}`;
+    case "refuse":
+      return `the receiver of ${action.kind} to ${action.to} responds for ${action.ms} ms with ${action.status}${asking(action.retryAfterMs)}`;
+    case "revive":
+      return `revive ${action.seats.join(" and ")}${action.replaces ? " --replace" : ""}, from ${action.resetS} s on for ${action.ttlS} s, with ${JSON.stringify(action.ping)}`;
     case "cron":
       return `cron starts run --once every ${action.everyMs} ms`;
     case "work":
@@ -101,8 +105,13 @@ function letter({
   return `(${parts.filter((part) => part !== "").join("; ")})`;
 }
 
-function act({ outcome, ms, retryAfterMs, acks }: Act): string {
-  return `${outcome} after ${ms} ms${retryAfterMs === undefined ? "" : ` (retry-after ${retryAfterMs} ms)`}${acks === true ? " (acknowledges itself)" : ""}`;
+function act({ outcome, ms, retryAfterMs, status, acks }: Act): string {
+  const how = outcome === "fail" ? (status ?? outcome) : outcome;
+  return `${how} after ${ms} ms${asking(retryAfterMs)}${acks === true ? " (acknowledges itself)" : ""}`;
+}
+
+function asking(retryAfterMs: number | undefined): string {
+  return retryAfterMs === undefined ? "" : ` (retry-after ${retryAfterMs} ms)`;
 }
 
 function scope({ to, kind, key }: Scope): string {

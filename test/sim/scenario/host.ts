@@ -77,6 +77,7 @@ export function host(
     writing: false,
     commits: 0,
     look: (by, when) => checker.look(by, when),
+    begins: (by) => checker.begins(by),
     stalled: () => {
       checker.state.stalledAtMs = clock.monotonicMs();
     },
@@ -88,6 +89,7 @@ export function host(
   };
   const stage: Stage = {
     state: checker.state,
+    http: production.http,
     acts: new Map(),
     starts: (command) => checker.starts(command),
     refuses: () => {

@@ -50,6 +50,8 @@ export interface CircuitRow {
   readonly deliver_to: string;
   readonly failures: number;
   readonly open_until: number | null;
+  readonly throttled_at: number | null;
+  readonly throttled_until: number | null;
 }
 
 export interface InboxRow {
@@ -71,7 +73,7 @@ const COLUMNS = {
   dispatch_outbox:
     "seq id kind deliver_to dedup_key ordering_key status attempt max_attempts next_attempt_at ack_required ack_token lock_token lease_boot lease_ends_s holder expires_at correlation_id replaced_by schedule_run_id created_at updated_at reason_code",
   dispatch_holds: "id deliver_to kind ordering_key ends_at",
-  dispatch_destinations: "deliver_to failures open_until",
+  dispatch_destinations: "deliver_to failures open_until throttled_at throttled_until",
   dispatch_inbox: "consumer dispatch_id holder token done_at",
   admin_events: "id action target_id details",
 } as const;
@@ -87,7 +89,7 @@ const WATCHED: readonly (readonly [
     "OF status, attempt, lock_token, lease_ends_s, next_attempt_at, reason_code, updated_at, expires_at, max_attempts, holder",
   ],
   ["hold", "dispatch_holds", "OF ends_at"],
-  ["circuit", "dispatch_destinations", "OF failures, open_until"],
+  ["circuit", "dispatch_destinations", "OF failures, open_until, throttled_until"],
   ["inbox", "dispatch_inbox", ""],
   ["audit", "admin_events", ""],
 ];

@@ -5,7 +5,7 @@ import type { Row } from "./journal.ts";
 import type { Process } from "./process.ts";
 import { sends } from "./rules.ts";
 import { isReplaced, type State } from "./state.ts";
-import { BACKOFF } from "./settings.ts";
+import { backoffMs } from "./settings.ts";
 
 /** Whether more than the lease changed. */
 export function isMove(was: Row, is: Row): boolean {
@@ -97,6 +97,8 @@ function wrongSettle(state: State, was: Row, is: Row, by: Process): string | nul
   if (is.attempt !== was.attempt - (given || earlyS > 0 ? 1 : 0))
     return `the attempt number went from ${was.attempt} to ${is.attempt} by ${is.reason_code}`;
   const command = claim?.command ?? null;
+  if (command?.isRateLimited === true && is.status === "pending")
+    return wrongAfterRefusal(was, is, command.retryAfterMs ?? 0, earlyS);
   if (given) return command === null ? null : "it was given back although its command had started";
   if (is.reason_code === "dispatch.delivered.transport_ok" && command?.outcome !== "ok")
     return "no command of this claim had succeeded";
@@ -112,15 +114,23 @@ function wrongSettle(state: State, was: Row, is: Row, by: Process): string | nul
   if (command !== null && command.outcome !== "failed")
     return "no command of this claim had failed";
   const askedMs = command?.retryAfterMs ?? null;
-  const backoffMs = askedMs ?? Math.min(BACKOFF.baseMs * 2 ** was.attempt, BACKOFF.maxMs);
+  // A command's wait replaces the backoff. An HTTP error can only lengthen it.
+  const ownMs = askedMs === null || command?.isHttp === true ? backoffMs(was.attempt) : 0;
   const waitMs =
-    command?.isProgram === true
-      ? 0
-      : earlyS > 0
-        ? Math.max(earlyS * 1_000, askedMs ?? 0)
-        : backoffMs;
+    command?.isProgram === true ? 0 : Math.max(earlyS > 0 ? earlyS * 1_000 : ownMs, askedMs ?? 0);
   const due = Math.min(is.updated_at + waitMs / 1_000, is.expires_at ?? Number.POSITIVE_INFINITY);
   return Math.abs(is.next_attempt_at - due) < 0.003
     ? null
     : `it is due ${is.next_attempt_at - is.updated_at} s later, not after its backoff`;
+}
+
+/** Checks a message that was rate limited. The pause keeps it back, so it may be due sooner. */
+function wrongAfterRefusal(was: Row, is: Row, askedMs: number, earlyS: number): string | null {
+  const ownMs = backoffMs(was.attempt);
+  if (askedMs >= ownMs && is.reason_code === "dispatch.pending.released")
+    return "a pause as long as its backoff was not counted";
+  const waitS = is.next_attempt_at - is.updated_at;
+  return waitS < Math.max(earlyS, (askedMs || ownMs) / 1_000) + 0.003
+    ? null
+    : `it is due ${waitS} s later, which is after its pause and its backoff`;
 }

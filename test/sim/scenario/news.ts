@@ -1,6 +1,14 @@
 /** Follows what each message has to tell. The replacement of an overdue one tells the same news. */
 import type { Row } from "./journal.ts";
-import { isOver, isScheduled, replaceKeyOf, type State, type Transaction } from "./state.ts";
+import { REVIVAL } from "./rules.ts";
+import {
+  isOver,
+  isScheduled,
+  replaceKeyOf,
+  type State,
+  type Transaction,
+  withdrawnIn,
+} from "./state.ts";
 
 export interface News {
   /** When it was first due, and first sent without an acknowledgement, in epoch seconds. */
@@ -20,8 +28,8 @@ export class NewsDesk {
   private readonly state: State;
   private readonly news = new Map<number, News>();
   private readonly dues = new Map<number, number>();
-  /** The row that each replacement took its key from. */
-  private readonly heirs = new Map<number, number>();
+  /** The rows that each replacement took its key or its seat from, however indirectly. */
+  private readonly heirs = new Map<number, readonly number[]>();
   /** The rows that have a copy of their own. They keep it when a predecessor arrives after all. */
   private readonly copied = new Set<number>();
 
@@ -44,17 +52,15 @@ export class NewsDesk {
   }
 
   hasSuccessor({ seq }: Row): boolean {
-    return [...this.heirs.values()].includes(seq);
+    return this.heirs.values().some((earlier) => earlier.includes(seq));
   }
 
-  /** Whether one row has taken its key from the other, however indirectly. */
   follows(row: Row, earlier: Row): boolean {
-    let seq = this.heirs.get(row.seq);
-    while (seq !== undefined && seq !== earlier.seq) seq = this.heirs.get(seq);
-    return seq !== undefined;
+    return this.heirs.get(row.seq)?.includes(earlier.seq) === true;
   }
 
-  commit({ entered, moves }: Transaction): void {
+  commit(transaction: Transaction): void {
+    const { entered, moves } = transaction;
     const { clock, rows } = this.state;
     for (const row of entered) {
       this.dues.set(row.seq, row.next_attempt_at);
@@ -63,17 +69,11 @@ export class NewsDesk {
         (it) => key !== null && it.dedup_key === key && it.seq < row.seq,
       );
       if (last === undefined) continue;
-      this.heirs.set(row.seq, last.seq);
-      const was = moves.find(({ is }) => is.seq === last.seq)?.was ?? last;
-      const hasArrived = was.status === "delivered" || was.status === "acked";
-      const news = this.of(last);
-      const isOverdue =
-        this.dueOf(last) <= row.created_at && !was.reason_code.endsWith("cancelled");
-      if (hasArrived || !(isOverdue || news.isTold)) continue;
-      this.news.set(row.seq, news);
-      // A dead letter is late at once. Its successor tells the news in its place.
-      if (was.status === "dead_letter") news.since = -Infinity;
-      if (isOver(was) || isScheduled(row, clock.now())) news.stuckSinceMs = clock.monotonicMs();
+      this.inherit(row, moves.find(({ is }) => is.seq === last.seq)?.was ?? last, row.created_at);
+    }
+    for (const { was, is } of withdrawnIn(transaction)) {
+      const heir = rows.values().find(({ id }) => id === is.replaced_by);
+      if (heir?.kind === REVIVAL) this.inherit(heir, was, clock.now());
     }
     for (const { was, is } of moves) {
       const news = this.of(is);
@@ -94,6 +94,27 @@ export class NewsDesk {
         news.stuckSinceMs = clock.monotonicMs();
       }
     }
+  }
+
+  /** @param was a row as it was before `heir` replaced it */
+  private inherit(heir: Row, was: Row, at: number): void {
+    const { clock } = this.state;
+    const earlier = [heir, was].flatMap(({ seq }) => this.heirs.get(seq) ?? []);
+    this.heirs.set(heir.seq, [...earlier, was.seq]);
+    const hasArrived = was.status === "delivered" || was.status === "acked";
+    const news = this.of(was);
+    const isOverdue = this.dueOf(was) <= at && !was.reason_code.endsWith("cancelled");
+    if (hasArrived || !(isOverdue || news.isTold)) return;
+    // A ping may replace several others, and may be older than they are.
+    const own = this.news.get(heir.seq) ?? news;
+    Object.assign(news, {
+      since: Math.min(news.since, own.since),
+      isTold: news.isTold || own.isTold,
+    });
+    this.news.set(heir.seq, news);
+    // A dead letter is late at once. Its successor tells the news in its place.
+    if (was.status === "dead_letter") news.since = -Infinity;
+    if (isOver(was) || isScheduled(heir, clock.now())) news.stuckSinceMs = clock.monotonicMs();
   }
 
   private begin(seq: number, since: number): News {

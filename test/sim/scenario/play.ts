@@ -12,6 +12,7 @@ import {
   now,
   once,
   program,
+  revive,
   runner,
 } from "./cast.ts";
 import type { Row } from "./journal.ts";
@@ -19,7 +20,7 @@ import type { Process } from "./process.ts";
 import { COPY, HANDLED, houseOf, PLAIN, receiverOf } from "./rules.ts";
 import { type CheckName, isOver } from "./state.ts";
 import { type SimulatedHost, host } from "./host.ts";
-import type { Action, Letter, Mishap, Scope, Scenario } from "./actions.ts";
+import type { Act, Action, Letter, Mishap, Scope, Scenario } from "./actions.ts";
 
 const RUNNERS = 3;
 const WORKERS = 2;
@@ -112,6 +113,12 @@ function perform(place: SimulatedHost, cast: Living[], action: Action): void {
     void enqueue(place, letter, mishap).catch((error: unknown) =>
       checker.accuse(`enqueue failed: ${String(error)}`),
     );
+  const takeDown = (kind: string, to: string, act: Omit<Act, "ms">, forMs: number): void => {
+    const { rules, outages } = checker.state;
+    const deliver_to = (kind === COPY ? rules.routes["ping"]?.fallback?.to : null) ?? to;
+    const outage = { act: { ...act, ms: 40 }, untilMs: clock.monotonicMs() + forMs };
+    outages.set(receiverOf(rules, { kind, deliver_to }), outage);
+  };
   const workers = alive.filter(({ process }) => process.house === "worker").length;
   switch (action.do) {
     case "enqueue":
@@ -123,13 +130,13 @@ function perform(place: SimulatedHost, cast: Living[], action: Action): void {
         });
       return;
     case "down":
-      for (const kind of action.kinds) {
-        const { rules, outages } = checker.state;
-        const to = (kind === COPY ? rules.routes["ping"]?.fallback?.to : null) ?? action.to;
-        const outage = { how: action.how, untilMs: clock.monotonicMs() + action.ms };
-        outages.set(receiverOf(rules, { kind, deliver_to: to }), outage);
-      }
+      for (const kind of action.kinds)
+        takeDown(kind, action.to, { outcome: action.how }, action.ms);
       return;
+    case "refuse":
+      return takeDown(action.kind, action.to, { ...action, outcome: "fail" }, action.ms);
+    case "revive":
+      return void revive(place, action).catch((error: unknown) => checker.accuse(String(error)));
     case "cron":
       return clock.at(clock.monotonicMs() + action.everyMs, () => {
         if (checker.state.isCalm) return;

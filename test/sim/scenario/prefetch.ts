@@ -62,9 +62,9 @@ export function prefetch(state: State): Check {
     },
     commit({ moves }) {
       for (const { was, is } of moves) {
-        const before = state.claims.get(was.lock_token ?? "")?.was;
-        if (is.reason_code !== "dispatch.pending.released" || before?.status !== "pending")
-          continue;
+        const { was: before, command } = state.claims.get(was.lock_token ?? "") ?? {};
+        const isUnsent = is.reason_code === "dispatch.pending.released" && command === null;
+        if (!isUnsent || before?.status !== "pending") continue;
         const ahead = [...state.rows.values()].find(
           (row) =>
             row.status === "pending" &&

@@ -13,6 +13,7 @@ export type House = "office" | "branch" | "annex" | "worker";
 export const HANDLED: readonly string[] = ["job", "chore"];
 /** The kind of fallback copies. */
 export const COPY = "sms";
+export const REVIVAL = "revival_ping";
 
 export interface RouteRules {
   readonly hasCircuit?: boolean;

@@ -1,7 +1,7 @@
 /** Generates random scenarios with fast-check, which also shortens a scenario that fails. */
 import fc from "fast-check";
 import type { Action, Letter, Mishap, Scope, Step, Scenario } from "./actions.ts";
-import { COPY, type RouteRules, type Rules } from "./rules.ts";
+import { COPY, REVIVAL, type RouteRules, type Rules } from "./rules.ts";
 import { type Often, type Theme, type ThemeName, THEMES } from "./themes.ts";
 
 const among = <T>(often: Often<T>): fc.Arbitrary<T> => fc.constantFrom(...often);
@@ -30,6 +30,24 @@ const ACTIONS = (
       to: among(theme.to),
       how: among(["fail", "fail", "fail", "hang"]),
       ms: among([8_000, 25_000, 60_000, 60_000]),
+    }),
+    refuse: fc
+      .record({
+        do: is("refuse"),
+        kind: among([...theme.kinds, ...(revives(theme) ? [REVIVAL, REVIVAL] : []), COPY]),
+        to: among(theme.to),
+        status: among(theme.statuses),
+        retryAfterMs: sometimes(theme.asking, among(theme.retryAfterMs)),
+        ms: among([500, 4_000, 12_000, 25_000]),
+      })
+      .map(given),
+    revive: fc.record({
+      do: is("revive"),
+      seats: fc.uniqueArray(among(theme.to), { minLength: 1, maxLength: 2 }),
+      resetS: among([0, 4, 10, 20]),
+      ttlS: among([5, 60, 3_600]),
+      replaces: among([true, true, false]),
+      ping: letter.map(({ max, ack, acts }) => given({ max, ack, acts })),
     }),
     cron: fc.record({ do: is("cron"), everyMs: among([3_000, 7_000]) }),
     work: fc.record({ do: is("work") }),
@@ -106,7 +124,8 @@ function letterOf({
   const act = fc.record({
     outcome: among(acts),
     ms: among(ms),
-    retryAfterMs: sometimes(10, among([0, 1_500, 20_000])),
+    retryAfterMs: sometimes(theme.asking, among(theme.retryAfterMs)),
+    status: sometimes(theme.http, among(theme.statuses)),
     acks: sometimes(acked, is(true)),
   });
   return (
@@ -130,7 +149,12 @@ function letterOf({
   );
 }
 
-function rulesOf({ features }: Theme): fc.Arbitrary<Partial<Rules>> {
+function revives({ actions }: Theme): boolean {
+  return actions.revive !== undefined;
+}
+
+function rulesOf(theme: Theme): fc.Arbitrary<Partial<Rules>> {
+  const { features } = theme;
   const limits = {
     perDestination: sometimes(features.routeLimit, among([1, 3])),
     paceS: sometimes(Math.round(features.routeLimit / 2), among([0, 2])),
@@ -162,7 +186,14 @@ function rulesOf({ features }: Theme): fc.Arbitrary<Partial<Rules>> {
       schedule: sometimes(features.schedule, schedule.map(given)),
       isWatched: sometimes(features.isWatched, is(true)),
       routes: fc
-        .record({ ping: route, strict: route, [COPY]: copy, job: handled, chore: handled })
+        .record({
+          ping: route,
+          strict: route,
+          [COPY]: copy,
+          job: handled,
+          chore: handled,
+          [REVIVAL]: revives(theme) ? route : is({}),
+        })
         .map(withCopies),
     })
     .map(given);
@@ -209,6 +240,8 @@ function scenarioOf(theme: Theme): fc.Arbitrary<Scenario> {
     settings: 0,
     reboot: 0,
     "send now": 0,
+    refuse: 0,
+    revive: 0,
     ...theme.actions,
   };
   const actions = Object.entries(ACTIONS(theme)).map(([name, arbitrary]) => ({
@@ -226,9 +259,10 @@ function scenarioOf(theme: Theme): fc.Arbitrary<Scenario> {
   });
 }
 
-/** Returns the scenarios of one theme, or of all. */
-export function scenariosOf(theme?: ThemeName): fc.Arbitrary<Scenario> {
-  const themes = theme === undefined ? Object.values(THEMES) : [THEMES[theme]];
+/** Returns the scenarios of these themes, or of all. */
+export function scenariosOf(theme?: ThemeName | readonly ThemeName[]): fc.Arbitrary<Scenario> {
+  const themes =
+    theme === undefined ? Object.values(THEMES) : [theme].flat().map((name) => THEMES[name]);
   const withGuests = ({ kinds, guests, ...rest }: Theme) =>
     guests.map((guest) =>
       scenarioOf({ ...rest, guests, kinds: guest === null ? kinds : [...kinds, guest, guest] }),

@@ -7,7 +7,7 @@ import type { Policy } from "../../../src/core/transition.ts";
 import type { Plan, Route } from "../../../src/runner/plan.ts";
 import type { Transport } from "../../../src/transport/transport.ts";
 import type { Production } from "../production.ts";
-import { COPY, HANDLED, type House, perDestinationOf, type Rules } from "./rules.ts";
+import { COPY, HANDLED, type House, perDestinationOf, REVIVAL, type Rules } from "./rules.ts";
 
 export const TIMEOUT_MS = 2_000;
 /** The timeout and a margin. */
@@ -19,12 +19,16 @@ export const LEASE_S = 7;
 const ENDING_MS = 3_000;
 export const OWN_TIME_MS = TIMEOUT_MS + ENDING_MS;
 export const CIRCUIT = { failures: 3, cooldownS: 5 };
-export const BACKOFF = { baseMs: 1_000, maxMs: 8_000, jitter: 0 };
+const BACKOFF = { baseMs: 1_000, maxMs: 8_000, jitter: 0 };
 export const RETENTION = { deliveredS: 60, deadLetterS: 120, inboxS: 60 };
 
 const POLICY: Policy = { backoff: BACKOFF, onConfigError: "wait" };
 const BRANCH_TIMEOUT_MS = 9_000;
-const OFFICE_KINDS = ["ping", "strict", "dead_letter", COPY];
+const OFFICE_KINDS = ["ping", "strict", "dead_letter", COPY, REVIVAL];
+
+export function backoffMs(attempt: number): number {
+  return Math.min(BACKOFF.baseMs * 2 ** attempt, BACKOFF.maxMs);
+}
 
 /** How long the lease of a command with this timeout is renewed. */
 export function ownTimeMs(timeoutMs: number): number {

@@ -1,6 +1,7 @@
 /** What the invariant checker knows: the rows as the journal reports them, and its own counts. */
 import type { SettleAndClaimOptions } from "../../../src/store/delivery.ts";
 import type { VirtualClock } from "../time.ts";
+import type { Act } from "./actions.ts";
 import type { Command } from "./commands.ts";
 import type { CircuitRow, Entry, HoldRow, Row } from "./journal.ts";
 import type { Process } from "./process.ts";
@@ -17,12 +18,15 @@ export const CHECKS = [
   "copy before an ack",
   "copy behind a key",
   "stale copy",
+  "wrong copy",
   "silent status",
   "false alarm",
   "last error",
   "schedule",
   "replacement",
+  "revival",
   "catch-up",
+  "pause",
   "pace",
   "priority",
   "turns",
@@ -37,6 +41,8 @@ export type CheckName = (typeof CHECKS)[number];
 
 /** The checks of one feature. They report with `State.fail`. */
 export interface Check {
+  /** Called before each transaction. */
+  begins?(by: Process): void;
   /** Called when the state includes the transaction. */
   commit?(transaction: Transaction): void;
   starts?(command: Command): void;
@@ -67,8 +73,9 @@ export interface Transaction {
 export interface Claimed {
   readonly by: Process;
   readonly atMs: number;
-  /** The row before the claim. */
+  /** The row before the claim, and after it. */
   readonly was: Row;
+  readonly is: Row;
   /** By how many seconds a catch-up has brought it forward. */
   readonly earlyS: number;
   /** When its lease was last renewed; null for never. */
@@ -91,12 +98,21 @@ export interface Tally {
   askedUntil?: number;
 }
 
+/** What a `revive` asks for. The reset is in epoch seconds. */
+export interface Revival {
+  readonly seats: readonly string[];
+  readonly resetAt: number;
+  readonly ttlS: number;
+  readonly replaces: boolean;
+}
+
 export interface State {
   readonly clock: VirtualClock;
   readonly rules: Rules;
   readonly fail: (check: CheckName, what: string) => void;
   /** The receivers that are down, and until when on the monotonic clock. */
-  readonly outages: Map<string, { readonly how: "fail" | "hang"; readonly untilMs: number }>;
+  readonly outages: Map<string, { readonly act: Act; readonly untilMs: number }>;
+  readonly revivals: Map<Process, Revival>;
   /** Whether the end has begun, in which every command succeeds and no schedule runs. */
   isCalm: boolean;
   readonly rows: Map<number, Row>;
@@ -147,6 +163,7 @@ export function newState(
     rules,
     fail,
     outages: new Map(),
+    revivals: new Map(),
     isCalm: false,
     rows: new Map(),
     tallies: new Map(),
@@ -183,6 +200,13 @@ export function isScheduled({ reason_code, next_attempt_at }: Row, at: number): 
 
 export function isReplaced({ replaced_by, reason_code }: Row): boolean {
   return replaced_by !== null && reason_code !== "dispatch.pending.operator_retry";
+}
+
+/** Returns the rows that a transaction has replaced, whether they were waiting or being sent. */
+export function withdrawnIn({ entries }: Transaction): Transaction["moves"] {
+  return entries.flatMap(({ what, was, is }) =>
+    what === "row" && was?.replaced_by === null && is?.replaced_by != null ? { was, is } : [],
+  );
 }
 
 /** Returns the dedup key of a row that replaces its predecessor, otherwise null. */

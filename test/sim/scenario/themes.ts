@@ -1,5 +1,5 @@
 /** The themes of random scenarios. Each makes related actions and features meet more often. */
-import type { Act, Action, Letter } from "./actions.ts";
+import type { Act, Action, HttpStatus, Letter } from "./actions.ts";
 
 /** A list of choices. A value that is there twice is twice as likely. */
 export type Often<T> = readonly T[];
@@ -27,6 +27,11 @@ export interface Theme {
   readonly guests: Often<Letter["kind"] | null>;
   readonly acts: Often<Act["outcome"]>;
   readonly ms: Often<number>;
+  /** The percentage of failures that ask for a wait, and that are HTTP responses. */
+  readonly asking: number;
+  readonly retryAfterMs: Often<number>;
+  readonly http: number;
+  readonly statuses: Often<HttpStatus>;
   /** The least number of acts in a letter. Later commands succeed at once. */
   readonly scripted: number;
   readonly max: Often<number>;
@@ -80,6 +85,10 @@ const MIXED: Theme = {
     "never",
   ],
   ms: [0, 40, 900, 1_900],
+  asking: 10,
+  retryAfterMs: [0, 1_500, 20_000],
+  http: 0,
+  statuses: [429, 429, 429, 500, 503],
   scripted: 1,
   max: [1, 2, 3],
   keyed: 40,
@@ -406,6 +415,80 @@ const WORKERS: Theme = {
     down: 1,
   },
 };
+/** Receivers that limit their rate, with and without `Retry-After`. */
+const LIMITED: Theme = {
+  ...STEADY,
+  acts: ["ok", "fail"],
+  ms: [40, 300, 900],
+  asking: 40,
+  retryAfterMs: [0, 1_000, 3_000, 7_000, 20_000],
+  http: 90,
+  max: [2, 8, 8],
+  keyed: 10,
+  rare: 10,
+  acked: 10,
+  replacing: 10,
+  to: ["seat", "seat", "seat", "desk"],
+  gapsMs: [0, 0, 0, 50, 300, 2_500],
+  steps: 12,
+  runners: [0, 1, 1, 1, 2],
+  clockS: [-10, 15, 3_600],
+  features: { ...FEATURES, fallback: 40 },
+  actions: {
+    refuse: 6,
+    repeat: 8,
+    enqueue: 16,
+    now: 2,
+    cron: 2,
+    run: 1,
+    down: 1,
+    kill: 1,
+    freeze: 1,
+    clock: 1,
+    resume: 1,
+    purge: 1,
+    "send now": 1,
+  },
+};
+/** Circuits that close while messages are waiting for a `Retry-After`. */
+const RECOVERY: Theme = {
+  ...LIMITED,
+  guests: [null],
+  acts: ["fail", "fail", "ok"],
+  asking: 80,
+  retryAfterMs: [1_000, 1_000, 3_000, 7_000, 20_000],
+  statuses: [429, 500, 500, 500, 500],
+  scripted: 2,
+  to: ["seat"],
+  steps: 10,
+  features: { ...FEATURES, catchUp: 95, perDestination: 60, hasCircuit: 15, paceS: 5 },
+  actions: { enqueue: 10, repeat: 3, refuse: 2, cron: 1, now: 1 },
+};
+/** Seats whose resets move back and forth, while their pings wait, run or fail. */
+const SEATS: Theme = {
+  ...LIMITED,
+  kinds: ["ping"],
+  guests: [null],
+  acts: ["ok", "ok", "fail", "reject", "hang"],
+  http: 30,
+  to: ["seat", "seat", "desk", "door"],
+  gapsMs: [0, 300, 1_000, 2_500, 5_100],
+  steps: 12,
+  pausesMs: [0, 15_000],
+  actions: {
+    revive: 20,
+    enqueue: 3,
+    refuse: 3,
+    cron: 1,
+    kill: 1,
+    clock: 1,
+    ack: 1,
+    retry: 1,
+    cancel: 1,
+    purge: 1,
+    hold: 1,
+  },
+};
 
 export const THEMES = {
   mixed: MIXED,
@@ -424,6 +507,9 @@ export const THEMES = {
   quiet: QUIET,
   crowd: CROWD,
   workers: WORKERS,
+  limited: LIMITED,
+  recovery: RECOVERY,
+  seats: SEATS,
 } as const;
 
 export type ThemeName = keyof typeof THEMES;

@@ -34,8 +34,8 @@ export interface WorldsOptions {
   readonly seed: number;
   /** The `path` of the scenario to begin with; the first scenario by default. */
   readonly from?: string;
-  /** The theme of the scenarios; all themes by default. */
-  readonly theme?: ThemeName | undefined;
+  /** The themes of the scenarios; all by default. */
+  readonly theme?: ThemeName | readonly ThemeName[] | undefined;
   /** The one check of a feature to use, beside the invariants; all by default. */
   readonly only?: CheckName | undefined;
   /** Whether to shorten a scenario that fails. */

@@ -17,6 +17,7 @@ export const SLOW: readonly string[] = [
   "sim/sources.test.ts",
   "torture/bite.test.ts",
   "postgres/interleavings.test.ts",
+  "store/contract/same_answers.test.ts",
   "store/crowd.test.ts",
   "store/batch_claim.test.ts",
   "unit/runner/prefetched.test.ts",

@@ -41,6 +41,19 @@ export const INTERLEAVINGS = {
     expect(await secondClaim(world, { paceS: 1 })).toEqual([]);
   },
 
+  "two runners enqueue one occurrence": async (world) => {
+    const { store } = world;
+    const change = { name: "s", last_at: 1, last_id: null, served: "[{}]", request: request() };
+    await store.advanceSchedules([{ ...change, stamp: null }], null);
+    const stamp = (await store.schedules())?.get("s")?.stamp ?? "";
+    const first = await world.begin();
+    await first.run(`UPDATE outbox.dispatch_schedules SET last_id = 'of the first'`);
+    const second = store.advanceSchedules([{ ...change, stamp }], null, 60_000);
+    expect(await waitsFor(world, first, second)).toBeTrue();
+    await first.run("COMMIT");
+    expect(await second).toEqual([]);
+  },
+
   "an enqueue that claims counts a claim that is not committed": async (world) => {
     await world.enqueue();
     const first = await uncommitted(world, claiming());

@@ -1,4 +1,6 @@
 /** Faults in the PostgreSQL functions that claim, settle and enqueue. A test must find each one. */
+import { FEATURE_FAULTS } from "./feature_faults.ts";
+
 export interface Fault {
   /** What the changed function does wrong. */
   readonly name: string;
@@ -101,6 +103,13 @@ export const FAULTS: readonly Fault[] = [
     becomes: "AND replaced_by IS NULL",
     foundBy: ["store/contract/dedup.test.ts", "a window counts from the holder"],
   },
+  {
+    name: "a schedule is advanced without a lock",
+    text: "= c.stamp FOR UPDATE",
+    becomes: "= c.stamp",
+    foundBy: ["postgres/interleavings.test.ts", "two runners enqueue one occurrence"],
+  },
+  ...FEATURE_FAULTS,
 ];
 
 /** @throws Error if the text of the fault does not occur exactly once */

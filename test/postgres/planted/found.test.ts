@@ -22,6 +22,6 @@ test.each(FAULTS)("a test finds that $name", async ({ name, foundBy: [file, titl
   );
   const output = Bun.stripANSI(await child.stderr.text());
   // An expectation must fail. An error of the server would only show that the fault is badly made.
-  expect(output).toContain("expect(received)");
+  expect(output).toMatch(/expect\(received\)|^\+ Received/m);
   expect(await child.exited).toBe(1);
 });

@@ -146,6 +146,18 @@ forEachEngine((open) => {
       expect(await cron.run()).toEqual([4]);
     });
 
+    test("is not copied if it arrives after a runner has read it", async () => {
+      await using world = await open();
+      await start(world);
+      await alerts(world);
+      await world.pass(601);
+      const copy = { of: await world.row(1), request: request({ kind: "sms" }) };
+      await world.settle(only(await world.claim()));
+      expect((await world.store.fallBack({ copies: [copy], ended: [], dueBy: null })).made).toEqual(
+        [],
+      );
+    });
+
     test("is copied once by two runners that have both read it", async () => {
       await using world = await open();
       await start(world);
@@ -353,6 +365,16 @@ forEachEngine((open) => {
         await cron.minutes(11);
       }
       expect(await statuses(world)).toEqual(["replaced", "enqueued"]);
+    });
+
+    test("gets a copy that replaces the latest one, also after an older message was retried", async () => {
+      await using world = await open();
+      const cron = await start(world, REJECTED);
+      cron.faulty.add("sms");
+      await beat(world, cron, 2, () => alerts(world, 1, BEAT));
+      await world.store.retry({ seq: 1 }, { ...BY, dueInS: 0, expiresInS: null });
+      await beat(world, cron, 1, () => alerts(world, 1, BEAT));
+      expect(await statuses(world)).toEqual(["replaced", "replaced", "enqueued"]);
     });
 
     test("that is cancelled leaves the copy of its predecessor", async () => {

@@ -329,4 +329,18 @@ forEachEngine((open) => {
     expect(settled.circuit).toBe("opened");
     expect(await world.row(1)).toMatchObject({ attempt: 1, next_attempt_at: world.now + waitS });
   });
+
+  test("a circuit that passes to a new route keeps the time at which it opened", async () => {
+    await using world = await open();
+    const circuit = { failures: 1, cooldownS: 60 };
+    const opened_at = world.now;
+    await world.enqueue();
+    for (let attempt = 0; attempt < 2; attempt++) {
+      await world.settle(only(await world.claim({}, { circuit })), FAILED, { circuit });
+      await world.pass(600);
+    }
+    const put = [{ kind: "ping", hasCircuit: true, fallbackAfterS: null }];
+    await world.store.setRoutes({ put, remove: [], changesFallbacks: false });
+    expect(await world.store.circuits()).toMatchObject([{ failures: 2, opened_at }]);
+  });
 });

@@ -176,6 +176,13 @@ forEachClaimPath(
 forEachClaimPath(
   (open) => {
     describe("a claim that is made ahead", () => {
+      test("is no last attempt, also after a higher priority took the free slot", async () => {
+        await using world = await open(...SEVERAL_LEVELS);
+        await add(world, "reset", ["a"]);
+        await add(world, "ping", ["b"], { max_attempts: 1 });
+        expect(await world.claimSeqs({ ...LEVELS, ...TURNS, freeSlots: 1 })).toEqual([1]);
+      });
+
       test("stops before a message that is on its last attempt", async () => {
         await using world = await open(...SEVERAL_KINDS);
         const before = await add(world, "ping", ["a", "a"]);

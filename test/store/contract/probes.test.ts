@@ -1,7 +1,7 @@
 /** Which message probes an open circuit, so that messages that always fail hold up no others. */
 import { describe, expect, test } from "bun:test";
 import { forEachClaimPath } from "../../fixtures/store/claim_paths.ts";
-import { times } from "../../fixtures/store/guards.ts";
+import { hold, times } from "../../fixtures/store/guards.ts";
 import { type Claim, FAILED, OK, only, type World } from "../../fixtures/store/world.ts";
 
 /** Opens the circuit with messages 1 to 5, and leaves 6 to 8 untried behind them. */
@@ -63,6 +63,14 @@ forEachClaimPath(
         const { seq } = await world.enqueue({ kind: "news" });
         const routeLimits = new Map([["ping", { perDestination: 1 }]]);
         expect(await failingProbes(world, 4, { routeLimits })).toEqual([1, seq, 2, 3]);
+      });
+
+      test("leave an untried message whose ordering key is on hold", async () => {
+        await using world = await openAny();
+        await openCircuit(world);
+        await hold(world, { orderingKey: "k" });
+        await world.enqueue({ ordering_key: "k" });
+        expect(await failingProbes(world, 4)).toEqual([1, 8, 2, 7]);
       });
 
       test("are the message that an operator has retried, whatever their turn", async () => {

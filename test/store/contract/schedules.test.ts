@@ -32,6 +32,13 @@ async function after(world: World, seconds: number, ...runners: Cron[]): Promise
 
 forEachEngine((open) => {
   describe("an occurrence", () => {
+    test("that is found after a long sleep has its whole expires_in", async () => {
+      await using world = await open();
+      const cron = await start(world, daily(9, { expires_in: "1h" }));
+      expect(await after(world, 12 * HOUR, cron)).toEqual(["01T09:00"]);
+      expect((await world.row(1)).expires_at).toBe(world.now + HOUR);
+    });
+
     test("becomes one ordinary message in the run that finds it, also after a purge", async () => {
       await using world = await open();
       const fields = { to: "me", text: "hi", body: { n: 1 }, expires_in: "1h", ordering_key: "o" };

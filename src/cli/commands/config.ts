@@ -113,7 +113,8 @@ function show(args: Args, io: Io): number {
   const rows = settings.map(({ name, value, from }) => [name, valueText(value), place(from)]);
   const text = table(columns, rows, terminal);
   io.out(text);
-  const isCut = rows.some((row) => row.some((cell) => !text.includes(escapeControls(cell))));
+  const lines = text.split("\n").slice(1);
+  const isCut = rows.some((row, n) => row.some((it) => !lines[n]?.includes(escapeControls(it))));
   if (isCut && terminal.stderr) {
     const given = ["config", "db", "source"].map((flag) => [flag, args.text(flag)] as const);
     const flags = given.map(([flag, value]) =>

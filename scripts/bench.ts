@@ -30,7 +30,7 @@ import { parseArgs } from "node:util";
 import { findPrograms } from "../test/fixtures/postgres/programs.ts";
 import { blocked } from "./bench/claim.ts";
 import { commits } from "./bench/commits.ts";
-import { crowd, losses } from "./bench/crowd.ts";
+import { crowd, longestWait, losses } from "./bench/crowd.ts";
 import { drain } from "./bench/drain.ts";
 import { type Growth, growth, growthLines, SIZES } from "./bench/growth.ts";
 import { httpAgainstRelease, httpMemory, httpRates } from "./bench/http.ts";
@@ -92,6 +92,7 @@ const ON_SQLITE: readonly Measurement[] = [
   { goals: [8], measure: (place) => waking(place, 100) },
   { goals: [9], measure: (place) => commits(place, Math.ceil(ROUNDS / 3)) },
   { goals: [1, 10], measure: (place) => crowd(place, Math.ceil(ROUNDS / 6)) },
+  { goals: [10], measure: (place) => longestWait(place, 2_000) },
   { goals: [10], measure: (place) => losses(place, ROUNDS) },
   { goals: [11], measure: (place) => againstRelease(place, ROUNDS) },
   { goals: [12], measure: (place) => httpRates(place, Math.ceil(ROUNDS / 6)) },

@@ -1,7 +1,7 @@
 /**
  * `npm run test:first-use`: what a new user does to wake an agent, on Linux or macOS. It runs
- * `init --tmux`, `revive` and the line of `service cron`, and a stand-in agent must receive the text.
- * It has its own home directory and tmux server, and leaves the user's crontab alone.
+ * `init --tmux`, `revive` and the line of `service cron`, and a stand-in agent must receive the
+ * text. It has its own home directory and tmux server, and leaves the user's crontab alone.
  */
 import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";

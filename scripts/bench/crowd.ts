@@ -60,6 +60,30 @@ export async function crowd(place: Place, count: number): Promise<readonly Line[
   ];
 }
 
+/** Measures the slowest of many enqueues, alone and beside a runner with a backlog. */
+export async function longestWait(place: Place, count: number): Promise<readonly Line[]> {
+  const db = place.file("busy.db");
+  const { argv, env } = place.enqueue(db);
+  const slowestMs = async (): Promise<number> => {
+    const times: number[] = [];
+    const shell = async (): Promise<void> => {
+      while (times.length < count) {
+        const began = performance.now();
+        const code = await Bun.spawn([...argv], { env, stdout: "ignore" }).exited;
+        times.push(code === 0 ? performance.now() - began : Infinity);
+      }
+    };
+    await Promise.all(Array.from({ length: SHELLS }, shell));
+    return Math.max(...times);
+  };
+  // These messages become the backlog.
+  const alone = await slowestMs();
+  await using _ = Bun.spawn([...place.outbox("run", "--db", db).argv], { env });
+  const what = `the slowest enqueue of ${SHELLS} shells beside a busy run`;
+  const note = `${alone.toFixed(0)} ms without the run; of ${count} each`;
+  return [{ goal: 10, what, value: await slowestMs(), unit: "ms", atMost: 5_000, note }];
+}
+
 /**
  * Runs the command again and again in each of the shells. Counts the printed lines and the
  * failures.

@@ -8,9 +8,10 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { checkRequest } from "../../src/core/request.ts";
 import { hostEntropy } from "../../src/platform/host.ts";
 import { enqueue } from "../../src/store/sqlite/enqueue.ts";
+import { ROWS, slowCommits } from "../../test/fixtures/system/slow_commits.ts";
 import type { Place } from "./place.ts";
 import type { Line } from "./report.ts";
-import { quantile } from "./rounds.ts";
+import { median, quantile } from "./rounds.ts";
 
 /**
  * If a claim takes longer, the runner missed the event and found the message with its own check,
@@ -23,6 +24,13 @@ const IDLE_MS = 30_000;
  * runtime collects garbage each second. Both then stop, and a real runner idles for days.
  */
 const SETTLED_MS = 60_000;
+
+/** The settings of runners that have due messages, and cannot send them. */
+const BLOCKED = {
+  "run without a route": {},
+  "run without a free slot": { notify_template: ["sleep", "600"], timeout: "10m", concurrency: 1 },
+};
+const SYNCS_MS = [20, 40, 60, 80, 110];
 
 export async function waking(place: Place, count: number): Promise<readonly Line[]> {
   const [database, settings] = [place.file("wake.db"), place.file("wake.yaml")];
@@ -40,6 +48,15 @@ export async function waking(place: Place, count: number): Promise<readonly Line
     Bun.spawn([...argv], { env: place.env, stdio: ["ignore", "ignore", "inherit"] });
   const runner = start(place.outbox("run", "--db", database, "--config", settings).argv);
   const idler = start([process.execPath, "-e", "setInterval(() => {}, 1_000)"]);
+  const blocked = Object.entries(BLOCKED).map(([name, dispatch]) => {
+    const [db, config] = [place.file(`${name}.db`), place.file(`${name}.yaml`)];
+    writeFileSync(config, JSON.stringify({ dispatch, run: { shutdown_grace: "1s" } }), {
+      mode: 0o600,
+    });
+    for (let count = 0; count < 2; count += 1) place.run(place.enqueue(db));
+    const { argv, env } = place.outbox("run", "--db", db, "--config", config);
+    return { name, child: Bun.spawn([...argv], { env, stdio: ["ignore", "ignore", "ignore"] }) };
+  });
   try {
     await Bun.sleep(1_500);
     using db = new Database(database, { readwrite: true, create: false, strict: true });
@@ -50,7 +67,11 @@ export async function waking(place: Place, count: number): Promise<readonly Line
       claimed.push(await once(db, round));
     }
     const missed = claimed.filter((ms) => ms > MISSED_MS).length;
-    const idle = await idling(runner.pid, idler.pid);
+    const slow = await onSlowDisk(place, db);
+    const idle = await Promise.all([
+      idling("idle run", runner.pid, idler.pid),
+      ...blocked.map(({ name, child }) => idling(name, child.pid, idler.pid)),
+    ]);
     const at = (share: number): number => quantile(claimed, share);
     const note = `p50 ${at(0.5).toFixed(1)}, p95 ${at(0.95).toFixed(1)}, longest ${at(1).toFixed(1)} ms of ${count}`;
     return [
@@ -78,12 +99,13 @@ export async function waking(place: Place, count: number): Promise<readonly Line
         atMost: 0,
         note: `of ${count}; later than ${MISSED_MS} ms`,
       },
-      idle,
+      slow,
+      ...idle,
     ];
   } finally {
-    runner.kill();
-    idler.kill();
-    await Promise.all([runner.exited, idler.exited]);
+    const children = [runner, idler, ...blocked.map(({ child }) => child)];
+    for (const child of children) child.kill();
+    await Promise.all(children.map(({ exited }) => exited));
   }
 }
 
@@ -105,10 +127,34 @@ async function once(db: Database, round: number): Promise<number> {
   return Number.POSITIVE_INFINITY;
 }
 
-async function idling(runner: number, idler: number): Promise<Line> {
+/** The event of a commit comes before its sync, and the commit is visible only after it. */
+async function onSlowDisk(place: Place, db: Database): Promise<Line> {
   const line = {
     goal: 8,
-    what: "idle run: processor time above an idle Bun",
+    what: "the median on a slow disk, at worst",
+    unit: "ms",
+    atMost: 30,
+  } as const;
+  if (Bun.which("strace") === null)
+    return { ...line, value: null, note: "strace is not installed" };
+  const latest = db.query<{ at: number }, []>(
+    `SELECT created_at AS at FROM status_transitions WHERE status = 'delivering' ORDER BY id DESC LIMIT ${ROWS}`,
+  );
+  const medians: number[] = [];
+  for (const syncMs of SYNCS_MS) {
+    const done = await slowCommits({ ...place, database: db.filename }, syncMs);
+    await Bun.sleep(2 * MISSED_MS);
+    const claims = latest.all().toReversed();
+    medians.push(median(claims.map(({ at }, n) => (at - (done[n] ?? Number.NaN)) * 1_000)));
+  }
+  const note = `${medians.map((ms) => ms.toFixed(0)).join(", ")} ms with syncs of ${SYNCS_MS.join(", ")} ms`;
+  return { ...line, value: Math.max(...medians), note };
+}
+
+async function idling(name: string, runner: number, idler: number): Promise<Line> {
+  const line = {
+    goal: 8,
+    what: `${name}: processor time above an idle Bun`,
     unit: "%",
     atMost: 0.2,
   } as const;

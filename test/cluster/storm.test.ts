@@ -1,6 +1,6 @@
 /** Runners on three hosts, whose clocks are an hour apart, meet everything that can go wrong. */
 import { expect, test } from "bun:test";
-import { LEASE_S, TIMEOUT_MS } from "../sim/scenario/settings.ts";
+import { TIMEOUT_MS } from "../sim/scenario/settings.ts";
 import { evidenceOf, HAS_CONFIRMED, verdict } from "./checker.ts";
 import { Network, until } from "./network.ts";
 import { Server } from "./server.ts";
@@ -9,9 +9,9 @@ import { pick, Traffic } from "./traffic.ts";
 
 const KINDS = [...Array<string>(24).fill("plain"), ...Array<string>(6).fill("flaky"), "doomed"];
 
-async function threeHosts(network: Network) {
+async function threeHosts(network: Network, run: object = {}) {
   const server = await Server.on(await network.add("db"));
-  const team = new Team([server], { timeout: `${TIMEOUT_MS}ms` });
+  const team = new Team([server], { timeout: `${TIMEOUT_MS}ms` }, run);
   await team.install();
   const members = [
     await team.add("early", 1),
@@ -128,21 +128,23 @@ test("server crashes undo no attempt or outcome while passes skip the sync", asy
 
 test("after kill -9, another host takes the message over when its lease ends", async () => {
   await using network = new Network();
-  const { server, team, members } = await threeHosts(network);
+  // Only the end of the lease can wake the second runner. The benchmark measures how soon.
+  const { server, team, members } = await threeHosts(network, { interval: "1h" });
   const [early, late] = members;
   await server.all("SELECT FROM outbox.enqueue('stuck', 'seat')");
   late.start();
   await until("its command runs", () => team.notes.length > 0);
   await late.stop("SIGKILL");
-  const killedS = Date.now() / 1_000;
   early.start();
   await drained(server);
   const evidence = await evidenceOf(server, team.notes, new Traffic());
   expect(verdict(evidence)).toEqual([]);
-  const takeover = evidence.journal.find(({ what, is }) => what === "row" && is?.attempt === 2);
-  const tookS = (takeover?.at ?? Infinity) - killedS;
-  console.log(`taken over after ${tookS.toFixed(2)} s, with a lease of ${LEASE_S} s`);
-  expect(tookS).toBeLessThan(LEASE_S + 1);
+  const takeover = evidence.journal
+    .filter((entry) => entry.what === "row")
+    .find(({ is }) => is?.attempt === 2);
+  expect(takeover?.was?.status).toBe("delivering");
+  expect(takeover?.is?.holder).toContain(` ${early.runner?.pid} `);
+  expect(takeover?.at).toBeGreaterThanOrEqual(takeover?.was?.next_attempt_at ?? Infinity);
 });
 
 test("the checks find faults that are planted in the server, and in the evidence", async () => {

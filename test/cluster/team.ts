@@ -29,12 +29,13 @@ export class Team {
   private readonly home: string;
 
   /** @param servers all stand in the address; the first is the primary */
-  constructor(servers: readonly [Server, ...Server[]], dispatch: object = {}) {
+  constructor(servers: readonly [Server, ...Server[]], dispatch: object = {}, run: object = {}) {
     [this.server] = servers;
     this.home = join(this.server.host.network.directory, "team");
     const hosts = servers.map(({ host }) => host.ip).join(",");
     const settings = {
       database: `postgres://postgres@${hosts}/postgres?sslmode=disable`,
+      run,
       dispatch: {
         notify_template: ["sh", "-c", COMMAND, join(this.home, "notes")],
         concurrency: PLAIN.concurrency,

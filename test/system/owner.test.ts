@@ -6,7 +6,6 @@ import {
   chmodSync,
   chownSync,
   copyFileSync,
-  existsSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -191,8 +190,12 @@ test("a run that may no longer look into the directory of its database says so, 
   });
   try {
     const says = (what: RegExp): Promise<void> => until(() => what.test(readFileSync(log, "utf8")));
-    await until(() => existsSync(join(directory, "o.db")));
-    await Bun.sleep(1_500); // at its start it would end: no database lets it in
+    // A runner that no database has let in yet would end. This message shows that it is past that.
+    const enqueue = [binary, "enqueue", "--kind=k", "--to=t", "--db", join(directory, "o.db")];
+    expect(Bun.spawnSync([...as, ...enqueue], { cwd: place.home, env: place.env() }).exitCode).toBe(
+      0,
+    );
+    await says(/delivery is paused/);
     chmodSync(directory, 0o000);
     await says(/ error database \S+: permission denied; /);
     chmodSync(directory, 0o700);

@@ -1,4 +1,4 @@
-import { expect, test } from "bun:test";
+import { expect, jest, spyOn, test } from "bun:test";
 import { symlinkSync } from "node:fs";
 import { FileWatcher } from "../../../../src/store/sqlite/watcher.ts";
 import { scratch } from "../../../fixtures/world.ts";
@@ -15,4 +15,23 @@ test.each([
   watching.opened();
   expect(watching.check()).toBe("same");
   watching.close();
+});
+
+test("after an event it looks at least every 15 ms, until a slow disk has shown the commit", () => {
+  using dir = scratch();
+  using watch = spyOn(process.getBuiltinModule("node:fs"), "watch");
+  const looks = [0];
+  let ms = 0;
+  const watching = new FileWatcher(dir.file("a.db"), () => looks.push(ms));
+  const onEvent = watch.mock.calls[0]?.[1] as (event: string, name: string) => void;
+  jest.useFakeTimers();
+  try {
+    onEvent("change", "a.db-wal");
+    while (++ms < 1_000) jest.advanceTimersByTime(1);
+  } finally {
+    watching.close();
+    jest.useRealTimers();
+  }
+  expect(looks.at(-1)).toBeWithin(200, 300);
+  expect(Math.max(...looks.slice(1).map((at, n) => at - (looks[n] ?? 0)))).toBe(15);
 });

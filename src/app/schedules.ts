@@ -47,7 +47,7 @@ export async function scheduleStates(
   const nextRunAt = once && now - once.latest.since <= slackS ? once.latest.since + gapS : 0;
   const startsAt = Math.max(now, nextRunAt + JITTER_S);
   // A schedule that the database refuses is overdue although a runner is serving it.
-  const failing = (await store?.noticeTopics(taskTopic("schedules", ""))) ?? [];
+  const failing = (await store?.notices(taskTopic("schedules", ""))) ?? new Map<string, string>();
   const entries = [...stored.values()].flatMap(({ served }) => served);
   const usual = entries.find((by) => by.owner === here.owner && by.zone);
   const others = [...stored]
@@ -86,7 +86,7 @@ export async function scheduleStates(
       in_settings: index < own.length,
       served:
         (paused && index < own.length) ||
-        failing.includes(taskTopic("schedules", name)) ||
+        failing.has(taskTopic("schedules", name)) ||
         (!isOverdue && now - seenAt <= REFRESH_S + slackS),
       started,
       paused,

@@ -2,36 +2,8 @@
  * Selects the messages that represent a large backlog. Each reason for waiting is looked up in an
  * index of its own, so that healthy messages cannot crowd out a problem.
  */
-import { MOST_GROUPS } from "./blockers.ts";
-
-/** What differs between the engines. */
-export interface SampleDialect {
-  readonly schema: string;
-  readonly now: string;
-  /** The column that holds the destination in indexes. */
-  readonly to: string;
-  /** The value of that column for a row of `dispatch_holds`. */
-  readonly heldTo: string;
-  /** The same for a row of `dispatch_destinations`. */
-  readonly circuitTo: string;
-  /** Selects the values of that column for `faultyDestinations`. */
-  readonly faultyTo: string;
-  /** Two indexes by kind and destination that together cover the pending messages. */
-  readonly lanes: readonly Lanes[];
-  /** Selects the messages that are moving under hold `x.id`. */
-  readonly moving: string;
-  /** The table of messages, to be read through this index. */
-  readonly by: (index: string) => string;
-  /** Runs `inner`, which selects `seq`, once for each row of `outer`. */
-  readonly each: (outer: string, inner: string) => string;
-}
-
-interface Lanes {
-  readonly index: string;
-  readonly where: string;
-  /** The first column of the index. */
-  readonly kind: string;
-}
+import { faultyTo, MOST_GROUPS, NOW } from "./blockers.ts";
+import type { Dialect, LaneIndex } from "./dialect.ts";
 
 const MANY = 1_000;
 const FEW = 100;
@@ -46,8 +18,8 @@ const RETRY_REASONS = [
 ];
 
 /** Returns a query for the `seq` of the sample. */
-export function sampleSql(dialect: SampleDialect): string {
-  const { schema, now, by, each } = dialect;
+export function sampleSql(dialect: Dialect): string {
+  const { schema, by, each, keyOf } = dialect;
   const due = `SELECT seq FROM ${by("dispatch_due")} WHERE ${UNFINISHED}`;
   const pending = `${due} AND status = 'pending'`;
   // With `=`, PostgreSQL may walk the primary key past the messages of all other keys.
@@ -60,8 +32,8 @@ export function sampleSql(dialect: SampleDialect): string {
   const found = union([
     `${due} AND status = 'delivering'`,
     `${pending} ORDER BY status, next_attempt_at LIMIT ${MANY}`,
-    `${pending} AND next_attempt_at > ${now} ORDER BY status, next_attempt_at LIMIT 1`,
-    `SELECT seq FROM ${by("dispatch_expiry")} WHERE ${UNFINISHED} AND expires_at <= ${now}
+    `${pending} AND next_attempt_at > ${NOW} ORDER BY status, next_attempt_at LIMIT 1`,
+    `SELECT seq FROM ${by("dispatch_expiry")} WHERE ${UNFINISHED} AND expires_at <= ${NOW}
      ORDER BY expires_at LIMIT ${MANY}`,
     `SELECT seq FROM ${by("dispatch_spent")} WHERE ${UNFINISHED} AND attempt >= max_attempts
      ORDER BY next_attempt_at LIMIT ${FEW}`,
@@ -70,15 +42,15 @@ export function sampleSql(dialect: SampleDialect): string {
     each(`${schema}.dispatch_holds x`, line(FEW)),
     each(
       `(SELECT id FROM ${schema}.dispatch_holds WHERE moving_to IS NOT NULL) x`,
-      `${dialect.moving} LIMIT ${FEW}`,
+      `${dialect.movingUnder} LIMIT ${FEW}`,
     ),
     ...dialect.lanes.map((lanes) => ofEachKind(dialect, lanes)),
   ]);
-  const stopped = (until: string): string => `SELECT ${dialect.circuitTo} AS name
+  const stopped = (until: string): string => `SELECT ${keyOf(dialect.destination)} AS name
     FROM ${schema}.dispatch_destinations WHERE ${until} IS NOT NULL
     ORDER BY ${until} DESC LIMIT ${2 * MOST_GROUPS}`;
-  const held = `SELECT ${dialect.heldTo} FROM ${schema}.dispatch_holds WHERE deliver_to IS NOT NULL`;
-  const obstructed = [stopped("open_until"), stopped("throttled_until"), held, dialect.faultyTo];
+  const held = `SELECT ${keyOf("deliver_to")} FROM ${schema}.dispatch_holds WHERE deliver_to IS NOT NULL`;
+  const obstructed = [stopped("open_until"), stopped("throttled_until"), held, faultyTo(dialect)];
   // The first message of an ordering key explains those behind it.
   return `WITH tried AS MATERIALIZED (${mostTried(dialect)}),
       stopped AS MATERIALIZED (${union(obstructed)}),
@@ -91,7 +63,7 @@ function union(queries: readonly string[]): string {
 }
 
 /** For each reason and number of attempts, highest first: messages to several destinations. */
-function mostTried({ to, by, each }: SampleDialect): string {
+function mostTried({ to, by, each }: Dialect): string {
   const from = `FROM ${by("dispatch_tried")}
     WHERE status = 'pending' AND reason_code <> 'dispatch.pending.enqueued'
       AND reason_code = x.reason`;
@@ -117,7 +89,7 @@ function mostTried({ to, by, each }: SampleDialect): string {
 }
 
 /** For every kind: messages to its first destinations, and to those that are `stopped`. */
-function ofEachKind({ to, by, each }: SampleDialect, { index, where, kind }: Lanes): string {
+function ofEachKind({ to, by, each }: Dialect, { index, where, kind }: LaneIndex): string {
   const from = `FROM ${by(index)} WHERE ${where}`;
   const alike = `${from} AND ${kind} = x.of_kind`;
   const order = `ORDER BY ${kind}, ${to}`;

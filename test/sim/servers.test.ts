@@ -28,7 +28,7 @@ function mixed(linkMs: number, commandMs: number) {
   };
 }
 
-const CALLS = ["open", "runners", "settleAndClaim", "changed", "nextInMs", "sweep", "noticeTopics"];
+const CALLS = ["open", "runners", "settleAndClaim", "changed", "nextInMs", "sweep", "notices"];
 
 describe("a server that falls silent", () => {
   test.each(CALLS)("at %s leaves the only slot to a file, and is served later", async (call) => {

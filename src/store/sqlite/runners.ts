@@ -4,7 +4,7 @@
  * the next one is late, so a dead cron does not look like an idle one.
  */
 import type { Registration } from "../delivery.ts";
-import { type RunnerRow, type Runners, runnersOf, STARTS } from "../runners.ts";
+import { STARTS } from "../runners.ts";
 import { WEEK_S } from "../samples.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
@@ -86,14 +86,4 @@ export function leave(db: Handle, holder: string, now: number): void {
     `DELETE FROM main.dispatch_runners
      WHERE holder <> $holder AND (ended_at < $now - ${WEEK_S} OR ended_at >= $now)`,
   ).run({ holder, now });
-}
-
-/** @param now epoch seconds */
-export function runners(db: Handle, now: number): Runners {
-  const rows = statement<RunnerRow>(
-    db,
-    `SELECT holder, once, since, ended_at, version, path, priorities
-     FROM main.dispatch_runners ORDER BY id`,
-  ).all({});
-  return runnersOf(rows, now);
 }

@@ -3,7 +3,7 @@ import { mayContain } from "../search/content.ts";
 import type { Content, ScanOptions } from "../search/search.ts";
 import type { Listed, Page } from "../view.ts";
 import { byRef, listWhere } from "./read.ts";
-import { whereOf } from "./selection.ts";
+import { whereOf } from "./dialect.ts";
 import type { Handle } from "./sqlite.ts";
 
 const CHUNK = 500;

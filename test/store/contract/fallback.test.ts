@@ -481,6 +481,18 @@ forEachEngine((open) => {
     expect(await cron.run()).toEqual([10_052]);
   });
 
+  test("the time of each route is stored exactly, so that no runner publishes it again", async () => {
+    await using world = await open();
+    const put = [null, 0.001, 0.1 + 0.2, 0.001, 31_535_999.999].map((fallbackAfterS, n) => ({
+      kind: `k${n}`,
+      hasCircuit: n % 2 === 0,
+      fallbackAfterS,
+    }));
+    await world.store.setRoutes({ put, remove: [], changesFallbacks: false });
+    const stored = (await world.store.routes())?.toSorted((a, b) => a.kind.localeCompare(b.kind));
+    expect(stored).toEqual(put.map((route) => ({ ...route, isApplied: true })));
+  });
+
   test("a changed time applies to the messages that are waiting", async () => {
     await using world = await open();
     const cron = await start(world);

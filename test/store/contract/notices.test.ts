@@ -48,9 +48,9 @@ forEachEngine((open) => {
     const { store } = world;
     for (const topic of ["fault b", "fault a", "fault%", "circuit a"])
       expect(await store.beginNotice(topic, "t")).toBe("report");
-    expect(await store.noticeTopics("fault ")).toEqual(["fault a", "fault b"]);
-    expect(await store.noticeTopics("fault%")).toEqual(["fault%"]);
-    expect(await store.noticeTopics("")).toHaveLength(4);
+    expect([...(await store.notices("fault ")).keys()]).toEqual(["fault a", "fault b"]);
+    expect([...(await store.notices("fault%")).keys()]).toEqual(["fault%"]);
+    expect([...(await store.notices("")).keys()]).toHaveLength(4);
   });
 
   test("what one store logged, another one of the same database keeps quiet about", async () => {

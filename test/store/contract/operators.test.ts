@@ -151,7 +151,10 @@ forEachEngine((open) => {
     ]);
     expect(await store.circuits()).toHaveLength(1);
     await store.purge({ seq: 2 }, PURGE);
-    expect([await store.circuits(), await store.noticeTopics("circuit")]).toEqual([[], []]);
+    expect([await store.circuits(), [...(await store.notices("circuit")).keys()]]).toEqual([
+      [],
+      [],
+    ]);
     expect(await world.count("status_transitions")).toBe(0);
   });
 
@@ -175,7 +178,7 @@ forEachEngine((open) => {
     for (const kind of [null, "ping"]) await store.hold({ ...SEAT, kind }, HOLD);
     expect(await store.resume({ ...SEAT, kind: "other" }, BY)).toEqual({ holds: 0, circuit: null });
     expect(await store.resume(SEAT, BY)).toEqual({ holds: 1, circuit: "seat-1" });
-    expect([await claimed(world), await store.noticeTopics("circuit")]).toEqual([[], []]);
+    expect([await claimed(world), [...(await store.notices("circuit")).keys()]]).toEqual([[], []]);
     expect(await store.resume("all", BY)).toEqual({ holds: 1, circuit: null });
     expect(await claimed(world)).toEqual([2]);
     const names = { deliver_to: "seat-1", kind: null, ordering_key: null };

@@ -84,7 +84,7 @@ forEachEngine((open) => {
       ]);
       expect(await world.store.resume(OPS, { actor: "me" })).toEqual({ holds: 0, circuit: "ops" });
       expect(await world.store.circuits()).toEqual([]);
-      expect(await world.store.noticeTopics("circuit")).toEqual([]);
+      expect([...(await world.store.notices("circuit")).keys()]).toEqual([]);
     });
 
     test("alone is selected and reset by retry --failing, and probed by retry ID", async () => {

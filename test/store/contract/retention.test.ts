@@ -106,6 +106,6 @@ forEachEngine((open) => {
     await sweep(world.store, { deadLetterS: 1 });
     const failing = await world.store.failing();
     expect(failing.map(({ deliver_to }) => deliver_to)).toEqual(["awaited", "recent"]);
-    expect(await world.store.noticeTopics("")).toEqual(["new"]);
+    expect([...(await world.store.notices("")).keys()]).toEqual(["new"]);
   });
 });

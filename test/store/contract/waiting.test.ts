@@ -26,6 +26,34 @@ forEachEngine((open) => {
     expect(await world.store.setBackS()).toBe(100);
   });
 
+  test("kinds and destinations whose names run together stay in groups of their own", async () => {
+    await using world = await open();
+    const lanes = [
+      ["a b", "c"],
+      ["a", "b c"],
+      ['a","b', "c"],
+      ["a", 'b","c'],
+      ["a b c", "d"],
+    ] as const;
+    await world.enqueueAll(lanes.map(([kind, deliver_to]) => ({ kind, deliver_to })));
+    const faults = { faultyKinds: ["a b c", "\ud800"], faultyDestinations: ["c", "b c", 'b","c'] };
+    expect(await groups(world, faults)).toEqual({ 1: 1, 2: 1, 3: 1, 4: 1, 5: 1 });
+  });
+
+  test("groups of equal size come in the order of their reasons and names", async () => {
+    await using world = await open();
+    await world.enqueueAll([
+      { not_before: T0 + 9 },
+      {},
+      { kind: "b" },
+      { kind: "a" },
+      { kind: "C" },
+    ]);
+    const faults = { faultyKinds: ["a", "b", "C"], soundKinds: [], isFallbackFaulty: false };
+    const all = await world.store.waitingGroups(faults);
+    expect(all.map(({ first }) => first.seq)).toEqual([5, 4, 3, 2, 1]);
+  });
+
   test("each reason to wait makes a group", async () => {
     await using world = await open();
     await attempt(world, [{ ack_required: true }, { ack_required: true, max_attempts: 1 }]);

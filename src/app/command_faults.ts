@@ -65,10 +65,10 @@ export function commandFaults(
   view: View,
   reported: ReportedFaults = NONE_REPORTED,
 ): CommandFaults {
-  const { routes, onConfigError } = reading.settings.dispatch;
+  const { routes, on_config_error } = reading.settings.dispatch;
   // If the settings are wrong, a runner keeps the previous ones, which are unknown here. With
   // `on_config_error: fail`, a missing command fails the attempt, and no message waits for it.
-  if (reading.wrong !== null || onConfigError === "fail") return NO_FAULTS;
+  if (reading.wrong !== null || on_config_error === "fail") return NO_FAULTS;
   const found = new Map<string, Cause | null>();
   const faultOf = (kind: string, deliverTo = ""): Cause | null => {
     const ofLane = httpFault(reported.lanes.get(laneKey({ kind, deliverTo })));
@@ -111,7 +111,7 @@ function faultIn(
   const { routes } = settings.dispatch;
   if (routes.get(kind) === null) return { is: "left to others", kind };
   const policy = policyFor(settings, kind);
-  const [program] = policy?.notifyTemplate ?? [];
+  const [program] = policy?.notify_template ?? [];
   if (program === undefined)
     return { is: "unset", kind: routes.size === 0 ? null : kind, hasFile: file !== null };
   const where = { ...env, ...(path === null ? {} : { PATH: path }), ...policy?.env };

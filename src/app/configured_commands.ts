@@ -64,8 +64,8 @@ export function checkCommands(explained: Explained, host: Host & Choice): Comman
   }
   const missing = new Map<string, Advice>();
   const warnings = new Map<string, Advice>();
-  for (const [path, { notifyTemplate, env }] of policies) {
-    const [program] = notifyTemplate ?? [];
+  for (const [path, { notify_template, env }] of policies) {
+    const [program] = notify_template ?? [];
     if (program === undefined) continue;
     // A route without its own command may have its own PATH, in `env`.
     const template = [...path, "notify_template"];
@@ -74,7 +74,7 @@ export function checkCommands(explained: Explained, host: Host & Choice): Comman
       if (!advice.has(text))
         advice.set(text, { line, message: `${settingName(template)}: ${text}` });
     };
-    const script = relativeScript(notifyTemplate ?? [], homeOf(host.env));
+    const script = relativeScript(notify_template ?? [], homeOf(host.env));
     if (script !== undefined) {
       const reason = /^[~$]/.test(script)
         ? "~ and variables are not expanded in arguments"
@@ -86,7 +86,7 @@ export function checkCommands(explained: Explained, host: Host & Choice): Comman
       add(missing, found.error);
       continue;
     }
-    for (const file of [found.path, ...scriptsOf(notifyTemplate ?? [])]) {
+    for (const file of [found.path, ...scriptsOf(notify_template ?? [])]) {
       const exposure = exposureText(file, host.uid);
       if (exposure !== null) add(warnings, `other users can modify ${file}, because ${exposure}`);
       if (isOldWakeScript(file)) add(warnings, oldWakeScriptText(file, host));
@@ -135,7 +135,7 @@ function alertsProblem(settings: Settings): string | null {
   const isLeft = settings.dispatch.routes.get(ALERT_KIND) === null;
   const policy = policyFor(settings, ALERT_KIND);
   const { to } = settings.alerts;
-  if (to === null || isLeft) return null;
+  if (to === undefined || isLeft) return null;
   const problem = policy?.http === undefined ? null : undeliverable(policy.http, to);
   if (problem !== null) return `alerts.to: ${problem}, so alerts cannot be delivered`;
   return hasTransport(policy)

@@ -45,7 +45,8 @@ export function checkEndpoints(
 
 function alertsUseOnlyUrl(settings: Settings): boolean {
   const { http, fallback } = policyFor(settings, ALERT_KIND) ?? {};
-  const own = http && settings.alerts.to !== null ? endpointFor(http, settings.alerts.to) : null;
+  const own =
+    http && settings.alerts.to !== undefined ? endpointFor(http, settings.alerts.to) : null;
   if (own?.url == null || fallback !== undefined) return false;
   const all = endpointsOf(settings);
   // A URL that only the route for alerts uses has no messages to report on.

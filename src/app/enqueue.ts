@@ -105,7 +105,7 @@ function createdWarnings(
   const problem =
     policy?.http === undefined ? null : undeliverable(policy.http, request.deliver_to);
   if (problem !== null) warnings.push(`${problem}, so the message cannot be delivered`);
-  const tooLong = overlongElement(policy?.notifyTemplate ?? [], request);
+  const tooLong = overlongElement(policy?.notify_template ?? [], request);
   if (tooLong !== null)
     warnings.push(
       `{${tooLong}} exceeds the argument size limit (${ELEMENT_LIMIT} bytes), ` +

@@ -54,7 +54,7 @@ export async function migrateDatabase(
   const { path } = database;
   const toOpen = openOptions(database, { ...context, inform: context.warn });
   if (isConnectionUrl(path))
-    return migrateServer(context, toOpen, options, settings.limits.payloadBytes);
+    return migrateServer(context, toOpen, options, settings.limits.payload);
   if (granted !== undefined || revoked !== undefined)
     throw new OutboxError(
       "usage",

@@ -9,7 +9,15 @@ import { hostName } from "../platform/host.ts";
 import { localZoneName } from "../platform/zone.ts";
 import type { Plan, Route } from "../runner/plan.ts";
 import { homeOf, namedFile, userFile } from "../settings/file.ts";
-import { type Loaded, policyFor, type RoutePolicy, type Settings } from "../settings/settings.ts";
+import {
+  backoffOf,
+  hasOwnTransport,
+  limitsFor,
+  type Loaded,
+  policyFor,
+  type RoutePolicy,
+  type Settings,
+} from "../settings/settings.ts";
 import { CommandTransport } from "../transport/command/command.ts";
 import { createSpawn } from "../transport/command/spawn.ts";
 import { HttpTransport } from "../transport/http/http.ts";
@@ -31,13 +39,13 @@ export function runnerPlan(loaded: Loaded, host: Host, spawn = createSpawn(host.
       ? null
       : {
           transport: transportFor(policy, loaded, host, spawn),
-          timeoutMs: policy.timeoutMs,
+          timeoutMs: policy.timeout,
           policy: policyOf(policy, loaded),
           priority: policy.priority,
-          hasCircuit: policy.hasOwnTransport === true,
+          hasCircuit: hasOwnTransport(policy),
           fallsBackTo: fallbackOf(policy, loaded),
-          ...(policy.perDestination === undefined ? {} : { perDestination: policy.perDestination }),
-          ...(policy.paceMs === undefined ? {} : { paceS: policy.paceMs / 1_000 }),
+          perDestination: policy.per_destination,
+          paceS: policy.pace && policy.pace / 1_000,
         };
   return {
     routes: new Map([...dispatch.routes].map(([kind, policy]) => [kind, route(policy)])),
@@ -45,29 +53,29 @@ export function runnerPlan(loaded: Loaded, host: Host, spawn = createSpawn(host.
     defaultRoute: route(policyFor(settings, "")),
     policy: policyOf(dispatch.default, loaded),
     concurrency: dispatch.concurrency,
-    perDestination: dispatch.perDestination,
-    paceS: dispatch.paceMs / 1_000,
+    perDestination: dispatch.per_destination,
+    paceS: dispatch.pace / 1_000,
     circuit: {
       failures: dispatch.circuit.failures,
-      cooldownS: dispatch.circuit.cooldownMs / 1_000,
+      cooldownS: dispatch.circuit.cooldown / 1_000,
     },
-    catchUp: dispatch.catchUp,
+    catchUp: dispatch.catch_up,
     publishesRoutes: true,
     alerts:
-      settings.alerts.to === null
+      settings.alerts.to === undefined
         ? null
         : {
             to: settings.alerts.to,
             on: settings.alerts.on,
-            maxAttempts: (policyFor(settings, ALERT_KIND) ?? dispatch.default).maxAttempts,
+            maxAttempts: limitsFor(settings, ALERT_KIND).maxAttempts,
           },
     retention: {
-      deliveredS: retention.deliveredMs / 1_000,
-      deadLetterS: retention.deadLetterMs / 1_000,
-      inboxS: retention.inboxMs / 1_000,
+      deliveredS: retention.delivered / 1_000,
+      deadLetterS: retention.dead_letter / 1_000,
+      inboxS: retention.inbox / 1_000,
     },
-    intervalMs: run.intervalMs,
-    shutdownGraceMs: run.shutdownGraceMs,
+    intervalMs: run.interval,
+    shutdownGraceMs: run.shutdown_grace,
   };
 }
 
@@ -94,13 +102,13 @@ export function scheduleOwner(context: Context): ScheduleOwner {
 
 function fallbackOf({ fallback }: RoutePolicy, { settings }: Loaded): Fallback | undefined {
   if (fallback === undefined) return undefined;
-  const { afterMs, ...rest } = fallback;
-  const { maxAttempts } = policyFor(settings, fallback.kind) ?? settings.dispatch.default;
-  return { ...rest, afterS: afterMs / 1_000, maxAttempts };
+  const { after, ...rest } = fallback;
+  const { maxAttempts } = limitsFor(settings, fallback.kind);
+  return { ...rest, afterS: after / 1_000, maxAttempts };
 }
 
 function policyOf({ backoff }: RoutePolicy, { settings }: Loaded): Policy {
-  return { backoff, onConfigError: settings.dispatch.onConfigError };
+  return { backoff: backoffOf(backoff), onConfigError: settings.dispatch.on_config_error };
 }
 
 /** Creates the transport that the settings choose for a route. */
@@ -110,22 +118,22 @@ export function transportFor(
   host: Host,
   spawn = createSpawn(host.clock),
 ): CommandTransport | HttpTransport {
-  const outputLimit = settings.limits.outputBytes;
+  const outputLimit = settings.limits.output;
   if (policy.http !== undefined)
     return new HttpTransport(
       { route: policy.http, env: host.env, outputLimit, userAgent: `outbox/${VERSION}` },
       host.clock,
     );
   const options = {
-    template: policy.notifyTemplate ?? [],
-    stdin: policy.stdin,
+    template: policy.notify_template ?? [],
+    stdin: policy.stdin ?? null,
     // Commands run in another directory, where a relative path leads elsewhere.
     runnerEnv: { ...host.env, ...securityVariables(host.env, (path) => pathFrom(host, path)) },
     settingsEnv: policy.env,
     config: file,
     cwd: workingDirectory(host),
     outputLimit,
-    permanentExitCodes: policy.permanentExitCodes,
+    permanentExitCodes: policy.permanent_exit_codes,
   };
   return new CommandTransport(options, host.clock, spawn);
 }

@@ -63,7 +63,7 @@ export async function serviceOf(context: Context, allowNetworkFs: boolean): Prom
     env,
     home: homeOf(context.env),
     isRoot: context.uid === 0,
-    stopS: Math.ceil(settings.run.shutdownGraceMs / 1_000) + TO_END_S,
+    stopS: Math.ceil(settings.run.shutdown_grace / 1_000) + TO_END_S,
   };
 }
 

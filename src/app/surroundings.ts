@@ -11,7 +11,7 @@ import { parseHolder, standingOf } from "../platform/host.ts";
 import { nameOf } from "../platform/users.ts";
 import { readSettings } from "../settings/load.ts";
 import { settingFor } from "../settings/overrides.ts";
-import type { Reading } from "../settings/settings.ts";
+import { hasOwnTransport, type Reading } from "../settings/settings.ts";
 import { type Runners, runnersFor } from "../store/runners.ts";
 import type { Store } from "../store/store.ts";
 import type { CommandFaults } from "./command_faults.ts";
@@ -108,7 +108,7 @@ export async function inspectSource(
     standingOf: inspector.standingOf,
     faultOf: faults.faultOf,
     timeoutSettingOf: (kind: string) => settingFor(settings, kind, "timeout"),
-    hasOwnCircuit: (kind: string) => settings.dispatch.routes.get(kind)?.hasOwnTransport === true,
+    hasOwnCircuit: (kind: string) => hasOwnTransport(settings.dispatch.routes.get(kind)),
   };
   const around: Surroundings["around"] = async (rows, groups = []) => {
     const { holds, firsts, destinations, isBusy } = await store.blockers(rows);

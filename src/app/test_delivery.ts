@@ -59,7 +59,7 @@ export async function testDelivery(
   }
   const { path: database } = databaseOf(context, loaded.settings);
   const { stop, now } = options.interrupts();
-  const sending = { database, timeoutMs: policy.timeoutMs, abort: stop, force: now };
+  const sending = { database, timeoutMs: policy.timeout, abort: stop, force: now };
   const input =
     "job" in transport
       ? testCommand(transport.job(message, sending), policy)
@@ -115,7 +115,7 @@ function testMessage(
 ): CommandFields {
   const request = checkRequest(
     { kind, deliver_to: destination },
-    { payloadBytes: settings.limits.payloadBytes, maxAttempts: 1 },
+    { payloadBytes: settings.limits.payload, maxAttempts: 1 },
     body,
   );
   const id = entropy.id();

@@ -55,7 +55,7 @@ export async function setUpTmux(
 /** Returns false if the file has the route already. Alerts and `catch_up` affect other kinds too. */
 function addRoute(context: Context & { readonly config: string }, script: string): boolean {
   const { routes } = loadSettings(context).settings.dispatch;
-  if (routes.get("revival_ping")?.notifyTemplate?.[0] === script) return false;
+  if (routes.get("revival_ping")?.notify_template?.[0] === script) return false;
   const file = trustedFile(context.config, context.uid);
   const byHand = "nothing was changed; without --add, this command prints the lines to merge";
   if (routes.has("revival_ping"))
@@ -149,9 +149,9 @@ async function missingFrom(
   }
   const { dispatch, alerts } = settings;
   const isSet: Readonly<Record<string, boolean>> = {
-    "dispatch.catch_up": dispatch.catchUp,
-    "dispatch.routes": dispatch.routes.get("revival_ping")?.notifyTemplate?.[0] === script,
-    "alerts.to": alerts.to !== null,
+    "dispatch.catch_up": dispatch.catch_up,
+    "dispatch.routes": dispatch.routes.get("revival_ping")?.notify_template?.[0] === script,
+    "alerts.to": alerts.to !== undefined,
     "alerts.on": alerts.on.includes("expired"),
   };
   return new Map([...values].filter(([name]) => isSet[name] !== true));

@@ -6,7 +6,7 @@ import { checkRequest } from "../core/request.ts";
 import { withBody } from "../core/envelope.ts";
 import { DEFAULT_REVIVAL_TTL_S, REVIVAL_KIND, revivalRequests } from "../core/revival.ts";
 import type { Reset } from "../core/time.ts";
-import { policyFor, type Settings } from "../settings/settings.ts";
+import { limitsFor, policyFor, type Settings } from "../settings/settings.ts";
 import { latestNotice, newNotice, type Notice } from "../transport/tmux/notices.ts";
 import { Pane, unlessRefused } from "../transport/tmux/pane.ts";
 import { Typist } from "../transport/tmux/typist.ts";
@@ -78,15 +78,12 @@ async function pingAgain(context: Context, ping: Ping, reset: Reset): Promise<Re
     const { reset_epoch: was } = Object(row && withBody(row).body) as { reset_epoch?: number };
     const ttlS = Math.max(DEFAULT_REVIVAL_TTL_S, expiry < Infinity && was ? expiry - was : 0);
     const kind = row?.kind ?? REVIVAL_KIND;
-    const { maxAttempts } = policyFor(settings, kind) ?? settings.dispatch.default;
+    const limits = limitsFor(settings, kind);
     // A hook may have scheduled this time already, but a ping that is over must not suppress ours.
     for (let resetEpoch = reset.epochS; ; resetEpoch++) {
       const how = { resetEpoch, marginS: reset.slackS, ttlS, text: ping.text };
       const requests = revivalRequests([row?.deliver_to ?? ping.seat], how).map((request) =>
-        checkRequest(
-          { ...request, ...inheritedOrigin(context.env), kind },
-          { payloadBytes: settings.limits.payloadBytes, maxAttempts },
-        ),
+        checkRequest({ ...request, ...inheritedOrigin(context.env), kind }, limits),
       );
       const [answer] = await store.enqueue(requests);
       if (answer?.status === "pending") return { ...reset, epochS: resetEpoch };

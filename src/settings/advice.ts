@@ -128,16 +128,16 @@ function aboutIndentation(lineOf: LineOf): Advice[] {
 function aboutTemplates({ settings }: Loaded, lineOf: LineOf): Advice[] {
   const { default: fallback, routes } = settings.dispatch;
   const templates = [
-    [["dispatch", "notify_template"], fallback.notifyTemplate] as const,
+    [["dispatch", "notify_template"], fallback.notify_template] as const,
     ...[...routes].map(
       ([kind, route]) =>
-        [["dispatch", "routes", kind, "notify_template"], route?.notifyTemplate ?? null] as const,
+        [["dispatch", "routes", kind, "notify_template"], route?.notify_template] as const,
     ),
   ];
   return templates.flatMap(([path, template]) => {
     const line = lineOf(path);
     // A route without a template uses that of `dispatch`, which gets its own warnings.
-    if (line === null || template === null) return [];
+    if (line === null || template === undefined) return [];
     const warnings = [
       ...aboutOptions(template),
       ...aboutSecrecy(template),

@@ -41,11 +41,11 @@ export function withFallbacks(
 /** Returns the fallback, or what is wrong with it. */
 function fallbackOf(
   from: RoutePolicy,
-  { kind, to, after: afterMs }: Written,
+  { kind, to, after }: Written,
   { default: shared, routes }: Policies,
 ): NonNullable<RoutePolicy["fallback"]> | string {
   if (kind === undefined) return "needs a kind, whose route sends the copy";
-  const fallback = { kind, to: to ?? null, afterMs, sharesTransport: false };
+  const fallback = { kind, to: to ?? null, after, sharesTransport: false };
   const target = routes.has(kind) ? routes.get(kind) : shared;
   // Another runner delivers the copy.
   if (target == null) return fallback;
@@ -75,13 +75,13 @@ interface Receiver {
 }
 
 /** Returns what a route sends to: for one destination, or for any. */
-function receiversOf({ http, notifyTemplate, env }: RoutePolicy, to?: string): Receiver[] {
+function receiversOf({ http, notify_template, env }: RoutePolicy, to?: string): Receiver[] {
   if (http === undefined) {
     const variables = Object.keys(env)
       .toSorted()
       .map((name) => [name, env[name]]);
-    const id = JSON.stringify([notifyTemplate, variables]);
-    return notifyTemplate === null ? [] : [{ id, dependsOnTo: true }];
+    const id = JSON.stringify([notify_template, variables]);
+    return notify_template === undefined ? [] : [{ id, dependsOnTo: true }];
   }
   return [...http].flatMap(([name, endpoint]) => {
     if (name !== null && to !== undefined && name !== to) return [];

@@ -11,8 +11,17 @@ import { type Policies, withFallbacks } from "./fallback.ts";
 import { absolute, type Place } from "./file.ts";
 import { httpRouteOf } from "./http.ts";
 import { schedulesOf } from "./schedules.ts";
-import { FILE, type File, type RouteSettings } from "./schema.ts";
-import type { DatabaseSetting, Problem, Reading, RoutePolicy, Settings } from "./settings.ts";
+import { FILE, type File, type Inherited, isInherited, type RouteSettings } from "./schema.ts";
+import {
+  backoffOf,
+  type DatabaseSetting,
+  hasOwnTransport,
+  type Problem,
+  type Reading,
+  type RoutePolicy,
+  type Settings,
+  TRACED,
+} from "./settings.ts";
 import { isUnknownKey } from "./validators.ts";
 import { expandDatabase } from "./variables.ts";
 import { isMapping } from "./yaml.ts";
@@ -73,33 +82,14 @@ function expandDatabases(
   return { value: { ...raw, database, sources }, databases, problems };
 }
 
-function settingsOf(
-  { database, sources, defaults, dispatch, run, alerts, retention, limits, log }: File,
-  policies: Policies,
-  place: Place,
-): Omit<Settings, "schedules"> {
-  return {
-    ...databasesOf(database, sources, place),
-    defaults,
-    dispatch: {
-      ...policies,
-      concurrency: dispatch.concurrency,
-      perDestination: dispatch.per_destination,
-      paceMs: dispatch.pace,
-      onConfigError: dispatch.on_config_error,
-      circuit: { failures: dispatch.circuit.failures, cooldownMs: dispatch.circuit.cooldown },
-      catchUp: dispatch.catch_up,
-    },
-    run: { intervalMs: run.interval, shutdownGraceMs: run.shutdown_grace },
-    alerts: { to: alerts.to ?? null, on: alerts.on },
-    retention: {
-      deliveredMs: retention.delivered,
-      deadLetterMs: retention.dead_letter,
-      inboxMs: retention.inbox,
-    },
-    limits: { payloadBytes: limits.payload, outputBytes: limits.output },
-    log,
-  };
+function settingsOf(file: File, policies: Policies, place: Place): Omit<Settings, "schedules"> {
+  const dispatch = { ...partOf(file.dispatch, (name) => !isInherited(name)), ...policies };
+  return { ...file, ...databasesOf(file.database, file.sources, place), dispatch };
+}
+
+/** Returns some settings of a section. The caller's type says which. */
+function partOf<Section extends object>(section: Section, has: (name: string) => boolean): Section {
+  return Object.fromEntries(Object.entries(section).filter(([name]) => has(name))) as Section;
 }
 
 /** Returns the databases that the file names. */
@@ -155,50 +145,34 @@ function policyOf(
   path: readonly string[],
   place: Place,
 ): { readonly policy: RoutePolicy; readonly problems: readonly Problem[] } {
-  const [own, shared] = [route?.backoff, dispatch.backoff];
-  const backoff: Backoff = {
-    baseMs: own?.base ?? shared.base,
-    maxMs: own?.max ?? shared.max,
-    jitter: own?.jitter ?? shared.jitter,
-  };
+  const backoff = Object.assign({}, dispatch.backoff, route?.backoff);
   const problems: Problem[] = [];
-  if (backoff.maxMs < backoff.baseMs) {
-    const message = `has base ${formatDuration(backoff.baseMs)} above max ${formatDuration(backoff.maxMs)}; raise max or lower base`;
+  if (backoff.max < backoff.base) {
+    const message = `has base ${formatDuration(backoff.base)} above max ${formatDuration(backoff.max)}; raise max or lower base`;
     problems.push({ path: [...path, "backoff"], of: "key", message });
   }
-  const attempts = attemptsOf(dispatch, route, path, backoff);
+  const attempts = attemptsOf(dispatch, route, path, backoffOf(backoff));
   if (typeof attempts !== "number") problems.push(attempts);
   problems.push(...transportConflicts(route ?? dispatch, path));
-  const isOwn = route !== null && (route.notify_template ?? route.http) !== undefined;
-  const transport = isOwn
-    ? transportOf(route, path, place)
-    : transportOf(dispatch, ["dispatch"], place);
+  const own = TRACED.filter((name) => route?.[name] !== undefined);
+  const transport =
+    route !== null && hasOwnTransport({ own })
+      ? transportOf(route, path, place)
+      : transportOf(dispatch, ["dispatch"], place);
   problems.push(...transport.problems);
+  const inherited: Inherited = partOf(dispatch, isInherited);
+  const { retry_for: _, ...written } = Object.assign(inherited, route);
   const policy = {
+    ...written,
     ...transport.settings,
-    ...(isOwn && { hasOwnTransport: isOwn }),
-    ...ownLimits(route),
-    maxAttempts: typeof attempts === "number" ? attempts : DEFAULT_MAX_ATTEMPTS,
+    own,
+    fallback: undefined, // `withFallbacks` adds it once all routes are known
+    max_attempts: typeof attempts === "number" ? attempts : DEFAULT_MAX_ATTEMPTS,
     backoff,
-    timeoutMs: route?.timeout ?? dispatch.timeout,
-    permanentExitCodes: route?.permanent_exit_codes ?? dispatch.permanent_exit_codes,
-    env: Object.assign(
-      Object.create(null) as Record<string, string>,
-      Object.fromEntries([...dispatch.env, ...(route?.env ?? [])]),
-    ),
+    // Without a prototype, a look-up by any name is safe.
+    env: Object.assign(Object.create(null) as RoutePolicy["env"], dispatch.env, route?.env),
   };
   return { policy, problems };
-}
-
-function ownLimits(
-  route: RouteSettings | null,
-): Pick<RoutePolicy, "hasOwnTimeout" | "perDestination" | "paceMs" | "priority"> {
-  return {
-    ...(route?.timeout === undefined ? {} : { hasOwnTimeout: true }),
-    ...(route?.per_destination === undefined ? {} : { perDestination: route.per_destination }),
-    ...(route?.pace === undefined ? {} : { paceMs: route.pace }),
-    ...(route?.priority === undefined ? {} : { priority: route.priority }),
-  };
 }
 
 function transportConflicts(section: RouteSettings, path: readonly string[]): Problem[] {
@@ -219,14 +193,12 @@ function transportOf(
   path: readonly string[],
   place: Place,
 ): {
-  readonly settings: Pick<RoutePolicy, "notifyTemplate" | "stdin" | "http">;
+  readonly settings: Required<Pick<RoutePolicy, "notify_template" | "stdin" | "http">>;
   readonly problems: readonly Problem[];
 } {
-  const notifyTemplate = template === undefined ? null : commandIn(template, place);
-  const command = { notifyTemplate, stdin: stdin ?? null };
-  if (http === undefined) return { settings: command, problems: [] };
-  const { route, problems } = httpRouteOf(http, [...path, "http"], place);
-  return { settings: { ...command, http: route }, problems };
+  const notify_template = template && commandIn(template, place);
+  const { route, problems = [] } = http ? httpRouteOf(http, [...path, "http"], place) : {};
+  return { settings: { notify_template, stdin, http: route }, problems };
 }
 
 /**
@@ -258,7 +230,7 @@ function attemptsOf(
 }
 
 /** Makes the path of the command absolute. A command without a slash is looked up in PATH. */
-function commandIn(template: readonly string[], place: Place): readonly string[] {
+function commandIn(template: readonly string[], place: Place): [string, ...string[]] {
   const [command = "", ...rest] = template;
   return [command.includes("/") ? absolute(command, place) : command, ...rest];
 }

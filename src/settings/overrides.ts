@@ -1,15 +1,9 @@
 /** Names the setting that applies to a kind, for hints. */
-import type { Settings } from "./settings.ts";
+import type { Settings, Traced } from "./settings.ts";
 import { settingName } from "./validators.ts";
 
-const OWN = {
-  timeout: "hasOwnTimeout",
-  pace: "paceMs",
-  per_destination: "perDestination",
-} as const;
-
 /** @example settingFor(settings, "mail", "pace") === "dispatch.routes.mail.pace" */
-export function settingFor({ dispatch }: Settings, kind: string, key: keyof typeof OWN): string {
-  const isOwn = dispatch.routes.get(kind)?.[OWN[key]] !== undefined;
+export function settingFor({ dispatch }: Settings, kind: string, key: Traced): string {
+  const isOwn = dispatch.routes.get(kind)?.own.includes(key) === true;
   return settingName(isOwn ? ["dispatch", "routes", kind, key] : ["dispatch", key]);
 }

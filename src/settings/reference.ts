@@ -1,7 +1,7 @@
 /** Lists every setting of the schema, for the file that `init` writes and for hints. */
 import * as v from "valibot";
 import { FILE } from "./schema.ts";
-import type { SettingMetadata } from "./validators.ts";
+import { listed, type SettingMetadata } from "./validators.ts";
 
 export interface Setting {
   /** The names from the top. `*` stands for a name that the user chooses. */
@@ -52,5 +52,8 @@ function asWritten(value: unknown): string | null {
 export function metadataOf(schema: v.GenericSchema): SettingMetadata & { readonly about: string } {
   if ("wrapped" in schema && !("pipe" in schema))
     return metadataOf(schema.wrapped as v.GenericSchema);
-  return { ...v.getMetadata(schema), about: v.getDescription(schema) ?? "" };
+  const metadata: SettingMetadata = v.getMetadata(schema);
+  const keys = (): string =>
+    listed([...childrenOf(metadata.details?.() ?? v.never()).keys()], "and");
+  return { ...metadata, about: v.getDescription(schema)?.replace("{keys}", keys) ?? "" };
 }

@@ -7,7 +7,7 @@ import { checkCron, checkZone } from "../core/recurrence.ts";
 import { checkRequest } from "../core/request.ts";
 import { conflictIn, EVERY_MS, MAX_SCHEDULES } from "../core/schedule.ts";
 import { nearest } from "../core/text.ts";
-import type { Problem, Settings } from "./settings.ts";
+import { limitsFor, type Problem, type Settings } from "./settings.ts";
 import * as is from "./validators.ts";
 import { isMapping } from "./yaml.ts";
 
@@ -31,7 +31,7 @@ const build = () =>
           (body) => isExact(body),
           "has a number that JSON cannot hold exactly; put it in quotes",
         ),
-        v.metadata({ json: { type: "object" } }),
+        v.metadata({ json: { type: "object" }, show: () => "a mapping" }),
       ),
     ),
     source: v.optional(is.text, "default"),
@@ -52,8 +52,9 @@ export type WrittenSchedule = v.InferOutput<ReturnType<typeof scheduleSchema>>;
 /** Returns the schedules with their messages, and what is wrong with them. */
 export function schedulesOf(
   written: ReadonlyMap<string, WrittenSchedule>,
-  { sources, dispatch, limits }: Omit<Settings, "schedules">,
+  settings: Omit<Settings, "schedules">,
 ): { readonly schedules: Settings["schedules"]; readonly problems: readonly Problem[] } {
+  const { sources } = settings;
   const problems: Problem[] = [];
   const refuse = (message: string, ...path: string[]): [] => {
     problems.push({ path: ["schedules", ...path], of: "key", message });
@@ -72,9 +73,8 @@ export function schedulesOf(
     }
     try {
       const body = text === undefined ? each.body : { ...each.body, text };
-      const { maxAttempts } = dispatch.routes.get(kind) ?? dispatch.default;
       const fields = { kind, deliver_to: each.to ?? kind, body, ordering_key };
-      const request = checkRequest(fields, { ...limits, maxAttempts });
+      const request = checkRequest(fields, limitsFor(settings, kind));
       return { ...each, name, request };
     } catch (error) {
       if (!(error instanceof OutboxError)) throw error;

@@ -33,7 +33,7 @@ export type SettingMetadata = {
   readonly entries?: Readonly<Record<string, v.GenericSchema>>;
   /** The keys and values of a mapping with user-defined keys. */
   readonly dictionary?: readonly [key: v.GenericSchema, value: v.GenericSchema];
-  /** The schema of a section that the reference lists as one setting. */
+  /** The schema of a section that is listed as one setting. `{keys}` in its text lists its keys. */
   readonly details?: () => v.GenericSchema;
   /** JSON Schema keywords for a syntax that a parser checks. */
   readonly json?: Readonly<Record<string, unknown>>;
@@ -41,6 +41,8 @@ export type SettingMetadata = {
   readonly example?: string;
   /** The default in words, if the schema does not supply it. */
   readonly unset?: string;
+  /** Writes a value for `config show`, if it is not shown as it is. */
+  readonly show?: (value: never) => string | string[];
 };
 
 type Message = (issue: { readonly input: unknown }) => string;
@@ -172,8 +174,13 @@ export function list<Item extends v.GenericSchema>(item: Item, words: string, ex
   );
 }
 
+/** @example listed(["a", "b", "c"], "or") === "a, b or c" */
+export function listed(words: readonly string[], last: "and" | "or"): string {
+  return words.join(", ").replace(/, ([^,]*)$/, ` ${last} $1`);
+}
+
 export function oneOf<const Choice extends string>(choices: readonly Choice[]) {
-  const words = choices.join(", ").replace(/, ([^,]*)$/, " or $1");
+  const words = listed(choices, "or");
   const message = mustBe(words, (input) => suggest(input, choices));
   return v.pipe(v.picklist(choices, message), v.metadata({ words }));
 }
@@ -221,7 +228,7 @@ export function duration(minMs: number, maxMs: number, syntax = DURATION) {
   const { words, examples, pattern, parse } = syntax;
   return v.pipe(
     v.union([v.string(), v.number()], mustBe(`${words} such as ${examples}`)),
-    v.metadata({ words, json: { pattern, minimum: 0, maximum: 0 } }),
+    v.metadata({ words, json: { pattern, minimum: 0, maximum: 0 }, show: formatDuration }),
     parsedBy(parse),
     v.minValue(minMs, () => `must be at least ${formatDuration(minMs)}`),
     v.maxValue(maxMs, () => `must be at most ${formatDuration(maxMs)}`),
@@ -236,7 +243,7 @@ export function size(min: number, max: number) {
   const message = mustBe("a size in B, KiB, MiB or GiB");
   return v.pipe(
     v.union([v.string(), v.number()], message),
-    v.metadata({ words: "a size", json: { pattern: SIZE.source, minimum: min } }),
+    v.metadata({ words: "a size", json: { pattern: SIZE.source, minimum: min }, show: formatSize }),
     v.toString(),
     v.regex(SIZE, message),
     v.transform((input) => {
@@ -342,7 +349,9 @@ const variableName = v.pipe(
 );
 export const environment = v.pipe(
   dictionary(variableName, text),
-  v.metadata({ words: "a mapping of variables" }),
+  v.transform((variables): Readonly<Record<string, string>> => Object.fromEntries(variables)),
+  // Values of variables are often secrets, and people send `config show` when they ask for help.
+  v.metadata({ words: "a mapping of variables", show: Object.keys }),
 );
 
 export const BRACED_WORD = /^\{\s*([\w-]+)\s*\}$/;

@@ -63,7 +63,7 @@ export async function printDryRun(
   const print = args.on("json") ? printJson : printTable();
   const commandOf = ({ kind, deliver_to: to }: Move): string | null => {
     const policy = policyFor(loaded.settings, kind);
-    if (policy?.http === undefined) return policy?.notifyTemplate?.[0] ?? null;
+    if (policy?.http === undefined) return policy?.notify_template?.[0] ?? null;
     return `HTTP ${endpointFor(policy.http, to)?.method ?? "POST"}`;
   };
   const left: Left[] = [];

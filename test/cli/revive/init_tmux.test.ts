@@ -64,7 +64,7 @@ test("the script goes next to a named file, and cron gets TMUX_TMPDIR", async ()
   ]);
   const { settings } = await readSettings({ config, env: desk.env(), uid: statSync(config).uid });
   expect(settings.dispatch.routes.get("revival_ping")).toMatchObject({
-    notifyTemplate: [script],
+    notify_template: [script],
     env,
   });
 });
@@ -153,7 +153,7 @@ test.each([
   const now = await read();
   const routes = new Map(now.settings.dispatch.routes);
   expect(routes.get("revival_ping")).toMatchObject({
-    notifyTemplate: [desk.script],
+    notify_template: [desk.script],
     stdin: "text",
   });
   routes.delete("revival_ping");

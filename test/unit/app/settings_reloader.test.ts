@@ -64,7 +64,7 @@ test("of a wrong file the databases are taken that it tells, and nothing else", 
   const { now, said } = await changed((file) => {
     write(file, "database: /b.db\nsources: { shop: 5, blog: /blog.db }\nrun: { interval: 9s }\n");
   });
-  expect(now?.settings.run.intervalMs).toBe(7_000);
+  expect(now?.settings.run.interval).toBe(7_000);
   expect([...(now?.settings.sources ?? [])]).toEqual([
     ["default", "/b.db"],
     ["shop", "/shop.db"],
@@ -75,7 +75,7 @@ test("of a wrong file the databases are taken that it tells, and nothing else", 
 
 test("without the file the database is that of those who enqueue without it", async () => {
   const { now, said } = await changed((file) => renameSync(file, `${file}.old`));
-  expect(now?.settings.run.intervalMs).toBe(7_000);
+  expect(now?.settings.run.interval).toBe(7_000);
   const { database, sources } = now?.settings ?? {};
   expect(database).toEndWith("/.local/state/outbox/outbox.db");
   expect(sources?.get("shop")).toBe("/shop.db");

@@ -11,7 +11,7 @@ test("a fallback waits five minutes and keeps the destination by default", () =>
   expect(read.settings.dispatch.routes.get("alert")?.fallback).toEqual({
     kind: "sms",
     to: null,
-    afterMs: 300_000,
+    after: 300_000,
     sharesTransport: false,
   });
   expect(effectiveSettings(read, null)).toContainEqual({

@@ -52,7 +52,7 @@ describe("the settings file", () => {
     expect(loaded).toMatchObject({
       file,
       origin: "--config",
-      settings: { run: { intervalMs: 2_000 } },
+      settings: { run: { interval: 2_000 } },
     });
   });
 
@@ -74,7 +74,7 @@ describe("the settings file", () => {
     expect(await read({ env })).toMatchObject({
       file,
       origin: "user",
-      settings: { run: { intervalMs: 1_000 } },
+      settings: { run: { interval: 1_000 } },
     });
     expect(await read({ env: { ...env, XDG_CONFIG_HOME: ".config" } })).toMatchObject({
       file,
@@ -157,31 +157,31 @@ describe("without a settings file", () => {
         sources: new Map([["default", "/home/me/.local/state/outbox/outbox.db"]]),
         dispatch: {
           default: {
-            notifyTemplate: null,
-            timeoutMs: 10_000,
-            maxAttempts: 8,
-            backoff: { baseMs: 30_000, maxMs: 1_800_000, jitter: 0.2 },
-            permanentExitCodes: [],
-            stdin: null,
+            timeout: 10_000,
+            max_attempts: 8,
+            backoff: { base: 30_000, max: 1_800_000, jitter: 0.2 },
+            permanent_exit_codes: [],
+            own: [],
+            fallback: undefined,
             env: {},
           },
           routes: new Map(),
           concurrency: 8,
-          perDestination: 4,
-          paceMs: 0,
-          onConfigError: "wait",
-          circuit: { failures: 5, cooldownMs: 60_000 },
-          catchUp: false,
+          per_destination: 4,
+          pace: 0,
+          on_config_error: "wait",
+          circuit: { failures: 5, cooldown: 60_000 },
+          catch_up: false,
         },
-        run: { intervalMs: 30_000, shutdownGraceMs: 10_000 },
-        alerts: { to: null, on: ["dead_letter"] },
+        run: { interval: 30_000, shutdown_grace: 10_000 },
+        alerts: { on: ["dead_letter"] },
         retention: {
-          deliveredMs: 604_800_000,
-          deadLetterMs: 2_592_000_000,
-          inboxMs: 2_592_000_000,
+          delivered: 604_800_000,
+          dead_letter: 2_592_000_000,
+          inbox: 2_592_000_000,
         },
         schedules: [],
-        limits: { payloadBytes: 1_048_576, outputBytes: 8_192 },
+        limits: { payload: 1_048_576, output: 8_192 },
         log: { level: "info", format: "text" },
       },
     });
@@ -212,6 +212,6 @@ describe("without a settings file", () => {
     );
     const { settings } = await read({ config: join(links, "s.yaml"), env: {} });
     expect(settings.database).toBe(join(real, "x.db"));
-    expect(settings.dispatch.default.notifyTemplate).toEqual([join(real, "n")]);
+    expect(settings.dispatch.default.notify_template).toEqual([join(real, "n")]);
   });
 });

@@ -77,12 +77,12 @@ test.each([
     "reads another number",
     async (asked) => {
       const { settings, ...rest } = await readSettings(asked);
-      const { intervalMs } = settings.run;
+      const { interval } = settings.run;
       return {
         ...rest,
         settings: {
           ...settings,
-          run: { ...settings.run, intervalMs: intervalMs === 30_000 ? intervalMs : intervalMs + 1 },
+          run: { ...settings.run, interval: interval === 30_000 ? interval : interval + 1 },
         },
       };
     },

@@ -180,8 +180,8 @@ describe("pace", () => {
     ["1000/s", 1],
     ["250ms", 250],
   ])("%s is %d ms, also for the JSON Schema", (written, ms) => {
-    expect(quick(`dispatch: { pace: ${written} }`)?.dispatch.paceMs).toBe(ms);
-    expect(careful(route(`pace: ${written}`)).settings.dispatch.routes.get("a")?.paceMs).toBe(ms);
+    expect(quick(`dispatch: { pace: ${written} }`)?.dispatch.pace).toBe(ms);
+    expect(careful(route(`pace: ${written}`)).settings.dispatch.routes.get("a")?.pace).toBe(ms);
     expect(written).toMatch(new RegExp(pace.pattern));
   });
 

@@ -199,8 +199,8 @@ test("a section has one transport, which a route inherits or replaces", () => {
   const routes = "{ a: { notify_template: [a], pace: 0, per_destination: 2 }, b: {} }";
   const { settings } = careful(`dispatch: { http: { ${URL} }, pace: 1s, routes: ${routes} }`);
   const [own, ...inherited] = ["a", "b", "c"].map((kind) => policyFor(settings, kind));
-  expect(own).toMatchObject({ notifyTemplate: ["a"], paceMs: 0, perDestination: 2 });
-  expect(own).not.toHaveProperty("http");
+  expect(own).toMatchObject({ notify_template: ["a"], pace: 0, per_destination: 2 });
+  expect(own?.http).toBeUndefined();
   for (const policy of inherited)
-    expect([policy?.http?.size, policy?.paceMs]).toEqual([1, undefined]);
+    expect([policy?.http?.size, policy?.pace]).toEqual([1, undefined]);
 });

@@ -28,7 +28,7 @@ describe("a path", () => {
     ["/bin/notify", "/bin/notify"],
   ])("%s as a command is %s, and an argument stays as it is", (written, resolved) => {
     const text = `dispatch: { notify_template: [${written}, ~/x, ./y] }`;
-    expect(settingsOf(text).dispatch.default.notifyTemplate).toEqual([resolved, "~/x", "./y"]);
+    expect(settingsOf(text).dispatch.default.notify_template).toEqual([resolved, "~/x", "./y"]);
   });
 
   test("of a database is the default place however it is written", () => {
@@ -64,14 +64,13 @@ dispatch:
     expect(dispatch.routes.get("bare")).toEqual(dispatch.default);
     expect(dispatch.routes.get("theirs")).toBeNull();
     expect(dispatch.routes.get("own")).toEqual({
-      notifyTemplate: ["own"],
-      hasOwnTransport: true,
-      hasOwnTimeout: true,
-      timeoutMs: 4_000,
-      maxAttempts: 6,
-      backoff: { baseMs: 1_000, maxMs: 120_000, jitter: 0 },
-      permanentExitCodes: [],
-      stdin: null,
+      notify_template: ["own"],
+      own: ["notify_template", "timeout"],
+      fallback: undefined,
+      timeout: 4_000,
+      max_attempts: 6,
+      backoff: { base: 1_000, max: 120_000, jitter: 0 },
+      permanent_exit_codes: [],
       env: { A: "all", B: "own" },
     });
   });
@@ -81,12 +80,12 @@ dispatch:
       "dispatch: { retry_for: 3d, routes: { a: { backoff: { max: 1h } }, b: { retry_for: 1h }, c: { max_attempts: 2 } } }",
     );
     const day = 86_400_000;
-    expect(dispatch.default.maxAttempts).toBe(149);
-    expect(dispatch.routes.get("a")?.maxAttempts).toBe(
+    expect(dispatch.default.max_attempts).toBe(149);
+    expect(dispatch.routes.get("a")?.max_attempts).toBe(
       attemptsFor(3 * day, { ...DEFAULT_BACKOFF, maxMs: 3_600_000 }),
     );
-    expect(dispatch.routes.get("b")?.maxAttempts).toBe(attemptsFor(day / 24, DEFAULT_BACKOFF));
-    expect(dispatch.routes.get("c")?.maxAttempts).toBe(2);
+    expect(dispatch.routes.get("b")?.max_attempts).toBe(attemptsFor(day / 24, DEFAULT_BACKOFF));
+    expect(dispatch.routes.get("c")?.max_attempts).toBe(2);
   });
 
   test("has an environment without a prototype, so that no name is there unasked", () => {

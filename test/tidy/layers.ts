@@ -128,7 +128,7 @@ function allowed({ target, how }: Import, { may, types = [] }: Layer): boolean {
   return [...may, ...(how === "type" ? types : [])].some((pattern) => pattern.test(target));
 }
 
-/** The import cycles that exist at run time, including those through `import()`. */
+/** The import cycles at run time, also through `import()`, and those through the runner's types. */
 export function importCycles(files: ReadonlyMap<string, string>): string[] {
   const visited = new Set<string>();
   const visit = (path: string, trail: readonly string[]): string[] => {
@@ -136,7 +136,7 @@ export function importCycles(files: ReadonlyMap<string, string>): string[] {
     if (visited.has(path) || !/^src\/.*\.tsx?$/.test(path)) return [];
     visited.add(path);
     return importsOf(path, files.get(path) ?? "")
-      .filter(({ how }) => how !== "type")
+      .filter(({ how, target }) => how !== "type" || target.startsWith("src/runner/"))
       .flatMap(({ target }) => visit(target, [...trail, path]));
   };
   return [...files.keys()].flatMap((path) => visit(path, []));

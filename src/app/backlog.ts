@@ -26,13 +26,12 @@ export interface Backlog {
 export async function readBacklog(
   context: Context,
   sources: readonly Source[],
-  allowNetworkFs: boolean,
   inspect?: (store: Store, source: Source) => Promise<void>,
 ): Promise<Backlog> {
   const total: Backlog = { waiting: 0, due: 0, sending: 0, nextDueAt: null, isComplete: true };
   for (const source of sources) {
     try {
-      await withStore(readOnlyOptions(source, context, allowNetworkFs), context, async (store) => {
+      await withStore(readOnlyOptions(source, context), context, async (store) => {
         await inspect?.(store, source);
         const now = await store.now();
         const found = withClaimed(await store.waiting(), { now, standingOf });
@@ -63,14 +62,13 @@ const NEXT_RUN_S = 600;
 export async function readRemaining(
   context: Context,
   sources: readonly Source[],
-  allowNetworkFs: boolean,
 ): Promise<Remaining> {
   // This process has just delivered, so no runner is missing. Newer messages wait for the next run.
   const cron = { is: "cron", gapS: NEXT_RUN_S, path: context.env["PATH"] ?? "" } as const;
   const inspector = createInspector(context);
   const problems: Problem[] = [];
   let faultOf: Remaining["faultOf"] = () => null;
-  const backlog = await readBacklog(context, sources, allowNetworkFs, async (store, { naming }) => {
+  const backlog = await readBacklog(context, sources, async (store, { naming }) => {
     const found = await inspectSource(store, naming, inspector, {
       ...cron,
       since: await store.now(),

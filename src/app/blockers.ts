@@ -1,5 +1,6 @@
 /** Finds what still delays retried messages, and the commands that help. */
 import { refOf } from "../core/ref.ts";
+import { capitalized } from "../core/text.ts";
 import { causeOf, type Explainable } from "../diagnostics/waiting_cause.ts";
 import type { Cause } from "../diagnostics/causes.ts";
 import type { Note } from "../diagnostics/fixes.ts";
@@ -44,7 +45,7 @@ export async function blockerNotes(
       const cause = causeOf(row, around);
       // Only one message at a time is sent there, so it may be another one than this.
       if (cause.is === "destination" && isForPerson)
-        failing.add(`${capital(cause.named)}. ${cause.then}`);
+        failing.add(`${capitalized(cause.named)}. ${cause.then}`);
       if (!keeps.includes(cause.is)) continue;
       const { names } = kept.get(cause.why) ?? { names: [] };
       kept.set(cause.why, { cause, names: [...names, refOf(row.seq, naming)] });
@@ -60,8 +61,4 @@ export async function blockerNotes(
   });
   const tries = [...failing].slice(0, MOST_REASONS).map((why) => ({ why, fixes: [] }));
   return [...notes, ...tries];
-}
-
-function capital(text: string): string {
-  return text.slice(0, 1).toUpperCase() + text.slice(1);
 }

@@ -25,6 +25,8 @@ export interface Context extends Host {
   readonly source?: string | undefined;
   /** Accepts a database in a directory that other users can write to. */
   readonly allowSharedDir: boolean;
+  /** Accepts a database on a network file system. */
+  readonly allowNetworkFs: boolean;
   /** As in the `Choice` of settings. */
   readonly skipsSchedules?: boolean;
   /** The author of changes, as recorded in the history and the audit log. */
@@ -36,6 +38,9 @@ export interface Context extends Host {
   /** Reports something that only an interactive user needs to know. */
   readonly inform?: ((text: string) => void) | undefined;
 }
+
+/** The flags that choose the settings and the database. */
+export const PLACE_FLAGS = ["config", "db", "source"] as const;
 
 /** Thrown by a caller to stop an operation. It does not trigger a check for database damage. */
 export class Aborted extends Error {}

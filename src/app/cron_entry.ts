@@ -1,4 +1,5 @@
 /** Recognizes the crontab entries that `outbox service cron` has printed, in any release. */
+import { PLACE_FLAGS } from "./context.ts";
 
 export const CRON_COMMENT = "# Deliver outbox messages every minute.";
 
@@ -32,7 +33,7 @@ export function parseCronEntry(line: string): CronEntry | null {
   const flags: Record<string, string> = {};
   while (words[0]?.startsWith("--") === true) {
     const flag = words.shift()?.slice(2) ?? "";
-    if (["config", "db", "source"].includes(flag)) flags[flag] = words.shift() ?? "";
+    if (PLACE_FLAGS.some((name) => name === flag)) flags[flag] = words.shift() ?? "";
     else if (!flag.startsWith("allow-")) return null;
   }
   const hasPing = /^&& [^\0]*curl -fsS? -m 10 -o \/dev\/null \S+$/.test(words.join(" "));

@@ -25,22 +25,23 @@ interface Place {
 }
 
 export interface Database extends Place {
-  /** Whether `--allow-shared-dir` or `OUTBOX_ALLOW_SHARED_DIR` was given. */
-  readonly allowSharedDir: boolean;
   /** The password that stood in its URL, in `OUTBOX_DB` or in the settings. */
   readonly password: string | null;
   /** Whether the command has other databases too, which wait while this one does not answer. */
   readonly isOneOfSeveral?: boolean;
 }
 
+export interface NamedDatabase extends Database {
+  readonly naming: Naming;
+}
+
 /** A database with the names that logs and commands use for it. */
-export interface Source extends Database {
+export interface Source extends NamedDatabase {
   /**
    * The name in the settings. A database that they do not name has its path here, so that a log can
    * tell two of them apart.
    */
   readonly name: string;
-  readonly naming: Naming;
 }
 
 /**
@@ -52,7 +53,7 @@ export function databaseOf(
   context: Context,
   settings: Settings,
   idSource: string | null = null,
-): Database {
+): NamedDatabase {
   const place =
     idSource === null ? placeOf(context, settings) : placeOfId(context, settings, idSource);
   return withAccess(place, context, settings);
@@ -60,15 +61,12 @@ export function databaseOf(
 
 /** Returns the source that an ID names, for a command that reads messages. */
 export function sourceOfId(context: Context, settings: Settings, idSource: string): Source {
-  const database = databaseOf(context, settings, idSource);
-  return { ...database, name: idSource, naming: namingOf(context, settings, database.path) };
+  return { ...databaseOf(context, settings, idSource), name: idSource };
 }
 
 /** Returns the source with this name in the settings, even if flags name another one. */
 export function sourceNamed(context: Context, settings: Settings, name: string): Source {
-  const place = placeOfSource(settings, name);
-  const naming = namingOf(context, settings, place.path);
-  return { ...withAccess(place, context, settings), name, naming };
+  return { ...withAccess(placeOfSource(settings, name), context, settings), name };
 }
 
 /**
@@ -100,7 +98,7 @@ export function givenDatabase(context: Context): GivenDatabase | null {
  * Returns how commands name the messages of this database. The names work in every shell with the
  * same settings.
  */
-export function namingOf(context: Context, settings: Settings, path: string): Naming {
+function namingOf(context: Context, settings: Settings, path: string): Naming {
   const source = sourceAt(settings, path);
   if (source === undefined) return namingByPath(path, context.allowSharedDir);
   const config = context.config;
@@ -166,10 +164,21 @@ function placeOfSource(settings: Settings, source: string): Place {
   );
 }
 
-/** Adds to a place what is needed to open it. */
-function withAccess(place: Place, context: Context, { passwords }: Settings): Database {
-  const password = inheritedPassword(context.env, place.path) ?? passwords?.get(place.path) ?? null;
-  return { ...place, allowSharedDir: context.allowSharedDir, password };
+/** Adds to a place what is needed to open it and to name its messages. */
+function withAccess(
+  { path, isDefault }: Place,
+  context: Context,
+  settings: Settings,
+): NamedDatabase {
+  return {
+    path,
+    isDefault,
+    password: inheritedPassword(context.env, path) ?? settings.passwords?.get(path) ?? null,
+    // Naming looks at every source's file, which `enqueue` seldom needs.
+    get naming() {
+      return namingOf(context, settings, path);
+    },
+  };
 }
 
 /** @throws OutboxError `usage` for a text that names neither a file nor a PostgreSQL server */
@@ -261,5 +270,5 @@ function firstSource(context: Context, settings: Settings): Source {
   const { path } = database;
   const name =
     context.db === undefined ? (context.source ?? "default") : (sourceAt(settings, path) ?? path);
-  return { ...database, name, naming: namingOf(context, settings, path) };
+  return { ...database, name };
 }

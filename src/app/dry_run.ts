@@ -43,7 +43,6 @@ export async function* dryRun(
   context: Context,
   loaded: Loaded,
   sources: readonly Source[],
-  allowNetworkFs: boolean,
 ): AsyncGenerator<DryRunResult> {
   const plan = runnerPlan(loaded, context);
   const { options: planned, faults } = dryRunOf(plan);
@@ -51,7 +50,7 @@ export async function* dryRun(
   const unrouted = new Set<string>();
   for (const source of sources) {
     try {
-      const options = readOnlyOptions(source, context, allowNetworkFs);
+      const options = readOnlyOptions(source, context);
       const { found, reserved, due } = await withStore(options, context, async (store) => ({
         found: await store.dryRun(planned),
         reserved: new Set(await store.handlerKinds()),

@@ -15,7 +15,6 @@ interface EnqueueInput {
   readonly requests: readonly AddressedRequest[];
   /** Stores nothing if any dedup key is already taken. */
   readonly mustBeNew?: boolean;
-  readonly allowNetworkFs: boolean;
 }
 
 /** Requests, and the answer to each. */
@@ -40,10 +39,10 @@ interface EnqueueResult extends Submitted {
 export async function enqueue(
   context: Context & StoreDeps,
   settings: Settings,
-  { requests: given, mustBeNew = false, allowNetworkFs }: EnqueueInput,
+  { requests: given, mustBeNew = false }: EnqueueInput,
 ): Promise<EnqueueResult> {
   const database = databaseOf(context, settings);
-  const entry = await openEntry(createOptions(database, context, allowNetworkFs), context);
+  const entry = await openEntry(createOptions(database, context), context);
   try {
     const requests = await withScopedKeys(entry, given);
     const now = await entry.now();

@@ -14,7 +14,7 @@ import type { EnqueuedClaimed } from "../store/delivery.ts";
 import { openStore } from "../store/open.ts";
 import type { Store } from "../store/store.ts";
 import type { Context } from "./context.ts";
-import { databaseOf, namingOf } from "./databases.ts";
+import { databaseOf } from "./databases.ts";
 import type { Submitted } from "./enqueue.ts";
 import { type AddressedRequest, withScopedKeys } from "./fanout.ts";
 import { createOptions, withStore } from "./open.ts";
@@ -33,16 +33,15 @@ export async function enqueueNow(
   context: Context,
   loaded: Reading,
   given: AddressedRequest,
-  allowNetworkFs: boolean,
   stored?: Answer,
 ): Promise<EnqueuedNow> {
   const { clock } = context;
   const database = databaseOf(context, loaded.settings);
-  const options = createOptions(database, context, allowNetworkFs);
+  const options = createOptions(database, context);
   const source = {
     name: context.source ?? "default",
     path: database.path,
-    naming: namingOf(context, loaded.settings, database.path),
+    naming: database.naming,
     open: () =>
       openStore({ ...options, missing: "refuse", lockTimeoutMs: RUNNER_BUSY_MS }, context),
   };

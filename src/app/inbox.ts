@@ -2,14 +2,14 @@
 import type { MessageRef } from "../core/dispatch.ts";
 import { OutboxError } from "../core/errors.ts";
 import { relative } from "../core/format.ts";
-import { commandIn, type Naming } from "../core/ref.ts";
+import { commandIn } from "../core/ref.ts";
 import { isConnectionUrl } from "../core/text.ts";
 import { ownHolder, parseHolder, standingOf } from "../platform/host.ts";
 import { readSettings } from "../settings/load.ts";
 import type { Begun, Inbox } from "../store/inbox.ts";
 import { openInbox } from "../store/open.ts";
 import type { Context } from "./context.ts";
-import { type Database, databaseOf, namedDatabase, namingByPath, namingOf } from "./databases.ts";
+import { databaseOf, type NamedDatabase, namedDatabase, namingByPath } from "./databases.ts";
 import { openOptions } from "./open.ts";
 import { lenientSettings } from "./settings.ts";
 
@@ -87,23 +87,16 @@ function busyError(
 export async function findDatabase(
   context: Context,
   idSource: string | null,
-): Promise<Database & { readonly naming: Naming }> {
+): Promise<NamedDatabase> {
   const path = idSource === null ? namedDatabase(context) : null;
   if (path !== null && isConnectionUrl(path)) {
     const { settings } = await readSettings(context);
     return { ...databaseOf(context, settings), naming: namingByPath(path) };
   }
   if (path !== null) {
-    const allowSharedDir = context.allowSharedDir;
-    return {
-      path,
-      isDefault: false,
-      allowSharedDir,
-      password: null,
-      naming: namingByPath(path, allowSharedDir),
-    };
+    const naming = namingByPath(path, context.allowSharedDir);
+    return { path, isDefault: false, password: null, naming };
   }
   const { settings } = await lenientSettings(context, [idSource]);
-  const database = databaseOf(context, settings, idSource);
-  return { ...database, naming: namingOf(context, settings, database.path) };
+  return databaseOf(context, settings, idSource);
 }

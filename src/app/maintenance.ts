@@ -15,7 +15,7 @@ import { installInto, migrate } from "../store/sqlite/prepare.ts";
 import { SCHEMA_REVISION, SCHEMA_VERSION } from "../store/sqlite/version.ts";
 import type { OpenOptions } from "../store/options.ts";
 import { type Context, pathFrom } from "./context.ts";
-import { databaseOf, namingOf } from "./databases.ts";
+import { databaseOf } from "./databases.ts";
 import { openOptions } from "./open.ts";
 import { lenientSettings } from "./settings.ts";
 
@@ -68,7 +68,7 @@ export async function migrateDatabase(
   });
   const log = await (install ? installInto(toOpen, context.warn) : migrate(toOpen));
   if (log === "in use") {
-    const again = commandIn("migrate", namingOf(context, settings, path));
+    const again = commandIn("migrate", database.naming);
     context.warn(
       `${path} is not in WAL mode, so readers and writers block each other; ` +
         `run ${again} again when it is not in use, or let outbox run fix it`,
@@ -164,7 +164,7 @@ export async function backUpDatabase(
   if (isConnectionUrl(database.path)) throw usePgDump(database.path, target);
   const bytes = await backUp(openOptions(database, context), file);
   const { path } = database;
-  const verify = commandIn("migrate", namingOf(context, settings, path));
+  const verify = commandIn("migrate", database.naming);
   return { file, bytes, database: path, restore: restoring(path, file, verify) };
 }
 

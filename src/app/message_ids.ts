@@ -5,7 +5,7 @@ import { type GivenRef, type Naming, readRef, refOf } from "../core/ref.ts";
 import type { Store } from "../store/store.ts";
 import type { Found } from "../store/view.ts";
 import type { Context } from "./context.ts";
-import { databaseOf, namingOf, type Source, sourcesToLookAt } from "./databases.ts";
+import { databaseOf, type Source, sourcesToLookAt } from "./databases.ts";
 import { type OpenSource, openSources } from "./open.ts";
 import { lenientSettings } from "./settings.ts";
 
@@ -54,7 +54,7 @@ export async function resolveIds(
     const database = databaseOf(context, settings, ref.source);
     const { path } = database;
     pathOf.set(ref, path);
-    sources.set(path, { ...database, name: path, naming: namingOf(context, settings, path) });
+    sources.set(path, { ...database, name: path });
   }
   const named = new Set(sources.keys());
   if (refs.some(isLookedFor)) for (const source of everywhere) sources.set(source.path, source);

@@ -8,11 +8,18 @@ import { Aborted, type Context } from "./context.ts";
 import { clockAheadS } from "./database_clock.ts";
 import type { Database, Source } from "./databases.ts";
 
-/** Opens a database, and closes it after the work. */
+type Work<T> = (store: Store) => Promise<T>;
+
+/** Opens an existing database, and closes it after the work. */
+export function inDatabase<T>(database: Database, context: Context, work: Work<T>): Promise<T> {
+  return withStore(openOptions(database, context), context, work);
+}
+
+/** Like `inDatabase`, with other options than the usual ones. */
 export async function withStore<T>(
   options: OpenOptions,
   context: Pick<Context, "clock" | "entropy">,
-  work: (store: Store) => Promise<T>,
+  work: Work<T>,
 ): Promise<T> {
   const store = await openStore(options, context);
   try {
@@ -41,7 +48,7 @@ export function openOptions(database: Database, context: Context): OpenOptions {
     createDirectory: false,
     checkFileSystem: false,
     allowNetworkFs: true,
-    allowSharedDir: database.allowSharedDir,
+    allowSharedDir: context.allowSharedDir,
     lockTimeoutMs: isConnectionUrl(database.path)
       ? BUSY_MS
       : (context.fileLockTimeoutMs ?? BUSY_MS),
@@ -52,31 +59,23 @@ export function openOptions(database: Database, context: Context): OpenOptions {
 }
 
 /** Returns the options to open a database read-only, if a runner would accept its file system. */
-export function readOnlyOptions(
-  database: Database,
-  context: Context,
-  allowNetworkFs: boolean,
-): OpenOptions {
+export function readOnlyOptions(database: Database, context: Context): OpenOptions {
   return {
     ...openOptions(database, context),
     checkFileSystem: true,
-    allowNetworkFs,
+    allowNetworkFs: context.allowNetworkFs,
     readOnly: true,
   };
 }
 
 /** Returns the options to open a database for submitting. A missing one is created. */
-export function createOptions(
-  database: Database,
-  context: Context,
-  allowNetworkFs: boolean,
-): OpenOptions {
+export function createOptions(database: Database, context: Context): OpenOptions {
   return {
     ...openOptions(database, context),
     limits: {}, // a runner serves its other sources meanwhile
     missing: "make",
     createDirectory: database.isDefault,
-    allowNetworkFs,
+    allowNetworkFs: context.allowNetworkFs,
   };
 }
 

@@ -35,12 +35,9 @@ export async function findSchedule(given: Context, name: string): Promise<FoundS
  * The message has no dedup key and the position stays, so the run neither suppresses nor replaces
  * an occurrence. A paused schedule runs too.
  */
-export function runSchedule(
-  { schedule, context, settings }: FoundSchedule,
-  allowNetworkFs: boolean,
-): Promise<Submitted> {
+export function runSchedule({ schedule, context, settings }: FoundSchedule): Promise<Submitted> {
   const now = context.clock.now();
-  return enqueue(context, settings, { requests: [messageOf(schedule, now, now)], allowNetworkFs });
+  return enqueue(context, settings, { requests: [messageOf(schedule, now, now)] });
 }
 
 function notFound({ schedules }: Settings, name: string): OutboxError {

@@ -11,25 +11,20 @@ import type { OpenOptions } from "../store/options.ts";
 export interface ScrapeOptions {
   /** The runner's databases, which it keeps when the settings file becomes invalid. */
   readonly sources: readonly Source[];
-  readonly allowNetworkFs: boolean;
 }
 
 /** Prometheus gives up after ten seconds by default, and would then miss the other sources. */
 const TIMEOUT_MS = 3_000;
 
-export async function scrape(
-  context: Context,
-  { sources, allowNetworkFs }: ScrapeOptions,
-): Promise<string> {
+export async function scrape(context: Context, { sources }: ScrapeOptions): Promise<string> {
   const optionsOf = (source: Source): OpenOptions => ({
-    ...readOnlyOptions(source, context, allowNetworkFs),
+    ...readOnlyOptions(source, context),
     limits: { connectMs: TIMEOUT_MS },
     lockTimeoutMs: TIMEOUT_MS,
   });
   const [{ all, unread }, status] = await Promise.all([
     readMetrics(sources, context, optionsOf),
     getStatus(context, {
-      allowNetworkFs,
       read: (source, work) => withStore(optionsOf(source), context, work),
     }),
   ]);

@@ -31,7 +31,7 @@ export interface Service {
 /** The seconds that `run` may need to end its commands after their grace time. */
 const TO_END_S = 20;
 
-export async function serviceOf(context: Context, allowNetworkFs: boolean): Promise<Service> {
+export async function serviceOf(context: Context): Promise<Service> {
   const { settings, file, knowsSources, databases } = await readSettings(context);
   // Refuses a source that the settings do not name. They may still be missing or wrong.
   if (file !== null && knowsSources) databaseOf(context, settings);
@@ -58,7 +58,7 @@ export async function serviceOf(context: Context, allowNetworkFs: boolean): Prom
       ...(database === null || context.db === undefined ? [] : ["--db", database]),
       ...(context.source === undefined ? [] : ["--source", context.source]),
       ...(context.allowSharedDir ? ["--allow-shared-dir"] : []),
-      ...(allowNetworkFs ? ["--allow-network-fs"] : []),
+      ...(context.allowNetworkFs ? ["--allow-network-fs"] : []),
     ],
     env,
     home: homeOf(context.env),

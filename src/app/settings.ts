@@ -8,8 +8,8 @@ import { readSettings } from "../settings/load.ts";
 import type { Loaded, Origin, Problem, Reading } from "../settings/settings.ts";
 import type { Store } from "../store/store.ts";
 import type { Context } from "./context.ts";
-import { databaseOf, namedDatabase, namingOf, sourceAt } from "./databases.ts";
-import { openOptions, readOnlyOptions, withStore } from "./open.ts";
+import { databaseOf, namedDatabase, sourceAt } from "./databases.ts";
+import { inDatabase, openOptions, withStore } from "./open.ts";
 
 /** Reads the settings, and warns if messages may be in another database than the user expects. */
 export async function readAndWarn(context: Context): Promise<Reading> {
@@ -91,10 +91,10 @@ export async function strandedMessages(
 }
 
 async function hasUndelivered(path: string, context: Context): Promise<boolean> {
-  const database = { path, isDefault: false, allowSharedDir: true, password: null };
+  const database = { path, isDefault: false, password: null };
   const selection = { status: ["pending", "delivering", "dead_letter"] } as const;
   const rows = await withStore(
-    { ...readOnlyOptions(database, context, true), lockTimeoutMs: 200 },
+    { ...openOptions(database, context), readOnly: true, allowSharedDir: true, lockTimeoutMs: 200 },
     context,
     (store) => store.list({ selection, limit: 1, oldestFirst: true, after: null }),
   ).catch(() => []); // an unreadable leftover must not stop work on the real database
@@ -113,7 +113,5 @@ export async function withDatabase<T>(
 ): Promise<T> {
   const { settings } = await lenientSettings(context, [idSource]);
   const database = databaseOf(context, settings, idSource);
-  return withStore(openOptions(database, context), context, (store) =>
-    work(store, namingOf(context, settings, database.path)),
-  );
+  return inDatabase(database, context, (store) => work(store, database.naming));
 }

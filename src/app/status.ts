@@ -82,8 +82,6 @@ export interface Content {
 }
 
 export interface StatusOptions {
-  /** Whether the user accepts a database on a network disk. */
-  readonly allowNetworkFs: boolean;
   /** Returns the text to show for a destination. */
   readonly shown?: View["shown"];
   /** How long to wait for a locked source; by default, as long as every other command. */
@@ -171,7 +169,7 @@ async function statusOf(
   source: Source,
   inspector: Inspector,
   isOnly: boolean,
-  { allowNetworkFs, lockTimeoutMs, read }: StatusOptions,
+  { lockTimeoutMs, read }: StatusOptions,
 ): Promise<SourceStatus> {
   const { context } = inspector;
   const { path, naming } = source;
@@ -179,7 +177,7 @@ async function statusOf(
   const where = { path, source: isOnly ? null : source.name };
   const outside = {
     view: { ...inspector.view, ...where, naming, now: context.clock.now() },
-    disk: diskProblemAt(path, allowNetworkFs),
+    disk: diskProblemAt(path, context.allowNetworkFs),
     hasWrongSettings: wrong !== null,
   };
   // The database is opened read-only, so that a full or read-only disk does not prevent it.

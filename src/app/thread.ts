@@ -4,9 +4,9 @@
  */
 import { OutboxError } from "../core/errors.ts";
 import { hostClock, hostEntropy, hostZone } from "../platform/host.ts";
-import type { Context } from "./context.ts";
+import { type Context, PLACE_FLAGS } from "./context.ts";
 import type { Database } from "./databases.ts";
-import { openOptions, withStore } from "./open.ts";
+import { inDatabase } from "./open.ts";
 import { apply, type Operation, type ResultOf } from "./operations.ts";
 import { scrape, type ScrapeOptions } from "./scrape.ts";
 
@@ -16,10 +16,9 @@ type Task = { readonly database: Database; readonly operation: Operation } | Scr
 const COPIED = [
   "cwd",
   "uid",
-  "config",
-  "db",
-  "source",
+  ...PLACE_FLAGS,
   "allowSharedDir",
+  "allowNetworkFs",
   "actor",
   "fileLockTimeoutMs",
 ] as const;
@@ -84,9 +83,7 @@ class Thread {
 
 function perform(task: Task, context: Context): Promise<unknown> {
   if ("sources" in task) return scrape(context, task);
-  return withStore(openOptions(task.database, context), context, (store) =>
-    apply(store, task.operation, context),
-  );
+  return inDatabase(task.database, context, (store) => apply(store, task.operation, context));
 }
 
 async function run({ task, ...given }: Job): Promise<void> {

@@ -69,8 +69,8 @@ export async function wake(context: Context, seat: string, text: string): Promis
 /** Schedules a ping like the current one, unless that was not taken and can wait for the reset. */
 async function pingAgain(context: Context, ping: Ping, reset: Reset): Promise<Reset> {
   const { settings } = await lenientSettings({ ...context, skipsSchedules: true });
-  const options = createOptions(databaseOf(context, settings), context, true);
-  return withStore(options, context, async (store) => {
+  const options = createOptions(databaseOf(context, settings), context);
+  return withStore({ ...options, allowNetworkFs: true }, context, async (store) => {
     const id = context.env["OUTBOX_ID"];
     const row = id === undefined ? undefined : (await store.find({ id }))?.row;
     const expiry = row?.expires_at ?? Infinity;

@@ -22,7 +22,6 @@ import { SettingsReloader } from "./settings_reloader.ts";
 export interface WorkerOptions extends Pick<RunnerDeps, "stop" | "now" | "isWatched" | "onEvent"> {
   /** Sends what is due at the start, and then ends. */
   readonly once: boolean;
-  readonly allowNetworkFs: boolean;
   /** The program version that other processes see for this runner. */
   readonly version: string;
   /** Whether the settings file has changed since it was read. */
@@ -127,7 +126,7 @@ function sourceOpener(context: Context, options: WorkerOptions): (source: Source
       // At the default path, a missing database is one that nobody has used yet.
       const isUnexpected = !source.isDefault && !isConnectionUrl(path) && !existsSync(path);
       const opening = {
-        ...createOptions(source, context, options.allowNetworkFs),
+        ...createOptions(source, context),
         missing: openedUrls.has(path) ? "refuse" : "make",
         checkFileSystem: true,
         lockTimeoutMs: RUNNER_BUSY_MS,

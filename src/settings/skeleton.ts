@@ -3,6 +3,7 @@
  * at once, so the first message arrives before anybody has read the file. All other values are
  * comments.
  */
+import { fill } from "../core/text.ts";
 import { type Setting, SETTINGS } from "./reference.ts";
 
 /** Longest comment line in that file, in characters. */
@@ -77,7 +78,7 @@ function entry(setting: Setting, values: ReadonlyMap<string, string>): string {
   const fullName = setting.path.join(".");
   const about = [setting.about, REMARKS.get(fullName) ?? []]
     .flat()
-    .flatMap((sentences) => wrapped(sentences, WIDTH - indent.length - 2))
+    .flatMap((sentences) => fill(sentences.split(" "), WIDTH - indent.length - 2))
     .map((line) => `${indent}# ${line}\n`);
   const name = setting.path.at(-1) ?? "";
   const value = setting.example ?? setting.unset;
@@ -91,14 +92,4 @@ function entry(setting: Setting, values: ReadonlyMap<string, string>): string {
         ? `${indent}${name}:\n`
         : `${indent}# ${name}: ${value}\n`;
   return `${depth === 0 ? "\n" : ""}${about.join("")}${line}`;
-}
-
-function wrapped(text: string, width: number): string[] {
-  const lines = [""];
-  for (const word of text.split(" ")) {
-    const last = lines.at(-1) ?? "";
-    if (last !== "" && last.length + 1 + word.length > width) lines.push(word);
-    else lines[lines.length - 1] = last === "" ? word : `${last} ${word}`;
-  }
-  return lines;
 }

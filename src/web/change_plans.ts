@@ -6,7 +6,7 @@ import { changeDatabase } from "../app/bulk_change.ts";
 import type { Context } from "../app/context.ts";
 import { type Source, sourcesOf } from "../app/databases.ts";
 import { blockerNotes } from "../app/blockers.ts";
-import { openOptions, withStore } from "../app/open.ts";
+import { inDatabase } from "../app/open.ts";
 import {
   changedText,
   failingNote,
@@ -34,14 +34,13 @@ import { applyInThread } from "../app/thread.ts";
 import { OutboxError } from "../core/errors.ts";
 import { narrowedTo } from "../core/filters.ts";
 import { errorText } from "../core/format.ts";
-import { escapeControls, isConnectionUrl } from "../core/text.ts";
+import { capitalized, escapeControls, isConnectionUrl } from "../core/text.ts";
 import { noteLine } from "../diagnostics/fixes.ts";
 import { countRefused } from "../store/operations.ts";
 import type { Store } from "../store/store.ts";
 import { Refusal } from "./access.ts";
 import { commandOf, readChangeRequest, scheduleIn, splitBySource } from "./change_request.ts";
 import type { ChangeReport, Preview } from "./change_shapes.ts";
-import { capitalized } from "./page/words.ts";
 import { notesOf, summaryOf } from "./preview.ts";
 import { runPreview, runShown } from "./schedule_plan.ts";
 
@@ -55,7 +54,6 @@ interface Part extends Pick<Effect, "operation" | "isCurrent"> {
 
 export interface PlanOptions {
   readonly readOnly: boolean;
-  readonly allowNetworkFs: boolean;
   /** Aborted when the server shuts down. */
   readonly stop: AbortSignal;
 }
@@ -87,7 +85,7 @@ export class ChangePlans {
     const errors: OutboxError[] = [];
     for (const { source, operation, ids } of targets) {
       try {
-        await withStore(openOptions(source, context), context, async (store) => {
+        await inDatabase(source, context, async (store) => {
           if (!isReadOnly) await checkRole(store);
           const effect = await preview(store, operation, { ...context, signal: stop });
           for (const note of notesOf(effect, ids, await store.now()))
@@ -140,12 +138,11 @@ export class ChangePlans {
 
   private async previewRun(name: string): Promise<Preview> {
     const { context } = this;
-    const { readOnly: isReadOnly, allowNetworkFs } = this.options;
+    const { readOnly: isReadOnly } = this.options;
     const target = await findSchedule(context, name);
     const isFile = !isConnectionUrl(target.source.path);
-    if (!isFile && !isReadOnly)
-      await withStore(openOptions(target.source, context), context, checkRole);
-    const run = (): Promise<ChangeReport> => runShown(target, context, allowNetworkFs);
+    if (!isFile && !isReadOnly) await inDatabase(target.source, context, checkRole);
+    const run = (): Promise<ChangeReport> => runShown(target, context);
     const plan = isReadOnly ? null : this.keep(isFile ? () => whenUnlocked(context, run) : run);
     return { ...runPreview(target, context), isReadOnly, plan };
   }
@@ -229,7 +226,7 @@ async function applyPart(
     const totals = totalsOf(outcomes, operation, context.clock.now());
     say(changedText(totals, operation, context));
     if (isRetryNow(operation, context.clock.now()) && totals.changed > 0)
-      await withStore(openOptions(source, context), context, async (store) => {
+      await inDatabase(source, context, async (store) => {
         const ids = operation.refs.map((ref) => ({ store, ref, naming }));
         for (const note of await blockerNotes(ids, context, false)) say(noteLine(note));
       });
@@ -265,9 +262,7 @@ function applyIfCurrent<O extends Operation>(
     await checkCurrent(part, context);
     return isFile && "scope" in operation
       ? applyInThread(source, operation, context)
-      : withStore(openOptions(source, context), context, (store) =>
-          apply(store, operation, context),
-        );
+      : inDatabase(source, context, (store) => apply(store, operation, context));
   };
   // A database server waits for locks by itself.
   return isFile ? whenUnlocked(context, attempt) : attempt();
@@ -283,9 +278,7 @@ async function checkCurrent(
   const isSame =
     now?.path === source.path &&
     (isCurrent === undefined ||
-      (await withStore(openOptions(source, context), context, (store) =>
-        isCurrent(store, context),
-      )));
+      (await inDatabase(source, context, (store) => isCurrent(store, context))));
   if (!isSame)
     throw new OutboxError("no", "no changes made: the preview is out of date", "try again");
 }

@@ -1,7 +1,7 @@
 /** Tells open pages when to ask again. While no page listens, no database is open. */
 import type { Context } from "../app/context.ts";
 import type { Source } from "../app/databases.ts";
-import { openOptions, withStore } from "../app/open.ts";
+import { inDatabase } from "../app/open.ts";
 import { knownSources } from "../app/status.ts";
 import { createInspector } from "../app/surroundings.ts";
 import { wakeups } from "../app/watch.ts";
@@ -100,7 +100,7 @@ export class Events {
 
   private watchOpen(source: Source, stop: AbortSignal): Promise<void> {
     const { context } = this;
-    return withStore(openOptions(source, context), context, async (store) => {
+    return inDatabase(source, context, async (store) => {
       const options = { clock: context.clock, stop, maxWaitMs: () => GAP_MS };
       for await (const _ of wakeups([source], options))
         if (await store.changed()) void this.report();

@@ -7,7 +7,6 @@ import { listen, type TcpEndpoint } from "./listen.ts";
 
 interface MonitoringOptions {
   readonly endpoint: TcpEndpoint;
-  readonly allowNetworkFs: boolean;
   readonly onError: (error: unknown) => void;
 }
 
@@ -16,12 +15,12 @@ const PROMETHEUS_TEXT = "text/plain; version=0.0.4; charset=utf-8";
 export function serveMonitoring(
   context: Context,
   worker: Worker,
-  { endpoint, allowNetworkFs, onError }: MonitoringOptions,
+  { endpoint, onError }: MonitoringOptions,
 ): Promise<Bun.Server<undefined>> {
   const scrape = createScraper(context);
   const metrics = async (): Promise<Response> => {
     try {
-      const page = await scrape({ sources: worker.sources(), allowNetworkFs });
+      const page = await scrape({ sources: worker.sources() });
       return respond(200, page, { "content-type": PROMETHEUS_TEXT });
     } catch (error) {
       onError(error);

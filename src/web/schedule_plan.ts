@@ -5,10 +5,9 @@ import { findSchedule, type FoundSchedule, runSchedule } from "../app/schedule_r
 import { createInspector } from "../app/surroundings.ts";
 import { OutboxError } from "../core/errors.ts";
 import { commandIn, refOf } from "../core/ref.ts";
-import { copyable, escapeControls } from "../core/text.ts";
+import { capitalized, copyable, escapeControls } from "../core/text.ts";
 import { runnerFlags } from "../diagnostics/fixes.ts";
 import type { ChangeReport, Preview } from "./change_shapes.ts";
-import { capitalized } from "./page/words.ts";
 
 export function runPreview(
   { source: { naming }, schedule: { name, request } }: FoundSchedule,
@@ -30,16 +29,12 @@ export function runPreview(
 }
 
 /** @throws OutboxError `no` if the settings no longer describe what the dialog showed */
-export async function runShown(
-  shown: FoundSchedule,
-  context: Context,
-  allowNetworkFs: boolean,
-): Promise<ChangeReport> {
+export async function runShown(shown: FoundSchedule, context: Context): Promise<ChangeReport> {
   const { name } = shown.schedule;
   const found = await findSchedule(context, name);
   if (!Bun.deepEquals([found.schedule, found.source], [shown.schedule, shown.source]))
     throw new OutboxError("no", "no changes made: the preview is out of date", "try again");
-  const run = await runSchedule(found, allowNetworkFs);
+  const run = await runSchedule(found);
   const [id] = run.answers.map(({ seq }) => refOf(seq, found.source.naming));
   const warnings = [...enqueueWarnings(run, found.settings, false)].map(capitalized);
   const says = [`Schedule ${name} enqueued a message`, ...warnings.map(escapeControls)];

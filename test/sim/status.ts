@@ -10,7 +10,14 @@ import type { Verdict } from "./scenario/status.ts";
 
 const READ = interpret({ dispatch: { notify_template: ["/bin/sh"] } }, placeOf("/", "/", {}));
 const KNOWN = { file: null, origin: "built-in", knowsDatabase: true, knowsSources: true } as const;
-const PROCESS = { env: {}, cwd: "/", uid: 0, allowSharedDir: false, actor: "anna" };
+const PROCESS = {
+  env: {},
+  cwd: "/",
+  uid: 0,
+  allowSharedDir: false,
+  allowNetworkFs: false,
+  actor: "anna",
+};
 
 export async function verdictOf(
   production: Production,
@@ -29,7 +36,6 @@ export async function verdictOf(
     naming,
     name: "default",
     isDefault: true,
-    allowSharedDir: false,
     password: null,
   };
   const { facts } = await code.readDatabase(store, source, { ...inspector, standingOf });

@@ -29,11 +29,12 @@ export class Looking {
         ...host,
         ...values,
         allowSharedDir: false,
+        allowNetworkFs: false,
         actor: "web",
         fileLockTimeoutMs: 200,
         warn: () => undefined,
       },
-      { readOnly: values["read-only"] === true, allowNetworkFs: false },
+      { readOnly: values["read-only"] === true },
     );
   }
 

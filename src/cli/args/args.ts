@@ -1,4 +1,5 @@
 /** The parsed words and flags of a command line. */
+import { PLACE_FLAGS } from "../../app/context.ts";
 import { invariant } from "../../core/errors.ts";
 import type { Flag } from "./command.ts";
 
@@ -13,6 +14,8 @@ export interface Args {
   list(flag: string): readonly string[];
   /** Whether a `boolean` flag was given. */
   on(flag: string): boolean;
+  /** Whether the command defines the flag. */
+  takes(flag: string): boolean;
 }
 
 /** A command line that has passed the strict check. */
@@ -43,6 +46,7 @@ export function argsOf(
     rest,
     text: (name) => values[defined(name, "string")] as string | undefined,
     on: (name) => values[defined(name, "boolean")] === true,
+    takes: (name) => name in flags,
     // citty keeps only the last value of a repeated flag.
     list: (name) => {
       const prefix = `--${defined(name, "multiple")}=`;
@@ -58,4 +62,10 @@ export function argsOf(
  */
 export function withSource(args: Args, name: string | undefined): Args {
   return { ...args, text: (flag) => (flag === "source" ? name : args.text(flag)) };
+}
+
+/** Returns the flags that chose the settings and the database, for a command that repeats them. */
+export function placeFlags(args: Args): Record<string, string> {
+  const given = PLACE_FLAGS.map((flag) => [flag, args.text(flag)]);
+  return Object.fromEntries(given.filter(([, value]) => value !== undefined));
 }

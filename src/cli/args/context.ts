@@ -10,7 +10,7 @@ import type { Args } from "./args.ts";
 
 /** A command that accepts several `--source` flags passes the one to use. */
 export function contextOf(
-  args: Pick<Args, "text" | "on">,
+  args: Pick<Args, "text" | "on" | "takes">,
   io: Io,
   { source }: Pick<Context, "source"> = { source: args.text("source") },
 ): Context {
@@ -28,6 +28,7 @@ export function contextOf(
     db: args.text("db"),
     source,
     allowSharedDir: allowsSharedDir(env["OUTBOX_ALLOW_SHARED_DIR"]),
+    allowNetworkFs: args.takes("allow-network-fs") && args.on("allow-network-fs"),
     actor: `uid ${io.uid}`,
     warn: (text) => warn(io, text),
     inform: (text) => {

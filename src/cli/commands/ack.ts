@@ -5,7 +5,7 @@
 import { defineCommand } from "citty";
 import { namedDatabase } from "../../app/databases.ts";
 import { findDatabase } from "../../app/inbox.ts";
-import { openOptions, withStore } from "../../app/open.ts";
+import { inDatabase } from "../../app/open.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { jsonLine } from "../../core/format.ts";
 import { readRef } from "../../core/ref.ts";
@@ -64,7 +64,7 @@ async function run(args: Args, io: Io): Promise<number> {
     return withMessageIds(args, io, async ([found]) => (found ? ack(found.store) : OK), {
       texts: [id],
     });
-  return withStore(openOptions(await findDatabase(context, source), context), context, ack);
+  return inDatabase(await findDatabase(context, source), context, ack);
 }
 
 function print(args: Args, io: Io, id: string, outcome: AckOutcome): number {

@@ -12,7 +12,7 @@ import type { EffectiveSetting } from "../../settings/effective.ts";
 import { locate, userFile } from "../../settings/file.ts";
 import { readSettings } from "../../settings/load.ts";
 import { runForeground } from "../../transport/command/foreground.ts";
-import type { Args } from "../args/args.ts";
+import { type Args, placeFlags } from "../args/args.ts";
 import { type Arguments, handler } from "../args/command.ts";
 import { contextOf } from "../args/context.ts";
 import { JSON_FLAG } from "../args/flags.ts";
@@ -116,11 +116,7 @@ function show(args: Args, io: Io): number {
   const lines = text.split("\n").slice(1);
   const isCut = rows.some((row, n) => row.some((it) => !lines[n]?.includes(escapeControls(it))));
   if (isCut && terminal.stderr) {
-    const given = ["config", "db", "source"].map((flag) => [flag, args.text(flag)] as const);
-    const flags = given.map(([flag, value]) =>
-      value === undefined ? "" : flagsOf({ [flag]: value }),
-    );
-    const whole = inShell("See all", `outbox config show${flags.join("")} | less`);
+    const whole = inShell("See all", `outbox config show${flagsOf(placeFlags(args))} | less`);
     io.err("");
     printNotes([{ why: "Long values are truncated.", fixes: [whole] }], io);
   }

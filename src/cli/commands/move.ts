@@ -3,13 +3,7 @@
  * is killed.
  */
 import { defineCommand } from "citty";
-import {
-  type Database,
-  databaseOf,
-  namingOf,
-  type Source,
-  sourceNamed,
-} from "../../app/databases.ts";
+import { type Database, databaseOf, type Source, sourceNamed } from "../../app/databases.ts";
 import { parseFilter, selectionIn } from "../../app/filters.ts";
 import { holdsLostByMove } from "../../app/holds.ts";
 import type { MessageId } from "../../app/message_ids.ts";
@@ -101,7 +95,7 @@ async function run(given: Args, io: Io): Promise<number> {
       moveAll(args, io, { ...target, into }, await partsOf(ids, io));
     if (hasIds) return withMessageIds(args, io, moveIds, { except: target.path });
     const database = databaseOf(context, settings);
-    const naming = namingOf(context, settings, database.path);
+    const { naming } = database;
     return open(database, async (from) => {
       const hasFilter = all || Object.keys(filter).length > 0;
       const selection = hasFilter ? selectionIn(filter, await clockAheadS(from, io)) : null;

@@ -61,7 +61,7 @@ async function run(args: Args, io: Io): Promise<number> {
   if (name === undefined)
     throw new OutboxError("usage", "schedules run requires NAME", "outbox schedules lists them");
   const found = await findSchedule(contextOf(args, io), name);
-  const result = await runSchedule(found, args.on("allow-network-fs"));
+  const result = await runSchedule(found);
   const code = await printAnswers(result, { args, io, settings: found.settings });
   if (io.terminal().stderr) await printEnqueueHint(result.answers, found.context, io);
   return code;

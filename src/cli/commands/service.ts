@@ -3,6 +3,7 @@
  * this user. For cron, it can also install or remove the line.
  */
 import { defineCommand } from "citty";
+import { PLACE_FLAGS } from "../../app/context.ts";
 import { type CronChange, setCronEntry } from "../../app/crontab.ts";
 import { type Service, serviceOf } from "../../app/service.ts";
 import { OutboxError } from "../../core/errors.ts";
@@ -89,7 +90,7 @@ async function run(args: Args, io: Io): Promise<number> {
     io.out(`${CHANGES[await setCronEntry(context, null)]}\n`);
     return OK;
   }
-  const service = await serviceOf(context, args.on("allow-network-fs"));
+  const service = await serviceOf(context);
   const text = textFor(manager, service, pingOf(args, io, manager), io);
   if (change === "install") {
     io.out(`${CHANGES[await setCronEntry(context, text)]}\n`);
@@ -145,7 +146,7 @@ function pingOf(args: Args, io: Io, manager: Manager): Ping | null {
 
 /** Returns the commands that install the text, each after a label. */
 function howToInstall(manager: Manager, args: Args, { isRoot }: Service): readonly string[] {
-  const given = ["config", "db", "source", "ping"].flatMap((flag) => {
+  const given = [...PLACE_FLAGS, "ping"].flatMap((flag) => {
     const value = args.text(flag);
     return value === undefined ? [] : [`--${flag}`, value];
   });

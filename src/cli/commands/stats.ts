@@ -36,7 +36,7 @@ export default defineCommand<Arguments>({
 });
 
 async function run(args: Args, io: Io): Promise<number> {
-  if (args.on("prometheus")) return printMetrics(args, io, await statusFor(args, io, "stats"));
+  if (args.on("prometheus")) return printMetrics(args, io, await statusFor(args, io));
   if (isForProgram(args)) return printMetrics(args, io);
   const { sources } = await printStatus(args, io, "stats");
   // A database that does not exist yet is not a failure.

@@ -69,7 +69,6 @@ async function run(args: Args, io: Io): Promise<number> {
   const token = "port" in endpoint ? io.entropy.token() : null;
   await using routes = new Routes(context, {
     readOnly: args.on("read-only"),
-    allowNetworkFs: args.on("allow-network-fs"),
     stop,
   });
   const host = "port" in endpoint ? endpoint.host : undefined;

@@ -1,7 +1,7 @@
 /** Runs `retry`, `cancel` or `purge`, and prints what was changed and what was refused. */
 import { changeDatabase } from "../../app/bulk_change.ts";
 import type { Context } from "../../app/context.ts";
-import { databaseOf, namingOf, type Source, sourcesToLookAt } from "../../app/databases.ts";
+import { databaseOf, type Source, sourcesToLookAt } from "../../app/databases.ts";
 import { exactGuesses } from "../../app/filter_guesses.ts";
 import { parseFilter } from "../../app/filters.ts";
 import type { MessageId } from "../../app/message_ids.ts";
@@ -164,7 +164,7 @@ async function refuseSent(call: Call): Promise<void> {
   if (statuses.length === 0 || !statuses.every(isSent)) return;
   parseFilter(input, context);
   const { settings } = await lenientSettings(context);
-  const naming = namingOf(context, settings, databaseOf(context, settings).path);
+  const { naming } = databaseOf(context, settings);
   // Without a flag, `ls` would read all sources.
   const isOnly = sourcesToLookAt({ ...context, source: undefined }, settings).length === 1;
   const scope = sourceFlags(naming, isOnly);
@@ -215,7 +215,7 @@ async function changeByFilter(call: Call, operation: ChangeByFilter): Promise<nu
   for (const source of names.size === 0 ? [undefined] : names) {
     const database = databaseOf({ ...context, source }, settings);
     const step = await changeDatabase(database, operation, reporting, result.changed);
-    left.push([namingOf(context, settings, database.path), step.copies ?? []]);
+    left.push([database.naming, step.copies ?? []]);
     result = sum(result, step);
     if (!result.done) break;
   }

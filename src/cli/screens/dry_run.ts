@@ -72,7 +72,7 @@ export async function printDryRun(
   let listed = 0;
   let firstError: OutboxError | null = null;
   let hasFault = false;
-  for await (const found of dryRun(context, loaded, sources, args.on("allow-network-fs"))) {
+  for await (const found of dryRun(context, loaded, sources)) {
     if (found.kind !== "prediction") {
       if (found.kind === "outage") firstError ??= found.error;
       else hasFault = true;

@@ -3,8 +3,8 @@
  * no command, or there never was a runner.
  */
 import type { Context } from "../../app/context.ts";
-import { databaseOf, namingOf } from "../../app/databases.ts";
-import { openOptions, withStore } from "../../app/open.ts";
+import { databaseOf } from "../../app/databases.ts";
+import { inDatabase } from "../../app/open.ts";
 import { inspectSource, createInspector, type Surroundings } from "../../app/surroundings.ts";
 import type { Answer } from "../../core/dispatch.ts";
 import { refOf } from "../../core/ref.ts";
@@ -26,9 +26,8 @@ export async function printEnqueueHint(
   const { wrong, settings } = await inspector.reading();
   if (wrong !== null) return; // already printed
   const database = databaseOf(context, settings);
-  const naming = namingOf(context, settings, database.path);
-  const note = await withStore(openOptions(database, context), context, async (store) =>
-    noteOf(store, created, await inspectSource(store, naming, inspector)),
+  const note = await inDatabase(database, context, async (store) =>
+    noteOf(store, created, await inspectSource(store, database.naming, inspector)),
   );
   if (note !== null) printNotes([note], io);
 }

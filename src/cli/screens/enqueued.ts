@@ -1,5 +1,5 @@
 /** Prints the result of `enqueue` and `revive`: IDs, warnings and hints. */
-import { databaseOf, namingOf } from "../../app/databases.ts";
+import { databaseOf } from "../../app/databases.ts";
 import { enqueueWarnings, type Submitted } from "../../app/enqueue.ts";
 import type { Answer } from "../../core/dispatch.ts";
 import { duplicateWarnings } from "../../core/request.ts";
@@ -104,6 +104,5 @@ export async function printEndings(
   if (!isUnsent && (endings.length === 0 || !io.terminal().stderr)) return false;
   const { printEndedDuplicates } = await import("./ended_duplicates.ts");
   const context = contextOf(args, io);
-  const { path } = databaseOf(context, settings);
-  return printEndedDuplicates(submitted, namingOf(context, settings, path), io);
+  return printEndedDuplicates(submitted, databaseOf(context, settings).naming, io);
 }

@@ -1,4 +1,5 @@
 /** Formats help text: headings, and sentences in a column beside their labels. */
+import { fill } from "../../core/text.ts";
 import type { Terminal } from "../terminal/io.ts";
 import { bold } from "../terminal/output.ts";
 
@@ -92,15 +93,4 @@ export function labelWidth(lines: readonly Line[]): number {
 export function wrapped(text: string, width: number): readonly string[] {
   // A brace stays with the word inside it.
   return fill(text.split(/(?<!\{) (?!\})/), width);
-}
-
-function fill(words: readonly string[], width: number): readonly string[] {
-  const lines: string[] = [];
-  for (const word of words) {
-    const last = lines.at(-1);
-    if (last !== undefined && last.length + 1 + word.length <= width)
-      lines[lines.length - 1] = `${last} ${word}`;
-    else lines.push(word);
-  }
-  return lines;
 }

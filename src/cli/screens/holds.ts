@@ -2,7 +2,7 @@
 import type { Context } from "../../app/context.ts";
 import { type Source, sourcesToLookAt } from "../../app/databases.ts";
 import { currentHolds, isEverything } from "../../app/holds.ts";
-import { readOnlyOptions, withStore } from "../../app/open.ts";
+import { openOptions, withStore } from "../../app/open.ts";
 import { parseScope } from "../../app/operation_input.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { commandIn, type Naming } from "../../core/ref.ts";
@@ -50,7 +50,8 @@ export async function reportOtherSources(
   const notes: Note[] = [];
   for (const source of sourcesToLookAt(context, settings).slice(1)) {
     try {
-      const holds = await withStore(readOnlyOptions(source, context, true), context, currentHolds);
+      const options = { ...openOptions(source, context), readOnly: true } as const;
+      const holds = await withStore(options, context, currentHolds);
       notes.push(...[noteOf(source, holds)].filter((note) => note !== null));
     } catch (error) {
       // Without a database it has no messages. Other errors are the business of `status`.

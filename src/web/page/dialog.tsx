@@ -1,6 +1,7 @@
 /** Asks before a change: how many messages, to whom, and which command does the same. */
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { capitalized } from "../../core/text.ts";
 import type { ChangeReport, Preview } from "../change_shapes.ts";
 import { HoldFields, type HoldOptions, holdParams } from "./hold_fields.tsx";
 import { queryOf } from "./url.ts";
@@ -8,7 +9,7 @@ import { Command } from "./parts/command.tsx";
 import { Clipped, Lines, Stored } from "./parts/text.tsx";
 import { connection } from "./server/connection.ts";
 import { isNumberOf, needsNumber, type Step } from "./steps.ts";
-import { capitalized, counted, formatCount } from "./words.ts";
+import { counted, formatCount } from "./words.ts";
 
 export interface Done extends ChangeReport {
   readonly command: string;

@@ -35,10 +35,6 @@ export function statusWord(status: string): string {
   return status.replace("_", " ");
 }
 
-export function capitalized(text: string): string {
-  return text.charAt(0).toUpperCase() + text.slice(1);
-}
-
 /** Leaves out the seconds after a minute, or a column of ages would never stand still. */
 export function age(seconds: number): string {
   if (seconds < 1) return "0s";

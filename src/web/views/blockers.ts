@@ -2,11 +2,11 @@
 import { currentHolds } from "../../app/holds.ts";
 import type { OpenSource } from "../../app/open.ts";
 import type { Inspector } from "../../app/surroundings.ts";
+import { capitalized } from "../../core/text.ts";
 import { heldBy, lasting } from "../../diagnostics/causes.ts";
 import type { Explainable } from "../../diagnostics/waiting_cause.ts";
 import { problem } from "../../diagnostics/problems.ts";
 import type { Hold, Selection } from "../../store/view.ts";
-import { capitalized } from "../page/words.ts";
 import type { Messages } from "../shapes.ts";
 import { resumeFix, scopeOf, shownProblem } from "./problems.ts";
 

@@ -52,7 +52,6 @@ async function overviewOf(reader: Reader, range: Range): Promise<Overview> {
   const inspector = createInspector(context);
   const details = new Map<Content | null, Detailed>();
   const facts = await getStatus(context, {
-    allowNetworkFs: reader.options.allowNetworkFs,
     read: (source, work) =>
       reader.read(source, async (open) => {
         const found = await work(open.store);

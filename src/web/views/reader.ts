@@ -20,7 +20,6 @@ type Work<T> = (source: OpenSource) => Promise<T>;
 
 interface ReaderOptions {
   readonly readOnly: boolean;
-  readonly allowNetworkFs: boolean;
 }
 
 export class Reader {

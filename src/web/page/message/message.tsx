@@ -1,6 +1,6 @@
 /** One message: why it is where it is, what was tried, and what is in it. */
 import { useLayoutEffect } from "preact/hooks";
-import { escapeControls } from "../../../core/text.ts";
+import { capitalized, escapeControls } from "../../../core/text.ts";
 import type { Message } from "../../shapes.ts";
 import { urlOf, queryOf } from "../url.ts";
 import { Link, redirect } from "../navigation.tsx";
@@ -9,7 +9,7 @@ import { Lines, Linked, Stored, Time } from "../parts/text.tsx";
 import { Section, View } from "../parts/view.tsx";
 import { useLive } from "../server/hooks.ts";
 import { fixesOn } from "../steps.ts";
-import { capitalized, counted, inOwnZone, momentOf, statusWord } from "../words.ts";
+import { counted, inOwnZone, momentOf, statusWord } from "../words.ts";
 import { Attempts } from "./attempts.tsx";
 
 interface Props {

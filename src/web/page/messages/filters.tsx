@@ -1,7 +1,7 @@
 /** The controls above the list. Every part of the filter shows in one of them, or as a chip. */
 import { useLayoutEffect, useState } from "preact/hooks";
 import { isPendingFilter, narrowedTo } from "../../../core/filters.ts";
-import { escapeControls } from "../../../core/text.ts";
+import { capitalized, escapeControls } from "../../../core/text.ts";
 import type { Choice, Messages } from "../../shapes.ts";
 import {
   type Filter,
@@ -15,7 +15,7 @@ import {
 import { KeyHints } from "../keys.tsx";
 import { go, Link } from "../navigation.tsx";
 import { Clipped } from "../parts/text.tsx";
-import { capitalized, cappedCount, momentOf, statusWord } from "../words.ts";
+import { cappedCount, momentOf, statusWord } from "../words.ts";
 
 const STATUSES = ["pending", "delivering", "delivered", "acked", "dead_letter", "expired"];
 

@@ -1,11 +1,11 @@
 /** The frame of a view: its title, its sections, and what stands there if it has no content. */
 import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect } from "preact/hooks";
+import { capitalized } from "../../../core/text.ts";
 import { listUrl } from "../url.ts";
 import { arrive, Link } from "../navigation.tsx";
 import type { Failure } from "../server/answer.ts";
 import { type Live, useConnection } from "../server/hooks.ts";
-import { capitalized } from "../words.ts";
 import { Stored } from "./text.tsx";
 
 export function useTitle(title: string): void {

@@ -78,6 +78,7 @@ test.each([
           text,
           list: (flag) => args.list(flag),
           on: (flag) => args.on(flag),
+          takes: (flag) => args.takes(flag),
         },
       };
     },

@@ -64,7 +64,6 @@ function source(name: string, content: Partial<Content> | null): SourceStatus {
       name,
       path: `/${name}.db`,
       isDefault: false,
-      allowSharedDir: false,
       password: null,
       naming: VIEW.naming,
     },

@@ -38,7 +38,7 @@ test.each([
   "schedules run daily",
   "run --once",
 ])("%s creates a database on NFS only with the flag", async (line) => {
-  await using place = new Workstation();
+  using place = new Workstation();
   const outbox = onNfs(place);
   const refused = await outbox(line);
   expect(refused.code).not.toBe(0);
@@ -51,7 +51,7 @@ test.each([
 test.each(["run --once", "run --dry-run", "status", "status --check"])(
   "%s objects to an existing database on NFS unless it has the flag",
   async (line) => {
-    await using place = new Workstation();
+    using place = new Workstation();
     const outbox = onNfs(place);
     await outbox(`enqueue --kind ping --to me ${FLAG}`);
     const [plain, allowed] = [await outbox(line), await outbox(`${line} ${FLAG}`)];
@@ -62,7 +62,7 @@ test.each(["run --once", "run --dry-run", "status", "status --check"])(
 );
 
 test("a service passes the flag on to its runner", async () => {
-  await using place = new Workstation();
+  using place = new Workstation();
   const outbox = onNfs(place);
   expect((await outbox(`service cron ${FLAG}`)).stdout).toContain(FLAG);
   expect((await outbox("service cron")).stdout).not.toContain(FLAG);

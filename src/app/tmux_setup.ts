@@ -1,11 +1,13 @@
 /** Sets up waking agents in tmux: the wake script, and the settings that route pings to it. */
-import { readFileSync } from "node:fs";
+import { chmodSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { OutboxError } from "../core/errors.ts";
 import { quoted } from "../core/text.ts";
+import { filesBy } from "../platform/files.ts";
+import { exposureOf, follow } from "../platform/trust.ts";
 import { replaceFile, writeNewFile } from "../platform/write_file.ts";
 import { decode } from "../settings/contents.ts";
-import { isVisible, locate, namedFile, openSource } from "../settings/file.ts";
+import { isVisible, locate, namedFile, openSource, SYSTEM_FILE } from "../settings/file.ts";
 import { withSetting } from "../settings/insert.ts";
 import { readSettings } from "../settings/load.ts";
 import { explain, loadSettings } from "../settings/mistakes.ts";
@@ -38,9 +40,16 @@ export async function setUpTmux(
   // A new user file would hide the system's settings.
   const isDefault = path === undefined && namedFile(context) === null;
   const file = (isDefault ? locate(context)?.path : undefined) ?? wanted;
-  const script = join(dirname(wanted), "wake-tmux");
-  writeScript(script, context);
-  for (const program of ["tmux", "ps"])
+  const isShared = context.uid === 0 && (file === SYSTEM_FILE || isReadByOthers(file));
+  const script = join(dirname(isShared ? file : wanted), "wake-tmux");
+  // Other users have tmux servers of their own.
+  if (isShared) context = { ...context, env: { ...context.env, TMUX_TMPDIR: "" } };
+  if (isVisible(script)) checkScript(script, isShared, context);
+  else {
+    writeNewFile(script, scriptText(context), 0o700);
+    if (isShared) chmodSync(script, 0o755);
+  }
+  for (const program of process.platform === "linux" ? ["tmux"] : ["tmux", "ps"])
     if (lookUp(program, context.env).kind !== "found")
       context.warn(`${program} is not in your PATH; install it, because outbox wake needs it`);
   const values = tmuxSettings(script, context);
@@ -54,7 +63,8 @@ export async function setUpTmux(
 
 /** Returns false if the file has the route already. Alerts and `catch_up` affect other kinds too. */
 function addRoute(context: Context & { readonly config: string }, script: string): boolean {
-  const { routes } = loadSettings(context).settings.dispatch;
+  const before = loadSettings(context).settings;
+  const { routes } = before.dispatch;
   if (routes.get("revival_ping")?.notify_template?.[0] === script) return false;
   const file = trustedFile(context.config, context.uid);
   const byHand = "nothing was changed; without --add, this command prints the lines to merge";
@@ -66,12 +76,15 @@ function addRoute(context: Context & { readonly config: string }, script: string
     path,
     routeLines(script, context).join("\n"),
   );
-  const { wrong, lineOf } = explain({
+  const { wrong, settings } = explain({
     ...openSource(context),
     text: decode(Buffer.from(text), file),
   });
-  if (wrong !== null || lineOf(path) === null)
-    throw new OutboxError("no", `cannot add the route to the YAML of ${file}`, byHand);
+  // A new key hides that of a merge, and an anchor carries the route to other places.
+  const others = new Map(settings.dispatch.routes);
+  const rest = { ...settings, dispatch: { ...settings.dispatch, routes: others } };
+  if (wrong !== null || !others.delete("revival_ping") || !Bun.deepEquals(rest, before))
+    throw new OutboxError("no", `cannot add the route without other changes to ${file}`, byHand);
   replaceFile(file, text, context.entropy.id());
   return true;
 }
@@ -89,10 +102,27 @@ exec "$outbox" wake -- "$OUTBOX_DELIVER_TO"
 `;
 }
 
-function writeScript(path: string, context: Context): void {
-  const text = scriptText(context);
-  if (!isVisible(path)) writeNewFile(path, text, 0o700);
-  else if (!hasText(path, text))
+/** Every user may run outbox with a settings file of root that they can read. */
+function isReadByOthers(path: string, bits = 0o044): boolean {
+  const mode = statSync(path, { throwIfNoEntry: false })?.mode ?? 0;
+  return (mode & bits) !== 0 && (path === "/" || isReadByOthers(dirname(path), 0o011));
+}
+
+/** The runner executes an existing script, so it must be as safe as the settings file. */
+function checkScript(path: string, isShared: boolean, context: Context): void {
+  const way = follow(path, context.uid, filesBy(), context.uid !== 0);
+  const refusal = (why: string): OutboxError =>
+    new OutboxError(
+      "permission",
+      `cannot use ${path}: ${why}`,
+      "remove it and repeat this command",
+    );
+  const exposure = exposureOf(way);
+  if (exposure !== null) throw refusal(`another user owns or can change ${exposure.path}`);
+  if (way.file?.kind !== "file") throw refusal("it is not a regular file");
+  if (isShared && !(isReadByOthers(way.real) && isReadByOthers(way.real, 0o011)))
+    throw refusal("other users share these settings, but only root can run it");
+  if (!hasText(path, scriptText(context)))
     context.warn(
       `kept ${path}, which differs from the script of this version; ` +
         `to replace it, run rm ${quoted(path)} and repeat this command`,

@@ -25,6 +25,7 @@ let loaded: Libc | "none" | undefined;
  * fails with any other C library.
  */
 const GLIBC = "/$LIB/libc.so.6";
+const ACL = "system.posix_acl_access";
 
 function load(): Libc | null {
   if (process.platform !== "linux") return null;
@@ -35,7 +36,7 @@ function load(): Libc | null {
       localtime_r: { args: ["ptr", "ptr"], returns: "ptr" },
     }).symbols;
     return {
-      hasAcl: (path) => c.getxattr(cText(path), cText("system.posix_acl_access"), null, 0) > 0,
+      hasAcl: (path) => c.getxattr(cText(path), cText(ACL), null, 0) > 0,
       isTerminal: (descriptor) => c.isatty(descriptor) === 1,
       utcOffsetS(epochS) {
         const tm = new Uint8Array(TM_BYTES);
@@ -58,7 +59,7 @@ const [TM_BYTES, TM_GMTOFF] = [56, 40];
 const SHARED_CLOCK: Readonly<Record<string, number>> = { linux: 1, darwin: 8 };
 
 /** Opens functions of the C library of this process, also of musl; null if that fails. */
-function fromLoaded<Symbols>(
+export function fromLoaded<Symbols>(
   open: (library: string) => { readonly symbols: Symbols },
 ): Symbols | null {
   try {
@@ -104,6 +105,27 @@ export function openPoll(): ((descriptor: number) => boolean) | null {
     asked[1] = POLLOUT;
     return c.poll(asked, 1, 0) !== 0;
   };
+}
+
+/**
+ * Gives an open file the access control list of another one, or none if that has none. On Linux,
+ * the list changes what the mode means. Returns false if that fails.
+ */
+export function copyAcl(from: string, descriptor: number): boolean {
+  if (process.platform !== "linux") return true;
+  const c = fromLoaded((library) =>
+    ffi().dlopen(library, {
+      getxattr: { args: ["ptr", "ptr", "ptr", "usize"], returns: "i32" },
+      fsetxattr: { args: ["i32", "ptr", "ptr", "usize", "i32"], returns: "i32" },
+      fremovexattr: { args: ["i32", "ptr"], returns: "i32" },
+    }),
+  );
+  if (c === null) return false;
+  const [name, list] = [cText(ACL), new Uint8Array(65_536)];
+  // A new file inherits the default list of its directory.
+  c.fremovexattr(descriptor, name);
+  const length = c.getxattr(cText(from), name, list, list.length);
+  return length <= 0 || c.fsetxattr(descriptor, name, list, length, 0) === 0;
 }
 
 const SIGHUP = 1;

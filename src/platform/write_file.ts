@@ -15,6 +15,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { isDenied, OutboxError, refusedCode, refusedWords } from "../core/errors.ts";
+import { copyAcl } from "./libc.ts";
 
 /** Creates a file. Never overwrites an existing one. */
 export function writeNewFile(path: string, text: string | Uint8Array, mode = 0o600): void {
@@ -27,8 +28,8 @@ export function writeNewFile(path: string, text: string | Uint8Array, mode = 0o6
 
 /**
  * Replaces a file in one step, so that a reader finds either the old text or the new one, also
- * after a power cut. An existing file keeps its group and mode. A new one has mode 0644, without
- * what the umask forbids.
+ * after a power cut. An existing file keeps its group, mode and access control list, and gains no
+ * reader at any time. A new one has mode 0644, without what the umask forbids.
  * @param suffix makes the name of the temporary file unique
  */
 export function replaceFile(path: string, text: string | Uint8Array, suffix: string): void {
@@ -37,11 +38,12 @@ export function replaceFile(path: string, text: string | Uint8Array, suffix: str
     if (before !== undefined && !before.isFile())
       throw new OutboxError("io", `cannot replace ${path}: not a regular file`, "specify a file");
     const fresh = `${path}.${suffix}`;
-    makeFile(fresh, 0o644, (descriptor) => {
+    makeFile(fresh, before === undefined ? 0o644 : 0o600, (descriptor) => {
       writeFileSync(descriptor, text);
       if (before !== undefined) {
-        keepGroup(descriptor, before.gid);
-        fchmodSync(descriptor, before.mode & 0o777);
+        const isKept = keepGroup(descriptor, before.gid) && copyAcl(path, descriptor);
+        // Otherwise, the group's bits would apply to different users.
+        fchmodSync(descriptor, before.mode & (isKept ? 0o777 : 0o707 | ((before.mode & 0o7) << 3)));
       }
       fsyncSync(descriptor);
       renameSync(fresh, path);
@@ -50,13 +52,14 @@ export function replaceFile(path: string, text: string | Uint8Array, suffix: str
 }
 
 /** Only root and members of a group may give a file to it. For others the file changes its group. */
-function keepGroup(descriptor: number, group: number): void {
+function keepGroup(descriptor: number, group: number): boolean {
   const { uid, gid } = fstatSync(descriptor);
-  if (gid === group) return;
   try {
-    fchownSync(descriptor, uid, group);
+    if (gid !== group) fchownSync(descriptor, uid, group);
+    return true;
   } catch (error) {
     if (!isDenied(error)) throw error;
+    return false;
   }
 }
 

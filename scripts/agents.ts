@@ -12,7 +12,14 @@ const root = join(import.meta.dir, "..");
 const suite = join(root, "test/agents");
 const ISOLATED = "unshare --map-root-user --net --pid --fork --kill-child --mount-proc".split(" ");
 
-const PACKAGES = { unshare: "util-linux", ip: "iproute2", tmux: "tmux", ps: "procps", jq: "jq" };
+const PACKAGES = {
+  unshare: "util-linux",
+  ip: "iproute2",
+  tmux: "tmux",
+  ps: "procps",
+  jq: "jq",
+  vim: "vim",
+};
 for (const [program, name] of Object.entries(PACKAGES))
   if (Bun.which(program, { PATH: "/usr/bin:/bin" }) === null) fail(`install the package ${name}`);
 const node = Bun.which("node") ?? fail("install Node 20 or later");

@@ -7,7 +7,7 @@ import { withBody } from "../core/envelope.ts";
 import { DEFAULT_REVIVAL_TTL_S, REVIVAL_KIND, revivalRequests } from "../core/revival.ts";
 import type { Reset } from "../core/time.ts";
 import { limitsFor, policyFor, type Settings } from "../settings/settings.ts";
-import { latestNotice, newNotice, type Notice } from "../transport/tmux/notices.ts";
+import { latestNotice, newNotice, type Notice, standingNotice } from "../transport/tmux/notices.ts";
 import { Pane, unlessRefused } from "../transport/tmux/pane.ts";
 import { Typist } from "../transport/tmux/typist.ts";
 import type { Context } from "./context.ts";
@@ -102,12 +102,14 @@ export function resetInPane(
   lateS: number,
 ): Reset {
   const pane = new Pane(seat, { ...context.env, ...policyFor(settings, REVIVAL_KIND)?.env });
-  const notice = latestNotice(pane.capture());
+  const notice = standingNotice(pane.capture());
   const reset = recall(pane, notice) ?? resetOf(notice, context, lateS);
   remember(pane, notice, reset);
   if (reset !== null) return reset;
   const what =
-    notice === null ? "shows no rate limit notice" : "has a rate limit notice without a time";
+    notice === null
+      ? "shows no rate limit notice after its last answer"
+      : "has a rate limit notice without a time";
   throw new OutboxError("no", `tmux ${seat}: the pane ${what}`, "use --reset-in or --reset-epoch");
 }
 

@@ -60,6 +60,44 @@ export function lacksCronDaemon(): boolean {
 
 const SYSTEMD_CRON = "/lib/systemd/system-generators/systemd-crontab-generator";
 
+export interface Process {
+  readonly pid: string;
+  readonly parent: string;
+  readonly group: string;
+  readonly name: string;
+  readonly args: string;
+  /** The path of its terminal; empty if it has none. */
+  readonly terminal: string;
+  readonly isForeground: boolean;
+  /** Whether it has opened the terminal for more than output; undefined if that is unknown. */
+  readonly hasInput?: boolean | undefined;
+}
+
+/** The device number of /dev/pts. */
+const PTS_MAJOR = 136;
+
+/** Returns the processes that have a pseudo-terminal, unless they have ended or are stopped. */
+export function terminalProcesses(): Process[] {
+  const names = hasOwnProc() ? process.getBuiltinModule("node:fs").readdirSync("/proc") : [];
+  return names.flatMap((pid) => {
+    const stat = /^\d+$/.test(pid) ? statOf(pid) : null;
+    const [state = "Z", parent = "", group = "", , tty, front] = stat ?? [];
+    const [device, stdin] = [Number(tty), linkIn(`/proc/${pid}/fd/0`)];
+    const minor = (device & 0xff) | ((device >> 12) & 0xfff00);
+    const controlling = ((device >> 8) & 0xfff) === PTS_MAJOR ? `/dev/pts/${minor}` : "";
+    const terminal = stdin?.match(/^\/dev\/pts\/\d+$/)?.[0] ?? controlling;
+    if (terminal === "" || /[ZT]/.test(state)) return [];
+    const [name = "", args = ""] = ["comm", "cmdline"].map((file) =>
+      read(`/proc/${pid}/${file}`)?.replaceAll("\0", " ").trim(),
+    );
+    // A pager reads a pipe, and opens the terminal next.
+    const inputs = [stdin, linkIn(`/proc/${pid}/fd/3`)];
+    const hasInput = stdin ? inputs.includes(terminal) || inputs.includes("/dev/tty") : undefined;
+    const isForeground = group === front || terminal !== controlling;
+    return { pid, parent, group, name, args, terminal, isForeground, hasInput };
+  });
+}
+
 /** Whether this process is in the foreground of its terminal. */
 export function isInForeground(): boolean | null {
   const fields = statOf("self");

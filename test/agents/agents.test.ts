@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { blockWith, textOf } from "../docs/pages.ts";
 import { COMMAND } from "./mock_api.ts";
 import { dependencies } from "./package.json" with { type: "json" };
-import { CLAUDE, CODEX, GEMINI, OPENCODE } from "./programs.ts";
+import { CLAUDE, CODEX, GEMINI, LAYOUTS, OPENCODE } from "./programs.ts";
 import { Seat } from "./seat.ts";
 
 const PAGE = "docs/heartbeats.md";
@@ -107,6 +107,40 @@ describe.each([CLAUDE, CODEX, GEMINI, OPENCODE])("$name", (program) => {
     await expectPingAtReset(seat, "read your mail");
     for (const _ of [1, 2]) await seat.run("outbox", "revive", "work", "--from-pane");
     await expectPingAtReset(seat, "read your mail");
+  });
+});
+
+describe.each(Object.entries(LAYOUTS))("the layout %s", (_, program) => {
+  test("is woken when it is empty, and at its limit", async () => {
+    await using seat = await new Seat(program).start();
+    for (const text of ["go on", `${"word ".repeat(40)}in C:\\`, `${"line\n".repeat(50)}end`]) {
+      expect(await seat.ping(text)).toMatchObject(DELIVERED);
+      expect(await seat.heard(text)).toHaveLength(1);
+    }
+    seat.api.mode = "limit";
+    expect(await seat.ping("read your mail")).toMatchObject(DELIVERED);
+    await expectPingAtReset(seat, "read your mail");
+    seat.api.mode = "ok";
+    await seat.retry();
+    expect(await seat.pending()).toEqual([]);
+  });
+
+  test("gets no key in shell mode, in a draft or in an editor", async () => {
+    await using seat = await new Seat(program).start();
+    await seat.keys("!");
+    expect(await seat.ping(COMMAND)).toMatchObject({ status: "pending" });
+    expect(await seat.screen()).not.toContain(COMMAND);
+    await seat.keys(program.name === "gemini" ? "Escape" : "BSpace");
+    for (const keys of [[DRAFT], ["Home"], ["End", "C-j"]]) {
+      await seat.keys(...keys);
+      await seat.shows(DRAFT);
+      expect(await seat.ping("go on")).toMatchObject(failed(DRAFT));
+    }
+    await seat.keys("C-g");
+    await seat.shows("\n~\n");
+    expect(await seat.ping("go on")).toMatchObject(failed("vim would receive"));
+    expect(await seat.screen()).not.toContain("go on");
+    expect(seat.api.requests).toEqual([]);
   });
 });
 

@@ -95,3 +95,21 @@ export const OPENCODE: Program = {
     },
   }),
 };
+
+/** Layouts that have no profile. */
+export const LAYOUTS: Readonly<Record<string, Program>> = {
+  "Claude Code for screen readers": {
+    ...CLAUDE,
+    flags: `${CLAUDE.flags} --ax-screen-reader`,
+    ready: "$",
+  },
+  "Gemini CLI for screen readers": { ...GEMINI, flags: "--screen-reader" },
+  "Gemini CLI's minimal view": {
+    ...GEMINI,
+    env: (url) => ({ ...GEMINI.env(url), NO_COLOR: "1" }),
+    files: (url, project) => ({
+      ...GEMINI.files(url, project),
+      ".gemini/state.json": { focusUiEnabled: true },
+    }),
+  },
+};

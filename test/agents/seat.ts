@@ -28,6 +28,7 @@ export class Seat implements AsyncDisposable {
       ...Object.fromEntries(["HOME", "TMPDIR", "TMUX_TMPDIR"].map((name) => [name, home])),
       CLAUDE_CODE_TMPDIR: home,
       PATH: `${home}/bin:/usr/bin:/bin`,
+      EDITOR: "vim",
       SHELL: "/bin/sh",
       LANG: "C.UTF-8",
       TZ: "UTC",

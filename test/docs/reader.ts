@@ -49,10 +49,11 @@ else db.run(text);
 const TMUX = `#!/bin/sh
 case $* in
   *list-panes*) printf '%%0\\t0\\t@0\\t0\\t$0\\t0\\twork\\tagent\\n' ;;
-  *pane_tty*) echo /dev/pts/0 ;;
+  *pane_tty*) echo /dev/staged ;;
   *pane_input_off*) echo 00 ;;
   *'#S:.#D') echo work:.%0 ;;
-  *capture-pane*) echo 80 2 1 1; echo 'Usage limit reached. Try again in 2h.'; echo "> $(cat "$HOME/input.txt" 2> /dev/null)" ;;
+  *capture-pane*) row="> $(cat "$HOME/input.txt" 2> /dev/null)"
+    echo 80 \${#row} 1 1; echo 'Usage limit reached. Try again in 2h.'; echo "$row" ;;
   *load-buffer*) cat > "$HOME/input.txt" ;;
   *' Enter '*) awk 1 "$HOME/input.txt" >> "$HOME/typed.txt"; rm "$HOME/input.txt" ;;
 esac
@@ -79,7 +80,7 @@ const STAND_INS: Readonly<Record<string, string>> = {
   "notify-send": `#!/bin/sh\necho "notify-send $*" >> "$HOME/asked.txt"\n`,
   mail: `#!/bin/sh\necho "mail $*: $(cat)" >> "$HOME/asked.txt"\n`,
   tmux: TMUX,
-  ps: `#!/bin/sh\n[ "$1" = -t ] || exec /bin/ps "$@"\necho "S+ 7 agent"\n`,
+  ps: `#!/bin/sh\n[ "$1" = -Aww ] || exec /bin/ps "$@"\necho "7 1 7 S+ staged agent"\n`,
   loginctl: `#!/bin/sh\necho "loginctl $*" >> "$HOME/asked.txt"\n`,
 };
 

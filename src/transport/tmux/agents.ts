@@ -12,8 +12,6 @@ export interface Profile {
   readonly findBox: (screen: Screen) => Box | null;
   /** What an empty box shows. Themes colour it freely, so it is not recognised by being grey. */
   readonly placeholder?: RegExp;
-  /** The option that resumes the work, in a limit menu that ignores Escape. */
-  readonly retryOption?: RegExp;
 }
 
 /** The rows and columns of the input, without prompt and frame. `bottom` and `right` are outside. */
@@ -73,7 +71,6 @@ const GEMINI: Profile = {
       ? boxBehindPrompt(screen, /^ [>*!](?: |$)/, 3)
       : null,
   placeholder: /^ {2}(?:Type your|Press ')/,
-  retryOption: /^│ (?<selected>●)? +(?<key>\d)\. Keep trying +│/m,
 };
 
 const OPENCODE: Profile = {

@@ -1,8 +1,8 @@
 /**
- * Reads the screen of a program that has no profile. The lowest prompt separates the history above
- * it from what is open below it, and the program is ready unless something is open.
+ * Reads the screen of a program that has no profile. It is ready only if nothing but a prompt is in
+ * front of the cursor, and no question is open. It holds the ping only if that stands alone there.
  */
-import { bytesOf } from "../../core/text.ts";
+import { draftAbove, type Prompt, promptIn } from "./prompts.ts";
 import {
   ANSWER,
   asks,
@@ -14,126 +14,182 @@ import {
   type Page,
   pageOf,
 } from "./questions.ts";
-import { type Reading, type Screen, squash } from "./screen.ts";
+import { type Cell, type Reading, type Screen, squash, textOf } from "./screen.ts";
 
-/** Text of this many bytes is not on the screen by chance. */
-const DISTINCT_BYTES = 40;
+const COLLAPSED = /\[pasted[^[\]]*\](?:#\d+)?$/i;
+const SHELL_MODE = /^!|^shell mode/i;
 
-/** The rows that show the ping's end. `whole`: only a prompt is in front of the ping. */
-interface Found {
-  readonly first: number;
-  readonly last: number;
-  readonly as: "whole" | "part" | "collapsed";
+/** A place between two columns. Its row is counted from 1. */
+interface Place {
+  readonly x: number;
+  readonly y: number;
 }
-
-/** A short text such as "continue" is `doubtful` behind other words, which may be a question. */
-type Claim = "own" | "doubtful" | "echoed";
 
 /** @param before the state before the ping was pasted; empty if it was not */
 export function readAnyProgram(screen: Screen, text: string, before: string): Reading {
-  const onlyEmoji = squash(text) === "";
-  const page = pageOf(screen, onlyEmoji);
-  const { at, cursor, column } = page;
-  const found = findText(page, squash(text, onlyEmoji));
-  const { prompt, claim } = findPrompt(page, found, (shown) => claimOf(page, shown, text, before));
-  const head = claim === "own" ? (found?.first ?? 0) : prompt;
-  const question = findQuestion(
-    page,
-    findStart(page, prompt, claim === "own"),
-    at(head - 1).isRule,
-  );
-  if (question !== null) return question;
-  const quote = at(prompt || cursor).text;
-  if (at(head).text.startsWith("!") && !squash(text).startsWith("!"))
-    return { state: "shell", quote };
-  const isLive = found !== null && (found.last === cursor || isFramed(page, found));
-  if ((claim === "own" || claim === "doubtful") && (isLive || before !== "echoed"))
-    return { state: "typed", quote };
-  // The cursor is at the start of a placeholder, and at the end of a draft.
-  const isFilled =
-    prompt === cursor && quote.replace(GLYPH, "") !== "" && column > at(prompt).indent + 2;
-  if (isFilled || (claim !== null && found?.as === "collapsed" && isLive))
-    return { state: "draft", quote };
-  return { state: claim === null ? "ready" : "echoed", quote };
-}
-
-function isFramed({ at }: Page, { first, last }: Omit<Found, "as">): boolean {
-  return at(first - 1).isRule && at(last + 1).isRule;
-}
-
-/** Looks for the end of the squashed ping, or for the marker of a collapsed paste. */
-function findText({ at, height }: Page, ping: string): Found | null {
-  for (let last = height; last > 0; last--) {
-    if (at(last).flat === "") continue;
-    let [first, rest] = [last, ping];
-    for (; first > 0; first--) {
-      const { flat } = at(first);
-      const start = flat.replace(GLYPH, "");
-      if (flat.endsWith(rest)) return { first, last, as: start === rest ? "whole" : "part" };
-      if (rest.endsWith(flat)) rest = rest.slice(0, rest.length - flat.length);
-      else if (start !== "" && rest.endsWith(start)) return { first, last, as: "part" };
-      else break;
-    }
-    if (bytesOf(ping.slice(rest.length)) >= DISTINCT_BYTES)
-      return { first: first + 1, last, as: "part" };
-    // A hint can follow a slash command.
-    if (ping.startsWith("/") && at(last).flat.replace(GLYPH, "").startsWith(ping))
-      return { first: last, last, as: "part" };
-    for (let [y, joined] = [last, ""]; y > last - 3; y--) {
-      joined = at(y).flat + joined;
-      if (/\[pasted[^[\]]*\](?:#\d+)?$/i.test(joined)) return { first: y, last, as: "collapsed" };
-    }
+  const page = pageOf(screen);
+  const { at } = page;
+  const caret = caretOf(screen, page);
+  const prompt = lowestPrompt(page, caret);
+  // Some programs leave the cursor below their input box, and draw none in it.
+  const isParked =
+    caret.x === 0 &&
+    !screen.isLineMode &&
+    (!screen.cursor.isVisible || isFramed(page, prompt)) &&
+    prompt < caret.y;
+  const rowEnds = screen.cells.map((row, y) => ({ x: row.length, y: y + 1 }));
+  const ends = isParked ? rowEnds.slice(Math.max(prompt - 1, 0), caret.y - 1) : [];
+  for (const end of [caret, ...ends.reverse()]) {
+    const head = standsAlone(screen, page, end, { text, before });
+    if (head === 0 || (end !== caret && (before === "" || ANSWER.test(at(head).label)))) continue;
+    const isShell = SHELL_MODE.test(at(head).text) && !SHELL_MODE.test(text);
+    const question = findQuestion(pageOf(screen), end.y + 1, at(head - 1).isRule);
+    return question ?? { state: isShell ? "shell" : "typed", quote: at(end.y).text };
   }
-  return null;
+  const question = findQuestion(page, findStart(page, prompt), at(prompt - 1).isRule);
+  if (question !== null) return question;
+  const y = isParked && prompt > 0 ? prompt : caret.y;
+  const quote = at(y).text;
+  if (SHELL_MODE.test(quote)) return { state: "shell", quote };
+  if (y !== caret.y) return { state: stateWithoutCursor(screen, page, y, text), quote };
+  const front = frontOf(screen, caret);
+  const kind = promptIn(front);
+  const draft = kind === null ? y : continued(screen, page, y, front);
+  // A drawn cursor in front of a placeholder is as good as a visible one.
+  const hasPlaceholder = screen.cells[y - 1]?.[caret.x + 1]?.isFaint === true;
+  const isVisible = screen.cursor.isVisible || hasPlaceholder;
+  if (draft > 0 || (kind === "unmarked" && !isVisible))
+    return { state: "draft", quote: at(draft || y).text };
+  const isOnText = squash(inked(screen.cells[y - 1]?.slice(caret.x, caret.x + 2))) !== "";
+  return { state: isOnText && !hasPlaceholder ? "unsure" : "ready", quote };
 }
 
-function claimOf(page: Page, { first, last, as }: Found, text: string, before: string): Claim {
-  const { at, cursor, column } = page;
-  const [row, next, line] = [at(last), at(last + 1), text.replaceAll("\n", "")];
-  const isAtCursor = last === cursor;
-  if (before === "" && !(as === "whole" && isAtCursor && column > row.indent + 2)) return "echoed";
-  if (MARKER.test(row.text) && (next.isNumbered || ANSWER.test(next.label))) return "echoed";
-  if (first < last) return "own";
-  if (isQuestion(row.text) && !isQuestion(line)) return "echoed";
-  if (ANSWER.test(row.label) && ANSWER.test(at(last - 1).label)) return "echoed";
-  if (as !== "part" || bytesOf(squash(text)) >= DISTINCT_BYTES) return "own";
-  return isAtCursor && (isQuestion(line) || line.endsWith("?")) ? "own" : "doubtful";
+/** Whether the cursor is in an input box between two rules. */
+export function hasFramedInput(screen: Screen): boolean {
+  const page = pageOf(screen);
+  const { y } = caretOf(screen, page);
+  return isFramed(page, page.at(y).text === "" && !page.at(y - 1).isRule ? y - 1 : y);
 }
 
-/** Returns the row of the lowest prompt, or 0, and a claim if the ping is there or below. */
-function findPrompt(
+/** A program may draw a cursor of its own, and leave that of the terminal behind its output. */
+function caretOf({ cursor, carets }: Screen, { at }: Page): Place {
+  const isInRow = cursor.isVisible || GLYPH.test(at(cursor.y + 1).text);
+  const drawn = carets.findLast(({ y }) => y === cursor.y) ?? (isInRow ? cursor : carets.at(-1));
+  const { x, y } = drawn !== undefined && (drawn.x > 0 || drawn.y === cursor.y) ? drawn : cursor;
+  return { x, y: y + 1 };
+}
+
+function frontOf({ cells }: Screen, { x, y }: Place): string {
+  const row = cells[y - 1]?.slice(0, x) ?? [];
+  return textOf(row).replaceAll("\u00a0", " ") + " ".repeat(x - row.length);
+}
+
+function inked(cells: readonly Cell[] = []): string {
+  return cells.map(({ text, isFaint }) => (isFaint ? " " : text)).join("");
+}
+
+/** Whether the block of text around a row lies between two rules. */
+function isFramed({ at }: Page, y: number): boolean {
+  let [top, bottom] = [y - 1, y + 1];
+  while (at(top).text !== "") top--;
+  while (at(bottom).text !== "") bottom++;
+  return at(top).isRule && at(bottom).isRule;
+}
+
+/** In line mode, the rows above have been sent, unless the line has wrapped. */
+function continued(screen: Screen, page: Page, y: number, front: string): number {
+  const isWrapped = front !== "" && screen.cells[y - 2]?.length === screen.width;
+  if (isWrapped && promptIn(front) === "unmarked" && /\p{L}/u.test(page.at(y - 1).text))
+    return y - 1;
+  return screen.isLineMode && !isWrapped ? 0 : draftAbove(page, y, front);
+}
+
+/** Plain text in a box may be a placeholder. Only a paste can tell, and only the first one. */
+function stateWithoutCursor(screen: Screen, page: Page, y: number, text: string): Reading["state"] {
+  const input = squash(inked(screen.cells[y - 1])).replace(GLYPH, "");
+  if (input === "") return "ready";
+  const isPasted = squash(screen.rows.slice(y - 1).join("")).includes(squash(text).slice(-20));
+  return isFramed(page, y) && !isPasted && !COLLAPSED.test(input) ? "unsure" : "draft";
+}
+
+/** Returns the row of the prompt, if only the ping is behind it and ends at `end`; else 0. */
+function standsAlone(
+  screen: Screen,
   page: Page,
-  found: Found | null,
-  judge: (found: Found) => Claim,
-): { readonly prompt: number; readonly claim: Claim | null } {
-  let claim: Claim | null = null;
-  for (let [y, below] = [page.height, 0]; y > 0; y--) {
-    const row = page.at(y);
-    if (y === found?.last && (below <= 6 || y === page.cursor || isFramed(page, found)))
-      claim = judge(found);
-    const isShell = row.text.startsWith("!") && isFramed(page, { first: y, last: y });
-    if (claim === "own" || isShell) return { prompt: y, claim };
+  end: Place,
+  { text, before }: { readonly text: string; readonly before: string },
+): number {
+  const flatten = (words: string): string => squash(words, squash(text.slice(0, 999)) === "");
+  const rows = screen.cells
+    .slice(0, end.y)
+    .map((row, y) => frontOf(screen, { x: y + 1 < end.y ? row.length : end.x, y: y + 1 }));
+  // The cursor moves on to the next row when the ping fills its own.
+  const isFull = before !== "" && (rows.at(-2)?.length ?? 0) > screen.width - 6;
+  if (squash(rows.at(-1) ?? "", true) === "" && (screen.isLineMode || !isFull)) return 0;
+  if (hasTextBehind(screen, page, end)) return 0;
+  const isLong = before !== "" && (text.includes("\n") || Bun.stringWidth(text) > 20);
+  const mayScroll = isLong && before !== "unsure";
+  const ping = (isLong && COLLAPSED.exec(squash(rows.slice(-3).join("")))?.[0]) || flatten(text);
+  const allowed: (Prompt | null)[] = ["empty", "marked", before === "" ? "empty" : "unmarked"];
+  let rest = ping;
+  for (let y = end.y; y > 0; y--) {
+    const [row = "", { isRule, text: shown }] = [rows[y - 1], page.at(y)];
+    const flat = flatten(row);
+    if (isRule && (flat === "" || !rest.endsWith(flat)) && !/[─━═]{3}/.test(text))
+      return mayScroll && rest !== ping ? y + 1 : 0;
+    if (flat !== rest && rest.endsWith(flat)) {
+      rest = rest.slice(0, rest.length - flat.length);
+      continue;
+    }
+    if (isQuestion(shown) && !isQuestion(text)) return 0;
+    for (let x = row.length - 1; x >= 0; x--) {
+      const [front, input] = [row.slice(0, x), flatten(row.slice(x))];
+      if (input === "" || !rest.endsWith(input) || !allowed.includes(promptIn(front))) continue;
+      if (input === rest) return continued(screen, page, y, front) === 0 ? y : 0;
+      if (mayScroll && !flat.endsWith(rest) && promptIn(front) === "marked") return y;
+    }
+    return 0;
+  }
+  return mayScroll && rest !== ping ? 1 : 0;
+}
+
+/** A hint is fainter than the input, names a command's arguments, or stands far to the right. */
+function hasTextBehind({ cells }: Screen, page: Page, { x, y }: Place): boolean {
+  const [row = [], below = []] = cells.slice(y - 1);
+  const read = row[x - 1]?.isFaint === true ? textOf : inked;
+  const hasHint =
+    read === inked && row[x + 1]?.isFaint === true && /\w/.test(row[x + 1]?.text ?? "");
+  const behind = read(row.slice(hasHint ? x + 1 : x)).replace(/(?: {5}|[│┃║]).*/, "");
+  const isUsage = /^ [<[]/.test(behind) && /(?:^|\s)\/\S+$/.test(textOf(row.slice(0, x)));
+  if (squash(behind, true) !== "" && !isUsage) return true;
+  return isFramed(page, y) && !page.at(y + 1).isRule && squash(read(below)) !== "";
+}
+
+/** Returns the row that separates the history above it from what is open below it, or 0. */
+function lowestPrompt(page: Page, caret: Place): number {
+  for (let y = page.height; y > 0; y--) {
+    const [row, above] = [page.at(y), page.at(y - 1)];
+    const isLoneMark = y === caret.y && /^[\p{S}#%]$/u.test(row.text) && !above.isNumbered;
+    if (isLoneMark || (row.text.startsWith("!") && isFramed(page, y))) return y;
     const hasGlyph = GLYPH.test(row.text) && /^(?: |$)/.test(row.text.replace(GLYPH, ""));
     if (isSelected(page, y)) row.option = "selected";
-    else if (row.indent <= 3 && hasGlyph && (!row.text.startsWith("*") || page.at(y - 1).isRule))
-      return { prompt: y, claim };
-    if (row.text !== "") below++;
+    else if (row.indent <= 3 && hasGlyph && (!row.text.startsWith("*") || above.isRule)) return y;
   }
-  return { prompt: 0, claim };
+  return 0;
 }
 
 /** Returns the first row that can belong to an open question. */
-function findStart(page: Page, prompt: number, holdsPing: boolean): number {
+function findStart(page: Page, prompt: number): number {
   const { at, height } = page;
   // A line-based program asks its question directly above a bare prompt.
-  if (prompt > 0 && !holdsPing && at(prompt).text.replace(GLYPH, "") === "") {
+  if (prompt > 0 && !at(prompt).text.includes(" ")) {
     let y = prompt - (/^[^a-z]+$/i.test(at(prompt - 1).text) ? 2 : 1);
     if (at(y).text !== "" && asks(page, y)) return y;
     for (y = prompt - 1; at(y).isNumbered && !MARKER.test(at(y).text);) y--;
     const isHeading = /\?$|choose|select/i.test(at(y).text) || ANSWER.test(at(y + 1).label);
     if (y < prompt - 2 && isHeading && !MARKER.test(at(y).text)) return y;
   }
-  if (!holdsPing && isQuestion(at(prompt).text)) return prompt;
+  if (isQuestion(at(prompt).text)) return prompt;
   // Without a prompt, a question is history once enough output has followed it.
   let y = height;
   for (let plain = 0; y > prompt + 1 && plain < 8; y--)

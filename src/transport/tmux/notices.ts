@@ -2,6 +2,7 @@
 import { resetPhrases } from "../../core/reset_phrases.ts";
 import { sha256 } from "../../platform/hash.ts";
 import { recognise } from "./agents.ts";
+import { readAnyProgram } from "./any_program.ts";
 import { type Screen, squash } from "./screen.ts";
 
 export interface Notice {
@@ -9,13 +10,21 @@ export interface Notice {
   readonly time: string | null;
   /** Stays the same while the notice is on the screen, and tells it from most later ones. */
   readonly mark: string;
+  /** The row in which it begins. */
+  readonly y: number;
 }
 
 // These match squashed text. Without a time, a notice must say that the limit is used up.
 const TOPIC = /limit|quota|capacity|usage|credits|429|toomanyrequests/;
 const USED_UP =
   /(?:hit|reached|exceeded|exhausted)your|(?:usage|rate)limit(?:reached|exceeded)|quotaex/;
+/** A status line names the reset too, but reports no failure. */
+const FAILURE =
+  /reached|hit(?:a|the|your)|limithit|exceed|exhaust|outof|usedup|limited|error|429|toomany|again|retry|wait|regain|willre/;
 const WARNING = /\d%|approaching/;
+
+const USER = /^ ?(?:[❯›>]|you:|user:)\s/i;
+const MODEL = /^(?:[●⏺•✦]|claude:|Model: ) (?!API Error)/;
 
 /** How many rows a notice can have in a narrow pane. */
 const ROWS = 8;
@@ -37,9 +46,11 @@ export function latestNotice(screen: Screen, from = 0, to = screen.rows.length):
     const [phrase] = resetPhrases(paragraph);
     // Claude Code adds a line about its own plan to continue.
     if (phrase === undefined && (!isUsedUp || /automatically/.test(paragraph))) continue;
+    const opening = flat.slice(isTalk(rows, y - 1) ? y : Math.max(y - 1, 0), y + 2).join("");
+    if (!FAILURE.test(opening) && !/^ *[⎿■]/.test(rows[y] ?? "")) continue;
     const time = phrase?.replace(/^(?!@)/, "resets ") ?? null;
     const before = flat.slice(0, y).join("").slice(-12);
-    return { time, mark: sha256(`${before} ${time}`).slice(0, 16) };
+    return { y, time, mark: sha256(`${before} ${time}`).slice(0, 16) };
   }
   return null;
 }
@@ -52,19 +63,49 @@ export function newNotice(before: Screen, after: Screen, text: string): Notice |
     const flat = squash(row);
     return flat.endsWith(ping) || (flat.length > 1 && /^[ │┃]/.test(row) && ping.endsWith(flat));
   });
-  const answer = echo === -1 ? null : latestNotice(after, echo + 1, end);
-  const other = latestNotice(after, echo + 1);
-  return answer ?? (other?.mark === latestNotice(before)?.mark ? null : other);
+  const notice =
+    (echo !== -1 && latestNotice(after, echo + 1, end)) || latestNotice(after, echo + 1);
+  if (notice === null) return null;
+  // A status line keeps its words while its numbers change.
+  const words = (row = ""): string => row.replace(/\d+\p{L}*|\P{L}/gu, "");
+  const isCopy = (row: string): boolean => words(row) === words(after.rows[notice.y]);
+  const isNext = squash(after.rows.slice(echo + 1, notice.y).join("")) === "";
+  const isAnswer = echo !== -1 && notice.y < end;
+  if (isAnswer && (isNext || after.rows.slice(0, echo).some(isCopy))) return notice;
+  const isMoved = echo === -1 && notice.y < end && notice.mark !== latestNotice(before)?.mark;
+  return isMoved || !before.rows.some(isCopy) ? notice : null;
+}
+
+/** Returns the latest notice, unless the agent has answered a later message of the user. */
+export function standingNotice(screen: Screen): Notice | null {
+  const notice = latestNotice(screen);
+  if (notice === null || readAnyProgram(screen, "\0", "").state === "limit") return notice;
+  const end = historyEnd(screen);
+  const later = screen.rows.slice(notice.y + 1, end).filter((row) => squash(row) !== "");
+  const label = /^[\p{L}\p{N} ]*[^\p{L}\p{N}\s│┃]+/u.exec(screen.rows[end] ?? "")?.[0];
+  const turn = later.findIndex((row) => {
+    const prompt = USER.exec(row)?.[0] ?? (label && row.startsWith(label) ? label : row);
+    // A command such as /usage is answered without the model.
+    return /^\s*[^\s/!]/.test(row.slice(prompt.length));
+  });
+  const isAnswered = turn !== -1 && turn < later.length - 1;
+  return isAnswered || later.some((_, y) => isSigned(later, y)) ? null : notice;
 }
 
 function historyEnd(screen: Screen): number {
-  return recognise(screen)?.findBox(screen)?.top ?? screen.rows.length;
+  const { rows, cursor } = screen;
+  const isAtPrompt = cursor.x > 0 && readAnyProgram(screen, "\0", "").state !== "limit";
+  return recognise(screen)?.findBox(screen)?.top ?? (isAtPrompt ? cursor.y : rows.length);
+}
+
+/** opencode signs the model's answers. */
+function isSigned(rows: readonly string[], y: number): boolean {
+  return /^ {5}[^\s▣]/.test(rows[y] ?? "") && rows.slice(y).some((row) => /^ {5}▣/.test(row));
 }
 
 /** Whether a row holds words of the user or the model, which may well be about rate limits. */
 function isTalk(rows: readonly string[], y: number): boolean {
   const head =
     rows.slice(0, y + 1).findLast((row) => /^(?:\S| {2}[⎿⚠]| {0,3}[│┃╹])/.test(row)) ?? "";
-  const isSigned = /^ {5}\S/.test(rows[y] ?? "") && rows.slice(y).some((row) => /^ {5}▣/.test(row));
-  return isSigned || /^ ?[❯›>]\s/.test(rows[y] ?? "") || /^[●⏺•✦] (?!API Error)/.test(head);
+  return isSigned(rows, y) || USER.test(rows[y] ?? "") || MODEL.test(head);
 }

@@ -1,21 +1,30 @@
-/** Finds the tmux pane that a seat names, reads it and types into it. It needs tmux 3.2 and ps. */
+/** Finds the tmux pane that a seat names, reads it and types into it. It needs tmux 3.2. */
 import { OutboxError } from "../../core/errors.ts";
+import { type Process, terminalProcesses } from "../../platform/linux.ts";
+import { terminalState } from "../../platform/terminal.ts";
 import { find } from "../command/look_up.ts";
+import { recognise } from "./agents.ts";
+import { hasFramedInput, readAnyProgram } from "./any_program.ts";
+import { ONLY_A_SHELL, parseProcesses, PS, type Receiver, receiverOf } from "./receiver.ts";
 import { HEADER, parseScreen, type Screen } from "./screen.ts";
 
 type Env = Readonly<Record<string, string | undefined>>;
 
-const SHELLS = "r?(a|ba|da|k|mk|z|c|tc|fi|ya|pw|xon|elvi)?sh[0-9.]*|nu|busybox|login|sleep";
-const GATEWAYS = "su|sudo|doas|ssh|mosh-client|docker|podman|kubectl|tmux:?|screen|script";
-const TOOLS = "n?vim?([.].*)?|nano|emacs|hx|less|more|pager|man|git|lazygit|tail|watch|[bh]?top";
-const ONLY_A_SHELL = "no agent is running, only a shell";
+/** A pane at one moment. */
+export interface Sight extends Receiver {
+  readonly screen: Screen;
+  /** Whether the cursor is in an input box. */
+  readonly isBoxed: boolean;
+  /** Whether input is waiting in a terminal; undefined if that cannot be examined. */
+  readonly hasUnread: boolean | undefined;
+  readonly hasReader: boolean;
+}
 
 export class Pane {
   private readonly target: string;
   private readonly env: Env;
-  private id = "";
+  private readonly id: string;
 
-  /** Among several panes, only shells and well-known tools are ruled out. */
   constructor(target: string, env: Env) {
     this.target = target;
     this.env = env;
@@ -27,30 +36,41 @@ export class Pane {
       throw this.failure(
         `not found; use an exact session, window or pane (tmux list-panes -a)${why}`,
       );
-    const agents = [...panes].filter(([id]) => panes.size === 1 || this.foreground(id, TOOLS));
-    const names = agents.map(([, name]) => name).join(" ");
+    this.id = panes.size === 1 ? [...panes.keys()].join() : this.choose(panes);
+  }
+
+  /** A known agent wins. Any other program must be the only one, and be waiting for input. */
+  private choose(panes: ReadonlyMap<string, string>): string {
+    const running = [...panes]
+      .map(([id, name]) => ({ id, name, ...this.sight(id) }))
+      .filter(({ hasProgram }) => hasProgram);
+    const known = running.filter(({ isKnown, screen }) => isKnown || recognise(screen) !== null);
+    const agents = known.length > 0 ? known : running;
+    const [[only], names] = [agents, agents.map(({ name }) => name).join(" ")];
     if (agents.length > 1) throw this.failure(`several agents match; name one: ${names}`);
-    if (agents[0] === undefined) throw this.failure(ONLY_A_SHELL);
-    [this.id] = agents[0];
+    if (only === undefined) throw this.failure(ONLY_A_SHELL);
+    const showsPrompt = only.isBoxed || readAnyProgram(only.screen, "\0", "").quote !== "";
+    if (known.length > 0 || only.hasReader || showsPrompt) return only.id;
+    throw this.failure(`no agent is waiting for input; if ${names} runs one, name that pane`);
   }
 
   failure(reason: string): OutboxError {
     return new OutboxError("no", `tmux ${this.target}: ${reason}`);
   }
 
-  /** Returns the process group of the agent. */
-  requireAgent(): string {
+  /** @throws OutboxError `no` unless an agent would receive the keys */
+  requireAgent(): Sight {
     if (this.format("#{pane_dead}#{pane_input_off}") !== "00")
       throw this.failure("the pane accepts no input");
-    const group = this.foreground(this.id, GATEWAYS);
-    if (group === undefined) throw this.failure(ONLY_A_SHELL);
-    return group;
+    const sight = this.sight(this.id);
+    if (sight.refusal !== null) throw this.failure(sight.refusal);
+    return sight;
   }
 
   /** One call gets the cursor and the rows, so that both belong to the same picture. */
-  capture(): Screen {
-    const header = ["display-message", "-p", "-t", this.id, HEADER];
-    return parseScreen(this.tmux([...header, ";", "capture-pane", "-pe", "-t", this.id]));
+  capture(id = this.id): Screen {
+    const header = ["display-message", "-p", "-t", id, HEADER];
+    return parseScreen(this.tmux([...header, ";", "capture-pane", "-pe", "-t", id]));
   }
 
   format(format: string, id = this.id): string {
@@ -90,19 +110,27 @@ export class Pane {
     this.tmux(`${commands} ; ${restore}`.split(" "));
   }
 
-  /** Returns a pane's foreground process group, unless it holds only shells and these programs. */
-  private foreground(id: string, others: string): string | undefined {
-    const tty = this.format("#{?pane_dead,,#{pane_tty}}", id).replace("/dev/", "");
-    if (tty === "") return undefined;
-    const known = new RegExp(`^-?(.*/)?(${SHELLS}|${others})$`);
-    const { stdout } = this.run(["ps", "-t", tty, "-o", "stat=", "-o", "pgid=", "-o", "comm="]);
-    const processes = stdout
-      .toString()
-      .split("\n")
-      .map((line) => line.trim().split(/\s+/));
-    return processes.find(
-      ([state = "", , name = ""]) => /^[^ZT].*\+/.test(state) && !known.test(name),
-    )?.[1];
+  private sight(id: string): Sight {
+    const tty = this.format("#{?pane_dead,/dev/null,#{pane_tty}}", id);
+    const screen = this.capture(id);
+    const isBoxed = Boolean(recognise(screen)?.findBox(screen)) || hasFramedInput(screen);
+    // An agent may keep a shell in a second terminal too, but shows a prompt of its own.
+    const isShellLike = /[$#%]$/.test(screen.rows[screen.cursor.y] ?? "");
+    const mayRelay = !isBoxed && (terminalState(tty)?.hasSignals !== true || isShellLike);
+    const receiver = receiverOf(tty === "/dev/null" ? [] : this.processes(tty), tty, mayRelay);
+    const states = receiver.terminals.map(terminalState);
+    const { isLineMode, hasReader = false } = states.at(receiver.isKnown ? 0 : -1) ?? {};
+    const hasUnread = states.some((state) => state?.hasUnread) || states[0]?.hasUnread;
+    return { ...receiver, screen: { ...screen, isLineMode }, isBoxed, hasUnread, hasReader };
+  }
+
+  private processes(tty: string): readonly Process[] {
+    const found = terminalProcesses();
+    if (found.some(({ terminal }) => terminal === tty)) return found;
+    const { success, stdout, stderr } = this.run(["ps", ...PS]);
+    if (success) return parseProcesses(stdout.toString());
+    const [why] = stderr.toString().split("\n");
+    throw this.failure(`cannot tell what the pane runs, because ps failed: ${why}`);
   }
 
   /** Without -u, tmux prints "_" for non-ASCII characters. */

@@ -2,7 +2,7 @@
 import { type Reading, type Screen, squash } from "./screen.ts";
 
 export const GLYPH = /^(?:>+|[❯›»*]|[A-Za-z][\w.-]*[>$]|(?:[Yy]ou|[Uu]ser):)/;
-export const MARKER = /^(?:[>❯›»▶►▸→➜➤*●◉]|[-=]>) */;
+export const MARKER = /^(?:[>❯›»▶►▸→➜➤*●◉]|[-=]>|\(checked\)) */;
 export const ANSWER =
   /^(?:yes|no|(?:always )?allow|deny|approve|reject|accept|decline|cancel)(?:[ ,(]|$)/;
 const NUMBER = /^[[(]?(?:\d\d?[\]):.]|[a-z][\])]) */;
@@ -27,6 +27,7 @@ const LIKELY_OPTION =
 const OTHER_OPTION = /;(?:yes|no[,;(]|allow|approve|deny|typesomething|chataboutthis)/;
 
 export interface Row {
+  readonly raw: string;
   /** Without frame and indentation. Empty for a rule. */
   readonly text: string;
   readonly flat: string;
@@ -48,9 +49,9 @@ export interface Page {
   readonly column: number;
 }
 
-export function pageOf({ rows, cursor }: Screen, keepsEmoji = false): Page {
-  const parsed = rows.map((row) => rowOf(row, keepsEmoji));
-  const at = (y: number): Row => parsed[y - 1] ?? rowOf("", false);
+export function pageOf({ rows, cursor }: Screen): Page {
+  const parsed = rows.map(rowOf);
+  const at = (y: number): Row => parsed[y - 1] ?? rowOf("");
   return {
     at,
     height: rows.length,
@@ -59,7 +60,7 @@ export function pageOf({ rows, cursor }: Screen, keepsEmoji = false): Page {
   };
 }
 
-function rowOf(raw: string, keepsEmoji: boolean): Row {
+function rowOf(raw: string): Row {
   const isRule = /^ *[╭╰┌└╔╚+]?[─━═╌▄▀-]{3}/.test(raw);
   const inner = raw
     .replaceAll("\u00a0", " ")
@@ -68,8 +69,8 @@ function rowOf(raw: string, keepsEmoji: boolean): Row {
   const text = isRule ? "" : inner.trimStart();
   const choice = text.replace(MARKER, "");
   const label = choice.toLowerCase().replace(NUMBER, "");
-  const [flat, indent] = [squash(raw, keepsEmoji), inner.length - inner.trimStart().length];
-  return { text, flat, label, indent, isRule, isNumbered: NUMBERED.test(choice) };
+  const [flat, indent] = [squash(raw), inner.length - inner.trimStart().length];
+  return { raw, text, flat, label, indent, isRule, isNumbered: NUMBERED.test(choice) };
 }
 
 export function isQuestion(text: string): boolean {
@@ -104,7 +105,9 @@ export function findQuestion(page: Page, start: number, isInFrame: boolean): Rea
         menu = { top: y, labels: "", options: [], hasEnded: false };
       menu.labels += `;${name}`;
       menu.options.push(row);
-    } else if (asks(page, y) || (/[^ ]\?$/.test(row.text) && (row.indent > 0 || y === bottom)))
+    } else if (name.startsWith("selectwithnumbers") && menu.options.length > 1)
+      menu.hasEnded = true;
+    else if (asks(page, y) || (/[^ ]\?$/.test(row.text) && (row.indent > 0 || y === bottom)))
       [asked, menu.options] = [y, []];
     else if (/^(?:press)?(?:enter|esc)/.test(name)) menu.hasEnded = true;
     else if (!menu.hasEnded) menu.labels += name;

@@ -6,12 +6,17 @@ export interface Cell {
   /** Dim or grey, like a placeholder. */
   readonly isFaint: boolean;
   readonly isBold: boolean;
+  readonly isInverse: boolean;
 }
 
 export interface Screen {
   readonly width: number;
   /** Counted from 0. A hidden cursor still has a position. */
   readonly cursor: { readonly x: number; readonly y: number; readonly isVisible: boolean };
+  /** Single cells in inverse video, which is how programs draw a cursor of their own. */
+  readonly carets: readonly { readonly x: number; readonly y: number }[];
+  /** Whether the terminal collects and echoes each line, and not the program. */
+  readonly isLineMode?: boolean | undefined;
   readonly rows: readonly string[];
   readonly cells: readonly (readonly Cell[])[];
 }
@@ -20,7 +25,7 @@ export interface Screen {
 export interface Reading {
   /**
    * `ready`: the prompt is empty. `typed`: it holds the ping. `draft`: it holds other text.
-   * `echoed`: the ping is on the screen, but may be history. `shell`: input would run as a command.
+   * `unsure`: it holds a placeholder or a draft. `shell`: input would run as a command.
    * `limit`: a rate limit menu is open. `question`: another menu is open. `elsewhere`: an agent
    * shows neither its prompt nor a question.
    */
@@ -28,7 +33,7 @@ export interface Reading {
   readonly quote: string;
 }
 
-type State = "ready" | "typed" | "draft" | "echoed" | "shell" | "limit" | "question" | "elsewhere";
+type State = "ready" | "typed" | "draft" | "unsure" | "shell" | "limit" | "question" | "elsewhere";
 
 /** A change of style, a link, a switch of character sets, or a character with its accents. */
 const TOKEN = /\p{Cc}\[([\d;:]*)m|\p{Cc}\]8;\P{Cc}*\p{Cc}\\?|\p{Cc}|(.\p{M}*)/gu;
@@ -42,21 +47,30 @@ export const HEADER = "#{pane_width} #{cursor_x} #{cursor_y} #{cursor_flag}";
 export function parseScreen(captured: string): Screen {
   const [header = "", ...lines] = captured.split("\n");
   const [width = 0, x = 0, y = 0, flag] = header.split(" ").map(Number);
-  let [isDim, isGrey, isBold] = [false, false, false];
-  const cells = lines.map((line) =>
-    [...line.matchAll(TOKEN)].flatMap(([, styles, text]): Cell[] => {
+  let [isDim, isGrey, isBold, isInverse] = [false, false, false, false];
+  const carets: { x: number; y: number }[] = [];
+  const cells = lines.map((line, y) => {
+    const row = [...line.matchAll(TOKEN)].flatMap(([, styles, text]): Cell[] => {
       for (const code of styles === undefined ? [] : (styles.match(STYLE) ?? ["0"])) {
         if (code === "0" || code === "22") isDim = isBold = false;
         if (/^(?:0|[39]\d)(?:;|$)/.test(code)) isGrey = GREY.test(code);
         isBold ||= code === "1";
         isDim ||= code === "2";
+        if (/^(?:0|2?7)$/.test(code)) isInverse = code === "7";
       }
       if (text === undefined) return [];
-      const cell = { text, isFaint: isDim || isGrey, isBold };
+      const cell = { text, isFaint: isDim || isGrey, isBold, isInverse };
       return Bun.stringWidth(text) > 1 ? [cell, { ...cell, text: "" }] : [cell];
-    }),
-  );
-  return { width, cursor: { x, y, isVisible: flag === 1 }, cells, rows: cells.map(textOf) };
+    });
+    const [first, second] = row.filter((cell) => cell.isInverse && cell.text !== "");
+    // tmux drops the spaces at the end of a row, but not their style.
+    const isAtEnd = /\p{Cc}\[(?:\d;)*7m(?:\p{Cc}\[[\d;]*m)*$/u.test(line);
+    if (second === undefined && (first !== undefined || isAtEnd))
+      carets.push({ x: first === undefined ? row.length : row.indexOf(first), y });
+    return row;
+  });
+  const cursor = { x, y, isVisible: flag === 1 };
+  return { width, cursor, carets, cells, rows: cells.map(textOf) };
 }
 
 export function textOf(cells: readonly Cell[]): string {

@@ -2,9 +2,10 @@
 import type { Clock } from "../../core/clock.ts";
 import { shortened } from "../../core/format.ts";
 import { sha256 } from "../../platform/hash.ts";
+import { discardUnread } from "../../platform/terminal.ts";
 import { type Profile, readBox, recognise } from "./agents.ts";
 import { readAnyProgram } from "./any_program.ts";
-import { type Pane, unlessRefused } from "./pane.ts";
+import { type Pane, type Sight, unlessRefused } from "./pane.ts";
 import { type Reading, type Screen, squash } from "./screen.ts";
 
 /** The pane option that tells a retry about a paste that was not submitted. */
@@ -17,6 +18,10 @@ const PATIENCE = { looks: 8, pauseMs: 500 };
 /** After such a last word, Enter would pick a completion or add a line, unless a space follows. */
 const COMPLETED = /^[/$#:]|@|\\$/;
 
+/** The option that resumes the work in Gemini CLI's limit menu, which ignores Escape. */
+const RETRY_OPTION = /^(?:│ )?(?<selected>●|\(checked\))? *(?<key>\d)\. Keep trying *(?:│|$)/m;
+const NOT_READING = "the program is not reading its input";
+
 interface Paste {
   /** The state before the paste; empty if there was no paste. */
   readonly before: string;
@@ -26,10 +31,7 @@ interface Paste {
   readonly shown: string;
 }
 
-interface View extends Reading {
-  readonly screen: Screen;
-  readonly group: string;
-}
+type View = Reading & Sight;
 
 export class Typist {
   private readonly pane: Pane;
@@ -55,21 +57,26 @@ export class Typist {
     // A collapsed paste that no attempt has seen is the user's, unless the ping could be collapsed.
     const unseen = /\n|.{100}/.test(this.text) ? "" : NOT_OURS;
     if (sum === sumOf(this.text)) this.paste = { before, unread, shown: shown || unseen };
-    let view = await this.until(() => true, 0);
-    if (view.state === "limit") view = await this.leaveMenu(view);
-    if (view.state === "limit") return { isTaken: false, screen: view.screen };
-    if (view.state !== "typed") this.pasteText(view, id);
-    await this.awaitText();
-    this.pane.press("Enter");
-    if (this.profile !== null) await this.awaitTaken();
+    let view = this.look();
+    const isEntered = this.paste.unread === sumOf(`${id} ${view.group}`);
+    if (!isEntered) {
+      view = await this.until(({ hasUnread }) => !hasUnread, 0);
+      if (view.hasUnread) throw this.pane.failure(NOT_READING);
+      if (view.state === "limit") view = await this.leaveMenu(view);
+      if (view.state === "limit") return { isTaken: false, screen: view.screen };
+      if (view.state !== "typed") this.pasteText(view, id);
+    }
+    const typed = isEntered ? view : await this.awaitText();
+    if (!isEntered) this.pane.press("Enter");
+    await this.awaitTaken(typed, id);
     this.pane.set(PASTE, null);
     return { isTaken: true, screen: view.screen };
   }
 
   /** Escape is pressed only once, because a second one opens the history in some agents. */
-  private async leaveMenu({ screen: { rows } }: View): Promise<View> {
+  private async leaveMenu({ screen: { rows }, isKnown }: View): Promise<View> {
     const dialog = rows.join("\n").split("\n╭").at(-1) ?? "";
-    const retry = this.profile?.retryOption?.exec(dialog)?.groups;
+    const retry = isKnown ? RETRY_OPTION.exec(dialog)?.groups : undefined;
     this.pane.press(retry?.["selected"] ? "Enter" : (retry?.["key"] ?? "Escape"));
     // The menu comes back if a retry meets the limit again, so the first looks prove nothing.
     const view = await this.until(({ state }, looks) => state !== "limit" && (!retry || looks > 4));
@@ -78,44 +85,70 @@ export class Typist {
     return view;
   }
 
-  private pasteText({ state, quote, screen, group }: View, id: string): void {
-    if (state === "draft")
+  private pasteText(view: View, id: string): void {
+    const { state, quote, isKnown } = view;
+    // The placeholders of known agents are faint, or keep a distance from the cursor.
+    if (state === "draft" || (state === "unsure" && isKnown))
       throw this.pane.failure(`the prompt holds text that was not sent: ${shortened(quote)}`);
     // If nothing has changed since the last paste, the agent may still read that one.
-    const unread = sumOf(`${id} ${group} ${this.profile === null ? quote : screen.rows.join("")}`);
+    const unread = this.sumOfView(view, id);
     if (unread === this.paste.unread) return;
     this.remember({ before: state, unread, shown: "" });
-    const mayComplete = this.profile !== null && COMPLETED.test(this.text.split(/\s/).at(-1) ?? "");
+    const mayComplete = isKnown && COMPLETED.test(this.text.split(/\s/).at(-1) ?? "");
     this.pane.paste(mayComplete ? `${this.text} ` : this.text);
   }
 
-  private async awaitText(): Promise<void> {
-    const { state, quote } = await this.until((view) => /typed|limit/.test(view.state));
+  private sumOfView({ group, quote, screen, hasReader }: View, id: string): string {
+    const shown = this.profile === null ? quote : screen.rows.join("");
+    return sumOf(`${id} ${group} ${screen.isLineMode && hasReader} ${shown}`);
+  }
+
+  private async awaitText(): Promise<View> {
+    const view = await this.until(({ state }) => /typed|limit/.test(state));
+    const { state, quote, screen, hasReader } = view;
     const shown = state === "typed" ? sumOf(squash(quote)) : NOT_OURS;
-    if (this.profile !== null && state !== "ready") this.remember({ unread: "", shown });
-    if (state === "typed") return;
-    if (state === "limit") this.remember({ unread: "" });
+    if (state !== "ready" && state !== "unsure") this.remember({ unread: "", shown });
+    if (state === "typed") return view;
+    if (screen.isLineMode && !hasReader) throw this.pane.failure(NOT_READING);
     const why = state === "limit" ? "a limit menu opened" : "the text did not appear at the prompt";
     const what = state === "draft" ? `the prompt holds other text (${shortened(quote)})` : why;
     throw this.pane.failure(`${what}, so Enter was not pressed`);
   }
 
   /** Two looks must agree, because one may fall into a redraw. */
-  private async awaitTaken(): Promise<void> {
+  private async awaitTaken(typed: View, id: string): Promise<void> {
     const letters = (text: string): string => text.replace(/\P{L}/gu, "");
     const start = letters(this.text).slice(0, 4);
-    for (let [looks, gone] = [1, 0]; gone < 2; looks++) {
+    const { cursor, rows } = typed.screen;
+    for (let [looks, gone, isUnread] = [1, 0, false]; gone < 2; looks++) {
       await this.clock.sleep(PATIENCE.pauseMs);
-      // An agent may well exit after a ping.
-      const { state, quote = "" } = unlessRefused(() => this.look()) ?? {};
+      const view = unlessRefused(() => this.look());
+      // An agent may well exit after a ping, but not before it has read it.
+      if (view === null && isUnread) throw this.pane.failure("the program ended without reading");
+      if (view === null) return;
+      const { state, quote, screen } = view;
       // Enter may have picked a completion or added a line. Other text is the user's next draft.
-      const stays = state === "typed" || (state === "draft" && letters(quote).includes(start));
-      gone = stays ? 0 : gone + 1;
-      if (stays && looks >= PATIENCE.looks)
-        throw this.pane.failure(
-          `after Enter, the text is still at the prompt: ${shortened(quote)}`,
-        );
+      const holds = state === "typed" || (state === "draft" && letters(quote).includes(start));
+      // A line-based program leaves the text on the screen, and only the cursor moves on.
+      const isStill = Bun.deepEquals([screen.cursor, screen.rows], [cursor, rows]);
+      const stays = holds && (view.isKnown || view.isBoxed || (isStill && state === "typed"));
+      isUnread = view.hasUnread ?? (!view.isKnown && (holds || quote === ""));
+      gone = stays || isUnread ? 0 : gone + 1;
+      if (gone > 0 || looks < PATIENCE.looks) continue;
+      if (isUnread) throw this.leaveUnread(view, id);
+      this.remember({ unread: "" });
+      throw this.pane.failure(`after Enter, the text is still at the prompt: ${shortened(quote)}`);
     }
+  }
+
+  /** The line may wait for a busy program, unless a shell would run it when that program ends. */
+  private leaveUnread(view: View, id: string): Error {
+    const mayWait = !view.isUnderShell || !view.screen.isLineMode;
+    if (!mayWait) view.terminals.forEach(discardUnread);
+    this.remember({ unread: mayWait ? sumOf(`${id} ${view.group}`) : this.sumOfView(view, id) });
+    return this.pane.failure(
+      `${NOT_READING}, so the ping ${mayWait ? "is unread" : "was withdrawn"}`,
+    );
   }
 
   /** Pauses and looks until the view is the wanted one. Returns the last view in any case. */
@@ -144,12 +177,13 @@ export class Typist {
   }
 
   private look(): View {
-    const group = this.pane.requireAgent();
-    const screen = this.pane.capture();
+    const sight = this.pane.requireAgent();
+    const { screen } = sight;
     // Once an agent has shown its box, its other screens are not those of another program.
     this.profile = recognise(screen) ?? (this.hasSeenBox ? this.profile : null);
     this.hasSeenBox ||= Boolean(this.profile?.findBox(screen));
-    return { ...readScreen(screen, this.profile, this.text, this.paste), screen, group };
+    const isKnown = sight.isKnown || this.profile !== null;
+    return { ...readScreen(screen, this.profile, this.text, this.paste), ...sight, isKnown };
   }
 
   private remember(change: Partial<Paste>): void {
@@ -165,16 +199,19 @@ export function readScreen(
   text: string,
   { before, shown }: Omit<Paste, "unread">,
 ): Reading {
-  if (profile === null) return readAnyProgram(screen, text, before);
-  const box = profile.findBox(screen);
-  if (box === null) {
-    const { state, quote } = readAnyProgram(screen, text, "");
-    return { state: state === "limit" || state === "question" ? state : "elsewhere", quote };
-  }
-  const reading = readBox(screen, profile, box, { text, isPasted: before !== "" });
+  const box = profile?.findBox(screen);
+  const read = (before: string): Reading => {
+    if (profile && box) return readBox(screen, profile, box, { text, isPasted: before !== "" });
+    const { state, quote } = readAnyProgram(screen, text, before);
+    // A sparse layout may be recognised only by its placeholder, which the paste has replaced.
+    const isSparse = state === "typed" && recognise(screen) === null;
+    const isTrusted = profile === null || isSparse || state === "limit" || state === "question";
+    return { state: isTrusted ? state : "elsewhere", quote };
+  };
+  const reading = read(before);
   // The user may have replaced our paste with one that is collapsed too.
   const isSame = shown === "" || shown === sumOf(squash(reading.quote));
-  return isSame ? reading : readBox(screen, profile, box, { text, isPasted: false });
+  return isSame || squash(reading.quote).endsWith(squash(text)) ? reading : read("");
 }
 
 function sumOf(text: string): string {

@@ -28,6 +28,9 @@ function read(screen: string, text = "go on", pasted = ""): string {
 
 const stateOf = (...args: Parameters<typeof read>): string => read(...args).split(" ")[0] ?? "";
 
+/** Without colour, only a paste can tell such a placeholder from a draft. */
+const PLAIN_PLACEHOLDER = /█\w|Type your message/;
+
 /** Wraps as a terminal does, in the middle of a word. */
 const narrow = (screen: string): string => screen.replaceAll(/.{24}(?=.)/gu, "$&\n");
 
@@ -46,7 +49,7 @@ describe.each([
     };
     const wrong = Object.entries(variants)
       .map(([name, variant]) => `${name}: ${stateOf(variant)}`)
-      .filter((result) => !result.endsWith(state));
+      .filter((result) => !result.endsWith(PLAIN_PLACEHOLDER.test(screen) ? "unsure" : state));
     expect(wrong).toEqual([]);
   });
 });
@@ -69,8 +72,8 @@ test.each([
   ["shell", gemini("  Type your message", "!")],
   ["typed", claude("go on█")],
   // A suggestion looks like input, but the cursor is in front of it.
-  ["echoed", claude("█go on")],
-  ["echoed", "go on\n█"],
+  ["unsure", claude("█go on")],
+  ["ready", "go on\n█"],
 ])("before a paste, %s is read from %j", (state, screen) => {
   expect(stateOf(screen)).toBe(state);
 });
@@ -113,7 +116,7 @@ test.each([
   ["question", "No", PERMISSION],
   ["question", "amend", PERMISSION],
   ["question", "continue", "Tests failed\n  Abort\n❯ Just continue"],
-  ["echoed", "y", "Delete? [y/N] y█"],
+  ["draft", "y", "Delete? [y/N] y█"],
   ["question", "go on", "Delete? [y/N] go on█"],
   ["limit", "go on", `❯ go on\n${LIMIT_MENU}`],
 ])("after a paste, %s and not %j is read from %j", (state, text, screen) => {
@@ -121,6 +124,6 @@ test.each([
 });
 
 test("an earlier echo does not pass for the paste", () => {
-  expect(stateOf("go on\n█", "go on", "echoed")).toBe("echoed");
-  expect(stateOf("go on\ngo on█", "go on", "echoed")).toBe("typed");
+  expect(stateOf("go on\n█", "go on", "ready")).toBe("ready");
+  expect(stateOf("go on\ngo on█", "go on", "ready")).toBe("typed");
 });

@@ -1,0 +1,63 @@
+/** Examines the input queue and the modes of another program's terminal. */
+import { closeSync, constants, openSync } from "node:fs";
+import { ffi } from "./ffi.ts";
+import { fromLoaded } from "./libc.ts";
+
+export interface TerminalState {
+  /** Whether input is waiting that a program could read. */
+  readonly hasUnread: boolean;
+  /** Whether a program is blocked in a read. Only Linux tells. */
+  readonly hasReader: boolean;
+  /** Whether the terminal collects and echoes each line itself. */
+  readonly isLineMode: boolean;
+  /** Whether Ctrl+C sends a signal. A program that passes keys on turns this off. */
+  readonly hasSignals: boolean;
+}
+
+/** The place of c_lflag in struct termios, in words of 32 bits, and the system's constants. */
+const TERMIOS =
+  process.platform === "darwin"
+    ? { lflag: 6, ISIG: 0x80, ICANON: 0x100, TCIFLUSH: 1 }
+    : { lflag: 3, ISIG: 0x1, ICANON: 0x2, TCIFLUSH: 0 };
+const POLLIN = 0x1;
+
+const c = fromLoaded((library) =>
+  ffi().dlopen(library, {
+    poll: { args: ["ptr", "usize", "i32"], returns: "i32" },
+    read: { args: ["i32", "ptr", "usize"], returns: "i32" },
+    tcgetattr: { args: ["i32", "ptr"], returns: "i32" },
+    tcflush: { args: ["i32", "i32"], returns: "i32" },
+  }),
+);
+
+/** Returns null if the terminal has closed, or belongs to another user. */
+export function terminalState(path: string): TerminalState | null {
+  return withTerminal(path, (descriptor) => {
+    const [termios, asked] = [new Uint32Array(32), Int32Array.of(descriptor, POLLIN)];
+    if (c === null || c.tcgetattr(descriptor, termios) !== 0) return null;
+    const modes = termios[TERMIOS.lflag] ?? 0;
+    return {
+      hasUnread: c.poll(asked, 1, 0) > 0 && (asked[1] ?? 0) >> 16 === POLLIN,
+      // Readers take turns, so a read of no bytes fails while another one waits.
+      hasReader: c.read(descriptor, termios, 0) < 0,
+      isLineMode: (modes & TERMIOS.ICANON) !== 0,
+      hasSignals: (modes & TERMIOS.ISIG) !== 0,
+    };
+  });
+}
+
+export function discardUnread(path: string): void {
+  withTerminal(path, (descriptor) => c?.tcflush(descriptor, TERMIOS.TCIFLUSH));
+}
+
+function withTerminal<T>(path: string, use: (descriptor: number) => T): T | null {
+  let descriptor: number | undefined;
+  try {
+    descriptor = openSync(path, constants.O_RDONLY | constants.O_NOCTTY | constants.O_NONBLOCK);
+    return use(descriptor);
+  } catch {
+    return null;
+  } finally {
+    if (descriptor !== undefined) closeSync(descriptor);
+  }
+}

@@ -1,0 +1,56 @@
+/** Tells a prompt from a draft by its shape, on the screen of any program. */
+import { GLYPH, type Page } from "./questions.ts";
+
+const MAX_LENGTH = 40;
+const FRAME = /^ *(?:[│┃║▌▍▎▏▐|] *)?/;
+
+/** A tag is a mark, as in `(Pdb) `, unless it leads up to one, as in `[main] agent> `. */
+const TAG = String.raw`(?:\([^()]*\)|\[[^[\]]*\]|<\w+>|\p{Emoji_Presentation})`;
+const LEADING_TAG = String.raw`${TAG}(?=\S| (?:\S* ?[>❯›»$#]|[Yy]ou:|[Uu]ser:|[[(:]))`;
+/** Punctuation inside a name, as in `me@gpt-4.1:~/shop> `, is no mark. */
+const LABEL = String.raw`(?:[\p{L}\p{M}\p{N} ]|[_.@/~'-](?=\S)|:(?=[~/\w]\S*[>$])|${LEADING_TAG})*`;
+const MARK = String.raw`(?:${TAG}|[^\p{L}\p{N} ]+|^λ)`;
+const MARKED = new RegExp(`^${LABEL}${MARK}(?: +|(?<![.,;?]))$`, "u");
+const UNMARKED = /^[\p{L}\p{M}\p{N} ]+ $/u;
+
+/** A row that begins with a prompt. A label with a colon is more often output. */
+const HEAD = /^(?:[^\p{L}\p{N}\s-]{1,3}|\P{ASCII})(?: |$)/u;
+
+/** `unmarked` is a label such as `You `, which may just as well be a draft. */
+export type Prompt = "empty" | "marked" | "unmarked";
+
+/** Returns null if this start of a row is more than a prompt. */
+export function promptIn(front: string): Prompt | null {
+  const label = front.replace(FRAME, "");
+  if (label === "") return "empty";
+  // A bar with a margin is itself the mark.
+  if (label.trimEnd().length > MAX_LENGTH || /^ *\S {2,}[\p{L}\p{N}]/u.test(front)) return null;
+  if (MARKED.test(label)) return "marked";
+  return UNMARKED.test(front) ? "unmarked" : null;
+}
+
+/**
+ * Returns the row of a draft that the row `y` continues, although it looks like a prompt; else 0.
+ * @param front the start of that row
+ */
+export function draftAbove({ at }: Page, y: number, front: string): number {
+  const margin = FRAME.exec(front)?.[0] ?? "";
+  const label = front.slice(margin.length).trim();
+  const isMarked = promptIn(front) === "marked";
+  for (let [above, filled] = [y - 1, 0]; above > 0 && !at(above).isRule; above--) {
+    const { text, raw, indent, option } = at(above);
+    if (!raw.includes(margin.trim())) break;
+    if (text === "" || option !== undefined) continue;
+    // A prompt comes back after each turn.
+    if (/\p{L}/u.test(label) && text.startsWith(label) && !HEAD.test(text) && indent === 0) break;
+    if (!isMarked && indent > 0 && indent === margin.length) return above;
+    const isIndented = margin.length === indent + 2;
+    const usual = /^[>❯›»$](?: |$)/;
+    const head =
+      label === "" || isIndented ? (HEAD.exec(text) ?? GLYPH.exec(text)) : usual.exec(text);
+    if (head === null) filled = above;
+    else if (!isIndented && isMarked && !/[-*#:.,;?!)`]$/.test(label)) break;
+    else return head[0] === text ? filled : above;
+  }
+  return 0;
+}

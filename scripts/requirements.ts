@@ -60,10 +60,11 @@ export const REQUIREMENTS: Readonly<Record<string, readonly Requirement[]>> = {
   "test:system": [
     ROOT_USER,
     FAKETIME,
-    ..."cron curl fish python3 shellcheck sqlite3 strace tmux zsh"
+    ..."cron curl fish python3 shellcheck sqlite3 strace tmux vim zsh"
       .split(" ")
       .map((name) => program(name)),
     program("busybox", "busybox-static"),
+    program("setfacl", "acl"),
     program("promtool", "prometheus"),
     program("systemd-analyze", "systemd"),
     PS,

@@ -1,76 +1,16 @@
 /** Runs `outbox wake`, through the script of `outbox init --tmux`, against a private tmux server. */
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { existsSync, readFileSync } from "node:fs";
-import { quoted } from "../../src/core/text.ts";
+import { existsSync } from "node:fs";
 import { until } from "../cli/running.ts";
 import { blockWith } from "../docs/pages.ts";
-import { Reader, ROOT } from "../docs/reader.ts";
+import { agent, Desk, pasted, SCRIPT, submitted } from "../fixtures/tmux/desk.ts";
 import { LIMIT_MENU, PERMISSION } from "../fixtures/tmux/screens.ts";
 
 // Each ping takes five seconds, in which the agent may answer with a limit notice.
 setDefaultTimeout(180_000);
 
 const PAGE = "docs/heartbeats.md";
-const SCRIPT = "~/.config/outbox/wake-tmux";
 const ESCAPE = "\u001b";
-
-const pasted = (text: string): string => `\u001b[200~${text}\u001b[201~`;
-const submitted = (text: string): string => `${pasted(text)}\r`;
-const agent = (name: string): string =>
-  `${quoted(process.execPath)} ${quoted(`${ROOT}/test/fixtures/tmux/agent.ts`)} ${name}`;
-
-class Desk extends Reader {
-  constructor() {
-    super(true);
-    this.run("outbox init --tmux");
-  }
-
-  run(command: string): string {
-    const PATH = `${this.home}/bin:${ROOT}/dist:/usr/bin:/bin`;
-    return this.sh(command, { HOME: this.home, TMUX_TMPDIR: this.home, PATH }).text;
-  }
-
-  open(seat: string, command = agent(seat)): Promise<string> {
-    return this.add(`new-session -s ${seat}`, command);
-  }
-
-  /** Creates a pane with a tmux command, and returns its ID. */
-  async add(how: string, command: string): Promise<string> {
-    const pane = this.run(`tmux -f /dev/null ${how} -d -P -F '#D' ${quoted(command)}`).trim();
-    await until(() => this.run(`tmux capture-pane -p -t ${pane}`).trim() !== "");
-    return pane;
-  }
-
-  /** Sends a ping and returns its row. */
-  ping(text?: string): unknown {
-    const flag = text === undefined ? "" : quoted(`--text=${text}`);
-    this.run(`outbox revive seat-1 --reset-epoch 0 ${flag}; outbox run --once`);
-    return JSON.parse(this.run("outbox ls --kind revival_ping --json"));
-  }
-
-  /** Makes one attempt without a runner, and returns its error. */
-  attempt(seat = "seat-1"): string {
-    return this.run(`echo 'go on' | OUTBOX_ID=1 OUTBOX_DELIVER_TO=${quoted(seat)} ${SCRIPT}`);
-  }
-
-  read(name: string): string {
-    return readFileSync(this.path(`~/${name}`), "utf8");
-  }
-
-  async typed(name = "seat-1"): Promise<string> {
-    await until(() => this.read(name).endsWith("\r"));
-    return this.read(name);
-  }
-
-  shows(text: string): Promise<unknown> {
-    return until(() => this.run("tmux capture-pane -p -t =seat-1:").includes(text));
-  }
-
-  override [Symbol.dispose](): void {
-    this.run("tmux kill-server");
-    super[Symbol.dispose]();
-  }
-}
 
 test.each([
   ["a final semicolon", "run select 1;"],

@@ -101,7 +101,7 @@ function continued(screen: Screen, page: Page, y: number, front: string): number
   const isWrapped = front !== "" && screen.cells[y - 2]?.length === screen.width;
   if (isWrapped && promptIn(front) === "unmarked" && /\p{L}/u.test(page.at(y - 1).text))
     return y - 1;
-  return screen.isLineMode && !isWrapped ? 0 : draftAbove(page, y, front);
+  return screen.isLineMode && !isWrapped ? 0 : draftAbove(page, y, front, isWrapped);
 }
 
 /** Plain text in a box may be a placeholder. Only a paste can tell, and only the first one. */

@@ -9,7 +9,7 @@ const TAG = String.raw`(?:\([^()]*\)|\[[^[\]]*\]|<\w+>|\p{Emoji_Presentation})`;
 const LEADING_TAG = String.raw`${TAG}(?=\S| (?:\S* ?[>❯›»$#]|[Yy]ou:|[Uu]ser:|[[(:]))`;
 /** Punctuation inside a name, as in `me@gpt-4.1:~/shop> `, is no mark. */
 const LABEL = String.raw`(?:[\p{L}\p{M}\p{N} ]|[_.@/~'-](?=\S)|:(?=[~/\w]\S*[>$])|${LEADING_TAG})*`;
-const MARK = String.raw`(?:${TAG}|[^\p{L}\p{N} ]+|^λ)`;
+const MARK = String.raw`(?:${TAG}|[^\p{L}\p{N} ]+)`;
 const MARKED = new RegExp(`^${LABEL}${MARK}(?: +|(?<![.,;?]))$`, "u");
 const UNMARKED = /^[\p{L}\p{M}\p{N} ]+ $/u;
 
@@ -21,36 +21,46 @@ export type Prompt = "empty" | "marked" | "unmarked";
 
 /** Returns null if this start of a row is more than a prompt. */
 export function promptIn(front: string): Prompt | null {
-  const label = front.replace(FRAME, "");
+  // Prompt libraries put a question mark before the label.
+  const label = front
+    .replace(FRAME, "")
+    .replace(/^λ /, "> ")
+    .replace(/^\? (?=.*[:›»] $)/, "");
   if (label === "") return "empty";
   // A bar with a margin is itself the mark.
   if (label.trimEnd().length > MAX_LENGTH || /^ *\S {2,}[\p{L}\p{N}]/u.test(front)) return null;
   if (MARKED.test(label)) return "marked";
-  return UNMARKED.test(front) ? "unmarked" : null;
+  return UNMARKED.test(label) && front.trimStart() === label ? "unmarked" : null;
 }
 
 /**
  * Returns the row of a draft that the row `y` continues, although it looks like a prompt; else 0.
  * @param front the start of that row
+ * @param isWrapped whether the row above is full
  */
-export function draftAbove({ at }: Page, y: number, front: string): number {
+export function draftAbove({ at }: Page, y: number, front: string, isWrapped: boolean): number {
   const margin = FRAME.exec(front)?.[0] ?? "";
   const label = front.slice(margin.length).trim();
   const isMarked = promptIn(front) === "marked";
   for (let [above, filled] = [y - 1, 0]; above > 0 && !at(above).isRule; above--) {
-    const { text, raw, indent, option } = at(above);
+    const { text, raw, indent, option, isNumbered } = at(above);
     if (!raw.includes(margin.trim())) break;
-    if (text === "" || option !== undefined) continue;
-    // A prompt comes back after each turn.
-    if (/\p{L}/u.test(label) && text.startsWith(label) && !HEAD.test(text) && indent === 0) break;
+    if (text === "" || (option !== undefined && isNumbered)) continue;
     if (!isMarked && indent > 0 && indent === margin.length) return above;
-    const isIndented = margin.length === indent + 2;
-    const usual = /^[>❯›»$](?: |$)/;
-    const head =
-      label === "" || isIndented ? (HEAD.exec(text) ?? GLYPH.exec(text)) : usual.exec(text);
-    if (head === null) filled = above;
-    else if (!isIndented && isMarked && !/[-*#:.,;?!)`]$/.test(label)) break;
-    else return head[0] === text ? filled : above;
+    const head = (HEAD.exec(text) ?? GLYPH.exec(text))?.[0];
+    // A prompt comes back after each turn.
+    if (/[^-*]/.test(label) && raw.startsWith(margin + label)) break;
+    // An indented prompt may follow any output, but an indented row of a draft only its prompt.
+    if (isMarked && indent < margin.length && !GLYPH.test(text)) break;
+    if (head === undefined) filled = above;
+    else {
+      // Layouts for screen readers have a wide gap behind the prompt, and indent no further row.
+      const isLinked = margin.length === indent + 2 || /^[>❯›»$] {2}/.test(text);
+      // Any other row with a prompt may be history, such as the command that started the program.
+      const isOpen = label === "" ? !/^\S*[$#%] \S/.test(text) : isWrapped && GLYPH.test(text);
+      if (isLinked || isOpen) return head === text ? filled : above;
+      if (GLYPH.test(text)) break;
+    }
   }
   return 0;
 }

@@ -39,7 +39,7 @@ export function receiverOf(all: readonly Process[], terminal: string, mayRelay: 
   const editor = programs.find(({ name, hasInput }) => EDITOR.test(name) && hasInput !== false);
   // A shell that waits for its child has only launched it.
   const isAtShell = front
-    .filter(({ pid }) => !front.some(({ parent }) => parent === pid))
+    .filter(({ pid }) => !front.some(({ parent, hasInput }) => parent === pid && hasInput))
     .some((each) => each.hasInput === true && SHELL.test(each.name) && takesCommands(each));
   const children = all.filter(
     ({ parent }) => mayRelay && programs.some(({ pid }) => pid === parent),

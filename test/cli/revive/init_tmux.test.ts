@@ -191,6 +191,8 @@ test.each([
   ["dispatch: { routes: { revival_ping: { notify_template: [mine] } } }", 1, /already has a route/],
   ["dispatch: { routes: { revival_ping: null } }", 1, /already has a route/],
   ["schedules: &none {}\ndispatch: { routes: *none }", 1, /cannot add the route/],
+  ["dispatch:\n  <<: { routes: { a: { timeout: 1s } } }\n", 1, /cannot add the route/],
+  ["<<: { dispatch: { timeout: 1s } }\n", 1, /cannot add the route/],
   ["", 78, /is empty.*outbox init/],
   ["dispach: {}", 78, /dispach/],
   ["dispatch: [", 78, /settings\.yaml:1/],

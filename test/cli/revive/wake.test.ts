@@ -1,6 +1,6 @@
 /** `outbox wake` and `revive --from-pane` on recorded screens. test/system has a real tmux. */
 import { describe, expect, test } from "bun:test";
-import { existsSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { drawn, recorded } from "../../fixtures/tmux/screens.ts";
 import { Stage } from "../../fixtures/tmux/stage.ts";
 import { Workstation } from "../running.ts";
@@ -91,6 +91,23 @@ describe("typing", () => {
     expect(place.keys).toBe("<Escape>");
   });
 
+  test.each(["claude-reader", "gemini-reader", "gemini-minimal"])(
+    "%s takes a ping",
+    async (layout) => {
+      using place = stage(`${layout}-idle ${layout}-pasted-short ${layout}-idle`);
+      expect([await place.outbox("wake work"), place.keys]).toMatchObject([
+        { code: 0 },
+        "go on<Enter>",
+      ]);
+    },
+  );
+
+  test("a ps that fails is named", async () => {
+    using place = stage("claude-idle");
+    writeFileSync(place.file("bin/ps"), "#!/bin/sh\necho invalid option >&2; exit 1\n");
+    expect(await place.outbox("wake work")).toMatchObject(failure("ps failed: invalid option"));
+  });
+
   test("control characters can never be typed", async () => {
     using place = stage("claude-idle");
     expect(await place.outbox("wake work", "a\u001b[201~")).toMatchObject({ code: 65 });
@@ -134,6 +151,21 @@ describe("a limit notice after the ping", () => {
     );
     expect(await place.outbox("wake work")).toMatchObject({ code: 0 });
     expect(pings(place)).toEqual([]);
+  });
+
+  test.each([
+    "Opus | main | usage resets 11:45pm",
+    "5h limit: ░░ resets in 2h 45m",
+    "Opus limit reached | resets 11:45pm",
+  ])("is not seen in the status line %j", async (status) => {
+    const later = status.replace("45", "44");
+    for (const screens of [
+      [`> █\n${status}`, `> go on█\n${status}`, `> go on\nDone.\n> █\n${later}`],
+      [`${status}\n$█`, `${status}\n$  go on█`, `you: go on\nDone.\n${later}\n$█`],
+    ]) {
+      using place = new Stage(...screens.map(drawn));
+      expect([await place.outbox("wake work"), pings(place)]).toMatchObject([{ code: 0 }, []]);
+    }
   });
 
   test("keeps the seat and ttl, although a finished ping has the key of that time", async () => {
@@ -186,6 +218,26 @@ describe("revive --from-pane", () => {
     expect(place.rows()[0]?.expires_at).toBe(due + HOUR_S);
   });
 
+  test.each([
+    ["architect> stop\nStopped.\narchitect> █", 0],
+    ["> /usage\nSee the web.\n> █", 1],
+    ["> half a thou█\nOpus | main | usage resets 11:45pm", 1],
+  ])("a notice above %j leaves %d waiting", async (later, waiting) => {
+    using place = new Stage(drawn(`Usage limit reached · resets 10:04pm\n${later}`));
+    await place.outbox(REVIVE);
+    expect(pings(place)).toEqual([["hi", RESET + 60]].slice(0, waiting));
+  });
+
+  test.each(["claude-reader-limit", "claude-reader-limit-closed"])(
+    "%s gets its ping although other seats fail",
+    async (screen) => {
+      using place = stage(screen);
+      const stderr = expect.stringMatching(/tmux b: not found[^]*tmux a: not found/);
+      expect(await place.outbox("revive a work b --from-pane")).toMatchObject({ code: 1, stderr });
+      expect(place.rows()).toMatchObject([{ deliver_to: "work" }]);
+    },
+  );
+
   test("a message or title about limits is no notice", async () => {
     const words = "fix the rate limit reached error";
     const screen = recorded("codex-limit").replace("Ask Codex to do anything", words);
@@ -211,6 +263,8 @@ describe("revive --from-pane", () => {
 
   test.each([
     ["claude-idle", "no rate limit notice"],
+    ["codex-near", "no rate limit notice"],
+    ["claude-reader-limit-answered", "no rate limit notice"],
     ["gemini-daily", "without a time"],
   ])("%s is refused", async (screen, reason) => {
     using place = stage(screen);
@@ -222,7 +276,7 @@ describe("revive --from-pane", () => {
 test.each([
   [
     { http: { url: "https://chat.example/secret" } },
-    /default route: https:..chat.example.…\n.*init --tmux/,
+    /default route: https:..chat.example.…\n.*init --tmux --add/,
   ],
   [{ notify_template: ["mail", "me"] }, /no route of its own.*: mail me\n/],
   [{ routes: { revival_ping: { notify_template: ["true"] } } }, /^(?![^]*default route)/],

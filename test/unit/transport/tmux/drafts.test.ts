@@ -1,0 +1,109 @@
+/** No change in an agent's look turns a draft into a prompt. */
+import { expect, test } from "bun:test";
+import { recognise } from "../../../../src/transport/tmux/agents.ts";
+import { parseScreen } from "../../../../src/transport/tmux/screen.ts";
+import { readScreen } from "../../../../src/transport/tmux/typist.ts";
+import { drawn, recorded } from "../../../fixtures/tmux/screens.ts";
+
+const LAYOUTS = ["claude-reader", "gemini-reader", "gemini-minimal"];
+const GLYPHS = "> ❯ › » $ % # * → ▶ ➜ ◆ : λ".split(" ");
+const SEED = 1;
+
+function stateOf(captured: string, text = "go on", before = ""): string {
+  const screen = parseScreen(captured);
+  return readScreen(screen, recognise(screen), text, { before, shown: "" }).state;
+}
+
+function changed(screen: string, round: number): string {
+  const pick = (what: string, count: number): number =>
+    Bun.hash.xxHash32(`${what} ${round}`, SEED) % count;
+  const changes = [
+    (it: string) => it.replace(/[>❯›$]/g, () => GLYPHS[pick("glyph", GLYPHS.length)] ?? ""),
+    (it: string) => it.replaceAll("┃", "│▌|"[pick("bar", 3)] ?? ""),
+    (it: string) => it.replace(/[─▄▀]{40,}/g, (rule) => rule.slice(0, pick("rule", 40))),
+    (it: string) => it.replace(/\p{Cc}\[[\d;]*m/gu, ""),
+    (it: string) => it.replaceAll("\u00a0", " "),
+    (it: string) => it.replace(/\d\n/, "0\n"),
+  ];
+  return changes.reduce((it, change, at) => (pick(`${at}`, 2) === 0 ? it : change(it)), screen);
+}
+
+/** Returns the first rounds in which a changed screen has one of these states. */
+function roundsWith(states: RegExp, screen: string, text?: string, before?: string): number[] {
+  const rounds = Array.from({ length: 60 }, (_, round) => round);
+  return rounds
+    .filter((round) => states.test(stateOf(changed(screen, round), text, before)))
+    .slice(0, 3);
+}
+
+const SHORT = ["claude", "codex", "gemini", "opencode", ...LAYOUTS].map(
+  (name) => `${name}-pasted-short`,
+);
+
+test.each([
+  ...["claude-no-color", "codex-tinted", "gemini-no-color", "opencode-tinted"].map(
+    (name) => `${name}-draft`,
+  ),
+  ...LAYOUTS.flatMap((name) => [`${name}-draft`, `${name}-draft-newline`, `${name}-pasted-lines`]),
+])("nothing is typed into a changed %s", (name) => {
+  expect(roundsWith(/ready|unsure|typed|limit/, recorded(name))).toEqual([]);
+});
+
+test.each(SHORT)("a changed %s is not submitted if half of it is a draft", (name) => {
+  const behindGo = recorded(name).replace(/(?<= )\d+/, (x) => `${Number(x) - 3}`);
+  expect(roundsWith(/typed/, recorded(name), "on", "ready")).toEqual([]);
+  expect(roundsWith(/typed/, behindGo, "go", "unsure")).toEqual([]);
+});
+
+test.each(LAYOUTS)("in %s, the ping counts only if it stands alone", (name) => {
+  expect([
+    stateOf(recorded(`${name}-idle`)),
+    stateOf(recorded(`${name}-draft-home`)),
+    stateOf(recorded(`${name}-pasted-short`), "go on", "ready"),
+    stateOf(recorded(`${name}-pasted-wrapped`), `${"word ".repeat(40)}end`, "ready"),
+    stateOf(recorded(`${name}-pasted-lines`), `${"a\n".repeat(50)}b`, "ready"),
+  ]).toEqual(["ready", "unsure", "typed", "typed", "typed"]);
+  expect(roundsWith(/typed/, recorded(`${name}-draft-newline-pasted`), "go on", "ready")).toEqual(
+    [],
+  );
+});
+
+test.each(
+  "architect> |Your message: |>>> |>|(Pdb) |In [1]: |[main] agent> |me@gpt-4.1:~/shop$ |( O)> |👤 You: |λ |? Message › |入力：|│ > ".split(
+    "|",
+  ),
+)("%j is a prompt under any cursor, and text behind it is a draft", (prompt) => {
+  for (const flag of [0, 1]) {
+    const showing = (input: string): string =>
+      `80 ${Bun.stringWidth(prompt + input)} 2 ${flag}\n${prompt}hello\nDone.\n${prompt}${input}\n`;
+    expect([stateOf(showing("")), stateOf(showing("go on"), "go on", "ready")]).toEqual([
+      "ready",
+      "typed",
+    ]);
+    for (const draft of ["fix it", "fix this: ", "fix ", "a b > "]) {
+      expect([draft, stateOf(showing(draft))]).toEqual([draft, "draft"]);
+      expect(stateOf(showing(`${draft}go on`), "go on", "ready")).toBe("draft");
+    }
+  }
+});
+
+test("a label without a mark needs a visible cursor", () => {
+  expect([stateOf("80 4 0 1\nYou\n"), stateOf("80 4 0 0\nYou\n")]).toEqual(["ready", "draft"]);
+  expect(stateOf(drawn("You go on█"), "go on", "ready")).toBe("typed");
+  expect(stateOf(drawn("do not go on█"))).toBe("draft");
+});
+
+test.each([
+  ["ready", "$ python chat.py\nYour message: █"],
+  ["ready", "> node chat.js\n\nYou █"],
+  ["ready", "● Done.\n\n  > █"],
+  ["ready", "me$ chat\nready\n█"],
+  ["draft", "$  do this\nand then: █"],
+  ["draft", "$  do this\n- one\n- █"],
+  ["draft", "> do this\n  - █"],
+  ["draft", "> do this\n\n█"],
+  ["draft", "  ┃  do this\n  ┃  █"],
+  ["draft", `> ${"x".repeat(78)}\nand then: █`],
+])("by the rows above the cursor, %s is read from %j", (state, screen) => {
+  expect(stateOf(drawn(screen))).toBe(state);
+});

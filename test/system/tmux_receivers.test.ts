@@ -85,3 +85,12 @@ test("an unread line is not left for the shell that started the program", async 
   await until(() => existsSync(desk.path("~/ended")));
   expect(existsSync(desk.path("~/executed"))).toBe(false);
 });
+
+test("text that output has buried is not joined with that of the retry", async () => {
+  using desk = new Desk();
+  await desk.open("seat-1", `cd; ${python(`${BUSY}; os.write(1, b'Step\\n')\n${CHAT}`)}`);
+  expect(desk.attempt()).toContain("not reading");
+  desk.write("~/free", "");
+  await desk.shows("Your message");
+  expect([desk.attempt(), desk.read("heard")]).toEqual(["", "go on\n"]);
+});

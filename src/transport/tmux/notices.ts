@@ -46,8 +46,7 @@ export function latestNotice(screen: Screen, from = 0, to = screen.rows.length):
     const [phrase] = resetPhrases(paragraph);
     // Claude Code adds a line about its own plan to continue.
     if (phrase === undefined && (!isUsedUp || /automatically/.test(paragraph))) continue;
-    const opening = flat.slice(isTalk(rows, y - 1) ? y : Math.max(y - 1, 0), y + 2).join("");
-    if (!FAILURE.test(opening) && !/^ *[⎿■]/.test(rows[y] ?? "")) continue;
+    if (!FAILURE.test(near(y)) && !/^ *[⎿■]/.test(rows[y] ?? "")) continue;
     const time = phrase?.replace(/^(?!@)/, "resets ") ?? null;
     const before = flat.slice(0, y).join("").slice(-12);
     return { y, time, mark: sha256(`${before} ${time}`).slice(0, 16) };
@@ -80,9 +79,14 @@ export function newNotice(before: Screen, after: Screen, text: string): Notice |
 export function standingNotice(screen: Screen): Notice | null {
   const notice = latestNotice(screen);
   if (notice === null || readAnyProgram(screen, "\0", "").state === "limit") return notice;
-  const end = historyEnd(screen);
-  const later = screen.rows.slice(notice.y + 1, end).filter((row) => squash(row) !== "");
-  const label = /^[\p{L}\p{N} ]*[^\p{L}\p{N}\s│┃]+/u.exec(screen.rows[end] ?? "")?.[0];
+  const { rows, cursor } = screen;
+  // If the cursor is hidden below the input box, the last row with a prompt is that box.
+  const isParked = cursor.x === 0 && !cursor.isVisible;
+  const end = isParked
+    ? rows.findLastIndex((row) => USER.test(row.replace("│", "")))
+    : historyEnd(screen);
+  const later = rows.slice(notice.y + 1, end).filter((row) => squash(row) !== "");
+  const label = /^[\p{L}\p{N} ]*[^\p{L}\p{N}\s│┃]+/u.exec(rows[end] ?? "")?.[0];
   const turn = later.findIndex((row) => {
     const prompt = USER.exec(row)?.[0] ?? (label && row.startsWith(label) ? label : row);
     // A command such as /usage is answered without the model.

@@ -109,7 +109,11 @@ export class Typist {
     const shown = state === "typed" ? sumOf(squash(quote)) : NOT_OURS;
     if (state !== "ready" && state !== "unsure") this.remember({ unread: "", shown });
     if (state === "typed") return view;
-    if (screen.isLineMode && !hasReader) throw this.pane.failure(NOT_READING);
+    if (state === "ready" && screen.isLineMode && !hasReader) {
+      // Output has buried the unfinished line, which would be joined with the next one.
+      view.terminals.forEach(discardUnread);
+      throw this.pane.failure(NOT_READING);
+    }
     const why = state === "limit" ? "a limit menu opened" : "the text did not appear at the prompt";
     const what = state === "draft" ? `the prompt holds other text (${shortened(quote)})` : why;
     throw this.pane.failure(`${what}, so Enter was not pressed`);
@@ -119,8 +123,9 @@ export class Typist {
   private async awaitTaken(typed: View, id: string): Promise<void> {
     const letters = (text: string): string => text.replace(/\P{L}/gu, "");
     const start = letters(this.text).slice(0, 4);
-    const { cursor, rows } = typed.screen;
-    for (let [looks, gone, isUnread] = [1, 0, false]; gone < 2; looks++) {
+    const { cursor, rows, isLineMode } = typed.screen;
+    let isUnread = isLineMode === true && typed.isUnderShell && !typed.hasReader;
+    for (let [looks, gone] = [1, 0]; gone < 2; looks++) {
       await this.clock.sleep(PATIENCE.pauseMs);
       const view = unlessRefused(() => this.look());
       // An agent may well exit after a ping, but not before it has read it.

@@ -220,6 +220,8 @@ describe("revive --from-pane", () => {
 
   test.each([
     ["architect> stop\nStopped.\narchitect> █", 0],
+    ["────\n> Ask me anything\n────\n  ? for help", 1],
+    ["Opus | main | usage resets 11:45pm\n$█", 1],
     ["> /usage\nSee the web.\n> █", 1],
     ["> half a thou█\nOpus | main | usage resets 11:45pm", 1],
   ])("a notice above %j leaves %d waiting", async (later, waiting) => {

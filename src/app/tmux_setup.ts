@@ -1,6 +1,7 @@
 /** Sets up waking agents in tmux: the wake script, and the settings that route pings to it. */
 import { chmodSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { OutboxError } from "../core/errors.ts";
 import { quoted } from "../core/text.ts";
 import { filesBy } from "../platform/files.ts";
@@ -83,7 +84,7 @@ function addRoute(context: Context & { readonly config: string }, script: string
   // A new key hides that of a merge, and an anchor carries the route to other places.
   const others = new Map(settings.dispatch.routes);
   const rest = { ...settings, dispatch: { ...settings.dispatch, routes: others } };
-  if (wrong !== null || !others.delete("revival_ping") || !Bun.deepEquals(rest, before))
+  if (wrong !== null || !others.delete("revival_ping") || !isDeepStrictEqual(rest, before))
     throw new OutboxError("no", `cannot add the route without other changes to ${file}`, byHand);
   replaceFile(file, text, context.entropy.id());
   return true;

@@ -39,7 +39,7 @@ export function readAnyProgram(screen: Screen, text: string, before: string): Re
     prompt < caret.y;
   const rowEnds = screen.cells.map((row, y) => ({ x: row.length, y: y + 1 }));
   const ends = isParked ? rowEnds.slice(Math.max(prompt - 1, 0), caret.y - 1) : [];
-  for (const end of [caret, ...ends.reverse()]) {
+  for (const end of [caret, ...ends.toReversed()]) {
     const head = standsAlone(screen, page, end, { text, before });
     if (head === 0 || (end !== caret && (before === "" || ANSWER.test(at(head).label)))) continue;
     const isShell = SHELL_MODE.test(at(head).text) && !SHELL_MODE.test(text);

@@ -48,6 +48,7 @@ export function runnerPlan(loaded: Loaded, host: Host, spawn = createSpawn(host.
           paceS: policy.pace && policy.pace / 1_000,
         };
   return {
+    settingsFile: loaded.file,
     routes: new Map([...dispatch.routes].map(([kind, policy]) => [kind, route(policy)])),
     // No kind has an empty name, so this is the route of an unknown kind.
     defaultRoute: route(policyFor(settings, "")),

@@ -1,5 +1,5 @@
 /** Finds what an operation would do, so that a user can confirm it before it is applied. */
-import type { Missed } from "../diagnostics/problems.ts";
+import type { Missed } from "../diagnostics/losses.ts";
 import type { ChangeManyOptions, OperatorOutcome, Resumed, Step } from "../store/operations.ts";
 import type { Foreseen, ForeseeOptions } from "../store/search/search.ts";
 import type { Store } from "../store/store.ts";
@@ -20,7 +20,7 @@ import {
   whenUnlocked,
 } from "./operations.ts";
 import { beginChange, pause } from "./search.ts";
-import { NEW_DEAD_LETTER_S, unseenMissed } from "./unseen.ts";
+import { NEW_DEAD_LETTER_S, unseenLosses } from "./unseen.ts";
 
 export interface Effect {
   /** Makes the previewed change and no larger one, even if it is applied later. */
@@ -167,7 +167,7 @@ async function unseen(store: Store): Promise<Pick<Missed, "deliver_to" | "count"
   const dead = await store.newDeadLetters(NEW_DEAD_LETTER_S);
   return [
     ...dead.map((each) => ({ ...each, lastAt: each.died_at })),
-    ...(await unseenMissed(store)),
+    ...(await unseenLosses(store)).groups,
   ];
 }
 

@@ -28,12 +28,14 @@ const JITTER_S = 2;
 /**
  * Lists the schedules in the settings, and those that other runners are serving.
  * @param store null if the database does not exist yet
+ * @param sleptS how long the runner has been asleep since its last sign of life
  */
 export async function scheduleStates(
   context: Context,
   settings: Settings,
   source: Source,
   store: Store | null,
+  sleptS = 0,
 ): Promise<ScheduleState[]> {
   const stored = (await store?.schedules()) ?? new Map<string, StoredSchedule>();
   const own = schedulesIn(context, settings, source.path);
@@ -42,7 +44,7 @@ export async function scheduleStates(
   const here = scheduleOwner(context);
   const once = (await store?.runners())?.once;
   const gapS = once?.gap_s ?? CRON_TICK_S;
-  const slackS = 2 * gapS;
+  const slackS = 2 * gapS + sleptS;
   // Under cron, a new or resumed schedule starts only at the next run.
   const nextRunAt = once && now - once.latest.since <= slackS ? once.latest.since + gapS : 0;
   const startsAt = Math.max(now, nextRunAt + JITTER_S);

@@ -3,6 +3,7 @@ import type { OutboxError } from "../core/errors.ts";
 import { errorText } from "../core/format.ts";
 import type { Naming } from "../core/ref.ts";
 import { escapeControls, quoted } from "../core/text.ts";
+import type { KnownRunner } from "../diagnostics/deliverer.ts";
 import { ignoredFiles, isVisible } from "../settings/file.ts";
 import { readSettings } from "../settings/load.ts";
 import type { Loaded, Origin, Problem, Reading } from "../settings/settings.ts";
@@ -48,7 +49,30 @@ export async function lenientSettings(
   context: Context,
   ofIds: readonly (string | null)[] = [null],
 ): Promise<Reading> {
+  return tolerated(context, await readAndWarn(context), ofIds);
+}
+
+/** Like `lenientSettings`, but accepts weaker evidence, because a refusal loses the message. */
+export async function enqueueSettings(context: Context): Promise<Reading> {
   const reading = await readAndWarn(context);
+  const rest = reading.wrong && (await import("../settings/salvage.ts")).salvage(context, reading);
+  if (rest === null) return tolerated(context, reading, [null]);
+  const knowsDatabase =
+    isDatabaseKnown(context, rest, null) ||
+    (!rest.namesDatabase && (await wasServed(rest, context)));
+  return tolerated(context, { ...rest, knowsDatabase }, [null]);
+}
+
+/** Whether the last runner of the default database had this settings file. */
+async function wasServed({ file, settings }: Reading, context: Context): Promise<boolean> {
+  const all = await peek(settings.database, context, (store) => store.runners());
+  const runners = [...(all?.running ?? []), all?.ended ?? [], all?.once?.latest ?? []].flat();
+  const lastAt = (it: KnownRunner): number => it.report?.at ?? it.since;
+  const [last] = runners.filter(({ kinds }) => !kinds).toSorted((a, b) => lastAt(b) - lastAt(a));
+  return last?.report?.file === file;
+}
+
+function tolerated(context: Context, reading: Reading, ofIds: readonly (string | null)[]): Reading {
   if (reading.skipped) context.warn(errorText(reading.skipped.error));
   if (reading.wrong === null) return reading;
   if (!ofIds.every((ofId) => isDatabaseKnown(context, reading, ofId))) throw reading.wrong;
@@ -91,14 +115,21 @@ export async function strandedMessages(
 }
 
 async function hasUndelivered(path: string, context: Context): Promise<boolean> {
-  const database = { path, isDefault: false, password: null };
   const selection = { status: ["pending", "delivering", "dead_letter"] } as const;
-  const rows = await withStore(
-    { ...openOptions(database, context), readOnly: true, allowSharedDir: true, lockTimeoutMs: 200 },
-    context,
-    (store) => store.list({ selection, limit: 1, oldestFirst: true, after: null }),
-  ).catch(() => []); // an unreadable leftover must not stop work on the real database
-  return rows.length > 0;
+  const page = { selection, limit: 1, oldestFirst: true, after: null };
+  return (await peek(path, context, (store) => store.list(page), 200))?.length === 1;
+}
+
+/** Reads a database file. Returns null if that fails, which must not hide the real work's result. */
+function peek<T>(
+  path: string,
+  context: Context,
+  read: (store: Store) => Promise<T>,
+  lockTimeoutMs = 5_000,
+): Promise<T | null> {
+  const usual = openOptions({ path, isDefault: false, password: null }, context);
+  const options = { ...usual, readOnly: true, allowSharedDir: true, lockTimeoutMs } as const;
+  return withStore(options, context, read).catch(() => null);
 }
 
 /**

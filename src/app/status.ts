@@ -1,19 +1,28 @@
 /** Collects what `status` shows about all sources: problems, who delivers, what happened. */
-import { existsSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { dirname } from "node:path";
+import { ALERT_KIND } from "../core/alert.ts";
+import { uptimeOf } from "../core/clock.ts";
 import { OutboxError } from "../core/errors.ts";
 import { TASK_TOPIC } from "../core/tasks.ts";
 import { escapeControls, isConnectionUrl } from "../core/text.ts";
 import { lasting, type View } from "../diagnostics/causes.ts";
 import { hintOf } from "../diagnostics/database_problems.ts";
-import { type Deliverer, hostsAtWork } from "../diagnostics/deliverer.ts";
+import {
+  CRON_TICK_S,
+  type Deliverer,
+  hostsAtWork,
+  LATE_S,
+  type Runners,
+} from "../diagnostics/deliverer.ts";
 import { inShell, type Fix, runnerFlags } from "../diagnostics/fixes.ts";
 import {
   inOrder,
+  MAYBE_REFUSED,
   merged,
-  settingsProblem,
   type Problem,
   problem,
+  settingsProblem,
 } from "../diagnostics/problems.ts";
 import { OVERDUE_TOPIC } from "../diagnostics/overdue.ts";
 import {
@@ -25,10 +34,8 @@ import {
 } from "../diagnostics/overview.ts";
 import { type ScheduleState, skippedProblem } from "../diagnostics/schedules.ts";
 import { type DatabaseFacts, sourceProblems } from "../diagnostics/status.ts";
-import type { Uptime } from "../diagnostics/unattended.ts";
 import { SettingsFileError } from "../settings/file_error.ts";
 import { SettingsError } from "../settings/mistakes.ts";
-import type { Runners } from "../store/runners.ts";
 import { companionError } from "../store/sqlite/errors.ts";
 import type { Store } from "../store/store.ts";
 import type { DeadLetters, Metrics, Happened, Samples, WaitingGroup } from "../store/view.ts";
@@ -40,7 +47,7 @@ import { openOptions, withStore } from "./open.ts";
 import { scheduleStates } from "./schedules.ts";
 import { isDatabaseKnown } from "./settings.ts";
 import { inspectSource, type Inspector, createInspector } from "./surroundings.ts";
-import { NEW_DEAD_LETTER_S, unseenMissed } from "./unseen.ts";
+import { NEW_DEAD_LETTER_S, unseenLosses } from "./unseen.ts";
 import { deadLetterReason } from "../core/lifecycle.ts";
 import { parseHolder, standingOf } from "../platform/host.ts";
 
@@ -142,9 +149,6 @@ export async function knownSources({ context, reading }: Inspector): Promise<rea
   return isDatabaseKnown(context, read, null) ? sourcesOf(context, read.settings) : [];
 }
 
-/** If the settings do not tell the database for certain, `enqueue` refuses too. */
-const NOTHING_STORED = "Until this is fixed, messages cannot be enqueued and runners cannot start.";
-
 export function wrongSettings(
   wrong: OutboxError,
   runner: "at work" | "none" | "unknown",
@@ -160,7 +164,7 @@ export function wrongSettings(
     weight: runner === "none" ? "stops" : "all",
     tone: runner === "at work" ? "blocked" : "lost",
     why: `Cannot load settings: ${wrong.message}`,
-    then: runner === "unknown" ? `${then} ${NOTHING_STORED}`.trimStart() : then,
+    then: runner === "unknown" ? `${then} ${MAYBE_REFUSED}`.trimStart() : then,
     fixes,
   });
 }
@@ -232,27 +236,45 @@ export async function readDatabase(
   const { runners, deliverer, faults } = surroundings;
   const groups = await store.waitingGroups(faults.groups);
   const metrics = await store.metrics();
-  const missed = metrics.status.expired > 0 ? await unseenMissed(store) : [];
-  const expired = missed.flatMap(({ newest }) => newest ?? []);
+  const newDeadLetters = await store.newDeadLetters(NEW_DEAD_LETTER_S);
+  const losses = await unseenLosses(store);
+  const { configured: runner, handled } = surroundings;
+  const limitS = Math.max(LATE_S, runner.is === "cron" ? 2 * runner.gapS : 0);
+  const late = groups.length === 0 ? [] : await store.late(limitS, handled);
+  const lost = losses.groups.flatMap(({ newest }) => newest ?? []);
   const around = await surroundings.around(
-    [...groups.map(({ first }) => first), ...expired],
+    [...groups.map(({ first }) => first), ...lost, ...late],
     groups,
   );
   const { now } = around;
   const seenAt = await store.seenAt();
+  const { settings, file } = await inspector.reading();
+  const { to } = settings.alerts;
+  const isChanged = hasChanged(
+    file,
+    runner.is === "cron" ? now - runner.since : CRON_TICK_S,
+    context,
+  );
+  const isOurs = ({ evidence: it }: Deliverer): boolean =>
+    it?.report?.file === file && it.standing !== "unknown";
   const facts = {
     around,
     groups,
-    once: runners.once,
+    late,
+    kinds: groups.length === 0 ? [] : await store.waitingKinds(),
+    runners,
+    isForeign: (each: Deliverer) => !isOurs(each) && !isChanged,
+    hasNewSettings: isChanged || (runner.is === "cron" && isOurs(runner)),
+    alerts: to === undefined ? null : { kind: ALERT_KIND, deliver_to: to },
     // The runners of a server may be on other machines.
-    uptime: isConnectionUrl(source.path) ? null : uptimeOf(context),
+    uptime: isConnectionUrl(source.path) ? null : uptimeOf(context.clock),
     setBackS: groups.some(({ ahead }) => ahead > 0) ? await store.setBackS() : 0,
     seenAt: seenAt !== null && seenAt > now - NEW_DEAD_LETTER_S ? seenAt : null,
-    newDeadLetters: await store.newDeadLetters(NEW_DEAD_LETTER_S),
-    missed,
+    newDeadLetters,
+    losses,
     overdue: await store.notices(OVERDUE_TOPIC),
     tasks: await store.notices(TASK_TOPIC),
-    schedules: await scheduleStates(context, (await inspector.reading()).settings, source, store),
+    schedules: await scheduleStates(context, settings, source, store, runner.evidence?.sleptS),
     health: await store.health(),
   };
   const { series, ...happened } = await store.samples();
@@ -272,10 +294,10 @@ export async function readDatabase(
   };
 }
 
-function uptimeOf({ clock }: Context): Uptime | null {
-  const awakeS = clock.machine()?.s;
-  if (awakeS === undefined) return null;
-  return { awakeS, sleptS: Math.max(0, (clock.uptimeS?.() ?? 0) - awakeS) };
+/** Whether the settings file was written within this time. */
+function hasChanged(file: string | null, withinS: number, { clock }: Context): boolean {
+  const stat = file === null ? undefined : statSync(file, { throwIfNoEntry: false });
+  return Math.abs(clock.now() - (stat?.mtimeMs ?? 0) / 1_000) < withinS;
 }
 
 /** Adds up what happened in all sources. */

@@ -1,9 +1,10 @@
 /** Collects the facts that explain a message: active runners, missing commands and holds. */
 import { circuitKey } from "../core/circuit_key.ts";
+import { uptimeOf } from "../core/clock.ts";
 import type { Naming } from "../core/ref.ts";
 import { isConnectionUrl, quoted } from "../core/text.ts";
 import type { View } from "../diagnostics/causes.ts";
-import { type Deliverer, delivererOf } from "../diagnostics/deliverer.ts";
+import { type Deliverer, delivererOf, type Runners } from "../diagnostics/deliverer.ts";
 import type { Around, Explainable } from "../diagnostics/waiting_cause.ts";
 import type { Group } from "../diagnostics/problems.ts";
 import { users } from "../platform/files.ts";
@@ -12,7 +13,7 @@ import { nameOf } from "../platform/users.ts";
 import { readSettings } from "../settings/load.ts";
 import { settingFor } from "../settings/overrides.ts";
 import { hasOwnTransport, type Reading } from "../settings/settings.ts";
-import { type Runners, runnersFor } from "../store/runners.ts";
+import { runnersFor } from "../store/runners.ts";
 import type { Store } from "../store/store.ts";
 import type { CommandFaults } from "./command_faults.ts";
 import { type Context, pathFrom } from "./context.ts";
@@ -55,6 +56,9 @@ export interface Surroundings {
   readonly view: View;
   readonly runners: Runners;
   readonly deliverer: Deliverer;
+  /** Who delivers the kinds that are not `handled` by the library. */
+  readonly configured: Deliverer;
+  readonly handled: readonly string[];
   readonly faults: CommandFaults;
   /** Reads what delays these messages. With all `groups`, that includes higher priorities. */
   readonly around: (rows: readonly Explainable[], groups?: readonly Group[]) => Promise<Around>;
@@ -73,8 +77,9 @@ export async function inspectSource(
   const { context } = inspector;
   const view = { ...inspector.view, naming, now: await store.now() };
   const runners = await store.runners();
+  const uptime = uptimeOf(context.clock);
   const among = (some: Runners): Deliverer =>
-    delivererOf(some, view.now, { standingOf: inspector.standingOf, parseHolder });
+    delivererOf(some, view.now, { standingOf: inspector.standingOf, parseHolder, uptime });
   const configured = runnersFor(null, runners);
   const deliverer = known ?? among(configured);
   const reserved = await store.handlerKinds();
@@ -125,7 +130,8 @@ export async function inspectSource(
       ),
     };
   };
-  return { view, runners, deliverer: known ?? among(runners), faults, around };
+  const who = { deliverer: known ?? among(runners), configured: deliverer, handled: reserved };
+  return { view, runners, ...who, faults, around };
 }
 
 /** The kinds that belong to handlers need no command. */

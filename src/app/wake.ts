@@ -13,7 +13,7 @@ import { Typist } from "../transport/tmux/typist.ts";
 import type { Context } from "./context.ts";
 import { databaseOf } from "./databases.ts";
 import { createOptions, withStore } from "./open.ts";
-import { lenientSettings } from "./settings.ts";
+import { enqueueSettings } from "./settings.ts";
 import { readReset } from "./values.ts";
 
 /** How long an agent has to answer a ping with a limit notice. */
@@ -68,7 +68,7 @@ export async function wake(context: Context, seat: string, text: string): Promis
 
 /** Schedules a ping like the current one, unless that was not taken and can wait for the reset. */
 async function pingAgain(context: Context, ping: Ping, reset: Reset): Promise<Reset> {
-  const { settings } = await lenientSettings({ ...context, skipsSchedules: true });
+  const { settings } = await enqueueSettings({ ...context, skipsSchedules: true });
   const options = createOptions(databaseOf(context, settings), context);
   return withStore({ ...options, allowNetworkFs: true }, context, async (store) => {
     const id = context.env["OUTBOX_ID"];

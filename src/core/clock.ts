@@ -29,6 +29,21 @@ export interface Clock {
   sleep(ms: number, signal?: AbortSignal): Promise<void>;
 }
 
+/** How long a machine has been awake and asleep since it booted, in seconds. */
+export interface Uptime {
+  readonly boot: string;
+  readonly awakeS: number;
+  readonly sleptS: number;
+}
+
+export function uptimeOf(clock: Clock): Uptime | null {
+  const machine = clock.machine();
+  if (machine === null) return null;
+  // Containers sleep with their host, so the time namespace is left out.
+  const [boot = ""] = machine.boot.split(" time:");
+  return { boot, awakeS: machine.s, sleptS: Math.max(0, (clock.uptimeS?.() ?? 0) - machine.s) };
+}
+
 /** Local time. `utcOffsetS` returns the seconds to add to UTC at an instant in epoch seconds. */
 export interface Zone {
   utcOffsetS(epochS: number): number;

@@ -85,7 +85,7 @@ export const NEW: Position = { last_at: null, served: [] };
 
 /** How often a runner records that it still serves a schedule. */
 export const REFRESH_S = 600;
-const SKIP_AFTER_S = 300;
+export const SKIP_AFTER_S = 300;
 /** How long the entry of another runner is kept: beside an equal one, and otherwise. */
 const KEPT_S = { equal: 86_400, other: 90 * 86_400 };
 const MOST_OWNERS = 16;

@@ -47,6 +47,9 @@ export function withoutNextStep(summary: string): string {
 /** Ends the `reason_summary` of a failure after which the receiver chose the next due time. */
 export const RETRY_AFTER = " (retry-after)";
 
+/** Ends the `reason_summary` of a message that expired while its circuit was open. */
+export const BEHIND_CIRCUIT = " behind an open circuit breaker";
+
 /** Returns a `reason_summary` in the words of the commands. A retry is stored as `requeued`. */
 export function shownSummary(summary: string): string {
   return summary

@@ -1,5 +1,5 @@
 /** Finds out who delivers from a database, by the entries of its runners. Pure. */
-import type { Standing } from "../core/clock.ts";
+import { type Standing, type Uptime } from "../core/clock.ts";
 import type { Priority } from "../core/priority.ts";
 
 export interface Ranking {
@@ -7,30 +7,57 @@ export interface Ranking {
   readonly priorities?: Readonly<Record<string, Priority>> | undefined;
 }
 
-/** The entry that a runner makes. */
-interface Registered extends Ranking {
+/** A runner, as it registered itself. Times are epoch seconds. */
+export interface KnownRunner extends Ranking {
+  /** Its host, PID namespace, process ID and start time. `parseHolder` in `host.ts` splits them. */
   readonly holder: string;
-  /** Epoch seconds. */
+  /** When it registered, which it does with its first claim. */
   readonly since: number;
+  readonly version?: string;
   /** The PATH in which it looks for commands. */
   readonly path: string;
-  /** Its latest sign of life, if the database records those. */
+  /** Set for a library worker: the kinds that it has handlers for. */
+  readonly kinds?: readonly string[];
+  /** The latest sign of life of a `run` on a server. If that is not fresh, the runner is gone. */
   readonly seen?: { readonly at: number; readonly isFresh: boolean };
+  /** Set if its latest sign of life is dated in the future, and so proves nothing. */
+  readonly isAhead?: boolean;
+  readonly report?: Report;
+  /** False while nothing is waiting, because a runner then writes nothing. */
+  readonly owesSign?: boolean;
+}
+
+/** What a runner stores about itself. This is JSON, so its keys must stay. */
+export interface Report extends Pick<KnownRunner, "version" | "path"> {
+  readonly file: string | null;
+  readonly has_schedules?: boolean | undefined;
+  /** A null route is the default. `is_unrouted`: the kind of a due message had no route. */
+  readonly faults: readonly { route: string | null; error: string; is_unrouted?: boolean }[];
+  /** Its latest sign of life, and how long its machine had slept by then. */
+  readonly at?: number;
+  readonly boot?: string;
+  readonly slept_s?: number;
 }
 
 /** The entries of the runners of a database. */
-export interface RegisteredRunners {
+export interface Runners {
   /** Each `run` that has not noted its end, oldest first. Killed runners are among them. */
-  readonly running: readonly Registered[];
-  readonly ended: (Registered & { readonly ended_at: number }) | null;
-  /**
-   * The latest `run --once`. `gap_s` is the usual time between two, in seconds; null if there was
-   * only one.
-   */
-  readonly once: { readonly latest: Registered; readonly gap_s: number | null } | null;
+  readonly running: readonly KnownRunner[];
+  /** The `run` that ended last. */
+  readonly ended: (KnownRunner & { readonly ended_at: number }) | null;
+  /** The latest `run --once`. `gap_s` is the proven time between two, at least 60 seconds. */
+  readonly once: { readonly latest: KnownRunner; readonly gap_s: number | null } | null;
 }
 
-export type Deliverer = Ranking & Presence;
+export type Deliverer = Ranking & Presence & { readonly evidence?: Evidence };
+
+interface Evidence extends KnownRunner {
+  readonly standing: Standing;
+  /** Whether it has shown a sign of life in time. Without one, it may still be excused. */
+  readonly isFresh: boolean;
+  /** For how many seconds its machine has been asleep or off since then. */
+  readonly sleptS: number;
+}
 
 type Presence =
   | {
@@ -57,38 +84,58 @@ type Presence =
 export interface Processes {
   readonly standingOf: (holder: string) => Standing;
   readonly parseHolder: (holder: string) => { readonly host: string } | null;
+  readonly uptime?: Uptime | null;
 }
+
+/** A message is late after this time, and so is a sign of life, unless cron runs more rarely. */
+export const LATE_S = 300;
+
+/** Smaller corrections of a clock are normal. */
+export const MOST_SKEW_S = 60;
 
 /** Cron starts nothing more often than once a minute. */
 export const CRON_TICK_S = 60;
 
 /** @param now epoch seconds */
 export function delivererOf(
-  { running, ended, once }: RegisteredRunners,
+  { running, ended, once }: Runners,
   now: number,
-  { standingOf, parseHolder }: Processes,
+  { standingOf, parseHolder, uptime }: Processes,
 ): Deliverer {
-  // A runner on another machine or in a container cannot be checked from here, so it counts as
-  // alive unless it has fallen silent. Those before it may have been killed.
-  const heard = running.filter(({ seen }) => seen?.isFresh !== false);
-  const alive =
-    heard.find(({ holder }) => standingOf(holder) === "alive") ??
-    heard.findLast(({ holder }) => standingOf(holder) === "unknown");
-  if (alive !== undefined) {
-    const { holder, since, path, priorities } = alive;
-    return { is: "running", host: parseHolder(holder)?.host ?? null, since, path, priorities };
+  const judge = (runner: KnownRunner, at: number, limitS: number): Evidence => {
+    const { boot, slept_s = 0 } = runner.report ?? {};
+    const sleptS = uptime && uptime.boot === boot ? Math.max(0, uptime.sleptS - slept_s) : 0;
+    const isFresh = !runner.isAhead && now - at - sleptS <= limitS;
+    return { ...runner, sleptS, isFresh, standing: standingOf(runner.holder) };
+  };
+  // An older release gives no signs of life in a file, so only its process can speak against it.
+  const runs = running.map((each) => judge(each, each.report?.at ?? now, LATE_S));
+  const isSilent = (it: Evidence): boolean => !(it.seen?.isFresh ?? (it.isFresh || !it.owesSign));
+  const heard = (standing: Standing): Evidence[] =>
+    runs.filter((each) => !isSilent(each) && each.standing === standing);
+  const found = [...heard("alive"), ...heard("unknown").toReversed()].map((evidence): Deliverer => {
+    const { holder, since, path, priorities } = evidence;
+    const host = parseHolder(holder)?.host ?? null;
+    return { is: "running", host, since, path, priorities, evidence };
+  });
+  if (once !== null) {
+    const { since, path, priorities, report } = once.latest;
+    // Until the interval is proven, it is that of `outbox service cron`.
+    const gapS = once.gap_s ?? CRON_TICK_S;
+    const cron = { is: "cron", since, gapS, path, priorities } as const;
+    const evidence = judge(once.latest, Math.max(since, report?.at ?? 0), 2 * gapS);
+    const hasBooted = uptime && report?.boot && report.boot !== uptime.boot;
+    if (evidence.isFresh) found.push({ ...cron, evidence });
+    else if (hasBooted && uptime.awakeS <= gapS + CRON_TICK_S && evidence.standing === "gone")
+      found.push({ ...cron, evidence: { ...evidence, sleptS: now - since - uptime.awakeS } });
   }
-  // After the first run the schedule is still unknown. `outbox service cron` runs every minute.
-  const gapS = once?.gap_s ?? CRON_TICK_S;
-  if (once !== null && now - once.latest.since <= 2 * gapS) {
-    const { since, path, priorities } = once.latest;
-    return { is: "cron", since, gapS, path, priorities };
-  }
+  const best = found.find(({ evidence: it }) => it?.isFresh && !it.report?.faults.length);
+  if (found[0] !== undefined) return best ?? found[0];
   const known = [
-    ...running.map(({ since, path, seen }) =>
-      seen?.isFresh === false
-        ? { how: "silent" as const, endedAt: seen.at, path }
-        : { how: "killed" as const, endedAt: since, path },
+    ...runs.map(({ standing, since, path, seen, report }) =>
+      (seen?.isFresh ?? standing === "gone")
+        ? { how: "killed" as const, endedAt: since, path }
+        : { how: "silent" as const, endedAt: seen?.at ?? report?.at ?? since, path },
     ),
     ...(ended === null ? [] : [{ how: "run" as const, endedAt: ended.ended_at, path: ended.path }]),
     ...(once === null
@@ -101,7 +148,7 @@ export function delivererOf(
 
 /** Returns the host of each runner that gives signs of life. Only a server records those. */
 export function hostsAtWork(
-  { running }: RegisteredRunners,
+  { running }: Runners,
   { standingOf, parseHolder }: Processes,
 ): readonly string[] {
   return running
@@ -112,8 +159,10 @@ export function hostsAtWork(
 /** The default of `run.interval`, in seconds. */
 const INTERVAL_S = 30;
 
-/** Returns how many seconds a message may be due: twice the usual time between two looks. */
+/** Returns how many seconds a message may be due: two looks of the runner, and its sleep. */
 export function pickupTimeoutS(deliverer: Deliverer): number {
   if (deliverer.is === "none") return 0;
-  return 2 * (deliverer.is === "cron" ? deliverer.gapS : INTERVAL_S);
+  return (
+    2 * (deliverer.is === "cron" ? deliverer.gapS : INTERVAL_S) + (deliverer.evidence?.sleptS ?? 0)
+  );
 }

@@ -3,6 +3,7 @@ import { ahead, lasting, type View } from "./causes.ts";
 import type { Standing } from "../core/clock.ts";
 import type { Deliverer } from "./deliverer.ts";
 import { needsAttention, type Problem, waiting } from "./problems.ts";
+import { verdictOn } from "./verdict.ts";
 
 /** Counts of messages. */
 export interface Totals {
@@ -64,31 +65,12 @@ export function headline(
   const count = problems.filter(needsAttention).length;
   const isStopped = problems.some(({ weight }) => weight === "stops");
   const needed = `${count} ${count === 1 ? "problem needs" : "problems need"} attention.`;
-  const first = isStopped
-    ? "Delivery has stopped."
-    : count > 0
-      ? needed
-      : calmHeadline(problems, view.now);
+  const first = isStopped ? "Delivery has stopped." : count > 0 ? needed : verdictOn(problems);
   const rest = [
     isStopped && count > 1 ? needed : "",
     totals === null ? "" : totalsText(totals, { isStopped, isWell: count === 0 }, view),
   ];
   return [first, rest.filter((sentence) => sentence !== "").join(" ")];
-}
-
-/** The headline when nothing needs attention yet. */
-function calmHeadline(problems: readonly Problem[], now: number): string {
-  if (problems.some(({ cause }) => cause?.is === "failing")) return "Some attempts are failing.";
-  const isDelayed = problems.some(({ cause }) => cause?.tone === "blocked");
-  if (isDelayed) return "Some messages are delayed.";
-  if (problems.some(({ isRateLimited }) => isRateLimited)) return "Some messages are rate limited.";
-  const isDelegated = problems.some(
-    ({ cause, first }) =>
-      cause?.is === "no command" && first !== null && first.next_attempt_at <= now,
-  );
-  if (isDelegated) return "Some messages need another runner.";
-  const isHeld = problems.some(({ cause, count }) => cause?.is === "held" && count > 0);
-  return isHeld ? "Some messages are on hold." : "All is well.";
 }
 
 function totalsText(
@@ -146,8 +128,10 @@ export function runnersText(hosts: readonly string[]): string {
 export function delivererText(deliverer: Deliverer, view: Pick<View, "now">): string {
   switch (deliverer.is) {
     case "running": {
-      const { host } = deliverer;
+      const { host, evidence } = deliverer;
       const where = host === null ? "" : ` on ${host}`;
+      if (evidence?.standing === "unknown" && !evidence.isFresh)
+        return `A runner started${where} ${lasting(deliverer.since, view)} ago.`;
       return `A runner has been active${where} for ${lasting(deliverer.since, view)}.`;
     }
     case "cron":

@@ -6,16 +6,9 @@
 import { isMissed } from "../core/alert.ts";
 import { circuitKey } from "../core/circuit_key.ts";
 import { shortDuration } from "../core/duration.ts";
-import { deadLetterReason, shortReason } from "../core/lifecycle.ts";
+import { shortReason } from "../core/lifecycle.ts";
 import { commandFor, refOf } from "../core/ref.ts";
-import {
-  type Around,
-  causeOf,
-  circuitOf,
-  type Explainable,
-  lastErrorOf,
-  PACED_S,
-} from "./waiting_cause.ts";
+import { type Around, causeOf, circuitOf, type Explainable, PACED_S } from "./waiting_cause.ts";
 import {
   ahead,
   type Cause,
@@ -24,23 +17,12 @@ import {
   editSettings,
   type Held,
   heldBy,
-  inLocalTime,
   lasting,
   noRunner,
   type Tone,
   type View,
 } from "./causes.ts";
-import {
-  byFilter,
-  flagsOf,
-  inShell,
-  NEW_EXPIRY,
-  onMessage,
-  type Fix,
-  runnerFlags,
-  sourceFlags,
-} from "./fixes.ts";
-import type { Dispatch } from "../core/dispatch.ts";
+import { byFilter, inShell, onMessage, type Fix, runnerFlags } from "./fixes.ts";
 
 /** What a problem affects, the most important first. */
 const WEIGHTS = ["stops", "all", "lost", "source", "messages", "kept"] as const;
@@ -65,9 +47,11 @@ export interface Problem {
   readonly first: Explainable | null;
   /** Whether it only says that no runner is sending, which another problem may explain. */
   readonly isSymptom?: boolean;
-  /** Whether the receiver has refused an attempt because of its rate limit. */
-  readonly isRateLimited?: boolean;
+  /** Why all is not well, even if this needs no attention. */
+  readonly flaw?: "lost" | "late" | "unready" | "unchecked" | Delay | undefined;
 }
+
+type Delay = "failing" | "delayed" | "rate limited" | "delegated" | "held";
 
 /** The fields that `problem` needs; it fills in the others. */
 type ProblemInput = Pick<Problem, "weight" | "why"> & Partial<Problem>;
@@ -94,6 +78,7 @@ export function needsAttention({ tone }: Pick<Problem, "tone">): boolean {
 export function inOrder(problems: readonly Problem[]): readonly Problem[] {
   return problems.toSorted(
     (one, other) =>
+      Number(needsAttention(other)) - Number(needsAttention(one)) ||
       WEIGHTS.indexOf(one.weight) - WEIGHTS.indexOf(other.weight) ||
       // A disk or a setting before messages that wait.
       Number(one.cause !== null) - Number(other.cause !== null) ||
@@ -142,7 +127,7 @@ export function waitingProblems(groups: readonly Group[], around: Around): reado
 }
 
 /** Returns null if there is nothing to say about these messages. */
-function problemOf({ count, first }: Group, around: Around): Problem | null {
+export function problemOf({ count, first }: Group, around: Around): Problem | null {
   const own = withCircuit(causeOf(first, around), first, around);
   if (own.is === "running") return retryInProgress({ count, first }, own, around);
   const hasWorker = [...(around.workers?.values() ?? [])].some(({ is }) => is === "running");
@@ -154,14 +139,17 @@ function problemOf({ count, first }: Group, around: Around): Problem | null {
   const input = { why: `${waiting(count)}: ${named}`, said, then, fixes, count, cause, first };
   const stops = problem({ ...input, weight: "stops", tone: "lost" });
   const blocks = problem({ ...input, weight: "messages" });
-  const keeps = problem({ ...input, weight: "kept", tone: "waits" });
+  const flaw = cause.tone === "blocked" ? "delayed" : undefined;
+  const keeps = problem({ ...input, weight: "kept", tone: "waits", flaw });
   switch (cause.is) {
     case "no runner":
       return { ...(hasWorker ? blocks : stops), isSymptom: true };
     case "no command":
-      if (cause.tone === "waits") return keeps;
+      if (cause.tone === "waits")
+        return first.next_attempt_at > around.now ? keeps : { ...keeps, flaw: "delegated" };
       return around.canSend || hasWorker ? blocks : stops;
     case "held":
+      return { ...keeps, flaw: "held" };
     case "priority":
       return keeps;
     case "key": {
@@ -174,7 +162,7 @@ function problemOf({ count, first }: Group, around: Around): Problem | null {
     case "vanished":
       return blocks;
     case "failing":
-      return first.attempt >= MANY_FAILURES ? blocks : keeps;
+      return first.attempt >= MANY_FAILURES ? blocks : { ...keeps, flaw: "failing" };
     case "unacknowledged":
       if (first.attempt >= MANY_FAILURES) return blocks;
       return cause.tone === "blocked" ? keeps : null;
@@ -187,7 +175,7 @@ function problemOf({ count, first }: Group, around: Around): Problem | null {
       if (cause.tone === "blocked") return { ...blocks, isSymptom: cause.is === "due" };
       if (cause.is !== "due") return null;
       if (said !== null && shortReason(first.reason_code) === "released")
-        return { ...keeps, isRateLimited: true };
+        return { ...keeps, flaw: "rate limited" };
       return (first.paced_until ?? 0) > around.now + PACED_S ? keeps : null;
     case "running":
       return null;
@@ -212,7 +200,7 @@ function retryInProgress({ count, first }: Group, running: Cause, around: Around
     ? `retrying ${around.shown(first.deliver_to)} after ${MANY_FAILURES} or more attempts`
     : "retrying after a failed attempt";
   return problem({
-    ...(isUrgent ? { weight: "messages" } : { weight: "kept", tone: "waits" }),
+    ...(isUrgent ? { weight: "messages" } : { weight: "kept", tone: "waits", flaw: "delayed" }),
     why: `${waiting(count)}: ${named}`,
     said: first.last_error,
     fixes: [showMessage(first, around)],
@@ -286,7 +274,8 @@ export function merged(problems: readonly Problem[]): readonly Problem[] {
     const count = each.count + (before?.count ?? 0);
     const isLowerBound = each.isLowerBound === true || before?.isLowerBound === true;
     const why = cause === null ? each.why : `${waiting(count, isLowerBound)}: ${cause.named}`;
-    found.set(name, { ...(before ?? each), count, isLowerBound, why });
+    const flaw = before?.flaw ?? each.flaw;
+    found.set(name, { ...(before ?? each), count, isLowerBound, why, flaw });
   }
   return [...found.values()];
 }
@@ -296,70 +285,8 @@ export function problemKey({ cause, why, fixes }: Problem): string {
   return JSON.stringify([cause?.named ?? why, fixes]);
 }
 
-/** Dead letters with the same reason and destination. */
-export interface DeadLetterGroup {
-  /** The last word of the reason code. */
-  readonly reason: string;
-  readonly deliver_to: string;
-  readonly count: number;
-  /** How many of them are past their expiry. */
-  readonly expired?: number;
-}
-
-/**
- * The problem for the dead letters since `seenAt`, or in the last day.
- * @param seenAt when a person last ran `status --seen`, epoch seconds; null if not in the last day
- * @param isOnly whether there is no other source
- */
-export function deadLetterProblem(
-  deadLetters: readonly DeadLetterGroup[],
-  seenAt: number | null,
-  isOnly: boolean,
-  view: View,
-): Problem | null {
-  const count = deadLetters.reduce((sum, each) => sum + each.count, 0);
-  if (count === 0) return null;
-  const since = seenAt === null ? "1d" : String(seenAt);
-  const when =
-    seenAt === null ? "in the last day" : `since ${inLocalTime(Math.ceil(seenAt), view)}`;
-  const params = { status: "dead_letter", since };
-  const retry = deadLetters.some(({ expired = 0 }) => expired > 0)
-    ? { ...params, ...NEW_EXPIRY }
-    : params;
-  const which = sourceFlags(view.naming, isOnly);
-  const look = `outbox ls${flagsOf(params)}${which}`;
-  const noun = count === 1 ? "dead letter" : "dead letters";
-  return problem({
-    weight: "lost",
-    tone: "lost",
-    why: `${count} ${noun} ${when}: ${reasonsOf(deadLetters, view)}`,
-    fixes: [
-      byFilter(count === 1 ? "Retry" : "Retry all", "retry", retry, view.naming, `Retry ${noun}`),
-      inShell("List", look, "list"),
-      inShell("Mark as seen", `outbox status --seen${which}`, "seen"),
-    ],
-    count,
-  });
-}
-
-/** @example "never acknowledged by seat-5" */
-function reasonsOf(deadLetters: readonly DeadLetterGroup[], { shown }: View): string {
-  const reasons = Map.groupBy(deadLetters, ({ reason }) => reason);
-  const [first] = deadLetters;
-  if (reasons.size === 1 && first !== undefined) {
-    const why = deadLetterReason(first.reason);
-    if (deadLetters.length > 1) return why;
-    const to = shown(first.deliver_to);
-    return first.reason === "ack_timeout" ? `${why} by ${to}` : `${why} (to ${to})`;
-  }
-  return [...reasons]
-    .map(([reason, alike]) => [
-      deadLetterReason(reason),
-      alike.reduce((sum, { count }) => sum + count, 0),
-    ])
-    .map(([why, count]) => `${why} (${count})`)
-    .join(", ");
-}
+export const MAYBE_REFUSED =
+  "Until this is fixed, messages cannot be enqueued if their database is in doubt, and runners cannot start.";
 
 /**
  * The problem for wrong settings.
@@ -374,10 +301,8 @@ export function settingsProblem(
 ): Problem {
   const why = `Invalid settings: ${what}`;
   const correct = editSettings(view);
-  if (runner === "unknown") {
-    const then = "Until this is fixed, messages cannot be enqueued and runners cannot start.";
-    return problem({ weight: "all", tone: "lost", why, then, fixes: [correct] });
-  }
+  if (runner === "unknown")
+    return problem({ weight: "all", tone: "lost", why, then: MAYBE_REFUSED, fixes: [correct] });
   if (runner === "at work") {
     const then = "The runner is still using the previous settings.";
     return problem({ weight: "all", why, then, fixes: [correct] });
@@ -406,69 +331,5 @@ export function clockProblem(setBackS: number, timeCommand: string): Problem {
     why: `Messages are late: the clock was set back by ${by}`,
     then: `Delivery may be delayed by up to ${by}.`,
     fixes: [inShell("Check the clock", timeCommand)],
-  });
-}
-
-// Reports expired messages that somebody was counting on. Pure.
-
-/** Missed messages of one kind to one destination. The row fields are those of the newest. */
-export interface Missed extends Pick<Dispatch, "seq" | "kind" | "deliver_to"> {
-  readonly newest?: Explainable | undefined;
-  readonly count: number;
-  /** When the first and the last of them expired, epoch seconds. */
-  readonly firstAt: number;
-  readonly lastAt: number;
-}
-
-/** Groups beyond this number are reported as one problem. */
-export const MAX_LISTED = 10;
-
-/** @param isOnly whether there is no other source */
-export function missedProblems(
-  groups: readonly Missed[],
-  isOnly: boolean,
-  view: Around,
-): Problem[] {
-  const source = sourceFlags(view.naming, isOnly);
-  const seen = inShell("Mark as seen", `outbox status --seen${source}`, "seen");
-  const listed = groups
-    .slice(0, MAX_LISTED)
-    .map((group) => groupProblem(group, view))
-    .map((each) => ({ ...each, fixes: [...each.fixes, seen] }));
-  const rest = groups.slice(MAX_LISTED).reduce((sum, { count }) => sum + count, 0);
-  if (rest === 0) return listed;
-  const filter = flagsOf({ status: "expired", reason: "deadline", since: "1d" });
-  const others = problem({
-    weight: "lost",
-    tone: "lost",
-    why: `${rest} more ${rest === 1 ? "message" : "messages"} expired`,
-    fixes: [inShell("List", `outbox ls${filter}${source}`, "list"), seen],
-  });
-  return [...listed, others];
-}
-
-function groupProblem(group: Missed, view: Around): Problem {
-  const { seq, kind, deliver_to: to, count, newest } = group;
-  const what = `(${kind} to ${view.shown(to)}) expired`;
-  const ago = `${lasting(group.lastAt, view)} ago`;
-  const since = String(Math.floor(group.firstAt));
-  const filter = { status: "expired", reason: "deadline", kind, to, since, ...NEW_EXPIRY };
-  // One ping is enough to wake a seat.
-  const offersAll = count > 1 && kind !== "revival_ping";
-  const retryNewest = ["Retry the newest", (message: string) => `Retry ${message}`] as const;
-  return problem({
-    weight: "lost",
-    tone: "lost",
-    why:
-      count === 1
-        ? `Message ${refOf(seq, view.naming)} ${what} ${ago}`
-        : `${count} messages ${what}, most recently ${ago}`,
-    said: newest === undefined ? null : lastErrorOf(newest, view),
-    then: newest?.open_until == null ? "" : "Its circuit breaker is still open.",
-    fixes: [
-      ...(offersAll ? [byFilter("Retry all", "retry", filter, view.naming, "Retry expired")] : []),
-      onMessage(count === 1 ? "Retry" : retryNewest, "retry", seq, view.naming, NEW_EXPIRY),
-    ],
-    count,
   });
 }

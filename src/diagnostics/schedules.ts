@@ -2,7 +2,8 @@
 import { formatDuration } from "../core/duration.ts";
 import type { OutboxError } from "../core/errors.ts";
 import { relative } from "../core/format.ts";
-import { editSettings, noRunner, type View, whenText } from "./causes.ts";
+import { SKIP_AFTER_S } from "../core/schedule.ts";
+import { editSettings, noRunner, printCronLine, type View, whenText } from "./causes.ts";
 import type { Deliverer } from "./deliverer.ts";
 import { inShell, runnerFlags } from "./fixes.ts";
 import { type Problem, problem } from "./problems.ts";
@@ -74,11 +75,14 @@ function noteOf(state: ScheduleState, now: number): string | null {
 export function scheduleProblems(
   states: readonly ScheduleState[],
   view: View & { readonly deliverer: Deliverer },
+  hasNewSettings = false,
 ): Problem[] {
   const list = inShell("List schedules", `outbox schedules${runnerFlags(view)}`);
-  const isUnattended = view.deliverer.is === "none";
-  const unserved = states.filter(
-    (each) => each.in_settings && !each.paused && (isUnattended || !each.served),
+  const { deliverer } = view;
+  const isUnattended = deliverer.is === "none";
+  const active = states.filter((each) => each.in_settings && !each.paused);
+  const unserved = active.filter(
+    (it) => isUnattended || !(it.served || (hasNewSettings && !it.started)),
   );
   const ahead = states.filter((each) => each.clock_set_back);
   const problems: Problem[] = [];
@@ -89,7 +93,7 @@ export function scheduleProblems(
         why: `No runner is serving ${named(unserved)}`,
         then: isUnattended
           ? "Only a runner enqueues the messages of a schedule."
-          : "A runner picks up a new schedule at its next run. If this lasts, check that the runner uses these settings and is version 0.3.0 or later.",
+          : "If this lasts, check that the runner uses these settings and is version 0.3.0 or later.",
         fixes: isUnattended ? [...noRunner("", view).fixes, list] : [list],
         isSymptom: true,
       }),
@@ -103,7 +107,17 @@ export function scheduleProblems(
         fixes: [list],
       }),
     );
-  return problems;
+  if (deliverer.is !== "cron") return problems;
+  const { since, gapS } = deliverer;
+  // After a sleep, the usual run would have come in time. This one is too late every time.
+  const skipping = active.filter(
+    (it) =>
+      it.last_result === "skipped" && (since + 30 - (it.last_at ?? 0)) % gapS > SKIP_AFTER_S + 30,
+  );
+  const why = `outbox run --once runs too rarely for ${named(skipping)}, which keeps being skipped`;
+  const then = "Run it at least every five minutes, or remove missed: skip.";
+  const rare = problem({ weight: "kept", tone: "waits", why, then, fixes: [printCronLine(view)] });
+  return skipping.length > 0 ? [...problems, rare] : problems;
 }
 
 /** @param error the first mistake, with a hint that names the schedules */

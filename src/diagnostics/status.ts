@@ -1,4 +1,5 @@
 /** Turns the facts about one source into its problems. Pure. */
+import type { Uptime } from "../core/clock.ts";
 import type { OutboxError } from "../core/errors.ts";
 import {
   type DatabaseView,
@@ -9,24 +10,24 @@ import {
   unopenedProblem,
   unwritableProblem,
 } from "./database_problems.ts";
-import type { RegisteredRunners } from "./deliverer.ts";
-import type { Around } from "./waiting_cause.ts";
+import { type Deliverer, MOST_SKEW_S, type Runners } from "./deliverer.ts";
+import { type DeadLetterGroup, deadLetterProblem, type Losses, lossProblems } from "./losses.ts";
+import { type LateMessage, lateProblems, unreadyProblems } from "./verdict.ts";
+import { type Around, type Need } from "./waiting_cause.ts";
 import { overdueProblems } from "./overdue.ts";
 import { migrationProblem } from "./pending_migration.ts";
 import {
   clockProblem,
-  type DeadLetterGroup,
-  deadLetterProblem,
   type Group,
   idleHold,
-  type Missed,
-  missedProblems,
+  needsAttention,
+  problem,
   type Problem,
   waitingProblems,
 } from "./problems.ts";
 import { scheduleProblems, type ScheduleState } from "./schedules.ts";
 import { taskProblems } from "./tasks.ts";
-import { unattendedProblems, type Uptime } from "./unattended.ts";
+import { unattendedProblems } from "./unattended.ts";
 
 export interface SourceFacts {
   readonly view: DatabaseView;
@@ -44,13 +45,20 @@ interface Unopened extends Pick<DatabaseFacts, "schedules"> {
 export interface DatabaseFacts {
   readonly around: Around;
   readonly groups: readonly Group[];
-  readonly once: RegisteredRunners["once"];
+  readonly late: readonly LateMessage[];
+  readonly runners: Runners;
+  /** Whether a runner has settings that cannot be checked from here. */
+  readonly isForeign: (runner: Deliverer) => boolean;
+  /** Whether the runner has yet to read the latest change of the settings. */
+  readonly hasNewSettings: boolean;
+  readonly kinds: readonly Need[];
+  readonly alerts: Pick<ScheduleState, "kind" | "deliver_to"> | null;
   readonly uptime: Uptime | null;
   readonly setBackS: number;
   /** When somebody last ran `status --seen`; null if not in the last day. */
   readonly seenAt: number | null;
   readonly newDeadLetters: readonly DeadLetterGroup[];
-  readonly missed: readonly Missed[];
+  readonly losses: Losses;
   /** The notices of overdue handlers and of failing tasks, by topic. */
   readonly overdue: ReadonlyMap<string, string>;
   readonly tasks: ReadonlyMap<string, string>;
@@ -76,7 +84,25 @@ export function sourceProblems(facts: SourceFacts): readonly Problem[] {
     ...(disk === null || isHarmless ? [] : [diskProblem(disk, view)]),
     ...(denied === null ? [] : [unwritableProblem(denied, view)]),
     ...own.filter(({ isSymptom }) => !(isExplained && isSymptom === true)),
+    ...(read === null || isExplained ? [] : readiness(read, own)),
   ];
+}
+
+/** Reports a runner that is needed but not ready, unless another problem already says so. */
+function readiness(facts: DatabaseFacts, others: readonly Problem[]): Problem[] {
+  const { around, alerts } = facts;
+  const isSaid = (it: Problem): boolean =>
+    it.isSymptom === true || (it.cause?.is === "no command" && needsAttention(it));
+  if (others.some(isSaid)) return [];
+  const schedules = facts.schedules.filter(({ paused }) => !paused);
+  const own = schedules.filter(({ in_settings }) => in_settings);
+  for (const { name, kind, deliver_to } of alerts ? [...own, { ...alerts, name: null }] : own) {
+    const fault = around.faultOf(kind, deliver_to);
+    if (fault?.tone !== "blocked") continue;
+    const why = `${name ? `Schedule ${name}` : "Alerts"} cannot be delivered: ${fault.why}`;
+    return [problem({ weight: "messages", why, then: fault.then, fixes: fault.fixes })];
+  }
+  return unreadyProblems([...facts.kinds, ...schedules], facts.isForeign, around);
 }
 
 function whyUnread(found: Unopened, isUnwritable: boolean, view: DatabaseView): Problem[] {
@@ -87,15 +113,16 @@ function whyUnread(found: Unopened, isUnwritable: boolean, view: DatabaseView): 
   return scheduleProblems(found.schedules, { ...view, deliverer });
 }
 
-/** Smaller corrections of a clock are normal. */
-const MOST_SKEW_S = 60;
-
 function problemsIn(facts: DatabaseFacts, view: DatabaseView): Problem[] {
-  const { around, groups, setBackS, health } = facts;
+  const { around, groups, setBackS, health, losses } = facts;
   const isOnly = view.source === null;
   const delays = waitingProblems(groups, around);
   const isNoticed = delays.some(({ cause }) => cause?.is === "no runner");
   const dead = deadLetterProblem(facts.newDeadLetters, facts.seenAt, isOnly, around);
+  // These losses wait until the more urgent line about their sort is dealt with.
+  const isEnding = isNoticed || delays.some(({ cause }) => cause?.is === "ended");
+  const isCovered = { pending: isEnding, dead_letter: dead !== null, expired: false };
+  const lost = losses.groups.filter(({ status }) => !isCovered[status]);
   const keeping = new Set(groups.map(({ first }) => first.held_by));
   const idle = [...around.holds]
     .filter(([id, { moving_to }]) => !keeping.has(id) && moving_to === null)
@@ -103,14 +130,15 @@ function problemsIn(facts: DatabaseFacts, view: DatabaseView): Problem[] {
   const timeCommand = view.service === "launchd" ? "sudo sntp -sS time.apple.com" : "timedatectl";
   const migration = health?.pendingMigration;
   return [
-    ...(isNoticed ? [] : unattendedProblems(groups, facts.once, facts.uptime, around)),
+    ...(isNoticed ? [] : unattendedProblems(groups, facts.runners, facts.uptime, around)),
     ...(setBackS > MOST_SKEW_S ? [clockProblem(setBackS, timeCommand)] : []),
     ...(dead === null ? [] : [dead]),
-    ...missedProblems(facts.missed, isOnly, around),
+    ...lossProblems({ ...losses, groups: lost }, isOnly, around),
     ...overdueProblems(facts.overdue.values(), around),
     ...delays,
+    ...lateProblems(facts.late, delays, around),
     ...taskProblems(facts.tasks),
-    ...scheduleProblems(facts.schedules, around),
+    ...scheduleProblems(facts.schedules, around, facts.hasNewSettings),
     ...idle.map(([, hold]) => idleHold(hold, around)),
     ...(health === null ? [] : serverProblems(health, view)),
     ...(migration ? [migrationProblem(migration, view, view.source)] : []),

@@ -1,16 +1,11 @@
 /** Notices that no runner will send the waiting messages, before any of them is due. Pure. */
+import type { Uptime } from "../core/clock.ts";
 import { shortDuration } from "../core/duration.ts";
 import { CHECK_CRON, lasting, noRunner, printCronLine } from "./causes.ts";
-import { CRON_TICK_S, type RegisteredRunners } from "./deliverer.ts";
+import { CRON_TICK_S, type Runners } from "./deliverer.ts";
 import type { Around, Explainable } from "./waiting_cause.ts";
 import { inShell } from "./fixes.ts";
 import { type Group, type Problem, problem } from "./problems.ts";
-
-/** How long the runners' machine has been awake and asleep since it booted, in seconds. */
-export interface Uptime {
-  readonly awakeS: number;
-  readonly sleptS: number;
-}
 
 const STOPPED = { weight: "stops", tone: "lost", isSymptom: true } as const;
 const FIND_CRON = inShell("Look for the cron daemon", "pgrep -l cron");
@@ -21,7 +16,7 @@ const FIND_CRON = inShell("Look for the cron daemon", "pgrep -l cron");
  */
 export function unattendedProblems(
   groups: readonly Group[],
-  once: RegisteredRunners["once"],
+  { once, running }: Runners,
   uptime: Uptime | null,
   around: Around,
 ): readonly Problem[] {
@@ -42,6 +37,10 @@ export function unattendedProblems(
   const changes = rows.map((row) => row.updated_at);
   const since = last?.endedAt ?? Math.min(...changes);
   const { awakeS, sleptS } = uptime ?? { awakeS: Infinity, sleptS: 0 };
+  if ([once?.latest, ...running].some((runner) => runner?.isAhead)) {
+    const why = "The last run is dated in the future, and none has followed";
+    return [problem({ ...STOPPED, why, then: CHECK_CRON, fixes: noRunner("", around).fixes })];
+  }
   if (now - since <= 2 * gapS || awakeS <= gapS + CRON_TICK_S) return [];
 
   if (!usedCron) {
@@ -52,20 +51,22 @@ export function unattendedProblems(
   const fixes = [printCronLine(around), FIND_CRON];
   if (learnedS === null) {
     const why = "Waiting messages will not be sent: outbox run --once has not run again";
-    const then = `${CHECK_CRON} An interval longer than a minute is learned at the next run.`;
+    const then = `${CHECK_CRON} A longer interval than a minute is learned from three regular runs.`;
     return [problem({ ...STOPPED, why, then, fixes })];
   }
   const usual = `It ran about every ${shortDuration(Math.round(gapS / 60) * 60_000)}.`;
-  // The system reports how long it has slept in all, but not when. A message that changed after
-  // the missed runs shows that it was awake.
+  // For an older release, which stores no report, it is unknown when the machine slept. A message
+  // that changed after the missed runs shows that it was awake.
   const wasAwake = changes.some((at) => at > since + gapS && now - at > 2 * gapS);
-  if (wasAwake || now - since - sleptS > 2 * gapS) {
+  if (once?.latest.report || wasAwake || now - since - sleptS > 2 * gapS) {
     const why = "outbox run --once has stopped running";
     return [problem({ ...STOPPED, why, then: `${usual} ${CHECK_CRON}`, fixes })];
   }
   const why = `outbox run --once has not run for ${lasting(since, around)}; this machine may have been asleep`;
   const then = `${usual} If it does not resume, check that cron is running.`;
-  return [problem({ ...STOPPED, weight: "kept", tone: "waits", why, then, fixes })];
+  return [
+    problem({ ...STOPPED, weight: "kept", tone: "waits", flaw: "unready", why, then, fixes }),
+  ];
 }
 
 /** False for a message that is being sent, has no route here, or is on a hold without an end. */

@@ -62,6 +62,9 @@ export type Explainable = Situation &
   // Not every list selects these.
   Partial<Pick<Dispatch, "ack_token" | "unresolved">>;
 
+/** What needs a runner: a waiting message, or a schedule. */
+export type Need = Pick<Explainable, "kind">;
+
 /** What the explanation depends on, besides the message. */
 export interface Around extends View {
   /** Who delivers the kinds that have no handler. */
@@ -99,7 +102,7 @@ export function causeOf(row: Explainable, around: Around): Cause {
   return { ...found, fixes };
 }
 
-function delivererFor({ kind }: Explainable, { workers, deliverer }: Around): Deliverer {
+export function delivererFor({ kind }: Need, { workers, deliverer }: Around): Deliverer {
   return workers?.get(kind) ?? deliverer;
 }
 
@@ -261,7 +264,7 @@ function due(row: Explainable, around: Around): Cause {
 }
 
 /** Whether a message of the same kind is being sent. */
-function hasClaim({ kind }: Explainable, { claimed = [] }: Around): boolean {
+export function hasClaim({ kind }: Need, { claimed = [] }: Around): boolean {
   return claimed.some((each) => each.kind === kind);
 }
 

@@ -56,7 +56,10 @@ function aboutSchedules({ settings }: Loaded, lineOf: LineOf): Advice[] {
     const problem = policy?.http === undefined ? null : undeliverable(policy.http, deliver_to);
     const why = isRouted ? problem : `no command is set for kind "${excerpt(kind)}"`;
     const path = ["schedules", name];
+    const usual = lineOf([...path, "to"]) === null && deliver_to === kind && settings.defaults.to;
+    const unaddressed = `has no to, so it goes to "${excerpt(kind)}"; defaults.to applies only to enqueue`;
     return [
+      ...(usual && usual !== kind ? [unaddressed] : []),
       ...(why === null ? [] : [`cannot be delivered: ${why}`]),
       ...(every && timezone ? ["ignores its timezone; use cron for a local time of day"] : []),
       ...aboutDays(cron),

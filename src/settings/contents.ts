@@ -54,16 +54,17 @@ export function decode(bytes: Uint8Array, file: string): string {
   } catch (error) {
     // The first character that a lenient decoder replaces shows where the wrong bytes begin.
     const lenient = new TextDecoder("utf-8").decode(bytes);
-    const before = lenient.slice(0, Math.max(0, lenient.indexOf("\ufffd")));
-    throw mistakeAfter(before, file, "invalid UTF-8", "save the file as UTF-8", { cause: error });
+    const at = Math.max(0, lenient.indexOf("\ufffd"));
+    throw mistakeAt(lenient, at, file, "invalid UTF-8", "save the file as UTF-8", { cause: error });
   }
   // Only one of the two YAML parsers ends a line at a carriage return without a line feed.
   const control = text.search(/[\u0000-\u0008\u000b\u000c\u000e-\u001f]|\r(?!\n)/);
   // Bun's parser (1.4.5) folds quoted text wrongly if its lines end with CR LF.
   if (control === -1) return text.replaceAll("\r\n", "\n");
   const code = text.charCodeAt(control).toString(16).toUpperCase().padStart(4, "0");
-  throw mistakeAfter(
-    text.slice(0, control),
+  throw mistakeAt(
+    text,
+    control,
     file,
     `unexpected control character (U+${code})`,
     code === "000D" && !text.includes("\n")
@@ -72,17 +73,18 @@ export function decode(bytes: Uint8Array, file: string): string {
   );
 }
 
-/** Returns the error for the character that follows the text `before`. */
-function mistakeAfter(
-  before: string,
+/** Returns the error for the character at this index. */
+function mistakeAt(
+  text: string,
+  at: number,
   file: string,
   message: string,
   hint: string,
   options: ErrorOptions = {},
 ): SettingsFileError {
-  const lines = before.split("\n");
+  const lines = text.slice(0, at).split("\n");
   const position = `${escapeControls(file)}:${lines.length}:${(lines.at(-1) ?? "").length + 1}`;
-  const mistake = { message, line: lines.length };
+  const mistake = { message, line: lines.length, file, text };
   return new SettingsFileError("settings", `${position}: ${message}`, hint, {
     ...options,
     mistake,

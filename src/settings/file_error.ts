@@ -3,7 +3,7 @@ import { OutboxError, type ErrorKind } from "../core/errors.ts";
 
 interface SettingsFileErrorOptions extends ErrorOptions {
   /** What is wrong in the text of the file, and on which line. */
-  readonly mistake?: { readonly message: string; readonly line: number };
+  readonly mistake?: Readonly<{ message: string; line: number; file?: string; text?: string }>;
   /** The shell command that fixes the permissions of the file. */
   readonly command?: string | undefined;
 }

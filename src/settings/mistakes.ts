@@ -35,7 +35,7 @@ export function loadSettings(choice: Choice): Explained {
  * Explains a settings file that has been read already. Mistakes do not throw: they are in `wrong`.
  */
 export function explain({ file, origin, text, place }: SettingsFile): Explained {
-  const { mistakes, ...read } = examine(text ?? "", place);
+  const { mistakes, kept: _, ...read } = examine(text ?? "", place);
   const all =
     mistakes.length === 0
       ? []
@@ -62,7 +62,7 @@ export function skippingSchedules(source: SettingsFile): Reading {
   return { ...explained, ...valid, skipped, settings: { ...settings, schedules } };
 }
 
-function examine(
+export function examine(
   text: string,
   place: Place,
 ): Omit<Recovered, "problems"> & Pick<ReadDocument, "mistakes" | "lineOf"> {

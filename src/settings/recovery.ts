@@ -16,6 +16,8 @@ export interface Recovered extends Certainty, Pick<Reading, "settings" | "databa
   readonly problems: readonly Problem[];
   /** The names of the wrong schedules, if there are some and nothing else is wrong. */
   readonly wrongSchedules?: readonly string[] | undefined;
+  /** The value of the file without its mistakes. */
+  readonly kept: unknown;
 }
 
 type Certainty = Pick<Reading, "knowsDatabase" | "knowsSources">;
@@ -34,7 +36,7 @@ export function recover(raw: unknown, place: Place, lost: readonly Path[]): Reco
     const answer = interpret(value, place);
     databases ??= answer.databases; // later rounds lack the invalid ones
     if ("settings" in answer) {
-      const found = { problems: problems ?? [], wrongSchedules: schedulesAt(wrong) };
+      const found = { problems: problems ?? [], wrongSchedules: schedulesAt(wrong), kept: value };
       return { ...answer, databases, ...found, ...certaintyOf(wrong, value) };
     }
     problems ??= answer.problems.filter(({ lacks }) => !lost.some((path) => isIn(path, lacks)));
@@ -95,7 +97,7 @@ function certaintyOf(wrong: readonly Path[], value: unknown): Certainty {
 }
 
 /** Returns `database` or `sources` if an invalid key, at any depth, may have been meant as that. */
-function mayMean(path: Path): string | null {
+export function mayMean(path: Path): string | null {
   const key = String(path.at(-1));
   if (path[0] === "sources") return key === "default" ? "database" : null;
   if (path.at(-2) === "env") return null;

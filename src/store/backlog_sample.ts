@@ -4,6 +4,7 @@
  */
 import { faultyTo, MOST_GROUPS, NOW } from "./blockers.ts";
 import type { Dialect, LaneIndex } from "./dialect.ts";
+import type { Sql, Work } from "./sql.ts";
 
 const MANY = 1_000;
 const FEW = 100;
@@ -88,17 +89,30 @@ function mostTried({ to, by, each }: Dialect): string {
     )}`;
 }
 
+/** Jumps through an index from one kind to the next. */
+function withKinds(from: string, kind: string, order: string): string {
+  return `WITH RECURSIVE kinds (of_kind) AS (
+    SELECT (SELECT kind ${from} ${order} LIMIT 1)
+    UNION ALL
+    SELECT (SELECT kind ${from} AND ${kind} > x.of_kind ${order} LIMIT 1)
+    FROM kinds x WHERE of_kind IS NOT NULL)`;
+}
+
+export function waitingKinds(db: Sql): Work<{ kind: string }[]> {
+  const parts = db.lanes.map(({ index, where, kind }) => {
+    const from = `FROM ${db.by(index)} WHERE ${where} AND (status = 'pending') IS TRUE`;
+    return `${withKinds(from, kind, `ORDER BY ${kind}, ${db.to}`)}
+      SELECT of_kind AS kind FROM kinds WHERE of_kind IS NOT NULL`;
+  });
+  return db.all(`${union(parts)} ORDER BY kind`);
+}
+
 /** For every kind: messages to its first destinations, and to those that are `stopped`. */
 function ofEachKind({ to, by, each }: Dialect, { index, where, kind }: LaneIndex): string {
   const from = `FROM ${by(index)} WHERE ${where}`;
   const alike = `${from} AND ${kind} = x.of_kind`;
   const order = `ORDER BY ${kind}, ${to}`;
-  return `WITH RECURSIVE kinds (of_kind) AS (
-      SELECT (SELECT kind ${from} ${order} LIMIT 1)
-      UNION ALL
-      SELECT (SELECT kind ${from} AND ${kind} > x.of_kind ${order} LIMIT 1)
-      FROM kinds x WHERE of_kind IS NOT NULL
-    ), walk (of_kind, name, step) AS (
+  return `${withKinds(from, kind, order)}, walk (of_kind, name, step) AS (
       SELECT of_kind, (SELECT ${to} ${alike} ${order} LIMIT 1), 0 FROM kinds x
       UNION ALL
       SELECT of_kind, (SELECT ${to} ${alike} AND ${to} > x.name ${order} LIMIT 1), step + 1

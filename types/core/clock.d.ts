@@ -26,6 +26,13 @@ export interface Clock {
      */
     sleep(ms: number, signal?: AbortSignal): Promise<void>;
 }
+/** How long a machine has been awake and asleep since it booted, in seconds. */
+export interface Uptime {
+    readonly boot: string;
+    readonly awakeS: number;
+    readonly sleptS: number;
+}
+export declare function uptimeOf(clock: Clock): Uptime | null;
 /** Local time. `utcOffsetS` returns the seconds to add to UTC at an instant in epoch seconds. */
 export interface Zone {
     utcOffsetS(epochS: number): number;

@@ -1,40 +1,71 @@
 /** Finds out who delivers from a database, by the entries of its runners. Pure. */
-import type { Standing } from "../core/clock.js";
+import { type Standing, type Uptime } from "../core/clock.js";
 import type { Priority } from "../core/priority.js";
 export interface Ranking {
     /** The high and low kinds of a runner, if it has any. */
     readonly priorities?: Readonly<Record<string, Priority>> | undefined;
 }
-/** The entry that a runner makes. */
-interface Registered extends Ranking {
+/** A runner, as it registered itself. Times are epoch seconds. */
+export interface KnownRunner extends Ranking {
+    /** Its host, PID namespace, process ID and start time. `parseHolder` in `host.ts` splits them. */
     readonly holder: string;
-    /** Epoch seconds. */
+    /** When it registered, which it does with its first claim. */
     readonly since: number;
+    readonly version?: string;
     /** The PATH in which it looks for commands. */
     readonly path: string;
-    /** Its latest sign of life, if the database records those. */
+    /** Set for a library worker: the kinds that it has handlers for. */
+    readonly kinds?: readonly string[];
+    /** The latest sign of life of a `run` on a server. If that is not fresh, the runner is gone. */
     readonly seen?: {
         readonly at: number;
         readonly isFresh: boolean;
     };
+    /** Set if its latest sign of life is dated in the future, and so proves nothing. */
+    readonly isAhead?: boolean;
+    readonly report?: Report;
+    /** False while nothing is waiting, because a runner then writes nothing. */
+    readonly owesSign?: boolean;
+}
+/** What a runner stores about itself. This is JSON, so its keys must stay. */
+export interface Report extends Pick<KnownRunner, "version" | "path"> {
+    readonly file: string | null;
+    readonly has_schedules?: boolean | undefined;
+    /** A null route is the default. `is_unrouted`: the kind of a due message had no route. */
+    readonly faults: readonly {
+        route: string | null;
+        error: string;
+        is_unrouted?: boolean;
+    }[];
+    /** Its latest sign of life, and how long its machine had slept by then. */
+    readonly at?: number;
+    readonly boot?: string;
+    readonly slept_s?: number;
 }
 /** The entries of the runners of a database. */
-export interface RegisteredRunners {
+export interface Runners {
     /** Each `run` that has not noted its end, oldest first. Killed runners are among them. */
-    readonly running: readonly Registered[];
-    readonly ended: (Registered & {
+    readonly running: readonly KnownRunner[];
+    /** The `run` that ended last. */
+    readonly ended: (KnownRunner & {
         readonly ended_at: number;
     }) | null;
-    /**
-     * The latest `run --once`. `gap_s` is the usual time between two, in seconds; null if there was
-     * only one.
-     */
+    /** The latest `run --once`. `gap_s` is the proven time between two, at least 60 seconds. */
     readonly once: {
-        readonly latest: Registered;
+        readonly latest: KnownRunner;
         readonly gap_s: number | null;
     } | null;
 }
-export type Deliverer = Ranking & Presence;
+export type Deliverer = Ranking & Presence & {
+    readonly evidence?: Evidence;
+};
+interface Evidence extends KnownRunner {
+    readonly standing: Standing;
+    /** Whether it has shown a sign of life in time. Without one, it may still be excused. */
+    readonly isFresh: boolean;
+    /** For how many seconds its machine has been asleep or off since then. */
+    readonly sleptS: number;
+}
 type Presence = {
     readonly is: "running";
     /** The machine of the runner; null if unknown. */
@@ -64,13 +95,18 @@ export interface Processes {
     readonly parseHolder: (holder: string) => {
         readonly host: string;
     } | null;
+    readonly uptime?: Uptime | null;
 }
+/** A message is late after this time, and so is a sign of life, unless cron runs more rarely. */
+export declare const LATE_S = 300;
+/** Smaller corrections of a clock are normal. */
+export declare const MOST_SKEW_S = 60;
 /** Cron starts nothing more often than once a minute. */
 export declare const CRON_TICK_S = 60;
 /** @param now epoch seconds */
-export declare function delivererOf({ running, ended, once }: RegisteredRunners, now: number, { standingOf, parseHolder }: Processes): Deliverer;
+export declare function delivererOf({ running, ended, once }: Runners, now: number, { standingOf, parseHolder, uptime }: Processes): Deliverer;
 /** Returns the host of each runner that gives signs of life. Only a server records those. */
-export declare function hostsAtWork({ running }: RegisteredRunners, { standingOf, parseHolder }: Processes): readonly string[];
-/** Returns how many seconds a message may be due: twice the usual time between two looks. */
+export declare function hostsAtWork({ running }: Runners, { standingOf, parseHolder }: Processes): readonly string[];
+/** Returns how many seconds a message may be due: two looks of the runner, and its sleep. */
 export declare function pickupTimeoutS(deliverer: Deliverer): number;
 export {};

@@ -26,6 +26,8 @@ export interface Situation {
 /** No blocker. */
 export declare const FREE: Situation;
 export type Explainable = Situation & Pick<Dispatch, FieldWith<"explained">> & Partial<Pick<Dispatch, "ack_token" | "unresolved">>;
+/** What needs a runner: a waiting message, or a schedule. */
+export type Need = Pick<Explainable, "kind">;
 /** What the explanation depends on, besides the message. */
 export interface Around extends View {
     /** Who delivers the kinds that have no handler. */
@@ -55,6 +57,7 @@ export interface Around extends View {
 }
 /** Returns why the message waits, or that its command is running. */
 export declare function causeOf(row: Explainable, around: Around): Cause;
+export declare function delivererFor({ kind }: Need, { workers, deliverer }: Around): Deliverer;
 /** Whether a message expires before it can be sent again. Its due time is then its expiry. */
 export declare function expiresFirst(row: Pick<Explainable, "expires_at" | "next_attempt_at">): boolean;
 /** For a message whose circuit is open. */
@@ -63,3 +66,5 @@ export declare function circuitOf(row: Explainable, { destinations }: Around): F
 export declare function lastErrorOf(row: Explainable, around: Around): string | null;
 /** For how many seconds after a pause that `dispatch.pace` asks for the next start counts as near. */
 export declare const PACED_S = 60;
+/** Whether a message of the same kind is being sent. */
+export declare function hasClaim({ kind }: Need, { claimed }: Around): boolean;

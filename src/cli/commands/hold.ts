@@ -3,7 +3,7 @@
  * Without a scope, it lists the holds.
  */
 import { defineCommand } from "citty";
-import { currentHolds, isCovered, requireFuture } from "../../app/holds.ts";
+import { currentHolds, hasScope, isCovered, requireFuture } from "../../app/holds.ts";
 import { withDatabase } from "../../app/settings.ts";
 import { missingScope, parseHoldDuration } from "../../app/operation_input.ts";
 import { heldText, scopeText } from "../../app/operation_text.ts";
@@ -92,8 +92,16 @@ function run(args: Args, io: Io): Promise<number> {
       return OK;
     }
     await requireFuture(store, until, `--until ${args.text("until")}`);
+    const before = (await currentHolds(store)).find((each) => hasScope(each, scope));
     const hold = await apply(store, { verb: "hold", scope, forS, until, note }, context);
     io.out(args.on("json") ? jsonLine(hold) : `${heldText(scope, hold, context)}\n`);
+    if (before !== undefined && (hold.ends_at ?? Infinity) < (before.ends_at ?? Infinity)) {
+      const end =
+        before.ends_at === null ? undefined : new Date(before.ends_at * 1_000).toISOString();
+      const why = `This shortens the hold by ${personOf(before.actor)}, which ${end ? `was to end at ${end}` : "had no end"}.`;
+      const command = scopeCommand("hold", scope, naming, { until: end });
+      printNotes([{ why, fixes: dryRun ? [] : [{ label: "Restore it", command }] }], io);
+    }
     const more = { for: args.text("for"), until: args.text("until"), note: args.text("note") };
     const notes = await unknownNames(store, scope, { naming, more, dryRun });
     // Cron repeats a hold with an end, as for quiet hours, and would mail the warning every time.

@@ -131,7 +131,7 @@ function statusJson({ common }: StatusReport, source: SourceStatus | undefined):
           terms: params,
         })),
     })),
-    runner: source?.content?.deliverer ?? null,
+    runner: source?.content ? { ...source.content.deliverer, evidence: undefined } : null,
     happened: source?.content?.happened ?? null,
   };
 }

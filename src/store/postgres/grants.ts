@@ -113,7 +113,8 @@ function objectsIn(schema: string): string {
 const INHERITS = `CASE
   WHEN n.name IN (SELECT name FROM old) THEN h.name = n.name
   WHEN n.sort = 'column' THEN h.oid = n.oid AND h.sort = 'column' AND (on_all_columns
-    OR (h.name, n.name) = ('dispatch_outbox.next_attempt_at', 'dispatch_outbox.backoff_until'))
+    OR h.name = 'dispatch_outbox.next_attempt_at'
+    AND n.name IN ('dispatch_outbox.backoff_until', 'dispatch_outbox.first_due_at'))
   WHEN n.sort = 'view' THEN h.name = 'dispatch_whole'
   WHEN n.sort = 'table' AND privilege = 'SELECT'
     THEN h.name IN ('dispatch_whole', 'dispatch_outbox') AND reads

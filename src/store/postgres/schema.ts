@@ -6,6 +6,7 @@ import migration8 from "./migrations/0008_routes.sql" with { type: "text" };
 import migration10 from "./migrations/0010_schedules.sql" with { type: "text" };
 import migration11 from "./migrations/0011_throughput.sql" with { type: "text" };
 import migration13 from "./migrations/0013_priorities_and_copies.sql" with { type: "text" };
+import migration14 from "./migrations/0014_first_due.sql" with { type: "text" };
 import circuits from "./schema/circuits.sql" with { type: "text" };
 import claim from "./schema/claim.sql" with { type: "text" };
 import clock from "./schema/clock.sql" with { type: "text" };
@@ -83,6 +84,7 @@ export const MIGRATIONS: readonly string[] = [
   migration11,
   "",
   migration13,
+  migration14,
 ];
 
 /** Returns the SQL that leads from a revision to the latest one. Revision 0 is an empty schema. */

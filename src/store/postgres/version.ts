@@ -20,6 +20,7 @@ const REVISIONS = {
   runnerKeys: 12,
   inheritance: 13,
   priorities: 13,
+  lateness: 14,
 } as const;
 type Migration = keyof typeof REVISIONS;
 

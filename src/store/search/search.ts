@@ -4,7 +4,7 @@
  * read a limited number of rows, and say when they stopped early.
  */
 import type { AdminEvent } from "../../core/dispatch.ts";
-import type { Missed } from "../../diagnostics/problems.ts";
+import type { Losses } from "../../diagnostics/losses.ts";
 import type { Situation } from "../../diagnostics/waiting_cause.ts";
 import type { Status } from "../../core/lifecycle.ts";
 import type { ChangeManyOptions, Tally } from "../operations.ts";
@@ -49,8 +49,8 @@ export interface Searcher {
    * end, and is missing. Of `run --once`, only the latest starts are known.
    */
   shifts(): Promise<readonly Shift[]>;
-  /** Returns the expiries after `since` (epoch seconds) that need attention. */
-  missed(since: number): Promise<readonly Missed[]>;
+  /** Returns what was lost after `seen`. Only a loss after `recent` can need attention. */
+  lost(seen: number, recent: number): Promise<Losses>;
   /** Counts the pending messages of a recent period by when they were enqueued, oldest first. */
   arrivals(period: {
     readonly spanS: number;

@@ -1,6 +1,6 @@
 /** Builds a `Searcher` from its parts. */
 import { shortReason } from "../../core/lifecycle.ts";
-import { missedSince } from "./missed.ts";
+import { lostSince } from "./missed.ts";
 import type { DeadExample, Searcher } from "./search.ts";
 import { foresee } from "./change.ts";
 import { audit, deletedId } from "./audit.ts";
@@ -33,7 +33,7 @@ export function searcherOver(read: WithTables, reach = REACH): Searcher {
     arrivals: (period) => read((tables) => arrivals(tables, period)),
     foresee: (options, pause) => read((tables) => foresee(tables, options, reach, pause)),
     deadExamples: () => read(deadExamples),
-    missed: (since) => read((tables) => missedSince(tables, since)),
+    lost: (seen, recent) => read((tables) => lostSince(tables, seen, recent)),
     shifts: () =>
       read((tables) =>
         tables.all(

@@ -62,7 +62,7 @@ const WHOLE = [
   ["dispatch_handler_kinds", `kind`],
   [
     "dispatch_destinations",
-    `deliver_to, route, due_at, flight, failures, failed_at, open_until, opened_at, throttled_until`,
+    `deliver_to, route, due_at, flight, failures, failing_since, failed_at, open_until, opened_at, throttled_until`,
   ],
 ] as const;
 
@@ -71,7 +71,7 @@ const WHOLE = [
  * if the destination is the same.
  */
 const APART = `SELECT ${DESTINATION} FROM main.dispatch_destinations
-  WHERE coalesce(open_until, throttled_until) IS NOT NULL
+  WHERE coalesce(open_until, opened_at, throttled_until) IS NOT NULL
   UNION ALL SELECT deliver_to FROM main.dispatch_holds WHERE deliver_to IS NOT NULL
   UNION ALL SELECT deliver_to FROM main.dispatch_outbox WHERE status = 'delivering'`;
 /**

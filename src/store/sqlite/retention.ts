@@ -6,6 +6,7 @@ import type { RetentionOptions, Swept } from "../delivery.ts";
 import { PAST_RETENTION, pastParams } from "../retention.ts";
 import { invariant } from "../../core/errors.ts";
 import type { Reason, Status } from "../../core/lifecycle.ts";
+import { TOPIC_OF_RUNNER } from "../runners.ts";
 import { removeDispatch } from "./change.ts";
 import { forget as forgetEntries, type OldEntries } from "./inbox.ts";
 import type { Moment } from "./lease_clock.ts";
@@ -263,7 +264,7 @@ function forget(db: Handle, now: number): void {
   statement(db, `DELETE FROM main.dispatch_lanes WHERE paced_until <= $before`).run({
     before: now - FORGET_AFTER_S.destination,
   });
-  statement(db, `DELETE FROM main.dispatch_told WHERE told_at <= $before`).run({
-    before: now - FORGET_AFTER_S.topic,
-  });
+  const forget = `DELETE FROM main.dispatch_told WHERE told_at <= $before
+    AND topic NOT IN (SELECT ${TOPIC_OF_RUNNER} FROM main.dispatch_runners)`;
+  statement(db, forget).run({ before: now - FORGET_AFTER_S.topic });
 }

@@ -13,6 +13,7 @@ import migration13 from "./migrations/0013_lag.sql" with { type: "text" };
 import migration14 from "./migrations/0014_routes.sql" with { type: "text" };
 import migration15 from "./migrations/0015_schedules.sql" with { type: "text" };
 import migration17 from "./migrations/0017_priorities_and_copies.sql" with { type: "text" };
+import migration18 from "./migrations/0018_first_due.sql" with { type: "text" };
 import counters from "./schema/counters.sql" with { type: "text" };
 import dedup from "./schema/dedup.sql" with { type: "text" };
 import destinations from "./schema/destinations.sql" with { type: "text" };
@@ -58,6 +59,7 @@ export const MIGRATIONS: readonly string[] = [
   migration15,
   "",
   migration17,
+  migration18,
 ];
 
 /** Every upgrade writes the allowed transitions again. A new message has the previous status ''. */

@@ -108,7 +108,11 @@ export function fixesOn(
   ref: string | null,
   { remedies, resume }: Pick<Problem, "remedies" | "resume">,
 ): readonly Fix[] {
-  const fixes = resume === null ? remedies : [resume, ...remedies];
+  const isFailing = ({ terms }: Fix): number => Number("failing" in terms);
+  const fixes =
+    resume === null
+      ? remedies
+      : [...remedies.toSorted((a, b) => isFailing(b) - isFailing(a)), resume];
   return fixes.map((each) => ({ ...each, label: labelOn(ref, each) }));
 }
 

@@ -4,11 +4,12 @@ import type { OpenSource } from "../../app/open.ts";
 import type { Inspector } from "../../app/surroundings.ts";
 import { capitalized } from "../../core/text.ts";
 import { heldBy, lasting } from "../../diagnostics/causes.ts";
+import { byFilter } from "../../diagnostics/fixes.ts";
 import type { Explainable } from "../../diagnostics/waiting_cause.ts";
 import { problem } from "../../diagnostics/problems.ts";
 import type { Hold, Selection } from "../../store/view.ts";
 import type { Messages } from "../shapes.ts";
-import { resumeFix, scopeOf, shownProblem } from "./problems.ts";
+import { resumeFix, scopeOf, shownFix, shownProblem } from "./problems.ts";
 
 /** @param rows a page of the list. For a destination, their holds count whatever their scope. */
 export async function blockersOf(
@@ -38,7 +39,8 @@ export async function blockersOf(
     const then = `Failing for ${lasting(circuit.failing_since, view)}.`;
     const said = destinations.find(({ deliver_to }) => deliver_to === name)?.last_error ?? null;
     const shown = shownProblem(problem({ weight: "messages", why, said, then }));
-    return { ...shown, remedies: [resumeFix(name, source)] };
+    const retry = byFilter("Retry failing", "retry", { failing: "", to: name }, source.naming);
+    return { ...shown, remedies: [shownFix(retry, scopeOf(source)), resumeFix(name, source)] };
   });
   const prefix = source.isOneOfSeveral === true ? `${source.name}: ` : "";
   return {

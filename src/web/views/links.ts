@@ -63,7 +63,7 @@ export async function exactLooks(
       const isExact =
         "id" in look
           ? problem.count === 1
-          : look["status"] === "dead_letter" ||
+          : (look["status"] === "dead_letter" && !("kind" in look)) ||
             (checks-- > 0 && (await selects(problem.count, look, source, reader)));
       if (!isExact) continue;
       found.set(problemKey(problem), look);

@@ -36,7 +36,7 @@ BEGIN
   RETURN CASE WHEN d.open_until IS NULL THEN 'opened' ELSE 'still open' END;
 END $$;
 
--- Records a success, which closes the circuit. Returns a `CircuitChange`.
+-- Records a success, which closes the circuit, also after a reset. Returns a `CircuitChange`.
 CREATE FUNCTION outbox.count_success(destination text, kind text) RETURNS text
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -48,7 +48,7 @@ BEGIN
   UPDATE outbox.dispatch_destinations
   SET failures = 0, failing_since = NULL, failed_at = NULL, opened_at = NULL, open_until = NULL
   WHERE to_key = key;
-  RETURN CASE WHEN d.open_until IS NOT NULL THEN 'closed' END;
+  RETURN CASE WHEN coalesce(d.open_until, d.opened_at) IS NOT NULL THEN 'closed' END;
 END $$;
 
 -- Starts and ends pauses. An outcome has `pause_s` if it was rate limited, and otherwise `began_at`

@@ -269,6 +269,7 @@ BEGIN
         WHEN status = 'delivering' THEN '; the runner of attempt ' || attempt || ' vanished'
         ELSE '' END,
       next_attempt_at = t.now + outbox.lease_of(t, kind), is_later = true, ready = true,
+      first_due_at = coalesce(first_due_at, next_attempt_at),
       backoff_until = CASE WHEN attempt > 0 THEN backoff_until END,
       metadata = '{"attempt":' || (attempt + 1) || CASE WHEN attempt > 0 AND backoff_until > t.now
         THEN ',"early_ms":' || ceil((backoff_until - t.now) * 1000)::bigint ELSE '' END || '}',

@@ -24,7 +24,7 @@ END $$;
 CREATE FUNCTION outbox.ending(
   o outbox.dispatch_outbox, at float8,
   OUT status text, OUT reason_code text, OUT reason_summary text, OUT last_error text
-) LANGUAGE plpgsql IMMUTABLE AS $$
+) LANGUAGE plpgsql STABLE AS $$
 DECLARE
   used constant text := o.attempt || ' of ' || o.max_attempts;
 BEGIN
@@ -40,6 +40,9 @@ BEGIN
     reason_code := 'dispatch.expired.deadline';
     reason_summary := 'expiry time reached' || CASE
       WHEN o.status = 'delivering' THEN '; the runner of attempt ' || o.attempt || ' vanished'
+      WHEN o.expires_at >= (SELECT opened_at FROM outbox.dispatch_destinations
+        WHERE to_key = outbox.circuit_key(o.to_key, o.kind) AND open_until IS NOT NULL)
+        THEN ' behind an open circuit breaker'
       ELSE '' END;
   ELSIF o.status = 'delivering' THEN
     reason_summary := 'the runner of attempt ' || used || ' vanished';

@@ -170,6 +170,20 @@ CREATE TRIGGER dispatch_replaced_ends AFTER UPDATE OF status, replaced_by ON out
 FOR EACH ROW WHEN (NEW.replaced_by IS NOT NULL AND NEW.status = 'pending')
 EXECUTE FUNCTION outbox.dispatch_replaced_ends();
 
+-- Passes the first due time on to a replacement, by the rule of ../../sqlite/schema/dedup.sql.
+CREATE FUNCTION outbox.dispatch_replaced_bequeaths() RETURNS trigger LANGUAGE plpgsql
+SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
+BEGIN
+  UPDATE outbox.dispatch_outbox SET first_due_at = least(first_due_at, coalesce(OLD.first_due_at,
+    CASE OLD.source WHEN 'scheduler' THEN OLD.updated_at ELSE OLD.next_attempt_at END))
+  WHERE id = NEW.replaced_by COLLATE "C" AND CASE OLD.status
+    WHEN 'delivering' THEN OLD.attempt > 1 OR OLD.ack_required = 1
+    WHEN 'pending' THEN OLD.source = 'scheduler' OR OLD.next_attempt_at <= NEW.updated_at END;
+  RETURN NULL;
+END $$;
+CREATE TRIGGER dispatch_replaced_bequeaths AFTER UPDATE OF replaced_by ON outbox.dispatch_outbox
+FOR EACH ROW EXECUTE FUNCTION outbox.dispatch_replaced_bequeaths();
+
 -- A message is deleted, so the next one of its key may go.
 CREATE FUNCTION outbox.dispatch_leaves() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN

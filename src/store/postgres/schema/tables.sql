@@ -83,6 +83,7 @@ CREATE TABLE outbox.dispatch_outbox (
   enqueued_by text,
   traceparent text,
   backoff_until float8,
+  first_due_at float8,
 
   CONSTRAINT max_attempts_is_positive CHECK (max_attempts > 0),
   CONSTRAINT lock_token_if_and_only_if_delivering
@@ -157,6 +158,10 @@ CREATE INDEX dispatch_parked ON outbox.dispatch_outbox (kind, to_key, next_attem
 CREATE INDEX dispatch_released ON outbox.dispatch_outbox (dedup_key, created_at)
   WHERE (dedup_released > 0 AND status IN ('pending', 'delivering')) IS TRUE
     AND replaced_by IS NULL;
+
+-- This finds the late messages whose due time has moved.
+CREATE INDEX dispatch_first_due ON outbox.dispatch_outbox (coalesce(first_due_at, created_at))
+  WHERE status = 'pending' AND (first_due_at IS NOT NULL OR source = 'scheduler');
 
 -- The history: one row for each move. With `settled_token`, a runner whose connection broke during
 -- a commit finds out whether its outcome was written. Rows do not commit in the order of `id`, so

@@ -70,7 +70,8 @@ END;
 CREATE TRIGGER main.dispatch_counts_circuit AFTER UPDATE OF open_until ON dispatch_destinations
 WHEN (OLD.open_until IS NULL) <> (NEW.open_until IS NULL) BEGIN
   UPDATE dispatch_figures SET open_circuits = open_circuits + (NEW.open_until IS NOT NULL) - (OLD.open_until IS NOT NULL) WHERE one = 1;
-  UPDATE dispatch_destinations SET opened_at = CASE WHEN NEW.open_until IS NOT NULL THEN coalesce(NEW.failed_at, NEW.open_until) END
+  UPDATE dispatch_destinations SET opened_at = CASE WHEN NEW.open_until IS NOT NULL THEN coalesce(NEW.failed_at, NEW.open_until)
+    WHEN NEW.failing_since IS NOT NULL THEN opened_at END
   WHERE deliver_to = NEW.deliver_to;
 END;
 CREATE TRIGGER main.dispatch_counts_circuit_leaves AFTER DELETE ON dispatch_destinations WHEN OLD.open_until IS NOT NULL BEGIN

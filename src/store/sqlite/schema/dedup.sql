@@ -1,9 +1,15 @@
 -- Lets a newer message take over a dedup key and replace older ones.
 
 -- Replaces message `seq`. A pending message ends at once. A running attempt may finish, but its
--- message expires now, so that no runner of any release starts another attempt.
+-- message expires now, so that no runner of any release starts another attempt. The heir inherits
+-- the first due time, unless the message was not due yet or its first attempt may still finish it.
 CREATE TRIGGER main.dispatch_replace_ends INSTEAD OF INSERT ON dispatch_replace
 BEGIN
+  UPDATE dispatch_outbox SET first_due_at = min(coalesce(first_due_at, since), since)
+  FROM (SELECT coalesce(first_due_at, iif(source = 'scheduler', updated_at, next_attempt_at)) AS since
+    FROM dispatch_outbox WHERE seq = NEW.seq AND CASE status WHEN 'delivering' THEN attempt > 1 OR ack_required
+      WHEN 'pending' THEN source = 'scheduler' OR next_attempt_at <= NEW.at END)
+  WHERE id = NEW.replaced_by;
   UPDATE dispatch_outbox
   SET replaced_by = NEW.replaced_by, dedup_released = seq,
     expires_at = min(coalesce(expires_at, NEW.at), NEW.at)

@@ -95,3 +95,7 @@ CREATE INDEX main.dispatch_parked ON dispatch_outbox (kind, deliver_to, next_att
 
 -- This finds the messages that are late enough for a fallback copy.
 CREATE INDEX main.dispatch_late ON dispatch_fallbacks (late_at) WHERE late_at IS NOT NULL;
+
+-- This finds the late messages whose due time has moved.
+CREATE INDEX main.dispatch_first_due ON dispatch_outbox (coalesce(first_due_at, created_at))
+  WHERE status = 'pending' AND (first_due_at IS NOT NULL OR source = 'scheduler');

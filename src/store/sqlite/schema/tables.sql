@@ -45,6 +45,8 @@ CREATE TABLE main.dispatch_edges (
 --   traceparent       the W3C trace context of the producer
 --   backoff_until     when it would have been due without a catch-up; an attempt that fails before
 --                     this time is not counted
+--   first_due_at      when it, or a message that it replaced, was first due; null while that is
+--                     `next_attempt_at`
 --
 -- The envelope in `payload` is large, so it follows the columns that filters read: SQLite reads a
 -- row only as far as needed.
@@ -82,7 +84,7 @@ CREATE TABLE main.dispatch_outbox (
   correlation_id TEXT,
   last_error TEXT,
   metadata TEXT NOT NULL DEFAULT '{}',
-  payload TEXT NOT NULL, dedup_released INTEGER NOT NULL DEFAULT 0, replaced_by TEXT, traceparent TEXT, backoff_until REAL,
+  payload TEXT NOT NULL, dedup_released INTEGER NOT NULL DEFAULT 0, replaced_by TEXT, traceparent TEXT, backoff_until REAL, first_due_at REAL,
 
   CONSTRAINT seq_is_positive CHECK (seq > 0),
   CONSTRAINT id_is_32_hex_digits
@@ -194,7 +196,8 @@ CREATE TABLE main.dispatch_moving (
 --   failures       how many attempts have failed since the last success
 --   failing_since  when the first of them failed
 --   failed_at      when the last of them failed
---   opened_at      when its circuit opened, which may be many cooldowns ago
+--   opened_at      when its circuit opened, which may be many cooldowns ago. It outlasts a reset,
+--                  so that the next success still starts the catch-up
 --   open_until     when the cooldown ends; null if the circuit is closed. After the cooldown, the
 --                  circuit lets one claim at a time through, as a probe
 --   wake_at        when its first ready message is due and the cooldown is over

@@ -54,9 +54,10 @@ function DestinationRow({ row, url }: { row: Destination; url: string | undefine
     count === 0 ? dash : <Linked text={formatCount(count)} look={look} />;
   const lookOf = (status: string) => (row.hasAbandoned ? null : { ...row.look, status });
   const retry = row.failing > 0 ? [retryFailing(Object.entries(row.look))] : [];
-  const steps = row.resume
-    ? stepsOfFixes([{ ...row.resume, label: row.resume.namedLabel }])
-    : retry;
+  const steps =
+    row.resume && !(row.resume.only === "circuit" && row.failing > 0)
+      ? stepsOfFixes([{ ...row.resume, label: row.resume.namedLabel }])
+      : retry;
   const id = useId();
   return (
     <tr>

@@ -1,0 +1,66 @@
+/** Stores the evidence by which `status` judges a runner: its signs of life and its faults. */
+import { uptimeOf } from "../core/clock.ts";
+import { isConnectionUrl } from "../core/text.ts";
+import type { Report } from "../diagnostics/deliverer.ts";
+import { REPORT_TOPIC } from "../store/runners.ts";
+import type { Store } from "../store/store.ts";
+import type { SourceDeps } from "./deps.ts";
+import { NO_ROUTE, type Plan } from "./plan.ts";
+
+const SIGN_EVERY_S = 60;
+
+export class Reports {
+  /** The latest report in the open database, without its times, and when it was stored. */
+  private last: { readonly text: string; readonly at: number } | null = null;
+  /** Whether the latest check found that no sign of life is needed. */
+  private isIdle = true;
+  private readonly deps: SourceDeps;
+
+  constructor(deps: SourceDeps) {
+    this.deps = deps;
+  }
+
+  opened(): void {
+    this.last = null;
+  }
+
+  dueInMs(): number {
+    return this.isIdle ? Infinity : Math.max(1, SIGN_EVERY_S - this.ageS()) * 1_000;
+  }
+
+  /** Writes if the report has changed, and once a minute while a message or schedule waits. */
+  async update(store: Store, plan: Plan): Promise<void> {
+    const { clock, program, holder, notices, drainSinceMs } = this.deps;
+    if (program === null) return;
+    const isOnce = drainSinceMs !== null;
+    const hasRoutes = plan.defaultRoute !== null || plan.routes.size > 0;
+    const faults = hasRoutes ? notices.routeFaults() : [{ route: null, error: NO_ROUTE }];
+    const has_schedules = plan.schedules?.byPath.get(store.path)?.some(({ paused }) => !paused);
+    const facts = { ...program, file: plan.settingsFile ?? null, faults, has_schedules };
+    const text = JSON.stringify(facts);
+    // A server notes the signs of life of a `run` by itself.
+    const signs = isOnce || !isConnectionUrl(store.path);
+    const isNews = this.last === null ? signs || facts.file !== null : this.last.text !== text;
+    if (!isNews && this.ageS() < SIGN_EVERY_S) return;
+    this.isIdle = !isNews && (signs ? !has_schedules && (await isEmpty(store)) : !faults.length);
+    if (this.isIdle) return;
+    // The registration dates a short `run --once`, so the next run has nothing new to write.
+    const isDated = signs && (!isOnce || clock.monotonicMs() - drainSinceMs >= SIGN_EVERY_S * 500);
+    const uptime = signs ? uptimeOf(clock) : null;
+    const report: Report = {
+      ...facts,
+      ...(isDated && { at: await store.now() }),
+      ...(uptime && { boot: uptime.boot, slept_s: Math.round(uptime.sleptS / 5) * 5 }),
+    };
+    await store.beginNotice(REPORT_TOPIC + (isOnce ? "once" : holder), JSON.stringify(report));
+    this.last = { text, at: clock.now() };
+  }
+
+  private ageS(): number {
+    return Math.abs(this.deps.clock.now() - (this.last?.at ?? 0));
+  }
+}
+
+async function isEmpty(store: Store): Promise<boolean> {
+  return (await store.metrics()).depth === 0;
+}

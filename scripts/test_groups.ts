@@ -59,6 +59,7 @@ export const SLOW: readonly string[] = [
   "cli/all_commands/sources.test.ts",
   "cli/all_commands/filters.test.ts",
   "cli/all_commands/screens.test.ts",
+  "cli/status/all_is_well.test.ts",
   "cli/status/needs_attention.test.ts",
   "cli/config/settings.test.ts",
   "cli/status/suggestions.test.ts",

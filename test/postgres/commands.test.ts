@@ -163,7 +163,7 @@ test("a notice that one host began is ended by one that spells the address diffe
     dispatch: dispatch("true"),
   });
   const notices = (): Promise<number> =>
-    server.db.value("SELECT count(*) FROM outbox.dispatch_told");
+    server.db.value("SELECT count(*) FROM outbox.dispatch_told WHERE topic NOT LIKE 'runner %'");
   await one.enqueue({});
   await one.type("run --once");
   expect(await notices()).toBe(1);

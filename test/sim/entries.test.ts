@@ -1,9 +1,12 @@
 /** The entries that runners leave in a database, so that people can see who delivers. */
 import type { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
+import type { Standing } from "../../src/core/clock.ts";
 import { createStore } from "../../src/store/sqlite/engine.ts";
-import type { Runners } from "../../src/store/runners.ts";
+import type { Runners } from "../../src/diagnostics/deliverer.ts";
 import { countedEntropy, enqueueOne, T0 } from "../fixtures/world.ts";
+import { production } from "./production.ts";
+import { verdictOf } from "./status.ts";
 import { type World, world } from "./world.ts";
 
 const MINUTE_S = 60;
@@ -40,7 +43,9 @@ describe("a run", () => {
     const place = world();
     const runner = place.runner("forever");
     await pass(place, 100);
-    const entry = { holder: runner.name, since: T0, version: "1.0.0", path: "/bin" };
+    const program = { version: "1.0.0", path: "/bin" };
+    const report = { ...program, at: T0, boot: "desk, boot 1", slept_s: 0, file: null, faults: [] };
+    const entry = { holder: runner.name, since: T0, ...program, report, owesSign: false };
     expect(await asked(place)).toEqual({ running: [entry], ended: null, once: null });
     runner.stop();
     await place.clock.until(runner.ran);
@@ -105,6 +110,35 @@ describe("a run", () => {
     await pass(place, 3_600);
     expect(changes(place.db)).toBe(before);
   });
+});
+
+describe("signs of life", () => {
+  const verdict = async ({ db, clock }: World, standing: Standing, afterS: number) => {
+    const host = {
+      clock: { ...clock, now: () => clock.now() + afterS },
+      entropy: countedEntropy(),
+    };
+    const store = createStore(db, "memory", host);
+    return (await verdictOf(await production(), store, host, () => standing)).headline;
+  };
+
+  test.each(["alive", "unknown"] as const)(
+    "are owed by a runner that is %s, while a message waits",
+    async (standing) => {
+      const place = world();
+      place.runner("forever");
+      await pass(place, 600);
+      expect(await verdict(place, standing, 3_600)).toBe("All is well.");
+      enqueueOne(place.db, { not_before: T0 + 86_400 }, place.clock.now());
+      expect(await verdict(place, standing, 0)).toBe("No runner is ready.");
+      await pass(place, 40);
+      const before = changes(place.db);
+      await pass(place, 600);
+      expect(changes(place.db) - before).toBe(10);
+      expect(await verdict(place, standing, 200)).toBe("All is well.");
+      expect(await verdict(place, standing, 301)).toBe("Delivery has stopped.");
+    },
+  );
 });
 
 describe("run --once", () => {

@@ -1,7 +1,6 @@
 /** Runs `status` on an open store, with settings in which every kind has a command. */
 import type { Clock, Entropy, Standing } from "../../src/core/clock.ts";
 import { fixedZone } from "../../src/core/time_zones.ts";
-import { needsAttention } from "../../src/diagnostics/problems.ts";
 import { placeOf } from "../../src/settings/file.ts";
 import { interpret } from "../../src/settings/interpret.ts";
 import type { Store } from "../../src/store/store.ts";
@@ -47,5 +46,5 @@ export async function verdictOf(
     denied: null,
     hasWrongSettings: false,
   });
-  return { headline: code.headline(all, null, view)[0], problems: all.filter(needsAttention) };
+  return { headline: code.headline(all, null, view)[0], problems: all };
 }

@@ -50,7 +50,7 @@ describe.each(["SQLite", "PostgreSQL"])("a destination with both in %s", (engine
     await using both = await blocked();
     const { host, web } = both;
     const buttons = await buttonsOf(host);
-    expect(Object.keys(buttons)).toEqual([RESET, END]);
+    expect(Object.keys(buttons)).toEqual(["Retry failing", RESET, END]);
     const { title, says, note } = WORDS[first];
     const preview = await web.preview(buttons[first] ?? "");
     const late = await web.preview(buttons[first] ?? "");

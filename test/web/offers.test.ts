@@ -1,10 +1,12 @@
 /** What the views offer: Resume, the values of menus, matches beside a search, and a range. */
 import { describe, expect, test } from "bun:test";
 import { cropped, ticksOf } from "../../src/web/page/overview/scale.ts";
+import { fixesOn } from "../../src/web/page/steps.ts";
 import { attemptsText } from "../../src/web/page/words.ts";
 import { sh } from "../cli/running.ts";
 import { build, NOW, STATES } from "../cli/states.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
+import { only } from "../fixtures/store/world.ts";
 import { DISPATCH, Host } from "../postgres/team.ts";
 import { Looking, STOPPED } from "./looking.ts";
 
@@ -59,7 +61,9 @@ describe("Resume", () => {
     const message = await page.message(list.rows[0]?.ref ?? "");
     const resume = { verb: "resume", terms: { to: destination?.to } };
     expect([troubles[0], destination, message]).toMatchObject([{ resume }, { resume }, { resume }]);
-    expect(list).toMatchObject({ isHeld: false, blockers: [{ remedies: [resume] }] });
+    const retry = { label: "Retry failing" };
+    expect(list).toMatchObject({ isHeld: false, blockers: [{ remedies: [retry, resume] }] });
+    expect(fixesOn(null, only(troubles.slice(0, 1)))[0]).toMatchObject(retry);
   });
 });
 

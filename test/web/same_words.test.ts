@@ -112,10 +112,13 @@ test.each([...statesOf("show"), "ls-mix"])("the messages of %s", async (name) =>
 });
 
 test("the metrics have a gap where nobody ran, and zeros where a runner was idle", async () => {
-  using place = await build({ scene: (past) => past.runner("50m", "40m").cron("20m", "10m") }, NOW);
+  using place = await build(
+    { scene: (past) => past.runner("50m", "40m").cron("30m", "20m", "10m") },
+    NOW,
+  );
   const { figures: metrics } = await new Looking(place, STOPPED).overview("hour");
   expect(metrics?.buckets.map((bucket) => bucket?.delivered ?? "-").join("")).toMatch(
-    /^-{10}0{11}-{19}0-{9}0{11}$/,
+    /^-{10}0{11}-{9}0-{9}0-{9}0{11}$/,
   );
 });
 

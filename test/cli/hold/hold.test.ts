@@ -109,8 +109,16 @@ test("hold alone lists what is held, escaped, and holding the same again changes
     "actor",
     "moving_to",
   ]);
-  const [again] = await place.json(["hold", "--to", "a\u001b[2J", "--for", "1h"]);
-  expect(again).toMatchObject({ id: 1, deliver_to: "a\u001b[2J", kind: null, note: "x\ny" });
+  const again = await place.run(["hold", "--to", "a\u001b[2J", "--for", "1h", "--json"], {
+    stdout: /./,
+    stderr: /shortens the hold/,
+  });
+  expect(JSON.parse(again)).toMatchObject({
+    id: 1,
+    deliver_to: "a\u001b[2J",
+    kind: null,
+    note: "x\ny",
+  });
   await place.run(["hold", "--kind", "k", "--ordering-key", "o"], { stdout: /./ });
   const table = await place.run(["hold"], {
     stdout: /^TO +KIND +ORDERING KEY +SINCE +ENDS +BY +NOTE\na\\x1b\[2J +any +any +/,

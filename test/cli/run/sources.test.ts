@@ -162,7 +162,9 @@ test.concurrent.each(WRONG)(
     });
     for (let run = 0; run < 2; run += 1) await place.here(ONCE, { code });
     // `dispatch_told` remembers what was printed. Its row is made an hour older.
-    expect(place.sql<{ text: string }>("SELECT text FROM dispatch_told")).toHaveLength(1);
+    expect(
+      place.sql<{ text: string }>("SELECT text FROM dispatch_told WHERE topic <> 'runner once'"),
+    ).toHaveLength(1);
     place.sql("UPDATE dispatch_told SET told_at = told_at - 3601");
     await place.run(ONCE, { code, stderr: said });
     await place.here(ONCE, { code });

@@ -1,20 +1,17 @@
 /** When `status` asks for attention, on both engines, and that the commands it suggests fix it. */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { writeFileSync } from "node:fs";
-import type { MachineTime } from "../../../src/core/clock.ts";
-import type { Outcome } from "../../../src/core/dispatch.ts";
 import type { Priority } from "../../../src/core/priority.ts";
 import { isConnectionUrl } from "../../../src/core/text.ts";
-import { hostClock, ownHolder } from "../../../src/platform/host.ts";
+import { ownHolder } from "../../../src/platform/host.ts";
 import { workerPath } from "../../../src/store/runners.ts";
 import { forEachEngine } from "../../fixtures/store/engines.ts";
 import { many } from "../../fixtures/store/reading.ts";
 import { type Claim, FAILED, OK, only, type World } from "../../fixtures/store/world.ts";
 import { T0 } from "../../fixtures/world.ts";
 import { Looking } from "../../web/looking.ts";
-import { inProcess } from "../in_process.ts";
-import type { Result } from "../outbox.ts";
 import { Workstation } from "../running.ts";
+import { ONCE, scenariosIn } from "./desk.ts";
 
 setDefaultTimeout(60_000);
 
@@ -23,70 +20,6 @@ const LATER = { kind: "revival_ping", not_before: T0 + 90_000 };
 const REFUSED = { ...FAILED, error: "connection refused" };
 const THROTTLED = { ...REFUSED, throttled: true, retryAfterMs: 30_000 };
 const CUT_OFF = /circuit breaker is open for seat-1\n +connection refused/;
-const ONCE = { once: true, version: "1", path: "/bin", gone: [] };
-
-/** A workstation whose commands use the database and the clock of a world. */
-class Desk extends Workstation {
-  private readonly world: World;
-  private runs = 0;
-  /** How long the machine has been awake and asleep since it booted. */
-  awakeS = 1e6;
-  sleptS = 0;
-  private readonly clock = {
-    ...hostClock,
-    now: (): number => this.world.now,
-    machine: (): MachineTime => ({ boot: "desk", s: this.awakeS }),
-    uptimeS: (): number => this.awakeS + this.sleptS,
-  };
-
-  constructor(world: World) {
-    super();
-    this.world = world;
-    const dispatch = { notify_template: ["/bin/true"], routes: { theirs: null } };
-    this.settings({ database: world.path, dispatch });
-  }
-
-  type(line: string): Promise<Result> {
-    return inProcess(line.split(" "), { cwd: this.home, env: this.env(), clock: this.clock });
-  }
-
-  /** Acts as one `run --once` that has ended. With a null outcome it is killed after its claim. */
-  async tick(afterS: number, outcome: Outcome | null = OK): Promise<void> {
-    await this.world.pass(afterS);
-    const options = { holder: `${ownHolder()}${++this.runs}`, enter: ONCE };
-    const claim = { kinds: new Map([["theirs", null]]), fallbackLeaseS: 600 };
-    for (const row of await this.world.claim(claim, options))
-      if (row.status === "delivering" && outcome !== null) await this.world.settle(row, outcome);
-  }
-
-  /** Checks the exit code of `status`, and returns its screen. */
-  async status(code: 0 | 1): Promise<string> {
-    const { stdout, code: actual } = await this.type("status");
-    expect({ stdout, code: actual }).toEqual({ stdout, code });
-    return stdout;
-  }
-
-  /** Like `status`, and checks that every other output has the same verdict. */
-  async everywhere(code: 0 | 1): Promise<string> {
-    const screen = await this.status(code);
-    const check = await this.type("status --check");
-    expect([check.code, check.stdout === ""]).toEqual([code, code === 0]);
-    expect((await this.type("status --json")).stdout).toContain(`"needs_person":${code === 1}`);
-    expect((await this.type("status --prometheus")).stdout).toContain(
-      `outbox_needs_attention{source="default"} ${code}`,
-    );
-    const { state, headline } = await new Looking(this, { clock: this.clock }).overview();
-    expect(state === "well").toBe(code === 0);
-    expect(screen).toStartWith(headline);
-    return screen;
-  }
-
-  /** Runs the first command on a screen that has this verb. */
-  async paste(screen: string, verb: string): Promise<void> {
-    const [, line = ""] = new RegExp(`  outbox (${verb} .*)`).exec(screen) ?? [];
-    expect(await this.type(line)).toMatchObject({ code: 0 });
-  }
-}
 
 /** Returns the claim of a runner with these priorities. */
 function ranking(world: World, once: boolean, priorities: Record<string, Priority>) {
@@ -95,13 +28,7 @@ function ranking(world: World, once: boolean, priorities: Record<string, Priorit
 }
 
 forEachEngine((open) => {
-  function scenario(name: string, body: (desk: Desk, world: World) => Promise<void>): void {
-    test(name, async () => {
-      await using world = await open();
-      using desk = new Desk(world);
-      await body(desk, world);
-    });
-  }
+  const scenario = scenariosIn(open);
 
   scenario("an expired ping needs attention until it is sent again", async (desk, world) => {
     await desk.tick(0);
@@ -238,6 +165,7 @@ forEachEngine((open) => {
       await world.enqueue(LATER);
       await desk.tick(0);
       await desk.tick(gapS);
+      await desk.tick(gapS);
       await world.pass(2 * gapS - 1);
       await desk.status(0);
       await world.pass(2);
@@ -358,7 +286,7 @@ forEachEngine((open) => {
 
   for (const fix of ["status --seen", "resume --to seat-1", null])
     scenario(
-      `an expiry behind a circuit lasts until ${fix ?? "a success"}`,
+      `an expiry behind a circuit lasts for a day or until it is seen, after ${fix ?? "a success"}`,
       async (desk, world) => {
         await world.enqueue({ expires_at: T0 + 1 });
         await desk.tick(2);
@@ -373,9 +301,14 @@ forEachEngine((open) => {
         expect(await desk.everywhere(1)).toMatch(/Message 7 .* expired.*\n +connection refused/);
         expect((await desk.type("show 7")).stdout).toMatch(/circuit breaker.*\nconnection refused/);
         expect((await desk.type("show 1")).stdout).not.toContain("circuit");
-        await (fix === null ? world.enqueue({ kind: "other" }) : desk.type(fix));
+        await (fix === null ? world.enqueue() : desk.type(fix));
         await desk.tick(1);
-        expect(await desk.everywhere(0)).toStartWith("All is well.");
+        const isSeen = fix === "status --seen";
+        await desk.everywhere(isSeen ? 0 : 1);
+        await desk.tick(86_400);
+        expect(await desk.status(0)).toStartWith(
+          isSeen ? "All is well." : "Some messages were lost.",
+        );
       },
     );
 

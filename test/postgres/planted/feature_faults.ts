@@ -186,7 +186,7 @@ export const FEATURE_FAULTS: readonly Fault[] = [
     name: "a short pause cuts a longer one short",
     text: "greatest(d.throttled_until, excluded.throttled_until)",
     becomes: "excluded.throttled_until",
-    foundBy: scenario(1),
+    foundBy: scenario(9),
   },
   {
     name: "an attempt that began before a pause ends it",

@@ -56,6 +56,7 @@ export function runner(
   const { processes } = host.checker.state;
   const run = mode === "once" ? host.production.runOnce : host.production.runForever;
   if (mode === "forever") host.checker.state.runners.set(process, host.clock.monotonicMs());
+  else host.checker.state.drains.add(process);
   const work = run({
     clock: process.clock,
     sources: () => (process.isNamed ? [spec(host, process)] : []),

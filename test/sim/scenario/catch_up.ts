@@ -8,6 +8,8 @@ export function catchUp(state: State): Check {
   const askedUntil = ({ seq }: Row): number => state.tallies.get(seq)?.askedUntil ?? 0;
   /** The rows whose latest attempt was early, and ended before their backoff would have. */
   const failedEarly = new Set<number>();
+  /** The circuits that have opened since their last success. A reset does not change this. */
+  const opened = new Set<string>();
   return {
     commit({ entries, moves, by, pass }) {
       for (const { is } of moves)
@@ -24,11 +26,17 @@ export function catchUp(state: State): Check {
           failedEarly.add(is.seq);
         else failedEarly.delete(is.seq);
       const isOn = rules.catchUp && pass !== null && by.house !== "worker";
-      const closed = entries.flatMap(({ what, was, is }) =>
-        isOn && what === "circuit" && was?.open_until != null && is?.open_until === null
-          ? is.deliver_to
-          : [],
-      );
+      const closed: string[] = [];
+      for (const { what, was, is } of entries) {
+        if (what !== "circuit" || was === null) continue;
+        const isReset = entries.some(
+          (it) => it.what === "audit" && it.is?.action === "dispatch.resume",
+        );
+        if (is?.open_until != null) opened.add(was.deliver_to);
+        else if (is === null) opened.delete(was.deliver_to);
+        else if (is.failing_since === null && !isReset && opened.delete(is.deliver_to) && isOn)
+          closed.push(is.deliver_to);
+      }
       const isCovered = (row: Row): boolean =>
         closed.includes(receiverOf(rules, row)) && !HANDLED.includes(row.kind);
       for (const { what, was, is } of entries) {

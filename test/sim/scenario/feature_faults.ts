@@ -109,7 +109,10 @@ export const FEATURE_FAULTS: readonly Fault[] = [
   },
   {
     name: "status ignores a message that expired behind an open circuit",
-    edits: [["store/search/missed.ts", "(${MISSED} OR ${cutOff})", "${MISSED}"]],
+    edits: [
+      ["store/search/missed.ts", "(${MISSED} OR ${isStillOpen})", "${MISSED}"],
+      ["store/search/missed.ts", "LIKE '%${BEHIND_CIRCUIT}'", "IS NULL"],
+    ],
     theme: "beats",
     check: "silent status",
     scenario: "203",

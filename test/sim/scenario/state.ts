@@ -21,6 +21,7 @@ export const CHECKS = [
   "wrong copy",
   "silent status",
   "false alarm",
+  "false calm",
   "last error",
   "schedule",
   "replacement",
@@ -134,6 +135,8 @@ export interface State {
   attempts: number;
   /** Runners that go on until they are stopped, with their start on the monotonic clock. */
   readonly runners: Map<Process, number>;
+  /** Each `run --once`. */
+  readonly drains: Set<Process>;
   /** For each kind, until when its command cannot be found, on the monotonic clock. */
   readonly brokenUntilMs: Map<string, number>;
   /** When a command last failed to start, on the monotonic clock; -1 for never. */
@@ -178,6 +181,7 @@ export function newState(
     handling: new Map(),
     attempts: 0,
     runners: new Map(),
+    drains: new Set(),
     brokenUntilMs: new Map(),
 
     refusedAtMs: -1,

@@ -1,15 +1,15 @@
 /** Runs the real `status`, and compares its answer with the simulated world. */
-import type { Problem } from "../../../src/diagnostics/problems.ts";
+import { needsAttention, type Problem } from "../../../src/diagnostics/problems.ts";
 import { attendedSinceMs } from "./attendance.ts";
 import { isHeld, isOpen, predecessors } from "./blockers.ts";
 import { outageOf } from "./commands.ts";
 import type { Row } from "./journal.ts";
+import { Rule } from "./rule.ts";
 import { type Lane, receiverOf } from "./rules.ts";
 import { type Check, isOver, isReplaced, isScheduled, type State } from "./state.ts";
 
 export interface Verdict {
   readonly headline: string;
-  /** The problems that need attention. */
   readonly problems: readonly Problem[];
 }
 
@@ -21,7 +21,7 @@ const PICKUP_S = 55;
 export function status(state: State, ask: (then: (verdict: Verdict) => void) => void): Check {
   const { clock, rows, rules } = state;
   let askedAtMs = 0;
-  let hasChanged = false;
+  const rule = new Rule(state);
   /** The receivers at whose open circuit a message has expired without an attempt, with its row. */
   const missed = new Map<string, number>();
 
@@ -63,8 +63,10 @@ export function status(state: State, ask: (then: (verdict: Verdict) => void) => 
   };
 
   return {
-    commit({ moves, pass }) {
-      hasChanged = true;
+    begins: (by) => rule.hears(by),
+    commit(transaction) {
+      const { moves, pass } = transaction;
+      rule.commit(transaction);
       for (const { claim, outcome } of pass?.options.settle ?? [])
         if (outcome.kind === "failed") failed.set(receiverOf(rules, claim), claim.seq);
       for (const { is } of moves)
@@ -87,24 +89,34 @@ export function status(state: State, ask: (then: (verdict: Verdict) => void) => 
         (row) =>
           missed.get(receiverOf(rules, row)) === row.seq && row.reason_code.endsWith("deadline"),
       );
+      const [lost, late, isServed] = [rule.lost(), rule.late(), rule.isServed()];
+      const broken = Object.entries({ lost, late, "without a runner": rule.unserved() });
       const isCalm =
-        hasChanged &&
+        late.length === 0 &&
+        isServed &&
         !state.setBack &&
         state.refusedAtMs < 0 &&
         state.brokenUntilMs.size + state.holds.size === 0 &&
         [...state.failures.values()].every((count) => count === 0) &&
-        (rules.schedule === null || attendedSinceMs(state, "ping") < clock.monotonicMs() - 500) &&
         all.every(isWell);
-      if (waiting === undefined && expired === undefined && !isCalm) return;
-      [askedAtMs, hasChanged] = [clock.monotonicMs(), false];
+      askedAtMs = clock.monotonicMs();
       ask(({ headline, problems }) => {
         const said = `status says "${[headline, ...problems.map(({ why }) => why)].join(" ")}"`;
+        for (const [how, [first]] of broken)
+          if (first !== undefined && headline === "All is well.")
+            state.fail("false calm", `row ${first.seq} is ${how}, and ${said}`);
+        const holds = { lost: lost.length === 0, late: late.length === 0, unready: isServed };
+        for (const [flaw, isMet] of Object.entries(holds))
+          if (isMet && problems.some((it) => it.flaw === flaw && it.tone !== "lost"))
+            state.fail("false alarm", `nothing is ${flaw}, and ${said}`);
         // Dead letters need attention too, and must not stand in for the outage.
-        const others = problems.filter(({ why }) => !why.includes("dead letter"));
+        const others = problems.filter(
+          (it) => needsAttention(it) && !it.why.includes("dead letter"),
+        );
         const row = waiting ?? expired;
         if (row !== undefined && others.length === 0)
           state.fail("silent status", `the receiver of row ${row.seq} is down, and ${said}`);
-        if (row === undefined && headline !== "All is well.")
+        if (isCalm && headline !== "All is well.")
           state.fail("false alarm", `all is well, and ${said}`);
         if (
           problems.some(

@@ -490,6 +490,19 @@ const SEATS: Theme = {
   },
 };
 
+/** Somebody keeps running `status`, while minutes pass, runners die and messages are lost. */
+const WATCHED: Theme = {
+  ...QUIET,
+  acts: ["ok", "ok", "ok", "ok", "reject"],
+  keyed: 20,
+  replacing: 50,
+  delayed: 30,
+  delaysS: [8, 20],
+  clockS: [200, 295, 400, 100_000],
+  features: { ...FEATURES, fallback: 20, isWatched: 100, schedule: 10 },
+  actions: { enqueue: 6, repeat: 3, clock: 5, kill: 1, run: 1, cron: 1, retry: 1, ack: 1 },
+};
+
 export const THEMES = {
   mixed: MIXED,
   outage: OUTAGE,
@@ -510,6 +523,7 @@ export const THEMES = {
   limited: LIMITED,
   recovery: RECOVERY,
   seats: SEATS,
+  watched: WATCHED,
 } as const;
 
 export type ThemeName = keyof typeof THEMES;

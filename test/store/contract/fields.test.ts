@@ -8,11 +8,20 @@ import { only } from "../../fixtures/store/world.ts";
 
 /** Columns that only the engine itself uses. */
 const INTERNAL = {
-  sqlite: ["backoff_until", "dedup_released", "lease_boot", "lease_ends_s", "ready", "replaced_by"],
+  sqlite: [
+    "backoff_until",
+    "dedup_released",
+    "first_due_at",
+    "lease_boot",
+    "lease_ends_s",
+    "ready",
+    "replaced_by",
+  ],
   postgres: [
     "backoff_until",
     "dedup_released",
     "enqueued_by",
+    "first_due_at",
     "is_later",
     "moving_hold",
     "moving_token",

@@ -33,5 +33,6 @@ test.each<[string, readonly (readonly [number, Standing])[], number]>([
     host: "desk",
     since,
     path: `/${since}`,
+    evidence: expect.objectContaining({ since, isFresh: true }),
   });
 });

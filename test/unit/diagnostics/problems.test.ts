@@ -8,10 +8,10 @@ import {
 } from "../../../src/diagnostics/database_problems.ts";
 import type { Deliverer } from "../../../src/diagnostics/deliverer.ts";
 import { type About, OutboxError } from "../../../src/core/errors.ts";
+import { deadLetterProblem } from "../../../src/diagnostics/losses.ts";
 import { type Around, type Explainable, FREE } from "../../../src/diagnostics/waiting_cause.ts";
 import {
   clockProblem,
-  deadLetterProblem,
   inOrder,
   merged,
   needsAttention,

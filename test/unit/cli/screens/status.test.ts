@@ -16,8 +16,8 @@ import { diskProblem, unopenedProblem } from "../../../../src/diagnostics/databa
 import type { Deliverer } from "../../../../src/diagnostics/deliverer.ts";
 import { OutboxError } from "../../../../src/core/errors.ts";
 import { onMessage } from "../../../../src/diagnostics/fixes.ts";
+import { deadLetterProblem } from "../../../../src/diagnostics/losses.ts";
 import {
-  deadLetterProblem,
   inOrder,
   settingsProblem,
   type Problem,

@@ -1,0 +1,112 @@
+/** Runs commands on the database and by the clock of a world. */
+import { expect, test } from "bun:test";
+import type { MachineTime } from "../../../src/core/clock.ts";
+import type { Outcome } from "../../../src/core/dispatch.ts";
+import { hostClock, ownHolder } from "../../../src/platform/host.ts";
+import { OK, type World } from "../../fixtures/store/world.ts";
+import { Looking } from "../../web/looking.ts";
+import { inProcess } from "../in_process.ts";
+import type { Result } from "../outbox.ts";
+import { Workstation } from "../running.ts";
+
+export const ONCE = { once: true, version: "1", path: "/bin", gone: [] };
+
+/** A workstation whose commands use the database and the clock of a world. */
+export class Desk extends Workstation {
+  private readonly world: World;
+  private runs = 0;
+  /** How long the machine has been awake and asleep since it booted. */
+  awakeS = 1e6;
+  sleptS = 0;
+  private readonly clock = {
+    ...hostClock,
+    now: (): number => this.world.now,
+    machine: (): MachineTime => ({ boot: "desk", s: this.awakeS }),
+    uptimeS: (): number => this.awakeS + this.sleptS,
+  };
+
+  constructor(world: World) {
+    super();
+    this.world = world;
+    this.configure({});
+  }
+
+  configure(sections: object, routes: object = {}): void {
+    const dispatch = {
+      notify_template: ["/bin/true"],
+      catch_up: true,
+      routes: { theirs: null, ...routes },
+    };
+    this.settings({ database: this.world.path, dispatch, ...sections });
+  }
+
+  /** Runs the real `run --once` after each of these pauses. Returns the last exit code. */
+  async cron(...pausesS: number[]): Promise<number | null> {
+    let code = null;
+    for (const pauseS of pausesS) {
+      await this.world.pass(pauseS);
+      ({ code } = await this.type("run --once"));
+      // All runs are this process, and would share one registration.
+      await this.world.sql(
+        `UPDATE dispatch_runners SET holder = holder || '${++this.runs}' WHERE holder = '${ownHolder()}'`,
+      );
+    }
+    return code;
+  }
+
+  /** Acts as a `run --once` that claims nothing. */
+  async register(): Promise<void> {
+    await this.world.claim({ atMost: 0 }, { holder: `${ownHolder()}${++this.runs}`, enter: ONCE });
+  }
+
+  type(line: string): Promise<Result> {
+    return inProcess(line.split(" "), { cwd: this.home, env: this.env(), clock: this.clock });
+  }
+
+  /** Acts as one `run --once` that has ended. With a null outcome it is killed after its claim. */
+  async tick(afterS: number, outcome: Outcome | null = OK): Promise<void> {
+    await this.world.pass(afterS);
+    const options = { holder: `${ownHolder()}${++this.runs}`, enter: ONCE };
+    const claim = { kinds: new Map([["theirs", null]]), fallbackLeaseS: 600 };
+    for (const row of await this.world.claim(claim, options))
+      if (row.status === "delivering" && outcome !== null) await this.world.settle(row, outcome);
+  }
+
+  /** Checks the exit code of `status`, and returns its screen. */
+  async status(code: 0 | 1): Promise<string> {
+    const { stdout, code: actual } = await this.type("status");
+    expect({ stdout, code: actual }).toEqual({ stdout, code });
+    return stdout;
+  }
+
+  /** Like `status`, and checks that every other output has the same verdict. */
+  async everywhere(code: 0 | 1): Promise<string> {
+    const screen = await this.status(code);
+    const check = await this.type("status --check");
+    expect([check.code, check.stdout === ""]).toEqual([code, code === 0]);
+    expect((await this.type("status --json")).stdout).toContain(`"needs_person":${code === 1}`);
+    expect((await this.type("status --prometheus")).stdout).toContain(
+      `outbox_needs_attention{source="default"} ${code}`,
+    );
+    const { state, headline } = await new Looking(this, { clock: this.clock }).overview();
+    expect(state === "well").toBe(code === 0);
+    expect(screen).toStartWith(headline);
+    return screen;
+  }
+
+  /** Runs the first command on a screen that has this verb. */
+  async paste(screen: string, verb: string): Promise<void> {
+    const [, line = ""] = new RegExp(`  outbox (${verb} .*)`).exec(screen) ?? [];
+    expect(await this.type(line)).toMatchObject({ code: 0 });
+  }
+}
+
+export function scenariosIn(open: () => Promise<World>) {
+  return (name: string, body: (desk: Desk, world: World) => Promise<void>): void => {
+    test(name, async () => {
+      await using world = await open();
+      using desk = new Desk(world);
+      await body(desk, world);
+    });
+  };
+}

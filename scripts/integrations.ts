@@ -8,11 +8,15 @@ import { basename, join } from "node:path";
 import { version } from "../package.json" with { type: "json" };
 import { installPackages } from "../test/fixtures/postgres/programs.ts";
 import {
+  BUN_VERSIONS,
+  bunPath,
   MODULES,
   NODE_VERSIONS,
   nodePath,
   nodeVariable,
   run,
+  SQLITE_VERSIONS,
+  sqlitePath,
   TSC,
 } from "../test/integrations/project.ts";
 import { packLibrary } from "./release/library_tarball.ts";
@@ -37,6 +41,21 @@ for (const node of NODE_VERSIONS) {
     );
   const create = ["micromamba", "create", "-y", "-p", join(nodePath(node), "../..")];
   await run([...create, "-c", "conda-forge", `nodejs=${node}`], root, INSTALL_MS);
+}
+
+for (const sqlite of SQLITE_VERSIONS.filter((each) => !existsSync(sqlitePath(each)))) {
+  if (Bun.which("micromamba") === null)
+    fail("install micromamba, which fetches older SQLite builds");
+  const create = ["micromamba", "create", "-y", "-p", join(sqlitePath(sqlite), "../..")];
+  await run([...create, "-c", "conda-forge", `libsqlite=${sqlite}`], root, INSTALL_MS);
+}
+
+for (const bun of BUN_VERSIONS.filter((each) => !existsSync(bunPath(each)))) {
+  const name = `bun-${process.platform}-${process.arch.replace("arm64", "aarch64")}`;
+  const prefix = join(bunPath(bun), "../..");
+  mkdirSync(prefix, { recursive: true });
+  await run(["npm", "pack", `@oven/${name}@${bun}`], prefix, INSTALL_MS);
+  await run(["tar", "-xzf", `oven-${name}-${bun}.tgz`, "--strip-components=1"], prefix);
 }
 
 const installed = join(MODULES, "outbox");

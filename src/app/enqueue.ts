@@ -4,7 +4,7 @@ import { undeliverable } from "../core/http.ts";
 import { type CheckedRequest, duplicateWarnings, lifetimeS } from "../core/request.ts";
 import { ELEMENT_LIMIT, overlongElement } from "../core/template.ts";
 import { policyFor, type Settings } from "../settings/settings.ts";
-import type { Ending, StoreDeps } from "../store/entry.ts";
+import { type Audit, type Ending, type Entry, type StoreDeps } from "../store/entry.ts";
 import { openEntry } from "../store/open.ts";
 import type { Context } from "./context.ts";
 import { databaseOf } from "./databases.ts";
@@ -15,6 +15,9 @@ interface EnqueueInput {
   readonly requests: readonly AddressedRequest[];
   /** Stores nothing if any dedup key is already taken. */
   readonly mustBeNew?: boolean;
+  /** Whether the requests are the lines of a batch, which may be an export. */
+  readonly isBatch?: boolean;
+  readonly audit?: Audit;
 }
 
 /** Requests, and the answer to each. */
@@ -39,19 +42,24 @@ interface EnqueueResult extends Submitted {
 export async function enqueue(
   context: Context & StoreDeps,
   settings: Settings,
-  { requests: given, mustBeNew = false }: EnqueueInput,
+  { requests: given, mustBeNew = false, isBatch = false, audit }: EnqueueInput,
 ): Promise<EnqueueResult> {
   const database = databaseOf(context, settings);
   const entry = await openEntry(createOptions(database, context), context);
   try {
     const requests = await withScopedKeys(entry, given);
     const now = await entry.now();
+    const known = isBatch ? await repeatsOfOwn(entry, requests) : [];
+    const rest = requests.filter((_, at) => known[at] === undefined);
+    const [conflict] = known.flatMap((answer, at) => (answer ? { answer, at } : []));
     const result = mustBeNew
-      ? await entry.enqueueNew(requests)
-      : { answers: await entry.enqueue(requests) };
+      ? (conflict ?? (await entry.enqueueNew(requests)))
+      : { answers: await entry.enqueue(rest, audit) };
+    const stored = "answers" in result ? result.answers.toReversed() : [];
+    const answers = requests.flatMap((_, at) => known[at] ?? stored.pop() ?? []);
     const outcome =
       "answers" in result
-        ? { requests, answers: result.answers, conflictAt: null }
+        ? { requests, answers, conflictAt: null }
         : {
             requests: requests.slice(result.at, result.at + 1),
             answers: [result.answer],
@@ -61,6 +69,27 @@ export async function enqueue(
   } finally {
     await entry.close();
   }
+}
+
+/** Answers each request that has the key, kind and destination of an occurrence or fallback copy. */
+async function repeatsOfOwn(
+  entry: Entry,
+  requests: readonly CheckedRequest[],
+): Promise<(Answer | undefined)[]> {
+  const keys = requests.flatMap(
+    ({ dedup_key: key }) => key?.match(/^(?:schedule|fallback-of):.*/) ?? [],
+  );
+  if (keys.length === 0) return [];
+  const own = new Map<string, Answer>();
+  for (const { dedup_key, kind, deliver_to, id, seq, ...state } of await entry.ownMessages(keys))
+    own.set(JSON.stringify([dedup_key, kind, deliver_to]), {
+      id,
+      seq,
+      outcome: "duplicate",
+      ...state,
+      differs: [],
+    });
+  return requests.map((it) => own.get(JSON.stringify([it.dedup_key, it.kind, it.deliver_to])));
 }
 
 /**

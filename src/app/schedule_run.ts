@@ -37,7 +37,9 @@ export async function findSchedule(given: Context, name: string): Promise<FoundS
  */
 export function runSchedule({ schedule, context, settings }: FoundSchedule): Promise<Submitted> {
   const now = context.clock.now();
-  return enqueue(context, settings, { requests: [messageOf(schedule, now, now)] });
+  const details = { schedule: schedule.name };
+  const audit = { action: "dispatch.schedule_run", details, actor: context.actor };
+  return enqueue(context, settings, { requests: [messageOf(schedule, now, now)], audit });
 }
 
 function notFound({ schedules }: Settings, name: string): OutboxError {

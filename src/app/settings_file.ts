@@ -7,7 +7,7 @@ import { filesBy, users } from "../platform/files.ts";
 import { follow } from "../platform/trust.ts";
 import { nameOf, sudoName } from "../platform/users.ts";
 import { explainingRefusal, writeNewFile } from "../platform/write_file.ts";
-import { type Advice, advice } from "../settings/advice.ts";
+import { aboutNumbers, advice, type Advice } from "../settings/advice.ts";
 import { strayWarnings } from "../settings/characters.ts";
 import { type EffectiveSetting, effectiveSettings, type Override } from "../settings/effective.ts";
 import { ignoredFiles, locate, namedFile, openSource, userFile } from "../settings/file.ts";
@@ -106,6 +106,7 @@ export async function checkSettings(context: Context): Promise<SettingsCheck> {
     ...strayWarnings(source.text ?? ""),
     ...commands.warnings,
     ...advice(explained, lineOf),
+    ...aboutNumbers(source.text ?? ""),
     ...readableDatabases(explained, context),
     ...stranded,
     ...symlinkWarnings(explained, locate(context)?.path),

@@ -1,6 +1,12 @@
 /** The settings of an HTTP route, as the settings layer passes them to the transport. */
 import { shownDestination } from "./destination.ts";
-import { fieldName, type MessageField, type Part, type TextLimit } from "./http_text.ts";
+import {
+  fieldName,
+  type MessageField,
+  type Part,
+  type Piece,
+  type TextLimit,
+} from "./http_text.ts";
 
 /** A value from the settings that must never be stored or shown. */
 export type Secret = {
@@ -8,6 +14,7 @@ export type Secret = {
   readonly name: string;
   /** If the text has placeholders: these and the literals around them, in turn. */
   readonly parts?: readonly Part[];
+  readonly pieces?: readonly Piece[];
 } & (
   | { readonly file: string }
   | {
@@ -42,8 +49,8 @@ export interface Endpoint {
   /** A list is a template: its strings are JSON or form source, and the rest are to be encoded. */
   readonly body: BodyFormat | readonly (string | Value)[];
   readonly isForm: boolean;
-  /** Set if `body` is one text with placeholders. With `xml`, their values are escaped. */
-  readonly textSyntax?: "plain" | "xml";
+  /** Set if `body` is one text with placeholders. Unless it is `plain`, values are escaped. */
+  readonly textSyntax?: "plain" | "xml" | "html";
   readonly maxText: TextLimit | null;
   readonly sign: readonly Secret[];
   readonly tls: Readonly<Partial<Record<"ca" | "cert" | "key", Secret>>>;

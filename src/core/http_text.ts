@@ -20,6 +20,13 @@ export interface Literal {
   readonly text: string;
   /** What to show instead, if the text contains a variable or comes from a file. */
   readonly shown?: string | undefined;
+  /** The same text, with each variable apart. */
+  readonly pieces?: readonly Piece[] | undefined;
+}
+
+export interface Piece extends Pick<Literal, "text" | "shown"> {
+  /** Whether the text comes from a message or the environment, rather than from the settings. */
+  readonly isValue?: boolean;
 }
 
 export type Part = Literal | MessageField;

@@ -39,6 +39,8 @@ export function auditText(event: AdminEvent, name?: string): string {
       return resumeText(details);
     case "dispatch.move":
       return moveText(message, details);
+    case "dispatch.schedule_run":
+      return `ran schedule ${textIn(details["schedule"])}, which enqueued ${message}`;
     case "dispatch.sweep":
       return sweepText(details);
     case "dispatch.copies": {

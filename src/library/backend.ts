@@ -42,6 +42,8 @@ export interface Joined {
     reserve: readonly string[],
   ): Answer[] | Promise<Answer[]>;
   record(consumer: string, id: string): boolean | Promise<boolean>;
+  /** Returns a `Joined` that refuses to enqueue after the end of the transaction that is open now. */
+  pinned?(): Promise<Joined>;
 }
 
 /** The application has already opened this database, so its location is not checked again. */

@@ -22,7 +22,7 @@ export function enqueueOne(
   kinds: Kinds | undefined,
   message: Given,
 ): Answer | Promise<Answer> {
-  const answers = then(check(tx, kinds, message), (request) => store(tx, kinds, [request]));
+  const answers = whenValid(tx, check(tx, kinds, message), (it, one) => store(it, kinds, [one]));
   return then(answers, ([answer]) => answer as Answer);
 }
 
@@ -63,7 +63,7 @@ export function enqueueMany(
   const requests = isPending
     ? Promise.all(checked.map(async (each) => each))
     : (checked as CheckedRequest[]);
-  return then(requests, (all) => (all.length === 0 ? [] : store(tx, kinds, all)));
+  return whenValid(tx, requests, (it, all) => (all.length === 0 ? [] : store(it, kinds, all)));
 }
 
 /** Returns a promise if the schema of the kind is asynchronous. */
@@ -102,6 +102,16 @@ function store(
     warnOfMistakes(requests, answers);
     return answers;
   });
+}
+
+/** The application may roll back during a validation, and the message must not commit alone then. */
+function whenValid<T, U>(
+  tx: Joined,
+  checked: T | Promise<T>,
+  write: (tx: Joined, valid: T) => U | Promise<U>,
+): U | Promise<U> {
+  if (!(checked instanceof Promise)) return write(tx, checked);
+  return Promise.all([tx.pinned?.(), checked]).then(([same = tx, valid]) => write(same, valid));
 }
 
 function then<T, U>(value: T | Promise<T>, step: (value: T) => U | Promise<U>): U | Promise<U> {

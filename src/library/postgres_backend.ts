@@ -6,11 +6,16 @@ import { openInbox, openStore, postgresClient, watchDatabase } from "../store/op
 import type { ServerOptions } from "../store/options.ts";
 import { ServerError } from "../store/postgres/driver.ts";
 import { prepareRequest } from "../store/postgres/enqueue.ts";
-import { enqueueReserving, forHandlers, recordHandled } from "../store/postgres/handlers.ts";
+import {
+  enqueueReserving,
+  forHandlers,
+  markTransaction,
+  recordHandled,
+} from "../store/postgres/handlers.ts";
 import { install } from "../store/postgres/migrate.ts";
 import { Queries } from "../store/postgres/queries.ts";
 import { bad } from "./arguments.ts";
-import { type Backend, inProgress, onDemand, OPEN_EXISTING } from "./backend.ts";
+import { type Backend, inProgress, type Joined, onDemand, OPEN_EXISTING } from "./backend.ts";
 import { HERE } from "./handle.ts";
 import { log } from "./log.ts";
 import { adapt } from "./transaction.ts";
@@ -54,16 +59,19 @@ export function postgresBackend(
       if (!("query" in adapted))
         throw bad("this outbox uses PostgreSQL, but the transaction uses SQLite");
       const db = new Queries(schema, (sql, values) => adapted.query(sql, values).catch(rethrow));
-      return {
+      const joined = (mark: string | null): Joined => ({
         isSync: false,
         enqueue: (requests, reserve) =>
           enqueueReserving(
             db,
             requests.map((request) => prepareRequest(request, HERE.entropy)),
             reserve,
+            mark,
           ),
         record: (consumer, id) => recordHandled(db, consumer, id),
-      };
+        pinned: () => markTransaction(db).then(joined),
+      });
+      return joined(null);
     },
     inbox: {
       async begin(consumer, id) {

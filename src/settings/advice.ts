@@ -4,7 +4,9 @@ import { placeholdersOf, undeliverable } from "../core/http.ts";
 import { fieldOf } from "../core/http_text.ts";
 import { type Placeholder, placeholderOf } from "../core/template.ts";
 import { nearest } from "../core/text.ts";
+import { readDocument } from "./document.ts";
 import { bracesIn } from "./http_values.ts";
+import { rewrittenNumbers } from "./numbers.ts";
 import { endpointsOf, hasTransport, type Key, type Loaded, policyFor } from "./settings.ts";
 import { excerpt, settingName } from "./validators.ts";
 
@@ -28,6 +30,15 @@ export function advice(loaded: Loaded, lineOf: LineOf): Advice[] {
     ...aboutEnvironment(loaded, lineOf),
     ...aboutIndentation(lineOf),
   ].toSorted((a, b) => (a.line ?? 0) - (b.line ?? 0));
+}
+
+/** Like other warnings about requests, this shows no value. */
+export function aboutNumbers(text: string): Advice[] {
+  const { value, sourceOf, lineOf } = readDocument(text);
+  return rewrittenNumbers(value, sourceOf).map((path) => ({
+    line: lineOf(path),
+    message: `${settingName(path)} is a number that is not sent as it is written; put it in quotes to send that text, or write it in plain decimal form`,
+  }));
 }
 
 /** Warns of kinds whose messages wait because no command is set for them. */

@@ -19,7 +19,7 @@ import {
   type YAMLError,
   type YAMLMap,
 } from "yaml";
-import { withHeadersAsWritten } from "./http_headers.ts";
+import { type SourceOf, withNumbersAsWritten } from "./numbers.ts";
 import type { Key, Problem } from "./settings.ts";
 import { excerpt } from "./validators.ts";
 
@@ -40,6 +40,7 @@ export interface ReadDocument {
   readonly positionOf: (path: readonly Key[], of: Problem["of"]) => Position;
   /** Returns the line that sets this, or null. */
   readonly lineOf: (path: readonly Key[]) => number | null;
+  readonly sourceOf: SourceOf;
 }
 
 /**
@@ -114,6 +115,7 @@ function unreadable(...mistakes: readonly Mistake[]): ReadDocument {
     lost: [[]],
     positionOf: () => START,
     lineOf: () => null,
+    sourceOf: () => undefined,
   };
 }
 
@@ -132,8 +134,10 @@ function valueOf(
     if (lost.some((path) => path.length === 0)) return unreadable(...mistakes);
     const value: unknown = document.toJS({ maxAliasCount: MOST_ALIASES });
     const positions = new Positions(document, aliases, at);
+    const sourceOf: SourceOf = (path) => positions.sourceOf(path);
     return {
-      value: withHeadersAsWritten(value, (path) => positions.sourceOf(path)),
+      value: withNumbersAsWritten(value, sourceOf),
+      sourceOf,
       mistakes,
       lost,
       positionOf: (path, of) => positions.find(path, of),
@@ -304,10 +308,10 @@ class Positions {
       : null;
   }
 
-  /** Returns the text of the scalar that a key is set to. */
+  /** Returns the text of the scalar at a path. */
   sourceOf(path: readonly Key[]): string | undefined {
     const step = this.#stepsTo(path)[path.length - 1];
-    const node = isPair(step) ? follow(step.value, this.#aliases) : null;
+    const node = follow(isPair(step) ? step.value : step, this.#aliases);
     return isScalar(node) ? node.source : undefined;
   }
 

@@ -9,7 +9,7 @@ import {
   type Secret,
   type Value,
 } from "../core/http.ts";
-import { fieldOf, formEncoded, type Part } from "../core/http_text.ts";
+import { fieldOf, formEncoded, type Part, type Piece } from "../core/http_text.ts";
 import { placementProblem } from "../core/http_url.ts";
 import { isReserved, PLACEHOLDERS, WAS_LITERAL } from "../core/template.ts";
 import { nearest } from "../core/text.ts";
@@ -46,7 +46,15 @@ export function secretOf(written: Written, path: readonly Key[], scope: Scope): 
   if (typeof written !== "string" && problem === null)
     return { ...setting, file: absolute(text, place) };
   const values = variables.map((each) => ({ ...each, value: place.env[each.name] ?? "" }));
-  return { ...setting, text, variables: values, problem };
+  return { ...setting, text, variables: values, problem, pieces: piecesOf(template.trim(), place) };
+}
+
+function piecesOf(written: string, { env }: Place): Piece[] {
+  return written.split(/(\$?\$\{[^{}]*[{}])/).map((piece) => {
+    const { text, variables } = expandVariables(piece, env);
+    const isValue = variables.some(({ name }) => env[name] === text);
+    return { text, shown: describeVariables(variables) || undefined, isValue };
+  });
 }
 
 /** Returns each `{...}` that is not a variable or an escaped one. */
@@ -60,12 +68,13 @@ export function hasField(written: string): boolean {
 }
 
 /** Splits before it expands, so that the value of a variable cannot add a placeholder. */
-function partsOf(written: string, { env }: Place): Part[] {
+function partsOf(written: string, place: Place): Part[] {
   const parts: Part[] = [];
   let from = 0;
   const addLiteral = (end: number): void => {
-    const { text, variables } = expandVariables(written.slice(from, end), env);
-    parts.push({ text, shown: describeVariables(variables) || undefined });
+    const { text, variables } = expandVariables(written.slice(from, end), place.env);
+    const pieces = piecesOf(written.slice(from, end), place);
+    parts.push({ text, shown: describeVariables(variables) || undefined, pieces });
   };
   for (const { 0: braced, index } of bracesIn(written)) {
     const field = fieldOf(braced);
@@ -199,7 +208,9 @@ export function textTemplate(
   const whole = fieldOf(written);
   if (whole !== null) return { body: [whole], textSyntax: "plain" };
   const type = header && ("text" in header ? header.text.replace(/;.*/s, "").trim() : "unknown");
-  const isXml = /[/+](?:xml|html)$/i.test(type ?? "");
+  const markup = (["xml", "html"] as const).find((it) =>
+    RegExp(`[/+]${it}$`, "i").test(type ?? ""),
+  );
   if (/json/i.test(type ?? "") || /^[\s[]*(?:\{\s*"|\[\s*")/.test(written))
     scope.report(
       path,
@@ -212,11 +223,11 @@ export function textTemplate(
       path,
       "has tags; set Content-Type to XML or HTML, which escapes values, or text/plain",
     );
-  else if (!isXml && !/^text\/(?:plain|markdown)$/i.test(type ?? "text/plain"))
+  else if (!markup && !/^text\/(?:plain|markdown)$/i.test(type ?? "text/plain"))
     scope.warn(path, "has values that are not escaped for its Content-Type");
   warnOfBraces(written, true, path, scope);
   const text = { ...secretOf(written, path, scope), parts: partsOf(written, scope.place) };
-  return { body: [text], textSyntax: isXml ? "xml" : "plain" };
+  return { body: [text], textSyntax: markup ?? "plain" };
 }
 
 export function formTemplate(

@@ -6,6 +6,7 @@ import type { Clock, Entropy } from "../core/clock.ts";
 import type { Answer, Dispatch } from "../core/dispatch.ts";
 import type { Status } from "../core/lifecycle.ts";
 import type { CheckedRequest } from "../core/request.ts";
+import type { AuditEntry } from "./audit.ts";
 
 export interface StoreDeps {
   readonly clock: Clock;
@@ -25,10 +26,17 @@ export type AllNew =
 
 export type KeyHolder = Pick<Dispatch, "dedup_key" | "deliver_to">;
 
+export type OwnMessage = Omit<Answer, "outcome" | "differs"> & KeyHolder & Pick<Dispatch, "kind">;
+
+/** An entry of the audit log about the first message, in the same commit. */
+export interface Audit extends Omit<AuditEntry, "target"> {
+  readonly actor: string;
+}
+
 /** A database that is open to enqueue into. */
 export interface Entry {
   /** Enqueues all requests or none. Returns one answer for each, in order. */
-  enqueue(requests: readonly CheckedRequest[]): Promise<readonly Answer[]>;
+  enqueue(requests: readonly CheckedRequest[], audit?: Audit): Promise<readonly Answer[]>;
   /** Enqueues all requests if all are new, else none. */
   enqueueNew(requests: readonly CheckedRequest[]): Promise<AllNew>;
   /**
@@ -38,6 +46,8 @@ export interface Entry {
   endings(answers: readonly Answer[]): Promise<ReadonlyMap<string, Ending>>;
   /** Returns the messages that hold these dedup keys. */
   keyHolders(keys: readonly string[]): Promise<readonly KeyHolder[]>;
+  /** Returns the occurrences and fallback copies that hold these dedup keys. */
+  ownMessages(keys: readonly string[]): Promise<readonly OwnMessage[]>;
   /** The current time of the database, epoch seconds. */
   now(): Promise<number>;
   close(): Promise<void>;

@@ -10,3 +10,7 @@ export function matchesDedupKey(column: string, key: string): string {
   return `(${column} >= ${key} AND ${column} < ${key} || '${SCOPE_END}'
     AND (${column} > ${key} AND ${column} <= ${key} || '${SCOPE}') IS FALSE)`;
 }
+
+/** Selects an `OwnMessage`. */
+export const OWN_MESSAGE = `SELECT id, seq, status, attempt, next_attempt_at, expires_at, ack_token,
+  dedup_key, kind, deliver_to`;

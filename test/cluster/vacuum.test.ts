@@ -151,10 +151,12 @@ test("a vacuum against wraparound is named", async () => {
   expect(await resultOf(owner.run(lockTables(0)))).toMatch(/^55P03 .*dispatch_outbox.*wraparound/);
 });
 
-test("an open transaction is not blamed on a vacuum", async () => {
+test("an open transaction is named, and not blamed on a vacuum", async () => {
   await using outbox = await outboxOf(SCHEMA, "300ms");
-  await outbox.db.run(`BEGIN; SELECT outbox.enqueue('k', 'd')`);
+  await outbox.db.run(`SET application_name = backup; BEGIN; SELECT outbox.enqueue('k', 'd')`);
   const result = await resultOf(outbox.owner.run(lockTables(0)));
   await outbox.db.run(`COMMIT`);
+  const pid = await outbox.db.value<number>(`SELECT pg_backend_pid()`);
   expect(result).toMatch(/^55P03 .*lock timeout/);
+  expect(result).toMatch(RegExp(`blocked by backup of role \\w+ in process ${pid}`));
 });

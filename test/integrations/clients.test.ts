@@ -2,10 +2,11 @@
 import { expect, test } from "bun:test";
 import { freshDatabase } from "../fixtures/postgres/database.ts";
 import { scratch } from "../fixtures/world.ts";
-import { NODE_VERSIONS, nodePath, run } from "./project.ts";
+import { BUN_VERSIONS, bunPath, NODE_VERSIONS, nodePath, run } from "./project.ts";
 
 function binaryOf(runtime: string): string {
   if (runtime === "bun") return process.execPath;
+  if (runtime.startsWith("1.")) return bunPath(runtime);
   return runtime === "node" ? "node" : nodePath(runtime);
 }
 
@@ -17,8 +18,8 @@ function cases(clients: Record<string, readonly string[]>): [client: string, run
 
 test.each(
   cases({
-    pg: ["bun", ...NODE_VERSIONS],
-    "Bun.SQL": ["bun"],
+    pg: ["bun", ...BUN_VERSIONS, ...NODE_VERSIONS],
+    "Bun.SQL": ["bun", ...BUN_VERSIONS],
     "postgres.js": ["bun", "node"],
     "Drizzle on pg": ["node"],
     "Drizzle on postgres.js": ["node"],
@@ -47,7 +48,7 @@ test.each(["TypeORM 1", "TypeORM 0.3", "Sequelize 6", "Sequelize 7"])(
 
 test.each(
   cases({
-    "bun:sqlite": ["bun"],
+    "bun:sqlite": ["bun", ...BUN_VERSIONS],
     "node:sqlite": ["bun", "22.13", "26"],
     "better-sqlite3": ["node"],
     "Drizzle on bun:sqlite": ["bun"],

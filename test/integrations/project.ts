@@ -1,4 +1,5 @@
 /** This directory acts as an application that depends on the packed outbox. */
+import { suffix } from "bun:ffi";
 import { join } from "node:path";
 
 export const MODULES = join(import.meta.dir, "node_modules");
@@ -19,6 +20,18 @@ export function nodePath(version: string): string {
 
 export function nodeVariable(version: string): string {
   return `TEST_NODE_${parseInt(version)}`;
+}
+
+/** The oldest supported Bun, the last one that binds names differently, and a newer one. */
+export const BUN_VERSIONS = ["1.3.0", "1.4.3", "1.5.0"] as const;
+export const SQLITE_VERSIONS = ["3.39.4", "3.42.0"] as const;
+
+export function bunPath(version: string): string {
+  return join(MODULES, ".cache", `bun-${version}`, "bin/bun");
+}
+
+export function sqlitePath(version: (typeof SQLITE_VERSIONS)[number]): string {
+  return join(MODULES, ".cache", `sqlite-${version}`, `lib/libsqlite3.${suffix}`);
 }
 
 /** Returns the output of a command. @throws with the output if it fails or does not exit */

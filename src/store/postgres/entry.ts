@@ -1,20 +1,23 @@
 /** Enqueues into PostgreSQL. One request is one statement, and a batch is one transaction. */
 import type { Answer } from "../../core/dispatch.ts";
 import type { CheckedRequest } from "../../core/request.ts";
-import type { AllNew, Ending, Entry, StoreDeps } from "../entry.ts";
+import { type AllNew, type Audit, type Ending, type Entry, type StoreDeps } from "../entry.ts";
+import { record } from "./audit.ts";
 import { askAgainIfCut, mayBeStored } from "./connection/ask_again.ts";
 import type { Client } from "./connection/client.ts";
 import { checkDedupSupport } from "./dedup.ts";
-import { enqueueAll, enqueueBatch, prepareRequest } from "./enqueue.ts";
-import { keyHolders } from "./fanout.ts";
+import { enqueueAll, enqueueBatch, type PreparedRequest, prepareRequest } from "./enqueue.ts";
+import { keyHolders, ownMessages } from "./fanout.ts";
 
 export function createEntry(client: Client, { entropy, onBatchProgress }: StoreDeps): Entry {
   const enter = async (
     requests: readonly CheckedRequest[],
     onlyNew: boolean,
+    audit?: Audit,
   ): Promise<Answer[]> => {
     await checkDedupSupport(client, requests);
     const entering = requests.map((request) => prepareRequest(request, entropy));
+    if (audit) return askAgainIfCut(() => enqueueAudited(client, entering, audit), mayBeStored);
     const write = (): Promise<Answer[]> =>
       entering.length <= 1
         ? enqueueAll(client, entering)
@@ -27,7 +30,7 @@ export function createEntry(client: Client, { entropy, onBatchProgress }: StoreD
     return askAgainIfCut(write, mayBeStored);
   };
   return {
-    enqueue: (requests) => enter(requests, false),
+    enqueue: (requests, audit) => enter(requests, false, audit),
     enqueueNew: async (requests) => allNew(await enter(requests, true)),
     endings: async (answers) => {
       const ids = answers.filter(hasEnded).map(({ id }) => id);
@@ -39,9 +42,21 @@ export function createEntry(client: Client, { entropy, onBatchProgress }: StoreD
       return new Map(endings.map((ending) => [ending.id, ending]));
     },
     keyHolders: (keys) => keyHolders(client, keys),
+    ownMessages: (keys) => ownMessages(client, keys),
     now: () => client.now(),
     close: () => client.close(),
   };
+}
+
+/** A role that may only enqueue cannot write the audit log. The message records that role. */
+function enqueueAudited(client: Client, all: PreparedRequest[], audit: Audit): Promise<Answer[]> {
+  return client.write(async (db) => {
+    const answers = await enqueueAll(db, all);
+    const entry = { ...audit, target: answers[0]?.id ?? null };
+    if (await db.value<boolean>(`SELECT has_table_privilege('outbox.admin_events', 'INSERT')`))
+      await record(db, [entry], { ...audit, now: await db.now() });
+    return answers;
+  });
 }
 
 function allNew(answers: readonly Answer[]): AllNew {

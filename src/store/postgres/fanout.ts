@@ -1,21 +1,32 @@
 /** The statements behind an enqueue to several destinations. They work on every schema revision. */
 import type { Answer } from "../../core/dispatch.ts";
+import { RUNNER_KEY } from "../../core/stored_text.ts";
 import type { EnqueuedClaimed } from "../delivery.ts";
-import type { KeyHolder } from "../entry.ts";
+import { type KeyHolder, type OwnMessage } from "../entry.ts";
+import { OWN_MESSAGE } from "../fanout.ts";
 import type { Taken } from "./claim.ts";
 import type { Client } from "./connection/client.ts";
 import { holdsKey } from "./dedup.ts";
 import type { Queries } from "./queries.ts";
+import { hasRevision } from "./version.ts";
+
+const MAY_READ = `SELECT has_table_privilege('outbox.dispatch_outbox', 'SELECT')`;
 
 /** Finds nothing for a role that may only enqueue. */
 export async function keyHolders(db: Queries, keys: readonly string[]): Promise<KeyHolder[]> {
-  const mayRead = `SELECT has_table_privilege('outbox.dispatch_outbox', 'SELECT')`;
-  if (!(await db.value<boolean>(mayRead))) return [];
+  if (!(await db.value<boolean>(MAY_READ))) return [];
   return db.all(
     `SELECT dedup_key, deliver_to FROM outbox.dispatch_outbox
      WHERE dedup_key = ANY ($keys::text[]) AND ${await holdsKey(db)}`,
     { keys },
   );
+}
+
+export async function ownMessages(db: Queries, keys: readonly string[]): Promise<OwnMessage[]> {
+  if (!(await db.value<boolean>(MAY_READ)) || !(await hasRevision(db, "runnerKeys"))) return [];
+  const sql = `${OWN_MESSAGE} FROM outbox.dispatch_outbox
+    WHERE dedup_key = ANY ($keys::text[]) AND dedup_released = ${RUNNER_KEY}`;
+  return db.all(sql, { keys });
 }
 
 const OPTIONS = `jsonb_populate_record(NULL::outbox.claim_terms, $options::jsonb)`;

@@ -40,7 +40,15 @@ export function lockTables(giveUpMs = 30_000): string {
           SELECT pid, usesysid IS NULL AS is_automatic INTO vacuum
           FROM pg_locks JOIN pg_stat_progress_vacuum USING (pid) JOIN pg_stat_activity USING (pid)
           WHERE relation = awaited AND granted AND pg_stat_activity.datname = current_database();
-          IF NOT FOUND THEN RAISE; END IF;
+          IF NOT FOUND THEN
+            RAISE lock_not_available USING MESSAGE = concat(SQLERRM, '; the migration is blocked by ' || (
+              SELECT string_agg(who, ' and ') FROM (
+                SELECT format('%s of role %s in process %s',
+                  coalesce(nullif(application_name, ''), 'a session'), usename, pid)
+                FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()
+                  AND pid IN (SELECT pid FROM pg_locks WHERE granted AND relation = ANY (tables))
+                ORDER BY application_name <> 'pg_dump', xact_start NULLS FIRST LIMIT 3) s (who)));
+          END IF;
           RAISE lock_not_available USING MESSAGE = format(
             '%s is locked until %s ends, in process %s',
             awaited, CASE WHEN vacuum.is_automatic THEN 'an autovacuum to prevent wraparound'

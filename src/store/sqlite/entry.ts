@@ -1,7 +1,10 @@
 /** Enqueues into SQLite. Each method is one transaction. */
-import type { Entry, KeyHolder, StoreDeps } from "../entry.ts";
+import { RUNNER_KEY } from "../../core/stored_text.ts";
+import { type Entry, type KeyHolder, type OwnMessage, type StoreDeps } from "../entry.ts";
 import type { Answer } from "../../core/dispatch.ts";
 import type { CheckedRequest } from "../../core/request.ts";
+import { OWN_MESSAGE } from "../fanout.ts";
+import { record } from "./audit.ts";
 import { endings, enqueue, enqueueAll } from "./enqueue.ts";
 import { type Handle, statement } from "./sqlite.ts";
 import { writerOf } from "./connection.ts";
@@ -27,7 +30,13 @@ export function createEntry(db: Handle, path: string, deps: StoreDeps): Entry {
     return enqueue(db, request, clock.now(), entropy);
   };
   return {
-    enqueue: (requests) => transact(() => enqueueAll(db, requests, deps)),
+    enqueue: (requests, audit) =>
+      transact(() => {
+        const answers = enqueueAll(db, requests, deps);
+        if (audit)
+          record(db, { ...audit, target: answers[0]?.id ?? null }, { ...audit, now: clock.now() });
+        return answers;
+      }),
     enqueueNew: async (requests) => {
       const answers: Answer[] = [];
       try {
@@ -71,6 +80,11 @@ export function createEntry(db: Handle, path: string, deps: StoreDeps): Entry {
         );
         return keys.flatMap((key) => holder.get({ key }) ?? []);
       }),
+    ownMessages: (keys) => {
+      const sql = `${OWN_MESSAGE} FROM main.dispatch_outbox
+        WHERE dedup_key = $key AND dedup_released = ${RUNNER_KEY}`;
+      return transact(() => keys.flatMap((key) => statement<OwnMessage>(db, sql).all({ key })));
+    },
     now: async () => clock.now(),
     close: async () => db.close(),
   };

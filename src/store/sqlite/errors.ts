@@ -21,6 +21,14 @@ export function asOutboxError(error: unknown, path: string): unknown {
   if (error instanceof OutboxError) return error;
   const code = sqliteCode(error);
   if (code === null || !(error instanceof Error)) return error;
+  if (TOO_OLD.test(error.message)) {
+    const message = `database ${path}: outbox needs SQLite 3.41 or later (${error.message})`;
+    const isApple = process.platform === "darwin" && "bun" in process.versions;
+    const hint = isApple
+      ? "Bun uses Apple's SQLite, so update to macOS 14.2 or later"
+      : "update your SQLite client";
+    return new OutboxError("settings", message, hint, { cause: error });
+  }
   const lost = code === ERROR ? lostPart(error.message) : null;
   if (lost !== null) return (lost.isRepairable ? repairable : invalidSchema)(path, lost.why, error);
   const options = { cause: error, limitedTo: limitOf(code) };
@@ -34,6 +42,9 @@ export function asOutboxError(error: unknown, path: string): unknown {
   const words = kind === "busy" ? "" : ` (${error.message})`;
   return new OutboxError(kind, `database ${path}: ${what}${words}`, hint, options);
 }
+
+/** Before 3.41, JSON functions need a trusted schema. Before 3.38, our syntax is unknown. */
+const TOO_OLD = /unsafe use of (?:json_|->)|near "(?:>>?|STRICT)": syntax|table option: STRICT/;
 
 /** Codes of errors that may pass by themselves: IOERR, FULL, CANTOPEN and PROTOCOL (locking). */
 const PASSING = [10, 13, 14, 15];

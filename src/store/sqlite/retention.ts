@@ -12,7 +12,7 @@ import { forget as forgetEntries, type OldEntries } from "./inbox.ts";
 import type { Moment } from "./lease_clock.ts";
 import { ROUTE_MARK } from "../../core/circuit_key.ts";
 import { READY_BY_KIND } from "./kinds.ts";
-import { type Handle, statement } from "./sqlite.ts";
+import { type Handle, payloadBytes, statement } from "./sqlite.ts";
 
 /**
  * The shorter of the times for which finished messages are kept, in seconds. Infinity if all are
@@ -162,7 +162,7 @@ export function pastRetention(db: Handle, kept: RetentionOptions, now: number): 
 function named(db: Handle, seqs: readonly number[], { windows, now }: SweepOptions): Removed[] {
   return statement<Removed>(
     db,
-    `SELECT seq, id, status, octet_length(payload) AS bytes FROM main.dispatch_outbox NOT INDEXED
+    `SELECT seq, id, status, ${payloadBytes(db)} AS bytes FROM main.dispatch_outbox NOT INDEXED
      WHERE seq IN (SELECT value FROM json_each($seqs)) AND ${PAST_RETENTION}`,
   ).all({ ...pastParams(windows, now), seqs: JSON.stringify(seqs) });
 }
@@ -178,7 +178,7 @@ function oldestOf(db: Handle, status: Status, before: number, reason?: Reason): 
       : `dispatch_expired WHERE status = 'expired' AND reason_code = $value`;
   return statement<Removed>(
     db,
-    `SELECT seq, id, status, octet_length(payload) AS bytes
+    `SELECT seq, id, status, ${payloadBytes(db)} AS bytes
      FROM main.dispatch_outbox INDEXED BY ${among} AND updated_at <= $before
      ORDER BY updated_at
      LIMIT 1`,

@@ -4,7 +4,7 @@
  */
 import { fieldsWithout, MESSAGE_FIELDS } from "../../core/fields.ts";
 import type { Driver, DriverOption, Handle, Statement } from "./driver.ts";
-import { bunDriver } from "./drivers/bun.ts";
+import { asInNewerBun, bunDriver, IS_OLDER_BUN } from "./drivers/bun.ts";
 
 export type { Handle, Params } from "./driver.ts";
 
@@ -27,7 +27,7 @@ export function statement<Row>(db: Handle, sql: string): Statement<Row> {
   progress?.();
   const prepared = db.query(sql);
   prepared.safeIntegers?.(false);
-  return prepared as Statement<Row>;
+  return (IS_OLDER_BUN && !db.driver ? asInNewerBun(prepared, db) : prepared) as Statement<Row>;
 }
 
 /** Runs a query of one column and returns its values. */
@@ -110,4 +110,10 @@ export const COLUMNS: string = MESSAGE_FIELDS.join(", ");
 /** Changes when another connection has committed, but never during a transaction. */
 export function dataVersion(db: Handle): number {
   return statement<{ data_version: number }>(db, `PRAGMA data_version`).get({})?.data_version ?? 0;
+}
+
+/** Returns SQL for the size of `payload`. `octet_length` need not read it, but is new in 3.43. */
+export function payloadBytes(db: Handle): string {
+  const isOld = statement(db, `SELECT 1 WHERE sqlite_version() < '3.43'`).get({}) !== null;
+  return isOld ? "length(CAST(payload AS BLOB))" : "octet_length(payload)";
 }

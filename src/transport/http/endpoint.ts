@@ -11,7 +11,6 @@ import {
 } from "../../core/http.ts";
 import type { Part } from "../../core/http_text.ts";
 import { type Component, componentsOf, placementProblem } from "../../core/http_url.ts";
-import { type Redact, redactor } from "./redact.ts";
 import { headerSecrets, readSecret, SecretError, tokensIn, urlSecrets } from "./secrets.ts";
 import { loadTls, type TlsFiles } from "./tls.ts";
 
@@ -23,9 +22,8 @@ export interface LoadedEndpoint {
   readonly body: BodyFormat | readonly (string | readonly Part[])[];
   readonly keys: readonly Uint8Array[];
   readonly tls: TlsFiles;
-  /** The secrets that are the same in every request, which `redact` hides. */
+  /** The secrets that are the same in every request. */
   readonly secrets: readonly string[];
-  readonly redact: Redact;
 }
 
 interface LoadedHeader {
@@ -59,7 +57,7 @@ function load(endpoint: Endpoint): LoadedEndpoint {
       ? endpoint.body
       : endpoint.body.map((part) => (typeof part === "string" ? part : loadField(part, secrets)));
   const tls = loadTls(endpoint.tls);
-  return { settings: endpoint, url, headers, body, keys, tls, secrets, redact: redactor(secrets) };
+  return { settings: endpoint, url, headers, body, keys, tls, secrets };
 }
 
 /** Like the two functions below, adds what must be hidden to `secrets`. */
@@ -90,7 +88,7 @@ function loadField(value: Value, secrets: string[]): readonly Part[] {
   if ("placeholder" in value) return [value];
   const text = readSecret(value);
   if ("file" in value) secrets.push(text);
-  return value.parts ?? [{ text, shown: describeValue(value) }];
+  return value.parts ?? [{ text, shown: describeValue(value), pieces: value.pieces }];
 }
 
 export function literalsOf(parts: readonly Part[]): string[] {

@@ -25,7 +25,7 @@ import {
   PrivateAddressError,
   proxyFor,
 } from "./network.ts";
-import { type Redact, redactor } from "./redact.ts";
+import { redactor } from "./redact.ts";
 import { buildContent, renderBody, targetOf } from "./request.ts";
 import { outcomeOf, readBody, storedText } from "./response.ts";
 import { fileVersion, SecretError } from "./secrets.ts";
@@ -143,13 +143,10 @@ export class HttpTransport implements Transport {
         ? { kind: "failed", report: report(), error: String(signal.reason), retryAfterMs: null }
         : failure(error, report(), message.attempt, proxy !== false);
     }
-    const own = [...target.secrets, ...content.secrets];
-    const redact: Redact =
-      own.length === 0
-        ? endpoint.redact
-        : (text, cut) => redactor([...endpoint.secrets, ...own])(text, cut);
+    const secrets = [...endpoint.secrets, ...target.secrets, ...content.secrets];
+    const redact = redactor(secrets);
     const read = await readBody(response, options.outputLimit, controller, "expect" in settings);
-    const head = storedText(read, options.outputLimit, redact);
+    const head = await storedText(read, options.outputLimit, secrets);
     const rules = { settings, url, redact, body: read, signal, now: clock.now() };
     return outcomeOf(response, { ...report(), status: response.status, head }, rules);
   }

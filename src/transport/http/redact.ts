@@ -11,8 +11,21 @@ const MIN_SECRET_LENGTH = 4;
 /** Keeps the time linear. Past this, as with a secret like `aaaa…`, the whole text is hidden. */
 const STEPS_PER_CHARACTER = 8;
 const SPARE_STEPS = 100_000;
+/** A few milliseconds of work. */
+const STEPS_AT_ONCE = 20_000;
 
+/** For short texts. */
 export function redactor(secrets: readonly string[]): Redact {
+  return (text, isPartial = false) => [...redacting(secrets, text, isPartial)].join("");
+}
+
+/** Yields the result at its end, and empty texts meanwhile, at which other work can go on. */
+export function* redacting(
+  secrets: readonly string[],
+  text: string,
+  isPartial: boolean,
+): Generator<string> {
+  if (text === "") return;
   const spellings = secrets.flatMap((secret) => {
     if (secret.length < MIN_SECRET_LENGTH || secret === "true" || secret === "false") return [];
     const texts = [secret, percentDecoded(secret)];
@@ -20,16 +33,13 @@ export function redactor(secrets: readonly string[]): Redact {
     return texts.concat(texts.map((text) => Buffer.from(text).toString("latin1")));
   });
   const roots = [...new Set(spellings)].map((secret): Prefix => ({ secret, length: 0 }));
-  return (text, isPartial = false) => {
-    let [result, from] = ["", 0];
-    for (const [start, end, mark] of spansOf(roots, text, isPartial).toSorted(
-      ([a], [b]) => a - b,
-    )) {
-      if (start >= from) result += text.slice(from, start) + mark;
-      from = Math.max(from, end);
-    }
-    return result + text.slice(from);
-  };
+  const spans = yield* spansOf(roots, text, isPartial);
+  let [result, from] = ["", 0];
+  for (const [start, end, mark] of spans.toSorted(([a], [b]) => a - b)) {
+    if (start >= from) result += text.slice(from, start) + mark;
+    from = Math.max(from, end);
+  }
+  yield result + text.slice(from);
 }
 
 /** The start of a secret. There is one object for each length, so that it can be a key. */
@@ -42,7 +52,11 @@ interface Prefix {
 type Span = [start: number, end: number, replacement: string];
 
 /** Follows all secrets through all readings of the text at once, so it never backtracks. */
-function spansOf(roots: readonly Prefix[], text: string, isPartial: boolean): Span[] {
+function* spansOf(
+  roots: readonly Prefix[],
+  text: string,
+  isPartial: boolean,
+): Generator<string, Span[]> {
   const spans: Span[] = [];
   // For each position ahead, the prefixes that end there, and where each begins.
   const ahead = new Map<number, Map<Prefix, number>>();
@@ -57,8 +71,11 @@ function spansOf(roots: readonly Prefix[], text: string, isPartial: boolean): Sp
   };
   const heads = new Set(roots.map(({ secret }) => secret.slice(0, 2)));
   let steps = SPARE_STEPS + STEPS_PER_CHARACTER * text.length;
-  for (let at = 0; at <= text.length; at += 1) {
+  for (let at = 0, work = 0; at <= text.length; at += 1) {
     const open = ahead.get(at);
+    work += 1 + (open?.size ?? 0);
+    if (work >= STEPS_AT_ONCE) yield "";
+    work %= STEPS_AT_ONCE;
     // Most positions show two plain characters with which no secret begins.
     const head = text.slice(at, at + 2);
     if (open === undefined && /^[^\\%&+\x80-\uffff]{2}/.test(head) && !heads.has(head)) continue;

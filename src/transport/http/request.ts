@@ -1,11 +1,12 @@
 /** Builds the request for a message, as Standard Webhooks specifies. */
 import { rawBody } from "../../core/envelope.ts";
 import { isExternal, isPunctuation, NOT_A_URL, parseHttpUrl } from "../../core/http.ts";
-import { bodyField, fill, formEncoded, type Part } from "../../core/http_text.ts";
+import { bodyField, fill, formEncoded, type Part, type Piece } from "../../core/http_text.ts";
 import { fillUrl } from "../../core/http_url.ts";
 import type { CommandFields } from "../../core/template.ts";
 import { validTraceparent } from "../../core/traceparent.ts";
 import { headerValue, literalsOf, type LoadedEndpoint } from "./endpoint.ts";
+import { asHtml, asXml } from "./markup.ts";
 import { headerSecrets, urlSecrets } from "./secrets.ts";
 
 /** In bytes, for a URL or header with placeholders. Common servers accept 8 or 16 KiB. */
@@ -60,12 +61,18 @@ export function renderBody(
   const render = (parts: readonly Part[]): string => {
     const json = isForm || textSyntax ? null : wholeJson(parts, message);
     if (json !== null) return json;
-    const texts = fill(parts, message, maxText).map((text, at) => {
+    const pieces = fill(parts, message, maxText).flatMap((text, at): readonly Piece[] => {
       const part = parts[at];
-      if (isShown && part && "shown" in part && text === part.text && part.shown) return part.shown;
-      if (textSyntax === "xml" && part && "placeholder" in part) return Bun.escapeHTML(text);
-      return isForm ? formEncoded(text) : text;
+      if (part === undefined || "placeholder" in part) return [{ text, isValue: true }];
+      // A literal may have been cut, and only a whole one contains variables.
+      if (text !== part.text || !(isShown || textSyntax)) return [{ text }];
+      return (part.pieces ?? [part]).map((it) =>
+        isShown && it.shown ? { ...it, text: it.shown } : it,
+      );
     });
+    if (textSyntax === "xml") return asXml(pieces);
+    if (textSyntax === "html") return asHtml(pieces);
+    const texts = pieces.map(({ text, shown }) => (isForm && !shown ? formEncoded(text) : text));
     return isForm || textSyntax ? texts.join("") : JSON.stringify(texts.join(""));
   };
   return body.map((part) => (typeof part === "string" ? part : render(part))).join("");

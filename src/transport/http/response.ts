@@ -1,11 +1,12 @@
 /** Reads a bounded part of a response, and maps it to an outcome. */
+import { setImmediate } from "node:timers/promises";
 import { httpError } from "../../core/stored_text.ts";
 import type { Outcome, Report } from "../../core/dispatch.ts";
 import type { Endpoint } from "../../core/http.ts";
 import { parseRetryAfter } from "../../core/retry_after.ts";
 import { COMPRESSED, decompress, type Head } from "./compression.ts";
 import { EXPECT_LIMIT, mismatchOf } from "./expectation.ts";
-import type { Redact } from "./redact.ts";
+import { type Redact, redacting } from "./redact.ts";
 import { redirectText } from "./redirect.ts";
 
 /** If the status decides the outcome, a slow body must not occupy a delivery slot for long. */
@@ -36,8 +37,16 @@ export async function readBody(
 }
 
 /** Returns at most `limit` bytes as text, without secrets. */
-export function storedText({ bytes, isPartial }: Head, limit: number, redact: Redact): string {
-  const text = redact(decode(bytes, limit).replaceAll("\0", ""), isPartial || bytes.length > limit);
+export async function storedText(
+  { bytes, isPartial }: Head,
+  limit: number,
+  secrets: readonly string[],
+): Promise<string> {
+  const raw = decode(bytes, limit).replaceAll("\0", "");
+  let text = "";
+  // The runner has to renew its leases meanwhile.
+  for (text of redacting(secrets, raw, isPartial || bytes.length > limit))
+    if (text === "") await setImmediate();
   // Redaction and replacement characters can make the text longer.
   return Buffer.byteLength(text) > limit ? decode(Buffer.from(text), limit) : text;
 }

@@ -1,6 +1,7 @@
 /** What every client must do: a message commits or rolls back together with its order. */
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
+import { setTimeout } from "node:timers/promises";
 import {
   type Answer,
   type AsyncTransaction,
@@ -72,10 +73,12 @@ export async function check(db: object, place: Place, readOrders: () => unknown)
 
   // The same transactions carry a batch, if `enqueue` is replaced.
   let answers: Answer[] = [];
+  let isSync = false;
   const last = (all: Answer[]) => (answers = all)[2];
   const batch = ["a", "b", "a"].map((dedup_key) => ({ kind: "paid", body: {}, dedup_key }));
   const enqueue = (tx: AsyncTransaction) => {
     const all: Answer[] | Promise<Answer[]> = outbox.enqueueMany(tx, batch);
+    isSync = Array.isArray(all);
     return Array.isArray(all) ? last(all) : all.then(last);
   };
   Object.assign(outbox, { enqueue });
@@ -84,4 +87,24 @@ export async function check(db: object, place: Place, readOrders: () => unknown)
   assert.equal(answers.map(({ outcome }) => outcome).join(), "created,created,duplicate");
   assert.equal(answers[2].id, answers[0].id);
   assert.equal((await outbox.stats()).depth, 2);
+  if (isSync) return;
+
+  // An asynchronous validator works in a transaction, and stores nothing after its end.
+  const validate = (value: unknown) => setTimeout(200, { value: value as object });
+  const slow = createOutbox(db, { kinds: { paid: { body: { "~standard": { validate } } } } });
+  let late: Promise<unknown> = Promise.resolve();
+  Object.assign(outbox, { enqueue: (tx: AsyncTransaction) => slow.enqueue(tx, "paid", {}) });
+  await order(10);
+  for (const fail of [() => setTimeout(20), async () => {}]) {
+    const beside = (tx: AsyncTransaction) =>
+      Promise.all([
+        (late = slow.enqueue(tx, "paid", {})),
+        fail().then(() => assert.fail("roll back")),
+      ]);
+    Object.assign(outbox, { enqueue: beside });
+    await assert.rejects(order(11), /roll back/);
+    await assert.rejects(late);
+  }
+  assert.equal((await outbox.stats()).depth, 3);
+  if ("query" in db || "unsafe" in db) await slow.enqueue(db as AsyncTransaction, "paid", {});
 }

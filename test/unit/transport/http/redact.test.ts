@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { formEncoded } from "../../../../src/core/http_text.ts";
 import { redactor } from "../../../../src/transport/http/redact.ts";
+import { storedText } from "../../../../src/transport/http/response.ts";
 
 const NAMES: Record<string, string> = {
   "&": "amp",
@@ -105,4 +106,13 @@ test.each([
 
 test.each(["a", "\\"])("a response with too many overlapping matches of %s is hidden", (char) => {
   expect(redactor([`${char.repeat(1_000)}b`])(`error ${char.repeat(20_000)}`)).toBe("[hidden]");
+});
+
+test("other work goes on while a long response is masked", async () => {
+  const near = "s3cr3t-toke ".repeat(10_000);
+  const head = { bytes: Buffer.from(`${near}s3cr3t-token`), isPartial: false };
+  const masking = storedText(head, 2 ** 20, ["s3cr3t-token"]);
+  const other = new Promise((resolve) => void setImmediate(resolve, "other work"));
+  expect(await Promise.race([masking, other])).toBe("other work");
+  expect(await masking).toBe(`${near}[hidden]`);
 });

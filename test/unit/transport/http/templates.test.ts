@@ -272,5 +272,34 @@ test("a variable in a text body is a secret", async () => {
   using own = receiver(() => new Response("bad key QQQQ"));
   const http = transport({ url: own.url, body: "${KEY} {text}" }, { KEY: "QQQQ" });
   expect(await http.send(message(), SEND)).toMatchObject({ report: { head: "bad key [hidden]" } });
-  expect(http.preview(message())).toMatchObject({ body: "${KEY}hi" });
+  expect(http.preview(message())).toMatchObject({ body: "${KEY} hi" });
+});
+
+test.each([
+  ["<a>{text}</a>", "\u001b[1;31mred\u001b[0m\0\uffff\t", "<a>red\ufffd\ufffd\t</a>"],
+  [
+    "<a><![CDATA[{text} ${V}]]>{text}</a>",
+    "R&D [ok]",
+    "<a><![CDATA[R&D [ok] <$&]]>R&amp;D [ok]</a>",
+  ],
+  ["<a><![CDATA[{text}>]]></a>", "]]>]]", "<a><![CDATA[]]]]><![CDATA[>]]]]><![CDATA[>]]></a>"],
+  ["<a><!-- <![CDATA[ {text}-->{text}</a>", "<--", "<a><!-- <![CDATA[ &lt;- - -->&lt;--</a>"],
+  ["<a>${V}${UNSET:-&amp;}$${V}{text}</a>", "<![CDATA[", "<a>&lt;$&amp;&amp;${V}&lt;![CDATA[</a>"],
+])("%s stays well-formed with %j", async (body, text, xml) => {
+  const http = { body, headers: { "Content-Type": "text/xml" } };
+  expect((await sent(http, { text }, { V: "<$&" })).body).toBe(xml);
+});
+
+test("HTML has no CDATA, so a value is escaped there too", async () => {
+  const http = { body: "<![CDATA[{text}]]>", headers: { "Content-Type": "text/html" } };
+  expect((await sent(http, { text: "><b>" })).body).toBe("<![CDATA[&gt;&lt;b&gt;]]>");
+});
+
+test.each([
+  [{ body: "login ${TOK} says {text}" }, "login ${TOK} says hi"],
+  [{ body: { a: "${TOK}:${TOK} too" } }, '{"a":"${TOK}:${TOK} too"}'],
+  [{ form: { a: "a&b ${TOK} {text}" } }, "a=a%26b+${TOK}+hi"],
+])("the preview of %j masks only the variable", (http, body) => {
+  const route = transport({ url: server.url, ...http }, { TOK: "s3cr3t-token" });
+  expect(route.preview(message())).toMatchObject({ body });
 });

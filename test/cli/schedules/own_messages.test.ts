@@ -1,0 +1,53 @@
+/** What commands record and recognize of the messages that outbox makes itself. */
+import { expect } from "bun:test";
+import { writeFileSync } from "node:fs";
+import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { scenariosIn } from "../status/desk.ts";
+
+const schedules = {
+  a: { every: "1m", kind: "tick" },
+  b: { every: "1m", kind: "tick", replace: true },
+};
+
+forEachEngine((open) => {
+  const scenario = scenariosIn(open);
+
+  scenario("an exported occurrence or fallback copy is a duplicate", async (desk, world) => {
+    const ping = { notify_template: ["/bin/false"], fallback: { after: "1m", kind: "sms" } };
+    desk.configure({ schedules }, { ping, sms: {} });
+    await world.enqueue({ max_attempts: 1 });
+    await desk.cron(0, 60);
+    const exported = (await desk.type("ls --export")).stdout;
+    const answers = async (lines: string): Promise<string[]> => {
+      writeFileSync(`${desk.home}/batch`, lines);
+      const { stdout } = await desk.type(`enqueue --json --batch ${desk.home}/batch`);
+      return Array.from(
+        stdout.matchAll(/"seq":(\d+),"outcome":"(\w+)"/g),
+        ([, n, it]) => `${n} ${it}`,
+      );
+    };
+    expect(await answers(exported)).toEqual([
+      "5 created",
+      "2 duplicate",
+      "3 duplicate",
+      "4 duplicate",
+    ]);
+    expect((await desk.type(`enqueue --on-duplicate fail --batch ${desk.home}/batch`)).code).toBe(
+      1,
+    );
+    expect(await world.count("dispatch_outbox")).toBe(5);
+    const others = exported
+      .replace('"kind":"sms"', '"kind":"x"')
+      .replace('"deliver_to":"tick"', '"deliver_to":"x"');
+    expect(await answers(others)).toEqual(["6 created", "7 created", "3 duplicate", "8 created"]);
+  });
+
+  scenario("the audit log says who ran a schedule", async (desk) => {
+    desk.configure({ schedules });
+    await desk.type("schedules run a");
+    expect((await desk.type("audit")).stdout).toContain("ran schedule a, which enqueued message 1");
+    expect((await desk.type("audit 1 --json")).stdout).toContain(
+      `"actor":"uid ${process.getuid?.()}"`,
+    );
+  });
+});

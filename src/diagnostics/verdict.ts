@@ -3,7 +3,7 @@
  * attention. Each condition is checked on its own facts, whatever explains its failure. Pure.
  */
 import { commandFor, refOf } from "../core/ref.ts";
-import { editSettings, lasting, noRunner, noWorker } from "./causes.ts";
+import { editSettings, lasting, noRunner, noWorker, printCronLine } from "./causes.ts";
 import type { Deliverer } from "./deliverer.ts";
 import { inShell } from "./fixes.ts";
 import { needsAttention, type Problem, problem, problemOf } from "./problems.ts";
@@ -98,7 +98,8 @@ export function unreadyProblems(
     const settings = file === null ? "found no settings file" : `read the settings ${file}`;
     const then = `It ${settings}. This ends when it runs without the fault.`;
     const tone = needed !== undefined && isForeign(runner) ? "blocked" : "waits";
-    return [problem({ ...calm, tone, why, then, fixes: [editSettings(around)] })];
+    const fix = runner.is === "cron" && isForeign(runner) ? printCronLine : editSettings;
+    return [problem({ ...calm, tone, why, then, fixes: [fix(around)] })];
   }
   return [];
 }

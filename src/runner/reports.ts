@@ -5,6 +5,7 @@ import type { Report } from "../diagnostics/deliverer.ts";
 import { REPORT_TOPIC } from "../store/runners.ts";
 import type { Store } from "../store/store.ts";
 import type { SourceDeps } from "./deps.ts";
+import { needsFix } from "./maintenance.ts";
 import { NO_ROUTE, type Plan } from "./plan.ts";
 
 const SIGN_EVERY_S = 60;
@@ -52,8 +53,12 @@ export class Reports {
       ...(isDated && { at: await store.now() }),
       ...(uptime && { boot: uptime.boot, slept_s: Math.round(uptime.sleptS / 5) * 5 }),
     };
-    await store.beginNotice(REPORT_TOPIC + (isOnce ? "once" : holder), JSON.stringify(report));
-    this.last = { text, at: clock.now() };
+    const written = store.beginNotice(
+      REPORT_TOPIC + (isOnce ? "once" : holder),
+      JSON.stringify(report),
+    );
+    // A failure must not close the connection. Only one that may pass is tried again at once.
+    if (await written.catch(needsFix)) this.last = { text, at: clock.now() };
   }
 
   private ageS(): number {

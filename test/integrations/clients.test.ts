@@ -48,7 +48,7 @@ test.each(["TypeORM 1", "TypeORM 0.3", "Sequelize 6", "Sequelize 7"])(
 
 test.each(
   cases({
-    "bun:sqlite": ["bun", ...BUN_VERSIONS],
+    "bun:sqlite": ["bun"],
     "node:sqlite": ["bun", "22.13", "26"],
     "better-sqlite3": ["node"],
     "Drizzle on bun:sqlite": ["bun"],

@@ -47,8 +47,9 @@ export function bunDriverLike(options: ResolvedOptions): PostgresDriver {
     words.flatMap((name, at) => (at % 2 === 0 ? [[name, words[at + 1] ?? ""]] : [])),
   );
   const sslMode = SSL_MODES[options.sslMode] ?? "verify-full";
-  // Passing an object would make TLS mandatory.
-  const tls = sslMode === "prefer" || sslMode === "disable" ? sslMode : options.tls;
+  // Passing an object would make TLS mandatory. Bun 1.3 takes a mode only from the URL.
+  const isOptional = sslMode === "prefer" || sslMode === "disable";
+  const tls = isOptional && !Bun.version.startsWith("1.3.") ? sslMode : options.tls;
   const login = { hostname, port, path, username, password, database, tls, channelBinding };
   return { connect: (config) => openSession(config, sslMode, { ...login, connection }) };
 }

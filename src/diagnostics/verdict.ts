@@ -63,8 +63,8 @@ export function lateProblems(
   const which = `Message ${refOf(seq, around.naming)} (${kind} to ${around.shown(to)})`;
   const why = `${which} ${rest.length === 0 ? "is" : more} late: ${cause.why}`;
   const then = `It was first due ${lasting(first.first_due_at, around)} ago. ${cause.then}`.trim();
-  const fixes = [inShell("Show attempts", commandFor("show", seq, around.naming)), ...cause.fixes];
-  return [problem({ weight: "kept", tone: "waits", flaw: "late", why, then, fixes })];
+  const fixes = [...cause.fixes, inShell("Show attempts", commandFor("show", seq, around.naming))];
+  return [problem({ weight: "kept", tone: "waits", flaw: "late", why, then, fixes, first })];
 }
 
 /**

@@ -54,14 +54,14 @@ test("on a bad day, counts lead to their lists, and the table names its fixes", 
     expect([text, parseInt(await tab.text("#total"), 10)]).toEqual([text, Number(count)]);
   }
   await tab.go(served.address());
-  for (const [state, action, result] of [
-    ["circuit breaker open", "Reset circuit breaker", /circuit breaker for \S+ was reset/],
-    ["on hold", "End hold", /1 hold ended/],
+  for (const [state, action, command, submit, result] of [
+    ["circuit breaker open", "Retry failing", "outbox retry", "Retry 14 messages", /14 messages/],
+    ["on hold", "End hold", "outbox resume --to", "End hold", /1 hold ended/],
   ] as const) {
     await tab.shows(state, ".destinations");
     await tab.click(new RegExp(`^${action}`), ".destinations");
-    await tab.shows("outbox resume --to", "dialog");
-    expect(await tab.text("dialog [type=submit]")).toBe(action);
+    await tab.shows(command, "dialog");
+    expect(await tab.text("dialog [type=submit]")).toBe(submit);
     await tab.confirm();
     await tab.shows(result, ".report");
     await tab.shows(new RegExp(`^(?!.*${state})`), ".destinations");
@@ -83,14 +83,16 @@ test("each problem shows one action, and unfolds the others", async () => {
     );
   expect(await actions()).toEqual([
     "Retry dead letters…",
-    "Reset circuit breaker…",
+    "Retry failing…",
+    "Retry expired…",
+    "Retry message N now…",
     "End hold…",
     "Retry message N now…",
     "Retry failing…",
   ]);
   expect(await tab.text(".destinations button + button")).toBe("");
   await tab.unfold();
-  expect(await actions()).toContain("Reset circuit breaker… Retry failing… Retry message N now…");
+  expect(await actions()).toContain("Retry failing… Retry message N now… Reset circuit breaker…");
   expect([...(await flaws(tab)), ...(await barriers(tab))]).toEqual([]);
 });
 

@@ -83,9 +83,9 @@ export function looksOf(
   const filter = Object.fromEntries(
     flags.filter(([flag]) => flag !== "all" && flag !== "expires-in"),
   );
-  if (cause === null || first === null) return count === 0 ? [] : [filter];
-  if (cause.is === "key") return [{ id: refOf(first.waits_for ?? first.seq, naming) }];
-  if (count === 1) return [{ id: refOf(first.seq, naming) }];
+  if (first === null) return count === 0 ? [] : [filter];
+  if (cause?.is === "key") return [{ id: refOf(first.waits_for ?? first.seq, naming) }];
+  if (cause === null || count === 1) return [{ id: refOf(first.seq, naming) }];
   const { status, kind, deliver_to: to } = first;
   const isOneGroup = groups.some((group) => group.first === first && group.count === count);
   if (cause.is === "held") return [{ ...filter, status }];

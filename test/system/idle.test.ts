@@ -55,6 +55,8 @@ interface Hour {
   /** Calls that write, of the hour. */
   readonly marks: readonly string[];
   readonly calls: number;
+  /** How many minutes of the runner began during those calls. */
+  readonly minutes: number;
   readonly before: Readonly<Record<string, string>>;
   readonly after: Readonly<Record<string, string>>;
   readonly said: string;
@@ -99,12 +101,14 @@ async function anHourOf(place: Workstation): Promise<Hour> {
       }
     };
     const start = await lookedAt(STARTS_LOOKS);
+    const startMs = hostClock.monotonicMs();
     const before = bytes(place);
     await hostClock.sleep(HOUR_MS);
     const end = (await lookedAt(looks(start) + HOUR_LOOKS)).slice(start.length);
     return {
       marks: end.flatMap((line) => mark(line) ?? []),
       calls: end.length,
+      minutes: Math.ceil(((hostClock.monotonicMs() - startMs) * FASTER) / 60_000),
       before,
       after: bytes(place),
       said: readFileSync(said, "utf8"),
@@ -125,7 +129,7 @@ const KEEPING = {
 const IDLE: readonly (readonly [string, (place: Workstation) => Promise<unknown>])[] = [
   ["an empty database", (place) => place.settings(KEEPING).run(["run", "--once"])],
   [
-    "finished, dead, held and delayed rows, an inbox and a circuit that is open",
+    "finished and dead rows, a hold, an inbox and a circuit that is open",
     async (place) => {
       place.settings({
         ...KEEPING,
@@ -144,10 +148,6 @@ const IDLE: readonly (readonly [string, (place: Workstation) => Promise<unknown>
         place.sql("SELECT 1 FROM dispatch_destinations WHERE open_until IS NOT NULL"),
       ).toHaveLength(1);
       await place.run(["hold", "--to", "seat-held"], { stdout: /^/, stderr: /no recent message/ });
-      await place.enqueue(
-        { deliver_to: "seat-held" },
-        { not_before: Date.now() / 1_000 + 40 * 86_400 },
-      );
       await place.run(["inbox", "run", "0123456789abcdef0123456789abcdef", "--", "/bin/true"]);
     },
   ],
@@ -163,13 +163,14 @@ test.each(IDLE)("an idle run writes nothing in an hour: %s", async (_, prepare) 
   expect(said).toBe("");
 });
 
-test("what needs attention is noted once an hour, and nothing else is written", async () => {
+test("what needs attention is noted once an hour, and else only a sign of life a minute", async () => {
   using place = new Workstation().settings({});
-  await place.enqueue({}, {});
-  const { marks, calls, said } = await anHourOf(place);
+  const later = { not_before: Date.now() / 1_000 + 40 * 86_400 };
+  await place.enqueue({}, {}, { deliver_to: "seat-held" }, later);
+  await place.run(["hold", "--to", "seat-held"], { stdout: /^/ });
+  const { marks, calls, said, minutes } = await anHourOf(place);
   console.log(`${calls} calls in the hour, ${marks.length} that write`);
-  // Logged again in that hour, which shows that it was one; each time is one commit, and nothing
-  // else reaches the disk.
+  // Logged again in that hour, which shows that it was one; each time is one commit.
   const reported = marks.filter((line) => line.includes(`write(2<${place.file("said")}>`));
   expect(reported.length).toBeGreaterThan(0);
   expect(said.trimEnd().split("\n").length).toBe(reported.length + 1);
@@ -180,5 +181,6 @@ test("what needs attention is noted once an hour, and nothing else is written", 
         !new RegExp(`^\\d+ +(?:pwrite64|f(?:data)?sync)\\(\\d+<${place.database}-wal>`).test(line),
     ),
   ).toEqual([]);
-  expect(others.filter((line) => line.includes("sync(")).length).toBe(reported.length);
+  const signs = others.filter((line) => line.includes("sync(")).length - reported.length;
+  expect(signs).toBeWithin(1, minutes + 1);
 });

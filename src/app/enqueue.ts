@@ -89,7 +89,10 @@ async function repeatsOfOwn(
       ...state,
       differs: [],
     });
-  return requests.map((it) => own.get(JSON.stringify([it.dedup_key, it.kind, it.deliver_to])));
+  // A line that asks to replace is stored as always, and leaves our message alone.
+  return requests.map((it) =>
+    it.replaces ? undefined : own.get(JSON.stringify([it.dedup_key, it.kind, it.deliver_to])),
+  );
 }
 
 /**

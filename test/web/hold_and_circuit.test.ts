@@ -55,7 +55,9 @@ describe.each(["SQLite", "PostgreSQL"])("a destination with both in %s", (engine
     const preview = await web.preview(buttons[first] ?? "");
     const late = await web.preview(buttons[first] ?? "");
     expect(await web.change(preview)).toEqual({ isDone: true, says });
-    expect(Object.keys(await buttonsOf(host))).toEqual([second]);
+    expect(Object.keys(await buttonsOf(host))).toEqual(
+      second === END ? [END] : ["Retry failing", RESET],
+    );
     // No command does only this.
     expect(preview).toMatchObject({ title, notes: [expect.stringMatching(note)], command: "" });
 

@@ -1,0 +1,39 @@
+/** Finds the late messages. It reads only old index entries, so a healthy backlog costs nothing. */
+import { LATE_S } from "../diagnostics/deliverer.ts";
+import { type LateMessage, MOST_LATE } from "../diagnostics/verdict.ts";
+import { firstAttemptOf, NOW, rowsOf } from "./blockers.ts";
+import type { Sql, Work } from "./sql.ts";
+
+export function* late(db: Sql, limitS: number, handled: readonly string[]): Work<LateMessage[]> {
+  const now = yield* db.now();
+  const found = yield* db.all<Pick<LateMessage, "seq" | "first_due_at">>(
+    lateSql(db, yield* db.has("lateness")),
+    { now, handled, before: now - limitS, soonest: now - (handled.length > 0 ? LATE_S : limitS) },
+  );
+  const seqs = found.map(({ seq }) => seq);
+  const rows = Map.groupBy(yield* rowsOf(db, seqs), ({ seq }) => seq);
+  return found.flatMap((it) => rows.get(it.seq)?.map((row) => ({ ...row, ...it })) ?? []);
+}
+
+function lateSql(db: Sql, hasColumn: boolean): string {
+  const stored = hasColumn ? "first_due_at" : "CAST(NULL AS float8)";
+  const [before, soonest] = ["CAST($before AS float8)", "CAST($soonest AS float8)"];
+  const part = (index: string, where: string, order: string, at = order): string => `SELECT * FROM (
+    SELECT seq, ${at} AS first_due_at FROM ${db.by(index, "dispatch_outbox o")}
+    WHERE ${where} AND ${order} < ${soonest}
+      AND (status = 'delivering' OR coalesce(expires_at > ${NOW}, TRUE))
+      AND ${at} < CASE WHEN kind IN (${db.textsIn("handled")}) THEN ${soonest} ELSE ${before} END
+    ORDER BY ${order} LIMIT ${MOST_LATE}) part`;
+  const hasMoved = `(${stored} IS NOT NULL OR source = 'scheduler')`;
+  const untouched = `status IN ('pending', 'delivering') AND status = 'pending' AND NOT ${hasMoved}`;
+  const inIndex = hasColumn ? hasMoved : "reason_code <> 'dispatch.pending.enqueued'";
+  const moved = `status = 'pending' AND ${inIndex}
+    AND (source = 'scheduler' OR ${stored} IS NOT NULL AND next_attempt_at <= ${NOW})`;
+  const earliest = `coalesce(${stored}, created_at)`;
+  // Older runners do not store the time, so their first attempt stands in for it.
+  const dueAt = `coalesce(${stored}, ${firstAttemptOf(db)})`;
+  return `${part("dispatch_due", untouched, "next_attempt_at")}
+    UNION ALL ${part("dispatch_first_due", moved, earliest, dueAt)}
+    UNION ALL ${part("dispatch_flight", "status = 'delivering' AND attempt > 1", earliest, dueAt)}
+    ORDER BY first_due_at, seq LIMIT ${MOST_LATE}`;
+}

@@ -80,6 +80,9 @@ export function vanishedAttemptIn(summary: string): string | null {
   return short ?? long ?? null;
 }
 
+/** In a `holder`, separates the process from the number of one of its library workers. */
+export const WORKER_NUMBER = " #";
+
 /** The `schedule_run_id` of a schedule's message: `standup@2026-12-28T08:00:00.000Z`. */
 export function scheduleRunId(name: string, at: number): string {
   return `${name}@${new Date(Math.round(at * 1_000)).toISOString()}`;

@@ -4,6 +4,7 @@ import type { Dispatch } from "../core/dispatch.ts";
 import { formatDuration, parseDuration } from "../core/duration.ts";
 import { invariant } from "../core/errors.ts";
 import { count } from "../core/format.ts";
+import { WORKER_NUMBER } from "../core/stored_text.ts";
 import { hostClock, hostHolders } from "../platform/host.ts";
 import { MAX_TIMER_MS, setTimer } from "../platform/timers.ts";
 import { runForever, runOnce } from "../runner/loop.ts";
@@ -79,7 +80,7 @@ export class HandlerRunner {
     if (isWorker) started += 1;
     const { counters, problem } = await (isWorker ? runForever : runOnce)({
       ...holders,
-      holder: isWorker && started > 1 ? `${holders.own} #${started}` : holders.own,
+      holder: isWorker && started > 1 ? holders.own + WORKER_NUMBER + started : holders.own,
       // A drain that registered itself would hide the schedule of `run --once`.
       program: isWorker ? { version: VERSION, path: workerPath(this.kinds) } : null,
       clock: hostClock,

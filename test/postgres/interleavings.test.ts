@@ -23,12 +23,13 @@ test("a claim that would not see the one before it is refused", async () => {
 /** A claim stops between choosing its messages and locking them, while `outbox.gate` is locked. */
 const GATED = `${SCHEMA}
   CREATE TABLE outbox.gate ();
-  ALTER FUNCTION outbox.choose_quickly RENAME TO choose_ungated;
-  CREATE FUNCTION outbox.choose_quickly(
-    t outbox.claim_terms, INOUT walked_to text, OUT chosen bigint[]
+  ALTER FUNCTION outbox.search_lanes RENAME TO search_ungated;
+  CREATE FUNCTION outbox.search_lanes(
+    t outbox.claim_terms, steps integer,
+    INOUT walked_to text, OUT chosen bigint[], OUT passed text[], OUT stopped_at text
   ) LANGUAGE plpgsql AS $$
   BEGIN
-    SELECT * INTO walked_to, chosen FROM outbox.choose_ungated(t, walked_to);
+    SELECT * INTO walked_to, chosen FROM outbox.search_ungated(t, steps, walked_to);
     LOCK outbox.gate IN SHARE MODE;
   END $$`;
 

@@ -11,6 +11,7 @@ export interface Breach {
     | "due_at is not the first due time"
     | "the destination is missing"
     | "flight is not between"
+    | "the lane is not listed"
     | Miscount["what"];
   /** The destination, if the breach is about one. */
   readonly deliver_to: string | null;
@@ -32,9 +33,10 @@ export function breaches(db: Handle, now: number): Breach[] {
 }
 
 /**
- * Checks four rules. `ready` equals the view `dispatch_turn`. `due_at` is the least due time of a
+ * Checks five rules. `ready` equals the view `dispatch_turn`. `due_at` is the least due time of a
  * destination's ready rows. Each destination with ready rows or live claims has a row. `flight` is
- * at least the number of live claims, and at most that of all claims.
+ * at least the number of live claims, and at most that of all claims. A kind's list of lanes has no
+ * gap.
  */
 function cacheBreaches(db: Handle, now: number): Breach[] {
   return statement<Breach>(
@@ -51,6 +53,10 @@ function cacheBreaches(db: Handle, now: number): Breach[] {
      UNION ALL
      SELECT 'the destination is missing', l.deliver_to, NULL, NULL FROM live l
        WHERE (l.due_at IS NOT NULL OR l.flying > 0) AND NOT EXISTS (SELECT 1 FROM main.dispatch_destinations d WHERE d.deliver_to = l.deliver_to)
+     UNION ALL
+     SELECT 'the lane is not listed', o.deliver_to, o.seq, NULL FROM main.dispatch_outbox o
+       WHERE o.status IN ('pending', 'delivering') AND o.ready = 1 AND o.deliver_to <> (
+         SELECT min(a.deliver_to) FROM main.dispatch_aside_lanes a WHERE a.kind = o.kind AND a.deliver_to >= o.deliver_to)
      UNION ALL
      SELECT 'flight is not between', d.deliver_to, NULL, NULL FROM main.dispatch_destinations d LEFT JOIN live l ON l.deliver_to = d.deliver_to
        WHERE d.flight NOT BETWEEN coalesce(l.flying, 0) AND coalesce(l.delivering, 0)`,

@@ -1,10 +1,10 @@
 /** What every call that claims sends to the server, and how it gets the messages. */
 import type { Entropy } from "../../core/clock.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
-import { PRIORITIES, rankOf } from "../../core/priority.ts";
-import { sha256 } from "../../platform/hash.ts";
+import { PRIORITIES } from "../../core/priority.ts";
 import { claimGapS, type ClaimLimits, type SettleAndClaimOptions } from "../delivery.ts";
 import type { Queries } from "./queries.ts";
+import type { Turns } from "./turns.ts";
 import { WHOLE } from "./whole.ts";
 
 /** Draws the beginning of the lock tokens of one call. */
@@ -57,37 +57,6 @@ function byKind<T>(kinds: readonly [string, T][], valueOf: (each: T) => unknown)
     .map(([kind, each]) => [kind, valueOf(each)] as const)
     .filter(([, value]) => value !== undefined);
   return entries.length === 0 ? null : Object.fromEntries(entries);
-}
-
-/** Twice the number of destinations among which `outbox.choose` goes by their last starts. */
-const STARTS_KEPT = 32;
-
-/** What a runner remembers between its claims, so that destinations take turns. */
-export class Turns {
-  /** Where the next claim begins to look. Only the server reads this. */
-  walkedTo = "";
-  /** For each priority, the latest starts by `to_key`, oldest first. */
-  readonly starts: readonly Map<string, number>[] = PRIORITIES.map(() => new Map());
-  private latest = 0;
-
-  noteStarts(taken: readonly Dispatch[], { priorities }: ClaimLimits): void {
-    for (const { status, kind, deliver_to, updated_at } of taken) {
-      const starts = this.starts[rankOf(priorities, kind)];
-      if (status !== "delivering" || starts === undefined) continue;
-      // The starts of one claim have the same time, but must keep their order.
-      this.latest = Math.max(updated_at, this.latest) + 1e-6;
-      const key = shortKey(deliver_to);
-      starts.delete(key);
-      starts.set(key, this.latest);
-      if (starts.size > STARTS_KEPT) starts.delete(starts.keys().next().value ?? key);
-    }
-  }
-}
-
-/** Returns what `outbox.short_key` does. */
-function shortKey(whole: string): string {
-  if (Buffer.byteLength(whole) <= 256) return whole;
-  return Array.from(whole).slice(0, 256).join("") + sha256(whole);
 }
 
 /** What a call has claimed or ended. */

@@ -18,7 +18,7 @@ type Result = Pick<DryMove, "seq" | "action" | "reason_code" | "error">;
 export function dryRun(client: Client, options: DryRunOptions, entropy: Entropy): Promise<DryRun> {
   return client.write(async (db) => {
     const dueBy = await db.now();
-    await db.run(`SAVEPOINT dry_run`);
+    await db.run(`SAVEPOINT dry_run; SET LOCAL outbox_claim.is_dry = on`);
     const moved = await play(db, options, dueBy, entropy);
     const isCut = moved.length > AT_MOST;
     const results = await resultsOf(db, moved.slice(0, AT_MOST));

@@ -27,6 +27,8 @@ const IS_OPEN = `has_function_privilege('public', to_regproc('outbox.dispatch_en
 const SINCE_0_2 = `'dispatch_handler_kinds', 'dispatch_lanes'`;
 const SINCE_0_3 = `'dispatch_routes', 'dispatch_fallbacks', 'dispatch_schedules', 'dispatch_passes',
   'dispatch_renewals'`;
+const SINCE_0_5 = `'dispatch_aside_lanes', 'dispatch_openings', 'dispatch_turns'`;
+const ADDED = [SINCE_0_2, SINCE_0_3, SINCE_0_5].join();
 
 const GRANTEE = `CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END`;
 
@@ -62,7 +64,7 @@ function closing(schema: string): string {
  */
 function leftOut(schema: string): string {
   return `WITH tables AS (
-    SELECT *, relname IN (${SINCE_0_2}, ${SINCE_0_3}) AS is_added,
+    SELECT *, relname IN (${ADDED}) AS is_added,
       relacl IS NULL OR xmin = (SELECT xmin FROM pg_type WHERE oid = reltype) AS is_untouched
     FROM pg_class WHERE relnamespace = '"${schema}"'::regnamespace AND relkind = 'r'
       AND relname ~ '^(dispatch_|status_transitions|admin_events)'),
@@ -114,11 +116,11 @@ const INHERITS = `CASE
   WHEN n.name IN (SELECT name FROM old) THEN h.name = n.name
   WHEN n.sort = 'column' THEN h.oid = n.oid AND h.sort = 'column' AND (on_all_columns
     OR h.name = 'dispatch_outbox.next_attempt_at'
-    AND n.name IN ('dispatch_outbox.backoff_until', 'dispatch_outbox.first_due_at'))
+    AND split_part(n.name, '.', 2) IN ('backoff_until', 'first_due_at', 'is_aside', 'lost_attempt'))
   WHEN n.sort = 'view' THEN h.name = 'dispatch_whole'
   WHEN n.sort = 'table' AND privilege = 'SELECT'
     THEN h.name IN ('dispatch_whole', 'dispatch_outbox') AND reads
-    OR h.name = 'dispatch_destinations' AND uses AND n.name IN (${SINCE_0_2}, ${SINCE_0_3})
+    OR h.name = 'dispatch_destinations' AND uses AND n.name IN (${ADDED})
   WHEN n.sort = 'table' THEN h.name = 'dispatch_destinations' AND writes
   WHEN n.sort IN ('identity', 'sequence') THEN h.name = 'dispatch_outbox_seq_seq'
   WHEN n.sort = 'trigger' THEN h.name = 'dispatch_enters()'

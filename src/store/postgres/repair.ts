@@ -11,10 +11,10 @@ const RESTORE_SEEN = `INSERT INTO outbox.dispatch_seen (one) VALUES (true) ON CO
 /** Without a mark, the first message of an ordering key never becomes ready. */
 const RESTORE_MARKS = `INSERT INTO outbox.dispatch_marks (ordering_key)
   SELECT ordering_key FROM (
-    SELECT DISTINCT ON (ordering_key) ordering_key, ready FROM outbox.dispatch_outbox
+    SELECT DISTINCT ON (ordering_key) ordering_key, ready, is_aside FROM outbox.dispatch_outbox
     WHERE ordering_key IS NOT NULL AND status IN ('pending', 'delivering')
     ORDER BY ordering_key, seq) firsts
-  WHERE NOT ready
+  WHERE NOT ready AND is_aside IS NOT TRUE
   EXCEPT SELECT ordering_key FROM outbox.dispatch_marks`;
 
 /**

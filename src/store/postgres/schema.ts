@@ -7,6 +7,9 @@ import migration10 from "./migrations/0010_schedules.sql" with { type: "text" };
 import migration11 from "./migrations/0011_throughput.sql" with { type: "text" };
 import migration13 from "./migrations/0013_priorities_and_copies.sql" with { type: "text" };
 import migration14 from "./migrations/0014_first_due.sql" with { type: "text" };
+import migration15 from "./migrations/0015_tenants.sql" with { type: "text" };
+import aside from "./schema/aside.sql" with { type: "text" };
+import choose from "./schema/choose.sql" with { type: "text" };
 import circuits from "./schema/circuits.sql" with { type: "text" };
 import claim from "./schema/claim.sql" with { type: "text" };
 import clock from "./schema/clock.sql" with { type: "text" };
@@ -48,9 +51,11 @@ const DEFINITIONS: string = [
   handlers,
   lanes,
   limits,
+  choose,
   claim,
   destinations,
   circuits,
+  aside,
   fallbacks,
   schedules,
   settle,
@@ -85,6 +90,7 @@ export const MIGRATIONS: readonly string[] = [
   "",
   migration13,
   migration14,
+  migration15,
 ];
 
 /** Returns the SQL that leads from a revision to the latest one. Revision 0 is an empty schema. */

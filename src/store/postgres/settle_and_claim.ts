@@ -19,10 +19,11 @@ import {
   staysDue,
 } from "../delivery.ts";
 import { missingVersion } from "../schema_errors.ts";
-import { claimOptions, dispatchesOf, newTokenPrefix, type Taken, Turns } from "./claim.ts";
+import { claimOptions, dispatchesOf, newTokenPrefix, type Taken } from "./claim.ts";
 import { withFinalMoves } from "./dedup.ts";
 import { prepareRequest } from "./enqueue.ts";
 import { jsonOf, type Queries } from "./queries.ts";
+import { Turns } from "./turns.ts";
 import { hasRevision, SCHEMA_VERSION } from "./version.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { Client } from "./connection/client.ts";
@@ -143,7 +144,9 @@ export class Claimant {
     const isSupported = feature === null || (await hasRevision(this.db, "delivery"));
     const ignoresPriorities =
       Boolean(options.claim?.priorities?.size) && !(await hasRevision(this.db, "priorities"));
-    const turns = this.turnsOf(options.claim);
+    const turns = options.claim === null ? new Turns() : await this.turnsOf(options.claim);
+    for (const each of this.db instanceof Client ? this.turns.values() : [])
+      await each.noteOutcomes(this.db, options.settle, options.claim === null);
     const pauses = await this.lastPauses(options.settle);
     const decided = options.settle.map((each) => {
       const move = moveOf(each, this.entropy.random(), isSupported, pauses?.get(each.claim.seq));
@@ -164,7 +167,7 @@ export class Claimant {
       );
     const nextInS = last.has_more && options.dueBy !== null ? 0 : last.next_in_pace_s;
     const taken = await dispatchesOf(this.db, last, { tokenPrefix, holder: options.holder });
-    if (options.claim?.takesTurns) turns.noteStarts(taken, options.claim);
+    if (options.claim !== null) turns.noteStarts(taken, options.claim);
     return {
       settled: await withFinalMoves(
         this.db,
@@ -190,12 +193,12 @@ export class Claimant {
    * A claim that leaves out some kinds, such as those at their `concurrency`, has its own turns.
    * Otherwise it would move the search past the destinations of those kinds.
    */
-  private turnsOf(claim: ClaimLimits | null): Turns {
-    const kinds = claim?.takesTurns ? [...claim.kinds] : [];
-    const leftOut = kinds.flatMap(([kind, leaseS]) => (leaseS === null ? [kind] : [])).join("\n");
-    const turns = this.turns.get(leftOut) ?? new Turns();
+  private async turnsOf({ kinds, fallbackLeaseS }: ClaimLimits): Promise<Turns> {
+    const names = [...kinds].map(([kind, leaseS]) => `${kind} ${leaseS === null}`);
+    const search = [fallbackLeaseS === null, ...names.toSorted()].join("\n");
+    const turns = this.turns.get(search) ?? (await Turns.load(this.db, search));
     if (this.turns.size > MOST_TURNS) this.turns.clear();
-    this.turns.set(leftOut, turns);
+    this.turns.set(search, turns);
     return turns;
   }
 

@@ -21,6 +21,7 @@ const REVISIONS = {
   inheritance: 13,
   priorities: 13,
   lateness: 14,
+  turns: 15,
 } as const;
 type Migration = keyof typeof REVISIONS;
 

@@ -4,6 +4,7 @@
  * destinations than it needs, and the next pass continues after them.
  */
 import type { Dispatch } from "../../core/dispatch.ts";
+import { AWAKE_LANES, LAST_LISTED, setAside, wakeLanes } from "./aside.ts";
 import { joinCircuit } from "./circuits.ts";
 import {
   CHOICE,
@@ -19,9 +20,9 @@ import {
   ROWS_OF_KIND,
   type Search,
 } from "./claim.ts";
-import { READY_BY_KIND } from "./kinds.ts";
+import { exceeds, READY_BY_KIND } from "./kinds.ts";
 import type { Level } from "./levels.ts";
-import { type Handle, statement } from "./sqlite.ts";
+import { column, type Handle, type Params, statement } from "./sqlite.ts";
 
 /** For each connection and kind, the destination after which the next search starts. */
 const cursors = new WeakMap<Handle, ReadonlyMap<string, string>>();
@@ -35,24 +36,27 @@ const SPARE_DESTINATIONS = 8;
 
 const CIRCUIT = joinCircuit("k.value", "d.deliver_to");
 
-/** The unary plus keeps SQLite from a skip-scan over all destinations. */
-const destinationAfter = (previous: string): string => `(
-  SELECT o.deliver_to ${READY_BY_KIND} AND o.kind = +$kind AND o.deliver_to > ${previous} AND +${DUE}
-  ORDER BY o.deliver_to LIMIT 1)`;
+const HAS_BLOCKED_ROUTE = `EXISTS (SELECT 1 FROM main.dispatch_destinations r WHERE r.deliver_to > d.deliver_to
+  AND r.deliver_to < d.deliver_to || ' ' AND coalesce(r.open_until, r.throttled_until) IS NOT NULL)`;
 
-/** Live claims raise the limit, so that busy destinations cannot crowd out idle ones. */
-const CANDIDATES = `WITH RECURSIVE walk (deliver_to) AS (
+/** The unary plus keeps SQLite from a skip-scan over all destinations. */
+const destinationAfter = (previous: string): string => `coalesce(
+  (SELECT a.deliver_to ${AWAKE_LANES} AND a.deliver_to > ${previous} ORDER BY a.deliver_to LIMIT 1),
+  (SELECT o.deliver_to ${READY_BY_KIND} AND o.kind = +$kind
+     AND o.deliver_to > max(${previous}, ${LAST_LISTED}) AND +${DUE} ORDER BY o.deliver_to LIMIT 1))`;
+
+/** A lane that has nothing to offer has no `seq`. */
+const LANES = `WITH RECURSIVE walk (deliver_to) AS (
     SELECT ${destinationAfter("$after")}
     UNION ALL
     SELECT ${destinationAfter("walk.deliver_to")} FROM walk WHERE deliver_to IS NOT NULL)
-  SELECT d.deliver_to, d.flight, o.next_attempt_at, o.seq,
+  SELECT walk.deliver_to, d.flight, o.next_attempt_at, o.seq,
     max(o.next_attempt_at, iif($turns AND d.started_at <= $now, d.started_at, 0)) AS turn,
-    iif($is_plain AND ${HEALTHY}, $per_destination - ${LIVE}, NULL) AS room
+    iif($is_plain AND ${HEALTHY} AND NOT ${HAS_BLOCKED_ROUTE}, $per_destination - ${LIVE}, NULL) AS room
   FROM walk CROSS JOIN (SELECT +$kind AS value) k
-  CROSS JOIN main.dispatch_destinations d ${CIRCUIT} CROSS JOIN main.dispatch_outbox o
-  WHERE d.deliver_to = walk.deliver_to AND ${LANE_MAY_START}
-    AND o.seq = ${FIRST_OF_KIND} AND ${LASTS}
-  LIMIT $enough + (SELECT delivering FROM main.dispatch_figures)`;
+  LEFT JOIN main.dispatch_destinations d ON d.deliver_to = walk.deliver_to ${CIRCUIT}
+  LEFT JOIN main.dispatch_outbox o ON o.seq = iif(${LANE_MAY_START}, ${FIRST_OF_KIND}, NULL) AND ${LASTS}
+  WHERE walk.deliver_to IS NOT NULL LIMIT $count + 0`;
 
 const ROWS = `SELECT ${CHOICE}, c.open_until IS NOT NULL AS is_probe
   FROM main.dispatch_destinations d
@@ -65,18 +69,21 @@ const ROWS = `SELECT ${CHOICE}, c.open_until IS NOT NULL AS is_probe
 export function searchByKind(db: Handle, level: Level, wanted: number): Search<Candidate> {
   const { options, kinds, isLimited } = level;
   const turns = Number(options.takesTurns === true);
-  const isPlain = Number(!isLimited && options.paceS === 0);
+  const isPlain = Number(!(isLimited && options.routeLimits?.size) && options.paceS === 0);
   const params = { ...claimParams(options), turns, is_plain: isPlain };
   const routed = JSON.stringify(kinds);
   const enough = wanted + SPARE_DESTINATIONS;
+  // Live claims raise the limit, so that busy destinations cannot crowd out idle ones.
+  const most = enough + Number(column(db, `SELECT delivering FROM main.dispatch_figures`)[0]);
+  const hasAside = exceeds(db, "FROM main.dispatch_aside_lanes", {});
   const before = cursors.get(db) ?? new Map<string, string>();
   const next = new Map(before);
   const all = kinds.flatMap((kind) => {
     // Only its own entry: reading those of all kinds for each kind would take quadratic time.
     const pace = options.routeLimits?.get(kind)?.paceS;
-    const own = { kind, enough, own_pace: pace === undefined ? null : JSON.stringify([kind]) };
-    const search = (after: string): Candidate[] =>
-      statement<Candidate>(db, CANDIDATES).all({ ...params, ...own, after });
+    const own = { ...params, kind, own_pace: pace === undefined ? null : JSON.stringify([kind]) };
+    if (hasAside) wakeLanes(db, own);
+    const search = (after: string): Candidate[] => candidates(db, own, after, most);
     const after = before.get(kind) ?? "";
     const found = search(after);
     next.delete(kind);
@@ -100,4 +107,23 @@ export function searchByKind(db: Handle, level: Level, wanted: number): Search<C
     },
     rewind: () => void cursors.set(db, before),
   };
+}
+
+function candidates(db: Handle, params: Params, after: string, most: number): Candidate[] {
+  const found: Candidate[] = [];
+  const passed: string[] = [];
+  for (let from: string | undefined = after; from !== undefined && found.length < most;) {
+    const count = most - found.length + passed.length;
+    const lanes: Candidate[] = statement<Candidate>(db, LANES).all({
+      ...params,
+      after: from,
+      count,
+    });
+    for (const lane of lanes)
+      if (lane.seq !== null) found.push(lane);
+      else if (!lane.flight) passed.push(lane.deliver_to);
+    from = lanes[count - 1]?.deliver_to;
+  }
+  setAside(db, params, passed);
+  return found.slice(0, most);
 }

@@ -20,6 +20,7 @@ import { type Level, levelsToSearch } from "./levels.ts";
 import { isPaced, noteStart } from "./pace.ts";
 import { probeFor } from "./probes.ts";
 import { COLUMNS, type Handle, statement } from "./sqlite.ts";
+import { keptApart } from "./suspects.ts";
 
 /**
  * A transaction stops claiming after this many milliseconds. If claims are slow, other processes
@@ -59,6 +60,13 @@ export function claimDue(
       : searchByDestination(db, level.options);
     for (let offers = search.offers(size); offers.length > 0; offers = search.offers(size)) {
       const chosen = choose(search, offers, size, options).map((row) => probeFor(db, row, options));
+      const apart = keptApart(db, chosen, options);
+      if (apart.length > 0) {
+        search.rewind?.();
+        const without = { ...options, inFlight: [...options.inFlight, ...apart] };
+        const rest = { atMost: atMost - claimed.length, freeSlots: freeSlots - claimed.length };
+        return [...claimed, ...claimDue(db, without, rest, { clock, entropy })];
+      }
       const cut = chosen.findIndex((row, at) => row.is_fragile && claimed.length + at >= freeSlots);
       const rows = claimAll(db, cut < 0 ? chosen : chosen.slice(0, cut), options, entropy);
       if (isPaced(options))

@@ -25,6 +25,9 @@ const DUE_LATER = `FROM main.dispatch_outbox INDEXED BY dispatch_due
 /** A running message that was put on hold is no longer ready, but still counts for its route. */
 const RUNNING = `FROM main.dispatch_outbox o INDEXED BY dispatch_flight WHERE o.status = 'delivering'`;
 const PACED = `FROM main.dispatch_destinations INDEXED BY dispatch_paced WHERE paced_until > $now`;
+const PAUSED = `FROM main.dispatch_destinations INDEXED BY dispatch_throttled WHERE throttled_until > $now`;
+/** The search by destination steps over each paused destination, which is faster up to this many. */
+const FEW_PAUSES = 256;
 
 /**
  * Returns a search for each priority that has due messages, highest first. The last one leaves no
@@ -48,7 +51,8 @@ export function levelsToSearch(db: Handle, options: ClaimNextOptions): Level[] {
     // The search by destination finds no destination that is waiting for the general pace.
     (isPaced && (options.paceS > 0 || exceeds(db, PACED, { now })));
   const isLimited = needsKinds || isPaced;
-  const differ = isLimited || anyOf([...(priorities?.keys() ?? [])]);
+  const arePaused = exceeds(db, PAUSED, { now }, FEW_PAUSES);
+  const differ = isLimited || arePaused || anyOf([...(priorities?.keys() ?? [])]);
   const hasUnrouted = [options.fallbackLeaseS, ...options.kinds.values()].includes(null);
   const waiting = differ || hasUnrouted ? waitingKinds(db, options, differ) : null;
   if (waiting === null) return [{ options, kinds: [], isByKind: false, isLimited }];
@@ -57,6 +61,7 @@ export function levelsToSearch(db: Handle, options: ClaimNextOptions): Level[] {
     asleep.includes(kind) ? PRIORITIES.length : rankOf(priorities, kind);
   const routed = [...due, ...asleep].filter((kind) => leaseOf(options, kind) !== null);
   const levels = [...new Set(routed.map(levelOf))].toSorted((a, b) => a - b);
+  const isByKind = needsKinds || (arePaused && asleep.length === 0);
   return levels.map((level) => {
     const kinds = routed.filter((kind) => levelOf(kind) <= level);
     const leases = new Map(kinds.map((kind) => [kind, leaseOf(options, kind)]));
@@ -65,7 +70,7 @@ export function levelsToSearch(db: Handle, options: ClaimNextOptions): Level[] {
       options:
         level === levels.at(-1) ? options : { ...options, kinds: leases, fallbackLeaseS: null },
       kinds,
-      isByKind: needsKinds || isLarge(db, steppedOver, kinds.length, options),
+      isByKind: isByKind || isLarge(db, steppedOver, kinds.length, options),
       isLimited,
     };
   });

@@ -48,8 +48,8 @@ export const LIMIT_ENDS = `
   SELECT min(throttled_until) FROM main.dispatch_destinations INDEXED BY dispatch_throttled
   WHERE throttled_until > $now
   UNION ALL
-  SELECT min(${nextLaneStart("$present")}) FROM main.dispatch_lanes l
-  WHERE ${nextLaneStart("$present")} > $now`;
+  SELECT (SELECT ${nextLaneStart("$present")} AS at FROM main.dispatch_lanes l INDEXED BY dispatch_lane_ends
+    WHERE at > $now ORDER BY paced_until LIMIT 1)`;
 
 export function isPaced({ paceS, routeLimits }: Omit<PaceOptions, keyof Moment>): boolean {
   return paceS > 0 || [...(routeLimits?.values() ?? [])].some((each) => each.paceS);
@@ -94,26 +94,29 @@ export function applyPace(db: Handle, options: PaceOptions): void {
   ).run({ now: options.now, ...paceParams(options) });
 }
 
+/**
+ * Also corrects `paced_until` after the wall clock was set. Every start follows a call of this, so
+ * if the last wait of a kind is right, all of them are.
+ */
 function applyLanePaces(db: Handle, options: PaceOptions): void {
-  const { now } = options;
-  const ends = statement<{ kind: string; at: number }>(
+  const paces = [...(options.routeLimits ?? [])].map(([kind, { paceS }]) => [
+    kind,
+    paceS && claimGapS(paceS),
+  ]);
+  const params = { now: options.now, ...machineParams(options) };
+  const end = (pace: string): string => `min(${nextLaneStart("$now")}, $now + ${pace})`;
+  const wrong = statement<{ kind: string; pace: number }>(
     db,
-    `SELECT kind, max(${nextLaneStart("$now")}) AS at FROM main.dispatch_lanes l GROUP BY kind`,
-  ).all({ now, ...machineParams(options) });
-  for (const { kind, at } of ends) {
-    const paceS = options.routeLimits?.get(kind)?.paceS;
-    if (paceS === undefined || at <= now + claimGapS(paceS) + 0.1) continue;
-    statement(
-      db,
-      `UPDATE main.dispatch_lanes AS l
-       SET paced_until = $now + $pace, paced_boot = $boot, paced_s = $machine_s + $pace
-       WHERE kind = $kind AND ${nextLaneStart("$now")} > $now + $pace + 0.1`,
-    ).run({ kind, now, ...paceParams({ ...options, paceS }) });
-  }
-  statement(db, `DELETE FROM main.dispatch_lanes AS l WHERE ${nextLaneStart("$now")} <= $now`).run({
-    now,
-    ...machineParams(options),
-  });
+    `SELECT key AS kind, value AS pace FROM json_each($paces) WHERE 0.1 < (
+       SELECT max(abs(paced_until - ${end("value")}), ${nextLaneStart("$now")} - $now - value)
+       FROM main.dispatch_lanes l WHERE l.kind = key ORDER BY paced_until DESC LIMIT 1)`,
+  ).all({ ...params, paces: JSON.stringify(Object.fromEntries(paces)) });
+  const correct = `UPDATE main.dispatch_lanes AS l SET paced_until = ${end("$pace")}, paced_boot = $boot,
+    paced_s = $machine_s + ${end("$pace")} - $now WHERE kind = $kind`;
+  for (const each of wrong) statement(db, correct).run({ ...params, ...each });
+  const drop = `DELETE FROM main.dispatch_lanes AS l INDEXED BY dispatch_lane_ends
+    WHERE paced_until <= $now AND ${nextLaneStart("$now")} <= $now`;
+  statement(db, drop).run(params);
 }
 
 /** Ends all waits, because the settings have no pace any more. */

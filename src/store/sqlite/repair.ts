@@ -53,7 +53,9 @@ export function repair(db: Handle): string | null {
       "restore a backup, or remove the other tables (docs/reference/sqlite.md) and install again",
     );
   const missing = toReplace(({ name }) => !found.has(name));
-  if (revision === SCHEMA_REVISION) replaceDefinitions(db, missing);
+  // Without its triggers, this list has missed changes.
+  const changes = missing.length > 0 ? ["DELETE FROM main.dispatch_aside_lanes"] : [];
+  if (revision === SCHEMA_REVISION) replaceDefinitions(db, missing, changes);
   return null;
 }
 

@@ -264,6 +264,9 @@ function forget(db: Handle, now: number): void {
   statement(db, `DELETE FROM main.dispatch_lanes WHERE paced_until <= $before`).run({
     before: now - FORGET_AFTER_S.destination,
   });
+  const unlist = `DELETE FROM main.dispatch_aside_lanes
+    WHERE kind NOT IN (SELECT kind FROM main.dispatch_aside_lanes WHERE wakes_at > $now)`;
+  statement(db, unlist).run({ now });
   const forget = `DELETE FROM main.dispatch_told WHERE told_at <= $before
     AND topic NOT IN (SELECT ${TOPIC_OF_RUNNER} FROM main.dispatch_runners)`;
   statement(db, forget).run({ before: now - FORGET_AFTER_S.topic });

@@ -14,6 +14,8 @@ import migration14 from "./migrations/0014_routes.sql" with { type: "text" };
 import migration15 from "./migrations/0015_schedules.sql" with { type: "text" };
 import migration17 from "./migrations/0017_priorities_and_copies.sql" with { type: "text" };
 import migration18 from "./migrations/0018_first_due.sql" with { type: "text" };
+import migration19 from "./migrations/0019_tenants.sql" with { type: "text" };
+import aside from "./schema/aside.sql" with { type: "text" };
 import counters from "./schema/counters.sql" with { type: "text" };
 import dedup from "./schema/dedup.sql" with { type: "text" };
 import destinations from "./schema/destinations.sql" with { type: "text" };
@@ -60,6 +62,7 @@ export const MIGRATIONS: readonly string[] = [
   "",
   migration17,
   migration18,
+  migration19,
 ];
 
 /** Every upgrade writes the allowed transitions again. A new message has the previous status ''. */
@@ -79,6 +82,7 @@ const TRIGGERS = [
   inbox,
   lag,
   fallbacks,
+  aside,
 ];
 
 /** Every index, view and trigger. They hold no data, so an upgrade or a repair can replace them. */

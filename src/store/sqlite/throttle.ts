@@ -65,7 +65,7 @@ export function hasThrottled(db: Handle): boolean {
 export function alignThrottles(db: Handle, now: number): void {
   statement(
     db,
-    `UPDATE main.dispatch_destinations INDEXED BY dispatch_throttled
+    `UPDATE main.dispatch_destinations INDEXED BY dispatch_throttled_since
      SET throttled_until = $now + throttled_until - throttled_at, throttled_at = $now
      WHERE throttled_until > $now AND throttled_at > $now + 1`,
   ).run({ now });

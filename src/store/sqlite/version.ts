@@ -12,11 +12,12 @@ export const SCHEMA_VERSION: number = 7;
 export const BASELINE_REVISION: number = 7;
 
 /** The number of migrations in `schema.ts`. */
-export const SCHEMA_REVISION: number = 18;
+export const SCHEMA_REVISION: number = 19;
 
 /** The tables of the schema. A test compares them with `schema/tables.sql`. */
 export const TABLES: readonly string[] = [
   "admin_events",
+  "dispatch_aside_lanes",
   "dispatch_counters",
   "dispatch_destinations",
   "dispatch_edges",

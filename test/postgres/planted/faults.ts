@@ -32,8 +32,8 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: "a claim in a few lanes ignores holds",
-    text: " OR lanes.has_holds",
-    becomes: "",
+    text: "IF lanes.has_holds THEN",
+    becomes: "lanes.has_holds := false; IF false THEN",
     foundBy: ["store/contract/ordering.test.ts", "is blocked by a row that is held"],
   },
   {

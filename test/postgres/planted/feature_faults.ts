@@ -178,8 +178,8 @@ export const FEATURE_FAULTS: readonly Fault[] = [
   },
   {
     name: "a probe takes an untried message that may not start",
-    text: " AND outbox.obstacle(t, o) IS NULL\n        ORDER BY next_attempt_at DESC",
-    becomes: " ORDER BY next_attempt_at DESC",
+    text: " AND outbox.obstacle(t, o) IS NULL",
+    becomes: "",
     foundBy: scenario(3),
   },
   {

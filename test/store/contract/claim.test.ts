@@ -157,7 +157,7 @@ forEachClaimPath((open) => {
   });
 
   test("settles before it claims, so that what was put back at once is taken again", async () => {
-    await using world = await open();
+    await using world = await open("set aside");
     const { store } = world;
     await store.enqueue([request()]);
     const [first] = (await store.settleAndClaim(claiming())).taken;

@@ -2,8 +2,9 @@
  * Plays the same random operations on both engines, and compares every answer and the history.
  * TEST_SEEDS says how many scenarios of each sort are played.
  */
-import { expect, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { PostgresWorld } from "../../fixtures/postgres/world.ts";
+import { withEveryPassAside } from "../../fixtures/store/aside.ts";
 import { FeatureScenario } from "../../fixtures/store/comparison/features.ts";
 import { LifecycleScenario } from "../../fixtures/store/comparison/lifecycle.ts";
 import type { Scenario } from "../../fixtures/store/comparison/scenario.ts";
@@ -29,6 +30,17 @@ test.each(seeds(24))("both engines give the same answers in scenario %d of the f
   compare((world) => new FeatureScenario(world, seed), 300),
 );
 
+describe.each(["sqlite", "postgres"])("with every lane set aside on %s alone", (engine) => {
+  const prepared = (world: World): World =>
+    world.engine === engine ? withEveryPassAside(world) : world;
+  test.each(seeds(2))("the answers are the same in scenario %d", (seed) =>
+    compare((world) => new LifecycleScenario(prepared(world), seed), 200),
+  );
+  test.each(seeds(6))("the answers are the same in scenario %d with all settings", (seed) =>
+    compare((world) => new FeatureScenario(prepared(world), seed), 300),
+  );
+});
+
 async function compare(scenarioIn: (world: World) => Scenario, steps: number): Promise<void> {
   await using sqlite = new SqliteWorld();
   await using postgres = await PostgresWorld.open();
@@ -41,6 +53,9 @@ async function compare(scenarioIn: (world: World) => Scenario, steps: number): P
   expect(ofPostgres(await postgres.sql(HISTORY))).toEqual(ofSqlite(await sqlite.sql(HISTORY)));
   expect(await metricsOf(postgres)).toEqual(await metricsOf(sqlite));
   expect(await postgres.breaches()).toEqual([]);
+  expect(await sqlite.breaches()).not.toContainEqual(
+    expect.objectContaining({ what: "the lane is not listed" }),
+  );
 }
 
 /** SQLite knows a lost last attempt by a change of the holder, and a scenario has only one. */

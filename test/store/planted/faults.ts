@@ -12,6 +12,7 @@ const CLAIM = "store/sqlite/claim.ts";
 const BATCH = "store/sqlite/claim_due.ts";
 const BY_KIND = "store/sqlite/claim_by_kind.ts";
 const CLAIM_SQL = "store/postgres/schema/claim.sql";
+const CHOOSE_SQL = "store/postgres/schema/choose.sql";
 const LANES_SQL = "store/postgres/schema/lanes.sql";
 
 const IN_ORDER = ["ordering.test.ts", "even if the cache marks a later row as ready"] as const;
@@ -20,7 +21,7 @@ const IN_FLIGHT = ["claim.test.ts", "what the runner has in flight"] as const;
 const LASTS = ["claim.test.ts", "that the pass had no room to end"] as const;
 const ROOM = ["claim.test.ts", "than a destination has room for"] as const;
 
-const BY_KIND_PATHS = ["SQLite, by kind", "SQLite, by kind in a batch"];
+const BY_KIND_PATHS = ["SQLite, by kind", "SQLite, by kind in a batch", "SQLite, set aside"];
 
 /** What precedes the list of conditions in SQLite's search by kind. */
 const OF_KIND = "o.kind = k.value AND o.deliver_to = d.deliver_to AND ";
@@ -76,7 +77,7 @@ export const FAULTS: readonly Fault[] = [
   {
     name: "the search by kind takes an expired message",
     edits: [
-      [BY_KIND, "${FIRST_OF_KIND} AND ${LASTS}", "${FIRST_OF_KIND}"],
+      [BY_KIND, "${FIRST_OF_KIND}, NULL) AND ${LASTS}", "${FIRST_OF_KIND}, NULL)"],
       [BY_KIND, "LIMIT $count + 0) AND ${LASTS}", "LIMIT $count + 0)"],
     ],
     foundBy: LASTS,
@@ -92,23 +93,23 @@ export const FAULTS: readonly Fault[] = [
     name: "a batch ignores the limit of its destination",
     edits: [[BATCH, "if (best.share !== best.offer.room) ", ""]],
     foundBy: ROOM,
-    onlyIn: ["SQLite", "SQLite, in a batch", "SQLite, by kind in a batch"],
+    onlyIn: ["SQLite", "SQLite, in a batch", ...BY_KIND_PATHS],
   },
   {
     name: "only the claim in one lane ignores a running message of the key",
-    edits: [[CLAIM_SQL, "lanes.due_ats[1], live.ordering_keys", "lanes.due_ats[1], '{}'"]],
+    edits: [[CHOOSE_SQL, "lanes.due_ats[1], live.ordering_keys", "lanes.due_ats[1], '{}'"]],
     foundBy: ALONE,
-    onlyIn: ["PostgreSQL", "PostgreSQL, in one lane"],
+    onlyIn: ["PostgreSQL", "PostgreSQL, in one lane", "PostgreSQL, set aside"],
   },
   {
     name: "only the claim in a few lanes ignores a running message of the key",
-    edits: [[CLAIM_SQL, "l.due_at, live.ordering_keys, false", "l.due_at, '{}', false"]],
+    edits: [[CHOOSE_SQL, "l.due_at, live.ordering_keys, lanes.", "l.due_at, '{}', lanes."]],
     foundBy: ALONE,
     onlyIn: ["PostgreSQL, in a few lanes"],
   },
   {
     name: "only a continued search takes what its runner has in flight",
-    edits: [[CLAIM_SQL, "one_each.per_destination := 1;", "one_each.in_hand := '{}';"]],
+    edits: [[CHOOSE_SQL, "one_each.per_destination := 1;", "one_each.in_hand := '{}';"]],
     foundBy: IN_FLIGHT,
     onlyIn: ["PostgreSQL, continued"],
   },

@@ -36,185 +36,65 @@ BEGIN
     ORDER BY next_attempt_at) live;
 END $$;
 
--- Chooses the messages for the free slots. Each slot goes to the destination with the fewest live
--- claims, and among those by the later of the message's due time and the destination's last start.
---
--- Lanes that are held, full, without a route or behind an open circuit are passed over whole. Of
--- the destinations that are left it compares only some more than it needs, each with all its lanes.
--- It begins after `walked_to` and returns where it stopped, so that thousands of destinations take
--- turns at a fixed cost. A caller remembers the starts of only a few destinations, so more than 16
--- take their turns by name. It then returns only a suffix for the last claimed name, which sorts
--- before any other character: \x01 if it has seen all destinations, and otherwise \x02.
---
--- Only destinations with a routed kind are searched. Where limits differ between lanes, each lane
--- offers what it could start if it were alone.
-CREATE FUNCTION outbox.choose(t outbox.claim_terms, INOUT walked_to text, OUT chosen bigint[])
+-- The messages that must not join the caller's claims and these, because one of them may be
+-- killing its runners. ../../sqlite/suspects.ts has the rule.
+CREATE FUNCTION outbox.kept_apart(t outbox.claim_terms, chosen bigint[]) RETURNS bigint[]
 LANGUAGE plpgsql STABLE AS $$
-DECLARE
-  live constant record := outbox.live_claims(t.now);
-  has_holds constant boolean := EXISTS (SELECT FROM outbox.dispatch_holds);
-  has_circuits constant boolean := EXISTS (SELECT FROM outbox.dispatch_destinations);
-  by_circuit constant boolean := has_circuits AND outbox.circuits_differ();
-  is_by_lane constant boolean :=
-    by_circuit OR num_nonnulls(t.route_limits, t.route_paces, t.skip, t.look_ahead_s) > 0;
-  scopes constant text[] := CASE WHEN is_by_lane THEN outbox.live_scopes(t) END;
-  kinds constant text[] := outbox.kinds_to_search(t);
-  needed constant integer := t.at_most + cardinality(live.to_keys);
 BEGIN
-  WITH walk AS (
-    SELECT * FROM outbox.destinations_with(kinds, walked_to)
-    UNION ALL
-    SELECT * FROM outbox.destinations_with(kinds, '')
-    WHERE walked_to <> '' AND to_key <= walked_to COLLATE "C"
-  ), open AS MATERIALIZED (
-    SELECT w.*, flight,
-      least(
-        CASE WHEN by_circuit THEN 2147483647
-          ELSE outbox.probe_limit(t, d.open_until, d.throttled_until) - flight END,
-        CASE WHEN NOT is_by_lane THEN least(
-          t.per_destination - flight,
-          CASE WHEN t.pace_s = 0 THEN t.at_most WHEN d.paced_until > t.now THEN 0 ELSE 1 END)
-        END) AS room
-    FROM walk w
-    CROSS JOIN LATERAL (SELECT cardinality(array_positions(live.to_keys, w.to_key)) AS flight) f
-    LEFT JOIN LATERAL (
-      SELECT open_until, paced_until, throttled_until FROM outbox.dispatch_destinations
-      WHERE has_circuits AND to_key = w.to_key LIMIT 1) d ON true
-  ), by_name AS MATERIALIZED (
-    SELECT to_key FROM open WHERE t.starts IS NOT NULL OFFSET 16 LIMIT 1
-  ), offer AS MATERIALIZED (
-    SELECT d.to_key, d.flight, d.room, first.seqs, first.due_ats
-    FROM open d
-    CROSS JOIN LATERAL (
-      SELECT array_agg(seq) AS seqs, array_agg(next_attempt_at) AS due_ats
-      FROM outbox.lanes_of(d.to_key, d.kind, d.due_at) l
-      CROSS JOIN outbox.due_in_lane(
-        t, d.to_key, l.kind, l.due_at, live.ordering_keys, has_holds,
-        CASE WHEN is_by_lane THEN outbox.lane_room(t, d.deliver_to, l.kind, scopes) ELSE d.room END) o
-      WHERE outbox.lease_of(t, l.kind) IS NOT NULL
-        AND (NOT has_holds OR outbox.hold_on(d.deliver_to, l.kind, NULL, t.now) IS NULL)) first
-    WHERE d.room > 0 AND first.seqs IS NOT NULL
-    LIMIT CASE WHEN t.starts IS NULL THEN needed + 8 WHEN EXISTS (TABLE by_name) THEN needed END
-  ), ranked AS (
-    SELECT seq, due_at, flight, room,
-      CASE WHEN EXISTS (TABLE by_name) THEN step
-        ELSE greatest(due_at, (t.starts -> to_key)::float8) END AS turn,
-      row_number() OVER (PARTITION BY to_key COLLATE "C" ORDER BY due_at, seq) AS place
-    FROM (
-      SELECT to_key, flight, room, row_number() OVER () AS step, unnest(seqs) AS seq,
-        unnest(due_ats) AS due_at
-      FROM offer) o
-  )
-  SELECT
-    CASE WHEN EXISTS (TABLE by_name)
-      THEN (SELECT CASE WHEN count(*) < needed THEN E'\x01' ELSE E'\x02' END FROM offer)
-      ELSE coalesce((SELECT to_key FROM offer WHERE t.starts IS NULL OFFSET needed + 7), '') END,
-    ARRAY(
-      SELECT seq FROM ranked WHERE place <= room
-      ORDER BY flight + place, turn, due_at, seq LIMIT CASE WHEN NOT is_by_lane THEN t.at_most END)
-  INTO walked_to, chosen;
-  IF is_by_lane AND t.look_ahead_s IS NULL THEN
-    chosen := outbox.within_shared_limits(t, chosen, scopes);
-  END IF;
-END $$;
-
--- If there are only a few lanes, without a hold, pace, circuit or pause, all of them can be
--- compared, and starting the query in `choose` would be the main cost. Otherwise returns null.
-CREATE FUNCTION outbox.choose_in_few_lanes(t outbox.claim_terms) RETURNS bigint[]
-LANGUAGE plpgsql STABLE AS $$
-DECLARE
-  few constant integer := 16;
-  lanes record;
-  live record;
-  room integer;
-BEGIN
-  IF t.pace_s > 0 OR num_nonnulls(t.route_limits, t.route_paces, t.skip) > 0 THEN RETURN NULL; END IF;
-  SELECT array_agg(to_key) AS keys, array_agg(kind) AS kinds, array_agg(due_at) AS due_ats,
-    EXISTS (SELECT FROM outbox.dispatch_holds) AS has_holds,
-    EXISTS (SELECT FROM outbox.dispatch_destinations) AS has_circuits
-  INTO lanes FROM (SELECT * FROM outbox.all_lanes() LIMIT few + 1) first;
-  IF lanes.keys IS NULL THEN RETURN '{}'; END IF;
-  IF cardinality(lanes.keys) > few OR lanes.has_holds THEN RETURN NULL; END IF;
-  IF lanes.has_circuits THEN
-    PERFORM FROM unnest(lanes.keys, lanes.kinds) l (key, kind)
-    WHERE (
-      SELECT coalesce(open_until, throttled_until) FROM outbox.dispatch_destinations
-      WHERE to_key = (SELECT outbox.circuit_key(l.key, l.kind))) IS NOT NULL;
-    IF FOUND THEN RETURN NULL; END IF;
-  END IF;
-  live := outbox.live_claims(t.now);
-  IF cardinality(lanes.keys) = 1 AND outbox.lease_of(t, lanes.kinds[1]) IS NOT NULL THEN
-    room := t.per_destination - cardinality(array_positions(live.to_keys, lanes.keys[1]));
-    RETURN ARRAY(
-      SELECT seq FROM outbox.due_in_lane(
-        t, lanes.keys[1], lanes.kinds[1], lanes.due_ats[1], live.ordering_keys, false,
-        greatest(0, least(room, t.at_most))));
-  END IF;
   RETURN ARRAY(
-    SELECT seq FROM (
-      SELECT o.*, l.flight
-        + row_number() OVER (PARTITION BY l.key ORDER BY o.next_attempt_at, o.seq) AS slot,
-        greatest(o.next_attempt_at, l.started_at) AS turn
-      FROM (
-        SELECT *, cardinality(array_positions(live.to_keys, key)) AS flight,
-          (t.starts -> key)::float8 AS started_at
-        FROM unnest(lanes.keys, lanes.kinds, lanes.due_ats) lane (key, kind, due_at)
-        WHERE outbox.lease_of(t, kind) IS NOT NULL OFFSET 0) l
-      CROSS JOIN outbox.due_in_lane(
-        t, l.key, l.kind, l.due_at, live.ordering_keys, false,
-        least(t.at_most, greatest(0, t.per_destination - l.flight))) o) offered
-    WHERE slot <= t.per_destination
-    ORDER BY slot, turn, next_attempt_at, seq LIMIT t.at_most);
-END $$;
-
--- Chooses by the same rule, but reads less where many destinations wait. There, those without a
--- live claim fill all slots with one message each.
-CREATE FUNCTION outbox.choose_quickly(
-  t outbox.claim_terms, INOUT walked_to text, OUT chosen bigint[]
-) LANGUAGE plpgsql STABLE AS $$
-DECLARE
-  are_many boolean;
-  one_each outbox.claim_terms;
-  choice record;
-BEGIN
-  t.leases := outbox.allowed_leases(t);
-  IF walked_to = '' THEN chosen := outbox.choose_in_few_lanes(t); END IF;
-  IF chosen IS NOT NULL THEN RETURN; END IF;
-  are_many := walked_to <> '' AND right(walked_to, 1) <> E'\x01';
-  one_each := t;
-  IF are_many THEN one_each.per_destination := 1; END IF;
-  choice := outbox.choose(one_each, walked_to);
-  IF are_many AND cardinality(choice.chosen) < t.at_most THEN
-    choice := outbox.choose(t, walked_to);
-  END IF;
-  walked_to := choice.walked_to;
-  chosen := choice.chosen;
+    WITH crashed AS (
+      SELECT seq, holder, next_attempt_at > t.now AS is_running, lost_attempt = attempt - 1 AS was_lost,
+        attempt + (next_attempt_at <= t.now)::integer >= max_attempts AS is_last
+      FROM outbox.dispatch_outbox
+      WHERE seq = ANY (chosen || ARRAY(SELECT seq FROM outbox.dispatch_outbox WHERE status = 'delivering'))
+        AND (status = 'delivering' OR lost_attempt = attempt)
+    ), first AS (
+      SELECT * FROM crashed WHERE seq = ANY (chosen)
+        OR is_running AND was_lost AND split_part(holder, ' #', 1) = split_part(t.holder, ' #', 1)
+      ORDER BY array_position(chosen, seq) NULLS FIRST, is_last DESC LIMIT 1)
+    SELECT c.seq FROM crashed c, first
+    WHERE c.seq <> first.seq AND NOT c.is_running AND (c.was_lost OR c.is_last OR first.is_last));
 END $$;
 
 -- Chooses messages and locks them. If others have locked or changed some, it chooses again
 -- without those. Each choice is twice as wide, to get past a destination whose rows are all locked.
+--
+-- It sets aside what was in the way, once that is more than a few destinations. As long as that
+-- helps, a search may stop early to free the lock. `walked_to` then ends with \x03.
 CREATE FUNCTION outbox.choose_and_lock(
   t outbox.claim_terms, INOUT walked_to text, OUT chosen bigint[]
 ) LANGUAGE plpgsql AS $$
 DECLARE
   wanted constant integer := t.at_most;
+  spare_steps integer := 128;
   choice record;
+  apart bigint[] := '{}';
 BEGIN
-  FOR try IN 1..10 LOOP
-    choice := outbox.choose_quickly(t, walked_to);
+  FOR try IN 0..10 LOOP
+    LOOP
+      choice := outbox.search_lanes(t, spare_steps, walked_to);
+      IF choice.passed <> '{}' THEN EXIT WHEN outbox.set_aside(t, choice.passed); END IF;
+      EXIT WHEN choice.stopped_at IS NULL;
+      spare_steps := NULL;
+    END LOOP;
+    -- Crashes are rare, so the first try only finds out whether there was one.
+    IF try > 0 THEN apart := outbox.kept_apart(t, choice.chosen); END IF;
     chosen := ARRAY(
       SELECT o.seq FROM unnest(choice.chosen) c (seq) CROSS JOIN LATERAL (
-        SELECT seq, status, next_attempt_at, moving_hold FROM outbox.dispatch_outbox
+        SELECT seq, status, next_attempt_at, moving_hold, lost_attempt FROM outbox.dispatch_outbox
         WHERE seq = c.seq LIMIT 1 FOR UPDATE SKIP LOCKED) o
       WHERE o.status IN ('pending', 'delivering')
         AND o.next_attempt_at <= t.due_by
         AND o.moving_hold IS NULL
+        AND (o.status = 'pending' AND o.lost_attempt IS NULL OR try > 0 AND o.seq <> ALL (apart))
       LIMIT wanted);
     EXIT WHEN chosen = choice.chosen OR cardinality(chosen) = wanted;
+    CONTINUE WHEN try = 0;
     t.at_most := t.at_most * 2;
-    t.in_hand := t.in_hand || ARRAY(SELECT unnest(choice.chosen) EXCEPT SELECT unnest(chosen));
+    t.in_hand := t.in_hand || apart || ARRAY(SELECT unnest(choice.chosen) EXCEPT SELECT unnest(chosen));
   END LOOP;
-  walked_to := choice.walked_to;
+  walked_to := coalesce(
+    CASE WHEN cardinality(chosen) < wanted THEN choice.stopped_at || E'\x03' END, choice.walked_to);
 END $$;
 
 -- Replaces every second probe of a circuit with its newest untried message, and locks that. So
@@ -240,11 +120,14 @@ BEGIN
     t.leases := outbox.allowed_leases(t);
     chosen[array_position(chosen, probe.seq)] := coalesce((
       SELECT newest.seq FROM outbox.lanes_of(probe.to_key, '', NULL) l CROSS JOIN LATERAL (
-        SELECT seq, next_attempt_at FROM outbox.dispatch_outbox o
-        WHERE to_key = probe.to_key AND kind = l.kind AND next_attempt_at <= t.due_by
-          AND status IN ('pending', 'delivering') AND ready AND NOT is_later AND moving_hold IS NULL
-          AND attempt = 0 AND seq <> ALL (t.in_hand) AND outbox.obstacle(t, o) IS NULL
-        ORDER BY next_attempt_at DESC, seq DESC LIMIT 1 FOR UPDATE SKIP LOCKED) newest
+        SELECT locked.* FROM (
+          SELECT seq FROM outbox.dispatch_in_lane
+          WHERE to_key = probe.to_key AND kind = l.kind AND next_attempt_at <= t.due_by
+            AND attempt = 0 AND seq <> ALL (t.in_hand)
+          ORDER BY next_attempt_at DESC, seq DESC) untried, LATERAL (
+          SELECT seq, next_attempt_at FROM outbox.dispatch_outbox o
+          WHERE seq = untried.seq AND (status = 'pending') IS TRUE AND outbox.obstacle(t, o) IS NULL
+          FOR UPDATE SKIP LOCKED) locked LIMIT 1) newest
       WHERE outbox.route_of(l.kind) IS NOT DISTINCT FROM probe.route
         AND outbox.lease_of(t, l.kind) IS NOT NULL AND outbox.free_slots(t, '', l.kind, '{}') > 1
         AND outbox.hold_on(probe.deliver_to, l.kind, NULL, t.now) IS NULL
@@ -269,6 +152,7 @@ BEGIN
         WHEN status = 'delivering' THEN '; the runner of attempt ' || attempt || ' vanished'
         ELSE '' END,
       next_attempt_at = t.now + outbox.lease_of(t, kind), is_later = true, ready = true,
+      is_aside = NULL, lost_attempt = CASE WHEN status = 'delivering' OR lost_attempt = attempt THEN attempt END,
       first_due_at = coalesce(first_due_at, next_attempt_at),
       backoff_until = CASE WHEN attempt > 0 THEN backoff_until END,
       metadata = '{"attempt":' || (attempt + 1) || CASE WHEN attempt > 0 AND backoff_until > t.now
@@ -300,6 +184,7 @@ END $$;
 -- Claims messages of one priority. `leases` has its waiting kinds, or is null if all are normal.
 -- `is_cut` says that the next message must not be claimed ahead, because a crash would use up its
 -- last attempt, or because it may have caused a crash. The search does not move past that message.
+-- It is also true if the search has stopped early, so that no lower priority passes this one.
 -- Here `walked_to` joins the positions of all priorities with a control character.
 CREATE FUNCTION outbox.claim_level(
   t outbox.claim_terms, rank integer, leases jsonb,
@@ -327,8 +212,9 @@ BEGIN
     is_cut := cut_at IS NOT NULL;
   END IF;
   IF walked_to <> '' OR choice.walked_to <> '' THEN
+    is_cut := is_cut OR right(choice.walked_to, 1) = E'\x03';
     positions := string_to_array(walked_to || E'\x1f\x1f', E'\x1f');
-    IF t.starts IS NULL OR choice.walked_to = '' THEN
+    IF choice.walked_to NOT IN (E'\x01', E'\x02') THEN
       IF cut_at IS NULL THEN positions[rank + 1] := choice.walked_to; END IF;
     ELSIF chosen <> '{}' THEN
       positions[rank + 1] := to_key || choice.walked_to

@@ -19,13 +19,21 @@ END $$;
 -- Applies the current settings to cooldowns and paces that began under older ones, or under a clock
 -- that was ahead. It writes only what changes. A library worker has its own options, so it leaves
 -- the circuits and paces of runners alone.
+--
+-- Every start follows a call of this. So if the latest pace of a sort is right, all of them are.
 CREATE FUNCTION outbox.apply_terms(t outbox.claim_terms) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
   IF t.route_paces IS NOT NULL THEN
-    UPDATE outbox.dispatch_lanes
-    SET paced_at = least(paced_at, t.now),
-      paced_until = least(paced_at, t.now) + outbox.pace_of(t, kind)
-    WHERE t.route_paces ? kind AND paced_until <> least(paced_at, t.now) + outbox.pace_of(t, kind);
+    WITH changed AS (
+      UPDATE outbox.dispatch_lanes
+      SET paced_at = least(paced_at, t.now),
+        paced_until = least(paced_at, t.now) + outbox.pace_of(t, kind)
+      WHERE kind || '' = ANY (ARRAY(
+        SELECT own FROM jsonb_object_keys(t.route_paces) own WHERE (
+          SELECT paced_until <> least(paced_at, t.now) + outbox.pace_of(t, own)
+          FROM outbox.dispatch_lanes WHERE kind || '' = own ORDER BY paced_at DESC LIMIT 1)))
+      RETURNING to_key)
+    INSERT INTO outbox.dispatch_openings TABLE changed;
     DELETE FROM outbox.dispatch_lanes WHERE paced_until <= t.now;
   END IF;
   IF t.for_handlers THEN RETURN; END IF;
@@ -36,12 +44,18 @@ BEGIN
     WHERE open_until IS NOT NULL;
   ELSE
     UPDATE outbox.dispatch_destinations SET open_until = least(failed_at, t.now) + t.cooldown_s
-    WHERE open_until > t.due_by AND open_until > least(failed_at, t.now) + t.cooldown_s;
+    WHERE (open_until > t.due_by) IS TRUE AND ctid = ANY (ARRAY(
+      SELECT ctid FROM outbox.dispatch_destinations WHERE open_until > t.now + t.cooldown_s
+      UNION ALL
+      SELECT ctid FROM outbox.dispatch_destinations WHERE open_until - failed_at > t.cooldown_s + 0.001));
   END IF;
   IF t.pace_s = 0 THEN
     UPDATE outbox.dispatch_destinations SET paced_at = NULL, paced_until = NULL
     WHERE paced_until IS NOT NULL;
-  ELSE
+  ELSIF (
+    SELECT paced_until <> least(paced_at, t.now) + t.pace_s FROM outbox.dispatch_destinations
+    WHERE paced_until IS NOT NULL ORDER BY paced_until DESC LIMIT 1)
+  THEN
     UPDATE outbox.dispatch_destinations
     SET paced_at = least(paced_at, t.now), paced_until = least(paced_at, t.now) + t.pace_s
     WHERE paced_until > t.now - t.pace_s AND paced_until <> least(paced_at, t.now) + t.pace_s;
@@ -64,7 +78,15 @@ BEGIN
   -- The oldest dispatch need not be the first that may start, so it looks at more than it needs.
   t.at_most := 256;
   t.leases := outbox.allowed_leases(t);
-  waiting := (outbox.choose(t, '')).chosen;
+  waiting := (outbox.walk_lanes(t, NULL, '')).chosen || ARRAY(
+    SELECT first.seq FROM outbox.sleeping_sorts() s, LATERAL (
+      SELECT o.seq FROM (
+        SELECT * FROM outbox.dispatch_aside_lanes WHERE kind = s.kind AND cause = s.cause
+          AND wakes_at <= CASE WHEN s.cause LIKE '%pace' THEN 'infinity' ELSE t.now + t.look_ahead_s END
+        ORDER BY wakes_at) a, outbox.due_in_lane(t, a.to_key, a.kind, 0, (outbox.live_claims(t.now)).ordering_keys,
+          true, outbox.lane_room(t, a.deliver_to, a.kind, outbox.live_scopes(t))) o
+      WHERE outbox.hold_on(a.deliver_to, a.kind, NULL, t.now) IS NULL LIMIT 1) first
+    WHERE outbox.lease_of(t, s.kind) IS NOT NULL AND s.cause ~ 'pace|pause');
   RETURN (
     SELECT min(start_at) - t.now
     FROM (

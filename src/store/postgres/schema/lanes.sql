@@ -1,11 +1,32 @@
--- Finds lanes in the index dispatch_lane. A lane is the due messages of one destination and kind.
+-- Finds lanes by index. A lane is the due messages of one destination and kind.
 
--- The messages in the index dispatch_lane.
+CREATE VIEW outbox.dispatch_set_aside AS
+SELECT to_key, kind, deliver_to FROM outbox.dispatch_outbox
+WHERE (is_aside AND NOT ready AND status = 'pending') IS TRUE;
+
+-- The messages in the indexes dispatch_lane and dispatch_aside. The planner merges two indexes in
+-- their order only if the condition stands outside the union.
 CREATE VIEW outbox.dispatch_in_lane AS
 SELECT seq, to_key, deliver_to, kind, ordering_key, next_attempt_at, attempt, max_attempts,
-  expires_at
-FROM outbox.dispatch_outbox
-WHERE status IN ('pending', 'delivering') AND ready AND NOT is_later AND moving_hold IS NULL;
+  expires_at, is_aside
+FROM (
+  SELECT seq, to_key, deliver_to, kind, ordering_key, next_attempt_at, attempt, max_attempts, expires_at,
+    false AS is_aside, status IN ('pending', 'delivering') AND ready AND NOT is_later AND moving_hold IS NULL AS is_in
+  FROM outbox.dispatch_outbox
+  UNION ALL
+  SELECT seq, to_key, deliver_to, kind, ordering_key, next_attempt_at, attempt, max_attempts, expires_at,
+    true, (is_aside AND NOT ready AND status = 'pending') IS TRUE AND moving_hold IS NULL
+  FROM outbox.dispatch_outbox) o
+WHERE is_in;
+
+-- What leads a search to a lane: a message that is not set aside, or the lane's row if it is awake.
+CREATE VIEW outbox.dispatch_to_search AS
+SELECT to_key, deliver_to, kind, next_attempt_at FROM (
+  SELECT to_key, deliver_to, kind, next_attempt_at,
+    status IN ('pending', 'delivering') AND ready AND NOT is_later AND moving_hold IS NULL AS leads
+  FROM outbox.dispatch_outbox
+  UNION ALL SELECT to_key, deliver_to, kind, wakes_at, cause IS NULL FROM outbox.dispatch_aside_lanes) o
+WHERE leads;
 
 -- Puts messages that have come due into their lanes. Returns whether more of them wait. A claim
 -- that was renewed while its message was locked gets that lease instead.
@@ -33,12 +54,12 @@ END $$;
 CREATE FUNCTION outbox.destinations_after(after_key text)
 RETURNS TABLE (to_key text, deliver_to text, kind text, due_at float8) LANGUAGE sql STABLE AS $$
   WITH RECURSIVE lane AS (
-    (SELECT o.to_key, o.deliver_to, o.kind, o.next_attempt_at FROM outbox.dispatch_in_lane o
+    (SELECT o.to_key, o.deliver_to, o.kind, o.next_attempt_at FROM outbox.dispatch_to_search o
      WHERE o.to_key > after_key
      ORDER BY o.to_key, o.kind, o.next_attempt_at LIMIT 1)
     UNION ALL
     SELECT n.* FROM lane l CROSS JOIN LATERAL (
-      SELECT o.to_key, o.deliver_to, o.kind, o.next_attempt_at FROM outbox.dispatch_in_lane o
+      SELECT o.to_key, o.deliver_to, o.kind, o.next_attempt_at FROM outbox.dispatch_to_search o
       WHERE o.to_key > l.to_key
       ORDER BY o.to_key, o.kind, o.next_attempt_at LIMIT 1) n)
   SELECT * FROM lane
@@ -48,11 +69,11 @@ $$;
 CREATE FUNCTION outbox.all_lanes()
 RETURNS TABLE (to_key text, kind text, due_at float8) LANGUAGE sql STABLE AS $$
   WITH RECURSIVE lane AS (
-    (SELECT o.to_key, o.kind, o.next_attempt_at FROM outbox.dispatch_in_lane o
+    (SELECT o.to_key, o.kind, o.next_attempt_at FROM outbox.dispatch_to_search o
      ORDER BY o.to_key, o.kind, o.next_attempt_at LIMIT 1)
     UNION ALL
     SELECT n.* FROM lane l CROSS JOIN LATERAL (
-      SELECT o.to_key, o.kind, o.next_attempt_at FROM outbox.dispatch_in_lane o
+      SELECT o.to_key, o.kind, o.next_attempt_at FROM outbox.dispatch_to_search o
       WHERE (o.to_key, o.kind) > (l.to_key, l.kind)
       ORDER BY o.to_key, o.kind, o.next_attempt_at LIMIT 1) n)
   SELECT * FROM lane
@@ -74,10 +95,10 @@ $$;
 -- The kinds that have a lane, in order. Each costs one index search.
 CREATE FUNCTION outbox.lane_kinds() RETURNS TABLE (kind text) LANGUAGE sql STABLE AS $$
   WITH RECURSIVE kinds (kind) AS (
-    (SELECT o.kind || '' FROM outbox.dispatch_in_lane o ORDER BY 1 LIMIT 1)
+    (SELECT o.kind || '' FROM outbox.dispatch_to_search o ORDER BY 1 LIMIT 1)
     UNION ALL
     SELECT n.* FROM kinds k CROSS JOIN LATERAL (
-      SELECT o.kind || '' FROM outbox.dispatch_in_lane o
+      SELECT o.kind || '' FROM outbox.dispatch_to_search o
       WHERE o.kind || '' > k.kind ORDER BY 1 LIMIT 1) n)
   SELECT * FROM kinds
 $$;
@@ -106,14 +127,14 @@ RETURNS TABLE (to_key text, deliver_to text, kind text, due_at float8) LANGUAGE 
     UNION ALL
     SELECT (
       SELECT min(n.to_key) FROM unnest(kinds) k (kind) CROSS JOIN LATERAL (
-        SELECT o.to_key FROM outbox.dispatch_in_lane o
+        SELECT o.to_key FROM outbox.dispatch_to_search o
         WHERE (o.kind || '', o.to_key) > (k.kind, w.to_key) AND o.kind || '' <= k.kind
         ORDER BY o.kind || '', o.to_key LIMIT 1) n)
     FROM walk w WHERE w.to_key IS NOT NULL)
   SELECT * FROM outbox.destinations_after(after_key) WHERE kinds IS NULL
   UNION ALL
   SELECT lane.* FROM walk w CROSS JOIN LATERAL (
-    SELECT o.to_key, o.deliver_to, o.kind, o.next_attempt_at FROM outbox.dispatch_in_lane o
+    SELECT o.to_key, o.deliver_to, o.kind, o.next_attempt_at FROM outbox.dispatch_to_search o
     WHERE o.to_key = w.to_key ORDER BY o.kind, o.next_attempt_at LIMIT 1) lane
   WHERE kinds IS NOT NULL AND w.to_key > after_key
 $$;
@@ -125,7 +146,7 @@ CREATE FUNCTION outbox.due_in_lane(
 ) RETURNS TABLE (seq bigint, next_attempt_at float8) LANGUAGE sql STABLE AS $$
   SELECT o.seq, o.next_attempt_at FROM outbox.dispatch_in_lane o
   WHERE o.to_key = key AND o.kind = lane_kind
-    AND o.next_attempt_at BETWEEN first_due_at AND t.due_by
+    AND o.next_attempt_at <= t.due_by AND (o.is_aside OR o.next_attempt_at >= first_due_at)
     AND o.attempt < o.max_attempts AND (o.expires_at IS NULL OR o.expires_at > t.now)
     AND o.seq <> ALL (t.in_hand)
     AND (o.ordering_key IS NULL OR (

@@ -49,9 +49,11 @@ CREATE FUNCTION outbox.hold_on(deliver_to text, kind text, ordering_key text, at
 RETURNS bigint LANGUAGE plpgsql STABLE AS $$
 BEGIN
   RETURN (
-    SELECT min(h.id)
+    SELECT min(h.id + 0) -- not through the primary key
     FROM outbox.dispatch_holds h
-    WHERE (h.deliver_to IS NULL OR h.deliver_to = hold_on.deliver_to)
+    WHERE left(coalesce(h.deliver_to, h.ordering_key, ''), 256)
+        = ANY (ARRAY['', left(hold_on.deliver_to, 256), left(hold_on.ordering_key, 256)])
+      AND (h.deliver_to IS NULL OR h.deliver_to = hold_on.deliver_to)
       AND (h.kind IS NULL OR h.kind = hold_on.kind)
       AND (h.ordering_key IS NULL OR h.ordering_key = hold_on.ordering_key)
       AND (h.ends_at IS NULL OR h.ends_at > at));

@@ -13,6 +13,12 @@ $$;
 CREATE FUNCTION outbox.choose_in_only_lane(t outbox.claim_terms) RETURNS bigint[]
 LANGUAGE sql STABLE AS $$ SELECT outbox.choose_in_few_lanes(t) $$;
 
+CREATE FUNCTION outbox.choose(t outbox.claim_terms, INOUT walked_to text, OUT chosen bigint[])
+LANGUAGE sql STABLE AS $$ SELECT walked_to, chosen FROM outbox.walk_lanes(t, NULL, $2) $$;
+
+CREATE FUNCTION outbox.choose_quickly(t outbox.claim_terms, INOUT walked_to text, OUT chosen bigint[])
+LANGUAGE sql STABLE AS $$ SELECT walked_to, chosen FROM outbox.search_lanes(t, NULL, $2) $$;
+
 CREATE FUNCTION outbox.note_failure(t outbox.claim_terms, destination text) RETURNS text
 LANGUAGE sql AS $$ SELECT outbox.count_failure(t, destination, NULL) $$;
 

@@ -59,7 +59,7 @@ BEGIN
   RETURN cardinality(entries);
 END $$;
 
--- Deletes notices that were not logged for a week, passes that were not confirmed within a day, and
+-- Deletes notices and turns that are a week old, passes that were not confirmed within a day, and
 -- destinations without unfinished messages whose failures, circuit, pace and pause are a day old.
 CREATE FUNCTION outbox.forget_idle(now float8) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
@@ -68,6 +68,8 @@ BEGIN
   DELETE FROM outbox.dispatch_told WHERE topic_key = ANY (ARRAY(
     SELECT topic_key FROM outbox.dispatch_told WHERE told_at <= now - 7 * 86400
     FOR UPDATE SKIP LOCKED));
+  DELETE FROM outbox.dispatch_turns WHERE search = ANY (ARRAY(
+    SELECT search FROM outbox.dispatch_turns WHERE at <= now - 7 * 86400 FOR UPDATE SKIP LOCKED));
   IF has_table_privilege('outbox.dispatch_passes'::regclass, 'DELETE') THEN
     DELETE FROM outbox.dispatch_passes WHERE token = ANY (ARRAY(
       SELECT token FROM outbox.dispatch_passes WHERE at <= now - 86400 FOR UPDATE SKIP LOCKED));

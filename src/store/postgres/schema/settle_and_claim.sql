@@ -15,13 +15,13 @@ FROM outbox.dispatch_outbox;
 
 -- These messages as JSON; null if that is long. The server sends an answer before it commits. If
 -- the answer did not fit into the buffers of the connection, a frozen host would keep the lock.
--- A message takes about 1 kB as JSON, so larger batches are not encoded only to be discarded.
+-- A message takes about 1.3 kB as JSON, so more than 24 are not encoded only to be discarded.
 CREATE FUNCTION outbox.if_short(seqs bigint[]) RETURNS json LANGUAGE plpgsql STABLE AS $$
 DECLARE
   most_bytes constant integer := 32768;
   dispatches json;
 BEGIN
-  IF cardinality(seqs) NOT BETWEEN 1 AND most_bytes / 1024 THEN RETURN NULL; END IF;
+  IF cardinality(seqs) NOT BETWEEN 1 AND 24 THEN RETURN NULL; END IF;
   SELECT CASE WHEN sum(octet_length(payload)) <= most_bytes
     THEN json_agg(o) FILTER (WHERE octet_length(payload) <= most_bytes) END
   INTO dispatches FROM (
@@ -34,12 +34,12 @@ BEGIN
   RETURN CASE WHEN octet_length(dispatches::text) <= most_bytes THEN dispatches END;
 END $$;
 
--- Whether `overdue`, `end_holds`, `read_marks` or `fill_lanes` may find anything. As a rule they do
--- not, and one query is faster than theirs. Each ORDER BY selects an index.
+-- Whether the steps before a claim may find anything. As a rule they do not, and one query is
+-- faster than theirs. Each ORDER BY selects an index.
 CREATE FUNCTION outbox.needs_upkeep(at float8) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
   RETURN EXISTS (SELECT FROM outbox.dispatch_marks) OR EXISTS (SELECT FROM outbox.dispatch_holds)
-    OR coalesce(
+    OR EXISTS (SELECT FROM outbox.anything_aside()) OR coalesce(
       (SELECT true FROM outbox.dispatch_outbox
        WHERE status IN ('pending', 'delivering') AND is_later AND next_attempt_at <= at
        ORDER BY next_attempt_at LIMIT 1),
@@ -79,17 +79,20 @@ BEGIN
     PERFORM outbox.end_overdue(t, ended);
     IF alerts <> '{}' THEN PERFORM outbox.enter_alerts(t, ended, alerts); END IF;
   END IF;
-  PERFORM outbox.apply_terms(t);
+  IF t.route_paces IS NOT NULL OR t.for_handlers IS NOT TRUE THEN PERFORM outbox.apply_terms(t); END IF;
   has_more := false;
   IF needs_upkeep THEN
     PERFORM outbox.end_holds(t.now);
     has_more := outbox.read_marks();
     has_more := outbox.fill_lanes(t.now) OR has_more;
+    IF EXISTS (SELECT FROM outbox.anything_aside()) THEN
+      has_more := outbox.wake_lanes(t) OR outbox.review_lanes(t) OR has_more;
+    END IF;
   END IF;
   -- While only normal kinds are waiting, priorities cost no more than this query.
   IF t.ranks IS NOT NULL THEN
     PERFORM FROM jsonb_object_keys(t.ranks) k (kind) CROSS JOIN LATERAL (
-      SELECT FROM outbox.dispatch_in_lane o WHERE o.kind || '' BETWEEN k.kind AND k.kind
+      SELECT FROM outbox.dispatch_to_search o WHERE o.kind || '' BETWEEN k.kind AND k.kind
       ORDER BY o.kind || '' LIMIT 1) waiting LIMIT 1;
   END IF;
   IF t.ranks IS NOT NULL AND FOUND THEN
@@ -97,7 +100,8 @@ BEGIN
   ELSE
     choice := outbox.claim_level(t, 1, NULL, walked_to);
   END IF;
-  walked_to := choice.walked_to;
+  walked_to := replace(choice.walked_to, E'\x03', E'\x02');
+  has_more := has_more OR walked_to IS DISTINCT FROM choice.walked_to;
   taken := ended || choice.chosen;
 END $$;
 
@@ -130,6 +134,8 @@ DECLARE
   walked_to text := call ->> 'walked_to';
   taken bigint[] := '{}';
   dying json;
+  took record;
+  has_circuits boolean;
   has_more boolean := false;
   next_in_pace_s float8;
   waits_since timestamptz;
@@ -149,10 +155,12 @@ BEGIN
     t := outbox.begin_claim(t);
     locked_at := clock_timestamp();
   END IF;
+  SELECT version > (call ->> 'version')::integer, EXISTS (SELECT FROM outbox.dispatch_destinations)
+  INTO is_outdated, has_circuits FROM outbox.dispatch_schema;
   -- As a rule every attempt has succeeded, and no destination has ever failed.
   IF cardinality(written) = cardinality(settlements)
     AND NOT call @? '$.settle[*] ? (@.is_success != true)'
-    AND NOT EXISTS (SELECT FROM outbox.dispatch_destinations)
+    AND NOT has_circuits
   THEN
     results := array_fill('applied'::text, ARRAY[cardinality(written)]);
   ELSIF cardinality(settlements) > 0 THEN
@@ -163,7 +171,6 @@ BEGIN
     PERFORM outbox.catch_up(t.now, (settlements[place]).seq, call -> 'catch_up')
     FROM unnest(array_positions(circuits, 'closed')) place;
   END IF;
-  SELECT version > (call ->> 'version')::integer INTO is_outdated FROM outbox.dispatch_schema;
   IF alerts <> '{}' AND NOT is_outdated THEN
     PERFORM outbox.enter_alerts(
       t, ARRAY(SELECT seq FROM unnest(settlements) WHERE lock_token = ANY (written)), alerts);
@@ -173,7 +180,11 @@ BEGIN
   END IF;
 
   IF t.at_most IS NOT NULL AND NOT is_outdated THEN
-    SELECT * INTO walked_to, taken, dying, has_more FROM outbox.take(t, alerts, walked_to);
+    took := outbox.take(t, alerts, walked_to);
+    walked_to := took.walked_to;
+    taken := took.taken;
+    dying := took.dying;
+    has_more := took.has_more;
     IF NOT is_drain THEN
       has_more := outbox.note_sleep(t, cardinality(taken)) OR has_more;
     ELSIF taken = '{}' THEN

@@ -28,6 +28,7 @@ END $$;
 --   to_key          the destination as indexes have it
 --   ready           false while an earlier message of its ordering key may be unfinished
 --   is_later        true while it may not be due
+--   is_aside        true if it is not `ready` only because its lane was blocked (aside.sql)
 --   settled_token   the lock token of the latest settled claim
 --   moving_hold     the hold with which `outbox move` began to move it
 --   moving_token    new each time its move begins; the other database decides once for each token
@@ -84,6 +85,8 @@ CREATE TABLE outbox.dispatch_outbox (
   traceparent text,
   backoff_until float8,
   first_due_at float8,
+  is_aside boolean,
+  lost_attempt integer,
 
   CONSTRAINT max_attempts_is_positive CHECK (max_attempts > 0),
   CONSTRAINT lock_token_if_and_only_if_delivering
@@ -163,6 +166,10 @@ CREATE INDEX dispatch_released ON outbox.dispatch_outbox (dedup_key, created_at)
 CREATE INDEX dispatch_first_due ON outbox.dispatch_outbox (coalesce(first_due_at, created_at))
   WHERE status = 'pending' AND (first_due_at IS NOT NULL OR source = 'scheduler');
 
+-- This finds the messages of a lane that are set aside.
+CREATE INDEX dispatch_aside ON outbox.dispatch_outbox (to_key, kind, next_attempt_at, seq)
+  WHERE (is_aside AND NOT ready AND status = 'pending') IS TRUE;
+
 -- The history: one row for each move. With `settled_token`, a runner whose connection broke during
 -- a commit finds out whether its outcome was written. Rows do not commit in the order of `id`, so
 -- who follows the history goes by `written_by`, the transaction.
@@ -226,6 +233,8 @@ CREATE TABLE outbox.dispatch_holds (
   actor text NOT NULL,
   moving_to text
 );
+CREATE INDEX dispatch_hold_names ON outbox.dispatch_holds (left(coalesce(deliver_to, ordering_key, ''), 256));
+CREATE INDEX dispatch_hold_ends ON outbox.dispatch_holds (ends_at) WHERE ends_at IS NOT NULL;
 
 -- Destinations that have failed or have a pace. An enqueue never writes here, so the open
 -- transaction of a program delays no claim.
@@ -255,6 +264,7 @@ CREATE INDEX dispatch_paced ON outbox.dispatch_destinations (paced_until)
   WHERE paced_until IS NOT NULL;
 CREATE INDEX dispatch_throttled ON outbox.dispatch_destinations (throttled_until)
   WHERE throttled_until IS NOT NULL;
+CREATE INDEX dispatch_cooldown ON outbox.dispatch_destinations ((open_until - failed_at)) WHERE failed_at IS NOT NULL;
 
 -- The latest start in each lane that is waiting for its route's own pace.
 CREATE TABLE outbox.dispatch_lanes (
@@ -264,6 +274,23 @@ CREATE TABLE outbox.dispatch_lanes (
   paced_until float8 NOT NULL,
   PRIMARY KEY (to_key, kind)
 );
+CREATE INDEX dispatch_lane_ends ON outbox.dispatch_lanes (paced_until);
+CREATE INDEX dispatch_lane_starts ON outbox.dispatch_lanes ((kind || ''), paced_at);
+
+-- The lanes with messages that are set aside. One with a `cause` is asleep; see `blocks`.
+CREATE TABLE outbox.dispatch_aside_lanes (
+  to_key text COLLATE "C", kind text COLLATE "C", deliver_to text COLLATE "C" NOT NULL,
+  cause text COLLATE "C", wakes_at float8 NOT NULL DEFAULT '-infinity', PRIMARY KEY (to_key, kind));
+CREATE INDEX dispatch_asleep ON outbox.dispatch_aside_lanes (kind, cause, wakes_at) WHERE cause IS NOT NULL;
+CREATE INDEX dispatch_awake ON outbox.dispatch_aside_lanes (to_key, kind, wakes_at) WHERE cause IS NULL;
+CREATE INDEX dispatch_awake_by_kind ON outbox.dispatch_aside_lanes ((kind || ''), to_key) WHERE cause IS NULL;
+
+-- The destinations at which a block has ended early.
+CREATE TABLE outbox.dispatch_openings (to_key text COLLATE "C" NOT NULL);
+
+-- Where the next runner of some kinds continues (../turns.ts), and where `review_lanes` does.
+CREATE UNLOGGED TABLE outbox.dispatch_turns (
+  search text COLLATE "C" PRIMARY KEY, at float8 NOT NULL, walked_to text NOT NULL, starts text);
 
 -- The part of the runners' settings that the claim, triggers and other programs need.
 CREATE TABLE outbox.dispatch_routes (
@@ -400,4 +427,5 @@ CREATE INDEX dispatch_inbox_begun ON outbox.dispatch_inbox (begun_at) WHERE hold
 -- refuses a generated primary key, so writers fill `to_key` and `topic_key` with `short_key`.
 ALTER TABLE outbox.dispatch_schema REPLICA IDENTITY FULL;
 ALTER TABLE outbox.dispatch_marks REPLICA IDENTITY FULL;
+ALTER TABLE outbox.dispatch_openings REPLICA IDENTITY FULL;
 ALTER TABLE outbox.dispatch_uncounted REPLICA IDENTITY FULL;

@@ -99,3 +99,11 @@ CREATE INDEX main.dispatch_late ON dispatch_fallbacks (late_at) WHERE late_at IS
 -- This finds the late messages whose due time has moved.
 CREATE INDEX main.dispatch_first_due ON dispatch_outbox (coalesce(first_due_at, created_at))
   WHERE status = 'pending' AND (first_due_at IS NOT NULL OR source = 'scheduler');
+
+-- These keep the cost of a claim flat beside many holds, paces, pauses and sleeping lanes.
+CREATE INDEX main.dispatch_hold_names ON dispatch_holds (deliver_to, ordering_key);
+CREATE INDEX main.dispatch_lane_ends ON dispatch_lanes (paced_until);
+CREATE INDEX main.dispatch_lane_ends_by_kind ON dispatch_lanes (kind, paced_until);
+CREATE INDEX main.dispatch_throttled_since ON dispatch_destinations (throttled_at) WHERE throttled_at IS NOT NULL;
+CREATE INDEX main.dispatch_asleep ON dispatch_aside_lanes (kind, terms, wakes_at, deliver_to);
+CREATE INDEX main.dispatch_aside_to ON dispatch_aside_lanes (deliver_to);

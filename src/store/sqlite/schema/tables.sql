@@ -45,6 +45,7 @@ CREATE TABLE main.dispatch_edges (
 --   traceparent       the W3C trace context of the producer
 --   backoff_until     when it would have been due without a catch-up; an attempt that fails before
 --                     this time is not counted
+--   lost_attempt      the attempt before the latest claim, if its runner vanished
 --   first_due_at      when it, or a message that it replaced, was first due; null while that is
 --                     `next_attempt_at`
 --
@@ -84,7 +85,7 @@ CREATE TABLE main.dispatch_outbox (
   correlation_id TEXT,
   last_error TEXT,
   metadata TEXT NOT NULL DEFAULT '{}',
-  payload TEXT NOT NULL, dedup_released INTEGER NOT NULL DEFAULT 0, replaced_by TEXT, traceparent TEXT, backoff_until REAL, first_due_at REAL,
+  payload TEXT NOT NULL, dedup_released INTEGER NOT NULL DEFAULT 0, replaced_by TEXT, traceparent TEXT, backoff_until REAL, first_due_at REAL, lost_attempt INTEGER,
 
   CONSTRAINT seq_is_positive CHECK (seq > 0),
   CONSTRAINT id_is_32_hex_digits
@@ -238,6 +239,11 @@ CREATE TABLE main.dispatch_lanes (
   paced_boot TEXT,
   paced_s REAL,
   PRIMARY KEY (kind, deliver_to)
+) STRICT, WITHOUT ROWID;
+
+-- The lanes that ../aside.ts has listed. One with `terms` is asleep until `wakes_at`.
+CREATE TABLE main.dispatch_aside_lanes (
+  kind TEXT NOT NULL, deliver_to TEXT NOT NULL, terms INTEGER, wakes_at REAL, PRIMARY KEY (kind, deliver_to)
 ) STRICT, WITHOUT ROWID;
 
 -- The part of the runners' settings that triggers and other programs need. The empty kind stands

@@ -2,6 +2,7 @@
 
 -- Whether an unfinished message may be claimed. `waits_for` is the first earlier unfinished message
 -- with the same ordering key, and `held_by` is a matching hold. `may_go` is true if both are null.
+-- A hold may or may not name the destination and the key, which takes four searches of the index.
 CREATE VIEW main.dispatch_turn AS
 SELECT seq, waits_for, held_by, waits_for IS NULL AND held_by IS NULL AS may_go FROM (
   SELECT o.seq,
@@ -11,11 +12,12 @@ SELECT seq, waits_for, held_by, waits_for IS NULL AND held_by IS NULL AS may_go 
       ORDER BY p.seq LIMIT 1 ) AS waits_for,
     coalesce(
       (SELECT m.hold FROM dispatch_moving m WHERE m.seq = o.seq),
-      ( SELECT h.id FROM dispatch_holds h
-        WHERE (h.deliver_to IS NULL OR h.deliver_to = o.deliver_to)
-          AND (h.kind IS NULL OR h.kind = o.kind)
-          AND (h.ordering_key IS NULL OR h.ordering_key = o.ordering_key)
-        ORDER BY h.id LIMIT 1 )) AS held_by
+      CASE WHEN (SELECT min(id) FROM dispatch_holds) IS NOT NULL THEN (
+        SELECT min(h.id) FROM (SELECT 1 AS n UNION ALL SELECT 2 UNION ALL SELECT 3 UNION ALL SELECT 4)
+        CROSS JOIN dispatch_holds h INDEXED BY dispatch_hold_names
+        WHERE h.deliver_to IS CASE WHEN n & 1 THEN o.deliver_to END
+          AND h.ordering_key IS CASE WHEN n & 2 THEN o.ordering_key END
+          AND (h.kind IS NULL OR h.kind = o.kind)) END) AS held_by
   FROM dispatch_outbox o);
 
 -- The SQL interface for enqueuing; see enqueue.sql. A SELECT shows messages as they were requested,

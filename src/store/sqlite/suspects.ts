@@ -1,0 +1,34 @@
+/**
+ * A message may be what kills its runner, and must not take others with it. So among the messages
+ * that lost their previous attempt in a crash, a process runs one on its last attempt alone. One
+ * that lost two in a row starts only while none of the others runs.
+ */
+import { WORKER_NUMBER } from "../../core/stored_text.ts";
+import { type Choice, type ClaimNextOptions, OURS } from "./claim.ts";
+import { type Handle, statement } from "./sqlite.ts";
+
+const processOf = (holder: string): string =>
+  `substr(${holder}, 1, instr(${holder} || '${WORKER_NUMBER}', '${WORKER_NUMBER}') - 1)`;
+
+const KEPT_APART = `WITH crashed AS (
+    SELECT seq, holder, next_attempt_at > $now AS is_running, lost_attempt = attempt - 1 AS was_lost,
+      attempt + (next_attempt_at <= $now) >= max_attempts AS is_last,
+      (SELECT key FROM json_each($chosen) WHERE value = seq) AS place
+    FROM main.dispatch_outbox WHERE (status = 'delivering' OR lost_attempt = attempt) AND seq IN (
+      SELECT value FROM json_each($chosen) UNION ALL
+      SELECT seq FROM main.dispatch_outbox INDEXED BY dispatch_due WHERE ${OURS} AND status = 'delivering')
+  ), first AS (
+    SELECT * FROM crashed
+    WHERE place IS NOT NULL OR is_running AND was_lost AND ${processOf("holder")} = ${processOf("$holder")}
+    ORDER BY place, is_last DESC LIMIT 1)
+  SELECT c.seq FROM crashed c, first
+  WHERE c.seq <> first.seq AND NOT c.is_running AND (c.was_lost OR c.is_last OR first.is_last)`;
+
+/** Returns the messages to leave out, if some of the chosen ones are among them. */
+export function keptApart(db: Handle, chosen: Choice[], options: ClaimNextOptions): number[] {
+  if (!chosen.some(({ has_crashed }) => has_crashed)) return [];
+  const seqs = chosen.map(({ seq }) => seq);
+  const params = { now: options.now, holder: options.holder, chosen: JSON.stringify(seqs) };
+  const rows = statement<{ seq: number }>(db, KEPT_APART).all(params);
+  return rows.some(({ seq }) => seqs.includes(seq)) ? rows.map(({ seq }) => seq) : [];
+}

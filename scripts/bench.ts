@@ -12,6 +12,7 @@
  *   npm run bench -- --only 15          what schedules cost
  *   npm run bench -- --only 16          the SQLite worker: beside other queues, and with priorities
  *   npm run bench -- --only 17          a backlog for real ntfy and nginx, which limit its rate
+ *   npm run bench -- --only 18          many blocked destinations; on PostgreSQL this is goal 13
  *   npm run bench -- --growth           growth to 5 million rows: takes minutes more, and 15 GB
  *   npm run bench -- --only 6 --growth --sizes 1000,100000
  *   npm run bench -- postgres           the goals of PostgreSQL, on servers that it starts itself
@@ -53,6 +54,7 @@ import { isMet, type Line, type Results, table, updated } from "./bench/report.t
 import { scheduleCosts } from "./bench/schedules.ts";
 import { starts } from "./bench/start.ts";
 import { statusOfFile, statusOfServer } from "./bench/status.ts";
+import { tenantsOfFile, tenantsOfServer } from "./bench/tenants.ts";
 import { unrouted } from "./bench/unrouted.ts";
 import { waking } from "./bench/wake.ts";
 import { viewsOfFile, viewsOfServer } from "./bench/web/views.ts";
@@ -101,6 +103,7 @@ const ON_SQLITE: readonly Measurement[] = [
   { goals: [15], measure: (place) => scheduleCosts(place, ROUNDS) },
   { goals: [16], measure: (place) => sqliteWorker(place, ROUNDS) },
   { goals: [17], measure: rateLimits },
+  { goals: [18], measure: (place) => tenantsOfFile(place, ROUNDS) },
   { goals: [20], measure: (place) => statusOfFile(place, 20) },
 ];
 
@@ -118,6 +121,7 @@ const ON_POSTGRES: readonly Measurement[] = [
   { goals: [11], measure: () => oneWorker(Math.ceil(ROUNDS / 5)) },
   { goals: [12], measure: () => priorityRates(Math.ceil(ROUNDS / 5)) },
   { goals: [12], measure: slotsUntilServed },
+  { goals: [13], measure: () => tenantsOfServer(ROUNDS) },
   { goals: [20], measure: (place) => statusOfServer(place, 20) },
 ];
 

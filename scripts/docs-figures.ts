@@ -104,7 +104,7 @@ export function performanceTable(): string {
   const value = (prefix: string): string => figure(result(sqlite, prefix));
   const growth = result(sqlite, "claim of 8,").what.replace(/^.*?, /, "");
   return [
-    conditions(sqlite, "npm run bench -- --growth", [15, 16, 17]),
+    conditions(sqlite, "npm run bench -- --growth", [15, 16, 17, 18]),
     table(
       ["Measurement", "outbox", "Compared with"],
       [
@@ -274,7 +274,7 @@ export function postgresTable(): string {
   const [many, calls] = sides(postgres, "enqueueMany");
   const beside = "cost of a claim beside";
   return [
-    conditions(postgres, "npm run bench -- postgres", [12]),
+    conditions(postgres, "npm run bench -- postgres", [12, 13]),
     table(
       ["Queue", "Enqueue", "Handled, 8 at a time", "Handled, 64 at a time"],
       [
@@ -317,6 +317,28 @@ export function postgresTable(): string {
     values(postgres, ["Urgent message", "Result"], {
       "Free slots until it has one, beside 100,000 of low priority": "free slots",
     }),
+  ].join("\n\n");
+}
+
+export function blockedTable(): string {
+  const rows = {
+    "CPU for an unrelated message, if they wait for their `pace`": "CPU beside 5000 paced",
+    "If their circuit breakers are open": "CPU beside 5000 broken",
+    "If they are on hold": "CPU beside 5000 held",
+    "Longest time that a claim holds the lock": "longest claim lock",
+    "Longest wait of a paced message after its turn": "longest wait of a paced",
+  };
+  return [
+    conditionsOf(sqlite, "npm run bench --", 18),
+    conditionsOf(postgres, "npm run bench -- postgres", 13),
+    table(
+      ["Beside 5,000 blocked destinations", "SQLite", "PostgreSQL"],
+      Object.entries(rows).map(([label, name]) => [
+        label,
+        worst(sqlite, name),
+        worst(postgres, name),
+      ]),
+    ),
   ].join("\n\n");
 }
 

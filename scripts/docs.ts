@@ -7,6 +7,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import {
+  blockedTable,
   headlineFigures,
   performanceTable,
   postgresTable,
@@ -47,6 +48,7 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, () => string>>>>
     performance: performanceTable,
     worker: workerTable,
     postgres: postgresTable,
+    blocked: blockedTable,
     web: webTable,
   },
   "docs/reference/runner.md": { given: givenTable, unit: unitSection },

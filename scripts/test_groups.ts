@@ -96,6 +96,7 @@ export const SLOW: readonly string[] = [
   "library/schedules.test.ts",
   "library/prefetch.test.ts",
   "library/priority.test.ts",
+  "library/short_drains.test.ts",
   "library/tracing.test.ts",
   "postgres/turns.test.ts",
   "postgres/server_clock.test.ts",

@@ -7,6 +7,7 @@ import { BINARY } from "../cli/outbox.ts";
 import { sh, until, Workstation } from "../cli/running.ts";
 import { asUser } from "../fixtures/postgres/connecting.ts";
 import { freshRole, freshSchema } from "../fixtures/postgres/database.ts";
+import { asideOn } from "./aside.ts";
 import { pausesOn } from "./pauses.ts";
 import { buildRelease, COMPATIBLE, RELEASES, type Run, runWith, succeed } from "./releases.ts";
 import { requestsOf } from "./requests.ts";
@@ -110,6 +111,7 @@ describe.each(["05bde28", "a25a2cf"])(
 );
 
 describe.each(["SQLite", "PostgreSQL"])("the pauses and circuits of a25a2cf on %s", pausesOn);
+describe.each(["SQLite", "PostgreSQL"])("lanes that are set aside on %s", asideOn);
 
 const PAIRS = COMPATIBLE.flatMap((release) => [
   [release, "SQLite"],

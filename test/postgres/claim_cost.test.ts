@@ -75,6 +75,51 @@ test.each([
   expect((await readSoFar(db)) - before).toBeLessThan(120);
 });
 
+test.each([
+  ["holds", "dispatch_holds (deliver_to, created_at, actor) SELECT to_key, 0, 'test'"],
+  ["paces", "dispatch_lanes SELECT to_key, kind, outbox.clock(), 1e11"],
+  [
+    "circuits",
+    "dispatch_destinations (to_key, deliver_to, failed_at, open_until) SELECT to_key, to_key, outbox.clock(), 1e11",
+  ],
+  [
+    "pauses",
+    "dispatch_destinations (to_key, deliver_to, throttled_until) SELECT to_key, to_key, 1e11",
+  ],
+])("a pass reads few rows of any table beside many %s", async (_, block) => {
+  await using schema = await freshSchema();
+  const { db } = schema;
+  await db.run(`ALTER TABLE outbox.dispatch_outbox DISABLE TRIGGER dispatch_enters;
+    ${load(SORTS["for many destinations"])} INSERT INTO outbox.${block} FROM outbox.dispatch_outbox`);
+  const options = claiming({ atMost: 8, routeLimits: new Map([["ping", { paceS: 3_600 }]]) });
+  const claimant = new Claimant(db, hostEntropy);
+  await claimant.settleAndClaim(options);
+  // Only live rows count: the transactions of other tests keep dead index entries around.
+  const read = `SELECT sum(pg_stat_get_xact_tuples_fetched(oid)
+      + CASE relkind WHEN 'r' THEN pg_stat_get_xact_tuples_returned(oid) ELSE 0 END)::bigint
+    FROM pg_class WHERE relnamespace = '${schema.name}'::regnamespace`;
+  for (const statistics of [
+    "",
+    "ANALYZE outbox.dispatch_outbox, outbox.dispatch_aside_lanes, outbox." + block.split(" ")[0],
+  ]) {
+    await db.run(`BEGIN; ${load({ deliver_to: "'z'" }, 1)} ${statistics}`);
+    const before = await db.value<number>(read);
+    expect((await claimant.settleAndClaim(options)).taken).toHaveLength(1);
+    expect((await db.value<number>(read)) - before).toBeWithin(1, MANY / 4);
+    await db.run("ROLLBACK");
+  }
+});
+
+test("a claim of more than 24 messages is not encoded under the lock", async () => {
+  await using schema = await freshSchema();
+  await schema.db.run(
+    `ALTER TABLE outbox.dispatch_outbox DISABLE TRIGGER dispatch_enters; ${load({}, 25)}`,
+  );
+  const encoded = `SELECT json_agg(json_array_length(outbox.if_short(ARRAY(SELECT generate_series(1::bigint, n)))))
+    FROM generate_series(24, 25) n`;
+  expect(await schema.db.value<unknown>(encoded)).toEqual([24, null]);
+});
+
 test("a priority without messages reads no rows of other kinds", async () => {
   await using schema = await freshSchema();
   const { db } = schema;

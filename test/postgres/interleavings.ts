@@ -170,6 +170,28 @@ export const INTERLEAVINGS = {
     expect(await world.claim()).toEqual([]);
   },
 
+  "a resume that commits after a claim has set its messages aside": async (world) => {
+    await heldTenants(world);
+    const operator = await world.begin();
+    await operator.run(`DELETE FROM outbox.dispatch_holds WHERE deliver_to = 'held-0'`);
+    for (const _ of [1, 2]) expect(await beside(world, operator, world.claim())).toEqual([]);
+    expect(await world.count("dispatch_set_aside")).toBe(20);
+    await operator.run("COMMIT");
+    expect(await world.claimSeqs()).toEqual([1]);
+  },
+
+  "producers wait neither for a claim that sets their lane aside, nor for each other": async (
+    world,
+  ) => {
+    await heldTenants(world);
+    const [claim, program] = [await uncommitted(world, claiming()), await world.begin()];
+    await beside(world, claim, program.run(`SELECT outbox.enqueue('ping', 'held-0')`));
+    await beside(world, program, world.enqueue({ deliver_to: "held-0" }));
+    for (const open of [claim, program]) await open.run("COMMIT");
+    await world.sql(`DELETE FROM dispatch_holds WHERE deliver_to = 'held-0'`);
+    expect(await world.claimSeqs()).toEqual([1, 21, 22]);
+  },
+
   "a lease begins when the claim has its turn": async (world) => {
     const first = await uncommitted(world, claiming());
     await world.enqueue();
@@ -180,6 +202,11 @@ export const INTERLEAVINGS = {
     expect(only(await second).next_attempt_at).toBe(world.now + 15);
   },
 } satisfies Record<string, (world: PostgresWorld) => Promise<void>>;
+
+async function heldTenants(world: PostgresWorld): Promise<void> {
+  await world.enqueueAll(times(20, (n) => ({ deliver_to: `held-${n}` })));
+  for (let n = 0; n < 20; n += 1) await hold(world, { deliverTo: `held-${n}` });
+}
 
 /** Makes the pass of a runner, and stops before its commit. */
 async function uncommitted(world: PostgresWorld, options: SettleAndClaimOptions): Promise<Session> {

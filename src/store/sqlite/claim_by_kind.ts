@@ -65,6 +65,11 @@ const ROWS = `SELECT ${CHOICE}, c.open_until IS NOT NULL AS is_probe
     AND o.seq IN (${ROWS_OF_KIND} LIMIT $count + 0) AND ${LASTS}
   ORDER BY o.next_attempt_at, o.seq LIMIT $count + 0`;
 
+/** A new runner continues after this destination, or short runs would never reach the last names. */
+const LAST_STARTED = `SELECT d.deliver_to FROM (SELECT DISTINCT o.deliver_to ${READY_BY_KIND} AND o.kind = +$kind) waiting
+  CROSS JOIN main.dispatch_destinations d ON d.deliver_to = waiting.deliver_to
+  WHERE started_at IS NOT NULL ORDER BY started_at DESC, d.deliver_to DESC LIMIT 1`;
+
 /** Returns a search that serves `wanted` claims in this transaction. */
 export function searchByKind(db: Handle, level: Level, wanted: number): Search<Candidate> {
   const { options, kinds, isLimited } = level;
@@ -84,9 +89,13 @@ export function searchByKind(db: Handle, level: Level, wanted: number): Search<C
     const own = { ...params, kind, own_pace: pace === undefined ? null : JSON.stringify([kind]) };
     if (hasAside) wakeLanes(db, own);
     const search = (after: string): Candidate[] => candidates(db, own, after, most);
-    const after = before.get(kind) ?? "";
-    const found = search(after);
-    next.delete(kind);
+    let after = before.get(kind) ?? "";
+    let found = search(after);
+    if (found.length >= enough && !before.has(kind)) {
+      after = statement<Offer>(db, LAST_STARTED).get({ kind })?.deliver_to ?? "";
+      found = search(after);
+    }
+    next.set(kind, "");
     if (found.length < enough) return after === "" ? found : found.concat(search(""));
     next.set(kind, found.at(-1)?.deliver_to ?? "");
     return found;

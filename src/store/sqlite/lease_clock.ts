@@ -30,15 +30,12 @@ export function machineParams({ machine }: Pick<Moment, "machine">): Params {
  */
 export function alignLeases(db: Handle, { now, machine }: Moment, usualS = 0): void {
   if (machine === null) return;
-  // `status IN (…)` repeats the condition of the partial index `dispatch_due`. Without it, SQLite
-  // does not use the index.
   statement(
     db,
     `UPDATE main.dispatch_outbox SET next_attempt_at = $now + lease_ends_s - $machine_s
      WHERE seq IN (
-       SELECT s.seq FROM main.dispatch_outbox s INDEXED BY dispatch_due
-       WHERE s.status IN ('pending', 'delivering')
-         AND s.status = 'delivering'
+       SELECT s.seq FROM main.dispatch_outbox s INDEXED BY dispatch_flight
+       WHERE s.status = 'delivering'
          AND (s.next_attempt_at <= $now OR s.next_attempt_at > $now + $usual)
          AND s.lease_boot = $boot
          AND abs(

@@ -4,7 +4,7 @@
  * that lost two in a row starts only while none of the others runs.
  */
 import { WORKER_NUMBER } from "../../core/stored_text.ts";
-import { type Choice, type ClaimNextOptions, OURS } from "./claim.ts";
+import type { Choice, ClaimNextOptions } from "./claim.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
 const processOf = (holder: string): string =>
@@ -16,7 +16,7 @@ const KEPT_APART = `WITH crashed AS (
       (SELECT key FROM json_each($chosen) WHERE value = seq) AS place
     FROM main.dispatch_outbox WHERE (status = 'delivering' OR lost_attempt = attempt) AND seq IN (
       SELECT value FROM json_each($chosen) UNION ALL
-      SELECT seq FROM main.dispatch_outbox INDEXED BY dispatch_due WHERE ${OURS} AND status = 'delivering')
+      SELECT seq FROM main.dispatch_outbox INDEXED BY dispatch_flight WHERE status = 'delivering')
   ), first AS (
     SELECT * FROM crashed
     WHERE place IS NOT NULL OR is_running AND was_lost AND ${processOf("holder")} = ${processOf("$holder")}

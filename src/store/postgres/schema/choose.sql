@@ -7,8 +7,9 @@
 -- the destinations that are left it compares only some more than it needs, each with all its lanes.
 -- It begins after `walked_to` and returns where it stopped, so that thousands of destinations take
 -- turns at a fixed cost. A caller remembers the starts of only a few destinations, so more than 16
--- take their turns by name. It then returns only a suffix for the last claimed name, which sorts
--- before any other character: \x01 if it has seen all destinations, and otherwise \x02.
+-- take their turns by name, and go on doing so down to 8. It then returns only a suffix for the
+-- last claimed name, which sorts before any other character: \x01 if it has seen all destinations,
+-- and otherwise \x02.
 --
 -- Only destinations with a routed kind are searched. Where limits differ between lanes, each lane
 -- offers what it could start if it were alone.
@@ -60,7 +61,8 @@ BEGIN
       SELECT open_until, paced_until, throttled_until FROM outbox.dispatch_destinations
       WHERE has_circuits AND to_key = w.to_key LIMIT 1) d ON true
   ), by_name AS MATERIALIZED (
-    SELECT to_key FROM open WHERE t.starts IS NOT NULL OFFSET 16 LIMIT 1
+    SELECT to_key FROM open WHERE t.starts IS NOT NULL
+    OFFSET CASE WHEN right(walked_to, 1) = E'\x02' THEN 8 ELSE 16 END LIMIT 1
   ), offer AS MATERIALIZED (
     SELECT d.to_key, d.flight, d.room, d.step, first.seqs, first.due_ats
     FROM open d
@@ -170,7 +172,7 @@ BEGIN
   one_each := t;
   IF are_many THEN one_each.per_destination := 1; END IF;
   choice := outbox.walk_lanes(one_each, spare_steps, walked_to);
-  IF are_many AND cardinality(choice.chosen) < t.at_most AND choice.stopped_at IS NULL THEN
+  IF are_many AND cardinality(choice.chosen) < t.at_most AND (choice.stopped_at IS NULL OR choice.chosen <> '{}') THEN
     choice := outbox.walk_lanes(t, spare_steps, walked_to);
   END IF;
   walked_to := choice.walked_to;

@@ -11,7 +11,9 @@ BEGIN
     RAISE EXCEPTION 'dispatch: a claim needs READ COMMITTED, not %',
       upper(current_setting('transaction_isolation')) USING ERRCODE = 'OX020';
   END IF;
-  PERFORM pg_advisory_xact_lock('outbox.dispatch_outbox'::regclass::oid::integer, 0);
+  IF NOT pg_try_advisory_xact_lock('outbox.dispatch_outbox'::regclass::oid::integer, 0) THEN
+    PERFORM pg_advisory_xact_lock('outbox.dispatch_outbox'::regclass::oid::integer, 0);
+  END IF;
   t.now := outbox.clock();
   t.due_by := least(t.due_by, t.now);
 END $$;

@@ -136,6 +136,8 @@ DECLARE
   dying json;
   took record;
   has_circuits boolean;
+  is_unseen boolean;
+  is_asleep boolean;
   has_more boolean := false;
   next_in_pace_s float8;
   waits_since timestamptz;
@@ -155,8 +157,11 @@ BEGIN
     t := outbox.begin_claim(t);
     locked_at := clock_timestamp();
   END IF;
-  SELECT version > (call ->> 'version')::integer, EXISTS (SELECT FROM outbox.dispatch_destinations)
-  INTO is_outdated, has_circuits FROM outbox.dispatch_schema;
+  -- Each statement has a fixed cost, so one asks for all of these.
+  SELECT version > (call ->> 'version')::integer, EXISTS (SELECT FROM outbox.dispatch_destinations),
+    EXISTS (SELECT FROM outbox.dispatch_runners WHERE holder = t.holder AND abs(t.now - seen_at) >= 20),
+    EXISTS (SELECT FROM outbox.dispatch_sleepers WHERE holder = t.holder)
+  INTO is_outdated, has_circuits, is_unseen, is_asleep FROM outbox.dispatch_schema;
   -- As a rule every attempt has succeeded, and no destination has ever failed.
   IF cardinality(written) = cardinality(settlements)
     AND NOT call @? '$.settle[*] ? (@.is_success != true)'
@@ -185,7 +190,7 @@ BEGIN
     taken := took.taken;
     dying := took.dying;
     has_more := took.has_more;
-    IF NOT is_drain THEN
+    IF NOT is_drain AND (is_asleep OR taken = '{}') THEN
       has_more := outbox.note_sleep(t, cardinality(taken)) OR has_more;
     ELSIF taken = '{}' THEN
       t.look_ahead_s := coalesce((call ->> 'short_pause_s')::float8, 0);
@@ -195,7 +200,7 @@ BEGIN
   IF call -> 'enter' <> 'null' AND NOT is_outdated THEN
     PERFORM outbox.enter_runner(t, call -> 'enter', taken <> '{}');
   END IF;
-  PERFORM outbox.note_seen(t);
+  IF is_unseen THEN PERFORM outbox.note_seen(t); END IF;
 
   -- An earlier pass may have written these outcomes or releases without becoming durable. Only a
   -- commit that has written something waits for the disk, so this pass then records a token too.

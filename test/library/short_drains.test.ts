@@ -1,0 +1,37 @@
+/** Drains that are stopped early, as by a time limit, still reach every destination. */
+import { describe, expect, test } from "bun:test";
+import { application, ENGINES } from "../fixtures/library.ts";
+import { times } from "../fixtures/store/guards.ts";
+
+describe.each([...ENGINES])("%s", (engine) => {
+  test.each([
+    [40, {}],
+    [12, {}],
+    [40, { priority: "low" }],
+    [40, { concurrency: 2 }],
+    [96, { pace: "1ms" }],
+  ] as const)("%i destinations with a backlog, and the options %j", async (count, hook) => {
+    await using app = await application(engine);
+    const outbox = app.outbox({ hook });
+    for (let n = 0; n < count; n += 1)
+      await outbox.enqueueMany(
+        app.db,
+        times(24, () => ({ kind: "hook" as const, body: {}, deliver_to: `t${n + 10}` })),
+      );
+    const served = new Set<string>();
+    for (let drains = 0; drains < count / 2 && served.size < count; drains += 1) {
+      const end = new AbortController();
+      let handled = 0;
+      await outbox.drain(
+        {
+          hook({ dispatch }) {
+            served.add(dispatch.deliver_to);
+            if ((handled += 1) >= 4) end.abort();
+          },
+        },
+        { signal: end.signal, concurrency: 4 },
+      );
+    }
+    expect(served.size).toBe(count);
+  });
+});

@@ -16,6 +16,7 @@ import { claiming, FAILED, OK, request, settlement } from "../../test/fixtures/s
 import type { Place } from "./place.ts";
 import { inTurns, startLab } from "./postgres/lab.ts";
 import { BATCH, HOUR_S } from "./postgres/ours.ts";
+import { QUIET } from "./postgres/workers.ts";
 import type { Line } from "./report.ts";
 import { median, ratio } from "./rounds.ts";
 
@@ -48,7 +49,7 @@ export function tenantsOfFile(place: Place, rounds: number): Promise<Line[]> {
 }
 
 export async function tenantsOfServer(rounds: number): Promise<Line[]> {
-  await using lab = await startLab();
+  await using lab = await startLab(QUIET);
   return await measure(13, rounds, () => lab.database());
 }
 

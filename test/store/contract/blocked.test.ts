@@ -30,13 +30,13 @@ const BLOCKS = {
 type Block = keyof typeof BLOCKS;
 
 /** Gives each tenant two blocked messages. Returns a claim, and the first message of each. */
-async function blocked(world: World, by: Block, tenants = TENANTS) {
+async function blocked(world: World, by: Block) {
   const { limits, outcome } = BLOCKS[by];
-  const each = tenants.map((deliver_to) => ({ deliver_to }));
+  const each = TENANTS.map((deliver_to) => ({ deliver_to }));
   await world.enqueueAll(each.map((to) => ({ ...to, expires_at: world.now + 0.5 })));
-  const claims = await world.claim({ ...limits, atMost: tenants.length });
+  const claims = await world.claim({ ...limits, atMost: TENANTS.length });
   await world.claim(limits, { circuit, settle: claims.map((one) => settlement(one, outcome)) });
-  for (const deliverTo of by === "a hold" ? tenants : []) await hold(world, { deliverTo }, 30);
+  for (const deliverTo of by === "a hold" ? TENANTS : []) await hold(world, { deliverTo }, 30);
   const claim = async (
     other: Partial<Claim> = {},
     options: Partial<SettleAndClaimOptions> = {},
@@ -50,7 +50,7 @@ async function blocked(world: World, by: Block, tenants = TENANTS) {
   await world.enqueueAll(each);
   expect(await claim()).toEqual([]);
   // On SQLite, a held message is not even ready.
-  const asleep = by === "a hold" && world.engine === "sqlite" ? 0 : tenants.length;
+  const asleep = by === "a hold" && world.engine === "sqlite" ? 0 : TENANTS.length;
   expect(await world.count("dispatch_aside_lanes WHERE wakes_at > 0")).toBe(asleep);
   return { claim, firsts, limits };
 }
@@ -122,6 +122,19 @@ forEachEngine((open) => {
       expect(passed.nextInPaceMs).toBeWithin(28_900, 29_500);
     },
   );
+
+  test("destinations with several kinds stay blocked while their lanes are restored", async () => {
+    await using world = await open();
+    for (const deliverTo of TENANTS) await hold(world, { deliverTo }, 90);
+    for (const kind of ["a", "b"])
+      await world.enqueueAll(TENANTS.map((deliver_to) => ({ kind, deliver_to })));
+    await world.claim();
+    await world.sql("DELETE FROM dispatch_aside_lanes");
+    await world.pass(60);
+    expect(await world.claim()).toEqual([]);
+    await world.pass(30);
+    expect(await world.claim()).toHaveLength(40);
+  });
 
   test("a low priority does not pass a high one behind hundreds of holds", async () => {
     await using world = await open();

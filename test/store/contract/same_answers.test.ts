@@ -8,6 +8,7 @@ import { withEveryPassAside } from "../../fixtures/store/aside.ts";
 import { FeatureScenario } from "../../fixtures/store/comparison/features.ts";
 import { LifecycleScenario } from "../../fixtures/store/comparison/lifecycle.ts";
 import type { Scenario } from "../../fixtures/store/comparison/scenario.ts";
+import { TenantScenario } from "../../fixtures/store/comparison/tenants.ts";
 import { SqliteWorld } from "../../fixtures/store/engines.ts";
 import { times } from "../../fixtures/store/guards.ts";
 import type { World } from "../../fixtures/store/world.ts";
@@ -28,6 +29,10 @@ test.each(seeds(4))("both engines give the same answers in scenario %d", (seed) 
 
 test.each(seeds(24))("both engines give the same answers in scenario %d of the features", (seed) =>
   compare((world) => new FeatureScenario(world, seed), 300),
+);
+
+test.each(seeds(2))("both engines claim the same among many tenants, with seed %d", (seed) =>
+  compare((world) => new TenantScenario(world, seed), 12),
 );
 
 describe.each(["sqlite", "postgres"])("with every lane set aside on %s alone", (engine) => {

@@ -148,6 +148,7 @@ BEGIN
   INSERT INTO outbox.dispatch_turns (search, at, walked_to) VALUES ('review', t.now, last_key)
   ON CONFLICT (search) DO UPDATE SET at = t.now, walked_to = last_key;
   PERFORM outbox.set_aside(t, ARRAY(
-    SELECT deliver_to FROM outbox.dispatch_aside_lanes WHERE cause IS NULL LIMIT at_most)) WHERE last_key = '';
+    SELECT DISTINCT deliver_to FROM outbox.dispatch_aside_lanes WHERE cause IS NULL LIMIT at_most))
+  WHERE last_key = '';
   RETURN last_key <> '';
 END $$;

@@ -2,6 +2,7 @@
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { Workstation } from "../cli/running.ts";
 import { blocksOf } from "../docs/markdown.ts";
+import { textOf } from "../docs/pages.ts";
 import { Receiver } from "./receiver.ts";
 import { deliver, edited, follow, type Recipe, recipeOf, sectionOf } from "./recipe.ts";
 import { type ServiceName, SERVICES } from "./services.ts";
@@ -168,6 +169,16 @@ test.concurrent.each([
   expect(await trial.send(HI)).toEqual(["pending"]);
   trial.receiver.closed = null;
   expect(await trial.retry()).toEqual(["delivered"]);
+});
+
+test.concurrent("the last line of a failed command reaches Pushover", async () => {
+  using trial = await Trial.of("Pushover");
+  const script = blocksOf(textOf("docs/scripts.md")).find(({ text }) => text.includes("mktemp"));
+  await Bun.write(trial.place.file("report-failure"), script?.text ?? "");
+  const noisy = `for n in $(seq 30); do printf "%0199d日\\n" $n; done; echo "error: disk full"; exit 3`;
+  expect(await trial.place.sh(`sh report-failure sh -c '${noisy}'`)).toMatchObject({ code: 3 });
+  expect(await deliver(trial.place)).toEqual(["delivered"]);
+  expect(trial.texts()).toEqual([expect.stringMatching(/exited with 3[^]*error: disk full/)]);
 });
 
 test.concurrent("the executable sends each kind to its service", async () => {

@@ -30,7 +30,9 @@ const GATED = `${SCHEMA}
   ) LANGUAGE plpgsql AS $$
   BEGIN
     SELECT * INTO walked_to, chosen FROM outbox.search_ungated(t, steps, walked_to);
-    LOCK outbox.gate IN SHARE MODE;
+    -- A takeover is chosen twice, and the second choice counts.
+    IF current_setting('test.has_chosen', true) = 'yes' THEN LOCK outbox.gate IN SHARE MODE; END IF;
+    PERFORM set_config('test.has_chosen', 'yes', true);
   END $$`;
 
 test("a claim leaves a message whose lease is renewed just after it was chosen", async () => {

@@ -4,7 +4,7 @@
  * message back. The count begins again when a message starts that may go before it.
  */
 import { attendedSinceMs, hasFreeSlot, mayBeFaulty, undisturbedSinceMs } from "./attendance.ts";
-import { blockerOf, COOLDOWN, isOpen } from "./blockers.ts";
+import { blockerOf, COOLDOWN, isOpen, waitsAsSuspect } from "./blockers.ts";
 import { BAD, outageOf } from "./commands.ts";
 import type { Row } from "./journal.ts";
 import { isOffered, takesTurnsInProbing } from "./order.ts";
@@ -98,7 +98,8 @@ export function arrival(state: State): Check {
         if (attendedSinceMs(state, row.kind) > clock.monotonicMs() - 1_000)
           wait.all = wait.free = 0;
         const blocker = blockerOf(state, row, { at: clock.now(), house: houseOf(row.kind) });
-        const isWaiting = (blocker ?? COOLDOWN) === COOLDOWN && isAwaited(row);
+        const isWaiting =
+          (blocker ?? COOLDOWN) === COOLDOWN && isAwaited(row) && !waitsAsSuspect(state, row);
         wait.all += Number(isWaiting);
         wait.free = isWaiting && blocker === null ? wait.free + 1 : 0;
         if (wait.free > SOON)

@@ -2,6 +2,7 @@
  * Says what keeps a message from starting, from the rows alone: without caches, and without the SQL
  * of the claim.
  */
+import { isKeptApart } from "../../fixtures/store/suspects.ts";
 import type { Row } from "./journal.ts";
 import { type House, perDestinationOf, receiverOf, routeIn } from "./rules.ts";
 import { isLive, isOver, type State } from "./state.ts";
@@ -73,4 +74,12 @@ export function isOpen({ circuits, rules }: State, row: Row): boolean {
 /** Returns when the pause of its receiver ends or ended; null once that is forgotten. */
 export function pauseEndOf({ circuits, rules }: State, row: Row): number | null {
   return circuits.get(receiverOf(rules, row))?.throttled_until ?? null;
+}
+
+/** Whether some runner may not take the row, because it has another that was lost in a crash. */
+export function waitsAsSuspect({ rows, clock }: State, row: Row): boolean {
+  return isKeptApart(
+    row,
+    [...rows.values()].filter((other) => isLive(other, clock.now())),
+  );
 }

@@ -1,4 +1,5 @@
 /** Checks which of the messages that may start a runner claims: priorities, turns and age. */
+import { isKeptApart } from "../../fixtures/store/suspects.ts";
 import { blockerOf, isOpen } from "./blockers.ts";
 import type { Row } from "./journal.ts";
 import { isInPace } from "./pace.ts";
@@ -39,8 +40,10 @@ export function order(state: State): Check {
     const claims = transaction.claims.map(({ was }) => was);
     const kept = claims.filter((claim) => !undone.includes(claim));
     const all = [...rows.values()].filter((it) => !undone.some(({ seq }) => seq === it.seq));
+    const holder = transaction.pass?.options.holder;
+    const own = [...rows.values()].filter((it) => it.holder === holder && isLive(it, clock.now()));
     return all.filter((row) => {
-      if (isOver(row) || !isOffered(transaction, row)) return false;
+      if (isOver(row) || !isOffered(transaction, row) || isKeptApart(row, own)) return false;
       const others = all.filter((other) => other !== row);
       // A drain leaves a cooldown that ends after its start to the next run.
       const isFree = (time: number): boolean =>

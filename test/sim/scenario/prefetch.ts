@@ -1,6 +1,6 @@
 /** Checks that claiming ahead, and giving a claim back, does no harm to a message. */
 import { PAUSE_MS, unstarted } from "./attendance.ts";
-import { blockerOf } from "./blockers.ts";
+import { blockerOf, waitsAsSuspect } from "./blockers.ts";
 import type { Command } from "./commands.ts";
 import { isInPace } from "./pace.ts";
 import type { Process } from "./process.ts";
@@ -33,6 +33,7 @@ export function prefetch(state: State): Check {
         (own.includes(row.seq) ||
           (!isOver(row) &&
             isInPace(state, row) &&
+            !waitsAsSuspect(state, row) &&
             rules.routes[row.kind]?.perDestination === undefined &&
             blockerOf(state, row, { at: clock.now(), house: "worker" }) === null)),
     );

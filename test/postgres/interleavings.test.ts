@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { SCHEMA } from "../../src/store/postgres/schema.ts";
 import { Claimant } from "../../src/store/postgres/settle_and_claim.ts";
 import { PostgresWorld } from "../fixtures/postgres/world.ts";
+import { AT_ONCE } from "../fixtures/store/guards.ts";
 import { claiming, only, passOptions } from "../fixtures/store/world.ts";
 import { INTERLEAVINGS, waitsFor } from "./interleavings.ts";
 
@@ -30,9 +31,7 @@ const GATED = `${SCHEMA}
   ) LANGUAGE plpgsql AS $$
   BEGIN
     SELECT * INTO walked_to, chosen FROM outbox.search_ungated(t, steps, walked_to);
-    -- A takeover is chosen twice, and the second choice counts.
-    IF current_setting('test.has_chosen', true) = 'yes' THEN LOCK outbox.gate IN SHARE MODE; END IF;
-    PERFORM set_config('test.has_chosen', 'yes', true);
+    LOCK outbox.gate IN SHARE MODE;
   END $$`;
 
 test("a claim leaves a message whose lease is renewed just after it was chosen", async () => {
@@ -49,6 +48,18 @@ test("a claim leaves a message whose lease is renewed just after it was chosen",
   await gate.run("COMMIT");
   expect(await takeover).toEqual([]);
   expect(await world.row(1)).toMatchObject({ attempt: 1, next_attempt_at: world.now + 15 });
+});
+
+test("a claim leaves a message that is postponed just after it was chosen", async () => {
+  await using world = await PostgresWorld.open(GATED);
+  await world.enqueue();
+  const gate = await world.begin();
+  await gate.run(`LOCK outbox.gate`);
+  const claim = world.claimSeqs().catch(String);
+  expect(await waitsFor(world, gate, claim)).toBe(true);
+  await (await world.connect()).retry({ seq: 1 }, { ...AT_ONCE, dueInS: 60 });
+  await gate.run("COMMIT");
+  expect(await claim).toEqual([]);
 });
 
 /** Returns the schema in which this statement runs before each mark is left. */

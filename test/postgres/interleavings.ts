@@ -192,6 +192,18 @@ export const INTERLEAVINGS = {
     expect(await world.claimSeqs()).toEqual([1, 21, 22]);
   },
 
+  "holds that vanish without a trigger, and a lane without its row, delay by a minute": async (
+    world,
+  ) => {
+    await heldTenants(world);
+    for (const _ of [1, 2]) await world.claim();
+    await world.db.run(
+      `TRUNCATE dispatch_holds; DELETE FROM dispatch_aside_lanes WHERE to_key = 'held-0'`,
+    );
+    await world.pass(60);
+    expect(await world.claim()).toHaveLength(20);
+  },
+
   "a lease begins when the claim has its turn": async (world) => {
     const first = await uncommitted(world, claiming());
     await world.enqueue();

@@ -22,7 +22,7 @@ export const FAULTS: readonly Fault[] = [
     name: "a claim does not check the due time again under the row lock",
     text: "AND o.next_attempt_at <= t.due_by\n        AND o.moving_hold IS NULL",
     becomes: "AND o.moving_hold IS NULL",
-    foundBy: ["postgres/interleavings.test.ts", "renewed just after it was chosen"],
+    foundBy: ["postgres/interleavings.test.ts", "postponed just after it was chosen"],
   },
   {
     name: "a claim gives every kind the default lease",

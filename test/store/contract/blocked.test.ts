@@ -75,7 +75,7 @@ forEachEngine((open) => {
       await using world = await open();
       const { claim, firsts } = await blocked(world, by);
       await world.sql("DELETE FROM dispatch_aside_lanes");
-      await world.pass(60);
+      await world.pass(30);
       expect(await claim()).toEqual(firsts);
     });
   });

@@ -35,7 +35,8 @@ LANGUAGE sql STABLE AS $$
 $$;
 
 -- Puts the blocked lanes of these destinations to sleep, and sets some of their messages aside.
--- Deletes the rows of those that have none. Returns whether anything has changed.
+-- Deletes the rows of those that have none. Returns whether anything has changed. That pays neither
+-- for the first few lanes, nor in a dry run.
 CREATE FUNCTION outbox.set_aside(t outbox.claim_terms, destinations text[]) RETURNS boolean
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -128,7 +129,8 @@ DECLARE
   last_key text;
 BEGIN
   SELECT at, walked_to INTO review FROM outbox.dispatch_turns WHERE search = 'review';
-  IF review.walked_to = '' AND abs(t.now - review.at) < 60 THEN RETURN false; END IF;
+  IF review.walked_to = '' AND abs(t.now - review.at) < 60 AND EXISTS (SELECT FROM outbox.dispatch_aside_lanes)
+  THEN RETURN false; END IF;
   WITH RECURSIVE lane (n, to_key, kind, deliver_to) AS (
     (SELECT 1, to_key, kind, deliver_to FROM outbox.dispatch_set_aside
      WHERE to_key > coalesce(review.walked_to, '') ORDER BY 2, 3 LIMIT 1)

@@ -117,11 +117,8 @@ async function start(path: string, setup: Setup): Promise<Side> {
   const hooks = times(tenants, (n) => request({ kind: "hook", deliver_to: `tenant-${n}` }));
   await store.enqueue(hooks);
   await deliver(tenants, block === "broken" ? { ...FAILED, retryAfterMs: HOUR_S * 1_000 } : OK);
-  for (let n = 0; block === "held" && n < tenants; n += 1)
-    await store.hold(
-      { ...EVERYTHING, deliverTo: `tenant-${n}` },
-      { actor: "bench", forS: null, note: null },
-    );
+  for (const { deliver_to: deliverTo } of block === "held" ? hooks : [])
+    await store.hold({ ...EVERYTHING, deliverTo }, { actor: "bench", forS: null, note: null });
   await store.enqueue(hooks);
   passesMs.length = 0;
   const server = isServer(path) ? connectTo(path) : null;

@@ -25,7 +25,7 @@ test.each(RECIPES)(
     const yaml = recipe.yaml.replaceAll(/pace: \w+/g, "pace: 1ms");
     await follow(place, { sh: recipe.sh, yaml }, receiver.url.origin);
     const message = { body: { text: "hi", to: "me@mail.example" } };
-    await place.enqueue(...Array(5).fill(message));
+    await place.enqueue(...Array.from({ length: 5 }, () => message));
     expect(await deliver(place)).toEqual(Array(5).fill("pending"));
     expect(place.row(1).max_attempts).toBeGreaterThan(100);
 

@@ -3,11 +3,19 @@
  * libfaketime changes the clock, python3 and sqlite3 use the SQL view, curl, tmux and ntfy run the
  * recipes, and cron and systemd start a runner. `npm test` needs none of these.
  */
+import { basename } from "node:path";
 import { faketime } from "./faketime.ts";
 import { ensureRequirements } from "./requirements.ts";
 import { conclude, runLongStep, testFiles } from "./steps.ts";
 
 ensureRequirements("test:system");
-const tests = testFiles("test/system/**/*.test.ts");
-const step = { name: "system", args: ["--timeout=60000"], tests };
-conclude([await runLongStep(step, { LIBFAKETIME: faketime() ?? "" })]);
+// On Linux, a child's peak memory starts at that of its parent. The hostile tests limit it, so each
+// of their files gets a test process that no other file has grown.
+const byStep = Map.groupBy(testFiles("test/system/**/*.test.ts"), (file) =>
+  file.includes("/hostile/") ? `system-${basename(file, ".test.ts")}` : "system",
+);
+const env = { LIBFAKETIME: faketime() ?? "" };
+const results = [];
+for (const [name, tests] of byStep)
+  results.push(await runLongStep({ name, args: ["--timeout=60000"], tests }, env));
+conclude(results);

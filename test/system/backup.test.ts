@@ -87,7 +87,8 @@ test("a disk that is full is reported by its own name, and the older backup stay
   const copy = join(disk, "copy");
   mkdirSync(disk);
   await place.run(ENQUEUE, { stdout: ID });
-  const mount = ["mount", "-t", "tmpfs", "-o", "size=300k,mode=700", "tmpfs", disk];
+  // This has room for one copy, but not for two.
+  const mount = ["mount", "-t", "tmpfs", "-o", "size=450k,mode=700", "tmpfs", disk];
   expect(Bun.spawnSync(mount).exitCode).toBe(0);
   try {
     await place.run(["backup", "--quiet", copy]);

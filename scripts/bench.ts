@@ -18,6 +18,7 @@
  *   npm run bench -- postgres           the goals of PostgreSQL, on servers that it starts itself
  *   npm run bench -- postgres --only 10 several workers on a slow disk; 11 is one on a fast disk
  *   npm run bench -- postgres --only 12 priorities and turns, against a release
+ *   npm run bench -- postgres --only 14 what an open transaction costs
  *   npm run bench -- web                the page with a million messages: 1 SQLite, 2 PostgreSQL
  *
  * Other options: --rounds N (30; 15 for postgres, 7 for web), --json, --save FILE (the output of
@@ -47,6 +48,7 @@ import {
 import { priorityRates, slotsUntilServed } from "./bench/postgres/priorities.ts";
 import { batchRate, drainRates, enqueueRates } from "./bench/postgres/rates.ts";
 import { idleToStart, takeover } from "./bench/postgres/runners.ts";
+import { openTransaction } from "./bench/postgres/snapshot.ts";
 import { oneWorker, severalWorkers } from "./bench/postgres/workers.ts";
 import { rateLimits } from "./bench/rate_limits.ts";
 import { againstRelease } from "./bench/release.ts";
@@ -122,6 +124,7 @@ const ON_POSTGRES: readonly Measurement[] = [
   { goals: [12], measure: () => priorityRates(Math.ceil(ROUNDS / 5)) },
   { goals: [12], measure: slotsUntilServed },
   { goals: [13], measure: () => tenantsOfServer(ROUNDS) },
+  { goals: [14], measure: () => openTransaction(Math.ceil(ROUNDS / 3)) },
   { goals: [20], measure: (place) => statusOfServer(place, 20) },
 ];
 

@@ -20,6 +20,8 @@ export interface Run {
   readonly load: "add" | "addMany" | "work" | "overtake";
   readonly count: number;
   readonly concurrency?: number;
+  /** Whether handlers take 10 to 30 ms. */
+  readonly waits?: boolean;
   /** The priorities of the five kinds, and of a sixth that has no messages. */
   readonly priorities?: readonly Priority[];
   /** For `overtake`: the destinations of the backlog, and the workers that run in turn. */

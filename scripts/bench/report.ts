@@ -52,6 +52,31 @@ export function updated(stored: Results, fresh: Results): Results {
   };
 }
 
+/**
+ * Returns the conditions that all runs share.
+ * @throws Error if they differ, because their figures could not be compared
+ */
+export function sharedConditions(
+  results: readonly Omit<Results, "lines">[],
+): Record<"date" | "machine" | "bun" | "server", string> {
+  const runs = results.flatMap((run): Conditions[] => [run, ...(run.updates ?? [])]);
+  const shared = (key: "date" | "machine" | "bun" | "server"): string => {
+    const values = [...new Set(runs.flatMap((run) => run[key] ?? []))];
+    if (values.length > 1)
+      throw new Error(
+        `the stored benchmarks differ in their ${key} (${values.join("; ")}); ` +
+          "measure all of them again, on one machine and one day",
+      );
+    return values.join();
+  };
+  return {
+    date: shared("date"),
+    machine: shared("machine"),
+    bun: shared("bun"),
+    server: shared("server"),
+  };
+}
+
 export function isMet({ value, atMost, atLeast }: Line): boolean | null {
   if (atMost === undefined && atLeast === undefined) return null;
   if (value === null) return false;

@@ -26,6 +26,8 @@ const LOADS = {
   enqueueMany: { load: "addMany", count: 3_000 },
   "worker at 8": { load: "work", count: 1_000, concurrency: 8 },
   "worker at 64": { load: "work", count: 1_000, concurrency: 64 },
+  // The peers can divide ten slots evenly among the five kinds.
+  "waiting handlers at 10": { load: "work", count: 1_000, concurrency: 10, waits: true },
 } as const;
 
 const OURS = { queue: "outbox", runtime: "Node" } as const;

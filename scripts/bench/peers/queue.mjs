@@ -126,7 +126,11 @@ async function timed() {
     },
     async work() {
       let left = count;
-      await new Promise((end) => queue.work((n) => void (runs[n] += 1), () => --left || end()));
+      const handle = (n) => {
+        runs[n] += 1;
+        return more.waits ? sleep(10 + ((n * 13) % 21)) : undefined;
+      };
+      await new Promise((end) => queue.work(handle, () => --left || end()));
       if (runs.some((each) => each !== 1)) throw new Error("a job did not run exactly once");
     },
   };

@@ -7,7 +7,7 @@ import { BODY, KINDS, Ours, perSecond, type Queue } from "./ours.ts";
 
 export async function enqueueRates(rounds: number): Promise<readonly Line[]> {
   await using lab = await startLab();
-  const [ours, program] = [await Ours.start(lab), await startProgram(lab)];
+  const [ours, program] = [await startPeer(lab, "outbox"), await startProgram(lab)];
   const { peers, others, missing } = await startOthers(lab, 1, ["pg-boss", "graphile-worker"]);
   const ratesOf = await inTurns([ours, program, ...others], rounds, (side) => side.enqueue(250));
   const lines = [ours, program].flatMap((side) =>

@@ -32,7 +32,7 @@ const RATIOS = [
 export async function severalWorkers(rounds: number): Promise<readonly Line[]> {
   await using lab = await startLab(QUIET, SYNC_MS);
   const cells: { peer: Peer; workers: number; count: number }[] = [];
-  for (const name of [RELEASE, "outbox", PREFETCH, GRAPHILE, BATCHED]) {
+  for (const name of [RELEASE, "outbox", PREFETCH, GRAPHILE, BATCHED, "pg-boss in batches"]) {
     const peer = await startPeer(lab, name, KINDS);
     // This warms the process up, in less time than a round of all its cells would take.
     await peer.drain(1_280, { workers: 4, handlerMs: 2 });

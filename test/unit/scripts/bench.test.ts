@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { type Results, updated } from "../../../scripts/bench/report.ts";
+import { type Results, sharedConditions, updated } from "../../../scripts/bench/report.ts";
 import { meanRatio } from "../../../scripts/bench/rounds.ts";
 
 /** A run on a date, whose lines are named after it. */
@@ -36,6 +36,19 @@ test("the growth curves stay unless they were measured again", () => {
   const stored = { ...run("old", [1, 6]), growth: "old" };
   expect(updated(stored, run("new", [1])).growth).toBe("old");
   expect(updated(stored, { ...run("new", [6]), growth: "new" }).growth).toBe("new");
+});
+
+test("figures are published only if they come from one machine and one day", () => {
+  const file = run("a", [1, 2]);
+  const server = { ...file, server: "18" };
+  expect(sharedConditions([file, server])).toEqual({
+    date: "a",
+    machine: "m",
+    bun: "1",
+    server: "18",
+  });
+  expect(() => sharedConditions([file, { ...server, machine: "n" }])).toThrow("machine (m; n)");
+  expect(() => sharedConditions([updated(file, run("b", [2]))])).toThrow("date (a; b)");
 });
 
 test("meanRatio() weighs twice and half as fast equally, and gives two standard errors", () => {

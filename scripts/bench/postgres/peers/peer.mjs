@@ -27,6 +27,7 @@ async function ours(options, priorities = {}) {
   await outbox.install();
   return {
     unfinished: () => "outbox.dispatch_outbox WHERE status IN ('pending', 'delivering')",
+    add: () => outbox.enqueue(pool, KIND, BODY),
     addMany: ({ length }) =>
       pool.query(
         `SELECT count(outbox.enqueue('k' || n % $3, 'k' || n % $3, $1::text))

@@ -60,7 +60,7 @@ export const REQUIREMENTS: Readonly<Record<string, readonly Requirement[]>> = {
   "test:system": [
     ROOT_USER,
     FAKETIME,
-    ..."cron curl fish python3 shellcheck sqlite3 strace tmux vim zsh"
+    ..."apprise cron curl fish python3 shellcheck sqlite3 strace tmux vim zsh"
       .split(" ")
       .map((name) => program(name)),
     program("busybox", "busybox-static"),

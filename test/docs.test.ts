@@ -299,7 +299,7 @@ test("the dead man's switch fires only when its last delay is over, and can be r
   expect([overdue + arm, overdue, overdue].map(alertsAfter)).toEqual(["0\n", "1\n", "2\n"]);
 });
 
-test("the hook for Claude Code turns a limit notice into a prompt in its pane", () => {
+test("the hook for Claude Code turns a limit notice into a prompt, even in a deleted directory", () => {
   const page = "docs/heartbeats.md";
   using reader = readerOf(page);
   const blocks = ["init --tmux", "mkdir", "TMUX_PANE"].map((text) => blockWith(page, text));
@@ -310,7 +310,8 @@ test("the hook for Claude Code turns a limit notice into a prompt in its pane", 
       "~/input.json",
       JSON.stringify({ error: matcher, last_assistant_message: notice }),
     );
-    expect(reader.sh(`TMUX_PANE=%0 ${hooks[0].command} < ~/input.json`).code).toBe(0);
+    const hook = `TMUX_PANE=%0 ${hooks[0].command} < ~/input.json`;
+    expect(reader.sh(`mkdir ~/worktree; cd ~/worktree; rmdir ~/worktree; ${hook}`).code).toBe(0);
     return JSON.parse(reader.sh("outbox ls --status pending --json").text).next_attempt_at;
   };
   expect(pingFor("API Error: Rate limit reached") - hostClock.now()).toBeWithin(800, 902);
@@ -546,11 +547,9 @@ test("npm start prints the README's outage, and ends with the recovery", () => {
   // Settings, commands and output are indented, and the narration is not.
   const shown = demo.text.replaceAll(/^(?! {2}).*\n/gm, "");
   const [, ...route] = blockWith("README.md", "alert:").text.split("\n");
-  // The demo leaves out the heartbeat and the scheduled ping that come before.
-  const screen = blockWith("README.md", "outbox ls")
-    .text.replace(" 3  pending", " 1  pending")
-    .replace(" Next due in 5h.", "");
-  const story = `dispatch:\n retry_for: 3d\n routes:\n${route.join("\n")}${screen}`;
+  // The demo leaves out the heartbeat that comes before.
+  const screen = blockWith("README.md", "outbox ls").text.replace(" 2  pending", " 1  pending");
+  const story = `dispatch:\n retry_for: 3d\n${route.join("\n")}${screen}`;
   const { documented, seen } = screens();
   expect(seen(shown)).toBe(documented(story));
   expect(demo.text).toMatch(/disk is full\n\n.*arrived.*\n$/);

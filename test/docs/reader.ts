@@ -78,6 +78,7 @@ const STAND_INS: Readonly<Record<string, string>> = {
   jq: JQ,
   launchctl: `#!/bin/sh\necho "launchctl $*" >> "$HOME/asked.txt"\n`,
   "notify-send": `#!/bin/sh\necho "notify-send $*" >> "$HOME/asked.txt"\n`,
+  apprise: `#!/bin/sh\necho "apprise $*" >> "$HOME/asked.txt"\n`,
   mail: `#!/bin/sh\necho "mail $*: $(cat)" >> "$HOME/asked.txt"\n`,
   tmux: TMUX,
   ps: `#!/bin/sh\n[ "$1" = -Aww ] || exec /bin/ps "$@"\necho "7 1 7 S+ staged agent"\n`,

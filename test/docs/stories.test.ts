@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { Webhook } from "standardwebhooks";
 import { firstWrong } from "./follow.ts";
 import { blocksOf } from "./markdown.ts";
-import { readerOf, textOf } from "./pages.ts";
+import { blockWith, readerOf, textOf } from "./pages.ts";
 import type { Reader } from "./reader.ts";
 
 setDefaultTimeout(60_000);
@@ -30,10 +30,12 @@ const parsed = (lines: string) =>
     .map((line) => JSON.parse(line));
 
 /** Follows a page, and returns the requests that its `.example` hosts got. */
-async function follow(reader: Reader, page: string) {
+async function follow(reader: Reader, page: string, skipped = "") {
   await using receiver = Bun.spawn([process.execPath, "-e", RECEIVER], { cwd: reader.home });
   const origin = new TextDecoder().decode((await receiver.stdout.getReader().read()).value).trim();
-  const text = textOf(page).replaceAll(/https:\/\/\w+\.example/g, origin);
+  const text = textOf(page)
+    .replace(skipped, "")
+    .replaceAll(/https:\/\/\w+\.example/g, origin);
   expect(firstWrong(reader, blocksOf(text))).toBeNull();
   expect(reader.exposed()).toEqual([]);
   return parsed(read(reader, "~/requests.jsonl"));
@@ -49,8 +51,8 @@ test("each message of the README arrives once, where the README says", async () 
   const requests = await follow(reader, "README.md");
   expect(statuses(reader)).toEqual([
     "heartbeat delivered",
-    "revival_ping pending",
     "alert delivered",
+    "revival_ping pending",
     "chat delivered",
     "bill acked",
   ]);
@@ -71,6 +73,17 @@ test("each message of the README arrives once, where the README says", async () 
 
   expect(statuses(reader, "--db ~/shop/shop.db")).toEqual(["order_paid delivered"]);
   expect(reader.sh("cd ~/shop && node shop.mjs").text).toBe("invoice for order 7\n");
+});
+
+test("the README works for a reader who skips the tmux step", async () => {
+  using reader = readerOf("README.md");
+  await follow(reader, "README.md", blockWith("README.md", "init --tmux").text);
+  expect(statuses(reader)).toEqual([
+    "heartbeat delivered",
+    "alert delivered",
+    "chat delivered",
+    "bill acked",
+  ]);
 });
 
 test("each message of the webhook guide reaches its URL, with its token or signature", async () => {

@@ -35,7 +35,7 @@ export function edited({ sh, yaml }: Recipe, part: string | RegExp, replacement 
 
 export async function follow(place: Workstation, recipe: Recipe, origin: string): Promise<void> {
   const local = (text: string): string => {
-    const replaced = text.replaceAll(/https:\/\/\w+\.example(?=\/)/g, origin);
+    const replaced = text.replaceAll(/\w+:\/\/\w+\.example(?=\/)/g, origin);
     if (replaced.replaceAll(origin, "").includes("://")) throw new Error(`a real host: ${text}`);
     return replaced;
   };

@@ -1,5 +1,4 @@
 /** The view of one message: what `show` prints, without the token. */
-import * as v from "valibot";
 import { shownSummary } from "../../core/stored_text.ts";
 import { multilineTexts } from "../../app/content.ts";
 import type { Source } from "../../app/databases.ts";
@@ -29,16 +28,13 @@ import type { Explained } from "../../diagnostics/explain.ts";
 import { inShell, onMessage } from "../../diagnostics/fixes.ts";
 import type { Found } from "../../store/view.ts";
 import type { Field, Frame, Message, Fix, Tone } from "../shapes.ts";
-import { parseQuery, single } from "./query.ts";
 import type { Reader } from "./reader.ts";
 import { rowOf } from "./row.ts";
 import { resumeFix, scopeOf, shownFix } from "./problems.ts";
 
-const QUERY = v.object({ id: v.pipe(single, v.optional(v.string(), ""), v.trim()) });
-
 /** @throws OutboxError `no` if there is no such message; another kind if its source is away */
 export async function messageView(reader: Reader, query: URLSearchParams): Promise<Message> {
-  const text = parseQuery(QUERY, query).id;
+  const text = query.get("id")?.trim() ?? "";
   const given = readRef(text);
   const inspector = createInspector(reader.context);
   const sources = await knownSources(inspector);

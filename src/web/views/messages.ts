@@ -1,5 +1,4 @@
 /** The list of messages: what `ls` prints, page by page, with counts. */
-import * as v from "valibot";
 import { namingByPath, type Source } from "../../app/databases.ts";
 import { type Filter, parseFilter, selectionIn } from "../../app/filters.ts";
 import type { OpenSource, Unopened } from "../../app/open.ts";
@@ -21,7 +20,6 @@ import type { Count, Messages, Problem, Suggestion } from "../shapes.ts";
 import { blockersOf } from "./blockers.ts";
 import { nameChoices, reasonChoices } from "./choices.ts";
 import { Cursor, type Entry, PAGE_ROWS, pageOf } from "./paging.ts";
-import { parseQuery, single } from "./query.ts";
 import type { Reader } from "./reader.ts";
 import { rowOf } from "./row.ts";
 import { shownProblem } from "./problems.ts";
@@ -54,36 +52,24 @@ interface Part extends Pick<Messages, "blockers" | "isHeld"> {
   readonly errors: readonly Suggestion[];
 }
 
-const QUERY = v.object({
-  source: v.pipe(
-    v.array(v.string()),
-    v.filterItems((text) => text !== ""),
-  ),
-  after: single,
-  upto: single,
-});
-
 /** @throws OutboxError `usage` for a filter that `ls` refuses too */
 export async function messagesView(reader: Reader, query: URLSearchParams): Promise<Messages> {
-  const input = parseQuery(QUERY, query);
   const filter = parseFilter([...query].filter(setsFilter), reader.context);
-  const [after, upto] = [new Cursor(input.after ?? null), new Cursor(input.upto ?? null)];
-  const suggestFor = input.after ? undefined : filter.search;
+  const [after, upto] = [new Cursor(query.get("after")), new Cursor(query.get("upto"))];
+  const suggestFor = query.get("after") ? undefined : filter.search;
   const inspector = createInspector(reader.context);
   const sources = await knownSources(inspector);
-  const { answers: parts, unopened } = await reader.readAll(
-    chosen(sources, input.source),
-    (source) => {
-      const mayChange = !reader.frame([source]).isReadOnly;
-      return partOf(source, { filter, after, upto, mayChange, suggestFor }, inspector);
-    },
-  );
+  const shown = chosen(sources, query.getAll("source").filter(Boolean));
+  const { answers: parts, unopened } = await reader.readAll(shown, (source) => {
+    const mayChange = !reader.frame([source]).isReadOnly;
+    return partOf(source, { filter, after, upto, mayChange, suggestFor }, inspector);
+  });
   for (const { source, top } of parts) upto.set(source, top);
   const counts = Object.fromEntries(
     STATUSES.map((status) => [status, sum(parts.map((part) => part.counts[status]))]),
   );
   return {
-    ...reader.frame(sources, chosen(sources, input.source)),
+    ...reader.frame(sources, shown),
     ...(await pageOf(
       parts.map(({ entries }) => entries),
       after,

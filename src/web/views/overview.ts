@@ -1,5 +1,4 @@
 /** The first view: what `status` prints, with metrics by time and by destination. */
-import * as v from "valibot";
 import { shownError } from "../../app/secrets.ts";
 import {
   type Content,
@@ -11,6 +10,7 @@ import {
   whoDelivers,
 } from "../../app/status.ts";
 import { createInspector } from "../../app/surroundings.ts";
+import { OutboxError } from "../../core/errors.ts";
 import { shortened } from "../../core/format.ts";
 import { escapeControls } from "../../core/text.ts";
 import { needsAttention } from "../../diagnostics/problems.ts";
@@ -20,7 +20,6 @@ import type { Dead, Destination, Overview, Params, Range } from "../shapes.ts";
 import { busiest, destinationsOf } from "./destinations.ts";
 import { exactLooks, linkedTotals } from "./links.ts";
 import { looksIn, metricsOf, RANGES, type Timed, totalsIn } from "./metrics.ts";
-import { parseQuery, single } from "./query.ts";
 import type { Reader } from "./reader.ts";
 import { shownFix, problemsOf } from "./problems.ts";
 
@@ -31,14 +30,12 @@ interface Detailed extends Timed {
   readonly exact: ReadonlyMap<string, Params>;
 }
 
-const RANGE = v.picklist(
-  ["hour", "day", "week", "auto"],
-  ({ input }) => `invalid range "${shortened(String(input))}"`,
-);
-const QUERY = v.object({ range: v.pipe(single, v.optional(RANGE)) });
-
 export async function overviewView(reader: Reader, query: URLSearchParams): Promise<Overview> {
-  const { range = "day" } = parseQuery(QUERY, query, "use hour, day, week or auto");
+  const range = query.get("range") ?? "day";
+  if (range !== "hour" && range !== "day" && range !== "week" && range !== "auto") {
+    const hint = "use hour, day, week or auto";
+    throw new OutboxError("usage", `invalid range "${shortened(range)}"`, hint);
+  }
   const overview = await overviewOf(reader, range === "auto" ? "day" : range);
   if (range !== "auto" || overview.figures === null) return overview;
   const { from, firstBucket, stepS } = overview.figures;

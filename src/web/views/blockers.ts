@@ -1,6 +1,5 @@
 /** The holds and open circuit breakers that concern a list, each with the fix that ends it. */
 import { currentHolds } from "../../app/holds.ts";
-import type { OpenSource } from "../../app/open.ts";
 import type { Inspector } from "../../app/surroundings.ts";
 import { capitalized } from "../../core/text.ts";
 import { heldBy, lasting } from "../../diagnostics/causes.ts";
@@ -10,15 +9,15 @@ import { problem } from "../../diagnostics/problems.ts";
 import type { Hold, Selection } from "../../store/view.ts";
 import type { Messages } from "../shapes.ts";
 import { resumeFix, scopeOf, shownFix, shownProblem } from "./problems.ts";
+import type { ViewedSource } from "./reader.ts";
 
 /** @param rows a page of the list. For a destination, their holds count whatever their scope. */
 export async function blockersOf(
-  source: OpenSource,
+  source: ViewedSource,
   { selection, rows }: { readonly selection: Selection; readonly rows: readonly Explainable[] },
   inspector: Inspector,
-  mayChange: boolean,
 ): Promise<Pick<Messages, "blockers" | "isHeld">> {
-  const { store, naming } = source;
+  const { store, naming, mayChange } = source;
   const { to = [] } = selection;
   const view = { ...inspector.view, naming, now: await store.now() };
   const listed = new Set(to.length === 0 ? [] : rows.map(({ held_by }) => held_by));

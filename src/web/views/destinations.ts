@@ -12,16 +12,16 @@ import type { Store } from "../../store/store.ts";
 import { age, formatCount } from "../page/words.ts";
 import type { Destination, Overview } from "../shapes.ts";
 import { resumeFix, scopeOf, shownFix } from "./problems.ts";
+import type { ViewedSource } from "./reader.ts";
 
 const MOST_DESTINATIONS = 20;
 const MOST_UNACKNOWLEDGED = 200;
 
 export async function destinationsOf(
-  source: OpenSource,
+  source: ViewedSource,
   content: Content,
   withinS: number,
   inspector: Inspector,
-  mayChange: boolean,
 ): Promise<readonly Destination[]> {
   const searcher = await source.store.searcher();
   const traffic = await searcher.destinations({ withinS, atMost: MOST_DESTINATIONS + 1 });
@@ -37,7 +37,7 @@ export async function destinationsOf(
       hasAbandoned: left > 0,
       waiting: waiting + left,
       failing,
-      mayChange,
+      mayChange: source.mayChange,
       running: running - left,
       delivered,
       failed,

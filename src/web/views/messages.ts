@@ -1,7 +1,7 @@
 /** The list of messages: what `ls` prints, page by page, with counts. */
 import { namingByPath, type Source } from "../../app/databases.ts";
 import { type Filter, parseFilter, selectionIn } from "../../app/filters.ts";
-import type { OpenSource, Unopened } from "../../app/open.ts";
+import type { Unopened } from "../../app/open.ts";
 import { type Matches, searchMessages, withPreviews } from "../../app/search.ts";
 import { knownSources, wrongSettings } from "../../app/status.ts";
 import { type Inspector, createInspector, surroundingsOf } from "../../app/surroundings.ts";
@@ -20,7 +20,7 @@ import type { Count, Messages, Problem, Suggestion } from "../shapes.ts";
 import { blockersOf } from "./blockers.ts";
 import { nameChoices, reasonChoices } from "./choices.ts";
 import { Cursor, type Entry, PAGE_ROWS, pageOf } from "./paging.ts";
-import type { Reader } from "./reader.ts";
+import type { Reader, ViewedSource } from "./reader.ts";
 import { rowOf } from "./row.ts";
 import { shownProblem } from "./problems.ts";
 import { matchingErrors, suggestionsOf } from "./suggestions.ts";
@@ -30,7 +30,6 @@ const SEARCH_MS = 50;
 const NEWER_MS = 20;
 
 interface Asked {
-  readonly mayChange: boolean;
   readonly filter: Filter;
   readonly after: Cursor;
   readonly upto: Cursor;
@@ -60,10 +59,9 @@ export async function messagesView(reader: Reader, query: URLSearchParams): Prom
   const inspector = createInspector(reader.context);
   const sources = await knownSources(inspector);
   const shown = chosen(sources, query.getAll("source").filter(Boolean));
-  const { answers: parts, unopened } = await reader.readAll(shown, (source) => {
-    const mayChange = !reader.frame([source]).isReadOnly;
-    return partOf(source, { filter, after, upto, mayChange, suggestFor }, inspector);
-  });
+  const { answers: parts, unopened } = await reader.readAll(shown, (source) =>
+    partOf(source, { filter, after, upto, suggestFor }, inspector),
+  );
   for (const { source, top } of parts) upto.set(source, top);
   const counts = Object.fromEntries(
     STATUSES.map((status) => [status, sum(parts.map((part) => part.counts[status]))]),
@@ -98,7 +96,7 @@ function chosen(sources: readonly Source[], names: readonly string[]): readonly 
   throw new OutboxError("usage", `unknown source "${shortened(unknown)}"`, hint);
 }
 
-async function partOf(source: OpenSource, asked: Asked, inspector: Inspector): Promise<Part> {
+async function partOf(source: ViewedSource, asked: Asked, inspector: Inspector): Promise<Part> {
   const { store, aheadS } = source;
   const selection = selectionIn(asked.filter, aheadS);
   const searcher = await store.searcher();
@@ -113,11 +111,11 @@ async function partOf(source: OpenSource, asked: Asked, inspector: Inspector): P
     top,
     ...numbers,
     hasFailing: await hasFailingIn(store, page, inspector.context.clock),
-    entries: await entriesOf(matches, source, inspector, asked.mayChange),
+    entries: await entriesOf(matches, source, inspector),
     kinds: await store.names("kind"),
     destinations: await store.names("deliver_to"),
     errors: asked.suggestFor === undefined ? [] : await matchingErrors(source, asked.suggestFor),
-    ...(await blockersOf(source, { selection, rows: matches.rows }, inspector, asked.mayChange)),
+    ...(await blockersOf(source, { selection, rows: matches.rows }, inspector)),
   };
 }
 
@@ -180,11 +178,10 @@ async function byContent(
 
 async function entriesOf(
   { rows, previews, stoppedAt: after }: Matches,
-  source: OpenSource,
+  source: ViewedSource,
   inspector: Inspector,
-  mayChange: boolean,
 ): Promise<readonly Entry[]> {
-  const { store, naming, aheadS } = source;
+  const { store, naming, aheadS, mayChange } = source;
   const around = await surroundingsOf(rows, store, naming, inspector);
   const unreached =
     after === null ? [] : await store.list({ selection: {}, limit: 1, oldestFirst: false, after });

@@ -16,7 +16,12 @@ const SILENT_MS = 1_000;
 /** The longest wait for a lock. It also decides how long a server may take for an answer. */
 const BUSY_MS = 2_000;
 
-type Work<T> = (source: OpenSource) => Promise<T>;
+export interface ViewedSource extends OpenSource {
+  /** False if the dashboard, or its role in this source, is read-only. */
+  readonly mayChange: boolean;
+}
+
+type Work<T> = (source: ViewedSource) => Promise<T>;
 
 interface ReaderOptions {
   readonly readOnly: boolean;
@@ -96,7 +101,8 @@ export class Reader {
     try {
       const answer = await withStore(options, context, async (store) => {
         this.mayChange.set(source.path, (await store.health())?.mayChange ?? true);
-        return work({ ...source, store, aheadS: await clockAheadS(store, context) });
+        const mayChange = !this.frame([source]).isReadOnly;
+        return work({ ...source, store, mayChange, aheadS: await clockAheadS(store, context) });
       });
       this.silent.delete(source.path);
       return answer;

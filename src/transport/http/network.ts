@@ -23,7 +23,7 @@ export const hostNetwork: Network = {
   },
 };
 
-export interface Post extends Content {
+export interface Post extends Pick<Content, "headers" | "body"> {
   readonly url: URL;
   readonly method: Endpoint["method"];
   readonly tls: TlsFiles & { readonly serverName?: string };

@@ -89,9 +89,6 @@ function wholeJson([part]: readonly Part[], message: CommandFields): string | nu
 export interface Content {
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array<ArrayBuffer>;
-}
-
-export interface BuiltContent extends Content {
   /** The secrets that only this request contains. */
   readonly secrets: readonly string[];
   /** Why the request can never be sent, or null. */
@@ -104,7 +101,7 @@ export function buildContent(
   message: CommandFields,
   now: number,
   userAgent: string,
-): BuiltContent {
+): Content {
   const body = Buffer.from(renderBody(endpoint, message));
   const timestamp = String(Math.floor(now));
   const headers: Record<string, string> = {

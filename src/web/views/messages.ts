@@ -16,14 +16,14 @@ import { summarize } from "../../diagnostics/explain.ts";
 import { isWithdrawn } from "../../store/operations.ts";
 import type { Store } from "../../store/store.ts";
 import type { Page, Selection } from "../../store/view.ts";
-import type { Count, Messages, Problem, Suggestion } from "../shapes.ts";
+import type { Count, Messages, Problem } from "../shapes.ts";
 import { blockersOf } from "./blockers.ts";
 import { nameChoices, reasonChoices } from "./choices.ts";
 import { Cursor, type Entry, PAGE_ROWS, pageOf } from "./paging.ts";
 import type { Reader, ViewedSource } from "./reader.ts";
 import { rowOf } from "./row.ts";
 import { shownProblem } from "./problems.ts";
-import { matchingErrors, suggestionsOf } from "./suggestions.ts";
+import { type Candidates, matchingErrors, suggestionsOf } from "./suggestions.ts";
 
 /** How long one request scans for content, and how much of that may go to newer messages. */
 const SEARCH_MS = 50;
@@ -38,7 +38,7 @@ interface Asked {
 }
 
 /** What one source adds to the list. */
-interface Part extends Pick<Messages, "blockers" | "isHeld"> {
+interface Part extends Candidates, Pick<Messages, "blockers" | "isHeld"> {
   readonly source: Source;
   readonly top: number;
   readonly entries: readonly Entry[];
@@ -46,9 +46,6 @@ interface Part extends Pick<Messages, "blockers" | "isHeld"> {
   readonly counts: Readonly<Record<Status, Count>>;
   readonly newer: Count;
   readonly hasFailing: boolean;
-  readonly kinds: readonly string[];
-  readonly destinations: readonly string[];
-  readonly errors: readonly Suggestion[];
 }
 
 /** @throws OutboxError `usage` for a filter that `ls` refuses too */

@@ -45,14 +45,14 @@ export async function matchingErrors(
   return found;
 }
 
-interface Found {
+export interface Candidates {
   readonly destinations: readonly string[];
   readonly kinds: readonly string[];
   readonly errors: readonly Suggestion[];
 }
 
 /** Chooses among what all sources have. The shortest names come first, as the closest matches. */
-export function suggestionsOf(search: string, found: readonly Found[]): readonly Suggestion[] {
+export function suggestionsOf(search: string, found: readonly Candidates[]): readonly Suggestion[] {
   const named = (label: string, flag: string, of: "destinations" | "kinds"): Suggestion[] =>
     [...new Set(found.flatMap((each) => each[of]))]
       .map((value) => ({ label, text: escapeControls(value), look: { [flag]: value } }))

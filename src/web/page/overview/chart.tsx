@@ -113,16 +113,10 @@ function Plot({ metrics, chosen, onChoose }: PlotProps) {
   );
 }
 
-interface StripProps {
-  readonly metrics: Metrics;
-  readonly series: Series;
-  readonly chosen: number | null;
-}
-
 /** Keeps the highest bar off the strip above it. */
 const HEADROOM = 12;
 
-function Strip({ metrics, series, chosen }: StripProps) {
+function Strip({ metrics, series, chosen }: Omit<PlotProps, "onChoose"> & { series: Series }) {
   const { buckets } = metrics;
   const column = { y: -HEADROOM, height: 100 + HEADROOM };
   // What waits is a level, so its bars join to an area.

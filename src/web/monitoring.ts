@@ -18,15 +18,6 @@ export function serveMonitoring(
   { endpoint, onError }: MonitoringOptions,
 ): Promise<Bun.Server<undefined>> {
   const scrape = createScraper(context);
-  const metrics = async (): Promise<Response> => {
-    try {
-      const page = await scrape({ sources: worker.sources() });
-      return respond(200, page, { "content-type": PROMETHEUS_TEXT });
-    } catch (error) {
-      onError(error);
-      return respond(500, "cannot read the metrics; see the runner's log\n");
-    }
-  };
   return listen(endpoint, context.uid, async (request, server) => {
     // Any website can make its own name resolve to the loopback.
     if (endpoint.host === undefined && !isLoopback(request.headers.get("host") ?? "localhost"))
@@ -36,12 +27,18 @@ export function serveMonitoring(
       return respond(404, "not found; use /metrics or /healthz\n");
     if (!["GET", "HEAD"].includes(request.method))
       return respond(405, "method not allowed\n", { allow: "GET, HEAD" });
-    if (path === "/metrics") {
-      server.timeout(request, 60);
-      return metrics();
+    if (path === "/healthz") {
+      const health = worker.health();
+      return Response.json(health, { status: health.healthy ? 200 : 503, headers: SAFE_HEADERS });
     }
-    const health = worker.health();
-    return Response.json(health, { status: health.healthy ? 200 : 503, headers: SAFE_HEADERS });
+    server.timeout(request, 60);
+    try {
+      const page = await scrape({ sources: worker.sources() });
+      return respond(200, page, { "content-type": PROMETHEUS_TEXT });
+    } catch (error) {
+      onError(error);
+      return respond(500, "cannot read the metrics; see the runner's log\n");
+    }
   });
 }
 

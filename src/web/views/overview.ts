@@ -76,11 +76,7 @@ async function overviewOf(reader: Reader, range: Range): Promise<Overview> {
     headline,
     line: [rest, ...whoDelivers(read)].join(" "),
     firstSteps: facts.isFresh ? firstSteps(facts).map((step) => shownFix(step)) : [],
-    troubles: problemsOf(
-      facts,
-      (sources) => reader.isDenied(sources),
-      (content) => details.get(content)?.exact,
-    ),
+    troubles: problemsOf(facts, reader, (content) => details.get(content)?.exact),
     figures: read.length === 0 ? null : metricsOf(read, range, frame.now),
     ...busiest(read.flatMap(({ destinations }) => destinations)),
     dead: deadOf(read),

@@ -7,11 +7,12 @@ import { byFilter, type Fix } from "../../diagnostics/fixes.ts";
 import { type Problem, problemKey } from "../../diagnostics/problems.ts";
 import type * as Shape from "../shapes.ts";
 import { looksOf } from "./links.ts";
+import type { Reader } from "./reader.ts";
 
 /** @param exactIn returns what `exactLooks` found in a source */
 export function problemsOf(
   { problems, sources }: StatusReport,
-  isDenied: (sources: readonly Source[]) => boolean,
+  reader: Reader,
   exactIn: (content: Content | null) => ReadonlyMap<string, Shape.Params> | undefined,
 ): readonly Shape.Problem[] {
   const groups = sources.flatMap(({ content }) => content?.groups ?? []);
@@ -31,7 +32,7 @@ export function problemsOf(
       lookLabel: look === undefined || look === exact ? null : labelOf(look),
       resume: isCircuit ? resumeFix(first.deliver_to, own.source) : null,
     };
-    if (!isDenied([own, ...others].map(({ source }) => source))) return shown;
+    if (!reader.isDenied([own, ...others].map(({ source }) => source))) return shown;
     const remedies = shown.remedies.map((fix) => ({ ...fix, verb: null, terms: {} }));
     return { ...shown, remedies, resume: null };
   });

@@ -4,11 +4,11 @@ import { capitalized, escapeControls } from "../../../core/text.ts";
 import type { Message } from "../../shapes.ts";
 import { urlOf, queryOf } from "../url.ts";
 import { Link, redirect } from "../navigation.tsx";
-import { FixButtons, FixCommands } from "../parts/fixes.tsx";
+import { FixCommands, StepButtons } from "../parts/fixes.tsx";
 import { Lines, Linked, Stored, Time } from "../parts/text.tsx";
 import { Section, View } from "../parts/view.tsx";
 import { useLive } from "../server/hooks.ts";
-import { fixesOn } from "../steps.ts";
+import { fixesOn, stepsOfFixes } from "../steps.ts";
 import { counted, inOwnZone, momentOf, statusWord } from "../words.ts";
 import { Attempts } from "./attempts.tsx";
 
@@ -65,7 +65,7 @@ function Reason({ message }: Props) {
         </p>
       )}
       <FixCommands of={fixes} />
-      <FixButtons of={fixes} subject="why" />
+      <StepButtons of={stepsOfFixes(fixes)} subject="why" />
     </header>
   );
 }

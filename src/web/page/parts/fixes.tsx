@@ -2,7 +2,7 @@
 import { createContext } from "preact";
 import { useContext } from "preact/hooks";
 import type { Fix } from "../../shapes.ts";
-import { type Step, stepsOfFixes } from "../steps.ts";
+import type { Step } from "../steps.ts";
 import { Command } from "./command.tsx";
 import { Stored } from "./text.tsx";
 
@@ -32,10 +32,6 @@ export function StepButtons({ of, subject }: { of: readonly Step[]; subject: str
       ))}
     </div>
   );
-}
-
-export function FixButtons({ of, subject }: { of: readonly Fix[]; subject: string }) {
-  return <StepButtons of={stepsOfFixes(of)} subject={subject} />;
 }
 
 export function FixCommands({ of }: { of: readonly Fix[] }) {

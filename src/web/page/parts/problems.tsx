@@ -1,8 +1,8 @@
 /** Lists what is in the way, each with its reason, one main fix, and the others folded away. */
 import { useId } from "preact/hooks";
 import type { Problem } from "../../shapes.ts";
-import { fixesOn } from "../steps.ts";
-import { FixButtons, FixCommands } from "./fixes.tsx";
+import { fixesOn, stepsOfFixes } from "../steps.ts";
+import { FixCommands, StepButtons } from "./fixes.tsx";
 import { Linked, Source, Stored } from "./text.tsx";
 
 export function Problems({ of }: { of: readonly Problem[] }) {
@@ -47,12 +47,12 @@ function Item({ problem }: { problem: Problem }) {
         {lookLabel !== null && <Linked text={lookLabel} look={look} />}
         <FixCommands of={main} />
       </div>
-      <FixButtons of={main} subject={id} />
+      <StepButtons of={stepsOfFixes(main)} subject={id} />
       {others.length > 0 && (
         <details>
           <summary aria-describedby={id}>Other options</summary>
           <FixCommands of={others} />
-          <FixButtons of={others} subject={id} />
+          <StepButtons of={stepsOfFixes(others)} subject={id} />
         </details>
       )}
     </li>

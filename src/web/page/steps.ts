@@ -33,27 +33,17 @@ export function stepsFor(filter: Filter, hasFailing = false, isHeld = false): re
 }
 
 function stepsByStatus(filter: Filter): readonly Step[] {
-  const step = (label: string, verb: Verb, params = filter): Step => ({
-    label,
-    verb,
-    params,
-  });
-  const purge = step("Purge", "purge");
-  switch (statusOf(filter)) {
-    case "pending":
-      return [step("Retry now", "retry"), ...holdOf(filter), step("Cancel", "cancel")];
-    case "dead_letter":
-    case "cancelled":
-      return [step("Retry", "retry"), purge];
-    case "expired":
-      return [step("Retry with 1-day expiry", "retry", [...filter, ["expires-in", "1d"]]), purge];
-    case "replaced":
-    case "delivered":
-    case "acked":
-      return [purge];
-    default:
-      return filter.some(([name]) => HOLD_SCOPES.includes(name)) ? holdOf(filter) : [];
-  }
+  const status = statusOf(filter);
+  if (status === "pending")
+    return [
+      { label: "Retry now", verb: "retry", params: filter },
+      ...holdOf(filter),
+      { label: "Cancel", verb: "cancel", params: filter },
+    ];
+  const steps = ROW_STEPS.filter(({ statuses }) => statuses.includes(status));
+  if (steps.length === 0 && filter.some(([name]) => HOLD_SCOPES.includes(name)))
+    return holdOf(filter);
+  return steps.map(({ label, verb, params }) => ({ label, verb, params: [...filter, ...params] }));
 }
 
 const ROW_STEPS: readonly (Step & { readonly statuses: readonly string[] })[] = [

@@ -7,6 +7,7 @@ import { HoldFields, type HoldOptions, holdParams } from "./hold_fields.tsx";
 import { queryOf } from "./url.ts";
 import { Command } from "./parts/command.tsx";
 import { Clipped, Lines, Stored } from "./parts/text.tsx";
+import type { Failure } from "./server/answer.ts";
 import { connection } from "./server/connection.ts";
 import { isNumberOf, needsNumber, type Step } from "./steps.ts";
 import { counted, formatCount } from "./words.ts";
@@ -81,16 +82,18 @@ export function Dialog({ step, onClose }: { step: Step; onClose: (done: Done | n
     const path = `api/change?${queryOf([["plan", preview.plan ?? ""]])}`;
     const { value, failure } = await connection.ask<ChangeReport>(path, "POST");
     connection.refreshViews();
-    if (failure)
-      setStage({
-        is: "failed",
-        title: "Could not confirm the change",
-        says: [capitalized(failure.text)],
-      });
+    if (failure) setStage(failed("Could not confirm the change", failure));
     else if (value.isDone) close({ ...value, command: preview.command });
     else setStage({ is: "failed", title: "Some changes were not applied", says: value.says });
   };
 
+  const closeButton = (
+    <div class="buttons">
+      <button type="button" onClick={leave}>
+        Close
+      </button>
+    </div>
+  );
   return (
     <dialog
       ref={dialog}
@@ -99,8 +102,21 @@ export function Dialog({ step, onClose }: { step: Step; onClose: (done: Done | n
       aria-labelledby="question"
       aria-describedby="consequence"
     >
-      {stage.is === "counting" && <Counting onLeave={leave} />}
-      {stage.is === "failed" && <Failed title={stage.title} says={stage.says} onLeave={leave} />}
+      {stage.is === "counting" && (
+        <>
+          <p id="question">Counting messages…</p>
+          {closeButton}
+        </>
+      )}
+      {stage.is === "failed" && (
+        <div role="alert">
+          <h2 id="question">{stage.title}</h2>
+          <div id="consequence">
+            <Lines of={stage.says} />
+          </div>
+          {closeButton}
+        </div>
+      )}
       {"preview" in stage && (
         <Question
           step={step}
@@ -125,38 +141,11 @@ export function Dialog({ step, onClose }: { step: Step; onClose: (done: Done | n
 async function previewOf({ verb, params }: Step): Promise<Stage> {
   const path = `api/preview?${queryOf([["verb", verb], ...params])}`;
   const { value, failure } = await connection.ask<Preview>(path);
-  if (failure)
-    return { is: "failed", title: "Could not load the preview", says: [capitalized(failure.text)] };
-  return { is: "asking", preview: value };
+  return failure ? failed("Could not load the preview", failure) : { is: "asking", preview: value };
 }
 
-function Counting({ onLeave }: { onLeave: () => void }) {
-  return (
-    <>
-      <p id="question">Counting messages…</p>
-      <div class="buttons">
-        <button type="button" onClick={onLeave}>
-          Close
-        </button>
-      </div>
-    </>
-  );
-}
-
-function Failed(props: { title: string; says: readonly string[]; onLeave: () => void }) {
-  return (
-    <div role="alert">
-      <h2 id="question">{props.title}</h2>
-      <div id="consequence">
-        <Lines of={props.says} />
-      </div>
-      <div class="buttons">
-        <button type="button" onClick={props.onLeave}>
-          Close
-        </button>
-      </div>
-    </div>
-  );
+function failed(title: string, { text }: Failure): Stage {
+  return { is: "failed", title, says: [capitalized(text)] };
 }
 
 interface QuestionProps {

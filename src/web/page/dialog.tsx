@@ -6,7 +6,7 @@ import type { ChangeReport, Preview } from "../change_shapes.ts";
 import { HoldFields, type HoldOptions, holdParams } from "./hold_fields.tsx";
 import { queryOf } from "./url.ts";
 import { Command } from "./parts/command.tsx";
-import { Clipped, Lines, Stored } from "./parts/text.tsx";
+import { Clipped, Lines, Text } from "./parts/text.tsx";
 import type { Failure } from "./server/answer.ts";
 import { connection } from "./server/connection.ts";
 import { isNumberOf, needsNumber, type Step } from "./steps.ts";
@@ -169,12 +169,8 @@ function Question({ step, preview, isWorking, onConfirm, onLeave, children }: Qu
   };
   return (
     <form onSubmit={submit}>
-      <h2 id="question">
-        <Stored text={preview.title} />
-      </h2>
-      <p id="consequence">
-        <Stored text={preview.what} />
-      </p>
+      <Text as="h2" id="question" text={preview.title} />
+      <Text as="p" id="consequence" text={preview.what} />
       {preview.destinations.length > 0 && <Recipients {...preview} />}
       <div class="blocked">
         <Lines of={preview.notes} />

@@ -2,7 +2,7 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { shortDuration } from "../../../core/duration.ts";
 import type { Attempt, Message } from "../../shapes.ts";
-import { Clipped, Stored, Time } from "../parts/text.tsx";
+import { Clipped, Stored, Text, Time } from "../parts/text.tsx";
 import { Section } from "../parts/view.tsx";
 import { findError } from "../../../core/error_line.ts";
 import { age, attemptsText, counted, isUnderWay, lastLine, momentOf } from "../words.ts";
@@ -83,9 +83,7 @@ function Item({ attempt, isLatest, now }: { attempt: Attempt; isLatest: boolean;
           <b class="numeric">{number}</b>
           <Time at={startedAt} text={momentOf(startedAt, now)} />
           <span class="numeric">{tookMs !== null && shortDuration(tookMs)}</span>
-          <span class={tone}>
-            <Stored text={result} />
-          </span>
+          <Text as="span" class={tone} text={result} />
           <span class="output soft">
             <Clipped text={findError(head + tail) ?? lastLine(tail || head)} />
           </span>

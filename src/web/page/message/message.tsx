@@ -5,7 +5,7 @@ import type { Message } from "../../shapes.ts";
 import { urlOf, queryOf } from "../url.ts";
 import { Link, redirect } from "../navigation.tsx";
 import { FixCommands, StepButtons } from "../parts/fixes.tsx";
-import { Lines, Linked, Stored, Time } from "../parts/text.tsx";
+import { Lines, Linked, Stored, Text, Time } from "../parts/text.tsx";
 import { Section, View } from "../parts/view.tsx";
 import { useLive } from "../server/hooks.ts";
 import { fixesOn, stepsOfFixes } from "../steps.ts";
@@ -55,15 +55,9 @@ function Reason({ message }: Props) {
         <span class={tone}>{statusWord(status)}</span> · <Stored text={kind} /> to{" "}
         <Stored text={to} />
       </p>
-      <h1 id="why">
-        <Stored text={why} />
-      </h1>
+      <Text as="h1" id="why" text={why} />
       <Lines of={then} />
-      {said !== null && (
-        <p class="output">
-          <Stored text={said} />
-        </p>
-      )}
+      {said !== null && <Text as="p" class="output" text={said} />}
       <FixCommands of={fixes} />
       <StepButtons of={stepsOfFixes(fixes)} subject="why" />
     </header>
@@ -75,22 +69,14 @@ function Content({ message }: Props) {
     <Section title="Body">
       {message.texts.map(({ path, text }) => (
         <div key={path} class="multiline">
-          <p class="note clipped">
-            <Stored text={path} />
-          </p>
-          <pre tabIndex={0} role="group" aria-label={`Lines of ${path}`}>
-            <Stored text={text} />
-          </pre>
+          <Text as="p" class="note clipped" text={path} />
+          <Text as="pre" tabIndex={0} role="group" aria-label={`Lines of ${path}`} text={text} />
         </div>
       ))}
-      <pre tabIndex={0} role="group" aria-label="Body">
-        <Stored text={message.body} />
-      </pre>
+      <Text as="pre" tabIndex={0} role="group" aria-label="Body" text={message.body} />
       <details class="envelope">
         <summary>Full envelope</summary>
-        <pre tabIndex={0} role="group" aria-label="Envelope">
-          <Stored text={message.envelope} />
-        </pre>
+        <Text as="pre" tabIndex={0} role="group" aria-label="Envelope" text={message.envelope} />
       </details>
     </Section>
   );
@@ -155,12 +141,8 @@ function Log({ heads, entries, now }: LogProps) {
               <Time at={at} text={momentOf(at, now)} />
             </td>
             {status !== undefined && <td>{statusWord(status)}</td>}
-            <td class="what">
-              <Stored text={what} />
-            </td>
-            <td class="who soft">
-              <Stored text={who} />
-            </td>
+            <Text as="td" class="what" text={what} />
+            <Text as="td" class="who soft" text={who} />
           </tr>
         ))}
       </tbody>

@@ -5,7 +5,7 @@ import { urlOf } from "../url.ts";
 import { go, hasModifier, Link } from "../navigation.tsx";
 import type { Placed } from "../parts/in_place.ts";
 import { useSteadyRows } from "../parts/steady_rows.ts";
-import { Clipped, Stored, Time } from "../parts/text.tsx";
+import { Clipped, Stored, Text, Time } from "../parts/text.tsx";
 import { shortUrls } from "../short_urls.ts";
 import { age, statusWord } from "../words.ts";
 import type { RowSelection } from "./selection.ts";
@@ -122,9 +122,7 @@ function MessageRow({ row, isGone, now, isAiming, url, selection }: RowProps) {
         {url === undefined ? (
           <Clipped text={row.to} />
         ) : (
-          <span class="url" title={row.to}>
-            <Stored text={url} />
-          </span>
+          <Text as="span" class="url" title={row.to} text={url} />
         )}
       </td>
       <td class="preview">
@@ -139,9 +137,7 @@ function MessageRow({ row, isGone, now, isAiming, url, selection }: RowProps) {
       <td class="brief" title={`${row.brief}\n${row.said ?? ""}`.trim()}>
         <Stored text={isGone ? "no longer in this list" : row.undated} />
         {hasErrorLine.current && (
-          <span class="output soft clipped">
-            <Stored text={isGone ? "" : (row.said ?? "")} />
-          </span>
+          <Text as="span" class="output soft clipped" text={isGone ? "" : (row.said ?? "")} />
         )}
       </td>
       <td class="age numeric">

@@ -3,7 +3,7 @@ import type { Metrics, Overview, Range, Fix } from "../../shapes.ts";
 import { RANGES } from "../url.ts";
 import { Link } from "../navigation.tsx";
 import { Command } from "../parts/command.tsx";
-import { Stored } from "../parts/text.tsx";
+import { Text } from "../parts/text.tsx";
 import { Problems } from "../parts/problems.tsx";
 import { Section, View } from "../parts/view.tsx";
 import { useLive } from "../server/hooks.ts";
@@ -26,12 +26,8 @@ function Content(overview: Overview) {
   return (
     <>
       <header class="lead">
-        <h1 aria-live="polite">
-          <Stored text={headline} />
-        </h1>
-        <p>
-          <Stored text={line} />
-        </p>
+        <Text as="h1" aria-live="polite" text={headline} />
+        <Text as="p" text={line} />
       </header>
       <Problems of={problems} />
       {state === "fresh" && <FirstSteps of={firstSteps} />}

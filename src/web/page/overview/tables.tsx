@@ -3,7 +3,7 @@ import { useId } from "preact/hooks";
 import type { Dead, Destination, Params } from "../../shapes.ts";
 import { StepButtons } from "../parts/fixes.tsx";
 import { useSteadyRows } from "../parts/steady_rows.ts";
-import { Linked, Source, Stored } from "../parts/text.tsx";
+import { Linked, Source, Stored, Text } from "../parts/text.tsx";
 import { Section } from "../parts/view.tsx";
 import { shortUrls } from "../short_urls.ts";
 import { retryFailing, stepsOfFixes } from "../steps.ts";
@@ -95,11 +95,7 @@ export function DeadLetters({ of }: { of: readonly Dead[] }) {
             <div>
               <Linked text={why} look={look} />
               <span class="soft">, latest {newest}</span>
-              {example !== null && (
-                <p class="soft" title={example}>
-                  <Stored text={example} />
-                </p>
-              )}
+              {example !== null && <Text as="p" class="soft" title={example} text={example} />}
             </div>
           </li>
         ))}

@@ -4,7 +4,7 @@ import { useContext } from "preact/hooks";
 import type { Fix } from "../../shapes.ts";
 import type { Step } from "../steps.ts";
 import { Command } from "./command.tsx";
-import { Stored } from "./text.tsx";
+import { Text } from "./text.tsx";
 
 export const Steering = createContext<{
   readonly isReadOnly: boolean;
@@ -42,9 +42,7 @@ export function FixCommands({ of }: { of: readonly Fix[] }) {
     <ul class="commands">
       {fixes.map(({ label, command, isCopyable }) => (
         <li key={command}>
-          <span class="soft">
-            <Stored text={label} />
-          </span>
+          <Text as="span" class="soft" text={label} />
           <Command text={command} isCopyable={isCopyable} />
         </li>
       ))}

@@ -3,7 +3,7 @@ import { useId } from "preact/hooks";
 import type { Problem } from "../../shapes.ts";
 import { fixesOn, stepsOfFixes } from "../steps.ts";
 import { FixCommands, StepButtons } from "./fixes.tsx";
-import { Linked, Source, Stored } from "./text.tsx";
+import { Linked, Source, Text } from "./text.tsx";
 
 export function Problems({ of }: { of: readonly Problem[] }) {
   if (of.length === 0) return null;
@@ -34,16 +34,8 @@ function Item({ problem }: { problem: Problem }) {
           <Source name={look?.["source"] ?? null} />
           <Linked text={why} look={lookLabel === null ? look : null} />
         </h2>
-        {then !== "" && (
-          <p class="soft">
-            <Stored text={then} />
-          </p>
-        )}
-        {said !== null && (
-          <p class="output soft" title={said}>
-            <Stored text={said} />
-          </p>
-        )}
+        {then !== "" && <Text as="p" class="soft" text={then} />}
+        {said !== null && <Text as="p" class="output soft" title={said} text={said} />}
         {lookLabel !== null && <Linked text={lookLabel} look={look} />}
         <FixCommands of={main} />
       </div>

@@ -1,4 +1,5 @@
 /** Shows text that others have written, and times. */
+import { createElement, type HTMLAttributes } from "preact";
 import type { Params } from "../../shapes.ts";
 import { urlOf } from "../url.ts";
 import { Link } from "../navigation.tsx";
@@ -21,13 +22,19 @@ export function Stored({ text }: { text: string }) {
   return <bdi dir="ltr">{parts}</bdi>;
 }
 
+interface TextProps extends Pick<HTMLAttributes, "id" | "class" | "title" | "role" | "tabIndex"> {
+  readonly as: "h1" | "h2" | "p" | "pre" | "span" | "td";
+  readonly text: string;
+}
+
+/** An element that contains only a stored text. */
+export function Text({ as: tag, text, ...attributes }: TextProps) {
+  return createElement(tag, attributes, <Stored text={text} />);
+}
+
 /** Takes one line at most. Pointing at it shows the rest. */
 export function Clipped({ text }: { text: string }) {
-  return (
-    <span class="clipped" title={text}>
-      <Stored text={text} />
-    </span>
-  );
+  return <Text as="span" class="clipped" title={text} text={text} />;
 }
 
 /** Leads to the messages that the text speaks of, if there are any. */
@@ -42,15 +49,7 @@ export function Source({ name }: { name: string | null }) {
 }
 
 export function Lines({ of }: { of: readonly string[] }) {
-  return (
-    <>
-      {of.map((line, index) => (
-        <p key={index}>
-          <Stored text={line} />
-        </p>
-      ))}
-    </>
-  );
+  return of.map((line, index) => <Text as="p" key={index} text={line} />);
 }
 
 /** Pointing at it shows the full date and time. */

@@ -1,21 +1,18 @@
 /** Finds messages by ID, each in its database. */
 import type { MessageRef } from "../core/dispatch.ts";
 import { OutboxError } from "../core/errors.ts";
-import { type GivenRef, type Naming, readRef, refOf } from "../core/ref.ts";
-import type { Store } from "../store/store.ts";
+import { type GivenRef, readRef, refOf } from "../core/ref.ts";
 import type { Found } from "../store/view.ts";
 import type { Context } from "./context.ts";
 import { databaseOf, type Source, sourcesToLookAt } from "./databases.ts";
 import { type OpenSource, openSources } from "./open.ts";
 import { lenientSettings } from "./settings.ts";
 
-export interface MessageId {
+export interface MessageId extends Location {
   /** The ID as it was written. */
   readonly text: string;
   /** Null if no message can have this ID. */
   readonly ref: MessageRef | null;
-  readonly store: Store;
-  readonly naming: Naming;
   /** The open sources in which `outbox move` may put it. Empty if its source was named. */
   readonly sources: readonly OpenSource[];
 }

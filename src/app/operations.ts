@@ -1,5 +1,4 @@
 /** Changes by an operator, as plain data, and `apply`, which makes them in an open store. */
-import type { Clock } from "../core/clock.ts";
 import type { MessageRef } from "../core/dispatch.ts";
 import { OutboxError } from "../core/errors.ts";
 import {
@@ -12,9 +11,11 @@ import {
 } from "../store/operations.ts";
 import type { Store } from "../store/store.ts";
 import type { HoldScope } from "../store/view.ts";
+import type { Context } from "./context.ts";
 import { type Filter, selectionIn } from "./filters.ts";
 import { type PlannedHold, plannedHold, plannedResume } from "./holds.ts";
 import { clockAheadS } from "./database_clock.ts";
+import type { MessageId } from "./message_ids.ts";
 import { beginChange } from "./search.ts";
 
 export type MessageChange = ChangeManyOptions["change"];
@@ -54,10 +55,7 @@ export type ResultOf<O extends Operation> = O extends ChangeByIds
         ? ResumeResult
         : void;
 
-export interface ApplyOptions {
-  /** The author of the change, for the history and the audit log. */
-  readonly actor: string;
-  readonly clock: Clock;
+export interface ApplyOptions extends Pick<Context, "actor" | "clock"> {
   /** Returns the result without changing anything. */
   readonly dryRun?: boolean;
   /** Stops a bulk change after its current batch. Earlier batches stay committed. */
@@ -139,11 +137,7 @@ export function isRetryNow(change: MessageChange, now: number): boolean {
   return change.verb === "retry" && change.gapS === 0 && startOf(change, now) === null;
 }
 
-interface Target {
-  readonly store: Store;
-  /** Null for an ID that no message can have. */
-  readonly ref: MessageRef | null;
-}
+type Target = Pick<MessageId, "store" | "ref">;
 
 /** Changes messages one by one, in any number of stores. A message named twice is changed once. */
 export async function* applyToEach<T extends Target>(

@@ -7,16 +7,6 @@ import { escapeControls } from "../core/text.ts";
 import type { Lag } from "../store/view.ts";
 import type { SourceMetrics } from "./metrics.ts";
 
-/** The metrics of a source that the page shows. */
-export interface PageMetrics extends Pick<SourceMetrics, "source" | "metrics"> {
-  readonly lagByKind?: SourceMetrics["lagByKind"];
-  /** The circuits that are listed. `metrics.open_circuits` counts all of them. */
-  readonly circuits: readonly Pick<
-    SourceMetrics["circuits"][number],
-    "deliver_to" | "destinations"
-  >[];
-}
-
 /** A value with its labels. In a histogram, a suffix such as `_sum` follows the metric's name. */
 type Sample = readonly [suffix: string, labels: Readonly<Record<string, string>>, value: number];
 
@@ -28,7 +18,7 @@ interface Heading {
 }
 
 interface Metric extends Heading {
-  readonly samples: (metrics: PageMetrics) => readonly Sample[];
+  readonly samples: (metrics: SourceMetrics) => readonly Sample[];
 }
 
 const SOURCE_UP: Heading = {
@@ -75,7 +65,7 @@ const METRICS: readonly Metric[] = [
     help:
       "Seconds between a message becoming due and the start of its attempt, by kind. " +
       "Kinds over the limit of 100 share an empty kind label.",
-    samples: ({ lagByKind = [] }) => lagByKind.flatMap(([kind, lag]) => histogram(lag, { kind })),
+    samples: ({ lagByKind }) => lagByKind.flatMap(([kind, lag]) => histogram(lag, { kind })),
   },
   {
     name: "outbox_attempts_total",
@@ -126,8 +116,8 @@ const METRICS: readonly Metric[] = [
  * @param runners whether each source has an active runner
  */
 export function prometheus(
-  sources: readonly PageMetrics[],
-  unread: readonly Pick<PageMetrics, "source">[] = [],
+  sources: readonly SourceMetrics[],
+  unread: readonly Pick<SourceMetrics, "source">[] = [],
   verdicts: ReadonlyMap<string, boolean> = new Map(),
   runners: ReadonlyMap<string, boolean> = new Map(),
 ): string {

@@ -1,10 +1,10 @@
 /** Parses values that users type, in a flag or in the dashboard. Errors name the flag. */
-import type { Clock, Zone } from "../core/clock.ts";
 import { OutboxError } from "../core/errors.ts";
 import { shortened } from "../core/format.ts";
 import { parseReset, type Reset } from "../core/time.ts";
 import { namedZone } from "../core/time_zones.ts";
 import { isUtc, localZoneName } from "../platform/zone.ts";
+import type { Context } from "./context.ts";
 
 export function notUtf8(
   what: string,
@@ -14,12 +14,7 @@ export function notUtf8(
 }
 
 /** What relative and local times depend on. Each reader gets a warning only once. */
-export interface TimeReader {
-  readonly clock: Clock;
-  readonly zone: Zone;
-  readonly env: Readonly<Record<string, string | undefined>>;
-  warn(text: string): void;
-}
+export type TimeReader = Pick<Context, "clock" | "zone" | "env" | "warn">;
 
 interface TimeOptions {
   /** The flag or field, for errors and warnings. */

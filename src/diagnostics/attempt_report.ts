@@ -59,15 +59,8 @@ export function attemptsOf(history: readonly Transition[], isRunning: boolean): 
 }
 
 /** The metadata of a transition. Other programs may write there too, so every type is checked. */
-export interface Report {
-  readonly attempt?: unknown;
-  readonly status?: unknown;
-  readonly exit?: unknown;
-  readonly signal?: unknown;
-  readonly duration_ms?: unknown;
-  readonly head?: unknown;
-  readonly tail?: unknown;
-}
+export type Report = Readonly<Partial<Record<ReportKey, unknown>>>;
+type ReportKey = "attempt" | "status" | "exit" | "signal" | "duration_ms" | "head" | "tail";
 
 export function reportOf({ metadata }: Transition): Report {
   const report = parseOrText(metadata);

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "bun:test";
-import { type PageMetrics, prometheus } from "../../../src/app/prometheus.ts";
+import type { SourceMetrics } from "../../../src/app/metrics.ts";
+import { prometheus } from "../../../src/app/prometheus.ts";
 import type { Metrics } from "../../../src/store/view.ts";
 
 const NOTHING: Metrics = {
@@ -20,14 +21,17 @@ const NOTHING: Metrics = {
   attempts: [],
   dead_letters_total: [],
 };
+const OPEN = { failures: 1, failing_since: 0, failed_at: 0, opened_at: 0, open_until: 0 };
 const exposed = (
   source: string,
   metrics: Partial<Metrics> = {},
   circuits: readonly string[] = [],
-): PageMetrics => ({
+): SourceMetrics => ({
+  path: "/outbox.db",
+  lagByKind: [],
   source,
   metrics: { ...NOTHING, ...metrics },
-  circuits: circuits.map((deliver_to) => ({ deliver_to, destinations: 1 })),
+  circuits: circuits.map((deliver_to) => ({ ...OPEN, deliver_to, destinations: 1 })),
 });
 const attempts = (...kinds: readonly string[]): Partial<Metrics> => ({
   attempts: kinds.map((kind) => ({ kind, result: "lost", count: 1 })),

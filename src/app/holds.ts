@@ -114,7 +114,7 @@ async function holdsAny(
   hold: Hold,
   which: readonly number[] | Selection,
 ): Promise<boolean> {
-  if (isNumbers(which)) {
+  if ("length" in which) {
     for (const seq of which) if ((await store.find({ seq }))?.hold?.id === hold.id) return true;
     return false;
   }
@@ -128,10 +128,6 @@ async function holdsAny(
   const selection: Selection = { ...which, ...given, status: ["pending"] };
   const page = { selection, limit: 1, oldestFirst: true, after: null };
   return (await store.list(page)).length > 0;
-}
-
-function isNumbers(which: readonly number[] | Selection): which is readonly number[] {
-  return Array.isArray(which);
 }
 
 /** Returns the values that both allow; undefined allows all, and null does so too. */

@@ -67,9 +67,21 @@ export async function readMetrics(
   context: Context,
   optionsOf: (source: Source) => OpenOptions,
 ): Promise<MetricsReport> {
-  const read = await Promise.all(
-    sources.map((source) => metricsOf(source, optionsOf(source), context)),
-  );
+  const metricsOf = async (source: Source): Promise<SourceMetrics | Unread> => {
+    try {
+      return await withStore(optionsOf(source), context, async (store) => ({
+        source: source.name,
+        path: source.path,
+        metrics: await store.metrics(),
+        lagByKind: byKind(await store.lagCounters()),
+        circuits: byShownName(await store.circuits(MOST_CIRCUITS)),
+      }));
+    } catch (error) {
+      if (!(error instanceof OutboxError)) throw error;
+      return { source: source.name, error };
+    }
+  };
+  const read = await Promise.all(sources.map(metricsOf));
   return {
     all: read.filter((each) => "metrics" in each),
     unread: read.filter((each) => "error" in each),
@@ -79,25 +91,6 @@ export async function readMetrics(
 function byKind(counters: readonly LagCounter[]): SourceMetrics["lagByKind"] {
   const groups = Map.groupBy(counters, ({ kind }) => kind);
   return Array.from(groups, ([kind, group]) => [kind, histogramOf(group)]);
-}
-
-async function metricsOf(
-  source: Source,
-  options: OpenOptions,
-  context: Context,
-): Promise<SourceMetrics | Unread> {
-  try {
-    return await withStore(options, context, async (store) => ({
-      source: source.name,
-      path: source.path,
-      metrics: await store.metrics(),
-      lagByKind: byKind(await store.lagCounters()),
-      circuits: byShownName(await store.circuits(MOST_CIRCUITS)),
-    }));
-  } catch (error) {
-    if (!(error instanceof OutboxError)) throw error;
-    return { source: source.name, error };
-  }
 }
 
 /** Returns the verdict of `status` by source name. */

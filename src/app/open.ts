@@ -54,7 +54,11 @@ export function openOptions(database: Database, context: Context): OpenOptions {
       : (context.fileLockTimeoutMs ?? BUSY_MS),
     uid: context.uid,
     onForeignCode: guardIn(database.path),
-    onCopy: (copy) => context.inform?.(copyText(database, copy)),
+    onCopy: (copy) =>
+      context.inform?.(
+        `backed up ${database.path} to ${copy} before migrating; ` +
+          "the backup is deleted after the retention period or on the next purge",
+      ),
   };
 }
 
@@ -90,14 +94,6 @@ function guardIn(path: string): NonNullable<OpenOptions["onForeignCode"]> {
     const words = `outbox: ${escapeControls(what)}; remove it, or use another database`;
     return guard(words, longestS);
   };
-}
-
-/** Says where the copy is that was made before the schema changed. */
-function copyText({ path }: Database, copy: string): string {
-  return (
-    `backed up ${path} to ${copy} before migrating; ` +
-    "the backup is deleted after the retention period or on the next purge"
-  );
 }
 
 export interface OpenSource extends Source {

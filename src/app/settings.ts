@@ -135,14 +135,12 @@ function peek<T>(
 /**
  * Opens the existing database of a command that reads or changes messages, and closes it after the
  * work.
- * @param idSource the source that an ID names
  */
 export async function withDatabase<T>(
   context: Context,
   work: (store: Store, naming: Naming) => Promise<T>,
-  idSource: string | null = null,
 ): Promise<T> {
-  const { settings } = await lenientSettings(context, [idSource]);
-  const database = databaseOf(context, settings, idSource);
+  const { settings } = await lenientSettings(context);
+  const database = databaseOf(context, settings);
   return inDatabase(database, context, (store) => work(store, database.naming));
 }

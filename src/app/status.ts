@@ -357,16 +357,11 @@ export function whoDelivers(read: readonly Content[]): readonly string[] {
   const found =
     read.find(({ deliverer }) => deliverer.is === "running") ??
     read.find(({ deliverer }) => deliverer.is === "cron") ??
-    read.find(hadRunner) ??
+    read.find(({ deliverer }) => deliverer.is === "none" && deliverer.last !== null) ??
     read[0];
   if (found === undefined) return [];
   const { deliverer, now } = found;
   return [escapeControls(delivererText(deliverer, { now }))];
-}
-
-/** Whether a runner was active and has ended. */
-function hadRunner({ deliverer }: Content): boolean {
-  return deliverer.is === "none" && deliverer.last !== null;
 }
 
 interface DeadOfReason {

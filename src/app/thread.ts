@@ -81,15 +81,14 @@ class Thread {
   }
 }
 
-function perform(task: Task, context: Context): Promise<unknown> {
-  if ("sources" in task) return scrape(context, task);
-  return inDatabase(task.database, context, (store) => apply(store, task.operation, context));
-}
-
 async function run({ task, ...given }: Job): Promise<void> {
   const host = { clock: hostClock, entropy: hostEntropy, zone: hostZone };
+  const context = { ...given, ...host, warn: () => undefined };
   try {
-    postMessage({ result: await perform(task, { ...given, ...host, warn: () => undefined }) });
+    const result = await ("sources" in task
+      ? scrape(context, task)
+      : inDatabase(task.database, context, (store) => apply(store, task.operation, context)));
+    postMessage({ result });
   } catch (error) {
     const { kind, message, hint } =
       error instanceof OutboxError ? error : new OutboxError("bug", String(error));

@@ -55,17 +55,14 @@ export async function enqueue(
     const result = mustBeNew
       ? (conflict ?? (await entry.enqueueNew(requests)))
       : { answers: await entry.enqueue(rest, audit) };
-    const stored = "answers" in result ? result.answers.toReversed() : [];
+    if (!("answers" in result)) {
+      const { at, answer } = result;
+      const refused = { requests: requests.slice(at, at + 1), answers: [answer], conflictAt: at };
+      return { ...refused, now, endings: await entry.endings([answer]) };
+    }
+    const stored = result.answers.toReversed();
     const answers = requests.flatMap((_, at) => known[at] ?? stored.pop() ?? []);
-    const outcome =
-      "answers" in result
-        ? { requests, answers, conflictAt: null }
-        : {
-            requests: requests.slice(result.at, result.at + 1),
-            answers: [result.answer],
-            conflictAt: result.at,
-          };
-    return { ...outcome, now, endings: await entry.endings(outcome.answers) };
+    return { requests, answers, conflictAt: null, now, endings: await entry.endings(answers) };
   } finally {
     await entry.close();
   }

@@ -55,26 +55,15 @@ export async function enqueueNow(
       ? "an application's handler owns this kind"
       : faultOf(given, plan, loaded);
     const now = await store.now();
-    const { answer, claim, refusal } = await enqueueOne(
-      store,
-      { request, stored },
-      fault === null ? plan : null,
-      holder,
-    );
-    const endings = await store.endings([answer]);
+    const { claim, ...result } =
+      fault === null && stored?.outcome !== "duplicate"
+        ? await enqueueClaimed(store, { request, stored }, plan, holder)
+        : unclaimed(stored ?? (await store.enqueue([request]))[0]);
+    const answers = [result.answer];
+    const endings = await store.endings(answers);
     const send: EnqueuedNow["send"] =
       claim && ((deps) => deliverNow(claim, { ...deps, clock, source, plan, beforeClaim, holder }));
-    return {
-      requests: [request],
-      answers: [answer],
-      now,
-      endings,
-      answer,
-      refusal,
-      source,
-      fault,
-      send,
-    };
+    return { ...result, requests: [request], answers, now, endings, source, fault, send };
   });
 }
 
@@ -92,26 +81,26 @@ function faultOf(
   return lacksRoute(plan, kind) ? NO_ROUTE : "other runners handle this kind";
 }
 
-/** Stores the message, and claims it if there is a plan and nothing prevents that. */
-async function enqueueOne(
+/** Stores the message, and claims it if nothing prevents that. */
+async function enqueueClaimed(
   store: Store,
   { request, stored }: { readonly request: CheckedRequest; readonly stored: Answer | undefined },
-  plan: Plan | null,
+  plan: Plan,
   holder: string,
 ): Promise<EnqueuedClaimed> {
-  if (plan !== null && stored?.outcome !== "duplicate") {
-    // Without a runner, nobody else would give the routes their own circuits.
-    if (plan.routes.get(request.kind)?.hasCircuit === true) await publishOnce(store, plan);
-    return store.enqueueClaimed(stored ?? request, {
-      holder,
-      leaseS: leaseS(routeOf(plan, request.kind)),
-      perDestination: plan.perDestination,
-      paceS: plan.paceS,
-      routeLimits: routeLimitsOf(plan),
-      circuit: plan.circuit,
-    });
-  }
-  const [answer] = stored === undefined ? await store.enqueue([request]) : [stored];
+  // Without a runner, nobody else would give the routes their own circuits.
+  if (plan.routes.get(request.kind)?.hasCircuit === true) await publishOnce(store, plan);
+  return store.enqueueClaimed(stored ?? request, {
+    holder,
+    leaseS: leaseS(routeOf(plan, request.kind)),
+    perDestination: plan.perDestination,
+    paceS: plan.paceS,
+    routeLimits: routeLimitsOf(plan),
+    circuit: plan.circuit,
+  });
+}
+
+function unclaimed(answer: Answer | undefined): EnqueuedClaimed {
   invariant(answer !== undefined, "enqueue returns one result per message");
   const refusal = answer.outcome === "duplicate" ? "duplicate" : "no route";
   return { answer, claim: null, refusal };

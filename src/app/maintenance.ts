@@ -140,14 +140,11 @@ export async function pendingSql(context: Context, from?: number): Promise<strin
   }
   const { postgresInstallSql } = await import("../store/postgres/install_sql.ts");
   const { schema } = parseConnectionUrl(options.path);
-  return postgresInstallSql(from ?? (await serverRevision(options)), schema);
-}
-
-async function serverRevision(options: OpenOptions): Promise<number> {
+  if (from !== undefined) return postgresInstallSql(from, schema);
   const { knownRevision } = await import("../store/postgres/migrate.ts");
   const client = await postgresClient(options);
   try {
-    return await knownRevision(client);
+    return postgresInstallSql(await knownRevision(client), schema);
   } finally {
     await client.close();
   }
@@ -160,21 +157,16 @@ export async function backUpDatabase(
 ): Promise<{ file: string; bytes: number; database: string; restore: readonly string[] }> {
   const { settings } = await lenientSettings(context);
   const database = databaseOf(context, settings);
-  const file = pathFrom(context, target);
-  if (isConnectionUrl(database.path)) throw usePgDump(database.path, target);
-  const bytes = await backUp(openOptions(database, context), file);
   const { path } = database;
+  const file = pathFrom(context, target);
+  if (isConnectionUrl(path)) {
+    const { schema } = parseConnectionUrl(path);
+    const flags = `--schema ${schema} --file ${quoted(target)} ${quoted(withoutSchema(path))}`;
+    throw new OutboxError("usage", "backup supports only SQLite", `use pg_dump ${flags}`);
+  }
+  const bytes = await backUp(openOptions(database, context), file);
   const verify = commandIn("migrate", database.naming);
   return { file, bytes, database: path, restore: restoring(path, file, verify) };
-}
-
-function usePgDump(address: string, file: string): OutboxError {
-  const { schema } = parseConnectionUrl(address);
-  return new OutboxError(
-    "usage",
-    "backup supports only SQLite",
-    `use pg_dump --schema ${schema} --file ${quoted(file)} ${quoted(withoutSchema(address))}`,
-  );
 }
 
 /**

@@ -65,11 +65,7 @@ export function checkSelection(
 ): void {
   const hasFilter = Object.keys(filter).length > 0;
   if (hasIds && (hasFilter || all))
-    throw new OutboxError(
-      "usage",
-      `IDs cannot be combined with ${all ? "--all" : "a filter"}`,
-      `see outbox ${command} --help`,
-    );
+    throw seeHelp(command, `IDs cannot be combined with ${all ? "--all" : "a filter"}`);
   if (hasFilter && all)
     throw new OutboxError("usage", "--all cannot be combined with a filter", "remove one");
   // Nearly every body has a space, so this is more likely an unset variable than a search.
@@ -82,11 +78,7 @@ export function checkSelection(
   // Without a selection, `move` continues an interrupted move.
   if (command === "move") return;
   if (!hasIds && !hasFilter && !all)
-    throw new OutboxError(
-      "usage",
-      `${command} requires an ID, a filter or --all`,
-      `see outbox ${command} --help`,
-    );
+    throw seeHelp(command, `${command} requires an ID, a filter or --all`);
   const pendingFlag = pendingFlagIn(filter);
   if (command === "purge" && pendingFlag !== null && filter.status === undefined)
     throw new OutboxError(
@@ -102,6 +94,10 @@ export function checkSelection(
       `--status ${wrong}: ${WRONG_STATUS[command]}`,
       `use one of ${allowed.join(", ")}`,
     );
+}
+
+function seeHelp(command: string, message: string): OutboxError {
+  return new OutboxError("usage", message, `see outbox ${command} --help`);
 }
 
 const SCOPE_FIELDS = ["to", "kind", "ordering-key"] as const;
@@ -123,11 +119,7 @@ export function parseScope(input: ScopeInput): HoldScope | null {
 }
 
 export function missingScope(command: string): OutboxError {
-  return new OutboxError(
-    "usage",
-    `${command} requires --to, --kind, --ordering-key or --all`,
-    `see outbox ${command} --help`,
-  );
+  return seeHelp(command, `${command} requires --to, --kind, --ordering-key or --all`);
 }
 
 /** Returns seconds, or null for a hold without an end. */

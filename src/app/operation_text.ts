@@ -52,7 +52,6 @@ export function changedText(
     lastDueAt === null || changed < 2 || gapOf(change) === 0
       ? ""
       : `, spread out until ${at(lastDueAt)}`;
-  const sentEarly = early === 0 ? "" : ` ${earlyText(early, dryRun)}.`;
   // `ls` cannot show purged messages any more, so this line has their statuses.
   const purged = change.verb === "purge" ? STATUSES.filter((status) => statuses[status]) : [];
   const byStatus =
@@ -61,7 +60,7 @@ export function changedText(
       : `: ${purged.map((status) => `${statuses[status]} ${status}`).join(", ")}`;
   const done = start === null ? PARTICIPLE[change.verb] : `rescheduled for ${at(start)}`;
   const text = `${count(changed, "message")} ${dryRun ? "would be " : ""}${done}${spread}${byStatus}`;
-  return early === 0 ? text : `${text}.${sentEarly}`;
+  return early === 0 ? text : `${text}. ${earlyText(early, dryRun)}.`;
 }
 
 export function earlyText(early: number, dryRun: boolean): string {

@@ -22,29 +22,24 @@ export interface WatchOptions {
   readonly warn?: (text: string) => void;
 }
 
+/** Returns undefined while the server is unavailable. */
+type Tolerate = <T>(store: Store, read: Promise<T>) => Promise<T | undefined>;
+
 /** Lets a watch outlast a server that is restarting or unreachable. */
-class Outages {
-  private readonly down = new Set<string>();
-  private readonly options: WatchOptions;
-
-  constructor(options: WatchOptions) {
-    this.options = options;
-  }
-
-  /** Returns undefined while the server is unavailable. */
-  async tolerate<T>({ path }: Store, read: Promise<T>): Promise<T | undefined> {
+function outageGuard({ stop, warn }: WatchOptions): Tolerate {
+  const down = new Set<string>();
+  return async ({ path }, read) => {
     try {
       const result = await read;
-      this.down.delete(path);
+      down.delete(path);
       return result;
     } catch (error) {
       if (!isConnectionUrl(path) || !isTemporary(error)) throw error;
-      if (!this.down.has(path) && !this.options.stop.aborted)
-        this.options.warn?.(`${error.message}; retrying`);
-      this.down.add(path);
+      if (!down.has(path) && !stop.aborted) warn?.(`${error.message}; retrying`);
+      down.add(path);
       return undefined;
     }
-  }
+  };
 }
 
 export function isTemporary(error: unknown): error is OutboxError {
@@ -88,19 +83,16 @@ export async function* watchMessages(
   options: WatchOptions,
 ): AsyncGenerator<readonly Pick<Listing, "row" | "naming">[]> {
   const marks = new Map<Store, Mark>();
-  const outages = new Outages(options);
+  const tolerate = outageGuard(options);
   for await (const _ of wakeups(sources, options))
     for (const { store, naming, aheadS, only } of sources) {
       const search = splitSearch(selectionIn(filter, aheadS));
       for (let hasMore = true; hasMore;) {
-        const page = await outages.tolerate(
-          store,
-          store.moved(search.selection, marks.get(store) ?? null),
-        );
+        const page = await tolerate(store, store.moved(search.selection, marks.get(store) ?? null));
         if (page === undefined) break;
         const { mark, more } = page;
         const rows = filter.search
-          ? await outages.tolerate(store, keepMatches(store, search, page.rows))
+          ? await tolerate(store, keepMatches(store, search, page.rows))
           : page.rows.filter(({ seq }) => only?.includes(seq) ?? true);
         if (rows === undefined) break;
         marks.set(store, mark);
@@ -126,7 +118,7 @@ export async function waitForMessages(
   options: WaitOptions & WatchOptions,
 ): Promise<WaitResult> {
   const { goal, timeoutMs, clock, stop } = options;
-  const outages = new Outages(options);
+  const tolerate = outageGuard(options);
   const deadlineMs = clock.monotonicMs() + timeoutMs;
   const maxWaitMs = (): number => Math.max(0, deadlineMs - clock.monotonicMs());
   const stores = ids.map(({ store }) => store);
@@ -134,7 +126,7 @@ export async function waitForMessages(
   try {
     for await (const _ of wakeups(stores, { clock, stop, maxWaitMs })) {
       for (const id of waiting) {
-        const message = await outages.tolerate(id.store, findMessage(id));
+        const message = await tolerate(id.store, findMessage(id));
         if (message === undefined) break;
         const state = message === null ? "over" : stateOf(message.found, goal);
         if (state === "over") return { outcome: "unreachable" };

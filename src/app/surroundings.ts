@@ -90,21 +90,22 @@ export async function inspectSource(
   const isElsewhere =
     known === undefined && isConnectionUrl(store.path) && runsElsewhere(deliverer, configured);
   const isRanked = [deliverer, ...workers.values()].some((each) => each.priorities !== undefined);
-  const { faultOf, groups: grouping } = exceptKinds(
-    reserved,
-    isElsewhere
-      ? NO_FAULTS
-      : commandFaults(
-          await inspector.reading(),
-          deliverer.path,
-          context,
-          view,
-          await reportedFaults(store, await inspector.reading(), deliverer.path, context),
-        ),
-  );
-  const faults = { faultOf, groups: { ...grouping, isRanked } };
-  const { isFallbackFaulty, soundKinds, delegatedKinds = [] } = faults.groups;
-  const { settings } = await inspector.reading();
+  const reading = await inspector.reading();
+  const { settings } = reading;
+  const reported = isElsewhere
+    ? null
+    : await reportedFaults(store, reading, deliverer.path, context);
+  const all = reported
+    ? commandFaults(reading, deliverer.path, context, view, reported)
+    : NO_FAULTS;
+  // The kinds that belong to handlers need no command.
+  const faultyKinds = all.groups.faultyKinds.filter((kind) => !reserved.includes(kind));
+  const delegatedKinds = [...(all.groups.delegatedKinds ?? []), ...reserved];
+  const faults: CommandFaults = {
+    faultOf: (kind, deliverTo) => (reserved.includes(kind) ? null : all.faultOf(kind, deliverTo)),
+    groups: { ...all.groups, faultyKinds, delegatedKinds, isRanked },
+  };
+  const { isFallbackFaulty, soundKinds } = faults.groups;
   const common = {
     ...view,
     deliverer,
@@ -132,18 +133,6 @@ export async function inspectSource(
   };
   const who = { deliverer: known ?? among(runners), configured: deliverer, handled: reserved };
   return { view, runners, ...who, faults, around };
-}
-
-/** The kinds that belong to handlers need no command. */
-function exceptKinds(kinds: readonly string[], { faultOf, groups }: CommandFaults): CommandFaults {
-  return {
-    faultOf: (kind, deliverTo) => (kinds.includes(kind) ? null : faultOf(kind, deliverTo)),
-    groups: {
-      ...groups,
-      faultyKinds: groups.faultyKinds.filter((kind) => !kinds.includes(kind)),
-      delegatedKinds: [...(groups.delegatedKinds ?? []), ...kinds],
-    },
-  };
 }
 
 async function liveClaims(store: Store, now: number): Promise<Explainable[]> {

@@ -111,7 +111,7 @@ function withCancel(row: Explainable, { is, fixes }: Cause, { naming, now }: Vie
 function ended(row: Explainable, around: Around): Explained {
   const name = `Message ${refOf(row.seq, around.naming)}`;
   const ago = `${lasting(row.updated_at, around)} ago`;
-  const over = {
+  const over = (what: string, ...then: string[]): Explained => ({
     is: null,
     tone: "over",
     status: row.status,
@@ -119,62 +119,37 @@ function ended(row: Explainable, around: Around): Explained {
     undated: "",
     said: null,
     fixes: [],
-  } as const;
+    why: `${name} ${what}`,
+    then,
+  });
   const briefly = (undated: string) => ({ brief: `${undated}, ${ago}`, undated });
-  const again = {
-    then: ["It will not be retried automatically."],
+  const unsent = (what: string, undated: string, ...errors: string[]): Explained => ({
+    ...over(what, ...errors, "It will not be retried automatically."),
+    ...briefly(undated),
     fixes: [sendAgain(row, around)],
-  };
+  });
   const reason = shortReason(row.reason_code);
   if (row.status === "delivered")
-    return {
-      ...over,
-      why: `${name} was delivered ${ago}`,
-      then: [`Attempt ${row.attempt} succeeded.`],
-    };
+    return over(`was delivered ${ago}`, `Attempt ${row.attempt} succeeded.`);
   if (row.status === "acked")
-    return {
-      ...over,
-      why: `${name} was acknowledged ${ago}`,
-      then: ["The consumer confirmed receipt."],
-    };
+    return over(`was acknowledged ${ago}`, "The consumer confirmed receipt.");
   if (row.status === "dead_letter") {
     const why = deadLetterReason(reason);
     const said = row.last_error;
-    return {
-      ...over,
-      ...again,
-      tone: "lost",
-      ...briefly(why),
-      said,
-      why: `${name} was dead-lettered ${ago}: ${why}`,
-    };
+    return { ...unsent(`was dead-lettered ${ago}: ${why}`, why), tone: "lost", said };
   }
   if (reason === "replaced") {
     const by = briefly("by a newer message");
-    return {
-      ...over,
-      ...by,
-      status: "replaced",
-      why: `${name} was replaced ${by.brief}`,
-      then: [],
-    };
+    return { ...over(`was replaced ${by.brief}`), ...by, status: "replaced" };
   }
   if (reason === "cancelled") {
     const by = `by ${around.personOf(row.actor)}`;
-    const why = `${name} was cancelled ${by}, ${ago}`;
-    return { ...over, ...again, ...briefly(by), status: "cancelled", why };
+    return { ...unsent(`was cancelled ${by}, ${ago}`, by), status: "cancelled" };
   }
   const isCutOff = row.open_until !== null;
   const why = isCutOff ? "circuit breaker open" : "not delivered in time";
   const said = lastErrorOf(row, around);
-  const missed = isMissed(row) || isCutOff ? ({ tone: "lost", said } as const) : {};
-  return {
-    ...over,
-    ...again,
-    ...missed,
-    ...briefly(why),
-    why: `${name} expired ${ago}: ${why}`,
-    then: said === null || said === row.last_error ? again.then : [errorLine(said), ...again.then],
-  };
+  const errors = said === null || said === row.last_error ? [] : [errorLine(said)];
+  const expired = unsent(`expired ${ago}: ${why}`, why, ...errors);
+  return isMissed(row) || isCutOff ? { ...expired, tone: "lost", said } : expired;
 }

@@ -57,7 +57,7 @@ export function readableDatabases(
  */
 export function checkCommands(explained: Explained, host: Host & Choice): CommandAdvice {
   const { settings, lineOf } = explained;
-  const policies = policiesOf(settings);
+  const policies = [...policiesOf(settings)];
   if (!policies.some(([, policy]) => hasTransport(policy))) {
     const message = "dispatch.notify_template is not set, so nothing can be delivered";
     return { missing: [{ line: null, message }], warnings: [] };
@@ -87,8 +87,7 @@ export function checkCommands(explained: Explained, host: Host & Choice): Comman
       continue;
     }
     for (const file of [found.path, ...scriptsOf(notify_template ?? [])]) {
-      const exposure = exposureText(file, host.uid);
-      if (exposure !== null) add(warnings, `other users can modify ${file}, because ${exposure}`);
+      for (const text of fileWarnings(file, true, host)) add(warnings, text);
       if (isOldWakeScript(file)) add(warnings, oldWakeScriptText(file, host));
     }
   }
@@ -180,16 +179,11 @@ function scriptsOf([program = "", script = ""]: readonly string[]): readonly str
   return INTERPRETER.test(program) && script.startsWith("/") ? [script] : [];
 }
 
-/**
- * Returns the policies of all kinds that this runner sends, each with its place in the settings.
- */
-function policiesOf({
-  dispatch,
-}: Settings): readonly (readonly [path: readonly Key[], policy: RoutePolicy])[] {
-  const routes = [...dispatch.routes].flatMap(([kind, policy]) =>
-    policy === null ? [] : [[["dispatch", "routes", kind], policy] as const],
-  );
-  return [[["dispatch"], dispatch.default], ...routes];
+/** Yields the policies of all kinds that this runner sends, each with its place in the settings. */
+function* policiesOf({ dispatch }: Settings): Generator<[path: Key[], policy: RoutePolicy]> {
+  yield [["dispatch"], dispatch.default];
+  for (const [kind, policy] of dispatch.routes)
+    if (policy !== null) yield [["dispatch", "routes", kind], policy];
 }
 
 /**

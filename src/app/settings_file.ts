@@ -89,20 +89,20 @@ export async function checkSettings(context: Context): Promise<SettingsCheck> {
   const explained = explain(source);
   const { file, lineOf, wrong } = explained;
   const name = file ?? "built-in settings";
+  /** Returns the lines in the order of the file. */
+  const adviceLines = (all: readonly Advice[]): readonly string[] =>
+    all
+      .toSorted((one, other) => (one.line ?? 0) - (other.line ?? 0))
+      .map(({ line, message }) => `${name}${line === null ? "" : `:${line}`}: ${message}`);
   const stranded = (await strandedMessages(context, explained)).map(({ path, message }) => ({
     line: lineOf(path),
     message,
   }));
   if (wrong !== null)
-    return {
-      file,
-      isValid: false,
-      problems: wrong.problems,
-      warnings: adviceLines(name, stranded),
-    };
+    return { file, isValid: false, problems: wrong.problems, warnings: adviceLines(stranded) };
   const commands = checkCommands(explained, context);
-  const problems = adviceLines(name, commands.missing);
-  const warnings = adviceLines(name, [
+  const problems = adviceLines(commands.missing);
+  const warnings = adviceLines([
     ...strayWarnings(source.text ?? ""),
     ...commands.warnings,
     ...advice(explained, lineOf),
@@ -125,13 +125,6 @@ function symlinkWarnings({ file, databases, lineOf }: Explained, located?: strin
       line: lineOf(path),
       message: `${settingName(path)} is relative to ${dirname(file)}, not to the symlink ${located}; use an absolute path`,
     }));
-}
-
-/** Returns the lines in the order of the file. */
-function adviceLines(name: string, all: readonly Advice[]): readonly string[] {
-  return all
-    .toSorted((one, other) => (one.line ?? 0) - (other.line ?? 0))
-    .map(({ line, message }) => `${name}${line === null ? "" : `:${line}`}: ${message}`);
 }
 
 /** Returns the value and the origin of every setting. */

@@ -302,14 +302,12 @@ function hasChanged(file: string | null, withinS: number, { clock }: Context): b
 
 /** Adds up what happened in all sources. */
 export function sumOf(all: readonly Happened[]): Happened {
-  const sum = (of: (each: Happened) => number): number =>
-    all.reduce((total, each) => total + of(each), 0);
-  return {
-    delivered: sum(({ delivered }) => delivered),
-    failed: sum(({ failed }) => failed),
-    died: sum(({ died }) => died),
-    expired: sum(({ expired }) => expired),
-  };
+  return sums(all, ["delivered", "failed", "died", "expired"]);
+}
+
+function sums<K extends string>(all: readonly Record<K, number>[], keys: K[]): Record<K, number> {
+  const entries = keys.map((key) => [key, all.reduce((sum, each) => sum + each[key], 0)]);
+  return Object.fromEntries(entries) as Record<K, number>;
 }
 
 // Sums up the facts of all sources, in the words that `status` and the page share.
@@ -330,20 +328,14 @@ export function firstSteps({ hasSettings, view }: StatusReport): readonly Fix[] 
   ];
 }
 
-export function totalsOf(all: readonly Content[]): Totals {
-  const sum = (of: (totals: Totals) => number): number =>
-    all.reduce((total, { totals }) => total + of(totals), 0);
-  const waiting = all.filter(({ totals }) => totals.waiting > 0);
-  const nextDueAt = waiting.map(({ totals }) => totals.nextDueAt);
+export function totalsOf(read: readonly Content[]): Totals {
+  const all = read.map(({ totals }) => totals);
+  const nextDueAt = all.filter(({ waiting }) => waiting > 0).map((totals) => totals.nextDueAt);
   const isLater = nextDueAt.length > 0 && nextDueAt.every((at) => at !== null);
   return {
-    waiting: sum((totals) => totals.waiting),
-    sending: sum(({ sending }) => sending),
-    due: sum(({ due }) => due),
-    held: sum(({ held }) => held),
-    isDueLowerBound: all.some(({ totals }) => totals.isDueLowerBound === true),
-    isHeldLowerBound: all.some(({ totals }) => totals.isHeldLowerBound === true),
-    dead: sum(({ dead }) => dead),
+    ...sums(all, ["waiting", "sending", "due", "held", "dead"]),
+    isDueLowerBound: all.some((totals) => totals.isDueLowerBound === true),
+    isHeldLowerBound: all.some((totals) => totals.isHeldLowerBound === true),
     nextDueAt: isLater ? Math.min(...nextDueAt) : null,
   };
 }

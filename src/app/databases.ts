@@ -17,14 +17,11 @@ import {
 import type { Settings } from "../settings/settings.ts";
 import { type Context, pathFrom } from "./context.ts";
 
-interface Place {
+export interface Database {
   /** The absolute path of a file, or the URL of a server without its password. */
   readonly path: string;
   /** Whether this is the default path. The program creates a missing directory only there. */
   readonly isDefault: boolean;
-}
-
-export interface Database extends Place {
   /** The password that stood in its URL, in `OUTBOX_DB` or in the settings. */
   readonly password: string | null;
   /** Whether the command has other databases too, which wait while this one does not answer. */
@@ -54,9 +51,16 @@ export function databaseOf(
   settings: Settings,
   idSource: string | null = null,
 ): NamedDatabase {
-  const place =
-    idSource === null ? placeOf(context, settings) : placeOfId(context, settings, idSource);
-  return withAccess(place, context, settings);
+  if (idSource === null) return selectedDatabase(context, settings);
+  const database = databaseOfSource(context, settings, idSource);
+  const flag = (["db", "source"] as const).find((each) => context[each] !== undefined);
+  if (flag === undefined || isSame(selectedDatabase(context, settings).path, database.path))
+    return database;
+  throw new OutboxError(
+    "usage",
+    `the ID is in source ${idSource}, but --${flag} selects a different database`,
+    `remove --${flag} or the ID's prefix`,
+  );
 }
 
 /** Returns the source that an ID names, for a command that reads messages. */
@@ -66,7 +70,7 @@ export function sourceOfId(context: Context, settings: Settings, idSource: strin
 
 /** Returns the source with this name in the settings, even if flags name another one. */
 export function sourceNamed(context: Context, settings: Settings, name: string): Source {
-  return { ...withAccess(placeOfSource(settings, name), context, settings), name };
+  return { ...databaseOfSource(context, settings, name), name };
 }
 
 /**
@@ -122,30 +126,18 @@ function sharedDirFlag(isAllowed: boolean): string {
   return isAllowed ? " --allow-shared-dir" : "";
 }
 
-function placeOf(context: Context, settings: Settings): Place {
+function selectedDatabase(context: Context, settings: Settings): NamedDatabase {
   const path = namedDatabase(context);
-  if (path !== null) return { path, isDefault: false };
-  const source = context.source;
-  return source === undefined
-    ? { path: settings.database, isDefault: settings.databaseIsDefault }
-    : placeOfSource(settings, source);
+  if (path !== null) return withAccess({ path, isDefault: false }, context, settings);
+  if (context.source !== undefined) return databaseOfSource(context, settings, context.source);
+  const place = { path: settings.database, isDefault: settings.databaseIsDefault };
+  return withAccess(place, context, settings);
 }
 
-function placeOfId(context: Context, settings: Settings, idSource: string): Place {
-  const place = placeOfSource(settings, idSource);
-  const flag = (["db", "source"] as const).find((each) => context[each] !== undefined);
-  if (flag === undefined || isSame(placeOf(context, settings).path, place.path)) return place;
-  throw new OutboxError(
-    "usage",
-    `the ID is in source ${idSource}, but --${flag} selects a different database`,
-    `remove --${flag} or the ID's prefix`,
-  );
-}
-
-function placeOfSource(settings: Settings, source: string): Place {
+function databaseOfSource(context: Context, settings: Settings, source: string): NamedDatabase {
   const path = settings.sources.get(source);
-  if (path !== undefined)
-    return { path, isDefault: source === "default" && settings.databaseIsDefault };
+  const isDefault = source === "default" && settings.databaseIsDefault;
+  if (path !== undefined) return withAccess({ path, isDefault }, context, settings);
   const known = [...settings.sources.keys()];
   // Any part of a malformed URL may be a password.
   if (/[:=]/.test(source))
@@ -166,7 +158,7 @@ function placeOfSource(settings: Settings, source: string): Place {
 
 /** Adds to a place what is needed to open it and to name its messages. */
 function withAccess(
-  { path, isDefault }: Place,
+  { path, isDefault }: Pick<Database, "path" | "isDefault">,
   context: Context,
   settings: Settings,
 ): NamedDatabase {

@@ -85,28 +85,22 @@ export function scheduleProblems(
     (it) => isUnattended || !(it.served || (hasNewSettings && !it.started)),
   );
   const ahead = states.filter((each) => each.clock_set_back);
-  const problems: Problem[] = [];
-  if (unserved.length > 0)
-    problems.push(
-      problem({
-        weight: "messages",
-        why: `No runner is serving ${named(unserved)}`,
-        then: isUnattended
-          ? "Only a runner enqueues the messages of a schedule."
-          : "If this lasts, check that the runner uses these settings and is version 0.3.0 or later.",
-        fixes: isUnattended ? [...noRunner("", view).fixes, list] : [list],
-        isSymptom: true,
-      }),
-    );
-  if (ahead[0] !== undefined)
-    problems.push(
-      problem({
-        weight: "messages",
-        why: `The clock was set back, so ${named(ahead)} will not fire before ${whenText(Math.min(...ahead.map(({ next_at }) => next_at)), view)}`,
-        then: "A schedule never repeats a time. To start it afresh, give it another name.",
-        fixes: [list],
-      }),
-    );
+  const found = [
+    unserved.length > 0 && {
+      why: `No runner is serving ${named(unserved)}`,
+      then: isUnattended
+        ? "Only a runner enqueues the messages of a schedule."
+        : "If this lasts, check that the runner uses these settings and is version 0.3.0 or later.",
+      fixes: isUnattended ? [...noRunner("", view).fixes, list] : [list],
+      isSymptom: true,
+    },
+    ahead.length > 0 && {
+      why: `The clock was set back, so ${named(ahead)} will not fire before ${whenText(Math.min(...ahead.map(({ next_at }) => next_at)), view)}`,
+      then: "A schedule never repeats a time. To start it afresh, give it another name.",
+      fixes: [list],
+    },
+  ].filter((each) => each !== false);
+  const problems = found.map((each) => problem({ weight: "messages", ...each }));
   if (deliverer.is !== "cron") return problems;
   const { since, gapS } = deliverer;
   // After a sleep, the usual run would have come in time. This one is too late every time.

@@ -2,10 +2,9 @@
 import { formatDuration } from "../core/duration.ts";
 import { count } from "../core/format.ts";
 import { parseOrText } from "../core/json.ts";
-import { commandFor, refOf } from "../core/ref.ts";
+import { refOf } from "../core/ref.ts";
 import type { Around } from "./waiting_cause.ts";
-import { inShell } from "./fixes.ts";
-import { type Problem, problem } from "./problems.ts";
+import { type Problem, problem, showMessage } from "./problems.ts";
 
 /** Begins the topic of the notice that a worker keeps while it has overdue handlers. */
 export const OVERDUE_TOPIC = "overdue handlers ";
@@ -37,7 +36,7 @@ export function overdueProblems(texts: Iterable<string>, around: Around): Proble
         `${which} timed out after ${formatDuration(first.timeout_ms)}. ` +
         "It keeps its slot and is not retried until its handler returns or the application " +
         "restarts. Make the handler stop when its signal aborts, or raise the kind's timeout.",
-      fixes: [inShell("Show attempts", commandFor("show", first.seq, around.naming))],
+      fixes: [showMessage(first, around)],
       count: total,
     }),
   ];

@@ -210,7 +210,7 @@ function retryInProgress({ count, first }: Group, running: Cause, around: Around
   });
 }
 
-function showMessage({ seq }: Explainable, { naming }: View): Fix {
+export function showMessage({ seq }: Pick<Explainable, "seq">, { naming }: View): Fix {
   return inShell("Show attempts", commandFor("show", seq, naming));
 }
 

@@ -2,11 +2,10 @@
  * All is well only if nothing is lost, nothing is late, a runner is ready, and no problem needs
  * attention. Each condition is checked on its own facts, whatever explains its failure. Pure.
  */
-import { commandFor, refOf } from "../core/ref.ts";
+import { refOf } from "../core/ref.ts";
 import { editSettings, lasting, noRunner, noWorker, printCronLine } from "./causes.ts";
 import type { Deliverer } from "./deliverer.ts";
-import { inShell } from "./fixes.ts";
-import { needsAttention, type Problem, problem, problemOf } from "./problems.ts";
+import { needsAttention, type Problem, problem, problemOf, showMessage } from "./problems.ts";
 import {
   type Around,
   causeOf,
@@ -63,7 +62,7 @@ export function lateProblems(
   const which = `Message ${refOf(seq, around.naming)} (${kind} to ${around.shown(to)})`;
   const why = `${which} ${rest.length === 0 ? "is" : more} late: ${cause.why}`;
   const then = `It was first due ${lasting(first.first_due_at, around)} ago. ${cause.then}`.trim();
-  const fixes = [...cause.fixes, inShell("Show attempts", commandFor("show", seq, around.naming))];
+  const fixes = [...cause.fixes, showMessage(first, around)];
   return [problem({ weight: "kept", tone: "waits", flaw: "late", why, then, fixes, first })];
 }
 

@@ -2,7 +2,7 @@
  * Writes and reads the envelope, the JSON document that the command gets
  * (docs/internals/decisions.md#envelope). It is written once, at enqueue.
  */
-import { parseOrText } from "./json.ts";
+import { parseOrText, stringEnd } from "./json.ts";
 import type { CheckedRequest } from "./request.ts";
 import { bytesOf } from "./text.ts";
 
@@ -86,7 +86,7 @@ export function rawBody(payload: string): string | null {
   for (let at = 0; at < payload.length; at += 1) {
     switch (payload.charAt(at)) {
       case '"': {
-        const end = endOfString(payload, at);
+        const end = stringEnd(payload, at);
         // Only a string at depth 1 can be a key of the envelope. Long strings in the body are
         // skipped without a copy.
         if (depth === 1) string = payload.slice(at, end);
@@ -124,33 +124,13 @@ export function withBody<Row extends { readonly payload: string }>(
   return { ...row, body };
 }
 
-/** Returns the index after the closing quote of the string that opens at `at`. */
-function endOfString(text: string, at: number): number {
-  for (let quote = text.indexOf('"', at + 1); quote !== -1; quote = text.indexOf('"', quote + 1)) {
-    let backslashes = 0;
-    while (text[quote - 1 - backslashes] === "\\") backslashes += 1;
-    if (backslashes % 2 === 0) return quote + 1;
-  }
-  return text.length;
-}
-
 /**
  * Returns the value of `{text}`: the member `text` of the body if that is a string, else the whole
  * body.
  */
 export function textOf(body: string): string {
-  try {
-    const parsed: unknown = JSON.parse(body);
-    if (
-      typeof parsed === "object" &&
-      parsed !== null &&
-      "text" in parsed &&
-      typeof parsed.text === "string"
-    )
-      return parsed.text;
-  } catch {
-    // The body of a row that did not come through `enqueue` may be no JSON. The command gets it
-    // unchanged.
-  }
-  return body;
+  // The body of a row that did not come through `enqueue` may be no JSON. The command gets it
+  // unchanged.
+  const { text } = Object(parseOrText(body)) as { text?: unknown };
+  return typeof text === "string" ? text : body;
 }

@@ -22,9 +22,9 @@ export function objectProblem(text: string): string | null {
   } catch (error) {
     return text.trim() === "" ? "is empty" : `is not valid JSON: ${parserWords(error)}`;
   }
-  if (value === null || typeof value !== "object" || Array.isArray(value))
-    return `is ${nameOf(value)}, not an object`;
-  return null;
+  if (value === null) return "is null, not an object";
+  if (Array.isArray(value)) return "is an array, not an object";
+  return typeof value === "object" ? null : `is a ${typeof value}, not an object`;
 }
 
 /**
@@ -115,10 +115,11 @@ function escapedUnit(text: string, at: number): number | null {
  * Returns the index after the closing quote of the string that opens at `at`. Returns the length of
  * the text if the string never closes.
  */
-function stringEnd(text: string, at: number): number {
-  for (let i = at + 1; i < text.length; i++) {
-    if (text[i] === "\\") i += 1;
-    else if (text[i] === '"') return i + 1;
+export function stringEnd(text: string, at: number): number {
+  for (let quote = text.indexOf('"', at + 1); quote !== -1; quote = text.indexOf('"', quote + 1)) {
+    let backslashes = 0;
+    while (text[quote - 1 - backslashes] === "\\") backslashes += 1;
+    if (backslashes % 2 === 0) return quote + 1;
   }
   return text.length;
 }
@@ -203,12 +204,6 @@ function skipSpace(text: string, from: number): number {
   let at = from;
   while (at < text.length && SPACE.includes(text.charAt(at))) at += 1;
   return at;
-}
-
-function nameOf(value: unknown): string {
-  if (value === null) return "null";
-  if (Array.isArray(value)) return "an array";
-  return `a ${typeof value}`;
 }
 
 function parserWords(error: unknown): string {

@@ -72,38 +72,29 @@ export function sslModeIn({
   return mode === "no-verify" ? "require" : mode;
 }
 
+const CHOICES: UrlParameters = {
+  sslmode: "disable allow prefer require verify-ca verify-full",
+  channel_binding: "disable prefer require",
+  gssencmode: "disable prefer",
+  sslcertmode: "disable allow",
+  sslnegotiation: "postgres direct",
+  sslaccept: "strict accept_invalid_certs",
+  ssl_min_protocol_version: "TLSv1 TLSv1.1 TLSv1.2 TLSv1.3",
+  ssl_max_protocol_version: "TLSv1.2 TLSv1.3",
+  target_session_attrs: "any read-write primary prefer-standby",
+  replication: "false off no 0",
+};
+
 /** Returns a hint if outbox cannot honor this value, or else null. */
 export function valueProblem(name: string, value: string): string | null {
-  const oneOf = (list: string): string | null =>
-    words(list).includes(value) ? null : `use one of ${words(list).join(", ")}`;
-  switch (name) {
-    case "sslmode":
-      return oneOf("disable allow prefer require verify-ca verify-full");
-    case "channel_binding":
-      return oneOf("disable prefer require");
-    case "gssencmode":
-      return oneOf("disable prefer");
-    case "sslcertmode":
-      return oneOf("disable allow");
-    case "sslnegotiation":
-      return oneOf("postgres direct");
-    case "sslaccept":
-      return oneOf("strict accept_invalid_certs");
-    case "ssl_min_protocol_version":
-      return oneOf("TLSv1 TLSv1.1 TLSv1.2 TLSv1.3");
-    case "ssl_max_protocol_version":
-      return oneOf("TLSv1.2 TLSv1.3");
-    case "target_session_attrs":
-      return oneOf("any read-write primary prefer-standby");
-    case "replication":
-      return oneOf("false off no 0");
-    case "connect_timeout":
-      return /^-?\d{1,6}$/.test(value) ? null : "use a whole number of seconds";
-    case "require_auth":
-      return value.includes("scram-sha-256") === value.includes("!") ? "allow scram-sha-256" : null;
-    default:
-      return null;
-  }
+  if (name === "connect_timeout")
+    return /^-?\d{1,6}$/.test(value) ? null : "use a whole number of seconds";
+  if (name === "require_auth")
+    return value.includes("scram-sha-256") === value.includes("!") ? "allow scram-sha-256" : null;
+  const choices = CHOICES[name]?.split(" ");
+  return choices === undefined || choices.includes(value)
+    ? null
+    : `use one of ${choices.join(", ")}`;
 }
 
 /** Returns libpq's TLS and password-file variables that are set, with their paths resolved. */

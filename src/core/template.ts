@@ -92,7 +92,7 @@ function withoutNul(text: string): string {
 function stdinOf(dispatch: CommandFields, { template, stdin }: CommandTemplate): string {
   if (stdin !== null) return placeholderValue(dispatch, stdin);
   // The line break lets a command append one message after the other to a file.
-  return carriesMessage(template) ? "" : `${lineOf(dispatch.payload)}\n`;
+  return carriersIn(template).length > 0 ? "" : `${lineOf(dispatch.payload)}\n`;
 }
 
 /**
@@ -227,7 +227,7 @@ export type Placeholder = (typeof PLACEHOLDERS)[number];
  * The placeholders that hold the message. A command that uses none of them gets the message on
  * stdin.
  */
-const CARRIES_MESSAGE: readonly Placeholder[] = ["payload", "body", "text"];
+const CARRIES_MESSAGE = ["payload", "body", "text"] as const satisfies readonly Placeholder[];
 
 /** Returns the placeholder if the whole element is one, else null. */
 export function placeholderOf(element: string): Placeholder | null {
@@ -243,12 +243,15 @@ export function isReserved(braced: string): boolean {
   return placeholderOf(braced) !== null && !WAS_LITERAL.test(braced);
 }
 
-/** Whether an argument holds the message. */
-function carriesMessage(template: readonly string[]): boolean {
-  return template.slice(1).some((element) => {
-    const name = placeholderOf(element);
-    return name !== null && CARRIES_MESSAGE.includes(name);
-  });
+/** Returns for each element the placeholder that it is, or null. */
+export function placeholdersIn(template: readonly string[]): readonly (Placeholder | null)[] {
+  return template.map((element, index) => (index === 0 ? null : placeholderOf(element)));
+}
+
+/** Returns the placeholders by which arguments hold the message. */
+function carriersIn(template: readonly string[]): (typeof CARRIES_MESSAGE)[number][] {
+  const names = placeholdersIn(template);
+  return CARRIES_MESSAGE.filter((name) => names.includes(name));
 }
 
 /**
@@ -278,13 +281,10 @@ export function overlongElement(
 ): "payload" | "body" | "text" | null {
   // The rest of an envelope is far shorter than the limit, so a short body needs no exact count.
   if (request.body.length < ELEMENT_LIMIT / 16) return null;
-  const names = template.slice(1).map(placeholderOf);
   const sizes = {
     payload: () => envelopeBytes(request),
     body: () => bytesOf(request.body),
     text: () => bytesOf(withoutNul(textOf(request.body))),
   } as const;
-  for (const name of ["payload", "body", "text"] as const)
-    if (names.includes(name) && sizes[name]() > ELEMENT_LIMIT) return name;
-  return null;
+  return carriersIn(template).find((name) => sizes[name]() > ELEMENT_LIMIT) ?? null;
 }

@@ -2,7 +2,7 @@
 import { ALERT_KIND } from "../core/alert.ts";
 import { placeholdersOf, undeliverable } from "../core/http.ts";
 import { fieldOf } from "../core/http_text.ts";
-import { type Placeholder, placeholderOf } from "../core/template.ts";
+import { type Placeholder, placeholdersIn } from "../core/template.ts";
 import { nearest } from "../core/text.ts";
 import { readDocument } from "./document.ts";
 import { bracesIn } from "./http_values.ts";
@@ -238,11 +238,6 @@ function aboutSecrecy(template: readonly string[]): string[] {
       ? []
       : `shows {${name}} to other users in the process list; ${instead}`;
   });
-}
-
-/** Returns for each element the placeholder that it is, or null. */
-function placeholdersIn(template: readonly string[]): readonly (Placeholder | null)[] {
-  return template.map((element, index) => (index === 0 ? null : placeholderOf(element)));
 }
 
 /**

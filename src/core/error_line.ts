@@ -1,5 +1,5 @@
 /** Finds the line that names the error in a command's output, which may be a stack trace. */
-import { firstLine } from "./text.ts";
+import { firstLine, prefix } from "./text.ts";
 
 /**
  * Stands between the start of a truncated output and its error line. It is stored in `last_error`,
@@ -51,8 +51,4 @@ export function truncateError(output: string, limit: number): string {
   if (found === null || output.startsWith(found) || found === findError(start)) return start;
   const end = TRUNCATED + prefix(found, limit / 2);
   return prefix(output, limit - end.length) + end;
-}
-
-function prefix(text: string, length: number): string {
-  return text.slice(0, length).replace(/[\uD800-\uDBFF]$/, "");
 }

@@ -1,7 +1,7 @@
 /** Formats errors, JSON, counts and relative times for display. */
 import { shortDuration } from "./duration.ts";
 import { OutboxError } from "./errors.ts";
-import { hidePasswords, replaceControls } from "./text.ts";
+import { hidePasswords, prefix, replaceControls } from "./text.ts";
 
 /** Returns the error as part of a line: `WHAT; HINT`. */
 export function errorText(error: unknown): string {
@@ -42,9 +42,7 @@ const LONGEST = 1_500;
 export function shortened(typed: string): string {
   if (typed === "") return '""';
   const text = hidePasswords(typed);
-  return text.length <= LONGEST
-    ? text
-    : `${text.slice(0, LONGEST).replace(/[\uD800-\uDBFF]$/, "")}…`;
+  return text.length <= LONGEST ? text : `${prefix(text, LONGEST)}…`;
 }
 
 /**

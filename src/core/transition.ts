@@ -4,6 +4,7 @@ import type { Outcome, Report } from "./dispatch.ts";
 import { formatDuration, shortDuration } from "./duration.ts";
 import type { Reason, Status } from "./lifecycle.ts";
 import { isTimeout, RETRY_AFTER, timeoutSummary, withNextStep } from "./stored_text.ts";
+import { prefix } from "./text.ts";
 
 /** The fields of a claimed row that decide the move. Times are epoch seconds. */
 export interface Claim {
@@ -297,5 +298,5 @@ function dueBy(now: number, waitMs: number, claim: Claim): number {
 
 /** Cuts an error to LAST_ERROR_LIMIT characters, but never within a surrogate pair. */
 export function cutError(error: string): string {
-  return error.slice(0, LAST_ERROR_LIMIT).replace(/[\uD800-\uDBFF]$/, "");
+  return prefix(error, LAST_ERROR_LIMIT);
 }

@@ -21,6 +21,7 @@ import {
   isConnectionUrl,
   isForeignAddress,
   nearest,
+  prefix,
 } from "../core/text.ts";
 import type { Key } from "./settings.ts";
 import { isMapping } from "./yaml.ts";
@@ -50,9 +51,7 @@ type Message = (issue: { readonly input: unknown }) => string;
 /** Shortens text for a message, hides passwords and escapes control characters. */
 export function excerpt(written: string, longest = 60): string {
   const safe = hidePasswords(written);
-  const cut =
-    safe.length > longest ? `${safe.slice(0, longest).replace(/[\uD800-\uDBFF]$/, "")}…` : safe;
-  return escapeControls(cut);
+  return escapeControls(safe.length > longest ? `${prefix(safe, longest)}…` : safe);
 }
 
 /** @example settingName(["dispatch", "notify_template", 2]) === "dispatch.notify_template[2]" */

@@ -14,63 +14,42 @@ export const STATUSES = [
 ] as const;
 export type Status = (typeof STATUSES)[number];
 
+function edge<From extends Status | null, To extends Status, Why extends string, By extends string>(
+  from: From,
+  to: To,
+  reason: Why,
+  by: By,
+): { readonly from: From; readonly to: To; readonly reason: Why; readonly by: By } {
+  return { from, to, reason, by };
+}
+
 /** All moves (docs/internals/decisions.md#lifecycle). A new row has `from: null`. */
 export const EDGES = [
-  { from: null, to: "pending", reason: "dispatch.pending.enqueued", by: "system" },
-  { from: "pending", to: "delivering", reason: "dispatch.delivering.attempt", by: "scheduler" },
-  { from: "delivering", to: "delivering", reason: "dispatch.delivering.attempt", by: "scheduler" },
-  {
-    from: "delivering",
-    to: "delivered",
-    reason: "dispatch.delivered.transport_ok",
-    by: "scheduler",
-  },
-  { from: "delivering", to: "pending", reason: "dispatch.delivered.transport_ok", by: "scheduler" },
-  { from: "delivering", to: "pending", reason: "dispatch.pending.retry_backoff", by: "scheduler" },
-  { from: "delivering", to: "pending", reason: "dispatch.pending.released", by: "scheduler" },
-  { from: "delivering", to: "pending", reason: "dispatch.pending.config_fault", by: "scheduler" },
-  {
-    from: "delivering",
-    to: "dead_letter",
-    reason: "dispatch.dead_letter.max_attempts",
-    by: "scheduler",
-  },
-  {
-    from: "delivering",
-    to: "dead_letter",
-    reason: "dispatch.dead_letter.unresolvable",
-    by: "scheduler",
-  },
-  {
-    from: "delivering",
-    to: "dead_letter",
-    reason: "dispatch.dead_letter.rejected",
-    by: "scheduler",
-  },
-  {
-    from: "pending",
-    to: "dead_letter",
-    reason: "dispatch.dead_letter.ack_timeout",
-    by: "scheduler",
-  },
-  {
-    from: "pending",
-    to: "dead_letter",
-    reason: "dispatch.dead_letter.max_attempts",
-    by: "scheduler",
-  },
-  { from: "pending", to: "expired", reason: "dispatch.expired.deadline", by: "scheduler" },
-  { from: "delivering", to: "expired", reason: "dispatch.expired.deadline", by: "scheduler" },
-  { from: "pending", to: "expired", reason: "dispatch.expired.cancelled", by: "operator" },
-  { from: "delivering", to: "expired", reason: "dispatch.expired.cancelled", by: "operator" },
-  { from: "pending", to: "expired", reason: "dispatch.expired.replaced", by: "system" },
-  { from: "delivering", to: "expired", reason: "dispatch.expired.replaced", by: "scheduler" },
-  { from: "pending", to: "acked", reason: "dispatch.acked.consumer", by: "consumer" },
-  { from: "delivering", to: "acked", reason: "dispatch.acked.consumer", by: "consumer" },
-  { from: "pending", to: "pending", reason: "dispatch.pending.operator_retry", by: "operator" },
-  { from: "dead_letter", to: "pending", reason: "dispatch.pending.operator_retry", by: "operator" },
-  { from: "expired", to: "pending", reason: "dispatch.pending.operator_retry", by: "operator" },
-] as const satisfies readonly { from: Status | null; to: Status; reason: string; by: string }[];
+  edge(null, "pending", "dispatch.pending.enqueued", "system"),
+  edge("pending", "delivering", "dispatch.delivering.attempt", "scheduler"),
+  edge("delivering", "delivering", "dispatch.delivering.attempt", "scheduler"),
+  edge("delivering", "delivered", "dispatch.delivered.transport_ok", "scheduler"),
+  edge("delivering", "pending", "dispatch.delivered.transport_ok", "scheduler"),
+  edge("delivering", "pending", "dispatch.pending.retry_backoff", "scheduler"),
+  edge("delivering", "pending", "dispatch.pending.released", "scheduler"),
+  edge("delivering", "pending", "dispatch.pending.config_fault", "scheduler"),
+  edge("delivering", "dead_letter", "dispatch.dead_letter.max_attempts", "scheduler"),
+  edge("delivering", "dead_letter", "dispatch.dead_letter.unresolvable", "scheduler"),
+  edge("delivering", "dead_letter", "dispatch.dead_letter.rejected", "scheduler"),
+  edge("pending", "dead_letter", "dispatch.dead_letter.ack_timeout", "scheduler"),
+  edge("pending", "dead_letter", "dispatch.dead_letter.max_attempts", "scheduler"),
+  edge("pending", "expired", "dispatch.expired.deadline", "scheduler"),
+  edge("delivering", "expired", "dispatch.expired.deadline", "scheduler"),
+  edge("pending", "expired", "dispatch.expired.cancelled", "operator"),
+  edge("delivering", "expired", "dispatch.expired.cancelled", "operator"),
+  edge("pending", "expired", "dispatch.expired.replaced", "system"),
+  edge("delivering", "expired", "dispatch.expired.replaced", "scheduler"),
+  edge("pending", "acked", "dispatch.acked.consumer", "consumer"),
+  edge("delivering", "acked", "dispatch.acked.consumer", "consumer"),
+  edge("pending", "pending", "dispatch.pending.operator_retry", "operator"),
+  edge("dead_letter", "pending", "dispatch.pending.operator_retry", "operator"),
+  edge("expired", "pending", "dispatch.pending.operator_retry", "operator"),
+] as const;
 
 export type Reason = (typeof EDGES)[number]["reason"];
 

@@ -133,16 +133,8 @@ function valueOf(
     const lost = removeOddities(oddities);
     if (lost.some((path) => path.length === 0)) return unreadable(...mistakes);
     const value: unknown = document.toJS({ maxAliasCount: MOST_ALIASES });
-    const positions = new Positions(document, aliases, at);
-    const sourceOf: SourceOf = (path) => positions.sourceOf(path);
-    return {
-      value: withNumbersAsWritten(value, sourceOf),
-      sourceOf,
-      mistakes,
-      lost,
-      positionOf: (path, of) => positions.find(path, of),
-      lineOf: (path) => positions.lineOf(path),
-    };
+    const positions = positionsIn(document, aliases, at);
+    return { ...positions, value: withNumbersAsWritten(value, positions.sourceOf), mistakes, lost };
   } catch (error) {
     const message =
       error instanceof RangeError ? TOO_DEEP : error instanceof ReferenceError ? CIRCLES : null;
@@ -274,74 +266,65 @@ interface Position {
 
 const START: Position = { line: 1, column: 1 };
 
-class Positions {
-  readonly #document: Document.Parsed;
-  readonly #aliases: Aliases;
-  readonly #at: (offset: number) => Position;
+function positionsIn(
+  document: Document.Parsed,
+  aliases: Aliases,
+  at: (offset: number) => Position,
+): Pick<ReadDocument, "positionOf" | "lineOf" | "sourceOf"> {
   /** The pairs of each mapping that was searched, by name. */
-  readonly #pairs = new Map<unknown, ReadonlyMap<string, Pair>>();
+  const searched = new Map<unknown, ReadonlyMap<string, Pair>>();
+  return {
+    /**
+     * Returns where to show a problem: at the name or the value that the path leads to. If only a
+     * part of the path exists, returns the last name of that part.
+     */
+    positionOf(path, of) {
+      const steps = stepsTo(path);
+      const last = steps.at(-1);
+      if (last === undefined) return START;
+      return at(offsetOf(last, steps.length === path.length ? of : "key") ?? 0);
+    },
 
-  constructor(document: Document.Parsed, aliases: Aliases, at: (offset: number) => Position) {
-    this.#document = document;
-    this.#aliases = aliases;
-    this.#at = at;
-  }
+    lineOf(path) {
+      const step = stepsTo(path)[path.length - 1];
+      return step === undefined ? null : at(offsetOf(step, "key") ?? 0).line;
+    },
 
-  /**
-   * Returns where to show a problem: at the name or the value that the path leads to. If only a
-   * part of the path exists, returns the last name of that part.
-   */
-  find(path: readonly Key[], of: Problem["of"]): Position {
-    const steps = this.#stepsTo(path);
-    const last = steps.at(-1);
-    return last === undefined
-      ? START
-      : this.#at(offsetOf(last, steps.length === path.length ? of : "key") ?? 0);
-  }
-
-  /** Returns the line that sets this, or null. */
-  lineOf(path: readonly Key[]): number | null {
-    const steps = this.#stepsTo(path);
-    const last = steps.at(-1);
-    return steps.length === path.length && last !== undefined
-      ? this.#at(offsetOf(last, "key") ?? 0).line
-      : null;
-  }
-
-  /** Returns the text of the scalar at a path. */
-  sourceOf(path: readonly Key[]): string | undefined {
-    const step = this.#stepsTo(path)[path.length - 1];
-    const node = follow(isPair(step) ? step.value : step, this.#aliases);
-    return isScalar(node) ? node.source : undefined;
-  }
+    /** Returns the text of the scalar at a path. */
+    sourceOf(path) {
+      const step = stepsTo(path)[path.length - 1];
+      const node = follow(isPair(step) ? step.value : step, aliases);
+      return isScalar(node) ? node.source : undefined;
+    },
+  };
 
   /** Returns the pairs and items along a path, as far as they exist. */
-  #stepsTo(path: readonly Key[]): readonly Step[] {
+  function stepsTo(path: readonly Key[]): readonly Step[] {
     const steps: Step[] = [];
-    let node = follow(this.#document.contents, this.#aliases);
+    let node = follow(document.contents, aliases);
     for (const key of path) {
-      const step = this.#stepIn(node, key);
+      const step = stepIn(node, key);
       if (step === null) break;
       steps.push(step);
-      node = follow(isPair(step) ? step.value : step, this.#aliases);
+      node = follow(isPair(step) ? step.value : step, aliases);
     }
     return steps;
   }
 
-  #stepIn(node: unknown, key: Key): Step | null {
+  function stepIn(node: unknown, key: Key): Step | null {
     if (isSeq(node)) {
       const item = typeof key === "number" ? node.items[key] : undefined;
       return isNode(item) || isPair(item) ? item : null;
     }
     if (!isMap(node)) return null;
-    const pairs = this.#pairs.get(node) ?? new Map(node.items.map((pair) => [keyOf(pair), pair]));
-    this.#pairs.set(node, pairs);
+    const pairs = searched.get(node) ?? new Map(node.items.map((pair) => [keyOf(pair), pair]));
+    searched.set(node, pairs);
     const own = pairs.get(String(key));
     if (own !== undefined) return own;
     for (const pair of node.items.filter(isMerge)) {
-      const merged = follow(pair.value, this.#aliases);
+      const merged = follow(pair.value, aliases);
       for (const from of isSeq(merged) ? merged.items : [merged]) {
-        const step = this.#stepIn(follow(from, this.#aliases), key);
+        const step = stepIn(follow(from, aliases), key);
         if (step !== null) return step;
       }
     }

@@ -2,7 +2,7 @@
 import { type Endpoint, endpointFor, placeholdersOf } from "../core/http.ts";
 import { nearest } from "../core/text.ts";
 import type { File, RouteSettings } from "./schema.ts";
-import { hasTransport, type Problem, type RoutePolicy, type Settings } from "./settings.ts";
+import { hasTransport, type Report, type RoutePolicy, type Settings } from "./settings.ts";
 import { excerpt } from "./validators.ts";
 
 export type Policies = Pick<Settings["dispatch"], "default" | "routes">;
@@ -12,8 +12,8 @@ type Written = NonNullable<RouteSettings["fallback"]>;
 export function withFallbacks(
   policies: Policies,
   dispatch: File["dispatch"],
-): Policies | { readonly problems: readonly Problem[] } {
-  const problems: Problem[] = [];
+  report: Report,
+): Policies {
   const resolve = (
     policy: RoutePolicy,
     written: Written | null = null,
@@ -22,8 +22,7 @@ export function withFallbacks(
     if (written === null) return policy;
     const found = fallbackOf(policy, written, policies);
     if (typeof found !== "string") return { ...policy, fallback: found };
-    if (path !== undefined)
-      problems.push({ path: [...path, "fallback"], of: "key", message: found });
+    if (path !== undefined) report([...path, "fallback"], found);
     return policy;
   };
   const shared = resolve(policies.default, dispatch.fallback, ["dispatch"]);
@@ -35,7 +34,7 @@ export function withFallbacks(
       return [kind, kind === dispatch.fallback?.kind ? policy : resolve(policy, dispatch.fallback)];
     }),
   );
-  return problems.length > 0 ? { problems } : { default: shared, routes };
+  return { default: shared, routes };
 }
 
 /** Returns the fallback, or what is wrong with it. */

@@ -8,12 +8,10 @@ import { isConnectionUrl, nearest } from "../core/text.ts";
 import { childrenOf } from "./reference.ts";
 import { daysOf, exampleOf, KEPT, nested, rewritten } from "./rewrite.ts";
 import { FILE } from "./schema.ts";
-import type { Key } from "./settings.ts";
+import type { Path } from "./settings.ts";
 import { SYNONYMS, VAGUE } from "./synonyms.ts";
 import { excerpt, settingName } from "./validators.ts";
 import { isMapping } from "./yaml.ts";
-
-type Path = readonly Key[];
 
 export interface Guess {
   readonly hint: string;

@@ -1,7 +1,6 @@
 /** The `http` section of a route. No error message quotes a value, because it may be a secret. */
 import * as v from "valibot";
 import { BODY_FORMATS, type Endpoint, type HttpRoute, METHODS, type Value } from "../core/http.ts";
-import type { Place } from "./file.ts";
 import {
   checkExpected,
   formTemplate,
@@ -16,7 +15,7 @@ import {
   valueOf,
   type Written,
 } from "./http_values.ts";
-import type { Key, Problem } from "./settings.ts";
+import type { Key, Path, Report } from "./settings.ts";
 import * as is from "./validators.ts";
 import { isMapping } from "./yaml.ts";
 
@@ -117,16 +116,10 @@ const RESERVED_HEADER =
   /^(?:host|connection|upgrade|content-length|transfer-encoding|webhook-(?:id|timestamp|signature))$/i;
 
 /** An unset variable is not a problem here, because only the runner needs its value. */
-export function httpRouteOf(
-  http: HttpSettings,
-  path: readonly Key[],
-  place: Place,
-): { readonly route: HttpRoute; readonly problems: readonly Problem[] } {
+export function httpRouteOf(http: HttpSettings, path: Path, outer: Omit<Scope, "warn">): HttpRoute {
   // Destinations share the settings beside `to`, whose problems are reported once.
-  const problems = new Map<string, Problem>();
-  const report: Scope["report"] = (at, message) => {
-    problems.set(JSON.stringify(at), { path: at, of: "key", message });
-  };
+  const problems = new Map<string, [Path, string]>();
+  const report: Report = (at, message) => void problems.set(JSON.stringify(at), [at, message]);
   if (http.to?.size === 0) report([...path, "to"], "is empty; add a destination or remove it");
   const route = new Map<string | null, Endpoint>();
   if (http.form !== undefined && http.body !== undefined) report([...path, "form"], BOTH_BODIES);
@@ -137,9 +130,10 @@ export function httpRouteOf(
     const pathOf = (key: string): Key[] => [...(key in own ? ownPath : path), key];
     if (body !== undefined && form !== undefined) report(pathOf("form"), BOTH_BODIES);
     if (merged.url === undefined) report(ownPath, "needs a url");
-    else route.set(name, endpointOf({ ...merged, url: merged.url }, pathOf, { place, report }));
+    else route.set(name, endpointOf({ ...merged, url: merged.url }, pathOf, { ...outer, report }));
   }
-  return { route, problems: [...problems.values()] };
+  for (const [at, message] of problems.values()) outer.report(at, message);
+  return route;
 }
 
 const BOTH_BODIES = "cannot be combined with body; remove one";

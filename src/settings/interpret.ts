@@ -10,14 +10,17 @@ import { isConnectionUrl, splitPassword } from "../core/text.ts";
 import { type Policies, withFallbacks } from "./fallback.ts";
 import { absolute, type Place } from "./file.ts";
 import { httpRouteOf } from "./http.ts";
+import type { Scope } from "./http_values.ts";
 import { schedulesOf } from "./schedules.ts";
 import { FILE, type File, type Inherited, isInherited, type RouteSettings } from "./schema.ts";
 import {
   backoffOf,
   type DatabaseSetting,
   hasOwnTransport,
+  type Path,
   type Problem,
   type Reading,
+  type Report,
   type RoutePolicy,
   type Settings,
   TRACED,
@@ -36,13 +39,23 @@ export function interpret(raw: unknown, place: Place): Interpreted {
   if (!result.success)
     return { databases, problems: [...problems, ...result.issues.map(problemOf)] };
   if (problems.length > 0) return { databases, problems };
-  const policies = policiesOf(result.output.dispatch, place);
-  if ("problems" in policies) return { databases, problems: policies.problems };
+  const report: Report = (path, message, more) =>
+    void problems.push({ path, of: "key", message, ...more });
+  const { dispatch } = result.output;
+  const scope = { place, report };
+  const usual = policyOf(dispatch, null, ["dispatch"], scope);
+  // Routes inherit these mistakes, so only those of `dispatch` are reported.
+  if (problems.length > 0) return { databases, problems };
+  const routes = new Map<string, RoutePolicy | null>();
+  for (const [kind, route] of dispatch.routes)
+    routes.set(kind, route && policyOf(dispatch, route, ["dispatch", "routes", kind], scope));
+  if (problems.length > 0) return { databases, problems };
+  const policies = withFallbacks({ default: usual, routes }, dispatch, report);
+  if (problems.length > 0) return { databases, problems };
   const settings = settingsOf(result.output, policies, place);
-  const { schedules, problems: wrong } = schedulesOf(result.output.schedules, settings);
-  return wrong.length > 0
-    ? { databases, problems: wrong }
-    : { settings: { ...settings, schedules }, databases };
+  const schedules = schedulesOf(result.output.schedules, settings, report);
+  if (problems.length > 0) return { databases, problems };
+  return { settings: { ...settings, schedules }, databases };
 }
 
 function problemOf(issue: v.BaseIssue<unknown>): Problem {
@@ -115,26 +128,6 @@ function databasesOf(
   };
 }
 
-/** Returns how each kind is sent, or the settings that contradict each other. */
-function policiesOf(
-  dispatch: File["dispatch"],
-  place: Place,
-): Policies | { readonly problems: readonly Problem[] } {
-  const fallback = policyOf(dispatch, null, ["dispatch"], place);
-  // Routes inherit these mistakes, so only those of `dispatch` are reported.
-  if (fallback.problems.length > 0) return fallback;
-  const problems: Problem[] = [];
-  const routes = new Map<string, RoutePolicy | null>();
-  for (const [kind, route] of dispatch.routes) {
-    const own =
-      route === null ? null : policyOf(dispatch, route, ["dispatch", "routes", kind], place);
-    routes.set(kind, own?.policy ?? null);
-    problems.push(...(own?.problems ?? []));
-  }
-  if (problems.length > 0) return { problems };
-  return withFallbacks({ default: fallback.policy, routes }, dispatch);
-}
-
 /**
  * Returns the policy of a route. If `route` is null, returns that of `dispatch`.
  * @param path leads to the section of the policy
@@ -143,28 +136,26 @@ function policyOf(
   dispatch: File["dispatch"],
   route: RouteSettings | null,
   path: readonly string[],
-  place: Place,
-): { readonly policy: RoutePolicy; readonly problems: readonly Problem[] } {
+  scope: Omit<Scope, "warn">,
+): RoutePolicy {
   const backoff = Object.assign({}, dispatch.backoff, route?.backoff);
-  const problems: Problem[] = [];
   if (backoff.max < backoff.base) {
     const message = `has base ${formatDuration(backoff.base)} above max ${formatDuration(backoff.max)}; raise max or lower base`;
-    problems.push({ path: [...path, "backoff"], of: "key", message });
+    scope.report([...path, "backoff"], message);
   }
   const attempts = attemptsOf(dispatch, route, path, backoffOf(backoff));
-  if (typeof attempts !== "number") problems.push(attempts);
-  problems.push(...transportConflicts(route ?? dispatch, path));
+  if (typeof attempts !== "number") scope.report(attempts.path, attempts.message);
+  checkTransport(route ?? dispatch, path, scope.report);
   const own = TRACED.filter((name) => route?.[name] !== undefined);
-  const transport =
-    route !== null && hasOwnTransport({ own })
-      ? transportOf(route, path, place)
-      : transportOf(dispatch, ["dispatch"], place);
-  problems.push(...transport.problems);
+  const isOwn = route !== null && hasOwnTransport({ own });
+  const { notify_template, stdin, http } = isOwn ? route : dispatch;
   const inherited: Inherited = partOf(dispatch, isInherited);
   const { retry_for: _, ...written } = Object.assign(inherited, route);
-  const policy = {
+  return {
     ...written,
-    ...transport.settings,
+    notify_template: notify_template && commandIn(notify_template, scope.place),
+    stdin,
+    http: http && httpRouteOf(http, isOwn ? [...path, "http"] : ["dispatch", "http"], scope),
     own,
     fallback: undefined, // `withFallbacks` adds it once all routes are known
     max_attempts: typeof attempts === "number" ? attempts : DEFAULT_MAX_ATTEMPTS,
@@ -172,33 +163,19 @@ function policyOf(
     // Without a prototype, a look-up by any name is safe.
     env: Object.assign(Object.create(null) as RoutePolicy["env"], dispatch.env, route?.env),
   };
-  return { policy, problems };
 }
 
-function transportConflicts(section: RouteSettings, path: readonly string[]): Problem[] {
+function checkTransport(section: RouteSettings, path: Path, report: Report): void {
   if (section.notify_template !== undefined) {
     const message = "cannot be combined with notify_template; remove one, or move it to a route";
-    return section.http === undefined ? [] : [{ path: [...path, "http"], of: "key", message }];
+    if (section.http !== undefined) report([...path, "http"], message);
+  } else if (section.stdin !== undefined) {
+    const message =
+      section.http === undefined
+        ? "requires notify_template in the same section"
+        : "applies only to commands; remove it, or use http.body";
+    report([...path, "stdin"], message, { lacks: [...path, "notify_template"] });
   }
-  if (section.stdin === undefined) return [];
-  const message =
-    section.http === undefined
-      ? "requires notify_template in the same section"
-      : "applies only to commands; remove it, or use http.body";
-  return [{ path: [...path, "stdin"], of: "key", message, lacks: [...path, "notify_template"] }];
-}
-
-function transportOf(
-  { notify_template: template, stdin, http }: RouteSettings,
-  path: readonly string[],
-  place: Place,
-): {
-  readonly settings: Required<Pick<RoutePolicy, "notify_template" | "stdin" | "http">>;
-  readonly problems: readonly Problem[];
-} {
-  const notify_template = template && commandIn(template, place);
-  const { route, problems = [] } = http ? httpRouteOf(http, [...path, "http"], place) : {};
-  return { settings: { notify_template, stdin, http: route }, problems };
 }
 
 /**

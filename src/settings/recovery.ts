@@ -8,7 +8,7 @@ import type { Place } from "./file.ts";
 import { interpret } from "./interpret.ts";
 import { metadataOf } from "./reference.ts";
 import { FILE } from "./schema.ts";
-import type { Key, Problem, Reading } from "./settings.ts";
+import type { Path, Problem, Reading } from "./settings.ts";
 import { isMapping } from "./yaml.ts";
 
 export interface Recovered extends Certainty, Pick<Reading, "settings" | "databases"> {
@@ -21,7 +21,6 @@ export interface Recovered extends Certainty, Pick<Reading, "settings" | "databa
 }
 
 type Certainty = Pick<Reading, "knowsDatabase" | "knowsSources">;
-type Path = readonly Key[];
 
 /**
  * @param raw the value that a YAML parser returned

@@ -7,7 +7,7 @@ import { checkCron, checkZone } from "../core/recurrence.ts";
 import { checkRequest } from "../core/request.ts";
 import { conflictIn, EVERY_MS, MAX_SCHEDULES } from "../core/schedule.ts";
 import { nearest } from "../core/text.ts";
-import { limitsFor, type Problem, type Settings } from "./settings.ts";
+import { limitsFor, type Report, type Settings } from "./settings.ts";
 import * as is from "./validators.ts";
 import { isMapping } from "./yaml.ts";
 
@@ -49,19 +49,19 @@ function isExact(value: unknown): boolean {
 
 export type WrittenSchedule = v.InferOutput<ReturnType<typeof scheduleSchema>>;
 
-/** Returns the schedules with their messages, and what is wrong with them. */
+/** Returns the schedules with their messages, and reports what is wrong with them. */
 export function schedulesOf(
   written: ReadonlyMap<string, WrittenSchedule>,
   settings: Omit<Settings, "schedules">,
-): { readonly schedules: Settings["schedules"]; readonly problems: readonly Problem[] } {
+  report: Report,
+): Settings["schedules"] {
   const { sources } = settings;
-  const problems: Problem[] = [];
   const refuse = (message: string, ...path: string[]): [] => {
-    problems.push({ path: ["schedules", ...path], of: "key", message });
+    report(["schedules", ...path], message);
     return [];
   };
   if (written.size > MAX_SCHEDULES) refuse(`has more than ${MAX_SCHEDULES} entries`);
-  const schedules = [...written].flatMap(([name, each]) => {
+  return [...written].flatMap(([name, each]) => {
     const { kind, text, source, ordering_key } = each;
     const conflict = conflictIn(each);
     if (conflict !== null) return refuse(conflict, name);
@@ -81,5 +81,4 @@ export function schedulesOf(
       return refuse(`is invalid: ${errorText(error)}`, name);
     }
   });
-  return { schedules, problems };
 }

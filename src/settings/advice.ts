@@ -7,7 +7,7 @@ import { nearest } from "../core/text.ts";
 import { readDocument } from "./document.ts";
 import { bracesIn } from "./http_values.ts";
 import { rewrittenNumbers } from "./numbers.ts";
-import { endpointsOf, hasTransport, type Key, type Loaded, policyFor } from "./settings.ts";
+import { endpointsOf, hasTransport, type Loaded, type Path, policyFor } from "./settings.ts";
 import { excerpt, settingName } from "./validators.ts";
 
 export interface Advice {
@@ -16,7 +16,7 @@ export interface Advice {
   readonly message: string;
 }
 
-type LineOf = (path: readonly Key[]) => number | null;
+type LineOf = (path: Path) => number | null;
 
 /** Returns all warnings, in the order of the file. */
 export function advice(loaded: Loaded, lineOf: LineOf): Advice[] {
@@ -30,6 +30,14 @@ export function advice(loaded: Loaded, lineOf: LineOf): Advice[] {
     ...aboutEnvironment(loaded, lineOf),
     ...aboutIndentation(lineOf),
   ].toSorted((a, b) => (a.line ?? 0) - (b.line ?? 0));
+}
+
+/** Returns `dispatch` and each route, with their paths. */
+function sectionsOf({ settings: { dispatch } }: Loaded) {
+  const routes = [...dispatch.routes].map(
+    ([kind, it]) => [["dispatch", "routes", kind], it] as const,
+  );
+  return [[["dispatch"], dispatch.default] as const, ...routes];
 }
 
 /** Like other warnings about requests, this shows no value. */
@@ -113,20 +121,17 @@ function aboutBuiltInKinds({ settings: { dispatch } }: Loaded, lineOf: LineOf): 
 }
 
 /** Warns about `env` values that look as if they were expanded. Values are secret, so none is shown. */
-function aboutEnvironment({ settings: { dispatch } }: Loaded, lineOf: LineOf): Advice[] {
-  const check = (env: Readonly<Record<string, string>>, ...section: string[]): Advice[] =>
-    Object.entries(env).flatMap(([name, value]) => {
-      const path = ["dispatch", ...section, "env", name];
+function aboutEnvironment(loaded: Loaded, lineOf: LineOf): Advice[] {
+  return sectionsOf(loaded).flatMap(([section, route]) =>
+    Object.entries(route?.env ?? {}).flatMap(([name, value]) => {
+      const path = [...section, "env", name];
       const line = lineOf(path);
       const message = `${settingName(path)} is passed literally: \${VAR}, $VAR and ~ are not expanded in env; write the full value`;
       return line !== null && /\$[{(]|(?:^|\W)\$[A-Za-z_]|(?:^|:)~\//.test(value)
         ? [{ line, message }]
         : [];
-    });
-  const routes = [...dispatch.routes].flatMap(([kind, route]) =>
-    check(route?.env ?? {}, "routes", kind),
+    }),
   );
-  return [...check(dispatch.default.env), ...routes];
 }
 
 /** Warns about a `database` key that is indented into a mapping where any key is valid. */
@@ -139,24 +144,14 @@ function aboutIndentation(lineOf: LineOf): Advice[] {
   });
 }
 
-function aboutTemplates({ settings }: Loaded, lineOf: LineOf): Advice[] {
-  const { default: fallback, routes } = settings.dispatch;
-  const templates = [
-    [["dispatch", "notify_template"], fallback.notify_template] as const,
-    ...[...routes].map(
-      ([kind, route]) =>
-        [["dispatch", "routes", kind, "notify_template"], route?.notify_template] as const,
-    ),
-  ];
-  return templates.flatMap(([path, template]) => {
+function aboutTemplates(loaded: Loaded, lineOf: LineOf): Advice[] {
+  return sectionsOf(loaded).flatMap(([section, route]) => {
+    const path = [...section, "notify_template"];
+    const template = route?.notify_template;
     const line = lineOf(path);
     // A route without a template uses that of `dispatch`, which gets its own warnings.
     if (line === null || template === undefined) return [];
-    const warnings = [
-      ...aboutOptions(template),
-      ...aboutSecrecy(template),
-      ...aboutPaths(template),
-    ];
+    const warnings = [aboutOptions, aboutSecrecy, aboutPaths].flatMap((about) => about(template));
     return warnings.map((message) => ({ line, message: `${settingName(path)} ${message}` }));
   });
 }
@@ -177,13 +172,12 @@ function aboutEndpoints({ settings }: Loaded, lineOf: LineOf): Advice[] {
 }
 
 /** A `max_text` beside `to` is useful if any destination that inherits it sends the text. */
-function aboutTextLimits({ settings: { dispatch } }: Loaded, lineOf: LineOf): Advice[] {
-  const routes = [...dispatch.routes].map(([kind, route]) => [["routes", kind], route] as const);
-  return [[[], dispatch.default] as const, ...routes].flatMap(([section, route]) => {
+function aboutTextLimits(loaded: Loaded, lineOf: LineOf): Advice[] {
+  return sectionsOf(loaded).flatMap(([section, route]) => {
     const found = new Map<string, Advice | null>();
     for (const [name, endpoint] of route?.http ?? []) {
       const path = [["to", name ?? ""], []]
-        .map((own) => ["dispatch", ...section, "http", ...own, "max_text"])
+        .map((own) => [...section, "http", ...own, "max_text"])
         .find((each) => lineOf(each) !== null);
       if (path === undefined) continue;
       const message = `${settingName(path)} has no effect, because {text} is not sent; use body: text, or {text} in a value`;

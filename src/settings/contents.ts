@@ -1,5 +1,5 @@
 /** Reads the text of a settings file after `trust.ts` has checked its path. */
-import { OutboxError, refusedCode, refusedWords } from "../core/errors.ts";
+import { isDenied, OutboxError, refusedWords } from "../core/errors.ts";
 import { copyable, escapeControls, quoted } from "../core/text.ts";
 import { SettingsFileError } from "./file_error.ts";
 
@@ -14,10 +14,6 @@ const LARGEST = 262_144;
  *   read
  */
 export function readText(file: string): string {
-  return decode(readBytes(file), file);
-}
-
-function readBytes(file: string): Uint8Array {
   const { closeSync, constants, openSync, readSync } = process.getBuiltinModule("node:fs");
   return attempt(file, () => {
     const descriptor = openSync(
@@ -29,7 +25,7 @@ function readBytes(file: string): Uint8Array {
       const buffer = new Uint8Array(LARGEST + 1);
       for (let length = 0; length <= LARGEST;) {
         const count = readSync(descriptor, buffer, length, buffer.length - length, null);
-        if (count === 0) return buffer.subarray(0, length);
+        if (count === 0) return decode(buffer.subarray(0, length), file);
         length += count;
       }
       throw new OutboxError(
@@ -49,46 +45,31 @@ function readBytes(file: string): Uint8Array {
  */
 export function decode(bytes: Uint8Array, file: string): string {
   let text: string;
+  /** Returns the error for the character at this index. */
+  const mistakeAt = (at: number, message: string, hint: string, more?: ErrorOptions): Error => {
+    const lines = text.slice(0, at).split("\n");
+    const position = `${escapeControls(file)}:${lines.length}:${(lines.at(-1) ?? "").length + 1}`;
+    const mistake = { message, line: lines.length, file, text };
+    return new SettingsFileError("settings", `${position}: ${message}`, hint, { ...more, mistake });
+  };
   try {
     text = new TextDecoder("utf-8", { fatal: true }).decode(bytes);
   } catch (error) {
     // The first character that a lenient decoder replaces shows where the wrong bytes begin.
-    const lenient = new TextDecoder("utf-8").decode(bytes);
-    const at = Math.max(0, lenient.indexOf("\ufffd"));
-    throw mistakeAt(lenient, at, file, "invalid UTF-8", "save the file as UTF-8", { cause: error });
+    text = new TextDecoder("utf-8").decode(bytes);
+    const at = Math.max(0, text.indexOf("\ufffd"));
+    throw mistakeAt(at, "invalid UTF-8", "save the file as UTF-8", { cause: error });
   }
   // Only one of the two YAML parsers ends a line at a carriage return without a line feed.
   const control = text.search(/[\u0000-\u0008\u000b\u000c\u000e-\u001f]|\r(?!\n)/);
   // Bun's parser (1.4.5) folds quoted text wrongly if its lines end with CR LF.
   if (control === -1) return text.replaceAll("\r\n", "\n");
   const code = text.charCodeAt(control).toString(16).toUpperCase().padStart(4, "0");
-  throw mistakeAt(
-    text,
-    control,
-    file,
-    `unexpected control character (U+${code})`,
+  const hint =
     code === "000D" && !text.includes("\n")
       ? "the lines end with CR; save the file with LF or CRLF line endings"
-      : "remove it, or escape it in a double-quoted string",
-  );
-}
-
-/** Returns the error for the character at this index. */
-function mistakeAt(
-  text: string,
-  at: number,
-  file: string,
-  message: string,
-  hint: string,
-  options: ErrorOptions = {},
-): SettingsFileError {
-  const lines = text.slice(0, at).split("\n");
-  const position = `${escapeControls(file)}:${lines.length}:${(lines.at(-1) ?? "").length + 1}`;
-  const mistake = { message, line: lines.length, file, text };
-  return new SettingsFileError("settings", `${position}: ${message}`, hint, {
-    ...options,
-    mistake,
-  });
+      : "remove it, or escape it in a double-quoted string";
+  throw mistakeAt(control, `unexpected control character (U+${code})`, hint);
 }
 
 /** Runs `act`, and turns an error of the system into one that names the settings file. */
@@ -99,7 +80,7 @@ export function attempt<T>(path: string, act: () => T): T {
     if (error instanceof OutboxError) throw error;
     const name = escapeControls(path);
     const command = `chmod u+r ${quoted(path)}`;
-    if (["EACCES", "EPERM"].includes(refusedCode(error)))
+    if (isDenied(error))
       throw new SettingsFileError(
         "permission",
         `the settings file ${name} is not readable: ${refusedWords(error)}`,

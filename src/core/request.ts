@@ -157,12 +157,8 @@ export function checkRequest(
       "expires_at must be later than not_before",
       "the message would expire before it is due",
     );
-  if (
-    request.ack_required !== undefined &&
-    request.ack_required !== null &&
-    typeof request.ack_required !== "boolean"
-  )
-    throw bad("ack_required must be true or false");
+  const ackRequired: unknown = request.ack_required ?? false;
+  if (typeof ackRequired !== "boolean") throw bad("ack_required must be true or false");
   const asked = new Set(given.map(([name]) => name));
   if (bodyText !== undefined) asked.add("body");
   return {
@@ -171,7 +167,7 @@ export function checkRequest(
     body: bodyOf(request, bodyText, limits.payloadBytes),
     dedup_key: optionalText(request.dedup_key, "dedup_key"),
     ordering_key: optionalText(request.ordering_key, "ordering_key"),
-    ack_required: request.ack_required ?? false,
+    ack_required: ackRequired,
     max_attempts: attemptsField(request.max_attempts ?? limits.maxAttempts),
     expires_at: expiresAt,
     not_before: notBefore,

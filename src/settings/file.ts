@@ -1,8 +1,7 @@
 /** Finds the settings file, the paths that it names, and the default database. */
 import { isDenied, OutboxError, refusedWords } from "../core/errors.ts";
 import { copyable, escapeControls, quoted } from "../core/text.ts";
-import { users } from "../platform/files.ts";
-import { filesBy } from "../platform/files.ts";
+import { filesBy, users } from "../platform/files.ts";
 import type { Choice, Origin } from "./settings.ts";
 import { readTrusted } from "./trust.ts";
 
@@ -103,13 +102,10 @@ export function locate(choice: Choice): { readonly path: string; readonly origin
 export function namedFile(
   choice: Choice,
 ): { readonly path: string; readonly origin: "--config" | "OUTBOX_CONFIG" } | null {
-  const variable = choice.env["OUTBOX_CONFIG"];
-  const [value, origin] =
-    choice.config === undefined
-      ? ([variable, "OUTBOX_CONFIG"] as const)
-      : ([choice.config, "--config"] as const);
-  if (origin === "OUTBOX_CONFIG" && (value === undefined || value === "")) return null;
-  if (value === undefined || value === "" || value.includes("\0"))
+  const value = choice.config ?? (choice.env["OUTBOX_CONFIG"] || undefined);
+  if (value === undefined) return null;
+  const origin = choice.config === undefined ? "OUTBOX_CONFIG" : "--config";
+  if (value === "" || value.includes("\0"))
     throw new OutboxError(
       "settings",
       `${origin} needs a file name`,

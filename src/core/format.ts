@@ -5,14 +5,10 @@ import { hidePasswords, prefix, replaceControls } from "./text.ts";
 
 /** Returns the error as part of a line: `WHAT; HINT`. */
 export function errorText(error: unknown): string {
-  const { message, hint } =
-    error instanceof OutboxError
-      ? error
-      : {
-          message: `internal error: ${error instanceof Error ? error.message : String(error)}`,
-          hint: "please report this bug",
-        };
-  return `${shortened(message)}${hint === "" ? "" : `; ${hidePasswords(hint)}`}`;
+  if (error instanceof OutboxError)
+    return shortened(error.message) + (error.hint === "" ? "" : `; ${hidePasswords(error.hint)}`);
+  const message = error instanceof Error ? error.message : String(error);
+  return `${shortened(`internal error: ${message}`)}; please report this bug`;
 }
 
 /**
@@ -26,10 +22,7 @@ export function jsonLine(value: unknown): string {
 /** Does the same with a text that is JSON already. */
 export function jsonText(json: string): string {
   return replaceControls(json, (character) =>
-    Array.from(
-      { length: character.length },
-      (_, at) => `\\u${character.charCodeAt(at).toString(16).padStart(4, "0")}`,
-    ).join(""),
+    character.replace(/[^]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`),
   );
 }
 

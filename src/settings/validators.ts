@@ -323,21 +323,19 @@ export const database = v.pipe(
   }),
 );
 
-export const kindName = v.pipe(
-  text,
-  v.check(
-    (input) => kindProblem(input) === null,
-    ({ input }) => kindProblem(input) ?? "",
-  ),
-);
+function checkedBy(problemOf: (input: string) => string | null) {
+  return v.check(
+    (input: string) => problemOf(input) === null,
+    ({ input }) => problemOf(input) ?? "",
+  );
+}
+
+export const kindName = v.pipe(text, checkedBy(kindProblem));
 
 export const destination = v.pipe(
   text,
   v.nonEmpty("is empty"),
-  v.check(
-    (input) => destinationProblem(input) === null,
-    ({ input }) => destinationProblem(input) ?? "",
-  ),
+  checkedBy(destinationProblem),
   v.metadata({ words: "a destination" }),
 );
 
@@ -379,21 +377,15 @@ const program = v.pipe(
 );
 
 /** Rejects anything that looks like a placeholder but would not be replaced. */
-const argument = v.pipe(
-  v.string(),
-  v.check(
-    (input) => placeholderOf(input) !== null || !BRACED_WORD.test(input),
-    ({ input }) => unknownPlaceholder(input),
-  ),
-  v.check(
-    (input) => placeholderOf(input) !== null || placeholderIn(input) === undefined,
-    ({ input }) =>
-      `has ${placeholderIn(input)} inside ${describe(input)}, where it is not replaced; make it a separate argument`,
-  ),
-);
+function argumentProblem(input: string): string | null {
+  if (placeholderOf(input) !== null) return null;
+  if (BRACED_WORD.test(input)) return unknownPlaceholder(input);
+  if (placeholderIn(input) === undefined) return null;
+  return `has ${placeholderIn(input)} inside ${describe(input)}, where it is not replaced; make it a separate argument`;
+}
 
 export const command = v.pipe(
   list(text, "a list: a command and its arguments", '[notify-seat, "{deliver_to}"]'),
   v.nonEmpty("is an empty list; add the command to run"),
-  v.tupleWithRest([program], argument),
+  v.tupleWithRest([program], v.pipe(v.string(), checkedBy(argumentProblem))),
 );

@@ -14,12 +14,8 @@ export function withFallbacks(
   dispatch: File["dispatch"],
   report: Report,
 ): Policies {
-  const resolve = (
-    policy: RoutePolicy,
-    written: Written | null = null,
-    path?: string[],
-  ): RoutePolicy => {
-    if (written === null) return policy;
+  const resolve = (policy: RoutePolicy, written?: Written | null, path?: string[]): RoutePolicy => {
+    if (written == null) return policy;
     const found = fallbackOf(policy, written, policies);
     if (typeof found !== "string") return { ...policy, fallback: found };
     if (path !== undefined) report([...path, "fallback"], found);
@@ -58,11 +54,9 @@ function fallbackOf(
   const receivers = receiversOf(target, to);
   const shares = receiversOf(from).filter(({ id }) => receivers.some((each) => each.id === id));
   if (shares.length === 0) return fallback;
-  if (to !== undefined && receivers.every(({ dependsOnTo }) => dependsOnTo))
-    return { ...fallback, sharesTransport: true };
-  const fix = receivers.every(({ dependsOnTo }) => dependsOnTo)
-    ? ", or set fallback.to to another destination"
-    : "";
+  const dependsOnTo = receivers.every((each) => each.dependsOnTo);
+  if (to !== undefined && dependsOnTo) return { ...fallback, sharesTransport: true };
+  const fix = dependsOnTo ? ", or set fallback.to to another destination" : "";
   return `leads to the same receiver${guess || `; use a different command or URL for kind "${name}"${fix}`}`;
 }
 

@@ -1,10 +1,7 @@
 /** `outbox purge`: deletes messages and their history; an audit entry stays. */
 import { defineCommand } from "citty";
-import type { Args } from "../args/args.ts";
-import { changeMessages } from "../screens/change.ts";
-import type { Io } from "../terminal/io.ts";
+import { changeHandler } from "../screens/change.ts";
 import type { Arguments } from "../args/command.ts";
-import { filterHandler } from "../args/filter_hints.ts";
 import { CHANGE_FLAGS, FILTER_HELP, IDS_OR_FILTERS } from "../args/filters.ts";
 
 export default defineCommand<Arguments>({
@@ -28,9 +25,5 @@ export default defineCommand<Arguments>({
     exits: [1, 65, 74, 75, 77, 78, 130, 143],
   },
   args: { ...IDS_OR_FILTERS, ...CHANGE_FLAGS },
-  run: filterHandler("purge", run),
+  run: changeHandler("purge"),
 });
-
-function run(args: Args, io: Io): Promise<number> {
-  return changeMessages(args, io, { verb: "purge", force: args.on("force") });
-}

@@ -1,12 +1,7 @@
 /** `outbox retry`: sends waiting, dead or expired messages again, now, later or at a rate. */
 import { defineCommand } from "citty";
-import { parseChange } from "../../app/operation_input.ts";
-import type { Args } from "../args/args.ts";
-import { contextOf } from "../args/context.ts";
-import { changeMessages, RETRY_FLAGS } from "../screens/change.ts";
-import type { Io } from "../terminal/io.ts";
+import { changeHandler } from "../screens/change.ts";
 import { type Arguments, valueFlag } from "../args/command.ts";
-import { filterHandler } from "../args/filter_hints.ts";
 import { CHANGE_FLAGS, FILTER_HELP, IDS_OR_FILTERS, LEASE_HELP } from "../args/filters.ts";
 
 export default defineCommand<Arguments>({
@@ -58,15 +53,5 @@ export default defineCommand<Arguments>({
     rate: valueFlag("N/UNIT", "Rate limit, oldest first: 5/s, 10/m, 100/h"),
     ...CHANGE_FLAGS,
   },
-  run: filterHandler("retry", run),
+  run: changeHandler("retry"),
 });
-
-function run(args: Args, io: Io): Promise<number> {
-  const input = Object.fromEntries(RETRY_FLAGS.map((flag) => [flag, args.text(flag)]));
-  const reader = contextOf(args, io, { source: args.list("source")[0] });
-  return changeMessages(
-    args,
-    io,
-    parseChange("retry", { ...input, force: args.on("force") }, reader),
-  );
-}

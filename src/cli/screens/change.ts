@@ -6,7 +6,7 @@ import { exactGuesses } from "../../app/filter_guesses.ts";
 import { parseFilter } from "../../app/filters.ts";
 import type { MessageId } from "../../app/message_ids.ts";
 import { blockerNotes } from "../../app/blockers.ts";
-import { checkSelection } from "../../app/operation_input.ts";
+import { checkSelection, parseChange } from "../../app/operation_input.ts";
 import {
   changedText,
   failingNote,
@@ -40,7 +40,7 @@ import type { Copied } from "../../store/fallbacks.ts";
 import { countRefused, type OperatorOutcome, type Step } from "../../store/operations.ts";
 import { type Args, withSource } from "../args/args.ts";
 import { contextOf } from "../args/context.ts";
-import { typed } from "../args/filter_hints.ts";
+import { filterHandler, typed } from "../args/filter_hints.ts";
 import { filterInput } from "../args/filters.ts";
 import { withMessageIds } from "../args/message_ids.ts";
 import { exitCode, interruptedCode, OK } from "../exit.ts";
@@ -50,10 +50,18 @@ import { DESPITE_DEDUP } from "./export.ts";
 import { printNotes } from "./problem_text.ts";
 
 /** The flags with a value that only `retry` has. */
-export const RETRY_FLAGS = ["delay", "not-before", "expires-in", "rate"] as const;
+const RETRY_FLAGS = ["delay", "not-before", "expires-in", "rate"] as const;
 
-export async function changeMessages(args: Args, io: Io, change: MessageChange): Promise<number> {
+type Verb = MessageChange["verb"];
+
+export function changeHandler(verb: Verb): ReturnType<typeof filterHandler> {
+  return filterHandler(verb, (args, io) => changeMessages(args, io, verb));
+}
+
+async function changeMessages(args: Args, io: Io, verb: Verb): Promise<number> {
   const [source, another] = args.list("source");
+  const input = { ...Object.fromEntries(retryInput(args)), force: args.on("force") };
+  const change = parseChange(verb, input, contextOf(args, io, { source }));
   const context = { ...contextOf(args, io, { source }), dryRun: args.on("dry-run") };
   const hasIds = args.words.length > 0;
   const call = { args, io, context };
@@ -109,7 +117,7 @@ async function changeByIds(
       const { seq } = result.row;
       const subject = verb === "retry" ? `message ${refOf(seq, id.naming)}` : `${cannot} it`;
       const lease = leaseText(result.row, await id.store.now());
-      const forced = `${commandFor(verb, seq, id.naming)} --force${verb === "retry" ? typed(retryInput(args)) : ""}`;
+      const forced = `${commandFor(verb, seq, id.naming)} --force${typed(retryInput(args))}`;
       warn(io, `${subject} is ${lease}; wait, or if that runner was killed: ${forced}`);
     } else if (verb === "retry" && result.outcome === "wrong_status" && isSent(result.row.status)) {
       const { seq, status, dedup_key } = result.row;
@@ -129,7 +137,7 @@ async function changeByIds(
 }
 
 function retryInput(args: Args): Parameter[] {
-  return RETRY_FLAGS.flatMap((flag) =>
+  return RETRY_FLAGS.filter((flag) => args.takes(flag)).flatMap((flag) =>
     [args.text(flag) ?? []].flat().map((text) => [flag, text] as const),
   );
 }

@@ -218,9 +218,10 @@ async function changeByFilter(call: Call, operation: ChangeByFilter): Promise<nu
   const { settings } = await lenientSettings(context);
   const options = { ...context, signal: io.interrupts().stop };
   const reporting = { ...options, onProgress: await showProgress(call, operation) };
+  const chosen = names.size === 0 ? [undefined] : [...names];
   let result = NO_CHANGES;
   const left: Left[] = [];
-  for (const source of names.size === 0 ? [undefined] : names) {
+  for (const source of chosen) {
     const database = databaseOf({ ...context, source }, settings);
     const step = await changeDatabase(database, operation, reporting, result.changed);
     left.push([database.naming, step.copies ?? []]);
@@ -237,9 +238,7 @@ async function changeByFilter(call: Call, operation: ChangeByFilter): Promise<nu
   if (names.size === 0)
     await reportOthers(sourcesToLookAt(context, settings).slice(1), operation, options);
   if (operation.verb === "retry" && result.changed === 0 && operation.filter.failing !== true) {
-    const sources = [...(names.size === 0 ? [undefined] : names)].flatMap((source) =>
-      sourcesToLookAt({ ...context, source }, settings),
-    );
+    const sources = chosen.flatMap((source) => sourcesToLookAt({ ...context, source }, settings));
     await suggestFailing({ ...call, context: options }, sources, operation);
   }
   return refused > 0 ? exitCode("no") : OK;
@@ -262,16 +261,10 @@ async function suggestFailing(
 }
 
 function sum(one: Step, other: Step): Step {
-  const add = <K extends string>(
-    some: Readonly<Partial<Record<K, number>>>,
-    more: Readonly<Partial<Record<K, number>>>,
-  ): Record<K, number> =>
-    Object.fromEntries(
-      [...new Set([...Object.keys(some), ...Object.keys(more)] as K[])].map((key) => [
-        key,
-        (some[key] ?? 0) + (more[key] ?? 0),
-      ]),
-    ) as Record<K, number>;
+  const add = <T extends Readonly<Record<string, number>>>(some: T, more: T): T => {
+    const sums = Object.entries(more).map(([key, number]) => [key, (some[key] ?? 0) + number]);
+    return { ...some, ...Object.fromEntries(sums) };
+  };
   const times = [one.lastDueAt, other.lastDueAt].filter((time) => time !== null);
   return {
     changed: one.changed + other.changed,

@@ -14,7 +14,7 @@ import { type Attempt, attemptsOf } from "../../diagnostics/attempt_report.ts";
 import { ahead, inLocalTime, lasting, whenText } from "../../diagnostics/causes.ts";
 import type { Found } from "../../store/view.ts";
 import type { PageView } from "./message_text.ts";
-import { type Column, cut, table } from "./text_table.ts";
+import { type Column, cut, tableLines } from "./text_table.ts";
 import { explanationLines, fixLines, saidLine } from "./problem_text.ts";
 
 /** How many lines of the last output are shown. */
@@ -120,5 +120,5 @@ function attemptLines(attempts: readonly Attempt[], view: PageView): string[] {
       ? output.head.replace(/\s+/g, " ").trim()
       : firstLine(findError(output.head + output.tail) ?? linesOf(output).at(-1) ?? ""),
   ]);
-  return table(COLUMNS, rows, view.terminal).trimEnd().split("\n");
+  return tableLines(COLUMNS, rows, view.terminal);
 }

@@ -1,7 +1,7 @@
 /**
  * Formats everything about a message as text: its explanation, the row, the envelope, each attempt
  * with its output, the history and the audit. That includes the token, which belongs to the user
- * (docs/internals/decisions.md#acknowledgement).
+ * (docs/internals/decisions.md#acknowledgement). A terminal gets `message.ts` instead.
  */
 import { envelopeLines, fieldsOf } from "../../app/message_details.ts";
 import { personOf } from "../../app/surroundings.ts";
@@ -18,8 +18,7 @@ import { auditText } from "../../diagnostics/audit_text.ts";
 import type { Explained } from "../../diagnostics/explain.ts";
 import type { Found } from "../../store/view.ts";
 import type { Terminal } from "../terminal/io.ts";
-import { bold } from "../terminal/output.ts";
-import { type Column, table } from "./text_table.ts";
+import { tableLines } from "./text_table.ts";
 import { explanationLines } from "./problem_text.ts";
 
 /** What the text depends on, besides the message. */
@@ -37,24 +36,21 @@ const INDENT = "  ";
 export function messageText(found: Found, view: PageView): string {
   const { row, history, audit } = found;
   const heading = `${refOf(row.seq, view.naming)}  ${row.id}  ${row.status}`;
+  const attempts = history.flatMap((transition) => attemptLines(transition, view));
   const blocks = [
     explanationLines(view.explained, view.terminal).join("\n"),
-    [view.terminal.color ? bold(heading) : heading, ...rowLines(found, view)].join("\n"),
-    section("Envelope", envelopeLines(row.payload), view),
-    section(
-      "Attempts",
-      history.flatMap((transition) => attemptLines(transition, view)),
-      view,
-    ),
-    section("History", historyLines(history, view), view),
-    section("Audit", auditLines(audit, view), view),
+    [heading, ...rowLines(found, view)].join("\n"),
+    section("Envelope", envelopeLines(row.payload)),
+    section("Attempts", attempts),
+    section("History", historyLines(history, view)),
+    section("Audit", auditLines(audit, view)),
   ];
   return `${blocks.filter((block) => block !== "").join("\n\n")}\n`;
 }
 
-function section(title: string, lines: readonly string[], { terminal }: PageView): string {
+function section(title: string, lines: readonly string[]): string {
   if (lines.length === 0) return "";
-  return [terminal.color ? bold(title) : title, ...lines.map((line) => INDENT + line)].join("\n");
+  return [title, ...lines.map((line) => INDENT + line)].join("\n");
 }
 
 function rowLines(found: Found, view: PageView): readonly string[] {
@@ -111,7 +107,8 @@ function historyLines(history: readonly Transition[], view: PageView): readonly 
     each.source,
     shownSummary(each.reason_summary),
   ]);
-  return tableLines(["STATUS", "REASON", "BY", "SUMMARY"], rows, view);
+  const columns = ["TIME", "STATUS", "REASON", "BY", "SUMMARY"].map((title) => ({ title }));
+  return tableLines(columns, rows, view.terminal);
 }
 
 function auditLines(audit: readonly AdminEvent[], view: PageView): readonly string[] {
@@ -120,20 +117,6 @@ function auditLines(audit: readonly AdminEvent[], view: PageView): readonly stri
     personOf(each.actor),
     auditText(each),
   ]);
-  return tableLines(["ACTOR", "ACTION"], rows, view);
-}
-
-/** Returns a table whose first column is the time. */
-function tableLines(
-  titles: readonly string[],
-  rows: readonly (readonly string[])[],
-  { terminal }: PageView,
-): readonly string[] {
-  if (rows.length === 0) return [];
-  const columns: readonly Column[] = [
-    { title: "TIME" },
-    ...titles.map((title) => ({ title, elastic: true as const })),
-  ];
-  const width = terminal.columns === null ? null : terminal.columns - INDENT.length;
-  return table(columns, rows, { columns: width, color: terminal.color }).trimEnd().split("\n");
+  const columns = ["TIME", "ACTOR", "ACTION"].map((title) => ({ title }));
+  return tableLines(columns, rows, view.terminal);
 }

@@ -15,7 +15,7 @@ import {
 import { needsAttention, type Problem } from "../../diagnostics/problems.ts";
 import type { Terminal } from "../terminal/io.ts";
 import { bold } from "../terminal/output.ts";
-import { type Column, table } from "./text_table.ts";
+import { type Column, tableLines } from "./text_table.ts";
 import { fixLines, problemLines } from "./problem_text.ts";
 
 /** Which parts are shown. */
@@ -110,7 +110,7 @@ function metricLines(sources: readonly SourceStatus[], terminal: Terminal): read
   ];
   if (spans.some(({ expired }) => expired > 0))
     rows.push(["expired", ...spans.map(({ expired }) => formatCount(expired))]);
-  return tableLines(["", "LAST HOUR", "LAST DAY", "LAST WEEK"], rows, terminal);
+  return tableLines(countColumns(["", "LAST HOUR", "LAST DAY", "LAST WEEK"]), rows, terminal);
 }
 
 function metricsBySource(sources: readonly SourceStatus[], terminal: Terminal): readonly string[] {
@@ -120,30 +120,22 @@ function metricsBySource(sources: readonly SourceStatus[], terminal: Terminal): 
     return [source.name, ...counts.map(formatCount)];
   });
   const titles = ["LAST DAY", "DELIVERED", "FAILED ATTEMPTS", "DEAD-LETTERED", "WAITING NOW"];
-  return tableLines(titles, rows, terminal);
+  return tableLines(countColumns(titles), rows, terminal);
 }
 
-/** Returns a table whose columns hold numbers, except the first. */
-function tableLines(
-  titles: readonly string[],
-  rows: readonly (readonly string[])[],
-  terminal: Terminal,
-): readonly string[] {
-  const columns: readonly Column[] = titles.map((title, at) =>
-    at === 0 ? { title, elastic: true } : { title, right: true },
-  );
-  return table(columns, rows, terminal).trimEnd().split("\n");
+/** Returns columns that hold numbers, except the first. */
+function countColumns(titles: readonly string[]): readonly Column[] {
+  return titles.map((title, at) => (at === 0 ? { title, elastic: true } : { title, right: true }));
 }
 
 function deadLines(read: readonly Content[], terminal: Terminal): readonly string[] {
   const rows = deadByReason(read).map(({ count, why, newest }) => [String(count), why, newest]);
-  if (rows.length === 0) return [];
   const columns: readonly Column[] = [
     { title: "DEAD LETTERS", right: true },
     { title: "REASON", elastic: true },
     { title: "NEWEST", right: true },
   ];
-  return table(columns, rows, terminal).trimEnd().split("\n");
+  return tableLines(columns, rows, terminal);
 }
 
 function leftOut(

@@ -60,6 +60,11 @@ export function table(columns: readonly Column[], rows: Rows, style: TableStyle)
     .join("");
 }
 
+/** Returns the lines of a table. Without rows, there is no header either. */
+export function tableLines(columns: readonly Column[], rows: Rows, style: TableStyle): string[] {
+  return rows.length === 0 ? [] : table(columns, rows, style).trimEnd().split("\n");
+}
+
 /** Returns the escaped cells, and the width of each column if nothing is cut. */
 function measured(columns: readonly Column[], rows: Rows): { cells: Rows; natural: number[] } {
   const cells = rows.map((row) => columns.map((_, at) => escapeControls(row[at] ?? "")));

@@ -9,34 +9,25 @@ import {
   firstSteps,
   headlineOf,
   type SourceStatus,
-  sumOf,
   whoDelivers,
 } from "../../app/status.ts";
-import { needsAttention, type Problem } from "../../diagnostics/problems.ts";
+import { count } from "../../core/format.ts";
+import { needsAttention } from "../../diagnostics/problems.ts";
 import type { Terminal } from "../terminal/io.ts";
 import { bold } from "../terminal/output.ts";
 import { type Column, tableLines } from "./text_table.ts";
-import { fixLines, problemLines } from "./problem_text.ts";
+import { fixLines, type Parts as ProblemParts, problemLines } from "./problem_text.ts";
 
 /** Which parts are shown. */
-interface Parts {
-  readonly said: boolean;
-  readonly rest: boolean;
+interface Parts extends ProblemParts {
   readonly metrics: boolean;
   readonly dead: boolean;
   /** How many problems are shown. */
   readonly problems: number;
 }
 
-/** The parts in the order in which they are left out when there is no room, with their names. */
-const CUTS: readonly (readonly [part: "said" | "rest" | "metrics" | "dead", name: string])[] = [
-  ["said", "errors"],
-  ["rest", ""],
-  ["metrics", "metrics"],
-  ["dead", "dead letters"],
-];
-/** The order in which the last lines name the parts. */
-const NAMED = ["metrics", "dead", "said"] as const;
+/** The parts in the order in which they are left out when there is no room. */
+const CUTS = ["said", "rest", "metrics", "dead"] as const;
 
 /** @param command this command, for the hint that shows everything */
 export function statusScreen(facts: StatusReport, terminal: Terminal, command: string): string {
@@ -50,7 +41,7 @@ export function statusScreen(facts: StatusReport, terminal: Terminal, command: s
   const fits = (lines: readonly string[]): boolean =>
     terminal.rows === null || heightOf(lines, terminal) <= terminal.rows - 2;
   const draw = (): readonly string[] => screen(facts, parts, terminal, command);
-  for (const [part] of CUTS) if (!fits(draw())) parts[part] = false;
+  for (const part of CUTS) if (!fits(draw())) parts[part] = false;
   while (parts.problems > 1 && !fits(draw())) parts.problems -= 1;
   return draw()
     .map((line) => `${line}\n`)
@@ -75,13 +66,12 @@ function screen(
   const { problems } = facts;
   const read = facts.sources.flatMap(({ content }) => content ?? []);
   const [first, rest] = headlineOf(facts);
-  const style = { columns: terminal.columns, color: terminal.color };
   const blocks = [
     [
       `${terminal.color ? bold(first) : first}${rest === "" ? "" : ` ${rest}`}`,
       ...whoDelivers(read),
     ],
-    problemLines(problems.slice(0, parts.problems), style, parts),
+    problemLines(problems.slice(0, parts.problems), terminal, parts),
     parts.metrics ? metricLines(facts.sources, terminal) : [],
     parts.dead ? deadLines(read, terminal) : [],
     leftOut(facts, read, parts, command),
@@ -97,12 +87,10 @@ function formatCount(value: number | undefined): string {
 }
 
 function metricLines(sources: readonly SourceStatus[], terminal: Terminal): readonly string[] {
-  const read = sources.flatMap(({ content }) => content ?? []);
-  if (read.length === 0) return [];
+  const [read] = sources.flatMap(({ content }) => content ?? []);
+  if (read === undefined) return [];
   if (sources.length > 1) return metricsBySource(sources, terminal);
-  const spans = (["hour", "day", "week"] as const).map((span) =>
-    sumOf(read.map(({ happened }) => happened[span])),
-  );
+  const spans = (["hour", "day", "week"] as const).map((span) => read.happened[span]);
   const rows = [
     ["delivered", ...spans.map(({ delivered }) => formatCount(delivered))],
     ["failed attempts", ...spans.map(({ failed }) => formatCount(failed))],
@@ -145,28 +133,18 @@ function leftOut(
   command: string,
 ): readonly string[] {
   const more = problems.slice(parts.problems);
-  const there = {
-    metrics: read.length > 0,
-    dead: read.some(({ deadLetters }) => deadLetters.length > 0),
-    said: problems.some(({ said }) => said !== null),
-  };
-  const names = new Map(CUTS);
+  // Held messages are no problem, so they are named separately.
+  const urgent = more.filter(needsAttention).length;
   const left = [
-    ...moreTexts(more),
-    ...NAMED.map((part) => (parts[part] || !there[part] ? "" : (names.get(part) ?? ""))),
-  ].filter((each) => each !== "");
+    urgent > 0 && count(urgent, "more problem"),
+    urgent < more.length && "notices",
+    !parts.metrics && read.length > 0 && "metrics",
+    !parts.dead && read.some(({ deadLetters }) => deadLetters.length > 0) && "dead letters",
+    !parts.said && problems.some(({ said }) => said !== null) && "errors",
+  ].filter((name) => name !== false);
   if (left.length === 0) return [];
   return [
     `Not shown: ${left.join(", ")}.`,
     ...fixLines([{ label: "Show all", command: `${command} | less` }]),
-  ];
-}
-
-/** Held messages are no problem, so they are named separately. */
-function moreTexts(more: readonly Problem[]): readonly string[] {
-  const count = more.filter(needsAttention).length;
-  return [
-    count === 0 ? "" : `${count} more ${count === 1 ? "problem" : "problems"}`,
-    count === more.length ? "" : "notices",
   ];
 }

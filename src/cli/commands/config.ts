@@ -58,30 +58,21 @@ export default defineCommand<Arguments>({
   run: handler(run),
 });
 
-type Question = "check" | "show" | "edit" | "path" | "schema";
+const ACTIONS = { check, show, edit, path, schema };
 
 async function run(args: Args, io: Io): Promise<number> {
   const context = contextOf(args, io);
-  const question = args.words[0] as Question;
+  const question = args.words[0] as keyof typeof ACTIONS;
   if (args.on("force") && question !== "edit")
     throw new OutboxError("usage", "--force only applies to config edit", "remove the flag");
   if (question !== "check" && question !== "schema")
     warnOfIgnoredFiles(locate(context)?.origin ?? "built-in", context);
-  switch (question) {
-    case "check":
-      return check(args, io);
-    case "show":
-      return show(args, io);
-    case "edit":
-      return edit(args, io);
-    case "path":
-      return path(args, io);
-    case "schema":
-      io.out((await import("../../settings/json_schema.ts")).settingsSchema());
-      return OK;
-    default:
-      return question satisfies never;
-  }
+  return ACTIONS[question](args, io);
+}
+
+async function schema(_: Args, io: Io): Promise<number> {
+  io.out((await import("../../settings/json_schema.ts")).settingsSchema());
+  return OK;
 }
 
 async function check(args: Args, io: Io): Promise<number> {

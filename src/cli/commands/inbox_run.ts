@@ -119,18 +119,10 @@ function consumerOf(args: Args): string {
 /** Runs the user's command. Returns its exit code, or another one if it did not start. */
 async function runCommand(options: ForegroundOptions, io: Io): Promise<number> {
   const ran = await runForeground(options);
-  switch (ran.kind) {
-    case "ended":
-      return ran.code;
-    case "not started":
-      warn(io, `${ran.error}; nothing was run`);
-      return ran.code;
-    case "exhausted":
-      warn(io, `${ran.error}; try again later`);
-      return exitCode("busy");
-    default:
-      return ran satisfies never;
-  }
+  if (ran.kind === "not started") warn(io, `${ran.error}; nothing was run`);
+  if (ran.kind !== "exhausted") return ran.code;
+  warn(io, `${ran.error}; try again later`);
+  return exitCode("busy");
 }
 
 /** Records whether the command succeeded. A success is on disk before the exit code reports it. */

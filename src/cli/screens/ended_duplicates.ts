@@ -71,7 +71,8 @@ function reasonFor(
   { now, naming, isForPerson }: View,
 ): Note | null {
   const { seq, status, updated_at: endedAt } = ending;
-  const end = endText(ending);
+  const isCancelled = status === "expired" && shortReason(ending.reason_code) === "cancelled";
+  const end = isCancelled ? "was cancelled" : ENDINGS[status];
   const ago = `${shortDuration(Math.max(0, now - endedAt) * 1_000)} ago`;
   const why = `Not enqueued: message ${refOf(seq, naming)} has the same dedup key and ${end} ${ago}`;
   if (status === "delivered" || status === "acked") return isForPerson ? { why, fixes: [] } : null;
@@ -80,32 +81,16 @@ function reasonFor(
   // The new message has expired too, so it would not be sent either.
   if (end === "expired" && isRequestExpired) return null;
   const command = commandFor("retry", seq, naming);
-  if (ending.expires_at === null || ending.expires_at > now)
-    return { why, fixes: [{ label: "Retry it", command: command }] };
-  // The first message needs a new expiry: that of the request, otherwise a day from now.
+  const isLive = ending.expires_at === null || ending.expires_at > now;
+  // An expired message needs a new expiry: that of the request, otherwise a day from now.
   const leftS = askedS === null || isRequestExpired ? 86_400 : Math.ceil(askedS);
-  return {
-    why,
-    fixes: [
-      {
-        label: "Retry it",
-        command: `${command} --expires-in ${formatDuration(leftS * 1_000)}`,
-      },
-    ],
-  };
+  const expiry = isLive ? "" : ` --expires-in ${formatDuration(leftS * 1_000)}`;
+  return { why, fixes: [{ label: "Retry it", command: command + expiry }] };
 }
 
-function endText({ status, reason_code }: Ending): string {
-  switch (status) {
-    case "dead_letter":
-      return "was dead-lettered";
-    case "expired":
-      return shortReason(reason_code) === "cancelled" ? "was cancelled" : "expired";
-    case "acked":
-      return "was acknowledged";
-    case "delivered":
-      return "was delivered";
-    default:
-      return status satisfies never;
-  }
-}
+const ENDINGS: Readonly<Record<Ending["status"], string>> = {
+  dead_letter: "was dead-lettered",
+  expired: "expired",
+  acked: "was acknowledged",
+  delivered: "was delivered",
+};

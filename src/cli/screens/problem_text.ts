@@ -77,20 +77,10 @@ function labelWidth(fixes: readonly Pick<Fix, "label">[]): number {
   return Math.max(0, ...fixes.map(({ label }) => label.length + 1));
 }
 
+const COLORS = { lost: red, blocked: yellow, over: dim };
+
 export function toned(text: string, tone: Tone, { color }: Pick<TableStyle, "color">): string {
-  if (!color) return text;
-  switch (tone) {
-    case "lost":
-      return red(text);
-    case "blocked":
-      return yellow(text);
-    case "over":
-      return dim(text);
-    case "waits":
-      return text;
-    default:
-      return tone satisfies never;
-  }
+  return color && tone !== "waits" ? COLORS[tone](text) : text;
 }
 
 /**

@@ -55,15 +55,15 @@ export const LEASE_HELP =
   "A message stays leased for a while after its runner is killed. --force revokes the lease. It does not stop a command that is still running, and that command's result is discarded.";
 
 /**
- * @param flag the flag that has the ID as its value
+ * @param origin the flag or variable that has the ID as its value
  * @throws OutboxError `usage`
  */
-export function givenId(text: string, flag?: string): GivenRef & { readonly ref: MessageRef } {
+export function givenId(text: string, origin?: string): GivenRef & { readonly ref: MessageRef } {
   const { source, ref } = readRef(text);
   if (ref !== null) return { source, ref };
   throw new OutboxError(
     "usage",
-    `${flag === undefined ? "" : `--${flag} `}"${text}" is not a valid message ID`,
+    `${origin === undefined ? "" : `${origin} `}"${text}" is not a valid message ID`,
     "use a number from outbox ls or a 32-digit hex ID",
   );
 }

@@ -7,7 +7,6 @@ import { beginWork, type NamedMessage, type Work } from "../../app/inbox.ts";
 import { notUtf8 } from "../../app/values.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { errorText } from "../../core/format.ts";
-import { readRef } from "../../core/ref.ts";
 import { consumerProblem, DEFAULT_CONSUMER } from "../../core/request.ts";
 import { inheritedEnv } from "../../core/template.ts";
 import {
@@ -18,6 +17,7 @@ import {
 import type { Args } from "../args/args.ts";
 import { type Arguments, handler } from "../args/command.ts";
 import { contextOf } from "../args/context.ts";
+import { givenId } from "../args/filters.ts";
 import { exactText } from "../args/values.ts";
 import { exitCode, OK, SIGNALLED } from "../exit.ts";
 import type { Io } from "../terminal/io.ts";
@@ -98,14 +98,7 @@ function messageOf(args: Args, io: Io): NamedMessage {
       "inbox run requires ID: OUTBOX_ID is not set",
       "pass a message number from outbox ls",
     );
-  const { ref, source } = readRef(name);
-  if (ref !== null) return { ref, source, name };
-  const what = given === undefined ? `OUTBOX_ID "${name}"` : `"${name}"`;
-  throw new OutboxError(
-    "usage",
-    `${what} is not a valid message ID`,
-    "use a number from outbox ls or a 32-digit hex ID",
-  );
+  return { ...givenId(name, given === undefined ? "OUTBOX_ID" : undefined), name };
 }
 
 /** @throws OutboxError `data` */

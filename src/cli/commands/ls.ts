@@ -102,7 +102,7 @@ async function run(args: Args, io: Io): Promise<number> {
   const hasIds = args.words.length > 0;
   const limit = wholeNumber(args, "limit", 0) ?? (hasIds || args.on("export") ? 0 : DEFAULT_LIMIT);
   const afterText = args.text("after");
-  const after = afterText === undefined ? null : givenId(afterText, "after");
+  const after = afterText === undefined ? null : givenId(afterText, "--after");
   if (args.on("watch")) checkWatch(args, io);
   const options = { selection, limit, oldestFirst: args.on("oldest"), after: after?.ref ?? null };
   if (hasIds) return listByIds(args, options, io);

@@ -94,7 +94,7 @@ function valueError(command: Command, name: string, value: string, io: Io): Outb
       const reader = { clock: io.clock, zone: io.zone, env: {}, warn: refuse };
       readTime(value, { name: `--${name}`, reader, past: group === "Filters", after: undefined });
     }
-    if (name === "after") givenId(value, name);
+    if (name === "after") givenId(value, "--after");
     if (valueHint === "N" && !/^\d{1,9}$/.test(value)) refuse(`--${name} requires a number`);
     if (valueHint === "JSON" && value.trim() !== "null" && objectProblem(value) !== null)
       refuse(`--${name} requires a JSON object`);

@@ -18,7 +18,7 @@ import { type Column, table } from "./text_table.ts";
 import { jsonLine } from "../../core/format.ts";
 import { warn } from "../terminal/output.ts";
 import type { Context } from "../../app/context.ts";
-import { type Source, sourcesOf } from "../../app/databases.ts";
+import { sourcesOf } from "../../app/databases.ts";
 import { dryRun } from "../../app/dry_run.ts";
 
 /** The message of a schedule does not exist yet, so it has no ID. */
@@ -41,6 +41,8 @@ function enqueueOf(request: CheckedRequest) {
     ...move,
   };
 }
+
+type Skipped = Left["why"] | "delegated";
 
 /** A row of the list. */
 interface Shown {
@@ -66,8 +68,7 @@ export async function printDryRun(
     if (policy?.http === undefined) return policy?.notify_template?.[0] ?? null;
     return `HTTP ${endpointFor(policy.http, to)?.method ?? "POST"}`;
   };
-  const left: Left[] = [];
-  const delegated = new Set<Left>();
+  const left = new Map<Skipped, number>();
   const rollbacks: string[] = [];
   let listed = 0;
   let firstError: OutboxError | null = null;
@@ -83,19 +84,25 @@ export async function printDryRun(
     const isDelegated = (kind: string): boolean =>
       found.reserved.has(kind) || loaded.settings.dispatch.routes.get(kind) === null;
     for (const each of found.left) {
-      left.push(each);
-      if (each.why === "no route" && isDelegated(each.kind)) delegated.add(each);
+      const why = each.why === "no route" && isDelegated(each.kind) ? "delegated" : each.why;
+      left.set(why, (left.get(why) ?? 0) + each.count);
     }
     // A script must learn that a list is cut, too.
     if (found.rolledBack !== undefined && (found.rolledBack.isCut || !args.on("json")))
       rollbacks.push(rollbackText(found.rolledBack, sources.length > 1 ? source.name : null));
     const moves = [...found.moves, ...found.scheduled.map(enqueueOf)];
     listed += moves.length;
+    const shownOf = (move: Move): Shown => ({
+      move,
+      source: source.name,
+      ref: move.seq === null ? null : refOf(move.seq, source.naming),
+      command: commandOf(move),
+    });
     for (let from = 0; from < moves.length; from += PAGE)
-      print(shownOf(moves.slice(from, from + PAGE), source, commandOf), io);
+      print(moves.slice(from, from + PAGE).map(shownOf), io);
   }
   const hasOutput = listed > 0 || firstError !== null;
-  if (!args.on("json")) for (const line of remarks(hasOutput, left, delegated)) warn(io, line);
+  if (!args.on("json")) for (const line of remarks(hasOutput, left)) warn(io, line);
   for (const line of rollbacks) warn(io, line);
   if (firstError !== null) return exitCode(firstError.kind);
   return hasFault ? exitCode("settings") : OK;
@@ -109,19 +116,6 @@ function rollbackText(
   const where = source === null ? "" : `source ${source}: `;
   const cut = isCut ? `; it stops at ${atMost} messages, so more may be due` : "";
   return `${where}the dry run blocked other runners until its claim was rolled back${cut}`;
-}
-
-function shownOf(
-  moves: readonly Move[],
-  { name, naming }: Source,
-  commandOf: (move: Move) => string | null,
-): readonly Shown[] {
-  return moves.map((move) => ({
-    move,
-    source: name,
-    ref: move.seq === null ? null : refOf(move.seq, naming),
-    command: commandOf(move),
-  }));
 }
 
 function printJson(shown: readonly Shown[], io: Io): void {
@@ -192,24 +186,19 @@ function inWords(move: Move, command: string | null): string {
  * Returns the lines below the list. They say if it is empty, and how many due messages would be
  * left.
  */
-function remarks(
-  hasOutput: boolean,
-  left: readonly Left[],
-  delegated: ReadonlySet<Left>,
-): readonly string[] {
-  const isOthers = (each: Left): boolean => delegated.has(each);
-  const reasons: readonly (readonly [(each: Left) => boolean, string])[] = [
-    [(each) => each.why === "no route" && !isOthers(each), "with a configuration error"],
-    [isOthers, "for other runners"],
-    [({ why }) => why === "held", "on hold"],
-    [({ why }) => why === "circuit open", "behind an open circuit breaker"],
-    [({ why }) => why === "rate limited", "rate limited by the receiver"],
-    [({ why }) => why === "destination full", "over a destination's limit"],
-    [({ why }) => why === "behind its key", "blocked by an ordering key"],
-    [({ why }) => why === null, "in flight"],
+function remarks(hasOutput: boolean, left: ReadonlyMap<Skipped, number>): readonly string[] {
+  const reasons: readonly (readonly [Skipped, string])[] = [
+    ["no route", "with a configuration error"],
+    ["delegated", "for other runners"],
+    ["held", "on hold"],
+    ["circuit open", "behind an open circuit breaker"],
+    ["rate limited", "rate limited by the receiver"],
+    ["destination full", "over a destination's limit"],
+    ["behind its key", "blocked by an ordering key"],
+    [null, "in flight"],
   ];
-  const parts = reasons.flatMap(([isIt, words]) => {
-    const count = left.filter(isIt).reduce((sum, each) => sum + each.count, 0);
+  const parts = reasons.flatMap(([why, words]) => {
+    const count = left.get(why) ?? 0;
     return count === 0 ? [] : [`${count} ${words}`];
   });
   const nothing = parts.length === 0 ? "nothing is due" : "nothing would be sent";

@@ -1,7 +1,7 @@
 /** Splits the input of `--batch` into JSON objects: one per line, pretty-printed, or in an array. */
 import { OutboxError } from "../../core/errors.ts";
 import { parseOrText } from "../../core/json.ts";
-import { type InputLimit, readUnicode, utf8 } from "../terminal/input.ts";
+import { decode, type InputLimit, readUnicode } from "../terminal/input.ts";
 import type { Io } from "../terminal/io.ts";
 
 /** A batch has limits because it is held in memory, and stored in one transaction. */
@@ -107,7 +107,7 @@ class Splitter {
   private emit(last: Uint8Array): void {
     const bytes = this.pending.length === 0 ? last : Buffer.concat([...this.pending, last]);
     try {
-      this.onObject(utf8(bytes, "the line"), this.objectLine);
+      this.onObject(decode(bytes, "the line"), this.objectLine);
     } catch (error) {
       if (!(error instanceof OutboxError) || error.kind === "usage") throw error;
       throw batchError(this.position(), error.message, isListed(bytes) ? EXPORT_HINT : error.hint);

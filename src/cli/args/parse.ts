@@ -54,7 +54,14 @@ export function parse(argv: readonly string[], commands: readonly Command[]): Pa
     return parseCommand(findCommand(name, commands), argv.slice(at + 1), given);
   const second = argv[at + 1];
   if (second !== undefined && isHelp(second)) return { what: "help", command: first };
-  return parseCommand(findSecondWord(name, second, family), argv.slice(at + 2), given);
+  if (second !== undefined && !isOption(second))
+    return parseCommand(findCommand(`${name} ${second}`, family), argv.slice(at + 2), given);
+  const names = family.map((each) => each.name).join(", ");
+  throw new OutboxError(
+    "usage",
+    `${name} requires a subcommand`,
+    `use one of ${names}; see outbox ${first.name} --help`,
+  );
 }
 
 /** Checks what follows the name of a command. */
@@ -87,21 +94,6 @@ export function findCommand(name: string, commands: readonly Command[]): Command
   const found = commands.find((command) => command.name === name);
   if (found !== undefined) return found;
   throw new OutboxError("usage", `unknown command ${quote(name)}`, "see outbox --help");
-}
-
-/** Finds a command whose name has two words. */
-function findSecondWord(
-  name: string,
-  word: string | undefined,
-  family: readonly Command[],
-): Command {
-  if (word !== undefined && !isOption(word)) return findCommand(`${name} ${word}`, family);
-  const names = family.map((each) => each.name).join(", ");
-  throw new OutboxError(
-    "usage",
-    `${name} requires a subcommand`,
-    `use one of ${names}; see outbox ${family[0]?.name ?? ""} --help`,
-  );
 }
 
 /** `-` (stdin) and the empty string are not options. */
@@ -190,13 +182,8 @@ function unsetHint(name: string, { valueHint }: Flag): string {
 
 function unknownFlag(word: string, { command }: FlagScope): OutboxError {
   const shown = word.startsWith("--") ? `--${flagName(word)}` : quote(word);
-  return command === ""
-    ? new OutboxError("usage", `unknown flag ${shown}`, "see outbox --help")
-    : new OutboxError(
-        "usage",
-        `unknown flag ${shown} for ${command}`,
-        `see outbox ${command} --help`,
-      );
+  const [where, help] = command === "" ? ["", "--help"] : [` for ${command}`, `${command} --help`];
+  return new OutboxError("usage", `unknown flag ${shown}${where}`, `see outbox ${help}`);
 }
 
 /** Refuses a flag before the command's name if only commands have this flag. */
@@ -272,10 +259,7 @@ function checkRest(given: readonly string[] | null, { name, usage, rest }: Comma
     );
 }
 
-function checkExclusions(
-  given: ReadonlyMap<string, unknown>,
-  groups: readonly (readonly string[])[],
-): void {
+function checkExclusions(given: Given, groups: readonly (readonly string[])[]): void {
   for (const group of groups) {
     const [first, second] = group.filter((flag) => given.has(flag));
     if (first !== undefined && second !== undefined)

@@ -91,8 +91,9 @@ async function run(given: Args, io: Io): Promise<number> {
   const open = (database: Database, work: (store: Store) => Promise<number>): Promise<number> =>
     withStore({ ...openOptions(database, context), lockTimeoutMs: SHORT_BUSY_MS }, context, work);
   return open(target, (into) => {
-    const moveIds = async (ids: readonly MessageId[]): Promise<number> =>
-      moveAll(args, io, { ...target, into }, await partsOf(ids, io));
+    const move = (selected: Selected): Promise<number> =>
+      moveAll(args, io, { ...target, into }, selected);
+    const moveIds = (ids: readonly MessageId[]): Promise<number> => partsOf(ids, io).then(move);
     if (hasIds) return withMessageIds(args, io, moveIds, { except: target.path });
     const database = databaseOf(context, settings);
     const { naming } = database;
@@ -102,12 +103,7 @@ async function run(given: Args, io: Io): Promise<number> {
       const which = selection?.search
         ? await allMatches(from, { status: ["pending", "delivering"], ...selection }, io)
         : selection;
-      return moveAll(
-        args,
-        io,
-        { ...target, into },
-        { parts: [{ from, naming, which }], missing: 0 },
-      );
+      return move({ parts: [{ from, naming, which }], missing: 0 });
     });
   });
 }

@@ -54,6 +54,8 @@ export const HOLD_SCOPE = {
   "ordering-key": valueFlag("KEY", "Messages with this ordering key", "Scope"),
 } as const satisfies Arguments;
 
+export const ALL_OR_SCOPE = Object.keys(HOLD_SCOPE).map((flag) => ["all", flag]);
+
 const LIMITS = "Limits for --check";
 
 export const METRICS_FLAGS = {

@@ -10,7 +10,7 @@ import { heldText, scopeText } from "../../app/operation_text.ts";
 import { apply } from "../../app/operations.ts";
 import { personOf } from "../../app/surroundings.ts";
 import { count, jsonLine, relative, shortened } from "../../core/format.ts";
-import { commandIn, type Naming } from "../../core/ref.ts";
+import { commandIn } from "../../core/ref.ts";
 import { nearest } from "../../core/text.ts";
 import type { Note } from "../../diagnostics/fixes.ts";
 import type { Store } from "../../store/store.ts";
@@ -25,7 +25,7 @@ import { type Column, table } from "../screens/text_table.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
 import { type Arguments, handler, valueFlag } from "../args/command.ts";
-import { DRY_RUN, HOLD_SCOPE, JSON_FLAG } from "../args/flags.ts";
+import { ALL_OR_SCOPE, DRY_RUN, HOLD_SCOPE, JSON_FLAG } from "../args/flags.ts";
 
 export default defineCommand<Arguments>({
   meta: {
@@ -37,12 +37,7 @@ export default defineCommand<Arguments>({
       "Messages that match all the given flags are put on hold, including those enqueued later. They use no attempts but can still expire. Deliveries in progress are not interrupted.",
       "A hold applies to one source and lasts until `outbox resume`, or until the end that --for or --until sets. Repeating a hold updates its note and end time. Without flags, lists the current holds.",
     ],
-    excludes: [
-      ["all", "to"],
-      ["all", "kind"],
-      ["all", "ordering-key"],
-      ["for", "until"],
-    ],
+    excludes: [...ALL_OR_SCOPE, ["for", "until"]],
     examples: [
       {
         line: "outbox hold --to erp",
@@ -103,7 +98,10 @@ function run(args: Args, io: Io): Promise<number> {
       printNotes([{ why, fixes: dryRun ? [] : [{ label: "Restore it", command }] }], io);
     }
     const more = { for: args.text("for"), until: args.text("until"), note: args.text("note") };
-    const notes = await unknownNames(store, scope, { naming, more, dryRun });
+    const ending = dryRun ? "--dry-run" : `&& ${scopeCommand("resume", scope, naming)}`;
+    const correction = (meant: HoldScope): string =>
+      `${scopeCommand("hold", meant, naming, more)} ${ending}`;
+    const notes = await unknownNames(store, scope, correction);
     // Cron repeats a hold with an end, as for quiet hours, and would mail the warning every time.
     const isRoutine = hasEnd && !io.terminal().stderr && notes[0]?.fixes.length === 0;
     if (!isRoutine) printNotes(notes, io);
@@ -126,15 +124,7 @@ function run(args: Args, io: Io): Promise<number> {
 async function unknownNames(
   store: Store,
   scope: HoldScope,
-  {
-    naming,
-    more,
-    dryRun,
-  }: {
-    readonly naming: Naming;
-    readonly more: Readonly<Record<string, string | undefined>>;
-    readonly dryRun: boolean;
-  },
+  correction: (meant: HoldScope) => string,
 ): Promise<Note[]> {
   const unknown: string[] = [];
   const meant = { ...scope };
@@ -151,12 +141,8 @@ async function unknownNames(
       Object.assign(meant, { deliverTo: null, kind: typed });
   }
   if (unknown.length === 0) return [];
-  const hold = scopeCommand("hold", meant, naming, more);
-  const command = dryRun
-    ? `${hold} --dry-run`
-    : `${hold} && ${scopeCommand("resume", scope, naming)}`;
   const isSame = NAMED.every(([key]) => meant[key] === scope[key]);
-  const fixes = isSame ? [] : [{ label: "Did you mean", command }];
+  const fixes = isSame ? [] : [{ label: "Did you mean", command: correction(meant) }];
   return [{ why: `No recent message has ${unknown.join(" or ")}.`, fixes }];
 }
 

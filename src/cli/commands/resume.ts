@@ -16,7 +16,7 @@ import { scopeCommand, scopeOf, reportOtherSources } from "../screens/holds.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
 import { type Arguments, handler } from "../args/command.ts";
-import { DRY_RUN, HOLD_SCOPE, JSON_FLAG } from "../args/flags.ts";
+import { ALL_OR_SCOPE, DRY_RUN, HOLD_SCOPE, JSON_FLAG } from "../args/flags.ts";
 
 export default defineCommand<Arguments>({
   meta: {
@@ -28,11 +28,7 @@ export default defineCommand<Arguments>({
       "Removes the hold whose scope matches the flags exactly. Other holds on the same messages stay in effect.",
       "--to on its own also resets the destination's circuit breakers and rate limit pauses, those of routes included (see dispatch.circuit in the settings). Messages that have failed keep their backoff, with catch_up only until the next success; outbox retry --failing sends them now.",
     ],
-    excludes: [
-      ["all", "to"],
-      ["all", "kind"],
-      ["all", "ordering-key"],
-    ],
+    excludes: ALL_OR_SCOPE,
     examples: [
       {
         line: "outbox resume --to erp",

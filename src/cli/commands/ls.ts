@@ -30,7 +30,8 @@ import { exitCode, interruptedCode, OK } from "../exit.ts";
 import { listedJson } from "../screens/dispatch_json.ts";
 import { printExport } from "../screens/export.ts";
 import { listTable } from "../screens/list.ts";
-import { printNoMatch, printNoMessage, printNoMore, printRest } from "../screens/list_notes.ts";
+import { printNoMatch, printNoMessage, printRest } from "../screens/list_notes.ts";
+import { printNotes } from "../screens/problem_text.ts";
 import { withSources } from "../screens/sources.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
@@ -129,7 +130,7 @@ async function run(args: Args, io: Io): Promise<number> {
       const { stdout, stderr } = io.terminal();
       if (table !== undefined && !isFiltered && stdout && stderr)
         printRest(await getBacklog(table, opened, inspector), opened, io);
-    } else if (after !== null) printNoMore(io);
+    } else if (after !== null) printNotes([{ why: "No more messages.", fixes: [] }], io);
     else if (isFiltered) await printNoMatch(selection, opened, io);
     else printNoMessage(opened, io);
     return OK;

@@ -18,12 +18,10 @@ export function printRest(
   io: Io,
 ): void {
   if (only !== null) printBelow(only.why, only.fixes, io);
-  const parts = [
-    counts.pending > 0 ? `${counts.pending} pending` : "",
-    counts.dead_letter > 0 ? `${counts.dead_letter} dead-lettered` : "",
-  ].filter((part) => part !== "");
-  if (parts.length === 0) return;
   const status = (["pending", "dead_letter"] as const).filter((each) => counts[each] > 0);
+  if (status.length === 0) return;
+  const words = { pending: "pending", dead_letter: "dead-lettered" };
+  const parts = status.map((each) => `${counts[each]} ${words[each]}`);
   const see = status.map((each) => flagsOf({ status: each })).join("");
   const fixes = [inShell("List them", `outbox ls${see} --limit 0${scopeFlags(opened)}`)];
   if (only === null) fixes.push(inShell("Diagnose", `outbox status${scopeFlags(opened)}`));
@@ -93,11 +91,6 @@ async function failingFix(
       ];
   }
   return [];
-}
-
-/** Prints that the page after a message is empty. */
-export function printNoMore(io: Io): void {
-  printNotes([{ why: "No more messages.", fixes: [] }], io);
 }
 
 export function printNoMessage(opened: readonly OpenSource[], io: Io): void {

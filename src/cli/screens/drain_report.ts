@@ -3,7 +3,6 @@
  * sent, and why due messages still wait. Cron gets less.
  */
 import { ahead } from "../../diagnostics/causes.ts";
-import { shownDestination } from "../../core/destination.ts";
 import { deadLetterReason, shortReason } from "../../core/lifecycle.ts";
 import { commandFor, refOf } from "../../core/ref.ts";
 import type { Note } from "../../diagnostics/fixes.ts";
@@ -13,6 +12,7 @@ import type { Source } from "../../app/databases.ts";
 import type { Remaining } from "../../app/backlog.ts";
 import type { Io, Progress } from "../terminal/io.ts";
 import { printNotes, saidLine } from "./problem_text.ts";
+import { affected } from "./run.ts";
 
 /** The most reasons to print. The messages of the others are counted in one line. */
 const MOST_REASONS = 5;
@@ -73,10 +73,9 @@ export class DrainReport {
   /** Returns the faults for which no due message waits. The exit code depends on them too. */
   private faultNotes({ problems, faultOf }: Remaining): readonly Note[] {
     const reported = new Set(problems.map(({ cause }) => cause?.why));
-    return [...this.faults.values()].flatMap(({ route, error, deliverTo }) => {
-      const { why, fixes } = faultOf(route ?? "") ?? { why: error, fixes: [] };
-      const to = deliverTo == null ? "" : ` to ${shownDestination(deliverTo)}`;
-      const which = `${route === null ? "" : ` of kind ${route}`}${to}`;
+    return [...this.faults.values()].flatMap((fault) => {
+      const { why, fixes } = faultOf(fault.route ?? "") ?? { why: fault.error, fixes: [] };
+      const which = affected(fault);
       return reported.has(why) ? [] : { why: `Messages${which} cannot be sent: ${why}`, fixes };
     });
   }

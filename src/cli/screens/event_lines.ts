@@ -27,7 +27,7 @@ export interface Line {
 /** The databases of a run. Log lines name the database in which something happened. */
 export type Sources = readonly Pick<Source, "name" | "naming">[];
 
-type EventOf<Kind extends Event["kind"]> = Extract<Event, { readonly kind: Kind }>;
+export type EventOf<Kind extends Event["kind"]> = Extract<Event, { readonly kind: Kind }>;
 
 /** @param style `cron` logs only warnings and errors, because cron mails every line */
 export function runnerLog(style: LogStyle | "cron", io: Io): (line: Line) => void {
@@ -289,7 +289,7 @@ function subjectOf(
 }
 
 /** A database that the settings no longer name has its path as its name. */
-function namingOf(source: string, sources: Sources): Naming {
+export function namingOf(source: string, sources: Sources): Naming {
   return sources.find(({ name }) => name === source)?.naming ?? namingByPath(source);
 }
 

@@ -11,9 +11,8 @@ import { escapeControls } from "../../core/text.ts";
 import { waiting } from "../../diagnostics/problems.ts";
 import type { Event } from "../../runner/events.ts";
 import type { Loaded } from "../../settings/settings.ts";
-import { namingByPath, type Source } from "../../app/databases.ts";
 import type { Backlog } from "../../app/backlog.ts";
-import { type Line, lineFor } from "./event_lines.ts";
+import { type EventOf, type Line, lineFor, namingOf, type Sources } from "./event_lines.ts";
 import type { Io } from "../terminal/io.ts";
 import { cut } from "./text_table.ts";
 import { toned } from "./problem_text.ts";
@@ -31,10 +30,7 @@ export function isOnScreen({ settings }: Loaded, io: Io): boolean {
 }
 
 /** Returns a line that is not about a message. */
-export function screenLine(
-  { level, text }: Pick<Line, "level" | "text">,
-  io: Pick<Io, "clock" | "zone" | "terminal">,
-): string {
+export function screenLine({ level, text }: Pick<Line, "level" | "text">, io: Io): string {
   const tone = level === "error" ? "lost" : level === "warn" ? "blocked" : "waits";
   const time = inLocalTime(io.clock.now(), io);
   return toned(`${time}  ${escapeControls(text)}`, tone, io.terminal());
@@ -45,11 +41,7 @@ const WHAT_WIDTH = 39;
 const INDENT = " ".repeat(10);
 
 /** Returns the lines for an event: the local time and the outcome, then the last error. */
-export function eventLines(
-  event: Event,
-  sources: readonly Pick<Source, "name" | "naming">[],
-  io: Pick<Io, "clock" | "zone" | "terminal">,
-): readonly string[] {
+export function eventLines(event: Event, sources: Sources, io: Io): readonly string[] {
   const view = { now: io.clock.now(), zone: io.zone };
   const { columns, color } = io.terminal();
   const fitted = (line: string): string => (columns === null ? line : cut(line, columns));
@@ -60,8 +52,7 @@ export function eventLines(
     return level === "debug" ? [] : [screenLine({ level, text: sentenceOf(event) ?? text }, io)];
   }
   const { dispatch } = event;
-  const naming =
-    sources.find(({ name }) => name === event.source)?.naming ?? namingByPath(event.source);
+  const naming = namingOf(event.source, sources);
   const line =
     `${time}  ${refOf(dispatch.seq, naming)}  ${reported.what.padEnd(WHAT_WIDTH)}  ` +
     escapeControls(dispatch.deliver_to);
@@ -87,7 +78,7 @@ function sentenceOf(event: Event): string | null {
   return `messages${affected(event)} ${now}`;
 }
 
-function affected({ route, deliverTo }: { route: string | null; deliverTo?: string }): string {
+export function affected({ route, deliverTo }: EventOf<"fault" | "fault over">): string {
   const to = deliverTo === undefined ? "" : ` to ${shownDestination(deliverTo)}`;
   return `${route === null ? "" : ` of kind ${route}`}${to}`;
 }

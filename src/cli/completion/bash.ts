@@ -69,17 +69,11 @@ export function bashCompletion(commands: readonly Command[]): string {
       return `    '${command.name}') flags='${marked(flagsOf(command))}' words='${words}' ;;`;
     }),
   ];
-  const values = commands.flatMap((command) =>
-    Object.entries(command.flags).map(([name, flag]) => [command.name, name, flag] as const),
-  );
-  const own = values.flatMap(([command, name, flag]) => {
-    const words = listed(offerOf(name, flag));
-    return words === "" ? [] : [`    '${command} --${name}') words='${words}' ;;`];
-  });
-  const common = Object.entries(FIRST).flatMap(([name, flag]) => {
-    const words = listed(offerOf(name, flag));
-    return words === "" ? [] : [`    *' --${name}') words='${words}' ;;`];
-  });
+  const values = (patternStart: string, flags: Command["flags"]): string[] =>
+    Object.entries(flags).flatMap(([name, flag]) => {
+      const words = listed(offerOf(name, flag));
+      return words === "" ? [] : [`    ${patternStart} --${name}') words='${words}' ;;`];
+    });
   return [
     `# bash completion for outbox. Add to ~/.bashrc: eval "$(outbox completion bash)"`,
     "_outbox_command() {",
@@ -90,8 +84,8 @@ export function bashCompletion(commands: readonly Command[]): string {
     "}",
     "_outbox_value() {",
     "  case $1 in",
-    ...own,
-    ...common,
+    ...commands.flatMap(({ name, flags }) => values(`'${name}`, flags)),
+    ...values("*'", FIRST),
     "    *) words= ;;",
     "  esac",
     "}",

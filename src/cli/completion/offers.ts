@@ -17,13 +17,9 @@ export function firstWords(commands: readonly Command[]): readonly string[] {
 export function families(
   commands: readonly Command[],
 ): readonly (readonly [name: string, seconds: readonly string[]])[] {
-  return firstWords(commands).flatMap((name) => {
-    const seconds = commands.flatMap((command) => {
-      const [first, second] = command.name.split(" ");
-      return first === name && second !== undefined ? [second] : [];
-    });
-    return seconds.length === 0 ? [] : [[name, seconds] as const];
-  });
+  const pairs = commands.map(({ name }) => name.split(" ")).filter((words) => words.length > 1);
+  const byFirst = Map.groupBy(pairs, ([first = ""]) => first);
+  return [...byFirst].map(([name, members]) => [name, members.map(([, second = ""]) => second)]);
 }
 
 /** What is offered for each placeholder in the command definitions. */

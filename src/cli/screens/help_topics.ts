@@ -154,11 +154,7 @@ function settings(terminal: Style): string {
  * setting.
  */
 function isNamed(path: readonly string[]): boolean {
-  return SETTINGS.some((each) => each.path.length === path.length + 1 && isBelow(each, path));
-}
-
-function isBelow({ path }: Setting, above: readonly string[]): boolean {
-  return path.at(-1) === "*" && above.every((name, at) => path[at] === name);
+  return SETTINGS.some((each) => Bun.deepEquals(each.path, [...path, "*"]));
 }
 
 /** @example settingLine(timeout)[0] === "timeout" */

@@ -10,7 +10,7 @@ import {
 } from "../../core/filters.ts";
 import { type GivenRef, readRef } from "../../core/ref.ts";
 import type { Args } from "./args.ts";
-import type { Arguments, Flag } from "./command.ts";
+import { type Arguments, type Flag, valueFlag } from "./command.ts";
 import { DRY_RUN, IDS, JSON_FLAG } from "./flags.ts";
 
 export const FILTER_FLAGS: Arguments = Object.fromEntries(
@@ -31,11 +31,8 @@ export const IDS_OR_FILTERS = {
   ID: { ...IDS, required: false },
   ...FILTER_FLAGS,
   source: {
-    type: "string",
+    ...valueFlag("NAME", "Database from `sources` in the settings", "Common"),
     multiple: true,
-    valueHint: "NAME",
-    description: "Database from `sources` in the settings",
-    group: "Common",
   },
   all: { type: "boolean", description: "Select all eligible messages", group: "Filters" },
 } as const satisfies Arguments;

@@ -15,7 +15,7 @@ import {
   type Signal,
 } from "../../transport/command/foreground.ts";
 import type { Args } from "../args/args.ts";
-import { type Arguments, handler } from "../args/command.ts";
+import { type Arguments, handler, valueFlag } from "../args/command.ts";
 import { contextOf } from "../args/context.ts";
 import { givenId } from "../args/filters.ts";
 import { exactText } from "../args/values.ts";
@@ -53,11 +53,7 @@ export default defineCommand<Arguments>({
       description: "Message number or ID (default: $OUTBOX_ID)",
       required: false,
     },
-    consumer: {
-      type: "string",
-      valueHint: "NAME",
-      description: 'Track success separately under this name (default: "default")',
-    },
+    consumer: valueFlag("NAME", 'Track success separately under this name (default: "default")'),
   },
   run: handler(run),
 });

@@ -108,25 +108,16 @@ async function run(args: Args, io: Io): Promise<number> {
 }
 
 function textFor(manager: Manager, service: Service, ping: Ping | null, io: Io): string {
-  switch (manager) {
-    case "cron": {
-      const { text, left, fits } = crontab(service, ping);
-      if (left.length > 0)
-        warn(io, `the line is too long for cron; removed from PATH: ${left.join(", ")}`);
-      if (!fits)
-        warn(
-          io,
-          `Debian's cron rejects commands over ${MAX_CRON_BYTES} bytes; move this one into a script`,
-        );
-      return text;
-    }
-    case "systemd":
-      return systemdUnit(service);
-    case "launchd":
-      return launchdPlist(service);
-    default:
-      return manager satisfies never;
-  }
+  if (manager !== "cron") return { systemd: systemdUnit, launchd: launchdPlist }[manager](service);
+  const { text, left, fits } = crontab(service, ping);
+  if (left.length > 0)
+    warn(io, `the line is too long for cron; removed from PATH: ${left.join(", ")}`);
+  if (!fits)
+    warn(
+      io,
+      `Debian's cron rejects commands over ${MAX_CRON_BYTES} bytes; move this one into a script`,
+    );
+  return text;
 }
 
 function pingOf(args: Args, io: Io, manager: Manager): Ping | null {
@@ -153,7 +144,9 @@ function howToInstall(manager: Manager, args: Args, { isRoot }: Service): readon
   const on = ["allow-shared-dir", "allow-network-fs"].filter((flag) => args.on(flag));
   const words = ["outbox", "service", manager, ...given, ...on.map((flag) => `--${flag}`)];
   const command = words.map(quoted).join(" ");
-  return aligned(STEPS[manager](command, isRoot));
+  const steps = STEPS[manager](command, isRoot);
+  const width = Math.max(...steps.map(([label]) => label.length)) + 3;
+  return ["", ...steps.map(([label, line]) => `${`${label}:`.padEnd(width)}${line}`)];
 }
 
 type Step = readonly [label: string, command: string];
@@ -181,8 +174,3 @@ const STEPS: Readonly<Record<Manager, (command: string, isRoot: boolean) => read
     ];
   },
 };
-
-function aligned(steps: readonly Step[]): readonly string[] {
-  const width = Math.max(...steps.map(([label]) => label.length)) + 3;
-  return ["", ...steps.map(([label, command]) => `${`${label}:`.padEnd(width)}${command}`)];
-}

@@ -58,23 +58,17 @@ export async function runForeground({
     child = ignoresHangup
       ? Bun.spawn([...IMMUNE, found.path, ...rest], options)
       : Bun.spawn([found.path, ...rest], { argv0: name, ...options });
-  } catch (error) {
-    return unstarted(error, found.path);
+  } catch (thrown) {
+    // Never E2BIG: this process received the same arguments and environment, and more.
+    const { kind, error } = notStarted(thrown, found.path);
+    if (kind === "released") return { kind: "exhausted", error };
+    return { kind: "not started", code: 126, error };
   }
   onSignal((signal) => {
     if (signal !== "SIGTERM" && terminalSentIt()) return;
     child.kill(signal);
   });
   return { kind: "ended", code: await child.exited };
-}
-
-/** Never sees E2BIG: this process received the same arguments and environment, and more. */
-function unstarted(error: unknown, path: string): Foreground {
-  const outcome = notStarted(error, path);
-  const said = "error" in outcome ? outcome.error : path;
-  return outcome.kind === "released"
-    ? { kind: "exhausted", error: said }
-    : { kind: "not started", code: 126, error: said };
 }
 
 /**

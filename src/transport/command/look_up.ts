@@ -86,15 +86,9 @@ function problemWith(path: string): string | null {
     accessSync(path, constants.X_OK);
     return problemWithText(beginning(path));
   } catch (error) {
-    switch (refusedCode(error)) {
-      case "ENOENT":
-      case "ENOTDIR":
-        return MISSING;
-      case "EACCES":
-        return LOCKED;
-      default:
-        return `cannot be accessed (${refusedCode(error) || String(error)})`;
-    }
+    const code = refusedCode(error);
+    if (code === "ENOENT" || code === "ENOTDIR") return MISSING;
+    return code === "EACCES" ? LOCKED : `cannot be accessed (${code || String(error)})`;
   }
 }
 

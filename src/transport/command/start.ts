@@ -2,7 +2,7 @@
 import { accessSync, constants, statSync } from "node:fs";
 import { ELEMENT_LIMIT } from "../../core/template.ts";
 import type { Outcome } from "../../core/dispatch.ts";
-import { refusedCode } from "../../core/errors.ts";
+import { isDenied, refusedCode } from "../../core/errors.ts";
 import { lookUp, NO_SCRIPT } from "./look_up.ts";
 
 /** One command to run. The template is already expanded. */
@@ -42,10 +42,10 @@ function startFile(path: string, job: Job): Child | Outcome {
   const [name = "", ...rest] = job.argv;
   const refused = unpassable(job);
   if (refused !== null) return refused;
-  const spawnIn = (cwd: string): Child =>
-    Bun.spawn([path, ...rest], {
+  try {
+    return Bun.spawn([path, ...rest], {
       argv0: name,
-      cwd,
+      cwd: job.cwd,
       env: { ...job.env },
       stdin: job.stdin.length === 0 ? "ignore" : job.stdin,
       stdout: "pipe",
@@ -54,17 +54,11 @@ function startFile(path: string, job: Job): Child | Outcome {
       lazy: true,
       detached: true,
     });
-  try {
-    return spawnIn(job.cwd);
   } catch (error) {
     if (job.cwd === "/" || canEnter(job.cwd)) return notStarted(error, path);
   }
   // The system reports a missing directory as a missing command (ENOENT), so try again in `/`.
-  try {
-    return spawnIn("/");
-  } catch (error) {
-    return notStarted(error, path);
-  }
+  return startFile(path, { ...job, cwd: "/" });
 }
 
 /**
@@ -74,27 +68,18 @@ function startFile(path: string, job: Job): Child | Outcome {
 function unpassable(job: Job): Outcome | null {
   for (const [index, element] of job.argv.entries()) {
     if (index === 0) continue;
-    if (element.includes("\0"))
-      return {
-        kind: "rejected",
-        report: null,
-        error: `argument ${index} contains a NUL byte`,
-      };
+    if (element.includes("\0")) return rejected(`argument ${index} contains a NUL byte`);
     const size = Buffer.byteLength(element);
     if (size > ELEMENT_LIMIT)
-      return {
-        kind: "rejected",
-        report: null,
-        error: `argument ${index} is too long (${size} bytes, limit ${ELEMENT_LIMIT}); ${USE_STDIN}`,
-      };
+      return rejected(
+        `argument ${index} is too long (${size} bytes, limit ${ELEMENT_LIMIT}); ${USE_STDIN}`,
+      );
   }
   for (const [name, value] of Object.entries(job.env)) {
     const problem = problemWithVariable(name, value);
     if (problem === null) continue;
     const error = `environment variable ${name} ${problem}`;
-    return name.startsWith("OUTBOX_")
-      ? { kind: "rejected", report: null, error }
-      : { kind: "fault", error };
+    return name.startsWith("OUTBOX_") ? rejected(error) : { kind: "fault", error };
   }
   return null;
 }
@@ -109,59 +94,32 @@ function problemWithVariable(name: string, value: string): string | null {
 
 const USE_STDIN = "remove {payload}, {body} and {text} from the template to use stdin";
 
+type NotStarted = Extract<Outcome, { kind: "fault" | "rejected" | "released" }>;
+
+function rejected(error: string): NotStarted {
+  return { kind: "rejected", report: null, error };
+}
+
 /**
  * Says what an error at the start means for the message. Exported for a test with a table of
  * errors, because most of them cannot be provoked.
  */
-export function notStarted(error: unknown, path: string): Outcome {
+export function notStarted(error: unknown, path: string): NotStarted {
   const code = refusedCode(error);
-  switch (code) {
-    case "ENOENT":
-    case "ENOTDIR":
-      // `lookUp` reports a missing file, so this is about its interpreter.
-      return {
-        kind: "fault",
-        error: `${path} cannot be started: #! interpreter not found (${code})`,
-      };
-    case "ENOEXEC":
-      return { kind: "fault", error: `${path} ${NO_SCRIPT}` };
-    case "EACCES":
-    case "EPERM":
-      return {
-        kind: "fault",
-        error: `${path} cannot be started: permission denied for the file or its #! interpreter (${code})`,
-      };
-    case "ETXTBSY":
-      return {
-        kind: "fault",
-        error: `${path} cannot be started: the file is open for writing (${code})`,
-      };
-    case "EISDIR":
-    case "ELOOP":
-    case "ENAMETOOLONG":
-      return { kind: "fault", error: `${path} cannot be started (${code})` };
-    case "E2BIG":
-      return {
-        kind: "rejected",
-        report: null,
-        error: `arguments and environment exceed the system limit (${code}); ${USE_STDIN}`,
-      };
-    case "EMFILE":
-    case "ENFILE":
-    case "EAGAIN":
-    case "ENOMEM":
-      return {
-        kind: "released",
-        error: `cannot start another process (${code})`,
-        exhausted: true,
-      };
-    default:
-      return {
-        kind: "rejected",
-        report: null,
-        error: `${path} cannot be started: ${error instanceof Error ? error.message : code}`,
-      };
-  }
+  const cannot = `${path} cannot be started`;
+  const fault = (why: string): NotStarted => ({ kind: "fault", error: `${why} (${code})` });
+  // `lookUp` reports a missing file, so this is about its interpreter.
+  if (["ENOENT", "ENOTDIR"].includes(code)) return fault(`${cannot}: #! interpreter not found`);
+  if (code === "ENOEXEC") return { kind: "fault", error: `${path} ${NO_SCRIPT}` };
+  if (isDenied(error))
+    return fault(`${cannot}: permission denied for the file or its #! interpreter`);
+  if (code === "ETXTBSY") return fault(`${cannot}: the file is open for writing`);
+  if (["EISDIR", "ELOOP", "ENAMETOOLONG"].includes(code)) return fault(cannot);
+  if (code === "E2BIG")
+    return rejected(`arguments and environment exceed the system limit (${code}); ${USE_STDIN}`);
+  if (["EMFILE", "ENFILE", "EAGAIN", "ENOMEM"].includes(code))
+    return { kind: "released", error: `cannot start another process (${code})`, exhausted: true };
+  return rejected(`${cannot}: ${error instanceof Error ? error.message : code}`);
 }
 
 function canEnter(directory: string): boolean {

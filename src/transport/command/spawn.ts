@@ -72,8 +72,9 @@ export function createSpawn(clock: Clock): Spawn {
       collect();
       child = start(job);
     }
-    if (!("kind" in child)) count(job.stdin);
-    return "kind" in child ? child : attend(child, job, { kill, now }, startedAt, clock);
+    if ("kind" in child) return child;
+    count(job.stdin);
+    return attend({ child, job, startedAt, kill, now }, clock);
   };
 }
 
@@ -82,19 +83,17 @@ function lacksRoom(child: Child | Outcome): boolean {
   return "kind" in child && child.kind === "released" && child.exhausted;
 }
 
-/** Ends a command from outside. See `Spawn`. */
-interface Ends {
+/** A command that has started, and the signals that end it from outside. See `Spawn`. */
+interface Running {
+  readonly child: Child;
+  readonly job: Job;
+  readonly startedAt: number;
   readonly kill: AbortSignal;
   readonly now: AbortSignal;
 }
 
-async function attend(
-  child: Child,
-  job: Job,
-  ends: Ends,
-  startedAt: number,
-  clock: Clock,
-): Promise<Outcome> {
+async function attend(running: Running, clock: Clock): Promise<Outcome> {
+  const { child, job, startedAt } = running;
   const capture = createCapture(job.outputLimit);
   const stdout = child.stdout.getReader();
   const stderr = child.stderr.getReader();
@@ -102,7 +101,7 @@ async function attend(
   const reading = [read(stdout, capture.stdout, clock), read(stderr, capture.stderr, clock)];
   void Promise.all(reading).then(() => drained.abort(DONE));
 
-  const stopped = await untilEnded(child, job.timeoutMs, startedAt, ends, clock);
+  const stopped = await untilEnded(running, clock);
   const durationMs = Math.round(clock.monotonicMs() - startedAt);
 
   await clock.sleep(DRAIN_MS, drained.signal);
@@ -124,19 +123,14 @@ async function attend(
 }
 
 /** Waits until the command has ended. Returns null if it ended by itself, else why we ended it. */
-async function untilEnded(
-  child: Child,
-  timeoutMs: number,
-  startedAt: number,
-  { kill, now }: Ends,
-  clock: Clock,
-): Promise<Stopped | null> {
+async function untilEnded(running: Running, clock: Clock): Promise<Stopped | null> {
+  const { child, job, startedAt, kill, now } = running;
   const woken = new AbortController();
   const wake = (): void => woken.abort(DONE);
   void child.exited.then(wake, wake);
   kill.addEventListener("abort", wake, { once: true });
   // A timer may fire early, so the clock decides.
-  const left = (): number => startedAt + timeoutMs - clock.monotonicMs();
+  const left = (): number => startedAt + job.timeoutMs - clock.monotonicMs();
   while (!woken.signal.aborted && left() > 0) await clock.sleep(left(), woken.signal);
   // After the event loop was blocked, timers run before the event of an exit. One more turn lets
   // that event arrive.

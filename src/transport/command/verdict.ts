@@ -7,6 +7,7 @@ import { LAST_ERROR_LIMIT } from "../../core/transition.ts";
 import { parseRetryAfter } from "../../core/retry_after.ts";
 import type { Outcome, Report } from "../../core/dispatch.ts";
 import type { Captured } from "./capture.ts";
+import type { Job } from "./start.ts";
 
 /** How a command ended. */
 export interface Ending extends Captured {
@@ -27,10 +28,7 @@ export interface Ending extends Captured {
 export type Stopped = "timeout" | "kill";
 
 /** The settings that decide about the outcome. */
-export interface VerdictOptions {
-  readonly timeoutMs: number;
-  readonly permanentExitCodes: readonly number[];
-}
+type VerdictOptions = Pick<Job, "timeoutMs" | "permanentExitCodes">;
 
 /**
  * Makes the outcome of a command that started. The error is its stderr, or says how the command
@@ -48,16 +46,8 @@ export function verdict(ending: Ending, options: VerdictOptions): Outcome {
   });
   // The error is not stderr here, which may hold only a shell's remark about our signal. The report
   // keeps the output.
-  switch (ending.stopped) {
-    case "timeout":
-      return failed(timeoutError(options.timeoutMs));
-    case "kill":
-      return failed("stopped by the runner before it finished");
-    case null:
-      break;
-    default:
-      return ending.stopped satisfies never;
-  }
+  if (ending.stopped === "timeout") return failed(timeoutError(options.timeoutMs));
+  if (ending.stopped !== null) return failed("stopped by the runner before it finished");
   if (signal !== null) return failed(stderr || `signal ${signal}`);
   if (exit === 0) return { kind: "ok", report };
   if (exit !== null && options.permanentExitCodes.includes(exit))

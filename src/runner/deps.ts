@@ -62,9 +62,10 @@ export interface SourceSpec {
   readonly open: () => Promise<Store>;
 }
 
+type PassedOn = Pick<RunnerDeps, "clock" | "onEvent" | "isAlive" | "dueBy" | "refreshPlan">;
+
 /** What all sources of a runner share. */
-export interface SourceDeps extends RegistrationDeps {
-  readonly clock: Clock;
+export interface SourceDeps extends RegistrationDeps, PassedOn {
   readonly signals: Signals;
   /** Null for `enqueue --now`, which checks the route before the claim. */
   readonly faults: Faults | null;
@@ -72,14 +73,9 @@ export interface SourceDeps extends RegistrationDeps {
   readonly capacity: Capacity | null;
   readonly notices: Notices;
   readonly counters: Counters;
-  readonly onEvent: OnEvent;
-  /** Whether this holder is a process of this host that may still be alive. */
-  readonly isAlive: (holder: string) => boolean;
   /** When a run that drains began, on the monotonic clock; null if the runner does not drain. */
   readonly drainSinceMs: number | null;
-  readonly dueBy?: RunnerDeps["dueBy"];
   readonly isWatched?: RunnerDeps["isWatched"];
-  readonly refreshPlan?: RunnerDeps["refreshPlan"];
   /** Watches the file of a database; null if the runner does not wait for new messages. */
   readonly watch: ((path: string) => Watcher) | null;
 }

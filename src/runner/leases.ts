@@ -1,5 +1,6 @@
 /** How long the lease of a claim lasts: a little longer than its attempt can run. */
 import type { Clock, Moment } from "../core/clock.ts";
+import type { ClaimLimits } from "../store/delivery.ts";
 import type { Plan, Route } from "./plan.ts";
 
 /** The longest time that a transport may take to end an attempt after its timeout. */
@@ -31,11 +32,7 @@ export function ageS(clock: Clock, { epochS, monotonicMs }: Moment): number {
 }
 
 /** The lease in seconds for each kind. Null means that the kind is not claimed now. */
-export interface Leases {
-  readonly kinds: ReadonlyMap<string, number | null>;
-  /** The lease for all other kinds. Null means that they are not claimed now. */
-  readonly fallbackLeaseS: number | null;
-}
+export type Leases = Pick<ClaimLimits, "kinds" | "fallbackLeaseS">;
 
 /** @param isBlocked whether messages of this route must not be claimed now; null is the default route */
 export function leasesOf(plan: Plan, isBlocked: (route: string | null) => boolean): Leases {

@@ -142,10 +142,7 @@ export class InFlight {
   /** Milliseconds until the next renewal; Infinity when there is none. */
   renewInMs(): number {
     const nowMs = this.deps.clock.monotonicMs();
-    return Math.min(
-      Infinity,
-      ...this.renewable().map(({ renewAtMs }) => Math.max(0, renewAtMs - nowMs)),
-    );
+    return Math.max(0, Math.min(...this.renewable().map(({ renewAtMs }) => renewAtMs)) - nowMs);
   }
 
   /** Makes one attempt. Never rejects. */

@@ -22,8 +22,8 @@ export function enqueueOne(
   kinds: Kinds | undefined,
   message: Given,
 ): Answer | Promise<Answer> {
-  const answers = whenValid(tx, check(tx, kinds, message), (it, one) => store(it, kinds, [one]));
-  return then(answers, ([answer]) => answer as Answer);
+  const requests = then(check(tx, kinds, message), (request) => [request]);
+  return then(store(tx, kinds, requests), ([answer]) => answer as Answer);
 }
 
 /** Checks every message before it writes any. */
@@ -60,10 +60,8 @@ export function enqueueMany(
     }
   });
   const isPending = checked.some((each) => each instanceof Promise);
-  const requests = isPending
-    ? Promise.all(checked.map(async (each) => each))
-    : (checked as CheckedRequest[]);
-  return whenValid(tx, requests, (it, all) => (all.length === 0 ? [] : store(it, kinds, all)));
+  if (isPending) return store(tx, kinds, Promise.all(checked.map(async (each) => each)));
+  return checked.length === 0 ? [] : store(tx, kinds, checked as CheckedRequest[]);
 }
 
 /** Returns a promise if the schema of the kind is asynchronous. */
@@ -93,8 +91,11 @@ function check(
 function store(
   tx: Joined,
   kinds: Kinds | undefined,
-  requests: readonly CheckedRequest[],
+  requests: readonly CheckedRequest[] | Promise<CheckedRequest[]>,
 ): Answer[] | Promise<Answer[]> {
+  // The application may roll back during a validation, and the message must not commit alone then.
+  if (requests instanceof Promise)
+    return Promise.all([tx.pinned?.(), requests]).then(([it = tx, all]) => store(it, kinds, all));
   const reserve = [...new Set(requests.map(({ kind }) => kind))].filter(
     (kind) => kinds !== undefined && kinds[kind]?.handler !== false,
   );
@@ -102,16 +103,6 @@ function store(
     warnOfMistakes(requests, answers);
     return answers;
   });
-}
-
-/** The application may roll back during a validation, and the message must not commit alone then. */
-function whenValid<T, U>(
-  tx: Joined,
-  checked: T | Promise<T>,
-  write: (tx: Joined, valid: T) => U | Promise<U>,
-): U | Promise<U> {
-  if (!(checked instanceof Promise)) return write(tx, checked);
-  return Promise.all([tx.pinned?.(), checked]).then(([same = tx, valid]) => write(same, valid));
 }
 
 function then<T, U>(value: T | Promise<T>, step: (value: T) => U | Promise<U>): U | Promise<U> {

@@ -3,7 +3,7 @@ import type { Database } from "./database.ts";
 import { hostClock } from "../platform/host.ts";
 import { changeOne } from "../store/sqlite/sync.ts";
 import { erasePurged } from "../store/sqlite/file/erase.ts";
-import type { Change, OperatorOutcome, RetryRowOptions } from "../store/operations.ts";
+import type { Change, OperatorOutcome } from "../store/operations.ts";
 import { boolean, checkOptions, type Id, refOf, text, time } from "./arguments.ts";
 import { handleOf, withSchema } from "./handle.ts";
 import { changeBy, type Changed, type ChangeFilter } from "./filter.ts";
@@ -55,9 +55,7 @@ export function retry(
   });
   warnOf1970([options]);
   const { not_before: dueAt = null, expires_at: expiresAt = null, force = false } = options;
-  if (isFilter(which))
-    return changeBy(db, which, { verb: "retry", dueAt, gapS: 0, expiresAt, force }, options);
-  return operate(db, "retry", which, options, { ...(dueAt === null ? {} : { dueAt }), expiresAt });
+  return operate(db, which, { verb: "retry", dueAt, gapS: 0, expiresAt, force }, options);
 }
 
 /**
@@ -77,9 +75,7 @@ export function cancel(
   options: OperatorOptions = {},
 ): OperatorOutcome | Changed {
   checkOptions("cancel() options", options, OPERATOR_OPTIONS);
-  if (isFilter(which))
-    return changeBy(db, which, { verb: "cancel", force: options.force === true }, options);
-  return operate(db, "cancel", which, options);
+  return operate(db, which, { verb: "cancel", force: options.force === true }, options);
 }
 
 export interface PurgeOptions extends OperatorOptions {
@@ -108,10 +104,7 @@ export function purge(
   options: PurgeOptions = {},
 ): OperatorOutcome | Changed {
   checkOptions("purge() options", options, OPERATOR_OPTIONS);
-  const force = options.force === true;
-  const result = isFilter(which)
-    ? changeBy(db, which, { verb: "purge", force }, options)
-    : operate(db, "purge", which, options);
+  const result = operate(db, which, { verb: "purge", force: options.force === true }, options);
   const hasChanged = "outcome" in result ? result.outcome === "changed" : result.changed > 0;
   if (hasChanged && options.dry_run !== true) erasePurged(handleOf(db), hostClock.now());
   return result;
@@ -124,16 +117,18 @@ export function isFilter(which: Id | ChangeFilter): which is ChangeFilter {
 
 function operate(
   db: Database,
-  verb: Change["verb"],
-  id: Id,
+  which: Id | ChangeFilter,
+  change: Change,
   options: OperatorOptions,
-  times: Pick<RetryRowOptions, "dueAt" | "expiresAt"> = {},
-): OperatorOutcome {
-  const ref = refOf(id);
+): OperatorOutcome | Changed {
+  if (isFilter(which)) return changeBy(db, which, change, options);
+  const ref = refOf(which);
+  const { dueAt = null, expiresAt = null } = change.verb === "retry" ? change : {};
+  const times = { ...(dueAt !== null && { dueAt }), expiresAt };
   const { actor = "library", dry_run: dryRun = false, force = false } = options;
   return withSchema(db, (db) =>
     ref === null
       ? { outcome: "not_found" }
-      : changeOne(db, hostClock, verb, ref, { ...times, actor, dryRun, force }),
+      : changeOne(db, hostClock, change.verb, ref, { ...times, actor, dryRun, force }),
   );
 }

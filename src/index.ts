@@ -192,19 +192,16 @@ export interface RevivalOptions {
 export function revive(db: Database, seats: readonly string[], options: RevivalOptions): Answer[] {
   if (!Array.isArray(seats)) throw bad(`seats must be an array, not ${nameOf(seats)}`);
   checkOptions("revive() options", options, REVIVAL_OPTIONS);
-  const {
-    reset_epoch: resetEpoch,
-    ttl_seconds: ttlS = DEFAULT_REVIVAL_TTL_S,
-    text,
-    ack_required: ackRequired,
-    max_attempts: maxAttempts,
-    not_before: notBefore,
-  } = options;
-  const revival = { resetEpoch, ttlS, text, ackRequired, maxAttempts, notBefore };
-  const margin = { marginS: options.margin_seconds, now: hostClock.now() };
-  const checked = revivalRequests(seats, { ...revival, ...margin }).map((request) =>
-    requestOf(request),
-  );
+  const checked = revivalRequests(seats, {
+    resetEpoch: options.reset_epoch,
+    ttlS: options.ttl_seconds ?? DEFAULT_REVIVAL_TTL_S,
+    text: options.text,
+    ackRequired: options.ack_required,
+    maxAttempts: options.max_attempts,
+    notBefore: options.not_before,
+    marginS: options.margin_seconds,
+    now: hostClock.now(),
+  }).map(requestOf);
   warnOf1970([options]);
   const replaces = options.replace === true ? "seat" : undefined;
   return withSchema(db, (db) =>

@@ -16,10 +16,7 @@ export const DEFAULT_LEASE = "15s";
 
 export const WORK_OPTIONS: Readonly<Record<keyof WorkOptions, Check>> = {
   concurrency: countUpTo(10_000),
-  prefetch: (value) =>
-    value === 0 || countUpTo(MAX_PREFETCH)(value) === null
-      ? null
-      : `must be an integer from 0 to ${MAX_PREFETCH}`,
+  prefetch: countUpTo(MAX_PREFETCH, 0),
   per_destination: countUpTo(UNLIMITED),
   circuit: nested("circuit", { failures: wholeNumber, cooldown: duration(1) }),
   lease: duration(1_000),

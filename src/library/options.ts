@@ -9,11 +9,11 @@ export const callback: Check = (value) =>
 export const object: Check = (value) =>
   typeof value === "object" && value !== null && !Array.isArray(value) ? null : "must be an object";
 
-export function countUpTo(max: number): Check {
+export function countUpTo(max: number, min = 1): Check {
   return (value) =>
-    Number.isInteger(value) && Number(value) >= 1 && Number(value) <= max
+    Number.isInteger(value) && Number(value) >= min && Number(value) <= max
       ? null
-      : `must be an integer from 1 to ${max}`;
+      : `must be an integer from ${min} to ${max}`;
 }
 
 export function duration(minMs = 0, maxMs = Infinity): Check {

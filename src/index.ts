@@ -7,25 +7,12 @@
  * @module
  */
 import type { Database } from "./library/database.ts";
-import type { Answer, Dispatch } from "./core/dispatch.ts";
-import type { Status } from "./core/lifecycle.ts";
+import type { Answer } from "./core/dispatch.ts";
 import type { EnqueueRequest } from "./core/request.ts";
 import { DEFAULT_REVIVAL_TTL_S, revivalRequests } from "./core/revival.ts";
 import { hostClock, hostEntropy } from "./platform/host.ts";
-import {
-  type Claim,
-  type ClaimedAnswer,
-  type ClaimOptions,
-  enqueueWithClaim,
-} from "./library/claim.ts";
-import {
-  type Changed,
-  type ChangeFilter,
-  type Filter,
-  listBy,
-  type ListFilter,
-  pageOf,
-} from "./library/filter.ts";
+import { type ClaimedAnswer, type ClaimOptions, enqueueWithClaim } from "./library/claim.ts";
+import { listBy, type ListFilter, pageOf } from "./library/filter.ts";
 import {
   bad,
   boolean,
@@ -45,7 +32,7 @@ import { withBody } from "./core/envelope.ts";
 import { installOn, withSchema, reading } from "./library/handle.ts";
 import { enqueue as enqueueOne } from "./store/sqlite/enqueue.ts";
 import { countPending as depth } from "./store/sqlite/stats.ts";
-import type { AckOutcome, OperatorOutcome } from "./store/operations.ts";
+import type { AckOutcome } from "./store/operations.ts";
 import { byRef } from "./store/sqlite/read.ts";
 import { type Listed } from "./store/view.ts";
 import { acknowledge } from "./store/sqlite/sync.ts";
@@ -74,29 +61,15 @@ export {
 } from "./library/change.ts";
 export * as inbox from "./library/inbox.ts";
 export type { Begun, InboxClaim } from "./library/inbox.ts";
-export type { Transition } from "./core/dispatch.ts";
+export type { Answer, Dispatch, Transition } from "./core/dispatch.ts";
 export type { About as ErrorAbout, OutboxErrorOptions } from "./core/errors.ts";
 export type { Refusal } from "./store/delivery.ts";
-export type { Resumed } from "./store/operations.ts";
-export type { Hold, Lag, Metrics } from "./store/view.ts";
-export type {
-  AckOutcome,
-  Answer,
-  Changed,
-  ChangeFilter,
-  Claim,
-  ClaimedAnswer,
-  ClaimOptions,
-  Database,
-  Dispatch,
-  EnqueueRequest,
-  Filter,
-  Id,
-  Listed,
-  ListFilter,
-  OperatorOutcome,
-  Status,
-};
+export type { AckOutcome, OperatorOutcome, Resumed } from "./store/operations.ts";
+export type { Hold, Lag, Listed, Metrics } from "./store/view.ts";
+export type { Status } from "./core/lifecycle.ts";
+export type { Claim, ClaimedAnswer, ClaimOptions } from "./library/claim.ts";
+export type { Changed, ChangeFilter, Filter, ListFilter } from "./library/filter.ts";
+export type { Database, EnqueueRequest, Id };
 
 /**
  * Adds the outbox tables to a database that does not have them, and brings older ones up to date.

@@ -7,14 +7,13 @@
  * @module
  */
 import type { Database } from "./library/database.js";
-import type { Answer, Dispatch } from "./core/dispatch.js";
-import type { Status } from "./core/lifecycle.js";
+import type { Answer } from "./core/dispatch.js";
 import type { EnqueueRequest } from "./core/request.js";
-import { type Claim, type ClaimedAnswer, type ClaimOptions } from "./library/claim.js";
-import { type Changed, type ChangeFilter, type Filter, type ListFilter } from "./library/filter.js";
+import { type ClaimedAnswer, type ClaimOptions } from "./library/claim.js";
+import { type ListFilter } from "./library/filter.js";
 import { type Id } from "./library/arguments.js";
 import type { Delays, StoredMessage } from "./library/api.js";
-import type { AckOutcome, OperatorOutcome } from "./store/operations.js";
+import type { AckOutcome } from "./store/operations.js";
 import { type Listed } from "./store/view.js";
 export type * from "./library/api.js";
 export { type AsyncTransaction, SQLITE_TABLES, type SyncTransaction } from "./library/database.js";
@@ -27,12 +26,15 @@ export { deliver, type DeliverOptions, type Delivery, type Handler, type Handler
 export { cancel, type OperatorOptions, purge, type PurgeOptions, retry, type RetryOptions, } from "./library/change.js";
 export * as inbox from "./library/inbox.js";
 export type { Begun, InboxClaim } from "./library/inbox.js";
-export type { Transition } from "./core/dispatch.js";
+export type { Answer, Dispatch, Transition } from "./core/dispatch.js";
 export type { About as ErrorAbout, OutboxErrorOptions } from "./core/errors.js";
 export type { Refusal } from "./store/delivery.js";
-export type { Resumed } from "./store/operations.js";
-export type { Hold, Lag, Metrics } from "./store/view.js";
-export type { AckOutcome, Answer, Changed, ChangeFilter, Claim, ClaimedAnswer, ClaimOptions, Database, Dispatch, EnqueueRequest, Filter, Id, Listed, ListFilter, OperatorOutcome, Status, };
+export type { AckOutcome, OperatorOutcome, Resumed } from "./store/operations.js";
+export type { Hold, Lag, Listed, Metrics } from "./store/view.js";
+export type { Status } from "./core/lifecycle.js";
+export type { Claim, ClaimedAnswer, ClaimOptions } from "./library/claim.js";
+export type { Changed, ChangeFilter, Filter, ListFilter } from "./library/filter.js";
+export type { Database, EnqueueRequest, Id };
 /**
  * Adds the outbox tables to a database that does not have them, and brings older ones up to date.
  * Restores views, triggers and indexes that a schema tool dropped. If every table was dropped, it

@@ -4,6 +4,7 @@ import { type FileFacts, type Files } from "./trust.ts";
 import { type User, usersIn } from "./users.ts";
 import { refusedCode } from "../core/errors.ts";
 import { libc } from "./libc.ts";
+import { nodeFs, orNull, readText } from "./system.ts";
 
 /** The returned functions throw the system's own error if a file may not be examined. */
 export function filesBy(): Files {
@@ -39,11 +40,7 @@ export function plainFacts(path: string, kind: FileFacts["kind"], uid: number): 
 
 /** Does not follow a link. Returns null if the path cannot be examined. */
 export function tryFacts(path: string): FileFacts | "missing" | null {
-  try {
-    return factsAt(path) ?? "missing";
-  } catch {
-    return null;
-  }
+  return orNull(() => factsAt(path) ?? "missing");
 }
 
 /** Returns the users in /etc/passwd. */
@@ -83,15 +80,6 @@ export function specialKind(stats: Stats): string {
   return stats.isSocket() ? "a socket" : "a device";
 }
 
-/** Reads a whole small file; null if it cannot be read. */
-function readText(path: string): string | null {
-  try {
-    return nodeFs().readFileSync(path, "utf8");
-  } catch {
-    return null;
-  }
-}
-
 function factsAt(path: string): FileFacts | null {
   try {
     const stats = nodeFs().lstatSync(path, { throwIfNoEntry: false });
@@ -112,8 +100,4 @@ function factsOf(stats: Stats): FileFacts {
         ? "link"
         : "other";
   return { kind, uid, gid, mode: mode & 0o7777, size };
-}
-
-function nodeFs(): typeof import("node:fs") {
-  return process.getBuiltinModule("node:fs");
 }

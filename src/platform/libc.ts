@@ -1,5 +1,5 @@
 /** Calls the C library for what the runtime lacks, or offers only through a slow module. */
-import { cText, ffi } from "./ffi.ts";
+import { cText, ffi } from "./system.ts";
 import { loadedLibrary } from "./linux.ts";
 import { LIBSYSTEM } from "./macos.ts";
 

@@ -3,10 +3,11 @@
  * /proc is missing, the functions return null, and `hasOwnProc` returns false. `macos.ts` is the
  * counterpart.
  */
+import { nodeFs, orNull, readText } from "./system.ts";
 
 /** Identifies this boot of this machine, and the time namespace, whose clock may differ. */
 export function bootId(): string | null {
-  const boot = read("/proc/sys/kernel/random/boot_id");
+  const boot = readText("/proc/sys/kernel/random/boot_id");
   return boot === null ? null : `${boot.trim()} ${linkIn("/proc/self/ns/time") ?? ""}`;
 }
 
@@ -38,7 +39,7 @@ export function startOf(pid: string): string | null {
  */
 export function hasOnlyZombies(group: number): boolean {
   if (!hasOwnProc()) return false;
-  const processes = process.getBuiltinModule("node:fs").readdirSync("/proc");
+  const processes = nodeFs().readdirSync("/proc");
   return processes.every((pid) => {
     const [state, , itsGroup] = (/^\d+$/.test(pid) ? statOf(pid) : null) ?? [];
     return itsGroup !== String(group) || state === "Z";
@@ -47,12 +48,12 @@ export function hasOnlyZombies(group: number): boolean {
 
 /** Whether it is certain that nothing runs crontabs. `hidepid` hides other users' processes. */
 export function lacksCronDaemon(): boolean {
-  if (!hasOwnProc() || /hidepid=(?!0|off)/.test(read("/proc/self/mounts") ?? "")) return false;
-  const { existsSync, readdirSync } = process.getBuiltinModule("node:fs");
+  if (!hasOwnProc() || /hidepid=(?!0|off)/.test(readText("/proc/self/mounts") ?? "")) return false;
+  const { existsSync, readdirSync } = nodeFs();
   // systemd-cron turns crontabs into timers, and has no daemon.
-  if (read("/proc/1/comm") === null || existsSync(SYSTEMD_CRON)) return false;
+  if (readText("/proc/1/comm") === null || existsSync(SYSTEMD_CRON)) return false;
   return !readdirSync("/proc").some((pid) => {
-    const [stat, command] = ["stat", "cmdline"].map((name) => read(`/proc/${pid}/${name}`));
+    const [stat, command] = ["stat", "cmdline"].map((name) => readText(`/proc/${pid}/${name}`));
     const isCron = /^\d+ \((?:[a-z]?crond?|cronie|bcron-sched)\) [^Z]/.test(stat ?? "");
     return isCron || /busybox[\w.-]{0,20}\0crond\0/.test(command ?? "");
   });
@@ -78,7 +79,7 @@ const PTS_MAJOR = 136;
 
 /** Returns the processes that have a pseudo-terminal, unless they have ended or are stopped. */
 export function terminalProcesses(): Process[] {
-  const names = hasOwnProc() ? process.getBuiltinModule("node:fs").readdirSync("/proc") : [];
+  const names = hasOwnProc() ? nodeFs().readdirSync("/proc") : [];
   return names.flatMap((pid) => {
     const stat = /^\d+$/.test(pid) ? statOf(pid) : null;
     const [state = "Z", parent = "", group = "", , tty, front] = stat ?? [];
@@ -88,7 +89,7 @@ export function terminalProcesses(): Process[] {
     const terminal = stdin?.match(/^\/dev\/pts\/\d+$/)?.[0] ?? controlling;
     if (terminal === "" || /[ZT]/.test(state)) return [];
     const [name = "", args = ""] = ["comm", "cmdline"].map((file) =>
-      read(`/proc/${pid}/${file}`)?.replaceAll("\0", " ").trim(),
+      readText(`/proc/${pid}/${file}`)?.replaceAll("\0", " ").trim(),
     );
     // A pager reads a pipe, and opens the terminal next.
     const inputs = [stdin, linkIn(`/proc/${pid}/fd/3`)];
@@ -106,13 +107,13 @@ export function isInForeground(): boolean | null {
 
 /** Returns how large a file this process may write, in bytes; null also if there is no limit. */
 export function fileSizeLimit(): number | null {
-  const soft = /^Max file size\s+(\d+)/m.exec(read("/proc/self/limits") ?? "")?.[1];
+  const soft = /^Max file size\s+(\d+)/m.exec(readText("/proc/self/limits") ?? "")?.[1];
   return soft === undefined ? null : Number(soft);
 }
 
 /** Returns the path of the C library that this process has loaded: glibc or musl. */
 export function loadedLibrary(): string | null {
-  const maps = read("/proc/self/maps") ?? "";
+  const maps = readText("/proc/self/maps") ?? "";
   return / (\/\S*\/(?:libc\.so(?:\.6)?|ld-musl-\w+\.so\.1))$/m.exec(maps)?.[1] ?? null;
 }
 
@@ -130,23 +131,11 @@ export const O_PATH = 0o10000000;
  * brackets. The name may hold spaces and brackets, so the last bracket ends it.
  */
 function statOf(pid: string): readonly string[] | null {
-  const stat = read(`/proc/${pid}/stat`);
+  const stat = readText(`/proc/${pid}/stat`);
   return stat === null ? null : stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-}
-
-function read(path: string): string | null {
-  try {
-    return process.getBuiltinModule("node:fs").readFileSync(path, "utf8");
-  } catch {
-    return null;
-  }
 }
 
 /** Returns the target of a link; null if it cannot be read. */
 function linkIn(path: string): string | null {
-  try {
-    return process.getBuiltinModule("node:fs").readlinkSync(path);
-  } catch {
-    return null;
-  }
+  return orNull(() => nodeFs().readlinkSync(path));
 }

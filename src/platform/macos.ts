@@ -3,7 +3,7 @@
  * written from the headers of macOS. It was built, but nobody has tried it yet. A function returns
  * null if a call fails.
  */
-import { cText, ffi } from "./ffi.ts";
+import { cText, ffi } from "./system.ts";
 
 /** No file has this path, but the system opens the library by it. */
 export const LIBSYSTEM = "/usr/lib/libSystem.B.dylib";

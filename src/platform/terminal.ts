@@ -1,6 +1,6 @@
 /** Examines the input queue and the modes of another program's terminal. */
 import { closeSync, constants, openSync } from "node:fs";
-import { ffi } from "./ffi.ts";
+import { ffi } from "./system.ts";
 import { fromLoaded } from "./libc.ts";
 
 export interface TerminalState {

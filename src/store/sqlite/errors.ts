@@ -13,6 +13,7 @@ import { RAISED } from "../raised_errors.ts";
 import { invalidSchema } from "../schema_errors.ts";
 import { companionsOf } from "./file/site.ts";
 import { extendedCode, sqliteCode } from "./sqlite.ts";
+import { orNull } from "../../platform/system.ts";
 import { accessSync, constants, realpathSync, type Stats, statSync } from "node:fs";
 import { basename, dirname } from "node:path";
 
@@ -220,13 +221,7 @@ function companionsDenied(path: string): Cause | null {
 }
 
 function companions(path: string): readonly string[] {
-  let real = path;
-  try {
-    real = realpathSync(path);
-  } catch {
-    // Without a database there are no companions.
-  }
-  return companionsOf(real);
+  return companionsOf(orNull(() => realpathSync(path)) ?? path);
 }
 
 function isOpenTo(path: string): boolean {

@@ -5,6 +5,7 @@ import { quoted } from "../../../core/text.ts";
 import { sslModeIn, type UrlParameters, valueProblem } from "../../../core/url_parameters.ts";
 import type { Credentials } from "../../options.ts";
 import { SSL_MODES, type TlsConfig } from "../driver.ts";
+import { orNull } from "../../../platform/system.ts";
 
 type Env = NonNullable<Credentials["env"]>;
 
@@ -120,21 +121,13 @@ function identity(files: Files, passphrase = ""): TlsConfig["certificates"] {
     const fix = { label: "Fix permissions", command: `chmod 600 ${quoted(files.key)}` };
     throw new OutboxError("permission", message, `run: ${fix.command}`, { fix });
   }
-  if (isPair(cert, key, passphrase)) return { cert, key, passphrase };
+  const pair = { cert, key, passphrase };
+  if (orNull(() => process.getBuiltinModule("node:tls").createSecureContext(pair))) return pair;
   throw new OutboxError(
     "settings",
     `cannot use client certificate ${files.cert} with key ${files.key}`,
     "use matching PEM files, and set PGSSLPASSWORD if the key is encrypted",
   );
-}
-
-function isPair(cert: string, key: string, passphrase: string): boolean {
-  try {
-    process.getBuiltinModule("node:tls").createSecureContext({ cert, key, passphrase });
-    return true;
-  } catch {
-    return false;
-  }
 }
 
 function readPem(parameter: string, path: string): string {

@@ -8,6 +8,7 @@ import type { OpenOptions } from "../open.ts";
 import { foreign, ownership, refuseImpostor } from "./ownership.ts";
 import { siteOf } from "./site.ts";
 import { type Handle, statement } from "../sqlite.ts";
+import { orNull } from "../../../platform/system.ts";
 import { closeSync, constants, openSync, readdirSync, rmSync, statSync } from "node:fs";
 import { basename, dirname } from "node:path";
 
@@ -89,21 +90,13 @@ async function isBackup(path: string, options: OpenOptions): Promise<boolean> {
 /** Removes the partial files that killed backups to this file left behind. */
 function removeInterrupted(target: string): void {
   const begin = `${basename(target)}.`;
-  for (const name of namesIn(dirname(target))) {
+  // If the directory cannot be read, writing to it will report why.
+  for (const name of orNull(() => readdirSync(dirname(target))) ?? []) {
     const pid = name.startsWith(begin)
       ? /^(\d+)\.partial(?:-journal)?$/.exec(name.slice(begin.length))?.[1]
       : undefined;
     if (pid !== undefined && !isProcess(Number(pid)))
       rmSync(`${dirname(target)}/${name}`, { force: true });
-  }
-}
-
-/** Returns nothing if the directory cannot be read. Writing to it will report why. */
-function namesIn(directory: string): readonly string[] {
-  try {
-    return readdirSync(directory);
-  } catch {
-    return [];
   }
 }
 

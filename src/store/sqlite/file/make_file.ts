@@ -2,6 +2,7 @@
 import { isDenied, OutboxError, refusedCode, refusedWords } from "../../../core/errors.ts";
 import { DESCRIPTORS, O_PATH } from "../../../platform/linux.ts";
 import { look } from "./file.ts";
+import { orNull } from "../../../platform/system.ts";
 import {
   chmodSync,
   closeSync,
@@ -62,13 +63,9 @@ const HINTS: Readonly<Record<string, string>> = {
  */
 export function closeToOthers(path: string): void {
   if (!existsSync(DESCRIPTORS)) return makePrivate(path); // macOS, or a Linux without /proc
-  let descriptor: number;
-  try {
-    // Closing an O_PATH descriptor does not drop SQLite's locks on the file.
-    descriptor = openSync(path, O_PATH);
-  } catch {
-    return; // The file is gone, and the next write reports that.
-  }
+  // Closing an O_PATH descriptor does not drop SQLite's locks on the file.
+  const descriptor = orNull(() => openSync(path, O_PATH));
+  if (descriptor === null) return; // The file is gone, and the next write reports that.
   const { dev, ino } = fstatSync(descriptor);
   const isOpenHere = readdirSync(DESCRIPTORS).some((name) => {
     if (name === String(descriptor)) return false;

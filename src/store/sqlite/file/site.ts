@@ -12,6 +12,7 @@ import {
   type Way,
 } from "../../../platform/trust.ts";
 import { filesBy, isPlainWay, plainFacts, tryFacts } from "../../../platform/files.ts";
+import { orNull } from "../../../platform/system.ts";
 
 export interface Site extends Way {
   /** The files that SQLite keeps beside the database. SQLite trusts them, whoever created them. */
@@ -56,12 +57,8 @@ export function isSound({ file, open, link, companions, writable }: Site, uid: n
 
 /** Whether other users can write to the database or its directory. False if that is unknown. */
 export function isShared(path: string, uid: number): boolean {
-  try {
-    const { file, open, writable } = siteOf(path, uid);
-    return file !== null && (open !== null || writable.length > 0);
-  } catch {
-    return false;
-  }
+  const site = orNull(() => siteOf(path, uid));
+  return site?.file != null && (site.open !== null || site.writable.length > 0);
 }
 
 /** Whether a companion is neither this user's nor root's. */

@@ -43,6 +43,15 @@ export function tryFacts(path: string): FileFacts | "missing" | null {
   return orNull(() => factsAt(path) ?? "missing");
 }
 
+/** Follows links. Returns null if there is no such file, or if it cannot be reached. */
+export function tryStats(path: string): Stats | null {
+  return orNull(() => nodeFs().statSync(path, { throwIfNoEntry: false }) ?? null);
+}
+
+export function inodeOf(path: string): number | null {
+  return tryStats(path)?.ino ?? null;
+}
+
 /** Returns the users in /etc/passwd. */
 export function users(): readonly User[] {
   return usersIn(readText("/etc/passwd"));

@@ -4,7 +4,7 @@
  */
 import { OutboxError, type OutboxErrorOptions, type ErrorKind } from "../../core/errors.ts";
 import { quoted } from "../../core/text.ts";
-import { isFull, isReadOnly } from "../../platform/files.ts";
+import { isFull, isReadOnly, tryStats } from "../../platform/files.ts";
 import { fileSizeLimit } from "../../platform/linux.ts";
 import { irregular, NAME_A_FILE } from "./file/file.ts";
 import { DEFINITIONS, SCHEMA } from "./schema.ts";
@@ -14,7 +14,7 @@ import { invalidSchema } from "../schema_errors.ts";
 import { companionsOf } from "./file/site.ts";
 import { extendedCode, sqliteCode } from "./sqlite.ts";
 import { orNull } from "../../platform/system.ts";
-import { accessSync, constants, realpathSync, type Stats, statSync } from "node:fs";
+import { accessSync, constants, realpathSync } from "node:fs";
 import { basename, dirname } from "node:path";
 
 /** Turns a SQLite error into an OutboxError. Returns all other errors as they are. */
@@ -167,7 +167,7 @@ const NEAR_LIMIT_BYTES = 512 * 1_048_576;
 function causeIn(errno: number, path: string): Cause | null {
   const code = errno & 0xff;
   if (code === IOERR || code === CANTOPEN || code === NOTADB) {
-    const what = irregular(look(path));
+    const what = irregular(tryStats(path));
     if (what !== null) return ["io", ` ${what}`, NAME_A_FILE];
   }
   if (code === IOERR || code === CANTOPEN) {
@@ -194,7 +194,7 @@ function outOfRoom(errno: number, path: string): Cause | null {
 }
 
 function largest(path: string): number {
-  return Math.max(...[path, ...companions(path)].map((each) => look(each)?.size ?? 0));
+  return Math.max(...[path, ...companions(path)].map((each) => tryStats(each)?.size ?? 0));
 }
 
 /**
@@ -204,12 +204,12 @@ function largest(path: string): number {
  */
 function companionsDenied(path: string): Cause | null {
   if (!isOpenTo(path)) return null;
-  const denied = companions(path).filter((each) => look(each) !== null && !isOpenTo(each));
+  const denied = companions(path).filter((each) => tryStats(each) !== null && !isOpenTo(each));
   if (denied.length === 0) return null;
   const user = process.getuid?.();
   const names = denied.map(quoted).join(" ");
   // Files that are not this user's belong to root. Those of other users are refused earlier.
-  const fix = denied.every((each) => look(each)?.uid === user)
+  const fix = denied.every((each) => tryStats(each)?.uid === user)
     ? { label: "Fix permissions", command: `chmod 600 ${names}` }
     : { label: "Restore ownership", command: `sudo chown ${user} ${names}` };
   return [
@@ -230,13 +230,5 @@ function isOpenTo(path: string): boolean {
     return true;
   } catch {
     return false;
-  }
-}
-
-function look(path: string): Stats | null {
-  try {
-    return statSync(path);
-  } catch {
-    return null;
   }
 }

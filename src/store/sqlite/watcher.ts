@@ -7,6 +7,7 @@
 // Every command imports this file, so Node's slow-loading modules are loaded on use.
 import type { FSWatcher } from "node:fs";
 import type { Watcher } from "../watcher.ts";
+import { inodeOf } from "../../platform/files.ts";
 
 export class FileWatcher implements Watcher {
   private readonly path: string;
@@ -106,16 +107,5 @@ class DelayedLooks {
       this.schedule();
       this.look();
     }, gapMs);
-  }
-}
-
-/** Null if there is no file, or if it cannot be reached. Opening it will give the reason. */
-function inodeOf(path: string): number | null {
-  try {
-    return (
-      process.getBuiltinModule("node:fs").statSync(path, { throwIfNoEntry: false })?.ino ?? null
-    );
-  } catch {
-    return null;
   }
 }

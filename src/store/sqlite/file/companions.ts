@@ -3,9 +3,9 @@
  * does. SQLite does not notice: it goes on with the removed log, and may copy old pages from there
  * into the new database, at the latest when the handle is closed.
  */
-import { statSync } from "node:fs";
 import { openReadOnly } from "../connection.ts";
 import { type Handle, statement } from "../sqlite.ts";
+import { inodeOf } from "../../../platform/files.ts";
 
 export class Companions {
   private readonly db: Handle;
@@ -52,15 +52,6 @@ async function readerOf(db: Handle, path: string): Promise<Handle | null> {
     reader?.run("BEGIN");
     reader?.query("SELECT count(*) FROM main.sqlite_schema").get({});
     return reader;
-  } catch {
-    return null;
-  }
-}
-
-/** Null if there is no such file, or if it cannot be reached. */
-function inodeOf(path: string): number | null {
-  try {
-    return statSync(path, { throwIfNoEntry: false })?.ino ?? null;
   } catch {
     return null;
   }

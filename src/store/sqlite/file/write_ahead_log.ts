@@ -8,6 +8,7 @@
  */
 import { type Handle, sqliteCode, statement } from "../sqlite.ts";
 import { isOurOwn } from "./ownership.ts";
+import { tryStats } from "../../../platform/files.ts";
 
 /**
  * The size to which SQLite cuts the log when it starts again, in bytes. Every handle that we open
@@ -51,16 +52,7 @@ export function trimLog(db: Handle): void {
     statement<{ name: string; file: string }>(db, `PRAGMA database_list`)
       .all({})
       .find(({ name }) => name === "main")?.file ?? "";
-  if (file === "" || sizeOf(`${file}-wal`) <= LOG_LIMIT) return;
-  emptyLog(db);
-}
-
-function sizeOf(file: string): number {
-  try {
-    return process.getBuiltinModule("node:fs").statSync(file).size;
-  } catch {
-    return 0; // the file is missing or unreachable; a later call may see it
-  }
+  if (file !== "" && (tryStats(`${file}-wal`)?.size ?? 0) > LOG_LIMIT) emptyLog(db);
 }
 
 /**

@@ -1,5 +1,6 @@
 /** Calls the C library for what the runtime lacks, or offers only through a slow module. */
-import { cText, ffi } from "./system.ts";
+import type { FFIFunction, Library } from "bun:ffi";
+import { cText, ffi, orNull } from "./system.ts";
 import { loadedLibrary } from "./linux.ts";
 import { LIBSYSTEM } from "./macos.ts";
 
@@ -15,7 +16,7 @@ export interface Libc {
 
 /** Returns null on other systems than Linux with glibc. */
 export function libc(): Libc | null {
-  return (loaded ??= load() ?? "none") === "none" ? null : loaded;
+  return (loaded ??= orNull(load) ?? "none") === "none" ? null : loaded;
 }
 let loaded: Libc | "none" | undefined;
 
@@ -27,26 +28,23 @@ let loaded: Libc | "none" | undefined;
 const GLIBC = "/$LIB/libc.so.6";
 const ACL = "system.posix_acl_access";
 
+/** @throws with another C library or runtime */
 function load(): Libc | null {
   if (process.platform !== "linux") return null;
-  try {
-    const c = ffi().dlopen(GLIBC, {
-      getxattr: { args: ["ptr", "ptr", "ptr", "usize"], returns: "i32" },
-      isatty: { args: ["i32"], returns: "i32" },
-      localtime_r: { args: ["ptr", "ptr"], returns: "ptr" },
-    }).symbols;
-    return {
-      hasAcl: (path) => c.getxattr(cText(path), cText(ACL), null, 0) > 0,
-      isTerminal: (descriptor) => c.isatty(descriptor) === 1,
-      utcOffsetS(epochS) {
-        const tm = new Uint8Array(TM_BYTES);
-        const filled = c.localtime_r(BigInt64Array.of(BigInt(Math.floor(epochS))), tm);
-        return filled === null ? null : new DataView(tm.buffer).getInt32(TM_GMTOFF, true);
-      },
-    };
-  } catch {
-    return null; // another C library or runtime
-  }
+  const c = ffi().dlopen(GLIBC, {
+    getxattr: { args: ["ptr", "ptr", "ptr", "usize"], returns: "i32" },
+    isatty: { args: ["i32"], returns: "i32" },
+    localtime_r: { args: ["ptr", "ptr"], returns: "ptr" },
+  }).symbols;
+  return {
+    hasAcl: (path) => c.getxattr(cText(path), cText(ACL), null, 0) > 0,
+    isTerminal: (descriptor) => c.isatty(descriptor) === 1,
+    utcOffsetS(epochS) {
+      const tm = new Uint8Array(TM_BYTES);
+      const filled = c.localtime_r(BigInt64Array.of(BigInt(Math.floor(epochS))), tm);
+      return filled === null ? null : new DataView(tm.buffer).getInt32(TM_GMTOFF, true);
+    },
+  };
 }
 
 // struct tm with 64-bit longs: nine ints, then tm_gmtoff, of which 32 bits are enough.
@@ -59,14 +57,10 @@ const [TM_BYTES, TM_GMTOFF] = [56, 40];
 const SHARED_CLOCK: Readonly<Record<string, number>> = { linux: 1, darwin: 8 };
 
 /** Opens functions of the C library of this process, also of musl; null if that fails. */
-export function fromLoaded<Symbols>(
-  open: (library: string) => { readonly symbols: Symbols },
-): Symbols | null {
-  try {
-    return open((loadedFrom ??= libraryInUse())).symbols;
-  } catch {
-    return null;
-  }
+export function fromLoaded<const Functions extends Record<string, FFIFunction>>(
+  functions: Functions,
+): Library<Functions>["symbols"] | null {
+  return orNull(() => ffi().dlopen((loadedFrom ??= libraryInUse()), functions).symbols);
 }
 let loadedFrom: string | undefined;
 
@@ -80,9 +74,7 @@ export function openMachineClock(): (() => number) | null {
   const id = SHARED_CLOCK[process.platform];
   if (id === undefined) return null;
   const answer = new BigInt64Array(2);
-  const c = fromLoaded((library) =>
-    ffi().dlopen(library, { clock_gettime: { args: ["i32", "ptr"], returns: "i32" } }),
-  );
+  const c = fromLoaded({ clock_gettime: { args: ["i32", "ptr"], returns: "i32" } });
   if (c === null || c.clock_gettime(id, answer) !== 0) return null;
   return () => (c.clock_gettime(id, answer), Number(answer[0]) + Number(answer[1]) / 1e9);
 }
@@ -94,9 +86,7 @@ const POLLOUT = 0x4;
  * missing. It also returns true for a broken descriptor, because a write to it fails at once.
  */
 export function openPoll(): ((descriptor: number) => boolean) | null {
-  const c = fromLoaded((library) =>
-    ffi().dlopen(library, { poll: { args: ["ptr", "usize", "i32"], returns: "i32" } }),
-  );
+  const c = fromLoaded({ poll: { args: ["ptr", "usize", "i32"], returns: "i32" } });
   if (c === null) return null;
   // struct pollfd: the descriptor, then 16 bits for the requested events and 16 for the result.
   const asked = new Int32Array(2);
@@ -113,13 +103,11 @@ export function openPoll(): ((descriptor: number) => boolean) | null {
  */
 export function copyAcl(from: string, descriptor: number): boolean {
   if (process.platform !== "linux") return true;
-  const c = fromLoaded((library) =>
-    ffi().dlopen(library, {
-      getxattr: { args: ["ptr", "ptr", "ptr", "usize"], returns: "i32" },
-      fsetxattr: { args: ["i32", "ptr", "ptr", "usize", "i32"], returns: "i32" },
-      fremovexattr: { args: ["i32", "ptr"], returns: "i32" },
-    }),
-  );
+  const c = fromLoaded({
+    getxattr: { args: ["ptr", "ptr", "ptr", "usize"], returns: "i32" },
+    fsetxattr: { args: ["i32", "ptr", "ptr", "usize", "i32"], returns: "i32" },
+    fremovexattr: { args: ["i32", "ptr"], returns: "i32" },
+  });
   if (c === null) return false;
   const [name, list] = [cText(ACL), new Uint8Array(65_536)];
   // A new file inherits the default list of its directory.
@@ -136,9 +124,7 @@ const SIG_IGN = 1n;
  * set.
  */
 export function isHangupIgnored(): boolean {
-  const c = fromLoaded((library) =>
-    ffi().dlopen(library, { sigaction: { args: ["i32", "ptr", "ptr"], returns: "i32" } }),
-  );
+  const c = fromLoaded({ sigaction: { args: ["i32", "ptr", "ptr"], returns: "i32" } });
   // struct sigaction begins with the handler on every system that Bun supports.
   const answer = new BigUint64Array(32);
   return c !== null && c.sigaction(SIGHUP, null, answer) === 0 && answer[0] === SIG_IGN;

@@ -1,6 +1,5 @@
 /** Examines the input queue and the modes of another program's terminal. */
 import { closeSync, constants, openSync } from "node:fs";
-import { ffi } from "./system.ts";
 import { fromLoaded } from "./libc.ts";
 
 export interface TerminalState {
@@ -21,14 +20,12 @@ const TERMIOS =
     : { lflag: 3, ISIG: 0x1, ICANON: 0x2, TCIFLUSH: 0 };
 const POLLIN = 0x1;
 
-const c = fromLoaded((library) =>
-  ffi().dlopen(library, {
-    poll: { args: ["ptr", "usize", "i32"], returns: "i32" },
-    read: { args: ["i32", "ptr", "usize"], returns: "i32" },
-    tcgetattr: { args: ["i32", "ptr"], returns: "i32" },
-    tcflush: { args: ["i32", "i32"], returns: "i32" },
-  }),
-);
+const c = fromLoaded({
+  poll: { args: ["ptr", "usize", "i32"], returns: "i32" },
+  read: { args: ["i32", "ptr", "usize"], returns: "i32" },
+  tcgetattr: { args: ["i32", "ptr"], returns: "i32" },
+  tcflush: { args: ["i32", "i32"], returns: "i32" },
+});
 
 /** Returns null if the terminal has closed, or belongs to another user. */
 export function terminalState(path: string): TerminalState | null {

@@ -1,5 +1,6 @@
 /** The only place that reads the clock or draws randomness. */
 import type { Clock, Entropy, MachineTime, Standing, Zone } from "../core/clock.ts";
+import { refusedCode } from "../core/errors.ts";
 import { openMachineClock } from "./libc.ts";
 import { bootId, hasOwnProc, ownNamespace, startOf } from "./linux.ts";
 import { bootSession } from "./macos.ts";
@@ -116,7 +117,7 @@ export async function hostHolders(): Promise<Holders> {
 /**
  * Says whether the process that this holder names is alive. /proc tells a process from a later one
  * with the same ID. Without /proc, an ID in use proves nothing, but an unused ID proves that the
- * process is gone.
+ * process is gone. If the ID was reused, an inbox entry of the ended process stays taken for a day.
  */
 export function standingOf(holder: string): Standing {
   const found = parseHolder(holder);
@@ -124,7 +125,9 @@ export function standingOf(holder: string): Standing {
   const seesProcesses = hasOwnProc();
   const start = seesProcesses ? startOf(found.pid) : null;
   if (start !== null) return start === found.start ? "alive" : "gone";
-  return (seesProcesses ? isHidden(found.pid) : isProcess(found.pid)) ? "unknown" : "gone";
+  const refusal = signalRefusal(found.pid);
+  // /proc may hide the processes of other users. It shows our own, so one of those is a zombie.
+  return refusal === "EPERM" || (refusal === null && !seesProcesses) ? "unknown" : "gone";
 }
 
 /** Whether the holder's process ID means the same process here. */
@@ -136,24 +139,12 @@ export function hostName(): string {
   return process.getBuiltinModule("node:os").hostname();
 }
 
-/** Whether a process exists that /proc may hide from us, because it belongs to another user. */
-function isHidden(pid: string): boolean {
+/** Returns the code of the error that a signal to this process would get, or null. */
+export function signalRefusal(pid: string): string | null {
   try {
     process.kill(Number(pid), 0);
-    return false; // /proc shows our own processes, so this is a zombie
+    return null;
   } catch (error) {
-    return error instanceof Error && "code" in error && error.code === "EPERM";
-  }
-}
-
-/**
- * Whether any process has this ID, for systems without a usable /proc. If the ID was reused, an
- * inbox entry of the ended process stays taken for a day.
- */
-function isProcess(pid: string): boolean {
-  try {
-    return process.kill(Number(pid), 0);
-  } catch (error) {
-    return error instanceof Error && "code" in error && error.code === "EPERM";
+    return refusedCode(error);
   }
 }

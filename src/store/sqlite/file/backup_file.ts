@@ -1,5 +1,5 @@
 /** Makes the backup that a person asks for. Checks where it may lie and what it may replace. */
-import { OutboxError, refusedCode } from "../../../core/errors.ts";
+import { OutboxError } from "../../../core/errors.ts";
 import { copyTo, isMarkedAsCopy } from "./backup.ts";
 import { checkPlace, look } from "./file.ts";
 import { checkLength } from "./make_file.ts";
@@ -9,6 +9,7 @@ import { foreign, ownership, refuseImpostor } from "./ownership.ts";
 import { siteOf } from "./site.ts";
 import { type Handle, statement } from "../sqlite.ts";
 import { orNull } from "../../../platform/system.ts";
+import { signalRefusal } from "../../../platform/host.ts";
 import { closeSync, constants, openSync, readdirSync, rmSync, statSync } from "node:fs";
 import { basename, dirname } from "node:path";
 
@@ -95,16 +96,8 @@ function removeInterrupted(target: string): void {
     const pid = name.startsWith(begin)
       ? /^(\d+)\.partial(?:-journal)?$/.exec(name.slice(begin.length))?.[1]
       : undefined;
-    if (pid !== undefined && !isProcess(Number(pid)))
+    if (pid !== undefined && signalRefusal(pid) === "ESRCH")
       rmSync(`${dirname(target)}/${name}`, { force: true });
-  }
-}
-
-function isProcess(pid: number): boolean {
-  try {
-    return process.kill(pid, 0);
-  } catch (error) {
-    return refusedCode(error) !== "ESRCH";
   }
 }
 

@@ -2,7 +2,7 @@
 import type { Stats } from "node:fs";
 import { type FileFacts, type Files } from "./trust.ts";
 import { type User, usersIn } from "./users.ts";
-import { refusedCode } from "../core/errors.ts";
+import { isDenied, OutboxError, refusedCode, refusedWords } from "../core/errors.ts";
 import { libc } from "./libc.ts";
 import { nodeFs, orNull, readText } from "./system.ts";
 
@@ -80,6 +80,12 @@ export function isReadOnly(directory: string): boolean {
   } catch (error) {
     return refusedCode(error) === "EROFS";
   }
+}
+
+/** The error for a call that the system refused. Its reason follows `what`. */
+export function fileError(what: string, cause: unknown, hint: string): OutboxError {
+  const kind = isDenied(cause) ? "permission" : "io";
+  return new OutboxError(kind, `${what}: ${refusedWords(cause)}`, hint, { cause });
 }
 
 /** @example specialKind(lstatSync("/dev/null")) === "a device" */

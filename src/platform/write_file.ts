@@ -14,8 +14,9 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
-import { isDenied, OutboxError, refusedCode, refusedWords } from "../core/errors.ts";
+import { isDenied, OutboxError, refusedCode } from "../core/errors.ts";
 import { copyAcl } from "./libc.ts";
+import { fileError } from "./files.ts";
 
 /** Creates a file. Never overwrites an existing one. */
 export function writeNewFile(path: string, text: string | Uint8Array, mode = 0o600): void {
@@ -101,10 +102,6 @@ function refusal(path: string, error: unknown): OutboxError {
       `cannot write ${path}: its directory does not exist`,
       "create it first",
     );
-  const what = `cannot write ${path}: ${refusedWords(error)}`;
-  if (isDenied(error))
-    return new OutboxError("permission", what, "choose a writable directory", {
-      cause: error,
-    });
-  return new OutboxError("io", what, "", { cause: error });
+  const hint = isDenied(error) ? "choose a writable directory" : "";
+  return fileError(`cannot write ${path}`, error, hint);
 }

@@ -3,7 +3,7 @@
  * copy beside the database. That copy still holds messages that are deleted later, until it is
  * removed. `backup_file.ts` makes the backups that a person asks for.
  */
-import { isDenied, OutboxError, refusedCode, refusedWords } from "../../../core/errors.ts";
+import { OutboxError, refusedCode } from "../../../core/errors.ts";
 import { asOutboxError } from "../errors.ts";
 import { look } from "./file.ts";
 import { sync } from "./make_file.ts";
@@ -16,6 +16,7 @@ import {
   statement,
 } from "../sqlite.ts";
 import { SCHEMA_REVISION } from "../version.ts";
+import { fileError } from "../../../platform/files.ts";
 import {
   closeSync,
   constants,
@@ -62,12 +63,9 @@ export function copyTo(db: Handle, options: CopyOptions): void {
     if (isOfCopy(error)) throw asOutboxError(error, target);
     const code = refusedCode(error);
     if (code === "" || code.startsWith("SQLITE")) throw error;
-    throw new OutboxError(
-      isDenied(error) ? "permission" : "io",
-      `cannot copy the database to ${target}: ${refusedWords(error)}`,
-      HINTS[code] ?? "check for free disk space, and move any existing file at that path",
-      { cause: error },
-    );
+    const hint =
+      HINTS[code] ?? "check for free disk space, and move any existing file at that path";
+    throw fileError(`cannot copy the database to ${target}`, error, hint);
   }
 }
 const HINTS: Readonly<Record<string, string>> = {
@@ -219,13 +217,8 @@ function* removalSteps(path: string, before: number, removed: string[]): Generat
       yield* overwrite(copy);
       rmSync(copy);
     } catch (error) {
-      const what = `cannot remove pre-upgrade backup ${copy}: ${refusedWords(error)}`;
-      throw new OutboxError(
-        isDenied(error) ? "permission" : "io",
-        what,
-        "remove the file manually; it still contains the deleted messages",
-        { cause: error },
-      );
+      const hint = "remove the file manually; it still contains the deleted messages";
+      throw fileError(`cannot remove pre-upgrade backup ${copy}`, error, hint);
     }
     removed.push(copy);
   }

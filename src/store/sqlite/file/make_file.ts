@@ -1,8 +1,9 @@
 /** Creates the file of a database: only its owner can read it, and it survives a power loss. */
-import { isDenied, OutboxError, refusedCode, refusedWords } from "../../../core/errors.ts";
+import { isDenied, OutboxError, refusedCode } from "../../../core/errors.ts";
 import { DESCRIPTORS, O_PATH } from "../../../platform/linux.ts";
 import { look } from "./file.ts";
 import { orNull } from "../../../platform/system.ts";
+import { fileError } from "../../../platform/files.ts";
 import {
   chmodSync,
   closeSync,
@@ -39,14 +40,8 @@ export function makeFile(path: string, createDirectory: boolean): void {
         `cannot create database ${path}: directory ${directory} does not exist`,
         "create or mount the directory, or choose another database with --db",
       );
-    const what = `cannot create database ${path}: ${refusedWords(error)}`;
-    if (isDenied(error))
-      throw new OutboxError("permission", what, `check the owner and permissions of ${directory}`, {
-        cause: error,
-      });
-    throw new OutboxError("io", what, HINTS[code] ?? "check the disk and the path", {
-      cause: error,
-    });
+    const hint = isDenied(error) ? `check the owner and permissions of ${directory}` : HINTS[code];
+    throw fileError(`cannot create database ${path}`, error, hint ?? "check the disk and the path");
   }
 }
 const HINTS: Readonly<Record<string, string>> = {
@@ -93,14 +88,11 @@ function makeDirectory(directory: string): void {
       makeDurably(dirname(at), () => mkdirSync(at, { mode: 0o700 }));
     } catch (error) {
       if (refusedCode(error) === "EEXIST") continue;
-      throw new OutboxError(
-        isDenied(error) ? "permission" : "io",
-        `cannot create directory ${at}: ${refusedWords(error)}`,
+      const hint =
         at === "/.local"
           ? "this user has no home directory: set OUTBOX_DB, or set HOME to a writable directory"
-          : "create it manually, or choose another database with --db",
-        { cause: error },
-      );
+          : "create it manually, or choose another database with --db";
+      throw fileError(`cannot create directory ${at}`, error, hint);
     }
   }
 }

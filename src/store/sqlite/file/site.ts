@@ -3,7 +3,7 @@
  * files beside it. It never opens them: closing any descriptor of a database file would drop
  * SQLite's locks.
  */
-import { isDenied, OutboxError, refusedWords } from "../../../core/errors.ts";
+import { OutboxError } from "../../../core/errors.ts";
 import {
   type FileAt,
   type FileFacts,
@@ -11,7 +11,7 @@ import {
   letsOthers,
   type Way,
 } from "../../../platform/trust.ts";
-import { filesBy, isPlainWay, plainFacts, tryFacts } from "../../../platform/files.ts";
+import { fileError, filesBy, isPlainWay, plainFacts, tryFacts } from "../../../platform/files.ts";
 import { orNull } from "../../../platform/system.ts";
 
 export interface Site extends Way {
@@ -118,10 +118,5 @@ function filesAt({
 
 /** The error for a file that the system does not let us check. */
 export function cannotLook(path: string, error: unknown): OutboxError {
-  return new OutboxError(
-    isDenied(error) ? "permission" : "io",
-    `database ${path}: ${refusedWords(error)}`,
-    "check the path and its parent directories",
-    { cause: error },
-  );
+  return fileError(`database ${path}`, error, "check the path and its parent directories");
 }

@@ -1,5 +1,5 @@
 /** Reads waiting messages by kind, at a cost that does not grow with the size of a backlog. */
-import { type Handle, type Params, statement } from "./sqlite.ts";
+import { column, type Handle, type Params, statement } from "./sqlite.ts";
 
 export const READY_BY_KIND = `FROM main.dispatch_outbox o INDEXED BY dispatch_ready_kind
   WHERE o.status IN ('pending', 'delivering') AND o.ready = 1`;
@@ -20,7 +20,7 @@ const MAX_REPORTED_KINDS = 10;
  */
 export function dueKinds(db: Handle, except: readonly string[], dueBy: number): string[] {
   // The unary plus keeps SQLite from a skip-scan over all kinds.
-  return statement<{ kind: string }>(
+  return column(
     db,
     `${KINDS}
      SELECT kind FROM kinds
@@ -29,9 +29,8 @@ export function dueKinds(db: Handle, except: readonly string[], dueBy: number): 
          AND (SELECT d.wake_at FROM main.dispatch_destinations d
            WHERE d.deliver_to = o.deliver_to) <= $due_by) END
      LIMIT ${MAX_REPORTED_KINDS}`,
-  )
-    .all({ due_by: dueBy, except: JSON.stringify(except) })
-    .map(({ kind }) => kind);
+    { due_by: dueBy, except: JSON.stringify(except) },
+  );
 }
 
 /** With more waiting kinds than this, a search by kind is no faster way past unrouted messages. */

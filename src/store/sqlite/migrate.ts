@@ -7,7 +7,7 @@ import { invalidSchema } from "../schema_errors.ts";
 import { ownership } from "./file/ownership.ts";
 import { codeOf, entriesAt, storedParts } from "./revisions.ts";
 import { dropSql, MIGRATIONS, type Part, partsIn, SCHEMA, upgradePlan } from "./schema.ts";
-import { type Handle, statement } from "./sqlite.ts";
+import { column, type Handle, statement } from "./sqlite.ts";
 import { SCHEMA_VERSION } from "./version.ts";
 
 /**
@@ -26,7 +26,7 @@ export function install(db: Handle, migrations: readonly string[] = MIGRATIONS):
   const taken = has(db, namesIn(texts));
   if (taken.length > 0) throw new OutboxError("no", takenText(taken), "use another database file");
   // Our CHECKs count bytes of UTF-8. In UTF-16, the 32 digits of an ID have 64 bytes.
-  const encoding = statement<{ encoding: string }>(db, `PRAGMA encoding`).get({})?.encoding ?? "";
+  const [encoding = ""] = column<string>(db, `PRAGMA encoding`);
   if (encoding !== "UTF-8")
     throw new OutboxError(
       "no",
@@ -116,19 +116,18 @@ export function namesIn(texts: readonly string[]): string[] {
 
 /** Returns those of the names that exist in the database, in upper or lower case. */
 function has(db: Handle, names: readonly string[]): string[] {
-  return statement<{ name: string }>(
+  return column(
     db,
     `SELECT name FROM main.sqlite_schema
      WHERE name COLLATE NOCASE IN (SELECT value FROM json_each($names))
      ORDER BY name`,
-  )
-    .all({ names: JSON.stringify(names) })
-    .map((row) => row.name);
+    { names: JSON.stringify(names) },
+  );
 }
 
 /** The names of all tables, indexes, triggers and views, and each column as `table.column`. */
 export function parts(db: Handle): string[] {
-  return statement<{ part: string }>(
+  return column(
     db,
     `SELECT name AS part FROM main.sqlite_schema WHERE name NOT LIKE 'sqlite^_%' ESCAPE '^'
      UNION ALL
@@ -136,7 +135,5 @@ export function parts(db: Handle): string[] {
      FROM main.sqlite_schema AS owner JOIN pragma_table_info(owner.name, 'main') AS member
      WHERE owner.type = 'table'
      ORDER BY part`,
-  )
-    .all({})
-    .map(({ part }) => part);
+  );
 }

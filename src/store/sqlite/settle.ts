@@ -8,7 +8,7 @@ import { withoutNextStep } from "../../core/stored_text.ts";
 import { asReplaced, type Move } from "../../core/transition.ts";
 import { endReplaced, replacedBy } from "./dedup.ts";
 import { machineParams, type Moment } from "./lease_clock.ts";
-import { type Handle, statement } from "./sqlite.ts";
+import { column, type Handle, statement } from "./sqlite.ts";
 
 /** Identifies a claim: the message, the attempt, and the lock token as proof. */
 export interface Held {
@@ -124,13 +124,8 @@ export function settleDelivered(
   }));
 }
 
-function whyNotWritten(db: Handle, claim: Pick<Held, "seq">): Settled {
-  const status = statement<{ status: string }>(
-    db,
-    `SELECT status FROM main.dispatch_outbox WHERE seq = $seq`,
-  ).get({
-    seq: claim.seq,
-  })?.status;
+function whyNotWritten(db: Handle, { seq }: Pick<Held, "seq">): Settled {
+  const [status] = column(db, `SELECT status FROM main.dispatch_outbox WHERE seq = $seq`, { seq });
   return status === "acked" ? "acked" : "lost";
 }
 

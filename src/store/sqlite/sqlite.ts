@@ -3,7 +3,7 @@
  * stands beside the function that runs it.
  */
 import { fieldsWithout, MESSAGE_FIELDS } from "../../core/fields.ts";
-import type { Driver, DriverOption, Handle, Statement } from "./driver.ts";
+import type { Driver, DriverOption, Handle, Params, Statement } from "./driver.ts";
 import { asInNewerBun, bunDriver, IS_OLDER_BUN } from "./drivers/bun.ts";
 
 export type { Handle, Params } from "./driver.ts";
@@ -31,8 +31,8 @@ export function statement<Row>(db: Handle, sql: string): Statement<Row> {
 }
 
 /** Runs a query of one column and returns its values. */
-export function column(db: Handle, sql: string): unknown[] {
-  return statement<object>(db, sql).all({}).flatMap(Object.values);
+export function column<Value>(db: Handle, sql: string, params: Params = {}): Value[] {
+  return statement<object>(db, sql).all(params).flatMap(Object.values);
 }
 
 /**

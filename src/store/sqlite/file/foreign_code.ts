@@ -5,7 +5,7 @@
 import type { OpenOptions } from "../open.ts";
 import { checksumOf, checksumOfEdges, entriesAt, storedParts } from "../revisions.ts";
 import { refuseImpostor } from "./ownership.ts";
-import { type Handle, onProgress, statement } from "../sqlite.ts";
+import { column, type Handle, onProgress, statement } from "../sqlite.ts";
 import { SCHEMA_REVISION, TABLES } from "../version.ts";
 
 /**
@@ -35,12 +35,9 @@ function longestS(db: Handle): number {
 
 /** The size of the database in bytes, including commits that are still in the log. */
 export function sizeOf(db: Handle): number {
-  const size = statement<{ bytes: number }>(
-    db,
-    `SELECT page_count * page_size AS bytes
-     FROM pragma_page_count('main'), pragma_page_size('main')`,
-  ).get({});
-  return size?.bytes ?? 0;
+  const sql = `SELECT page_count * page_size
+    FROM pragma_page_count('main'), pragma_page_size('main')`;
+  return column<number>(db, sql)[0] ?? 0;
 }
 
 /**

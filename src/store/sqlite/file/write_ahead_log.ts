@@ -6,7 +6,7 @@
  * much is written, and no commit follows, the log stays long. The next enqueue would have to copy
  * it into the database before it returns.
  */
-import { type Handle, sqliteCode, statement } from "../sqlite.ts";
+import { column, type Handle, sqliteCode, statement } from "../sqlite.ts";
 import { isOurOwn } from "./ownership.ts";
 import { tryStats } from "../../../platform/files.ts";
 
@@ -23,11 +23,9 @@ export const LOG_LIMIT = 4_194_304;
  * @returns `in use` if another process works with the file; a later call may succeed
  */
 export function keepLog(db: Handle): "kept" | "in use" {
-  const mode = statement<{ journal_mode: string }>(db, `PRAGMA main.journal_mode`).get(
-    {},
-  )?.journal_mode;
+  const [mode] = column(db, `PRAGMA main.journal_mode`);
   if (mode !== "delete" || !isOurOwn(db)) return "kept";
-  const { timeout = 0 } = statement<{ timeout: number }>(db, `PRAGMA busy_timeout`).get({}) ?? {};
+  const [timeout = 0] = column<number>(db, `PRAGMA busy_timeout`);
   db.run("PRAGMA busy_timeout = 0");
   try {
     db.run("PRAGMA main.journal_mode = WAL");

@@ -8,15 +8,12 @@ import {
 import { RAISED } from "../raised_errors.ts";
 import { ServerError } from "./driver.ts";
 
-interface Meaning {
+interface Meaning extends Pick<OutboxErrorOptions, "libraryHint" | "fix" | "limitedTo"> {
   /** Matches a SQLSTATE, or the code of an error that does not come from the server. */
   readonly codes: RegExp;
   readonly kind: ErrorKind;
   readonly what: string;
   readonly hint: string;
-  readonly libraryHint?: string;
-  readonly fix?: OutboxErrorOptions["fix"];
-  readonly limitedTo?: OutboxErrorOptions["limitedTo"];
 }
 
 /** A role that the application sets is the likely reason why only the library is denied. */
@@ -170,16 +167,10 @@ export function asOutboxError(error: unknown, address: string): OutboxError {
   const state = sqlState(error);
   const said = error instanceof Error ? error.message : String(error);
   const code = codeOf(error);
-  const { kind, what, hint, libraryHint, limitedTo, fix } =
+  const { kind, what, hint, ...options } =
     MEANINGS.find(({ codes }) => codes.test(code)) ?? (state === null ? AWAY : REFUSED);
   const gist = `database ${address} ${what}`;
-  return new OutboxError(kind, `${gist} (${said})`, hint, {
-    cause: error,
-    limitedTo,
-    gist,
-    libraryHint,
-    fix,
-  });
+  return new OutboxError(kind, `${gist} (${said})`, hint, { ...options, cause: error, gist });
 }
 
 /** PgBouncer has one SQLSTATE for all errors, and a server one for most rejected logins. */

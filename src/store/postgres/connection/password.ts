@@ -1,14 +1,11 @@
 /** Finds the password for a host where psql would: the URL, PGPASSWORD, the password file. */
-import { type Host, isSocket } from "../../../core/connection_url.ts";
+import { isSocket } from "../../../core/connection_url.ts";
 import { OutboxError } from "../../../core/errors.ts";
 import { quoted } from "../../../core/text.ts";
 import type { Credentials } from "../../options.ts";
+import type { SessionConfig } from "../driver.ts";
 
-export interface Login {
-  readonly host: Pick<Host, "name" | "port">;
-  readonly database: string;
-  readonly user: string;
-}
+type Login = Pick<SessionConfig, "host" | "database" | "user">;
 
 /**
  * Reads the file anew for each connection, so that a runner follows a changed password.

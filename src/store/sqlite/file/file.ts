@@ -9,26 +9,15 @@ import { nameOf, sudoName } from "../../../platform/users.ts";
 import { specialKind, users } from "../../../platform/files.ts";
 import { networkFileSystem } from "../../../platform/macos.ts";
 import { cannotLook, isStrange, type Site } from "./site.ts";
+import type { OpenOptions } from "../open.ts";
 import { statfsSync, type Stats, statSync } from "node:fs";
 import { basename, dirname } from "node:path";
-
-export interface PlaceOptions {
-  /** Absolute. */
-  readonly path: string;
-  /** The user who runs this process. */
-  readonly uid: number;
-  readonly allowSharedDir: boolean;
-  /** Whether a missing database will be created. If not, its directory does not matter. */
-  readonly missing: "make" | "refuse";
-  /** Whether a missing directory may be created: only at the default path, in the user's home. */
-  readonly createDirectory: boolean;
-}
 
 /**
  * Refuses a place where others could change the database.
  * @throws OutboxError `permission` (77); `io` (74) if it is not a regular file
  */
-export function checkPlace(site: Site, options: PlaceOptions): void {
+export function checkPlace(site: Site, options: OpenOptions): void {
   const { file, open, foreign, link } = site;
   const { path, uid, allowSharedDir, missing } = options;
   if (link !== null) throw badLink(path, link);
@@ -51,7 +40,7 @@ export function checkPlace(site: Site, options: PlaceOptions): void {
  */
 function ofAnotherUser(
   { real, companions }: Site,
-  { path, uid }: PlaceOptions,
+  { path, uid }: OpenOptions,
   owner: number,
 ): OutboxError {
   const isAtHome = uid !== 0 && look(dirname(real), statSync)?.uid === uid;
@@ -100,7 +89,7 @@ function badLink(path: string, link: NonNullable<Site["link"]>): OutboxError {
  * Checks the files that SQLite keeps beside the database. If one were a link, SQLite would write
  * elsewhere. If one were a pipe, SQLite would wait for ever.
  */
-function checkCompanions({ companions }: Site, { uid, allowSharedDir }: PlaceOptions): void {
+function checkCompanions({ companions }: Site, { uid, allowSharedDir }: OpenOptions): void {
   for (const { path, facts } of companions) {
     if (facts.kind !== "file")
       throw new OutboxError(
@@ -211,10 +200,7 @@ const NETWORK_FS: ReadonlyMap<number, string> = new Map([
  * @param fsType the number that the kernel gives the file system of a path
  * @throws OutboxError `io` for a network file system
  */
-export function checkFileSystem(
-  path: string,
-  fsType = (at: string): number => statfsSync(at).type,
-): void {
+export function checkFileSystem(path: string, fsType?: (at: string) => number): void {
   const found = networkAt(path, fsType);
   if (found !== null)
     throw new OutboxError(

@@ -4,12 +4,11 @@
  */
 import type { Dead } from "../../core/alert.ts";
 import type { Clock, Entropy } from "../../core/clock.ts";
-import type { Dispatch, Outcome } from "../../core/dispatch.ts";
+import type { Dispatch } from "../../core/dispatch.ts";
 import { moveAfter } from "../../core/transition.ts";
 import {
   type CircuitChange,
   type ClaimLimits,
-  type Settled,
   type SettledAndClaimed,
   type SettleAndClaimOptions,
   type Settlement,
@@ -60,9 +59,7 @@ export function settleAndClaim(
         now: deps.clock.now(),
         dueBy: options.dueBy,
       });
-  const renewed = options.renew.map(({ seq, lockToken, leaseS }) =>
-    renew(db, { seq, lockToken }, leaseS, momentOf(deps.clock)),
-  );
+  const renewed = options.renew.map((each) => renew(db, each, each.leaseS, momentOf(deps.clock)));
   const owner = ownership(db);
   const outdated = owner.whose !== "ours" || owner.version > SCHEMA_VERSION;
   if (!outdated) report(db, deadLettersOf(options.settle, settled), options, deps);
@@ -127,25 +124,13 @@ function settleOne(
     if (move.pauseS !== undefined) throttle(db, at, move.pauseS, now);
     else if (hasThrottled(db)) unthrottle(db, at, outcome.kind === "ok", now);
   }
-  const circuit = noteOutcome(db, at, outcome, result, { ...options.circuit, now });
-  return { result, move: finalMove(db, claim.seq, move), circuit };
-}
-
-/**
- * Updates the circuit of the destination. A success also counts if the consumer acknowledged the
- * message first. A failure counts only if the claim was still ours.
- */
-function noteOutcome(
-  db: Handle,
-  { deliver_to: deliverTo, route }: { readonly deliver_to: string; readonly route: string | null },
-  outcome: Outcome,
-  result: Settled,
-  { now, ...options }: SettleAndClaimOptions["circuit"] & { readonly now: number },
-): CircuitChange {
-  if (outcome.kind === "ok" && result !== "lost") return noteSuccess(db, deliverTo, route);
+  // A success also counts for the circuit if the consumer acknowledged the message first. A failure
+  // counts only if the claim was still ours.
+  let circuit: CircuitChange = null;
+  if (outcome.kind === "ok" && result !== "lost") circuit = noteSuccess(db, deliver_to, at.route);
   if (outcome.kind === "failed" && outcome.throttled !== true && result === "applied")
-    return noteFailure(db, deliverTo, options, now, route);
-  return null;
+    circuit = noteFailure(db, deliver_to, options.circuit, now, at.route);
+  return { result, move: finalMove(db, claim.seq, move), circuit };
 }
 
 /**

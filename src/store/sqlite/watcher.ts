@@ -9,10 +9,18 @@ import type { FSWatcher } from "node:fs";
 import type { Watcher } from "../watcher.ts";
 import { inodeOf } from "../../platform/files.ts";
 
+/**
+ * Waits before each look. The looks come 2, 5 and 10 ms after the event, then every 15 ms for a
+ * slow disk.
+ */
+const GAPS_MS = [2, 3, 5, ...Array<number>(13).fill(15)];
+
 export class FileWatcher implements Watcher {
   private readonly path: string;
   private readonly directory: string;
-  private readonly looks: DelayedLooks;
+  private readonly onChange: () => void;
+  /** The look that is waiting, and its index in `GAPS_MS`. */
+  private next: { readonly timer: Timer; readonly index: number } | null = null;
   /** The watched directory; null while it does not exist. */
   private watched: { readonly handle: FSWatcher; readonly inode: number } | null = null;
   /** The inode of the database; null while it does not exist. */
@@ -23,7 +31,7 @@ export class FileWatcher implements Watcher {
     this.path = path;
     this.directory = process.getBuiltinModule("node:path").dirname(path);
     this.inode = inodeOf(path);
-    this.looks = new DelayedLooks(onChange);
+    this.onChange = onChange;
     this.watchDirectory();
   }
 
@@ -41,7 +49,7 @@ export class FileWatcher implements Watcher {
   }
 
   close(): void {
-    this.looks.cancel();
+    this.cancelLook();
     this.unwatch();
   }
 
@@ -55,7 +63,9 @@ export class FileWatcher implements Watcher {
     try {
       const handle = process.getBuiltinModule("node:fs").watch(this.directory, (_, changed) => {
         // The names of SQLite's other files begin with the name of the database.
-        if (changed === null || changed.startsWith(name)) this.looks.begin();
+        if (changed !== null && !changed.startsWith(name)) return;
+        // An event starts the series again, but frequent ones must not delay the first look.
+        if (this.next?.index !== 0) this.scheduleLook(0);
       });
       handle.on("error", () => this.unwatch());
       this.watched = { handle, inode };
@@ -64,48 +74,23 @@ export class FileWatcher implements Watcher {
     }
   }
 
+  private scheduleLook(index: number): void {
+    this.cancelLook();
+    if (index === GAPS_MS.length) return;
+    const timer = setTimeout(() => {
+      this.scheduleLook(index + 1);
+      this.onChange();
+    }, GAPS_MS[index]);
+    this.next = { timer, index };
+  }
+
+  private cancelLook(): void {
+    clearTimeout(this.next?.timer);
+    this.next = null;
+  }
+
   private unwatch(): void {
     this.watched?.handle.close();
     this.watched = null;
-  }
-}
-
-/**
- * Waits before each look. The looks come 2, 5 and 10 ms after the event, then every 15 ms for a
- * slow disk.
- */
-const GAPS_MS = [2, 3, 5, ...Array<number>(13).fill(15)];
-
-/** Calls `look` after each wait. A new event starts the series again. */
-class DelayedLooks {
-  private readonly look: () => void;
-  private timer: ReturnType<typeof setTimeout> | null = null;
-  private done = 0;
-
-  constructor(look: () => void) {
-    this.look = look;
-  }
-
-  begin(): void {
-    // Frequent events must not delay the first look for ever.
-    if (this.timer !== null && this.done === 0) return;
-    this.cancel();
-    this.schedule();
-  }
-
-  cancel(): void {
-    if (this.timer !== null) clearTimeout(this.timer);
-    this.timer = null;
-    this.done = 0;
-  }
-
-  private schedule(): void {
-    const gapMs = GAPS_MS[this.done];
-    if (gapMs === undefined) return this.cancel();
-    this.timer = setTimeout(() => {
-      this.done += 1;
-      this.schedule();
-      this.look();
-    }, gapMs);
   }
 }

@@ -25,44 +25,25 @@ export function faultOfFile(
   path: string,
   source: DriverOption,
 ): OutboxError | null {
-  const options = { cause: error };
-  const { damage, foreign } = lookInto(path, source);
-  if (damage !== null) return damaged(path, damage, error);
-  if (foreign === null || sqliteCode(error) === null) return null;
-  const words = error instanceof Error ? error.message : String(error);
-  const what = `database ${path}: a statement failed because ${foreign} was added or modified outside outbox (${words})`;
-  return new OutboxError("io", what, "fix or drop that object", options);
-}
-
-/** What is wrong with a database, in a few words. Null means that nothing was found. */
-interface Findings {
-  /**
-   * SQLite may read a damaged page without an error, such as a page with half of a trigger. Later
-   * statements then fail.
-   */
-  readonly damage: string | null;
-  /**
-   * The name of something that others wrote and that runs with our statements, such as a trigger.
-   */
-  readonly foreign: string | null;
-}
-
-function lookInto(path: string, source: DriverOption): Findings {
   try {
     using db = openAside(source, path, BUSY_MS);
     const revision = readSchemaState(db)?.revision;
     const isOurs = revision !== undefined && revision <= SCHEMA_REVISION;
+    // SQLite may read a damaged page without an error, such as a page with half of a trigger.
+    // Later statements then fail.
     const changed = isOurs ? changedPart(db, revision) : null;
-    const damage = changed === null ? unsound(db) : `${changed} differs from the expected schema`;
-    return { damage, foreign: isOurs && damage === null ? foreignPart(db, revision) : null };
-  } catch (error) {
-    const isUnreadable = error instanceof Error && UNREADABLE.includes(sqliteCode(error) ?? 0);
-    return { damage: isUnreadable ? error.message : null, foreign: null };
+    if (changed !== null)
+      return damaged(path, `${changed} differs from the expected schema`, error);
+    const damage = sizeOf(db) > LARGEST ? null : firstFinding(db, "quick_check(1)");
+    if (damage !== null) return damaged(path, damage, error);
+    const foreign = isOurs ? foreignPart(db, revision) : null;
+    if (foreign === null || sqliteCode(error) === null || !(error instanceof Error)) return null;
+    const what = `database ${path}: a statement failed because ${foreign} was added or modified outside outbox (${error.message})`;
+    return new OutboxError("io", what, "fix or drop that object", { cause: error });
+  } catch (failure) {
+    const isUnreadable = failure instanceof Error && UNREADABLE.includes(sqliteCode(failure) ?? 0);
+    return isUnreadable ? damaged(path, failure.message, error) : null;
   }
-}
-
-function unsound(db: Handle): string | null {
-  return sizeOf(db) > LARGEST ? null : firstFinding(db, "quick_check(1)");
 }
 
 /**

@@ -36,16 +36,15 @@ export async function migrate(
   missing: IfMissing,
   repairData: "always" | "if changed" = "always",
 ): Promise<Migrated> {
-  const restored = await asOwner(client, async (db) =>
-    (await db.run(RESTORE_VERSION)) > 0 ? ["schema version"] : [],
-  );
+  const rows = await asOwner(client, (db) => db.run(RESTORE_VERSION));
+  const restored = rows ? ["schema version"] : [];
   const state = await prepare(client, missing);
   const has = new Set(await namesIn(client));
   const lost = SCHEMA.match(PART)?.find((name) => !has.has(name));
   if (lost !== undefined) throw invalidSchema(client.address, `${lost} is missing`);
   const hasChanged = restored.length > 0 || state.previous < state.revision;
   const repaired = await asOwner(client, (db) => repair(db, hasChanged || repairData === "always"));
-  return { ...state, repaired: [...restored, ...repaired] };
+  return { ...state, repaired: [...restored, ...(repaired ?? [])] };
 }
 
 /**
@@ -53,23 +52,17 @@ export async function migrate(
  * @returns whether the limit was lower
  */
 export async function raiseBodyLimit(client: Client, bytes: number): Promise<boolean> {
-  const raised = await asOwner(client, async (db) => {
-    const rows = await db.run(
-      `UPDATE outbox.dispatch_schema SET max_body_bytes = $bytes::bigint
-       WHERE max_body_bytes < $bytes::bigint`,
-      { bytes },
-    );
-    return rows > 0 ? ["body limit"] : [];
-  });
-  return raised.length > 0;
+  const sql = `UPDATE outbox.dispatch_schema SET max_body_bytes = $bytes::bigint
+    WHERE max_body_bytes < $bytes::bigint`;
+  return Boolean(await asOwner(client, (db) => db.run(sql, { bytes })));
 }
 
 /** Runs a repair, unless the schema is missing, read-only or owned by another role. */
-function asOwner(client: Client, fix: (db: Queries) => Promise<string[]>): Promise<string[]> {
+function asOwner<T>(client: Client, fix: (db: Queries) => Promise<T>): Promise<T | null> {
   return client.write(async (db) => {
     await db.run(LOCK_SCHEMA);
-    if (!isOutbox(await namesIn(db)) || (await otherOwner(db)) !== null) return [];
-    return (await db.value(`SHOW transaction_read_only`)) === "on" ? [] : fix(db);
+    if (!isOutbox(await namesIn(db)) || (await otherOwner(db)) !== null) return null;
+    return (await db.value(`SHOW transaction_read_only`)) === "on" ? null : fix(db);
   });
 }
 

@@ -1,7 +1,7 @@
 /** The `Searcher` for PostgreSQL. */
 import { STATUSES, type Status } from "../../core/lifecycle.ts";
 import type { Searcher } from "../search/search.ts";
-import type { Reach, Tables } from "../search/tables.ts";
+import { REACH, type Reach, type Tables } from "../search/tables.ts";
 import { searcherOver } from "../search/searcher.ts";
 import type { Listed } from "../view.ts";
 import { circuitKeyOf } from "./circuits.ts";
@@ -10,14 +10,15 @@ import type { Queries } from "./queries.ts";
 import { situated } from "./read.ts";
 import { POSTGRES, whereOf } from "./dialect.ts";
 
-export function searcher(read: Client["read"], reach?: Reach): Searcher {
-  return searcherOver((body) => read(async (db) => body(await tablesOf(db))), reach);
+export function searcher(read: Client["read"], reach = REACH): Searcher {
+  return searcherOver((body) => read(async (db) => body(await tablesOf(db, reach))));
 }
 
-async function tablesOf(db: Queries): Promise<Tables> {
+async function tablesOf(db: Queries, reach: Reach): Promise<Tables> {
   let counted: ReturnType<Tables["totals"]> | null = null;
   return {
     ...POSTGRES,
+    reach,
     circuitKey: () => circuitKeyOf(db, "dispatch_outbox."),
     payloadBytes: async () => "octet_length(payload)",
     whereOf: await whereOf(db),

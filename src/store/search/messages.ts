@@ -4,7 +4,7 @@ import { filtersIn } from "../../core/filters.ts";
 import { type Status, STATUSES } from "../../core/lifecycle.ts";
 import { LISTED } from "../columns.ts";
 import type { Count, Searched, SearchOptions } from "./search.ts";
-import { filterOf, measured, type Reach, statusesOf, type Tables } from "./tables.ts";
+import { filterOf, measured, statusesOf, type Tables } from "./tables.ts";
 import type { Selection } from "../view.ts";
 
 export const BETWEEN = `seq >= CAST($low AS bigint) AND seq <= CAST($high AS bigint)`;
@@ -19,11 +19,7 @@ export async function topBelow(tables: Tables, seq: number | null): Promise<numb
 }
 
 /** Tries the newest rows, then the indexes. If those lead to too many rows, it walks on a while. */
-export async function search(
-  tables: Tables,
-  options: SearchOptions,
-  reach: Reach,
-): Promise<Searched> {
+export async function search(tables: Tables, options: SearchOptions): Promise<Searched> {
   const { selection, limit } = options;
   const { where, params } = filterOf(tables, selection);
   const high = await topBelow(tables, options.after);
@@ -37,14 +33,14 @@ export async function search(
     const isDone = rows.length === limit || (await topBelow(tables, low)) === 0;
     return { rows, stoppedAt: isDone ? null : low };
   };
-  const near = await walk(reach.near);
+  const near = await walk(tables.reach.near);
   if (near.stoppedAt === null) return near;
 
   const matching: string[] = [];
   const bound = { ...params, high, limit };
   for (const status of statusesOf(selection)) {
-    const part = await measured(tables, status, selection, reach);
-    if (!part.isInReach) return walk(reach.walked);
+    const part = await measured(tables, status, selection);
+    if (!part.isInReach) return walk(tables.reach.walked);
     // With `+ 0`, no planner walks the table to save the sorting.
     matching.push(`SELECT seq + 0 AS seq FROM ${part.from} AND ${where}`);
     Object.assign(bound, part.params);
@@ -60,15 +56,10 @@ export async function search(
   return { rows, stoppedAt: null };
 }
 
-export async function newer(
-  tables: Tables,
-  selection: Selection,
-  than: number,
-  reach: Reach,
-): Promise<Count> {
+export async function newer(tables: Tables, selection: Selection, than: number): Promise<Count> {
   const { where, params } = filterOf(tables, selection);
   const high = await topBelow(tables, null);
-  const low = Math.max(than, high - reach.lookedUp) + 1;
+  const low = Math.max(than, high - tables.reach.lookedUp) + 1;
   const [row] = await tables.all<{ n: number }>(
     `SELECT count(*) AS n FROM ${tables.by(null)} WHERE ${BETWEEN} AND ${where}`,
     { ...params, low, high },
@@ -76,11 +67,7 @@ export async function newer(
   return { count: row?.n ?? 0, isMore: (await topBelow(tables, low)) > than };
 }
 
-export async function counts(
-  tables: Tables,
-  selection: Selection,
-  reach: Reach,
-): Promise<Record<Status, Count>> {
+export async function counts(tables: Tables, selection: Selection): Promise<Record<Status, Count>> {
   const { status: named = [], ...others } = selection;
   const isNarrowed = named.some(isWithdrawn) || filtersIn(others).length > 0;
   const totals = await tables.totals();
@@ -90,27 +77,22 @@ export async function counts(
     const isKnown = count === 0 || !isNarrowed;
     found.set(
       status,
-      isKnown ? { count, isMore: false } : await countOf(tables, status, selection, reach),
+      isKnown ? { count, isMore: false } : await countOf(tables, status, selection),
     );
   }
   return Object.fromEntries(found) as Record<Status, Count>;
 }
 
-async function countOf(
-  tables: Tables,
-  status: Status,
-  selection: Selection,
-  reach: Reach,
-): Promise<Count> {
+async function countOf(tables: Tables, status: Status, selection: Selection): Promise<Count> {
   const { where, params } = filterOf(tables, selection);
-  const part = await measured(tables, status, selection, reach);
+  const part = await measured(tables, status, selection);
   const [row] = await tables.all<{ n: number }>(
     part.isInReach
       ? `SELECT count(*) AS n FROM ${part.from} AND ${where}`
       : `SELECT count(*) AS n
          FROM (
            SELECT ${where} AS matches FROM ${part.from}
-           ORDER BY ${part.order} LIMIT ${reach.lookedUp}) latest
+           ORDER BY ${part.order} LIMIT ${tables.reach.lookedUp}) latest
          WHERE matches`,
     { ...params, ...part.params },
   );

@@ -6,16 +6,16 @@ import { foresee } from "./change.ts";
 import { audit, deletedId } from "./audit.ts";
 import { contents, groupsBySize, listed, originals, scan } from "./content.ts";
 import { counts, newer, search, topBelow } from "./messages.ts";
-import { REACH, type Tables } from "./tables.ts";
+import type { Tables } from "./tables.ts";
 import { arrivals, destinations } from "./traffic.ts";
 
 /** Runs the statements of one answer. */
 export type WithTables = <T>(body: (tables: Tables) => Promise<T>) => Promise<T>;
 
-export function searcherOver(read: WithTables, reach = REACH): Searcher {
+export function searcherOver(read: WithTables): Searcher {
   return {
-    search: (options) => read((tables) => search(tables, options, reach)),
-    scan: (options) => read((tables) => scan(tables, options, reach)),
+    search: (options) => read((tables) => search(tables, options)),
+    scan: (options) => read((tables) => scan(tables, options)),
     contents: (seqs, extent) => read((tables) => contents(tables, seqs, extent)),
     async *originals(seqs) {
       for (const group of await read((tables) => groupsBySize(tables, seqs))) {
@@ -26,12 +26,12 @@ export function searcherOver(read: WithTables, reach = REACH): Searcher {
     audit: (page) => read((tables) => audit(tables, page)),
     deletedId: (seq) => read((tables) => deletedId(tables, seq)),
     listed: (seqs) => read((tables) => listed(tables, seqs)),
-    counts: (selection) => read((tables) => counts(tables, selection, reach)),
+    counts: (selection) => read((tables) => counts(tables, selection)),
     top: () => read((tables) => topBelow(tables, null)),
-    newer: (selection, than) => read((tables) => newer(tables, selection, than, reach)),
-    destinations: (options) => read((tables) => destinations(tables, options, reach)),
+    newer: (selection, than) => read((tables) => newer(tables, selection, than)),
+    destinations: (options) => read((tables) => destinations(tables, options)),
     arrivals: (period) => read((tables) => arrivals(tables, period)),
-    foresee: (options, pause) => read((tables) => foresee(tables, options, reach, pause)),
+    foresee: (options, pause) => read((tables) => foresee(tables, options, pause)),
     deadExamples: () => read(deadExamples),
     lost: (seen, recent) => read((tables) => lostSince(tables, seen, recent)),
     shifts: () =>

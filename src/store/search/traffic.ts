@@ -1,7 +1,7 @@
 /** Adds up what waits and what was sent lately, by destination or by time. */
 import { STATUSES } from "../../core/lifecycle.ts";
 import type { Arrivals, Searcher, Traffic } from "./search.ts";
-import { byTime, type Reach, type Tables } from "./tables.ts";
+import { byTime, type Tables } from "./tables.ts";
 
 /** SQL for the failed attempts of a row. The last attempt may have succeeded, or still run. */
 const FAILED = `CASE
@@ -16,7 +16,6 @@ type Row = Omit<Traffic, "delivered">;
 export async function destinations(
   tables: Tables,
   { withinS, atMost }: Parameters<Searcher["destinations"]>[0],
-  reach: Reach,
 ): Promise<Traffic[]> {
   const since = (await tables.now()) - withinS;
   const failing = tables.whereOf({ failing: true });
@@ -36,7 +35,7 @@ export async function destinations(
          ${status === "dead_letter" ? 1 : 0} AS dead,
          CASE reason_code WHEN 'dispatch.dead_letter.rejected' THEN 1 ELSE 0 END AS rejected,
          CASE WHEN status IN ('delivered', 'acked') THEN updated_at - created_at END AS delay_s
-       FROM ${from} ORDER BY ${order} LIMIT ${reach.near}`,
+       FROM ${from} ORDER BY ${order} LIMIT ${tables.reach.near}`,
       { ...params, since },
     );
     rows.push(...latest);

@@ -6,10 +6,12 @@
  * unfinished; the next move to the same database continues it.
  */
 import type { Dispatch } from "../core/dispatch.ts";
+import { invariant } from "../core/errors.ts";
+import type { Sql, Work } from "./sql.ts";
 import type { Store } from "./store.ts";
 import type { Selection } from "./view.ts";
 import type { AuditEntry } from "./audit.ts";
-import { isLive, type Operable } from "./operations.ts";
+import { isLive, type Operable, type Operation } from "./operations.ts";
 import { connectionIdentity, isLocal, parseConnectionUrl } from "../core/connection_url.ts";
 import { isConnectionUrl } from "../core/text.ts";
 
@@ -29,6 +31,8 @@ export type StaysBecause =
   | "taken"
   /** A trigger or constraint in the other database does not let it in. */
   | "refused";
+
+export type Keyed = Pick<Dispatch, "seq" | "ordering_key">;
 
 /** A message whose move has begun. */
 export interface Moving {
@@ -172,9 +176,7 @@ export class Transfer {
  * Splits messages into batches. All messages with the same ordering key go into one batch. If
  * the first of them left earlier than the others, a runner would send the others from here at once.
  */
-export function batchesOf(
-  all: readonly { readonly seq: number; readonly ordering_key: string | null }[],
-): (readonly number[])[] {
+export function batchesOf(all: readonly Keyed[]): (readonly number[])[] {
   const keys = Map.groupBy(all, ({ seq, ordering_key }) => ordering_key ?? seq);
   const batches: number[][] = [];
   for (const mates of keys.values()) {
@@ -307,8 +309,32 @@ export function departureEntry(
   return { action: "dispatch.move", target: id, details: { into, seq } };
 }
 
-export function isList(which: readonly number[] | Selection): which is readonly number[] {
+export function* movable(db: Sql, which: readonly number[] | Selection): Work<Keyed[]> {
+  const select = (from: string): string => `SELECT seq, ordering_key FROM ${from} ORDER BY seq`;
+  if (isList(which))
+    return yield* db.all(select(`${db.by(null)} WHERE ${db.inSeqs}`), { seqs: which });
+  const { where, params } = yield* db.whereOf(which);
+  const unfinished = `${db.by("dispatch_due")} WHERE status IN ('pending', 'delivering')`;
+  return yield* db.all(select(`${unfinished} AND ${where}`), params);
+}
+
+function isList(which: readonly number[] | Selection): which is readonly number[] {
   return Array.isArray(which);
+}
+
+/**
+ * Finds or creates the hold for all messages that move on this route. Its filters are empty texts,
+ * which match no message; each moving message refers to the hold instead.
+ */
+export function* holdFor(db: Sql, route: TransferRoute, { now, actor }: Operation): Work<number> {
+  const find = `SELECT id FROM ${db.schema}.dispatch_holds WHERE moving_to = $into`;
+  const add = `INSERT INTO ${db.schema}.dispatch_holds (
+      deliver_to, kind, ordering_key, note, created_at, actor, moving_to)
+    VALUES ('', '', '', $name, CAST($now AS float8), $actor, $into) RETURNING id`;
+  const first = (sql: string): Work<{ id: number } | null> => db.get(sql, { ...route, now, actor });
+  const hold = (yield* first(find)) ?? (yield* first(add));
+  invariant(hold !== null, "an INSERT that succeeds returns its row");
+  return hold.id;
 }
 
 // Names the two databases of a move. Two databases must never get one name: each would import what

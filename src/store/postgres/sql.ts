@@ -4,7 +4,7 @@ import { record } from "./audit.ts";
 import { failing, groupsOf } from "./blockers.ts";
 import { cancel, purge, retry, targetOf } from "./change.ts";
 import { circuitKeyOf, closerOf } from "./circuits.ts";
-import { POSTGRES } from "./dialect.ts";
+import { POSTGRES, whereOf } from "./dialect.ts";
 import { preferIndexes } from "./planner.ts";
 import { jsonOf, type Queries } from "./queries.ts";
 import { situated } from "./read.ts";
@@ -19,6 +19,7 @@ export function sqlOf(db: Queries): Sql {
   return {
     ...POSTGRES,
     circuitKey: () => wait(circuitKeyOf(db, "o.")),
+    whereOf: (selection) => wait(whereOf(db).then((translate) => translate(selection))),
     all: (sql, values) => wait(db.all(sql, withLists(values, jsonOf))),
     get: (sql, values) => wait(db.get(sql, withLists(values, jsonOf))),
     run: (sql, values) => wait(db.run(sql, withLists(values, jsonOf))),

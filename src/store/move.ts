@@ -115,7 +115,7 @@ export class Transfer {
    * Does the next step. If it throws, that step changed nothing, and `next` can be called again.
    */
   async next(): Promise<Moved> {
-    const isDone = this.options.dryRun ? await this.pretend() : await this.step();
+    const isDone = this.options.dryRun ? await this.beginBatch() : await this.step();
     return { moved: this.moved, refused: this.refused, done: isDone };
   }
 
@@ -135,35 +135,31 @@ export class Transfer {
       return false;
     }
     if (this.decided !== null) {
-      for (const { seq, verdict } of await this.from.finishMove(this.decided, { route, actor })) {
-        if (verdict === "entered") this.moved += 1;
-        else this.refused.set(seq, verdict === "ended" ? "wrong_status" : verdict);
-      }
+      this.count(await this.from.finishMove(this.decided, { route, actor }));
       this.page = null;
       this.decided = null;
       return false;
     }
+    return this.beginBatch();
+  }
+
+  /** Returns true if no batch is left. A dry run changes nothing, and gets its verdicts at once. */
+  private async beginBatch(): Promise<boolean> {
     const [batch, ...others] = (this.batches ??= await this.plan());
     if (batch === undefined) return true;
-    const { refused } = await this.from.beginMove(batch, this.options);
+    const { refused, moving } = await this.from.beginMove(batch, this.options);
     for (const [seq, why] of refused) this.refused.set(seq, why);
+    if (this.options.dryRun) this.count(await this.into.importMove(moving, this.options));
     this.batches = others;
     this.page = null;
     return false;
   }
 
-  /** Does for a dry run what `step` does for a move. Changes nothing. */
-  private async pretend(): Promise<boolean> {
-    const [batch, ...others] = (this.batches ??= await this.plan());
-    if (batch === undefined) return true;
-    const { refused, moving } = await this.from.beginMove(batch, this.options);
-    for (const [seq, why] of refused) this.refused.set(seq, why);
-    for (const { seq, verdict } of await this.into.importMove(moving, this.options)) {
+  private count(decided: readonly Decided[]): void {
+    for (const { seq, verdict } of decided) {
       if (verdict === "entered") this.moved += 1;
       else this.refused.set(seq, verdict === "ended" ? "wrong_status" : verdict);
     }
-    this.batches = others;
-    return false;
   }
 
   private async plan(): Promise<(readonly number[])[]> {

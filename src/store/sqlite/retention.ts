@@ -7,12 +7,13 @@ import { PAST_RETENTION, pastParams } from "../retention.ts";
 import { invariant } from "../../core/errors.ts";
 import type { Reason, Status } from "../../core/lifecycle.ts";
 import { TOPIC_OF_RUNNER } from "../runners.ts";
+import { record } from "./audit.ts";
 import { removeDispatch } from "./change.ts";
 import { forget as forgetEntries, type OldEntries } from "./inbox.ts";
 import type { Moment } from "./lease_clock.ts";
 import { ROUTE_MARK } from "../../core/circuit_key.ts";
 import { READY_BY_KIND } from "./kinds.ts";
-import { type Handle, payloadBytes, statement } from "./sqlite.ts";
+import { type Handle, type Params, payloadBytes, statement } from "./sqlite.ts";
 
 /**
  * The shorter of the times for which finished messages are kept, in seconds. Infinity if all are
@@ -24,11 +25,8 @@ export function shortest({ deliveredS, deadLetterS }: RetentionOptions): number 
 
 /** Records in the audit that copies of the database were deleted. */
 export function noteRemoved(db: Handle, copies: readonly string[], now: number): void {
-  statement(
-    db,
-    `INSERT INTO main.admin_events (created_at, action, details, actor)
-     VALUES ($now, 'dispatch.copies', json_object('removed', json($copies)), 'retention')`,
-  ).run({ now, copies: JSON.stringify(copies) });
+  const entry = { action: "dispatch.copies", target: null, details: { removed: copies } };
+  record(db, entry, { now, actor: "retention" });
 }
 
 export interface SweepOptions extends Moment {
@@ -119,13 +117,15 @@ export function sweep(
   // Only if messages were deleted, because only those leave unused destinations. An idle outbox
   // must not write at each tick.
   if (removed.length > 0) forget(db, options.now);
+  const countOf = (status: Status): number => removed.filter((row) => row.status === status).length;
+  const counts = Object.fromEntries(KEPT.map(([status]) => [status, countOf(status)]));
   const auditId =
     removed.length + inbox === 0
       ? before.auditId
-      : account(db, { removed, inbox, auditId: before.auditId, now: options.now });
+      : account(db, before.auditId, { ...counts, inbox }, options.now);
   return {
     removed: removed.length + inbox,
-    deadLetters: removed.filter((row) => row.status === "dead_letter").length,
+    deadLetters: countOf("dead_letter"),
     more: entries?.more ?? true,
     progress: { auditId, kept: before.kept + (entries?.kept ?? 0) },
   };
@@ -139,15 +139,11 @@ export function oldEntries({ inboxS }: RetentionOptions, now: number, skip: numb
 function removeEntries(
   db: Handle,
   skip: number,
-  { windows, now, machine, unseen, only = [] }: SweepOptions,
+  { windows, only = [], ...options }: SweepOptions,
 ): { readonly kept: number; readonly removed: number; readonly more: boolean } {
   if (windows.inboxS === 0 || only.length > 0) return { kept: 0, removed: 0, more: false };
-  const { kept, removed } = forgetEntries(db, {
-    now,
-    machine,
-    unseen,
-    ...oldEntries(windows, now, skip),
-  });
+  const old = oldEntries(windows, options.now, skip);
+  const { kept, removed } = forgetEntries(db, { ...options, ...old });
   return { kept, removed, more: kept + removed === AT_ONCE.rows };
 }
 
@@ -185,54 +181,17 @@ function oldestOf(db: Handle, status: Status, before: number, reason?: Reason): 
   ).get({ value: reason ?? status, before });
 }
 
-interface Account {
-  readonly removed: readonly Removed[];
-  /** How many inbox entries were deleted. */
-  readonly inbox: number;
-  readonly auditId: number | null;
-  readonly now: number;
-}
-
-function account(db: Handle, { removed, inbox, auditId, now }: Account): number {
-  const counts = Object.fromEntries(
-    KEPT.map(([status]) => [status, removed.filter((row) => row.status === status).length]),
-  );
-  const { delivered = 0, acked = 0, dead_letter = 0, expired = 0 } = counts;
-  const row = statement<{ id: number }>(
-    db,
-    auditId === null
-      ? `INSERT INTO main.admin_events (created_at, action, target_id, details, actor)
-         VALUES (
-           $now, 'dispatch.sweep', NULL,
-           json_object(
-             'delivered', $delivered,
-             'acked', $acked,
-             'dead_letter', $dead_letter,
-             'expired', $expired,
-             'inbox', $inbox,
-             'ended_at', $now),
-           'retention')
-         RETURNING id`
-      : `UPDATE main.admin_events
-         SET details = json_set(
-           details,
-           '$.delivered', details ->> 'delivered' + $delivered,
-           '$.acked', details ->> 'acked' + $acked,
-           '$.dead_letter', details ->> 'dead_letter' + $dead_letter,
-           '$.expired', details ->> 'expired' + $expired,
-           '$.inbox', details ->> 'inbox' + $inbox,
-           '$.ended_at', $now)
-         WHERE id = $id
-         RETURNING id`,
-  ).get({
-    now,
-    delivered,
-    acked,
-    dead_letter,
-    expired,
-    inbox,
-    ...(auditId === null ? {} : { id: auditId }),
-  });
+/** Adds these counts to the audit row of the sweep, which it creates if `id` is null. */
+function account(db: Handle, id: number | null, counts: Params, now: number): number {
+  const firsts = Object.keys(counts).map((name) => `'${name}', $${name}`);
+  const sums = Object.keys(counts).map((name) => `'$.${name}', details ->> '${name}' + $${name}`);
+  const add = `INSERT INTO main.admin_events (created_at, action, details, actor)
+    VALUES ($now, 'dispatch.sweep', json_object(${firsts.join()}, 'ended_at', $now), 'retention')
+    RETURNING id`;
+  const raise = `UPDATE main.admin_events
+    SET details = json_set(details, ${sums.join()}, '$.ended_at', $now)
+    WHERE id = $id RETURNING id`;
+  const row = statement<{ id: number }>(db, id === null ? add : raise).get({ ...counts, id, now });
   invariant(row !== null, "the audit row of a sweep exists until the sweep ends");
   return row.id;
 }

@@ -106,15 +106,8 @@ export function begin(
  * back. Then nothing changes.
  */
 export function complete(db: Handle, claim: InboxClaim, now: number): "completed" | "lost" {
-  const { changes } = statement(
-    db,
-    `UPDATE main.dispatch_inbox SET done_at = $now, holder = NULL, token = NULL
-     WHERE consumer = $consumer
-       AND dispatch_id = $dispatch_id
-       AND token = $token
-       AND done_at IS NULL`,
-  ).run({ ...named(claim), now });
-  return changes === 1 ? "completed" : "lost";
+  const finish = `UPDATE main.dispatch_inbox SET done_at = $now, holder = NULL, token = NULL`;
+  return changeClaimed(db, finish, claim, { now }) ? "completed" : "lost";
 }
 
 /**
@@ -122,20 +115,16 @@ export function complete(db: Handle, claim: InboxClaim, now: number): "completed
  * over, or its beginning was rolled back. Then nothing changes.
  */
 export function abandon(db: Handle, claim: InboxClaim): "abandoned" | "lost" {
-  const { changes } = statement(
-    db,
-    `DELETE FROM main.dispatch_inbox
-     WHERE consumer = $consumer
-       AND dispatch_id = $dispatch_id
-       AND token = $token
-       AND done_at IS NULL`,
-  ).run(named(claim));
-  return changes === 1 ? "abandoned" : "lost";
+  return changeClaimed(db, `DELETE FROM main.dispatch_inbox`, claim) ? "abandoned" : "lost";
 }
 
-/** Picks the fields that the statements name. The caller's object may have more. */
-function named({ consumer, dispatch_id, token }: InboxClaim): Params {
-  return { consumer, dispatch_id, token };
+/** Applies a change to the entry of a claim. Returns false if the claim is no longer valid. */
+function changeClaimed(db: Handle, change: string, claim: InboxClaim, params?: Params): boolean {
+  // The caller's object may have more fields.
+  const { consumer, dispatch_id, token } = claim;
+  const sql = `${change} WHERE consumer = $consumer AND dispatch_id = $dispatch_id
+    AND token = $token AND done_at IS NULL`;
+  return statement(db, sql).run({ ...params, consumer, dispatch_id, token }).changes === 1;
 }
 
 /**

@@ -1,6 +1,7 @@
 /** What `run --dry-run` shows: what a run that drains would do now. */
 import type { Dispatch } from "../core/dispatch.ts";
 import type { CatchUp, CircuitOptions, ClaimLimits, Settlement } from "./delivery.ts";
+import type { Operable } from "./operations.ts";
 
 export interface DryRunOptions extends Pick<
   ClaimLimits,
@@ -27,26 +28,24 @@ export interface DryRun {
 }
 
 /** A message as it is now, and what would happen to it. */
-export type DryMove = Pick<
-  Dispatch,
-  | "seq"
-  | "id"
-  | "kind"
-  | "deliver_to"
-  | "ordering_key"
-  | "status"
-  | "attempt"
-  | "max_attempts"
-  | "next_attempt_at"
-  | "expires_at"
-> & {
+export interface DryMove
+  extends Operable, Pick<Dispatch, "kind" | "deliver_to" | "ordering_key" | "max_attempts"> {
   /** `fail` means that an attempt would be lost, because the command cannot start. */
   readonly action: "send" | "fail" | "expire" | "die";
   /** The reason that the transition would have. */
   readonly reason_code: string;
   /** Why the command cannot start; null if it can, or is not needed. */
   readonly error: string | null;
-};
+}
+
+/** Selects the `action` and `reason_code` of a `DryMove` from message `o` after the dry run. */
+export const OUTCOME = `CASE
+    WHEN o.status = 'expired' THEN 'expire'
+    WHEN o.status = 'dead_letter' THEN 'die'
+    WHEN o.reason_code = 'dispatch.pending.retry_backoff' THEN 'fail'
+    ELSE 'send' END AS action,
+  CASE WHEN o.status IN ('expired', 'dead_letter') THEN o.reason_code
+    ELSE 'dispatch.delivering.attempt' END AS reason_code`;
 
 /** How many messages would stay for the same cause. */
 export type Left = { readonly count: number } & (

@@ -4,7 +4,7 @@
  */
 import type { Entropy } from "../../core/clock.ts";
 import type { Settlement } from "../delivery.ts";
-import type { DryMove, DryRun, DryRunOptions, Left } from "../dry_run.ts";
+import { type DryMove, type DryRun, type DryRunOptions, type Left, OUTCOME } from "../dry_run.ts";
 import { claimOptions } from "./claim.ts";
 import type { Client } from "./connection/client.ts";
 import { jsonOf, type Queries } from "./queries.ts";
@@ -13,7 +13,7 @@ import { Claimant } from "./settle_and_claim.ts";
 const HOLDER = "dry run";
 const AT_MOST = 1_000;
 
-type Result = Pick<DryMove, "seq" | "action" | "reason_code" | "error">;
+type Result = Pick<DryMove, "seq" | "attempt" | "action" | "reason_code" | "error">;
 
 export function dryRun(client: Client, options: DryRunOptions, entropy: Entropy): Promise<DryRun> {
   return client.write(async (db) => {
@@ -64,21 +64,10 @@ function withoutPaces(options: DryRunOptions): DryRunOptions & { readonly paceS:
   return { ...options, paceS: 0, routeLimits };
 }
 
-function resultsOf(
-  db: Queries,
-  seqs: readonly number[],
-): Promise<(Result & { attempt: number })[]> {
+function resultsOf(db: Queries, seqs: readonly number[]): Promise<Result[]> {
   return db.all(
-    `SELECT seq, attempt, last_error AS error,
-       CASE
-         WHEN status = 'expired' THEN 'expire'
-         WHEN status = 'dead_letter' THEN 'die'
-         WHEN reason_code = 'dispatch.pending.retry_backoff' THEN 'fail'
-         ELSE 'send' END AS action,
-       CASE
-         WHEN status IN ('expired', 'dead_letter') THEN reason_code
-         ELSE 'dispatch.delivering.attempt' END AS reason_code
-     FROM outbox.dispatch_outbox WHERE seq = ANY ($seqs::bigint[])`,
+    `SELECT seq, attempt, last_error AS error, ${OUTCOME}
+     FROM outbox.dispatch_outbox o WHERE seq = ANY ($seqs::bigint[])`,
     { seqs },
   );
 }

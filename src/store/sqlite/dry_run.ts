@@ -3,7 +3,7 @@
  * database in memory, and runs the real claim there. The real database is only read, in one short
  * transaction.
  */
-import type { DryMove, DryRun, DryRunOptions, Left } from "../dry_run.ts";
+import { type DryMove, type DryRun, type DryRunOptions, type Left, OUTCOME } from "../dry_run.ts";
 import { settleAndClaim, type SettleAndClaimDeps } from "./settle_and_claim.ts";
 import { SHORT_PAUSE_S } from "../../core/transition.ts";
 import type { Settlement } from "../delivery.ts";
@@ -172,14 +172,7 @@ function moves(copy: Handle): readonly DryMove[] {
   return statement<DryMove>(
     copy,
     `SELECT f.seq, f.id, f.kind, f.deliver_to, f.ordering_key, f.status, f.attempt, f.max_attempts,
-       f.next_attempt_at, f.expires_at,
-       CASE
-         WHEN o.status = 'expired' THEN 'expire'
-         WHEN o.status = 'dead_letter' THEN 'die'
-         WHEN o.reason_code = 'dispatch.pending.retry_backoff' THEN 'fail'
-         ELSE 'send' END AS action,
-       iif(o.status IN ('expired', 'dead_letter'), o.reason_code, 'dispatch.delivering.attempt')
-         AS reason_code,
+       f.next_attempt_at, f.expires_at, ${OUTCOME},
        iif(o.attempt > f.attempt, o.last_error, NULL) AS error
      FROM main.found f
      CROSS JOIN main.dispatch_outbox o ON o.seq = f.played_as

@@ -26,11 +26,7 @@ export async function audit(tables: Tables, page: AuditPage): Promise<Audited[]>
         ORDER BY d.id LIMIT 1) AS deletion
      FROM ${tables.schema}.admin_events e WHERE ${conditions.join(" AND ")}
      ORDER BY id DESC LIMIT CAST($limit AS bigint)`,
-    {
-      ...(id !== null && { id }),
-      ...(since !== null && { since }),
-      limit: limit || Number.MAX_SAFE_INTEGER,
-    },
+    { id, since, limit: limit || Number.MAX_SAFE_INTEGER },
   );
   return rows.map(({ deletion, ...row }) => {
     const seq = /"seq":(\d+)/.exec(deletion ?? "")?.[1];

@@ -2,7 +2,6 @@
 import { RUNNER_KEY } from "../../core/stored_text.ts";
 import { type Entry, type KeyHolder, type OwnMessage, type StoreDeps } from "../entry.ts";
 import type { Answer } from "../../core/dispatch.ts";
-import type { CheckedRequest } from "../../core/request.ts";
 import { OWN_MESSAGE } from "../fanout.ts";
 import { record } from "./audit.ts";
 import { endings, enqueue, enqueueAll } from "./enqueue.ts";
@@ -25,10 +24,6 @@ const KNOWN = new Error("the batch contains a duplicate");
 export function createEntry(db: Handle, path: string, deps: StoreDeps): Entry {
   const { clock, entropy, onBatchProgress } = deps;
   const transact = writerOf(db, path);
-  const write = (request: CheckedRequest, index: number): Answer => {
-    onBatchProgress?.(index + 1);
-    return enqueue(db, request, clock.now(), entropy);
-  };
   return {
     enqueue: (requests, audit) =>
       transact(() => {
@@ -42,7 +37,8 @@ export function createEntry(db: Handle, path: string, deps: StoreDeps): Entry {
       try {
         await transact(() => {
           for (const request of requests) {
-            answers.push(write(request, answers.length));
+            onBatchProgress?.(answers.length + 1);
+            answers.push(enqueue(db, request, clock.now(), entropy));
             if (answers.at(-1)?.outcome === "duplicate") throw KNOWN;
           }
         });

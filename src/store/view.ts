@@ -245,11 +245,7 @@ export interface Samples {
 }
 
 /** A destination whose latest attempt failed. */
-export interface Failing {
-  readonly deliver_to: string;
-  /** The first failure since the last success, epoch seconds. */
-  readonly failing_since: number;
-}
+export type Failing = Pick<Circuit, "deliver_to" | "failing_since">;
 
 /** Dead letters with the same reason and the same destination. */
 export interface DeadLetterGroup {

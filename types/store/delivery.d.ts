@@ -180,17 +180,8 @@ export interface Swept {
 /** What keeps a message from being claimed. */
 export type Refusal = "not due" | "expired" | "no route" | "held" | "behind its key" | "circuit open" | "destination full" | "too soon" | "rate limited" | "taken";
 /** How to claim a message in the transaction that enqueues it. */
-export interface EnqueueClaimedOptions {
-    /** The host, PID namespace, process ID and start time of this process. */
-    readonly holder: string;
+export interface EnqueueClaimedOptions extends Pick<SettleAndClaimOptions, "holder" | "circuit">, Pick<ClaimLimits, "perDestination" | "paceS" | "routeLimits"> {
     readonly leaseS: number;
-    /** The most live claims for one destination, over all runners. */
-    readonly perDestination: number;
-    /** The shortest time between two starts for one destination, over all runners; 0 by default. */
-    readonly paceS?: number;
-    /** By kind. */
-    readonly routeLimits?: ReadonlyMap<string, RouteLimits>;
-    readonly circuit: CircuitOptions;
 }
 /** The result of an enqueue with a claim. */
 export interface EnqueuedClaimed {

@@ -1,6 +1,5 @@
 /** Measures what blocked destinations cost the others: goal 18 on SQLite, and 13 on PostgreSQL. */
 import { Database } from "bun:sqlite";
-import { join } from "node:path";
 import pg from "pg";
 import { createOutbox } from "../../src/index.ts";
 import { Client } from "../../src/store/postgres/connection/client.ts";

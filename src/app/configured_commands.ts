@@ -1,10 +1,10 @@
 /** Checks that the commands in the settings exist, and that no other user can change them. */
-import { readFileSync, statSync } from "node:fs";
 import { ALERT_KIND } from "../core/alert.ts";
 import { undeliverable } from "../core/http.ts";
 import { isConnectionUrl, quoted } from "../core/text.ts";
-import { filesBy } from "../platform/files.ts";
+import { filesBy, tryStats } from "../platform/files.ts";
 import { sha256 } from "../platform/hash.ts";
+import { readText } from "../platform/system.ts";
 import { exposureOf, follow } from "../platform/trust.ts";
 import type { Advice } from "../settings/advice.ts";
 import { homeOf, isVisible } from "../settings/file.ts";
@@ -105,12 +105,8 @@ export function checkCommands(explained: Explained, host: Host & Choice): Comman
 
 /** Recognises the script that `init --tmux` of 0.3.0 wrote, unless the user has changed it. */
 function isOldWakeScript(path: string): boolean {
-  try {
-    const sum = "a8f4c7d4f07bfdfef1eca8b14252189215c9f0b6aa61f199ce29f8cf832707e5";
-    return statSync(path).size < 65_536 && sha256(readFileSync(path, "utf8")) === sum;
-  } catch {
-    return false;
-  }
+  const sum = "a8f4c7d4f07bfdfef1eca8b14252189215c9f0b6aa61f199ce29f8cf832707e5";
+  return (tryStats(path)?.size ?? Infinity) < 65_536 && sha256(readText(path) ?? "") === sum;
 }
 
 function oldWakeScriptText(path: string, { config }: Choice): string {

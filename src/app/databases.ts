@@ -14,6 +14,7 @@ import {
   quoted,
   splitPassword,
 } from "../core/text.ts";
+import { tryStats } from "../platform/files.ts";
 import type { Settings } from "../settings/settings.ts";
 import { type Context, pathFrom } from "./context.ts";
 
@@ -211,20 +212,11 @@ function isSame(one: string, other: string): boolean {
  * could open one database under two names and be two runners in one process.
  */
 function fileIdentity(path: string): string {
-  const file = inodeOf(path);
-  if (file !== null) return file;
+  const file = tryStats(path); // without access, opening the database reports the error
+  if (file !== null) return `${file.dev}:${file.ino}`;
   const { basename, dirname } = process.getBuiltinModule("node:path");
-  const directory = inodeOf(dirname(path));
-  return directory === null ? path : `${directory}/${basename(path)}`;
-}
-
-function inodeOf(path: string): string | null {
-  try {
-    const stat = process.getBuiltinModule("node:fs").statSync(path, { throwIfNoEntry: false });
-    return stat === undefined ? null : `${stat.dev}:${stat.ino}`;
-  } catch {
-    return null; // no access; opening the database reports the error
-  }
+  const directory = tryStats(dirname(path));
+  return directory === null ? path : `${directory.dev}:${directory.ino}/${basename(path)}`;
 }
 
 /**

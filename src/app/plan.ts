@@ -1,10 +1,10 @@
 /** Makes the plan of a runner from the settings. */
-import { statSync } from "node:fs";
 import { ALERT_KIND } from "../core/alert.ts";
 import type { Fallback } from "../core/fallback.ts";
 import { type Schedule, scheduleIn, type Viewer } from "../core/schedule.ts";
 import type { Policy } from "../core/transition.ts";
 import { securityVariables } from "../core/url_parameters.ts";
+import { tryStats } from "../platform/files.ts";
 import { hostName } from "../platform/host.ts";
 import { localZoneName } from "../platform/zone.ts";
 import type { Plan, Route } from "../runner/plan.ts";
@@ -145,9 +145,5 @@ export function transportFor(
  */
 function workingDirectory({ env }: Host): string {
   const home = homeOf(env);
-  try {
-    return statSync(home).isDirectory() ? home : "/";
-  } catch {
-    return "/";
-  }
+  return tryStats(home)?.isDirectory() ? home : "/";
 }

@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from "node:util";
 import { OutboxError } from "../core/errors.ts";
 import { quoted } from "../core/text.ts";
 import { filesBy } from "../platform/files.ts";
+import { readText } from "../platform/system.ts";
 import { exposureOf, follow } from "../platform/trust.ts";
 import { replaceFile, writeNewFile } from "../platform/write_file.ts";
 import { decode } from "../settings/contents.ts";
@@ -133,11 +134,7 @@ function checkScript(path: string, isShared: boolean, context: Context): void {
 /** The paths in a script depend on the shell from which it was written. */
 function hasText(path: string, text: string): boolean {
   const withoutPaths = (script: string): string => script.replace(/^(?:PATH|outbox)=.*/gm, "");
-  try {
-    return withoutPaths(readFileSync(path, "utf8")) === withoutPaths(text);
-  } catch {
-    return false;
-  }
+  return withoutPaths(readText(path) ?? "") === withoutPaths(text);
 }
 
 function routeLines(script: string, context: Context): readonly string[] {

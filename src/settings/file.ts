@@ -2,6 +2,7 @@
 import { isDenied, OutboxError, refusedWords } from "../core/errors.ts";
 import { copyable, escapeControls, quoted } from "../core/text.ts";
 import { filesBy, users } from "../platform/files.ts";
+import { orNull } from "../platform/system.ts";
 import type { Choice, Origin } from "./settings.ts";
 import { readTrusted } from "./trust.ts";
 
@@ -67,11 +68,7 @@ export function ignoredFiles(origin: Origin, env: Choice["env"]): string[] {
 
 /** Like `exists`, for warnings: a path that cannot be examined counts as missing. */
 export function isVisible(path: string): boolean {
-  try {
-    return exists(path);
-  } catch {
-    return false;
-  }
+  return orNull(() => exists(path)) ?? false;
 }
 
 /**

@@ -1,5 +1,6 @@
 /** Describes what a handler has thrown. Any value can be thrown, so nothing here throws itself. */
 import type { Report } from "../core/dispatch.ts";
+import { orNull } from "../platform/system.ts";
 
 /** How many characters of a stack trace are kept. */
 const STACK_LIMIT = 8_192;
@@ -61,9 +62,6 @@ function isError(value: unknown): value is Error {
 }
 
 function storable(text: () => string): string {
-  try {
-    return text().replaceAll("\0", "").toWellFormed();
-  } catch {
-    return ""; // an object without `toString` is still only a failed attempt
-  }
+  // An object without `toString` is still only a failed attempt.
+  return orNull(() => text().replaceAll("\0", "").toWellFormed()) ?? "";
 }

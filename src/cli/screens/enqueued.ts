@@ -2,10 +2,9 @@
 import { databaseOf } from "../../app/databases.ts";
 import { enqueueWarnings, type Submitted } from "../../app/enqueue.ts";
 import type { Answer } from "../../core/dispatch.ts";
-import { duplicateWarnings } from "../../core/request.ts";
+import { duplicateWarnings, type CheckedRequest } from "../../core/request.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { count, jsonLine } from "../../core/format.ts";
-import type { CheckedRequest } from "../../core/request.ts";
 import type { Settings } from "../../settings/settings.ts";
 import type { Args } from "../args/args.ts";
 import { contextOf } from "../args/context.ts";

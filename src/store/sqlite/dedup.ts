@@ -5,7 +5,7 @@
 import type { Dispatch } from "../../core/dispatch.ts";
 import type { CheckedRequest } from "../../core/request.ts";
 import { RUNNER_KEY } from "../../core/stored_text.ts";
-import { type Handle, statement } from "./sqlite.ts";
+import { column, type Handle, statement } from "./sqlite.ts";
 
 type Holder = Pick<Dispatch, "seq" | "status" | "created_at">;
 
@@ -40,15 +40,14 @@ export function releaseKey(
 
 /** Takes a dedup key from the messages that runners made with it, and returns their `seq`. */
 export function releaseRunnerKey(db: Handle, key: string | null, id: string | null): number[] {
-  return statement<{ seq: number }>(
+  return column(
     db,
     `UPDATE main.dispatch_outbox SET dedup_released = seq
      WHERE dedup_key = $key AND dedup_released IN (0, ${RUNNER_KEY})
        AND (dedup_released <> 0 OR id = $id)
      RETURNING seq`,
-  )
-    .all({ key, id })
-    .map(({ seq }) => seq);
+    { key, id },
+  );
 }
 
 /** Replaces the unfinished messages that the request supersedes with message `id`. */

@@ -13,7 +13,7 @@ import type { MessageRef } from "../../core/dispatch.ts";
 import { invariant } from "../../core/errors.ts";
 import { machineParams, type Moment, momentOf } from "./lease_clock.ts";
 import { openDatabase, type OpenOptions } from "./open.ts";
-import { type Handle, type Params, statement } from "./sqlite.ts";
+import { column, type Handle, type Params, statement } from "./sqlite.ts";
 import { writerOf } from "./connection.ts";
 
 export interface BeginOptions extends Moment {
@@ -157,15 +157,14 @@ const OLD = `(
 
 /** The processes that hold these entries. Completed entries have no holder. */
 export function holdersOf(db: Handle, { before, skip, limit }: OldEntries): string[] {
-  return statement<{ holder: string }>(
+  return column(
     db,
     `SELECT DISTINCT i.holder
      FROM ${OLD} AS old CROSS JOIN main.dispatch_inbox i
        ON i.consumer = old.consumer AND i.dispatch_id = old.dispatch_id
      WHERE i.holder IS NOT NULL`,
-  )
-    .all({ before, limit, skip })
-    .map(({ holder }) => holder);
+    { before, limit, skip },
+  );
 }
 
 export interface ForgetOptions extends OldEntries, Moment {

@@ -13,7 +13,7 @@ import { forget as forgetEntries, type OldEntries } from "./inbox.ts";
 import type { Moment } from "./lease_clock.ts";
 import { ROUTE_MARK } from "../../core/circuit_key.ts";
 import { READY_BY_KIND } from "./kinds.ts";
-import { type Handle, type Params, payloadBytes, statement } from "./sqlite.ts";
+import { column, type Handle, type Params, payloadBytes, statement } from "./sqlite.ts";
 
 /**
  * The shorter of the times for which finished messages are kept, in seconds. Infinity if all are
@@ -149,9 +149,7 @@ function removeEntries(
 
 export function pastRetention(db: Handle, kept: RetentionOptions, now: number): number[] {
   const sql = `SELECT seq FROM main.dispatch_outbox INDEXED BY dispatch_finished WHERE ${PAST_RETENTION}`;
-  return statement<{ seq: number }>(db, sql)
-    .all(pastParams(kept, now))
-    .map(({ seq }) => seq);
+  return column(db, sql, pastParams(kept, now));
 }
 
 /** Returns those of these messages that are still past their retention. */

@@ -3,6 +3,7 @@ import { readFileSync, statSync } from "node:fs";
 import { refusedWords } from "../../core/errors.ts";
 import type { Secret } from "../../core/http.ts";
 import { percentDecoded } from "../../core/text.ts";
+import { tryStats } from "../../platform/files.ts";
 
 /** A secret is missing or malformed. The message never contains its value. */
 export class SecretError extends Error {
@@ -38,12 +39,8 @@ export function readSecret(secret: Secret): string {
 
 /** Returns a value that changes when the file does. */
 export function fileVersion(file: string): string {
-  try {
-    const { ino, size, ctimeMs } = statSync(file);
-    return `${ino} ${size} ${ctimeMs}`;
-  } catch {
-    return "";
-  }
+  const stat = tryStats(file);
+  return stat === null ? "" : `${stat.ino} ${stat.size} ${stat.ctimeMs}`;
 }
 
 /** Shorter text also occurs in responses by chance. */

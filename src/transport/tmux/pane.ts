@@ -1,5 +1,6 @@
 /** Finds the tmux pane that a seat names, reads it and types into it. It needs tmux 3.2. */
 import { OutboxError } from "../../core/errors.ts";
+import { signalRefusal } from "../../platform/host.ts";
 import { type Process, terminalProcesses } from "../../platform/linux.ts";
 import { terminalState } from "../../platform/terminal.ts";
 import { find } from "../command/look_up.ts";
@@ -87,7 +88,8 @@ export class Pane {
   lock(): Disposable {
     const [option, pid] = ["@outbox-pid", String(process.pid)];
     if (!this.run(["tmux", "set-option", "-p", "-o", "-t", this.id, option, pid]).success) {
-      if (isRunning(Number(this.format(`#{${option}}`))))
+      const holder = this.format(`#{${option}}`);
+      if (Number(holder) > 0 && signalRefusal(holder) === null)
         throw this.failure("another ping is being typed");
       this.set(option, pid);
     }
@@ -202,13 +204,5 @@ export function unlessRefused<T>(read: () => T): T | null {
   } catch (error) {
     if (error instanceof OutboxError) return null;
     throw error;
-  }
-}
-
-function isRunning(pid: number): boolean {
-  try {
-    return pid > 0 && process.kill(pid, 0);
-  } catch {
-    return false;
   }
 }

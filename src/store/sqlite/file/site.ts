@@ -3,7 +3,7 @@
  * files beside it. It never opens them: closing any descriptor of a database file would drop
  * SQLite's locks.
  */
-import { OutboxError } from "../../../core/errors.ts";
+import type { OutboxError } from "../../../core/errors.ts";
 import {
   type FileAt,
   type FileFacts,

@@ -1,5 +1,5 @@
 /** Generates the manual's figures from stored results of `npm run bench` and `npm run torture`. */
-import { type Conditions, figure, type Line, type Results } from "./bench/report.ts";
+import { figure, type Line, type Results, sharedConditions } from "./bench/report.ts";
 import { table } from "./docs-sections.ts";
 import postgres from "../test/fixtures/bench/postgres.json" with { type: "json" };
 import sqlite from "../test/fixtures/bench/results.json" with { type: "json" };
@@ -40,40 +40,14 @@ function grouped(number: unknown): string {
   return Number(number).toLocaleString("en-US");
 }
 
-/** The command, date and machine of a run. */
-function described({ date, machine, server, bun, rounds }: Conditions, command: string): string {
-  const setup = [`${machine}, Bun ${bun}`, server].filter((part) => part !== undefined);
-  return `\`${command}\`, medians of up to ${rounds} rounds on ${date}:\n${setup.join(",\n")}.`;
-}
-
-/** Describes the run of a part that has its own tables. */
-function conditionsOf(benchmark: Benchmark, command: string, part: number): string {
-  const run = benchmark.updates?.find(({ goals }) => goals.includes(part)) ?? benchmark;
-  return described(run, `${command} --only ${part}`);
-}
-
-/** Describes the whole run, and each later run of parts other than those with `ownTables`. */
-function conditions(benchmark: Benchmark, command: string, ownTables: number[] = []): string {
-  const later = (benchmark.updates ?? [])
-    .filter((run) => described(run, command) !== described(benchmark, command))
-    .filter(({ goals }) => goals.some((goal) => !ownTables.includes(goal)))
-    .map((run) => described(run, `${command} --only ${run.goals.join()}`))
-    .map((text) => `Some rows come from a separate run:\n${text}`);
-  return [described(benchmark, command), ...later].join("\n\n");
+/** The first rate whose name starts with `prefix`. */
+function rate(benchmark: Benchmark, prefix: string): string {
+  return `${grouped(result(benchmark, prefix).value?.toFixed(0))}/s`;
 }
 
 /** The rate of a queue with so many workers on a slow disk. */
 function onSlowDisk(queue: string, workers: number): string {
-  const { value } = result(postgres, `slow disk, ${queue}: ${workers} x 8`);
-  return `${grouped(value?.toFixed(0))}/s`;
-}
-
-/** A table with one measured value per row. `rows` maps each label to the prefix of its results. */
-function values(benchmark: Benchmark, head: string[], rows: Record<string, string>): string {
-  return table(
-    head,
-    Object.entries(rows).map(([label, prefix]) => [label, worst(benchmark, prefix)]),
-  );
+  return rate(postgres, `slow disk, ${queue}: ${workers} x 8`);
 }
 
 /** A figure such as `1,123/s` or `48.6 ms`, without its unit and rounded to two digits. */
@@ -82,158 +56,81 @@ function rounded(measured: string): string {
 }
 
 export function headlineFigures(): string {
-  const [enqueue] = sides(sqlite, "enqueue, a run").map(rounded);
-  const [commands] = sides(sqlite, "run --once:").map(rounded);
-  const [requests] = sides(sqlite, "HTTP at 8:").map(rounded);
-  const handled = "handlers of 5 kinds, 8 at a time: of graphile-worker";
-  const [ours, peer] = sides(postgres, handled).map(rounded);
-  const [, batched] = sides(postgres, `${handled} in batches`).map(rounded);
+  const [enqueue] = sides(sqlite, "enqueue, nobody else").map(rounded);
+  const [ours, prefetching, peer, batched] = [
+    "outbox",
+    "outbox with prefetch",
+    "graphile-worker",
+    "graphile-worker in batches",
+  ].map((queue) => rounded(onSlowDisk(queue, 8)));
   return [
-    `- On SQLite, \`outbox enqueue\` takes about ${enqueue} ms. A runner delivers about ${commands} messages a second by`,
-    `  command, or ${requests} by HTTP.`,
-    `- On PostgreSQL, a library worker with empty handlers handles about ${ours} messages a second, where`,
-    `  graphile-worker handles ${peer}, or ${batched} with batching.`,
+    `- From a shell, \`outbox enqueue\` takes about ${enqueue} ms on SQLite.`,
+    `- On PostgreSQL, 8 workers with 8 handlers of about 20 ms each finish ${ours} messages a second, or`,
+    `  ${prefetching} with \`prefetch\`. The best peer, graphile-worker, finishes ${peer}, or ${batched} with batching.`,
+    "- Peers can be several times faster if handlers do almost nothing, because they keep no history.",
   ].join("\n");
 }
 
-export function performanceTable(): string {
+export function machineSection(): string {
+  const { date, machine, bun, server } = sharedConditions([sqlite, postgres, web]);
+  return (
+    `All figures were measured on ${date}, on one idle machine:\n` +
+    `${machine}, with Bun ${bun} and ${server}.`
+  );
+}
+
+export function commandLineTable(): string {
   const compare = (label: string, prefix: string, baselineName: string): string[] => {
     const [subject, baseline] = sides(sqlite, prefix);
     return [label, subject, `${baselineName}: ${baseline}`];
   };
-  const value = (prefix: string): string => figure(result(sqlite, prefix));
-  const growth = result(sqlite, "claim of 8,").what.replace(/^.*?, /, "");
-  return [
-    conditions(sqlite, "npm run bench -- --growth", [15, 16, 17, 18]),
-    table(
-      ["Measurement", "outbox", "Compared with"],
-      [
-        compare(
-          "`enqueue` beside a runner",
-          "enqueue: of sqlite3, the same",
-          "same SQL in `sqlite3`",
-        ),
-        compare("`enqueue` with no runner", "enqueue, nobody else", "minimal Bun program"),
-        compare("`enqueue` peak memory", "enqueue: peak memory", "empty Bun program"),
-        compare("`ls`", "outbox ls", "empty Bun program"),
-        ["`show`", sides(sqlite, "outbox show")[0], ""],
-        compare("Command deliveries", "run --once:", "spawning only"),
-        compare("HTTP deliveries, 8 at a time", "HTTP at 8:", "a curl script"),
-        compare("HTTP deliveries, 64 at a time", "HTTP at 64: of bare", "`fetch` only"),
-        compare(
-          "Peak memory, 100,000 HTTP deliveries",
-          "HTTP peak memory, 100,000",
-          "20,000 deliveries",
-        ),
-        [
-          "Peak memory, HTTP responses that never end",
-          sides(sqlite, "HTTP peak memory, 1,000")[0],
-          "",
-        ],
-        compare("Library enqueue, one per commit", "library, a commit", "synced 4 KiB writes"),
-        compare("Library enqueue, 100 per commit", "library, 100", "synced 4 KiB writes"),
-        [
-          "Disk syncs per `enqueue`, beside a runner",
-          value("fsyncs, a run"),
-          `no runner: ${value("fsyncs, nobody")}`,
-        ],
-        [
-          "From a commit until an idle runner claims it",
-          value("commit to claim"),
-          `worst case: ${value("the longest of")}`,
-        ],
-        ["Idle runner CPU", value("idle run:"), ""],
-      ],
-    ),
-    values(sqlite, ["Scaling", "Relative time"], {
-      [`Enqueue, from ${growth.replaceAll(/\d+/g, grouped)}`]: `enqueue, ${growth}`,
-      "Duplicate enqueue, same range": "enqueue of a known key",
-      "Claim, same range": "claim of 8,",
-      "List, same range": "newest page",
-      "Claim, with 100,000 messages behind one ordering key":
-        "claim behind 100000 rows of one failing",
-      "Claim, with 100,000 messages for a busy destination":
-        "claim behind 100000 rows of one saturated",
-      "Delivery CPU, with 100,000 messages that have no route": "run --once beside",
-      "`status`, from 1,000 to 1,000,000 pending messages": "status with",
-    }),
-    conditionsOf(sqlite, "npm run bench --", 17),
-    table(
-      ["Rate-limited backlog", "Time until all have arrived", "Refused requests"],
-      ["90 messages to ntfy", "20 messages to nginx"].map((name) => [
-        name,
-        `${result(sqlite, `${name}: seconds`).value} s`,
-        `${result(sqlite, `${name}: refusals`).value}`,
-      ]),
-    ),
-    conditionsOf(sqlite, "npm run bench --", 15),
-    values(sqlite, ["Schedules", "CPU time"], {
-      "100 schedules in four time zones: added to `enqueue`": "100 schedules, CPU added to enqueue",
-      "100 schedules in four time zones: added to an idle run":
-        "100 schedules, CPU added to an idle run",
-      "The same idle run with extended cron syntax, such as `L`":
-        "100 schedules, CPU added to a run that",
-    }),
-  ].join("\n\n");
+  return table(
+    ["On SQLite", "outbox", "Compared with"],
+    [
+      compare("`enqueue`", "enqueue, nobody else", "the same SQL in Bun"),
+      compare("`enqueue`, peak memory", "enqueue: peak memory", "an empty Bun program"),
+      compare("Command deliveries", "run --once:", "spawning only"),
+      compare("HTTP deliveries, 8 at a time", "HTTP at 8:", "a curl script"),
+      compare("HTTP deliveries, 64 at a time", "HTTP at 64: of bare", "`fetch` only"),
+      compare(
+        "Peak memory, 100,000 HTTP deliveries (one run)",
+        "HTTP peak memory, 100,000",
+        "20,000",
+      ),
+      ["From a commit until an idle runner claims it", worst(sqlite, "commit to claim"), ""],
+      ["Idle runner CPU, above an idle Bun (one run)", worst(sqlite, "idle run:"), ""],
+    ],
+  );
 }
 
 export function workerTable(): string {
-  const loads = ["enqueue", "enqueueMany", "worker at 8", "worker at 64"];
+  const loads = {
+    Enqueue: "enqueue",
+    "Enqueue, 100 per call": "enqueueMany",
+    "10 waiting handlers": "waiting handlers at 10",
+    "8 empty handlers": "worker at 8",
+  };
   const onNode = ["outbox", "plainjob", "liteque"].map((name) => `${name} on Node`);
   const onBun = ["outbox", "plainjob", "bunqueue"].map((name) => `${name} on Bun`);
-  const rate = (prefix: string): string => `${grouped(result(sqlite, prefix).value?.toFixed(0))}/s`;
-  const urgent = {
-    "`high` beside `normal`": "high message, prefetch 0",
-    "`normal` beside `low`": "normal message, prefetch 0",
-    "`high` beside `normal`, with `prefetch: 24`": "high message, prefetch 24",
-  };
-  return [
-    conditionsOf(sqlite, "npm run bench --", 16),
-    table(
-      [
-        "Queue",
-        "Enqueue",
-        "Enqueue, 100 per call",
-        "Handled, 8 at a time",
-        "Handled, 64 at a time",
-      ],
-      [...onNode, ...onBun].map((queue) => [
-        queue,
-        ...loads.map((load) => rate(`synced, ${queue}, ${load}:`)),
-      ]),
-    ),
-    values(sqlite, ["outbox", "Ratio"], {
-      "Rate with a priority that has nothing due, relative to no priorities": "rate with a level",
-      "Rate with messages due in all three priorities": "rate with messages due",
-      "Time of `run --once` if each of 300 routes has a `pace`, relative to none": "300 routes",
-    }),
-    table(
-      [
-        "Starts before an urgent message, beside 100,000",
-        "To 1 destination",
-        "To 20",
-        "To 100,000",
-      ],
-      Object.entries(urgent).map(([label, name]) => [
-        label,
-        ...[1, 20, 100_000].map((count) =>
-          figure(result(sqlite, `slots before a ${name}, ${count} dest`)),
-        ),
-      ]),
-    ),
-  ].join("\n\n");
+  return table(
+    ["Queue", ...Object.keys(loads)],
+    [...onNode, ...onBun].map((queue) => [
+      queue,
+      ...Object.values(loads).map((load) => rate(sqlite, `synced, ${queue}, ${load}:`)),
+    ]),
+  );
 }
 
 function slowDiskTable(): string {
   const queues = {
-    "Limit set by the handlers": "limit",
     outbox: "outbox",
     "outbox, `prefetch: 24`": "outbox with prefetch",
     "graphile-worker": "graphile-worker",
     "graphile-worker, batched": "graphile-worker in batches",
+    "pg-boss, batched": "pg-boss in batches",
   };
   return table(
-    ["Slow disk, 10 to 30 ms handlers", "1 worker", "4 workers", "8 workers"],
+    ["8 waiting handlers per worker", "1 worker", "4 workers", "8 workers"],
     Object.entries(queues).map(([label, queue]) => [
       label,
       ...[1, 4, 8].map((workers) => onSlowDisk(queue, workers)),
@@ -241,115 +138,77 @@ function slowDiskTable(): string {
   );
 }
 
-/** The cost of priorities. All rates of a workload come from the same rounds. */
-function priorityTable(): string {
-  const part = { ...postgres, lines: postgres.lines.filter(({ goal }) => goal === 12) };
-  const rate = (load: string, setup: string): string => sides(part, `${load}, ${setup}`)[0];
-  const setups = {
-    None: "outbox:",
-    "One that has nothing due": "outbox with an idle level",
-    "Messages due in all three": "outbox with three levels",
-  };
-  return table(
-    ["Priorities", "1 worker, fast disk", "8 workers, slow disk"],
-    Object.entries(setups).map(([label, setup]) => [
-      label,
-      rate("fast disk, 1 worker", setup),
-      rate("slow disk, 8 workers", setup),
-    ]),
+export function postgresTable(): string {
+  const enqueue = (peer: string, side: 0 | 1 = 1): string =>
+    sides(postgres, `enqueue, a commit each: of ${peer}`)[side];
+  const handled = (peer: string, side: 0 | 1 = 1): string[] =>
+    [8, 64].map(
+      (slots) => sides(postgres, `handlers of 5 kinds, ${slots} at a time: of ${peer}`)[side],
+    );
+  return [
+    slowDiskTable(),
+    table(
+      ["One producer or worker", "Enqueue", "8 empty handlers", "64 empty handlers"],
+      [
+        ["outbox", enqueue("pg-boss", 0), ...handled("pg-boss", 0)],
+        ["outbox, 2,000 per `enqueueMany`", sides(postgres, "enqueueMany")[0], "", ""],
+        ["graphile-worker", enqueue("graphile-worker"), ...handled("graphile-worker")],
+        ["graphile-worker, batched", "", ...handled("graphile-worker in batches")],
+        ["pg-boss, batched handlers", enqueue("pg-boss"), ...handled("pg-boss in batches")],
+      ],
+    ),
+  ].join("\n\n");
+}
+
+export function snapshotSection(): string {
+  const [few, many, ended] = ["5000 messages", "50000 messages", "its end"].map((when) =>
+    rounded(worst(postgres, `open transaction, CPU after ${when}`)),
+  );
+  return (
+    `With vacuum held back, a message takes ${few} times the server's usual CPU time after 5,000 others,\n` +
+    `and ${many} times after 50,000. Once the transaction ends and vacuum has run, the factor is ${ended}.`
   );
 }
 
-export function postgresTable(): string {
-  const enqueue = (peer: string): string[] => sides(postgres, `enqueue, a commit each: of ${peer}`);
-  const handled = (peer: string, side = 1): string[] =>
-    [8, 64].map(
-      (slots) => sides(postgres, `handlers of 5 kinds, ${slots} at a time: of ${peer}`)[side] ?? "",
-    );
-  const row = (label: string, peer: string, side: number): string[] => [
-    label,
-    enqueue(peer)[side] ?? "",
-    ...handled(peer, side),
-  ];
-  const [many, calls] = sides(postgres, "enqueueMany");
+export function backlogTable(): string {
   const beside = "cost of a claim beside";
-  return [
-    conditions(postgres, "npm run bench -- postgres", [12, 13]),
-    table(
-      ["Queue", "Enqueue", "Handled, 8 at a time", "Handled, 64 at a time"],
-      [
-        row("outbox", "pg-boss", 0),
-        ["`outbox.enqueue()` in SQL", sides(postgres, "outbox.enqueue()")[0], "", ""],
-        row("pg-boss", "pg-boss", 1),
-        ["pg-boss, batched", "", ...handled("pg-boss in batches")],
-        row("graphile-worker", "graphile-worker", 1),
-        ["graphile-worker, batched", "", ...handled("graphile-worker in batches")],
-        ["Bare table in pgbench", enqueue("a bare table")[1] ?? "", "", ""],
-      ],
-    ),
-    slowDiskTable(),
-    table(
-      ["2,000 messages in one transaction", "Enqueue"],
-      [
-        ["One `enqueueMany`", many],
-        ["2,000 calls of `enqueue`", calls],
-      ],
-    ),
-    values(postgres, ["Messages in the database", "Claim slowdown"], {
-      "100,000 behind one ordering key": `${beside} 100000 rows behind one key`,
-      "The same in pg-boss": "pg-boss with keys",
-      "The same in graphile-worker": "graphile-worker: cost",
-      "100,000 for a busy destination": `${beside} 100000 rows for a full`,
-      "100,000 on hold": `${beside} 100000 rows on hold`,
-      "100,000 behind a circuit breaker": `${beside} 100000 rows behind an open`,
-      "100,000 due later": `${beside} 100000 rows that are due later`,
-      "100,000 without a route": `${beside} 100000 rows without a route`,
-      "1,000,000 finished": `${beside} 1000000 finished`,
-      "Due messages for 10,000 destinations": `${beside} 10000 destinations`,
-    }),
-    values(postgres, ["Latency", "Result"], {
-      "Enqueue to command start": "call of enqueue",
-      "Takeover from a runner killed 1 s into a 15 s lease": "kill -9",
-      "`status`, 1,000,000 pending messages relative to 1,000": "status with",
-    }),
-    conditionsOf(postgres, "npm run bench -- postgres", 12),
-    priorityTable(),
-    values(postgres, ["Urgent message", "Result"], {
-      "Free slots until it has one, beside 100,000 of low priority": "free slots",
-    }),
-  ].join("\n\n");
-}
-
-export function blockedTable(): string {
-  const rows = {
-    "CPU for an unrelated message, if they wait for their `pace`": "CPU beside 5000 paced",
-    "If their circuit breakers are open": "CPU beside 5000 broken",
-    "If they are on hold": "CPU beside 5000 held",
-    "Longest time that a claim holds the lock": "longest claim lock",
-    "Longest wait of a paced message after its turn": "longest wait of a paced",
+  /** The prefix of each row's results on SQLite, and on PostgreSQL if it differs. */
+  const rows: Record<string, [onFile: string, onServer?: string]> = {
+    "5,000,000 finished messages (PostgreSQL: 1,000,000)": [
+      "claim of 8, 1000 to 5000000",
+      `${beside} 1000000 finished`,
+    ],
+    "100,000 behind one ordering key": [
+      "claim behind 100000 rows of one failing",
+      `${beside} 100000 rows behind one key`,
+    ],
+    "100,000 for a busy destination": [
+      "claim behind 100000 rows of one saturated",
+      `${beside} 100000 rows for a full`,
+    ],
+    "100,000 without a route": ["run --once beside", `${beside} 100000 rows without a route`],
+    "5,000 destinations that wait for their `pace`": ["CPU beside 5000 paced"],
+    "5,000 with an open circuit breaker": ["CPU beside 5000 broken"],
+    "5,000 on hold": ["CPU beside 5000 held"],
+    "Longest claim lock beside those 5,000": ["longest claim lock"],
+    "Longest wait of a paced message after its turn": ["longest wait of a paced"],
+    "`status` with 1,000,000 pending messages instead of 1,000": ["status with"],
   };
-  return [
-    conditionsOf(sqlite, "npm run bench --", 18),
-    conditionsOf(postgres, "npm run bench -- postgres", 13),
-    table(
-      ["Beside 5,000 blocked destinations", "SQLite", "PostgreSQL"],
-      Object.entries(rows).map(([label, name]) => [
-        label,
-        worst(sqlite, name),
-        worst(postgres, name),
-      ]),
-    ),
-  ].join("\n\n");
+  return table(
+    ["Backlog", "SQLite", "PostgreSQL"],
+    Object.entries(rows).map(([label, [onFile, onServer = onFile]]) => [
+      label,
+      worst(sqlite, onFile),
+      worst(postgres, onServer),
+    ]),
+  );
 }
 
 export function webTable(): string {
   const requests = {
     Overview: /overview/,
-    List: /: list(?!, content)/,
-    Search: /: list, content/,
-    Message: /: message/,
-    "Preview a change": /: preview(?!.*by destination)/,
-    "Preview a purge with a full scan": /: preview.*by destination/,
+    "List or search": /: list/,
+    "Preview of a bulk change": /: preview/,
   };
   const engines = ["SQLite", "PostgreSQL"];
   const rows = Object.entries(requests).map(([label, pattern]) => [
@@ -361,7 +220,7 @@ export function webTable(): string {
       return figure(slowest as Line);
     }),
   ]);
-  return `${conditions(web, "npm run bench -- web")}\n\n${table(["Request", ...engines], rows)}`;
+  return table(["Request", ...engines], rows);
 }
 
 const COUNTED: Readonly<Record<string, string>> = {

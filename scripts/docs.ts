@@ -7,11 +7,13 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import {
-  blockedTable,
+  backlogTable,
+  commandLineTable,
   headlineFigures,
-  performanceTable,
+  machineSection,
   postgresTable,
   proofTable,
+  snapshotSection,
   webTable,
   workerTable,
 } from "./docs-figures.ts";
@@ -45,10 +47,12 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, () => string>>>>
   "docs/reference/commands.md": { commands: commandTable, "exit-codes": exitCodeTable },
   "docs/reference/guarantees.md": { "lifecycle-table": lifecycleTable },
   "docs/reference/performance.md": {
-    performance: performanceTable,
+    machine: machineSection,
+    commands: commandLineTable,
     worker: workerTable,
     postgres: postgresTable,
-    blocked: blockedTable,
+    snapshot: snapshotSection,
+    backlog: backlogTable,
     web: webTable,
   },
   "docs/reference/runner.md": { given: givenTable, unit: unitSection },

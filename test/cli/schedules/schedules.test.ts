@@ -242,6 +242,7 @@ schedules:
     "to: me",
   ])("such as %j leaves the rest running", async (lines) => {
     using host = new Host().settingsText(file(lines));
+    setClock(host, "28T08:00");
     await host.type("enqueue --kind k --to me");
     for (const time of ["28T08:30", "28T09:30"]) {
       setClock(host, time);

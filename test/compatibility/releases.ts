@@ -7,7 +7,13 @@ import type { Place, Result } from "../cli/outbox.ts";
 const ROOT = join(import.meta.dir, "../..");
 
 /** The releases that support PostgreSQL. They can also use today's schemas. */
-export const COMPATIBLE: readonly string[] = ["05bde28", "a25a2cf", "197ea76b", "d43e6a65"];
+export const COMPATIBLE: readonly string[] = [
+  "05bde28",
+  "a25a2cf",
+  "197ea76b",
+  "d43e6a65",
+  "2ecf26b8",
+];
 
 /** The commits that wrote SQLite schemas 5 and 6, and all later releases. */
 export const RELEASES: readonly string[] = ["90c8677", "972233a", ...COMPATIBLE];

@@ -104,6 +104,16 @@ test.each([...COMPATIBLE])(
   },
 );
 
+test.each([...COMPATIBLE])("release %s is restored as a database of today", async (release) => {
+  await using old = await restorePostgres(release, await freshRoles());
+  const ages = await old.db.all<{ hours: number }>(`
+    SELECT (outbox.clock() - at) / 3600 AS hours FROM (
+      SELECT unnest(ARRAY[created_at, updated_at]) AS at FROM outbox.dispatch_outbox
+      UNION ALL SELECT created_at FROM outbox.status_transitions) times`);
+  expect(ages.length).toBeGreaterThan(22);
+  for (const { hours } of ages) expect(hours).toBeWithin(0.9, 2.1);
+});
+
 test.each(POSTGRES_STEPS.map((_, at) => at + 1))(
   "revision %d has the new catalog after the script of migrate --sql",
   async (from) => {

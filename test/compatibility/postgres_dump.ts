@@ -1,6 +1,7 @@
 /** Records and restores a PostgreSQL database of a release, with its messages and its grants. */
 import { $ } from "bun";
 import { readFileSync, writeFileSync } from "node:fs";
+import { hostClock } from "../../src/platform/host.ts";
 import { Workstation } from "../cli/running.ts";
 import { asUser } from "../fixtures/postgres/connecting.ts";
 import { admin, type Fresh, freshDatabase, freshRole } from "../fixtures/postgres/database.ts";
@@ -12,6 +13,8 @@ export type Roles = Readonly<Record<"owner" | "enqueue" | "look" | "run", string
 
 /** Roles belong to the whole server, so a dump has placeholders such as `role_owner`. */
 const PLACEHOLDER = /\brole_(owner|enqueue|look|run)\b/g;
+
+const HOUR_S = 3_600;
 
 export async function freshRoles(): Promise<Roles> {
   return {
@@ -54,10 +57,25 @@ export async function recordPostgres(release: string, binary: string): Promise<v
   await Bun.write(fixtureOf(release, "postgres.sql"), sql.trimStart());
 }
 
+/** Restores the database as if it had just been recorded, so that retention never removes a row. */
 export async function restorePostgres(release: string, roles: Roles): Promise<Fresh> {
   const database = await freshDatabase();
   const dump = readFileSync(fixtureOf(release, "postgres.sql"), "utf8");
-  const sql = dump.replace(PLACEHOLDER, (_, role: keyof Roles) => roles[role]);
+  const sql = movedTo(hostClock.now(), dump).replace(
+    PLACEHOLDER,
+    (_, role: keyof Roles) => roles[role],
+  );
   await database.db.run(`${sql}; RESET ALL`);
   return database;
+}
+
+/** Moves the times in a dump's rows, so that the recording began an hour or two before `now`. */
+function movedTo(now: number, dump: string): string {
+  const began = Number(/^INSERT INTO outbox\.admin_events .*?\(1, (\d+)/m.exec(dump)?.[1]);
+  if (Number.isNaN(began)) throw new Error("the dump does not say when it was recorded");
+  // Samples begin at whole minutes and hours.
+  const shiftS = (Math.floor((now - began) / HOUR_S) - 1) * HOUR_S;
+  const move = (time: string): string =>
+    Math.abs(Number(time) - began) < 24 * HOUR_S ? String(Number(time) + shiftS) : time;
+  return dump.replace(/^INSERT INTO .*/gm, (row) => row.replace(/(?<![\w.])\d{10}\b/g, move));
 }

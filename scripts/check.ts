@@ -150,15 +150,6 @@ function litter(): Result {
 }
 
 function run(step: Step): Promise<Result> {
-  const env = { ...environment(), ...SHORT_LIVED };
+  const env = { ...SHORT_LIVED, TMPDIR: temporary };
   return runStep(step, { logs: scratch, env, timeoutMs: STEP_TIMEOUT_MS });
-}
-
-/**
- * The caller's environment, without the variables that would lead a test to the caller's own
- * outbox, and with a separate directory for temporary files.
- */
-function environment(): Record<string, string | undefined> {
-  const own = Object.entries(process.env).filter(([name]) => !/^(?:OUTBOX_|PG[A-Z])/.test(name));
-  return { ...Object.fromEntries(own), TZ: "UTC", TMPDIR: temporary };
 }

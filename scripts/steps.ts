@@ -1,6 +1,7 @@
 /** Runs the steps of a test suite, counts their results, and prints the suite's closing line. */
 import { closeSync, mkdirSync, openSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { type Env, testEnv } from "./environment.ts";
 import { failuresIn, sum, type Tally, tally } from "./tally.ts";
 
 const root = join(import.meta.dir, "..");
@@ -16,7 +17,8 @@ export interface Step {
 export interface StepOptions {
   /** The directory that gets the output of the step, and the report of its tests. */
   readonly logs: string;
-  readonly env: Readonly<Record<string, string | undefined>>;
+  /** What the step gets in addition to `testEnv`. */
+  readonly env: Env;
   /** A step that takes longer is ended as hanging. */
   readonly timeoutMs: number;
 }
@@ -34,11 +36,11 @@ export function testFiles(glob: string): string[] {
 }
 
 /** Runs a step that takes minutes. Its output stays in `dist/logs`, where it can be followed. */
-export function runLongStep(step: Step, env: StepOptions["env"] = {}): Promise<Result> {
+export function runLongStep(step: Step, env: Env = {}): Promise<Result> {
   const logs = join(root, "dist/logs");
   mkdirSync(logs, { recursive: true });
   console.log(`running ${step.name}; its output is in dist/logs/${step.name}.txt`);
-  return runStep(step, { logs, env: { ...process.env, TZ: "UTC", ...env }, timeoutMs: 2_400_000 });
+  return runStep(step, { logs, env, timeoutMs: 2_400_000 });
 }
 
 /** Runs a step and prints a line about it. A failed step also shows its output. */
@@ -56,6 +58,12 @@ export async function runStep({ name, args, tests }: Step, options: StepOptions)
     output,
     options,
   );
+  if (exitCode === null) {
+    const line = `${name} timed out after ${options.timeoutMs / 1_000} s, so it has no result`;
+    console.log(`FAILED  ${line}\n${read(output)?.trimEnd() ?? ""}\n--- end of ${name}`);
+    const hint = "a test hangs, or the machine is too busy";
+    return { tally: { passed: 0, failed: 1 }, failedTests: [`${line}; ${hint}`] };
+  }
   const report = read(reportFile);
   const counted =
     tests === undefined
@@ -88,18 +96,24 @@ export function conclude(results: readonly Result[]): void {
 /**
  * Runs Bun with its output in a file. A pipe would stay open while a process runs that a failed
  * test left behind.
+ * @returns the exit code, or null if it timed out
  */
-async function run(args: readonly string[], output: string, options: StepOptions): Promise<number> {
+async function run(
+  args: readonly string[],
+  output: string,
+  { env, timeoutMs }: StepOptions,
+): Promise<number | null> {
   const fd = openSync(output, "w");
   try {
-    const child = Bun.spawn([process.execPath, ...args], {
+    const signal = AbortSignal.timeout(timeoutMs);
+    const code = await Bun.spawn([process.execPath, ...args], {
       cwd: root,
-      env: options.env,
+      env: { ...testEnv(), ...env },
       stdio: ["ignore", fd, fd],
-      timeout: options.timeoutMs,
+      signal,
       killSignal: "SIGKILL",
-    });
-    return await child.exited;
+    }).exited;
+    return signal.aborted ? null : code;
   } finally {
     closeSync(fd);
   }

@@ -1,5 +1,5 @@
 /** The server of the tests, and what can only be seen on a server that nobody else uses. */
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { bunDriver } from "../../src/store/postgres/drivers/bun.ts";
@@ -8,6 +8,7 @@ import { createStore } from "../../src/store/postgres/engine.ts";
 import { SCHEMA } from "../../src/store/postgres/schema.ts";
 import { until } from "../cli/running.ts";
 import { freshSchema, Session } from "../fixtures/postgres/database.ts";
+import { cached } from "../fixtures/postgres/programs.ts";
 import { claiming, request } from "../fixtures/store/world.ts";
 import { countedEntropy, handClock } from "../fixtures/world.ts";
 
@@ -55,4 +56,12 @@ test("a test's schema is dropped although the statement of a killed runner is st
   expect(await dropped).toBe("dropped");
   const { name } = schema;
   expect(await runner.all(`SELECT FROM pg_namespace WHERE nspname = $name`, { name })).toEqual([]);
+});
+
+test("the download of a server is announced before it begins", async () => {
+  using log = spyOn(console, "error").mockImplementation(() => {});
+  const download = cached("never-complete", "npm", () => {
+    throw new Error(`after: ${log.mock.calls.join()}`);
+  });
+  expect(await download.catch(String)).toMatch(/after: downloading .* npm .*TEST_POSTGRES_BIN/);
 });

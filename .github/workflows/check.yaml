@@ -7,12 +7,14 @@ on:
   workflow_call:
 permissions: { contents: read }
 jobs:
-  # It runs without root, and with nothing installed for it.
+  # It runs without root or ps, in an unusual environment, and with nothing installed for it.
   test:
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v6
+      - run: sudo rm /usr/bin/ps
       - run: npm test
+        env: { NODE_ENV: production, http_proxy: "http://proxy.invalid" }
 
   suite:
     name: ${{ matrix.suite }}

@@ -25,6 +25,10 @@ function ci(args = "none", script = ":"): { code: number; lines: string[]; calls
     echo "npm $*" >> "$TMPDIR/calls"
     case "$*" in "${args}") ${script};; "run provision"*) ;; *) echo "3 passed, 0 failed";; esac`;
   writeFileSync(bin.file("npm"), npm, { mode: 0o700 });
+  // These stand in for the mount namespace, which needs root.
+  writeFileSync(bin.file("unshare"), '#!/bin/sh\nshift; exec "$@"', { mode: 0o700 });
+  writeFileSync(bin.file("mount"), '#!/bin/sh\necho "hid ${3##*/}"', { mode: 0o700 });
+  writeFileSync(bin.file("ps"), "", { mode: 0o700 });
   const run = Bun.spawnSync(["bash", join(ROOT, ".ci/run")], {
     env: { PATH: `${bin.path}:/usr/bin:/bin`, TMPDIR: bin.path },
   });
@@ -65,6 +69,23 @@ test("GitHub runs the commands of CI, with root, Debian 12 and the full history"
   expect(suite?.container?.image).toEndWith("bookworm");
   expect(suite?.container?.options).toContain("--privileged");
   expect(suite?.steps?.[0]?.with).toEqual({ "fetch-depth": 0 });
+});
+
+test("npm test runs without ps, with NODE_ENV=production and behind a proxy", () => {
+  const env = { NODE_ENV: "production", http_proxy: "http://proxy.invalid" };
+  const { lines } = ci("test", 'echo "$NODE_ENV $http_proxy"');
+  expect(lines.slice(0, 2)).toEqual(["hid ps", Object.values(env).join(" ")]);
+  expect(jobsOf("check")["test"]?.steps?.slice(1)).toEqual([
+    { run: "sudo rm /usr/bin/ps" },
+    { run: "npm test", env },
+  ]);
+});
+
+test("the root tsconfig.json covers the source alone", () => {
+  const tsc = [process.execPath, "node_modules/typescript/bin/tsc", "-p", ".", "--listFilesOnly"];
+  const files = Bun.spawnSync(tsc, { cwd: ROOT }).stdout.toString().replaceAll(ROOT, "");
+  expect(files).toMatch(/^\/src\/main\.ts$/m);
+  expect(files).not.toMatch(/^\/(?:test|scripts)\//m);
 });
 
 test("the macOS job runs the first use", () => {

@@ -7,6 +7,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Terminal } from "../../src/cli/terminal/io.ts";
+import type { Clock } from "../../src/core/clock.ts";
 import { inProcess } from "./in_process.ts";
 
 export const BINARY = join(import.meta.dir, "../../dist/outbox");
@@ -38,6 +39,8 @@ export interface Given {
   readonly env?: Readonly<Record<string, string>>;
   /** The terminal of a command line that runs in this process. */
   readonly terminal?: Partial<Terminal>;
+  /** The clock of a command line that runs in this process. */
+  readonly clock?: Clock;
 }
 
 /** A temporary home directory. `using` removes it. */
@@ -74,9 +77,8 @@ export class Place implements Disposable {
    * and exit codes.
    */
   async here(args: readonly string[], expected: Expected = {}, given: Given = {}): Promise<string> {
-    const { stdin, terminal } = given;
     return checked(
-      await inProcess(args, { cwd: this.home, env: this.env(given.env), stdin, terminal }),
+      await inProcess(args, { ...given, cwd: this.home, env: this.env(given.env) }),
       expected,
     );
   }

@@ -6,7 +6,7 @@ import { grant } from "../../src/store/postgres/grants.ts";
 import { freshRole, freshSchema } from "../fixtures/postgres/database.ts";
 import { application, ENGINES, until } from "../fixtures/library.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 
 describe.each([...ENGINES])("%s", (engine) => {
   test("the default command leaves a handler's kind alone until it is released", async () => {

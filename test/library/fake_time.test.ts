@@ -19,7 +19,8 @@ describe.each([...ENGINES, "memory"] as const)("%s", (engine) => {
   test.each(Object.entries(MODES))("drain works with %s", async (_, fake) => {
     await using app = await application(engine);
     const outbox = app.outbox({ k: { backoff: { base: "0" } }, next: {} });
-    const expires_at = new Date("2040-01-01"); // of the real class, which the fake replaces
+    // Of the real class, which the fake replaces.
+    const expires_at = new Date(Math.max(Date.now(), START) + 86_400_000);
     fake();
     await outbox.enqueue(app.db, "k", {}, { expires_at });
     const handlers = {

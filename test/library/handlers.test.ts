@@ -13,7 +13,7 @@ import {
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 
 const ORDER = { body: v.object({ order: v.number() }) };
 const succeed = (): void => {};

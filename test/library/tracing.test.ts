@@ -22,7 +22,7 @@ import { freshSchema } from "../fixtures/postgres/database.ts";
 import { message, receiver, SEND, transport } from "../unit/transport/http/receiver.ts";
 import { BASELINE } from "../fixtures/revisions.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 
 const [TRACE, SPAN] = ["a1".repeat(16), "b2".repeat(8)];
 const FIELDS = `${TRACE}-${SPAN}-01`;

@@ -7,6 +7,7 @@ import { sh, until } from "../cli/running.ts";
 import { freshRole, freshSchema } from "../fixtures/postgres/database.ts";
 import { scratch } from "../fixtures/world.ts";
 import { DISPATCH, Host, TERMINAL } from "./team.ts";
+import { printArguments } from "../fixtures/processes.ts";
 
 /** Both ends of the password have this, so that half of it is noticed too. */
 const SECRET = "xyzzy";
@@ -29,7 +30,8 @@ async function outputOf(host: Host, args: readonly string[], env = {}): Promise<
 }
 
 /** Notes what it and its runner show, and uses the outbox in all three ways. */
-const COMMAND = sh(`set -e; cat > /dev/null; env > env; ps -ww -o args= -p $PPID -p $$ > ps
+const COMMAND = sh(`set -e; cat > /dev/null; env > env
+  { ${printArguments("$PPID")}; ${printArguments("$$")}; } > ps
   '${BINARY}' inbox run -- '${BINARY}' enqueue --kind next --to me --delay 1h; '${BINARY}' ack`);
 
 test.each(["settings", "OUTBOX_DB", "PGPASSWORD", "PGPASSFILE", "~/.pgpass"])(

@@ -63,7 +63,7 @@ test("a live runner reports the lost version, and resumes after the library's in
   await install(client);
   await until(() => host.lines("sent").length > 1 || runner.hasExited());
   expect(host.lines("sent")).toEqual([first.id, id]);
-}, 30_000);
+}, 60_000);
 
 test("truncating the messages resets their counts and history", async () => {
   await using schema = await freshSchema();

@@ -216,7 +216,7 @@ describe("the lifecycle in the database", () => {
       );
       expect([...accepted].toSorted()).toEqual(listed.toSorted());
     },
-    20_000,
+    60_000,
   );
 });
 

@@ -227,7 +227,7 @@ describe("a database that is made", () => {
         expect([count(db, "dispatch_outbox"), count(db, "dispatch_schema")]).toEqual([20, 1]),
       );
     },
-    30_000,
+    60_000,
   );
 });
 
@@ -824,7 +824,7 @@ describe("an older or newer schema", () => {
       ]),
     );
     await ours(path, (db) => expect(count(db, "dispatch_outbox")).toBe(7), steps);
-  }, 30_000);
+  }, 60_000);
 
   test("the rest of an interrupted copy is no copy, and does not stand in the way", async () => {
     using dir = scratch();

@@ -7,11 +7,10 @@ const LITERAL =
   /(?<=(?:[(=,:[!&|?{};]|\breturn)\s*)\/(?![*/])((?:[^/\\\n[]|\\.|\[(?:[^\]\\\n]|\\.)*\])+)\/([dgimsuvy]*)(?!\w)/g;
 
 const LENGTH = 10_000;
-/**
- * Of the processor. One look at each character takes 0.1 ms, a second one at all that follow it 130
- * ms.
- */
-const MOST_MS = 20;
+/** It takes a thousand times as long as one look at each character. */
+const QUADRATIC = { pattern: /a+$/, text: `${"a".repeat(LENGTH)}!` };
+/** A pattern is slow if it needs more than this share of the time of `QUADRATIC`. */
+const SHARE = 1 / 6;
 
 const BEFORE = ["", "a", '"', "a: ", "-"];
 const REPEATED = [
@@ -42,12 +41,21 @@ export function slowPatterns(code: string): readonly string[] {
   });
 }
 
-/** Twice, because the time may have gone into collecting garbage. */
+let firstLimit: number | undefined;
+
+/**
+ * Compares with a pattern that is known to be slow, so that the machine's speed does not matter. A
+ * suspect gets more turns, each beside a new limit, because the load may have changed meanwhile.
+ */
 function isSlow(pattern: RegExp, text: string): boolean {
-  return [1, 2].every(() => {
-    const before = process.cpuUsage();
-    text.replace(pattern, "");
-    const { user, system } = process.cpuUsage(before);
-    return (user + system) / 1_000 > MOST_MS;
-  });
+  const limit = (): number => SHARE * cpuTime(QUADRATIC.pattern, QUADRATIC.text);
+  if (cpuTime(pattern, text) <= (firstLimit ??= Math.min(limit(), limit()))) return false;
+  return [1, 2, 3].every(() => cpuTime(pattern, text) > limit());
+}
+
+function cpuTime(pattern: RegExp, text: string): number {
+  const before = process.cpuUsage();
+  text.replace(pattern, "");
+  const { user, system } = process.cpuUsage(before);
+  return user + system;
 }

@@ -4,6 +4,8 @@ import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { runCommandLine } from "../../../src/cli/command_line.ts";
+import { clockAt } from "../../fixtures/clocks.ts";
+import { T0 } from "../../fixtures/world.ts";
 import { ioIn } from "../in_process.ts";
 import { Place } from "../outbox.ts";
 
@@ -95,7 +97,11 @@ test("--batch reads times as flags do, and warns once", async () => {
     { expires_at: 204001021000, not_before: 1800 },
     { expires_at: 2209107600, not_before: 1900 },
   ]);
-  await place.here(BATCH, { stderr: /^outbox: not_before "1800".*\n$/ }, { stdin });
+  await place.here(
+    BATCH,
+    { stderr: /^outbox: not_before "1800".*\n$/ },
+    { stdin, clock: clockAt(T0) },
+  );
   expect(stored(place, "expires_at")).toEqual([2209107600, 2209107600, 2209107600]);
 });
 

@@ -5,7 +5,8 @@
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { ID } from "../outbox.ts";
-import { aliveIn, sh, until, Workstation } from "../running.ts";
+import { aliveIn } from "../../fixtures/processes.ts";
+import { sh, until, Workstation } from "../running.ts";
 
 setDefaultTimeout(60_000);
 

@@ -15,6 +15,7 @@ import { hostClock } from "../../../src/platform/host.ts";
 import { CRONTAB } from "../../docs/reader.ts";
 import { COMMANDS, parse } from "../../fixtures/cli/commands.ts";
 import { lines } from "../../fixtures/cli/lines.ts";
+import { clockAt } from "../../fixtures/clocks.ts";
 import { inProcess, ioIn } from "../in_process.ts";
 import type { Result } from "../outbox.ts";
 import { Workstation } from "../running.ts";
@@ -64,8 +65,9 @@ class Newcomer extends Workstation {
 
   /** Returns a line for each message and hold. Times are minutes from now. */
   async state(): Promise<string[]> {
+    const surroundings = { cwd: this.home, env: this.env(), clock: clockAt(NOW) };
     const read = async (...argv: string[]) =>
-      (await inProcess([...argv, "--json"], { cwd: this.home, env: this.env() })).stdout
+      (await inProcess([...argv, "--json"], surroundings)).stdout
         .split("\n")
         .filter(Boolean)
         .map((line) => JSON.parse(line));

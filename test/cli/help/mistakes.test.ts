@@ -6,6 +6,7 @@ import { expect, test } from "bun:test";
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { yearsAhead } from "../../fixtures/clocks.ts";
 import { ID, Place } from "../outbox.ts";
 
 const ENQUEUE = ["enqueue", "--kind", "ping", "--to", "seat-1"];
@@ -193,18 +194,18 @@ test("a home that is no absolute path is looked up like a missing one", async ()
 
 test("a time zone that nobody knows is reported when a local time is read, once", async () => {
   using place = new Place();
-  const env = { TZ: "Europe/Berlni" };
+  const [env, year] = [{ TZ: "Europe/Berlni" }, yearsAhead(2)];
   const stderr = /^outbox: TZ "Europe\/Berlni" .*UTC.*\n$/;
   await place.run(
-    [...ENQUEUE, "--not-before", "2030-01-01 18:00", "--expires-at", "2031-01-01"],
+    [...ENQUEUE, "--not-before", `${year}-01-01 18:00`, "--expires-at", `${year + 1}-01-01`],
     { stdout: ID, stderr },
     { env },
   );
-  await place.run([...ENQUEUE, "--not-before", "2030-01-01T18:00:00Z"], { stdout: ID }, { env });
+  await place.run([...ENQUEUE, "--not-before", `${year}-01-01T18:00:00Z`], { stdout: ID }, { env });
   await place.run([...ENQUEUE, "--delay", "1h"], { stdout: ID }, { env });
   for (const TZ of ["Europe/Berlin", ":Europe/Berlin", "UTC", ""])
     await place.run(
-      [...ENQUEUE, "--not-before", "2030-01-01 18:00"],
+      [...ENQUEUE, "--not-before", `${year}-01-01 18:00`],
       { stdout: ID },
       { env: { TZ } },
     );

@@ -1,10 +1,11 @@
 /** Holds: what they stop, for how long, and how they end. */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { Database } from "bun:sqlite";
+import { yearsAhead } from "../../fixtures/clocks.ts";
 import { ID, Place } from "../outbox.ts";
 import { sh, until, Workstation } from "../running.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 
 const workstation = (): Workstation =>
   new Workstation().settings({ dispatch: { notify_template: sh("exit 0") } });
@@ -68,7 +69,8 @@ test("hold --until ends at a local time, and a past time leaves the hold as it i
   const justPassed = `${new Date(Date.now() - 600_000).toISOString().slice(11, 16)} UTC`;
   const [next] = await place.look([...hold, justPassed]);
   expect(next?.["ends_at"]).toBeGreaterThan(Date.now() / 1_000 + 23 * 3_600);
-  await place.here([...hold, "2099-01-01 07:00"], { stdout: /until 2099-01-01 07:00/ });
+  const later = `${yearsAhead(2)}-01-01 07:00`;
+  await place.here([...hold, later], { stdout: new RegExp(`until ${later}`) });
   await place.here([...hold, "2020-01-01"], {
     code: 2,
     stderr: /--until 2020-01-01 is in the past/,

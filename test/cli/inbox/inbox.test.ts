@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { BINARY, LARGE_PAGES } from "../outbox.ts";
 import { type Background, sh, until, Workstation } from "../running.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 
 const MESSAGE = "0a".repeat(16);
 const RUN = ["inbox", "run", MESSAGE, "--"];

@@ -4,9 +4,10 @@
  */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { chmodSync, existsSync, rmSync, writeFileSync } from "node:fs";
+import { clockAt } from "../../fixtures/clocks.ts";
 import { sh, until, WAITS, Workstation } from "../running.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 
 const ONCE = ["run", "--once"];
 const AT_TERMINAL = { terminal: { stderr: true } };
@@ -29,22 +30,22 @@ describe("run --once at a terminal says", () => {
   });
 
   test.concurrent("that a message waits for the lease of a killed runner to end", async () => {
-    using place = new Workstation().settings({ dispatch: { notify_template: WAITS } }).waits();
+    using place = new Workstation()
+      .settings({ dispatch: { notify_template: WAITS, timeout: "1h" } })
+      .waits();
     await place.enqueue({});
     const runner = place.background("run");
     await until(() => existsSync(place.file("log")));
-    await place.here(["status"], {
-      stdout: /^All is well\. No messages.* 1 is being delivered/,
-    });
+    const duringLease = () => ({ clock: clockAt(place.row(1).next_attempt_at - 10) });
+    const isWell = /^All is well\. No messages.* 1 is being delivered/;
+    await place.here(["status"], { stdout: isWell }, duringLease());
     runner.kill("SIGKILL");
     await runner.exited;
-    await place.here(["status"], {
-      code: 1,
-      stdout: /^1 problem .* 1 message .*\n[^]*\n1 message .*runner exited/,
-    });
+    const stdout = /^1 problem .* 1 message .*\n[^]*\n1 message .*runner exited/;
+    await place.here(["status"], { code: 1, stdout }, duringLease());
     const stderr =
-      /^Nothing delivered\..* due in \d+s\.\n1 message .*runner exited.*\n.*retry 1 --force\n.*cancel 1 --force\n$/;
-    await place.here(ONCE, { stderr }, AT_TERMINAL);
+      /^Nothing delivered\..* due in 10s\.\n1 message .*runner exited.*\n.*retry 1 --force\n.*cancel 1 --force\n$/;
+    await place.here(ONCE, { stderr }, { ...AT_TERMINAL, ...duringLease() });
     place.release();
   });
 

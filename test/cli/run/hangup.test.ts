@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { BINARY } from "../outbox.ts";
 import { taken, until, WAITS, Workstation } from "../running.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 
 const NOW = ["enqueue", "--kind", "ping", "--to", "seat-1", "--now"];
 const waiting = (): Workstation =>

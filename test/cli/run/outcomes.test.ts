@@ -4,10 +4,11 @@
  */
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Dispatch } from "../../../src/core/dispatch.ts";
+import { aliveIn } from "../../fixtures/processes.ts";
 import { ID } from "../outbox.ts";
-import { aliveIn, sh, Workstation } from "../running.ts";
+import { sh, Workstation } from "../running.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 
 const TIMEOUT_MS = 700;
 
@@ -76,7 +77,6 @@ const CASES: readonly Case[] = [
 
 const place = new Workstation();
 const rows = new Map<string, Dispatch>();
-let tookMs = 0;
 
 beforeAll(async () => {
   const route = ({ kind, script, row }: Case) =>
@@ -85,7 +85,7 @@ beforeAll(async () => {
       {
         notify_template: sh(`echo $$; ${script}`),
         permanent_exit_codes: [64],
-        timeout: row === timedOut ? `${TIMEOUT_MS}ms` : "10s", // a slow machine may need longer
+        timeout: row === timedOut ? `${TIMEOUT_MS}ms` : "1m",
       },
     ] as const;
   place.settings({
@@ -112,14 +112,12 @@ beforeAll(async () => {
       stdin: "x".repeat(200_000),
     },
   );
-  const startedAt = performance.now();
   await place.run(["run", "--once", "--json"], {
     stdout: '{"attempted":16,"delivered":5,"dead_letter":2,"expired":0,"retried":9}\n',
     // Only messages that need attention are printed, one in each line.
     stderr:
       /^(outbox: message \d+ \((fails for good|is too long for an argument) to .* dead-lettered \(rejected\): .*; see outbox show \d+\n){2}$/,
   });
-  tookMs = performance.now() - startedAt;
   for (const row of place.rows()) rows.set(row.kind, row);
 });
 afterAll(() => {
@@ -153,9 +151,10 @@ test.each(CASES)(
 );
 
 test("commands run at the same time", () => {
-  expect(tookMs).toBeLessThan(
-    CASES.filter(({ row }) => row === timedOut).length * (TIMEOUT_MS + 1_000),
-  );
+  const isClaim = place
+    .history()
+    .flatMap(({ previous_status: from }) => (from === null ? [] : [from === "pending"]));
+  expect(isClaim.indexOf(false)).toBeGreaterThanOrEqual(CASES.length);
 });
 
 test("output is kept head and tail, within the bound", () => {

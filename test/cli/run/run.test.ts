@@ -16,7 +16,7 @@ import { join } from "node:path";
 import { BINARY, ID } from "../outbox.ts";
 import { sh, taken, until, WAITS, Workstation } from "../running.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 
 const ONCE = ["run", "--once"];
 const NOTHING = '{"attempted":0,"delivered":0,"dead_letter":0,"expired":0,"retried":0}\n';

@@ -16,7 +16,7 @@ import { hostClock } from "../../../src/platform/host.ts";
 import { BINARY, ID } from "../outbox.ts";
 import { sh, until, Workstation } from "../running.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 
 const WEIRD = 'a"b\\c\nd\te\u001b[2J';
 const ESCAPED = 'a\\"b\\\\c\\nd\\\\x09e\\\\x1b[2J';

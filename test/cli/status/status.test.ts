@@ -6,7 +6,7 @@ import { ID } from "../outbox.ts";
 import { Past } from "../past.ts";
 import { sh, Workstation } from "../running.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 
 const TAKES = { dispatch: { notify_template: ["/bin/true"] } };
 

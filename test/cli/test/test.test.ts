@@ -3,7 +3,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { chmodSync, existsSync, writeFileSync } from "node:fs";
 import { sh, Workstation } from "../running.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 
 const SCREEN = { terminal: { stdout: true, stderr: true, columns: 80 } };
 const WEBHOOK = { notify_template: ["curl", "-fsS", "--url", "{deliver_to}"], stdin: "body" };

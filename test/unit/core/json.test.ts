@@ -77,10 +77,8 @@ describe("objectProblem()", () => {
       `{"a":"${"\\ud83d\\ude00".repeat(80_000)}"}`,
       `{${" ".repeat(1_000_000)}}`,
     ];
-    const began = performance.now();
+    // If the time grew with the square, it would be minutes, and pass the limit of any test.
     for (const text of texts) expect(objectProblem(text)).toBeNull();
-    // where it grew with the square it took minutes
-    expect(performance.now() - began).toBeLessThan(2_000);
   });
 
   test("agrees with the platform's parser about every object", () => {

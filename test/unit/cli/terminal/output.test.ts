@@ -109,15 +109,23 @@ describe("table()", () => {
     ).toContain("x".repeat(5_000));
   });
 
-  test("fits a cell of any length at once", () => {
-    const elastic = [
-      { title: "TO", elastic: true },
-      { title: "KEY", elastic: true },
-    ] as const;
-    const fitted = (length: number): string =>
-      table(elastic, [["x".repeat(length), "y".repeat(90)]], { columns: 60, color: false });
-    expect(fitted(60_000_000)).toBe(fitted(1_000));
-  }, 3_000);
+  test("fits a cell of any length in the same number of steps", () => {
+    const fitted = (length: number): object => {
+      let steps = 0;
+      const counted = {
+        title: "TO",
+        elastic: true,
+        get least() {
+          steps += 1;
+          return 8;
+        },
+      } as const;
+      const both = [counted, { title: "KEY", elastic: true }] as const;
+      const rows = [["x".repeat(length), "y".repeat(90)]];
+      return { text: table(both, rows, { columns: 60, color: false }), steps };
+    };
+    expect(fitted(1_000_000)).toEqual(fitted(1_000));
+  });
 
   test("has room for a million rows", () => {
     const rows = Array.from({ length: 1_000_000 }, () => ["1"]);

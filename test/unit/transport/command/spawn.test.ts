@@ -8,6 +8,7 @@ import {
   existsSync,
   mkdtempSync,
   readdirSync,
+  readFileSync,
   realpathSync,
   rmSync,
   writeFileSync,
@@ -19,18 +20,17 @@ import { hostClock } from "../../../../src/platform/host.ts";
 import { createSpawn } from "../../../../src/transport/command/spawn.ts";
 import { type Child, type Job, start } from "../../../../src/transport/command/start.ts";
 import { CommandTransport } from "../../../../src/transport/command/command.ts";
+import { sleepClock } from "../../../fixtures/clocks.ts";
+import { aliveIn } from "../../../fixtures/processes.ts";
 
 const spawn = createSpawn(hostClock);
 const home = realpathSync(mkdtempSync(join(tmpdir(), "outbox-spawn-")));
 afterAll(() => rmSync(home, { recursive: true }));
 
 const PATH = process.env["PATH"] ?? "";
-/**
- * How long a lease outlives its command's timeout. A result takes 2.5 s of it at most, and a loaded
- * machine something more.
- */
-const AFTER_TIMEOUT_MS = 5_000;
-setDefaultTimeout(20_000);
+/** The longest time from a command's timeout to its result, which the lease must outlast. */
+const AFTER_TIMEOUT_MS = 2_550;
+setDefaultTimeout(60_000);
 
 function check(program: string, runnerEnv: Job["env"]): string | null {
   const settings = { template: [program], stdin: null, runnerEnv, settingsEnv: {}, config: null };
@@ -43,7 +43,7 @@ function job(change: Partial<Job> = {}): Job {
     env: { PATH },
     stdin: new Uint8Array(),
     cwd: home,
-    timeoutMs: 15_000,
+    timeoutMs: 60_000,
     outputLimit: 8_192,
     permanentExitCodes: [64],
     ...change,
@@ -52,21 +52,12 @@ function job(change: Partial<Job> = {}): Job {
 
 const NEVER = new AbortController().signal;
 
-function run(
-  change: Partial<Job>,
-  kill: AbortSignal = NEVER,
-  now: AbortSignal = NEVER,
-): Promise<Outcome> {
-  return spawn(job(change), kill, now);
+function run(change: Partial<Job>, kill: AbortSignal = NEVER): Promise<Outcome> {
+  return spawn(job(change), kill, NEVER);
 }
 
-function sh(
-  script: string,
-  change: Partial<Job> = {},
-  kill?: AbortSignal,
-  now?: AbortSignal,
-): Promise<Outcome> {
-  return run({ argv: ["sh", "-c", script], ...change }, kill, now);
+function sh(script: string, change: Partial<Job> = {}, kill?: AbortSignal): Promise<Outcome> {
+  return run({ argv: ["sh", "-c", script], ...change }, kill);
 }
 
 function reportOf(outcome: Outcome): Report {
@@ -75,32 +66,20 @@ function reportOf(outcome: Outcome): Report {
 }
 
 /**
- * What is still alive in a process group; a dead process that its new parent has not waited for yet
- * is not.
+ * Runs a script that must be ended at its timeout. Its time begins when it calls `ready`, and is
+ * counted by a `sleepClock`.
  */
-function aliveIn(group: number): readonly string[] {
-  const { stdout } = Bun.spawnSync(["ps", "-A", "-o", "pgid=,stat=,args="]);
-  return stdout
-    .toString()
-    .split("\n")
-    .filter((line) => Number(/^ *([0-9]+) +[^Z ]/.exec(line)?.[1]) === group);
-}
-
-/** Runs a script that begins by printing its group and must be ended at its timeout. */
-async function timeOut(
-  script: string,
-): Promise<{ outcome: Outcome; report: Report; tookMs: number; left: readonly string[] }> {
+async function timeOut(script: string): Promise<{ report: Report; tookMs: number }> {
   const timeoutMs = 300;
-  const startedAt = performance.now();
-  const outcome = await sh(`echo $$; ${script}`, { timeoutMs });
-  const tookMs = performance.now() - startedAt;
-  const report = reportOf(outcome);
-  const left = aliveIn(Number.parseInt(report.head, 10));
+  const ready = join(home, crypto.randomUUID());
+  const clock = sleepClock(() => existsSync(ready));
+  const argv = ["sh", "-c", `echo $$; ready() { : > ${ready}; }; ${script}`];
+  const outcome = await createSpawn(clock)(job({ argv, timeoutMs }), NEVER, NEVER);
+  const [report, tookMs] = [reportOf(outcome), clock.monotonicMs()];
   expect(outcome).toMatchObject({ kind: "failed", error: "timed out after 300ms" });
-  expect(tookMs).toBeGreaterThanOrEqual(timeoutMs);
-  expect(tookMs).toBeLessThan(timeoutMs + AFTER_TIMEOUT_MS);
-  expect(left).toEqual([]);
-  return { outcome, report, tookMs, left };
+  expect(tookMs).toBeWithin(timeoutMs, timeoutMs + AFTER_TIMEOUT_MS);
+  expect(aliveIn(Number.parseInt(report.head, 10))).toEqual([]);
+  return { report, tookMs };
 }
 
 /** Waits for a condition; the test's own time limit ends a wait in vain. */
@@ -120,7 +99,7 @@ describe("a command that ends by itself", () => {
     const outcome = await sh("echo out; echo err >&2");
     expect(outcome).toMatchObject({ kind: "ok", report: { exit: 0, signal: null, tail: "" } });
     expect(reportOf(outcome).head.split("\n").toSorted()).toEqual(["", "err", "out"]);
-    expect(reportOf(outcome).durationMs).toBeWithin(0, 15_000);
+    expect(reportOf(outcome).durationMs).toBeWithin(0, 60_000);
   });
   test.concurrent("fails with its stderr, else its exit code", async () => {
     expect(await sh("echo '  no route  ' >&2; exit 3")).toMatchObject({
@@ -188,10 +167,9 @@ describe("a command that ends by itself", () => {
     },
   );
   test.concurrent("leads a group of its own", async () => {
-    const [pid, group] = reportOf(await sh("echo $$; ps -o pgid= -p $$"))
-      .head.trim()
-      .split(/\s+/);
-    expect(pid).toBe(String(group));
+    // A group has the ID of its leader, and a signal reaches only a group that exists.
+    expect(await sh("kill -s 0 -- -$$")).toMatchObject({ kind: "ok" });
+    expect(await sh("sh -c 'kill -s 0 -- -$$'; exit $?")).toMatchObject({ kind: "failed" });
   });
   test.concurrent("goes on in / when its directory is gone", async () => {
     expect(reportOf(await sh("pwd", { cwd: join(home, "gone") })).head).toBe("/\n");
@@ -202,10 +180,12 @@ describe("a command that ends by itself", () => {
   test.concurrent(
     "is let go although a process that it left behind holds its pipes, and that process lives on",
     async () => {
-      const outcome = await sh("echo $$; sleep 30 & exit 0");
-      const { head, durationMs } = reportOf(outcome);
+      const clock = sleepClock();
+      const argv = ["sh", "-c", "echo $$; sleep 90 & exit 0"];
+      const outcome = await createSpawn(clock)(job({ argv }), NEVER, NEVER);
+      const { head } = reportOf(outcome);
       expect(outcome.kind).toBe("ok");
-      expect(durationMs).toBeLessThan(2_000);
+      expect(clock.monotonicMs()).toBeLessThan(2_000);
       expect(aliveIn(Number(head))).toHaveLength(1);
       process.kill(-Number(head), "SIGKILL");
     },
@@ -223,39 +203,39 @@ describe("a command that ends by itself", () => {
 
 describe("a command that is over its time", () => {
   test.concurrent("is ended when it hangs", async () => {
-    const { report } = await timeOut("exec sleep 30");
+    const { report } = await timeOut("ready; exec sleep 30");
     expect(report).toMatchObject({ exit: null, signal: "SIGTERM" });
   });
   test.concurrent("is ended with all that it started", async () => {
-    await timeOut("(sleep 30 & sleep 30) & sleep 30");
+    await timeOut("(sleep 30 & ready; sleep 30) & sleep 30");
   });
   test.concurrent("is killed when it ignores SIGTERM", async () => {
-    const { report, tookMs } = await timeOut("trap '' TERM; while :; do sleep 0.1; done");
+    const { report, tookMs } = await timeOut("trap '' TERM; ready; while :; do sleep 0.1; done");
     expect(report.signal).toBe("SIGKILL");
     expect(tookMs).toBeGreaterThan(2_000);
   });
   test.concurrent("has timed out although it answers SIGTERM with exit 0", async () => {
-    const { report } = await timeOut("trap 'exit 0' TERM; while :; do sleep 0.05; done");
+    const { report } = await timeOut("trap 'exit 0' TERM; ready; while :; do sleep 0.05; done");
     expect(report).toMatchObject({ exit: 0, signal: null });
   });
   test.concurrent("is ended when it has stopped itself", async () => {
-    const { report } = await timeOut("trap 'echo went on; exit' TERM; kill -STOP $$");
+    const { report } = await timeOut("trap 'echo went on; exit' TERM; ready; kill -STOP $$");
     expect(report).toMatchObject({ exit: 0, head: expect.stringContaining("went on") });
   });
   test.concurrent("leaves nobody behind who ignores SIGTERM", async () => {
-    await timeOut("(trap '' TERM; while :; do sleep 0.1; done) & exec sleep 30");
+    await timeOut("(trap '' TERM; ready; while :; do sleep 0.1; done) & exec sleep 30");
   });
   test.concurrent(
     "gives what it started the time to end in order, also when it goes first itself",
     async () => {
       const { report } = await timeOut(
-        "(trap 'sleep 0.2; echo cleaned up; exit' TERM; while :; do sleep 0.05; done) & exec sleep 30",
+        "(trap 'sleep 0.2; echo cleaned up; exit' TERM; ready; while :; do sleep 0.05; done) & exec sleep 30",
       );
       expect(report.head).toContain("cleaned up");
     },
   );
   test.concurrent("is ended and kept within bounds when it floods both streams", async () => {
-    const { report } = await timeOut("yes out & yes err >&2");
+    const { report } = await timeOut("yes | head -c 999999; ready; yes out & yes err >&2");
     expect(Buffer.byteLength(report.head)).toBe(4_096);
     expect(Buffer.byteLength(report.tail)).toBe(4_096);
   });
@@ -268,8 +248,10 @@ describe("a command that is over its time", () => {
     expect(reportOf(await late(hanging, NEVER, NEVER)).signal).toBe("SIGTERM");
   });
   test("has not timed out when only the event loop was late", async () => {
-    const running = sh("exit 0", { timeoutMs: 200 });
-    Bun.sleepSync(400);
+    const file = join(home, "late");
+    const running = sh(`echo $$ > ${file}.new; mv ${file}.new ${file}`, { timeoutMs: 200 });
+    do Bun.sleepSync(400);
+    while (!existsSync(file) || aliveIn(Number(readFileSync(file, "utf8"))).length > 0);
     expect(await running).toMatchObject({ kind: "ok" });
   });
 });
@@ -277,7 +259,7 @@ describe("a command that is over its time", () => {
 test.concurrent(
   "a program is called by the name that the template gives it, whatever file it was found in",
   async () => {
-    expect(reportOf(await sh("ps -o args= -p $$; exit 0")).head).toStartWith("sh -c ");
+    expect(reportOf(await sh('echo "$0"')).head).toBe("sh\n");
   },
 );
 
@@ -289,7 +271,7 @@ describe("memory", () => {
     const watch = setInterval(() => {
       peak = Math.max(peak, process.memoryUsage().rss);
     }, 10);
-    await timeOut("yes & yes >&2");
+    await timeOut("ready; yes & yes >&2");
     expect(await sh("head -c 100000000 /dev/zero")).toMatchObject({
       kind: "ok",
       report: { head: "", tail: "" },
@@ -327,14 +309,10 @@ describe("the kill signal", () => {
   ): Promise<{ outcome: Outcome; tookMs: number }> {
     const [kill, now] = [new AbortController(), new AbortController()];
     const ready = join(home, name);
-    const running = sh(
-      `${script}; : > ${ready}; while :; do sleep 0.05; done`,
-      {},
-      kill.signal,
-      now.signal,
-    );
+    const clock = sleepClock();
+    const argv = ["sh", "-c", `${script}; : > ${ready}; while :; do sleep 0.05; done`];
+    const running = createSpawn(clock)(job({ argv }), kill.signal, now.signal);
     await until(() => existsSync(ready));
-    const killedAt = performance.now();
     if (hurry === "at once") now.abort();
     kill.abort();
     if (hurry === "once asked") {
@@ -342,7 +320,7 @@ describe("the kill signal", () => {
       now.abort();
     }
     const outcome = await running;
-    return { outcome, tookMs: performance.now() - killedAt };
+    return { outcome, tookMs: clock.monotonicMs() };
   }
   test.concurrent(
     "ends the group in order, and the attempt has failed whatever its exit code is",

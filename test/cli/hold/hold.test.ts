@@ -79,7 +79,7 @@ test("hold --until ends at a local time, and a past time leaves the hold as it i
   await place.here([...hold, "dawn"], { code: 2, stderr: /--until .*dawn/ });
   await place.here(["hold", "--until", "07:00"], { code: 2, stderr: /requires --to/ });
   const [{ ends_at } = {}] = await place.look(["hold"]);
-  expect(ends_at).toBe(4_070_930_400);
+  expect(ends_at).toBe(Date.parse(`${later}+01:00`) / 1_000);
   expect(await place.look(["run", "--once"])).toMatchObject([{ attempted: 0 }]);
 });
 

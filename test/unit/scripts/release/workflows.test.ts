@@ -10,7 +10,7 @@ const ROOT = join(import.meta.dir, "../../../..");
 
 /** These prepare a machine, or carry files between jobs. */
 const ACTIONS = /^(?:actions\/(?:checkout|(?:up|down)load-artifact)|mamba-org\/setup-micromamba)@/;
-const PREPARATIONS = ["chown -R root:root .", "brew install tmux"];
+const PREPARATIONS = ["chown -R root:root .", "brew install tmux", "sudo rm /usr/bin/ps"];
 
 test.each(["check", "release"])(
   "the workflow %s prepares its machines, and otherwise calls only scripts of this repository",

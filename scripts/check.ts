@@ -25,7 +25,7 @@ const SOURCES = [
 /** A test that takes longer is ended as hanging. */
 const TEST_TIMEOUT_MS = 60_000;
 /** A step that takes longer is ended as hanging. */
-const STEP_TIMEOUT_MS = 900_000;
+const STEP_TIMEOUT_MS = group === "slow" ? 2_400_000 : 900_000;
 
 /**
  * Turns off features that only help processes that live for minutes. This saves a fifth of the

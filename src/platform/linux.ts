@@ -67,7 +67,7 @@ export interface Process {
   readonly group: string;
   readonly name: string;
   readonly args: string;
-  /** The path of its terminal; empty if it has none. */
+  /** The path by which outbox reaches its terminal; empty if it has none. */
   readonly terminal: string;
   readonly isForeground: boolean;
   /** Whether it has opened the terminal for more than output; undefined if that is unknown. */
@@ -77,26 +77,47 @@ export interface Process {
 /** The device number of /dev/pts. */
 const PTS_MAJOR = 136;
 
-/** Returns the processes that have a pseudo-terminal, unless they have ended or are stopped. */
+const PTS = /^\/dev\/pts\/\d+$/;
+
+/** Returns the processes with their pseudo-terminals, unless they have ended or are stopped. */
 export function terminalProcesses(): Process[] {
   const names = hasOwnProc() ? nodeFs().readdirSync("/proc") : [];
   return names.flatMap((pid) => {
     const stat = /^\d+$/.test(pid) ? statOf(pid) : null;
-    const [state = "Z", parent = "", group = "", , tty, front] = stat ?? [];
+    const [state = "Z", parent = "", group = "", session = "", tty, front] = stat ?? [];
+    if (/[ZT]/.test(state)) return [];
     const [device, stdin] = [Number(tty), linkIn(`/proc/${pid}/fd/0`)];
     const minor = (device & 0xff) | ((device >> 12) & 0xfff00);
     const controlling = ((device >> 8) & 0xfff) === PTS_MAJOR ? `/dev/pts/${minor}` : "";
-    const terminal = stdin?.match(/^\/dev\/pts\/\d+$/)?.[0] ?? controlling;
-    if (terminal === "" || /[ZT]/.test(state)) return [];
-    const [name = "", args = ""] = ["comm", "cmdline"].map((file) =>
+    const path = stdin?.match(PTS)?.[0] ?? controlling;
+    const [name = "", args = ""] = (path === "" ? [] : ["comm", "cmdline"]).map((file) =>
       readText(`/proc/${pid}/${file}`)?.replaceAll("\0", " ").trim(),
     );
     // A pager reads a pipe, and opens the terminal next.
     const inputs = [stdin, linkIn(`/proc/${pid}/fd/3`)];
-    const hasInput = stdin ? inputs.includes(terminal) || inputs.includes("/dev/tty") : undefined;
-    const isForeground = group === front || terminal !== controlling;
+    const hasInput = stdin ? inputs.includes(path) || inputs.includes("/dev/tty") : undefined;
+    const isForeground = group === front || path !== controlling;
+    const isForeign = path !== "" && hasForeignTerminal(path === stdin ? pid : session);
+    const terminal = isForeign ? `/proc/${session}/root${path}` : path;
     return { pid, parent, group, name, args, terminal, isForeground, hasInput };
   });
+}
+
+/**
+ * Whether the terminal of a process is known to lie in another /dev/pts than ours. Each container
+ * has its own, with the same names in it. Of another user's process, only the mounts can be read.
+ */
+function hasForeignTerminal(pid: string): boolean {
+  const deviceOf = (path: string): number | null => orNull(() => nodeFs().statSync(path).dev);
+  const mountOf = (of: string): string | null =>
+    readText(`/proc/${of}/mountinfo`)
+      ?.split("\n")
+      .map((line) => line.split(" "))
+      .findLast((fields) => fields[4] === "/dev/pts")?.[2] ?? null;
+  const stdin = `/proc/${pid}/fd/0`;
+  const path = linkIn(stdin) ?? "";
+  const [its, ours] = PTS.test(path) ? [stdin, path].map(deviceOf) : [pid, "self"].map(mountOf);
+  return its !== null && ours !== null && its !== ours;
 }
 
 /** Whether this process is in the foreground of its terminal. */

@@ -2,7 +2,14 @@
  * Reads the screen of a program that has no profile. It is ready only if nothing but a prompt is in
  * front of the cursor, and no question is open. It holds the ping only if that stands alone there.
  */
-import { draftAbove, type Prompt, promptIn } from "./prompts.ts";
+import {
+  draftAbove,
+  draftInFrame,
+  frameAround,
+  type Prompt,
+  promptIn,
+  tightFrame,
+} from "./prompts.ts";
 import {
   ANSWER,
   asks,
@@ -16,7 +23,7 @@ import {
 } from "./questions.ts";
 import { type Cell, type Reading, type Screen, squash, textOf } from "./screen.ts";
 
-const COLLAPSED = /\[pasted[^[\]]*\](?:#\d+)?$/i;
+const COLLAPSED = /\[paste[^[\]]*\](?:#\d+)?$/i;
 const SHELL_MODE = /^!|^shell mode/i;
 
 /** A place between two columns. Its row is counted from 1. */
@@ -31,8 +38,10 @@ export function readAnyProgram(screen: Screen, text: string, before: string): Re
   const { at } = page;
   const caret = caretOf(screen, page);
   const prompt = lowestPrompt(page, caret);
+  const frame = frameAround(page, caret.y);
   // Some programs leave the cursor below their input box, and draw none in it.
   const isParked =
+    frame === null &&
     caret.x === 0 &&
     !screen.isLineMode &&
     (!screen.cursor.isVisible || isFramed(page, prompt)) &&
@@ -46,7 +55,11 @@ export function readAnyProgram(screen: Screen, text: string, before: string): Re
     const question = findQuestion(pageOf(screen), end.y + 1, at(head - 1).isRule);
     return question ?? { state: isShell ? "shell" : "typed", quote: at(end.y).text };
   }
-  const question = findQuestion(page, findStart(page, prompt), at(prompt - 1).isRule);
+  // What is above a box is history, also if no glyph in the box marks the prompt.
+  const question =
+    frame !== null && prompt < frame.top
+      ? findQuestion(page, frame.top + 1, true)
+      : findQuestion(page, findStart(page, prompt), at(prompt - 1).isRule);
   if (question !== null) return question;
   const y = isParked && prompt > 0 ? prompt : caret.y;
   const quote = at(y).text;
@@ -60,6 +73,10 @@ export function readAnyProgram(screen: Screen, text: string, before: string): Re
   const isVisible = screen.cursor.isVisible || hasPlaceholder;
   if (draft > 0 || (kind === "unmarked" && !isVisible))
     return { state: "draft", quote: at(draft || y).text };
+  // A placeholder that wraps begins in the cursor's row.
+  const isRowEmpty = squash(inked(screen.cells[y - 1]?.slice(caret.x))) === "";
+  const below = isRowEmpty ? inputBelow(screen, page, y, inked) : 0;
+  if (below > 0) return { state: "draft", quote: at(below).text };
   const isOnText = squash(inked(screen.cells[y - 1]?.slice(caret.x, caret.x + 2))) !== "";
   return { state: isOnText && !hasPlaceholder ? "unsure" : "ready", quote };
 }
@@ -69,6 +86,14 @@ export function hasFramedInput(screen: Screen): boolean {
   const page = pageOf(screen);
   const { y } = caretOf(screen, page);
   return isFramed(page, page.at(y).text === "" && !page.at(y - 1).isRule ? y - 1 : y);
+}
+
+/** Whether the text behind the cursor is in a box, and lacks the colour of a placeholder. */
+export function hasInputBehindCursor(screen: Screen): boolean {
+  const page = pageOf(screen);
+  const { x, y } = caretOf(screen, page);
+  const behind = screen.cells[y - 1]?.slice(x, x + 2) ?? [];
+  return frameAround(page, y) !== null && !behind.some(({ hasColor }) => hasColor);
 }
 
 /** A program may draw a cursor of its own, and leave that of the terminal behind its output. */
@@ -88,16 +113,14 @@ function inked(cells: readonly Cell[] = []): string {
   return cells.map(({ text, isFaint }) => (isFaint ? " " : text)).join("");
 }
 
-/** Whether the block of text around a row lies between two rules. */
-function isFramed({ at }: Page, y: number): boolean {
-  let [top, bottom] = [y - 1, y + 1];
-  while (at(top).text !== "") top--;
-  while (at(bottom).text !== "") bottom++;
-  return at(top).isRule && at(bottom).isRule;
+function isFramed(page: Page, y: number): boolean {
+  return tightFrame(page, y) !== null;
 }
 
 /** In line mode, the rows above have been sent, unless the line has wrapped. */
 function continued(screen: Screen, page: Page, y: number, front: string): number {
+  const frame = frameAround(page, y);
+  if (frame !== null) return draftInFrame(page, frame, y, front);
   const isWrapped = front !== "" && screen.cells[y - 2]?.length === screen.width;
   if (isWrapped && promptIn(front) === "unmarked" && /\p{L}/u.test(page.at(y - 1).text))
     return y - 1;
@@ -154,15 +177,20 @@ function standsAlone(
 }
 
 /** A hint is fainter than the input, names a command's arguments, or stands far to the right. */
-function hasTextBehind({ cells }: Screen, page: Page, { x, y }: Place): boolean {
-  const [row = [], below = []] = cells.slice(y - 1);
+function hasTextBehind(screen: Screen, page: Page, { x, y }: Place): boolean {
+  const row = screen.cells[y - 1] ?? [];
   const read = row[x - 1]?.isFaint === true ? textOf : inked;
   const hasHint =
     read === inked && row[x + 1]?.isFaint === true && /\w/.test(row[x + 1]?.text ?? "");
   const behind = read(row.slice(hasHint ? x + 1 : x)).replace(/(?: {5}|[│┃║]).*/, "");
   const isUsage = /^ [<[]/.test(behind) && /(?:^|\s)\/\S+$/.test(textOf(row.slice(0, x)));
-  if (squash(behind, true) !== "" && !isUsage) return true;
-  return isFramed(page, y) && !page.at(y + 1).isRule && squash(read(below)) !== "";
+  return (squash(behind, true) !== "" && !isUsage) || inputBelow(screen, page, y, read) > 0;
+}
+
+/** Returns the first row below `y` that has input, in the box around `y`; else 0. */
+function inputBelow({ cells }: Screen, page: Page, y: number, read: typeof textOf): number {
+  const bottom = frameAround(page, y)?.bottom ?? 0;
+  return cells.findIndex((row, at) => at >= y && at + 1 < bottom && squash(read(row)) !== "") + 1;
 }
 
 /** Returns the row that separates the history above it from what is open below it, or 0. */

@@ -18,7 +18,8 @@ export interface Sight extends Receiver {
   readonly isBoxed: boolean;
   /** Whether input is waiting in a terminal; undefined if that cannot be examined. */
   readonly hasUnread: boolean | undefined;
-  readonly hasReader: boolean;
+  /** Whether a program is blocked in a read; undefined without /proc, as on macOS. */
+  readonly hasReader: boolean | undefined;
 }
 
 export class Pane {
@@ -115,20 +116,27 @@ export class Pane {
   private sight(id: string): Sight {
     const tty = this.format("#{?pane_dead,/dev/null,#{pane_tty}}", id);
     const screen = this.capture(id);
-    const isBoxed = Boolean(recognise(screen)?.findBox(screen)) || hasFramedInput(screen);
+    const profile = recognise(screen);
+    const isBoxed = Boolean(profile?.findBox(screen)) || hasFramedInput(screen);
     // An agent may keep a shell in a second terminal too, but shows a prompt of its own.
     const isShellLike = /[$#%]$/.test(screen.rows[screen.cursor.y] ?? "");
     const mayRelay = !isBoxed && (terminalState(tty)?.hasSignals !== true || isShellLike);
-    const receiver = receiverOf(tty === "/dev/null" ? [] : this.processes(tty), tty, mayRelay);
+    const inProc = terminalProcesses();
+    const hasProc = inProc.some(({ terminal }) => terminal === tty);
+    const processes = hasProc || tty === "/dev/null" ? inProc : this.listedByPs();
+    const receiver = receiverOf(processes, tty, mayRelay, {
+      isBoxed,
+      showsAgent: isBoxed || profile !== null,
+      isInTerminalMode: screen.rows.at(-1)?.startsWith("-- TERMINAL --") === true,
+    });
     const states = receiver.terminals.map(terminalState);
-    const { isLineMode, hasReader = false } = states.at(receiver.isKnown ? 0 : -1) ?? {};
-    const hasUnread = states.some((state) => state?.hasUnread) || states[0]?.hasUnread;
+    const state = states.at(receiver.isKnown ? 0 : -1);
+    const [isLineMode, hasReader] = [state?.isLineMode, hasProc ? state?.hasReader : undefined];
+    const hasUnread = states.some((each) => each?.hasUnread) || states[0]?.hasUnread;
     return { ...receiver, screen: { ...screen, isLineMode }, isBoxed, hasUnread, hasReader };
   }
 
-  private processes(tty: string): readonly Process[] {
-    const found = terminalProcesses();
-    if (found.some(({ terminal }) => terminal === tty)) return found;
+  private listedByPs(): readonly Process[] {
     const { success, stdout, stderr } = this.run(["ps", ...PS]);
     if (success) return parseProcesses(stdout.toString());
     const [why] = stderr.toString().split("\n");

@@ -1,20 +1,28 @@
 /** Tells a prompt from a draft by its shape, on the screen of any program. */
-import { GLYPH, type Page } from "./questions.ts";
+import { GLYPH, type Page, type Row } from "./questions.ts";
 
 const MAX_LENGTH = 40;
 const FRAME = /^ *(?:[│┃║▌▍▎▏▐|] *)?/;
 
 /** A tag is a mark, as in `(Pdb) `, unless it leads up to one, as in `[main] agent> `. */
 const TAG = String.raw`(?:\([^()]*\)|\[[^[\]]*\]|<\w+>|\p{Emoji_Presentation})`;
-const LEADING_TAG = String.raw`${TAG}(?=\S| (?:\S* ?[>❯›»$#]|[Yy]ou:|[Uu]ser:|[[(:]))`;
+const LEADING_TAG = String.raw`${TAG}(?=\S| (?:[\d.]+% )?(?:\S* ?[>❯›»$#]|[Yy]ou:|[Uu]ser:|[[(:]))`;
+/** A percentage, as in `[developer] 2% > `, is a word of the label if a mark follows. */
+const PERCENT = String.raw`(?<=(?:^| )[\d.]+)%(?= (?:\S+ )?\S?[>❯›»$#])`;
 /** Punctuation inside a name, as in `me@gpt-4.1:~/shop> `, is no mark. */
-const LABEL = String.raw`(?:[\p{L}\p{M}\p{N} ]|[_.@/~'-](?=\S)|:(?=[~/\w]\S*[>$])|${LEADING_TAG})*`;
+const LABEL = String.raw`(?:[\p{L}\p{M}\p{N} ]|[_.@/~'-](?=\S)|:(?=[~/\w]\S*[>$])|${PERCENT}|${LEADING_TAG})*`;
 const MARK = String.raw`(?:${TAG}|[^\p{L}\p{N} ]+)`;
 const MARKED = new RegExp(`^${LABEL}${MARK}(?: +|(?<![.,;?]))$`, "u");
 const UNMARKED = /^[\p{L}\p{M}\p{N} ]+ $/u;
 
 /** A row that begins with a prompt. A label with a colon is more often output. */
 const HEAD = /^(?:[^\p{L}\p{N}\s-]{1,3}|\P{ASCII})(?: |$)/u;
+
+/** All that an empty input box may hold: a symbol, but not one with which drafts begin. */
+const BOX_GLYPH = new RegExp(
+  String.raw`^(?:${GLYPH.source}|[$#%λ]|(?!\p{ASCII}|\p{Emoji_Presentation})\p{S})?$`,
+  "u",
+);
 
 /** `unmarked` is a label such as `You `, which may just as well be a draft. */
 export type Prompt = "empty" | "marked" | "unmarked";
@@ -62,5 +70,50 @@ export function draftAbove({ at }: Page, y: number, front: string, isWrapped: bo
       if (GLYPH.test(text)) break;
     }
   }
+  return 0;
+}
+
+/** The rows of the two rules around an input box. */
+export interface Frame {
+  readonly top: number;
+  readonly bottom: number;
+}
+
+/** A shorter rule, such as `---`, is part of a text. */
+const MIN_RULE = 10;
+
+/** Returns the rules that directly enclose the block of text around a row. */
+export function tightFrame({ at }: Page, y: number): Frame | null {
+  let [top, bottom] = [y - 1, y + 1];
+  while (at(top).text !== "") top--;
+  while (at(bottom).text !== "") bottom++;
+  return at(top).isRule && at(bottom).isRule ? { top, bottom } : null;
+}
+
+/** Returns the rules around a row. A draft can have empty rows, so equal rules count from afar. */
+export function frameAround(page: Page, y: number): Frame | null {
+  const { at, height } = page;
+  // Two rules may also be the edges of two other boxes.
+  const isOpening = (row: number): boolean => !/^ *[╰└╚]/.test(at(row).raw);
+  const widths = Array.from({ length: height + 1 }, (_, row) =>
+    at(row).isRule ? Bun.stringWidth(at(row).raw.trimEnd()) : 0,
+  );
+  for (const [bottom, width] of widths.entries()) {
+    const top = bottom > y && width >= MIN_RULE ? widths.lastIndexOf(width, y - 1) : -1;
+    if (top > 0 && isOpening(top)) return { top, bottom };
+  }
+  const tight = tightFrame(page, y);
+  return tight !== null && isOpening(tight.top) ? tight : null;
+}
+
+/**
+ * Returns the first row of a box that holds input, up to the row `y`; else 0. Between two rules,
+ * everything but a glyph is input.
+ * @param front the start of that row
+ */
+export function draftInFrame({ at }: Page, { top }: Frame, y: number, front: string): number {
+  const textIn = ({ isRule, raw, text }: Row): string => (isRule ? raw : text);
+  for (let row = top + 1; row <= y; row++)
+    if (!BOX_GLYPH.test(row < y ? textIn(at(row)) : front.replace(FRAME, "").trim())) return row;
   return 0;
 }

@@ -6,12 +6,14 @@ const EDITOR =
   /^(?:[gnr]?vi(?:m|ew|mdiff|s)?|e[dx]|editor|r?nano|pico|emacs(?:client)?|hx|helix|micro|kak|joe|jed|mg|ne|zile|mcedit|less|more|most|pager)(?:\.(?:basic|tiny|nox|gtk3)|-(?:nox|gtk|[\d.]+))?$/i;
 /** These pass keys on to a program that cannot be seen from here. */
 const GATEWAY =
-  /^(?:su|sudo|doas|ssh|mosh-client|docker|podman|kubectl|tmux(?::.*)?|screen|script)$/;
+  /^(?:su|sudo|doas|ssh|autossh|sshpass|mosh-client|docker|podman|kubectl|tmux(?::.*)?|screen|script)$/;
+/** These gateways may instead leave the terminal to their child. */
+const LAUNCHER = /^(?:su|sudo|doas)$/;
 const RELAY = /^(?:zellij|dtach|abduco|telnet|et|lxc|incus|nerdctl|machinectl|adb)$/;
 const TOOL = /^(?:man|git|lazygit|tail|watch|[bh]?top)$/;
 const AGENT = /^(?:\S*(?:node|bun) )?(?:\S*\/)?(?:claude|codex|gemini|opencode)(?: |$)/;
 /** The arguments of a shell that does not read its commands from the terminal. */
-const SCRIPTED = / -[a-z]*c |^\S*sh (?:-[eluvx]+ )*[^-+]/;
+const SCRIPTED = / -[a-z]*c |^\S*sh (?:-[efluvx]+ |-[eux]*o \w+ |--(?:login|no\w+) )*[^-+]/;
 
 export const ONLY_A_SHELL = "no agent is running, only a shell";
 
@@ -30,39 +32,122 @@ export interface Receiver {
   readonly isUnderShell: boolean;
 }
 
-/** @param mayRelay whether a program with a second terminal may be passing the keys on to it */
-export function receiverOf(all: readonly Process[], terminal: string, mayRelay: boolean): Receiver {
+/** What the screen adds to the processes. */
+export interface Signs {
+  /** Whether the cursor is in an input box. */
+  readonly isBoxed?: boolean;
+  /** Whether it shows an input box, or any view of an agent that has a profile. */
+  readonly showsAgent?: boolean;
+  /** Whether Neovim says that it passes the keys on to the terminal under its cursor. */
+  readonly isInTerminalMode?: boolean;
+}
+
+/** A terminal's foreground. */
+interface Front extends Signs {
+  readonly processes: readonly Process[];
+  /** Those that are no shells. */
+  readonly programs: readonly Process[];
+  /** Those that are agents with a profile. */
+  readonly known: readonly Process[];
+  /** What a known agent has started, such as the ssh of `git push`. */
+  readonly tools: readonly Process[];
+}
+
+/**
+ * @param mayRelay whether a program with a second terminal may be passing the keys on to it
+ * @param outerTools the tools of an agent in an outer terminal
+ */
+export function receiverOf(
+  all: readonly Process[],
+  terminal: string,
+  mayRelay: boolean,
+  signs: Signs = {},
+  outerTools: readonly Process[] = [],
+): Receiver {
   const here = all.filter((each) => each.terminal === terminal);
-  const front = here.filter(({ isForeground }) => isForeground);
-  const programs = front.filter(({ name }) => !SHELL.test(name) && name !== "sleep");
-  const agent = programs.find(({ name }) => !GATEWAY.test(name) && !(mayRelay && RELAY.test(name)));
-  const editor = programs.find(({ name, hasInput }) => EDITOR.test(name) && hasInput !== false);
-  // A shell that waits for its child has only launched it.
-  const isAtShell = front
-    .filter(({ pid }) => !front.some(({ parent, hasInput }) => parent === pid && hasInput))
-    .some((each) => each.hasInput === true && SHELL.test(each.name) && takesCommands(each));
-  const children = all.filter(
-    ({ parent }) => mayRelay && programs.some(({ pid }) => pid === parent),
+  const processes = here.filter(({ isForeground }) => isForeground);
+  const programs = processes.filter(({ name }) => !SHELL.test(name) && name !== "sleep");
+  const known = programs.filter(({ args }) => AGENT.test(args));
+  const tools = [...outerTools, ...descendants(all, known)];
+  const front = { ...signs, processes, programs, known, tools };
+  const gateways = programs.filter(
+    ({ name }) => GATEWAY.test(name) || (mayRelay && RELAY.test(name)),
   );
+  const agent = programs.find((each) => !gateways.includes(each));
+  const editor = programs.find(({ name, hasInput }) => EDITOR.test(name) && hasInput !== false);
   const others = all.filter((each) => each.terminal !== terminal);
-  const inner = [...new Set(children.map((child) => child.terminal))]
-    .filter((other) => other !== terminal && other !== "")
-    .map((other) => receiverOf(others, other, true))
-    // A tool that an agent runs in a terminal of its own may be no more than `sh -c "sleep 9"`.
-    .filter(({ refusal, isUnderShell }) => refusal !== ONLY_A_SHELL || isUnderShell);
-  const own = editor && `${editor.name} would receive the text; close it`;
-  const shell = agent === undefined || isAtShell ? ONLY_A_SHELL : null;
+  const receiversOf = (started: readonly Process[]): Receiver[] =>
+    [...new Set(started.map((each) => each.terminal))]
+      .filter((other) => other !== terminal && other !== "")
+      .map((other) => receiverOf(others, other, true, {}, tools));
+  const children = all.filter(({ parent }) => mayRelay && programs.some(hasPid(parent)));
+  const inner = editor
+    ? receiversOf(descendants(all, [editor]))
+    : // A tool that an agent runs in a terminal of its own may be no more than `sh -c "sleep 9"`.
+      receiversOf(children).filter((each) => each.refusal !== ONLY_A_SHELL || each.isUnderShell);
+  const gateway = gateways.find((each) => mayPassOn(each, front))?.name.replace(/:.*/, "");
+  const isKnown = known.length > 0 || inner.some((each) => each.isKnown);
+  const refusals = [
+    editor && editorRefusal(editor.name, inner, signs),
+    processes.some((each) => isAtPrompt(each, front)) && ONLY_A_SHELL,
+    gateway &&
+      `${gateway} passes the keys on to a program that wake cannot see; ` +
+        `start the agent without ${gateway}, or run tmux and outbox where the agent runs`,
+    agent === undefined && ONLY_A_SHELL,
+    ...(editor ? [] : inner.map(({ refusal }) => refusal)),
+  ];
   return {
-    refusal: own ?? shell ?? inner.find(({ refusal }) => refusal !== null)?.refusal ?? null,
-    hasProgram: programs.some(({ name }) => !EDITOR.test(name) && !TOOL.test(name)),
+    refusal: refusals.find((refusal) => typeof refusal === "string") ?? null,
+    hasProgram: isKnown || programs.some(({ name }) => !EDITOR.test(name) && !TOOL.test(name)),
     group: agent?.group ?? "",
     terminals: [terminal, ...inner.flatMap(({ terminals }) => terminals)],
-    isKnown: programs.some(({ args }) => AGENT.test(args)) || inner.some(({ isKnown }) => isKnown),
+    isKnown,
     isUnderShell:
       here.some(
         (each) => takesCommands(each) || /; *(?:exec )?\S*(?:sh|SHELL)\b/.test(each.args),
       ) || inner.some(({ isUnderShell }) => isUnderShell),
   };
+}
+
+/** Whether it is a shell that waits for a command. One that waits for its child has launched it. */
+function isAtPrompt(shell: Process, { processes, programs, known, showsAgent }: Front): boolean {
+  // If its input is unknown, it has the terminal, unless a program keeps it as a helper.
+  const hasInput = shell.hasInput ?? !programs.some(hasPid(shell.parent));
+  // A leftover job is its child too, so only an agent that the screen shows is taken for a reader.
+  const isReader = (child: Process): boolean =>
+    child.parent === shell.pid &&
+    (child.hasInput ?? (showsAgent === true && known.includes(child)));
+  return SHELL.test(shell.name) && takesCommands(shell) && hasInput && !processes.some(isReader);
+}
+
+/** Whether a gateway may get the keys. Another process may be feeding it through a pipe. */
+function mayPassOn(gateway: Process, { processes, known, tools, showsAgent }: Front): boolean {
+  const { name, pid, hasInput } = gateway;
+  if (LAUNCHER.test(name) && processes.some(({ parent }) => parent === pid)) return false;
+  if (tools.includes(gateway)) return hasInput === true && takesCommands(gateway);
+  return !showsAgent || (hasInput ?? known.length === 0);
+}
+
+/** Returns null if the editor passes the keys on to an agent in one of its terminals. */
+function editorRefusal(name: string, inner: readonly Receiver[], signs: Signs): string | null {
+  const agents = inner.filter((each) => each.refusal === null && (each.isKnown || signs.isBoxed));
+  if (agents.length === 0) return `${name} would receive the text; close it`;
+  if (signs.isInTerminalMode && (signs.isBoxed || agents.length === inner.length)) return null;
+  return (
+    `${name} may keep the keys from the agent in its terminal; give the agent its own pane, ` +
+    `or leave the cursor in its input box while Neovim shows "-- TERMINAL --"`
+  );
+}
+
+function descendants(all: readonly Process[], parents: readonly Process[]): Process[] {
+  const tree = new Set(parents);
+  // A set visits what is added while it is walked.
+  for (const { pid } of tree) for (const each of all) if (each.parent === pid) tree.add(each);
+  return [...tree].slice(parents.length);
+}
+
+function hasPid(pid: string): (each: Process) => boolean {
+  return (each) => each.pid === pid;
 }
 
 function takesCommands({ name, args, hasInput }: Process): boolean {
@@ -77,9 +162,10 @@ export const PS = [
   ..."pid ppid pgid stat tty args".split(" ").flatMap((key) => ["-o", `${key}=`]),
 ];
 
+/** A name may end in brackets, like that of the terminal wrapper `zsh (kiro-cli-term)`. */
 export function parseProcesses(listed: string): Process[] {
   const rows = listed.matchAll(
-    /^ *(\d+) +(\d+) +(\d+) +([^ZT\s]\S*) +(\S+) +(-?(?:\S*\/)?(\S+).*)/gm,
+    /^ *(\d+) +(\d+) +(\d+) +([^ZT\s]\S*) +(\S+) +(-?(?:\S*\/)?(\S+(?: \([\w-]+\))?).*)/gm,
   );
   return [...rows].map(
     ([, pid = "", parent = "", group = "", state = "", tty = "", args = "", name = ""]) => {

@@ -5,6 +5,7 @@ export interface Cell {
   readonly text: string;
   /** Dim or grey, like a placeholder. */
   readonly isFaint: boolean;
+  readonly hasColor: boolean;
   readonly isBold: boolean;
   readonly isInverse: boolean;
 }
@@ -39,27 +40,30 @@ type State = "ready" | "typed" | "draft" | "unsure" | "shell" | "limit" | "quest
 const TOKEN = /\p{Cc}\[([\d;:]*)m|\p{Cc}\]8;\P{Cc}*\p{Cc}\\?|\p{Cc}|(.\p{M}*)/gu;
 const STYLE = /[345]8;(?:5;\d+|2;\d+;\d+;\d+)|[\d:]+/g;
 const GREY = /^(?:90|38;5;(?:8|24\d)|38;2;(9\d|1[0-7]\d);\1;\1)$/;
+/** These take no column. A joiner belongs to its emoji, and a soft hyphen is drawn. */
+const ZERO_WIDTH = /(?![\u200d\u00ad])\p{Cf}/gu;
 
 /** The format of the line before the rows that `parseScreen` reads. */
 export const HEADER = "#{pane_width} #{cursor_x} #{cursor_y} #{cursor_flag}";
 
 /** @param captured a header, and the output of `capture-pane -e`, whose styles outlast a row */
 export function parseScreen(captured: string): Screen {
-  const [header = "", ...lines] = captured.split("\n");
+  const [header = "", ...lines] = captured.replace(ZERO_WIDTH, "").split("\n");
   const [width = 0, x = 0, y = 0, flag] = header.split(" ").map(Number);
-  let [isDim, isGrey, isBold, isInverse] = [false, false, false, false];
+  let [isDim, isBold, isInverse, color] = [false, false, false, "0"];
   const carets: { x: number; y: number }[] = [];
   const cells = lines.map((line, y) => {
     const row = [...line.matchAll(TOKEN)].flatMap(([, styles, text]): Cell[] => {
       for (const code of styles === undefined ? [] : (styles.match(STYLE) ?? ["0"])) {
         if (code === "0" || code === "22") isDim = isBold = false;
-        if (/^(?:0|[39]\d)(?:;|$)/.test(code)) isGrey = GREY.test(code);
+        if (/^(?:0|[39]\d)(?:;|$)/.test(code)) color = code;
         isBold ||= code === "1";
         isDim ||= code === "2";
         if (/^(?:0|2?7)$/.test(code)) isInverse = code === "7";
       }
       if (text === undefined) return [];
-      const cell = { text, isFaint: isDim || isGrey, isBold, isInverse };
+      const hasColor = color !== "0" && color !== "39";
+      const cell = { text, isFaint: isDim || GREY.test(color), hasColor, isBold, isInverse };
       return Bun.stringWidth(text) > 1 ? [cell, { ...cell, text: "" }] : [cell];
     });
     const [first, second] = row.filter((cell) => cell.isInverse && cell.text !== "");
@@ -79,6 +83,6 @@ export function textOf(cells: readonly Cell[]): string {
 
 /** Removes what a layout adds, so that wrapping does not matter, and emoji, which tmux may drop. */
 export function squash(text: string, keepsEmoji = false): string {
-  const flat = text.replace(/[\s|\u2500-\u259f]|\^\[\[20[01]~/g, "");
+  const flat = text.replace(ZERO_WIDTH, "").replace(/[\s|\u2500-\u259f]|\^\[\[20[01]~/g, "");
   return keepsEmoji ? flat : flat.replace(/[\u{10000}-\u{3ffff}]|\ufe0f|\u200d/gu, "");
 }

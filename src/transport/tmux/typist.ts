@@ -4,7 +4,7 @@ import { shortened } from "../../core/format.ts";
 import { sha256 } from "../../platform/hash.ts";
 import { discardUnread } from "../../platform/terminal.ts";
 import { type Profile, readBox, recognise } from "./agents.ts";
-import { readAnyProgram } from "./any_program.ts";
+import { hasInputBehindCursor, readAnyProgram } from "./any_program.ts";
 import { type Pane, type Sight, unlessRefused } from "./pane.ts";
 import { type Reading, type Screen, squash } from "./screen.ts";
 
@@ -66,7 +66,7 @@ export class Typist {
       if (view.state === "limit") return { isTaken: false, screen: view.screen };
       if (view.state !== "typed") this.pasteText(view, id);
     }
-    const typed = isEntered ? view : await this.awaitText();
+    const typed = isEntered ? view : await this.awaitText(id);
     if (!isEntered) this.pane.press("Enter");
     await this.awaitTaken(typed, id);
     this.pane.set(PASTE, null);
@@ -86,9 +86,9 @@ export class Typist {
   }
 
   private pasteText(view: View, id: string): void {
-    const { state, quote, isKnown } = view;
+    const { state, quote, isKnown, screen } = view;
     // The placeholders of known agents are faint, or keep a distance from the cursor.
-    if (state === "draft" || (state === "unsure" && isKnown))
+    if (state === "draft" || (state === "unsure" && (isKnown || hasInputBehindCursor(screen))))
       throw this.pane.failure(`the prompt holds text that was not sent: ${shortened(quote)}`);
     // If nothing has changed since the last paste, the agent may still read that one.
     const unread = this.sumOfView(view, id);
@@ -103,7 +103,7 @@ export class Typist {
     return sumOf(`${id} ${group} ${screen.isLineMode && hasReader} ${shown}`);
   }
 
-  private async awaitText(): Promise<View> {
+  private async awaitText(id: string): Promise<View> {
     const view = await this.until(({ state }) => /typed|limit/.test(state));
     const { state, quote, screen, hasReader } = view;
     const shown = state === "typed" ? sumOf(squash(quote)) : NOT_OURS;
@@ -111,7 +111,7 @@ export class Typist {
     if (state === "typed") return view;
     if (state === "ready" && screen.isLineMode && !hasReader) {
       // Output has buried the unfinished line, which would be joined with the next one.
-      view.terminals.forEach(discardUnread);
+      this.withdraw(view, id);
       throw this.pane.failure(NOT_READING);
     }
     const why = state === "limit" ? "a limit menu opened" : "the text did not appear at the prompt";
@@ -137,7 +137,7 @@ export class Typist {
       // A line-based program leaves the text on the screen, and only the cursor moves on.
       const isStill = Bun.deepEquals([screen.cursor, screen.rows], [cursor, rows]);
       const stays = holds && (view.isKnown || view.isBoxed || (isStill && state === "typed"));
-      isUnread = view.hasUnread ?? (!view.isKnown && (holds || quote === ""));
+      isUnread = view.hasUnread ?? (!view.isKnown && (holds || (quote === "" && !view.isBoxed)));
       gone = stays || isUnread ? 0 : gone + 1;
       if (gone > 0 || looks < PATIENCE.looks) continue;
       if (isUnread) throw this.leaveUnread(view, id);
@@ -149,11 +149,17 @@ export class Typist {
   /** The line may wait for a busy program, unless a shell would run it when that program ends. */
   private leaveUnread(view: View, id: string): Error {
     const mayWait = !view.isUnderShell || !view.screen.isLineMode;
-    if (!mayWait) view.terminals.forEach(discardUnread);
-    this.remember({ unread: mayWait ? sumOf(`${id} ${view.group}`) : this.sumOfView(view, id) });
+    if (mayWait) this.remember({ unread: sumOf(`${id} ${view.group}`) });
+    else this.withdraw(view, id);
     return this.pane.failure(
       `${NOT_READING}, so the ping ${mayWait ? "is unread" : "was withdrawn"}`,
     );
+  }
+
+  /** A retry waits until the program reads. Where that cannot be seen, it must type to find out. */
+  private withdraw(view: View, id: string): void {
+    view.terminals.forEach(discardUnread);
+    this.remember({ unread: view.hasReader === undefined ? "" : this.sumOfView(view, id) });
   }
 
   /** Pauses and looks until the view is the wanted one. Returns the last view in any case. */

@@ -30,6 +30,9 @@ describe("typing", () => {
 
   test.each([
     ["claude-no-color-draft", "", "not sent: abc def"],
+    ["pi-draft-newline", "", "not sent: delete the old"],
+    ["pi-draft-home", "", "not sent: delete the old"],
+    ["qwen-draft-home", "", "not sent: > delete the old"],
     ["claude-session-list", "", "Claude Code is not showing its prompt"],
     ["codex-limit", "go on", "did not appear"],
     ["codex-idle codex-tinted-draft", "go on", "holds other text"],
@@ -91,7 +94,7 @@ describe("typing", () => {
     expect(place.keys).toBe("<Escape>");
   });
 
-  test.each(["claude-reader", "gemini-reader", "gemini-minimal"])(
+  test.each(["claude-reader", "gemini-reader", "gemini-minimal", "pi", "qwen"])(
     "%s takes a ping",
     async (layout) => {
       using place = stage(`${layout}-idle ${layout}-pasted-short ${layout}-idle`);
@@ -101,6 +104,24 @@ describe("typing", () => {
       ]);
     },
   );
+
+  test("coloured text at the cursor may be a suggestion, which the paste replaces", async () => {
+    const suggestion = recorded("qwen-draft-home").replace("elete", "\u001b[38;5;103melete");
+    using place = new Stage(suggestion, recorded("qwen-pasted-short"), recorded("qwen-idle"));
+    expect(await place.outbox("wake work")).toMatchObject({ code: 0 });
+    expect(place.keys).toBe("go on<Enter>");
+  });
+
+  test.each([
+    ["claude-neovim", { code: 0 }, "go on<Enter>"],
+    ["claude-neovim-normal", failure("nvim may keep the keys"), ""],
+  ])("%s, whose server process has no terminal, gets %j", async (screen, result, keys) => {
+    const typed = recorded(screen).replace("120 2 ", "120 7 ").replace("❯\u00a0", "$&go on");
+    using place = new Stage(recorded(screen), typed, recorded(screen));
+    const listed = "7 1 7 S+ staged nvim\n8 7 8 Ss ?? nvim --embed\n9 8 9 Ss+ ttys009 claude";
+    writeFileSync(place.file("bin/ps"), `#!/bin/sh\necho '${listed}'\n`);
+    expect([await place.outbox("wake work"), place.keys]).toMatchObject([result, keys]);
+  });
 
   test("a ps that fails is named", async () => {
     using place = stage("claude-idle");

@@ -3,9 +3,11 @@ import { expect, test } from "bun:test";
 import { recognise } from "../../../../src/transport/tmux/agents.ts";
 import { parseScreen } from "../../../../src/transport/tmux/screen.ts";
 import { readScreen } from "../../../../src/transport/tmux/typist.ts";
-import { drawn, recorded } from "../../../fixtures/tmux/screens.ts";
+import { box, drawn, recorded } from "../../../fixtures/tmux/screens.ts";
 
 const LAYOUTS = ["claude-reader", "gemini-reader", "gemini-minimal"];
+/** These have a box between two rules, and no profile. */
+const FRAMED = ["pi", "qwen"];
 const GLYPHS = "> ❯ › » $ % # * → ▶ ➜ ◆ : λ".split(" ");
 const SEED = 1;
 
@@ -68,8 +70,64 @@ test.each(LAYOUTS)("in %s, the ping counts only if it stands alone", (name) => {
   );
 });
 
+test.each(FRAMED)("in the box of %s, everything but a glyph is input", (name) => {
+  const states = (screens: string, text?: string, before?: string): string[] =>
+    screens.split(" ").map((screen) => stateOf(recorded(`${name}-${screen}`), text, before));
+  expect(states("idle after-question")).toEqual(["ready", "ready"]);
+  expect(states("draft draft-newline pasted-lines")).toEqual(["draft", "draft", "draft"]);
+  expect(states("pasted-short draft-newline-pasted", "go on", "ready")).toEqual(["typed", "draft"]);
+  expect(states("pasted-wrapped", `${"word ".repeat(40)}end`, "ready")).toEqual(["typed"]);
+  expect(states("pasted-lines", `${"a\n".repeat(50)}b`, "ready")).toEqual(["typed"]);
+  expect(states("shell")).toEqual(["shell"]);
+});
+
+test("the dialogs of pi are no prompts", () => {
+  expect(["pi-model", "pi-settings"].map((name) => stateOf(recorded(name)))).toEqual([
+    "draft",
+    "question",
+  ]);
+});
+
+const RULE = "─".repeat(40);
+const framed = (input: string, history = "Done."): string =>
+  drawn(`${history}\n${RULE}\n${input}\n${RULE}\n~/shop`);
+
+const ONE_ROW = ["fix this: █", "fix █", "a b > █", "(later) █", "- █", "@█", "👍 █"];
+const ABOVE_CURSOR = ["one\n█", "one\n\n\n█", "one\n> █", "one\n---\n█", "---\n█"];
+const BELOW_CURSOR = ["█\none", "█\n\none", "> █\n  one"];
+
+test.each([...ONE_ROW, ...ABOVE_CURSOR, ...BELOW_CURSOR])(
+  "between two rules, %j is a draft, also with the ping",
+  (input) => {
+    expect(stateOf(framed(input))).toBe("draft");
+    expect(stateOf(framed(input.replace("█", "go on█")), "go on", "ready")).toBe("draft");
+  },
+);
+
+test.each(["Shall I go on?", " Which one?\n 1. Yes\n 2. No", "Delete it? (y/n)", "> done?"])(
+  "above two rules, %j is history",
+  (history) => {
+    for (const glyph of ["", " ", "> ", "❯ ", "→ ", "agent> "]) {
+      const states = [
+        stateOf(framed(`${glyph}█`, history)),
+        stateOf(framed(`${glyph}go on█`, history), "go on", "ready"),
+      ];
+      expect([glyph, ...states]).toEqual([glyph, "ready", "typed"]);
+    }
+  },
+);
+
+test("the edges of two other boxes are no input box", () => {
+  expect(stateOf(drawn(`${box("Welcome")}\nDone.\nYour message: █\n${box("main")}`))).toBe("ready");
+});
+
+test.each(["\u200b", "\u200c", "\u2060", "\ufeff"])("%j takes no column", (invisible) => {
+  expect(stateOf(framed(`> go on█ ${invisible}`), "go on", "ready")).toBe("typed");
+  expect(stateOf(framed("> go on█"), `go${invisible} on`, "ready")).toBe("typed");
+});
+
 test.each(
-  "architect> |Your message: |>>> |>|(Pdb) |In [1]: |[main] agent> |me@gpt-4.1:~/shop$ |( O)> |👤 You: |λ |? Message › |入力：|│ > ".split(
+  "[developer] 2% > |[developer] 12.5% !> |ctx 45% left ❯ |2% |architect> |Your message: |>>> |>|(Pdb) |In [1]: |[main] agent> |me@gpt-4.1:~/shop$ |( O)> |👤 You: |λ |? Message › |入力：|│ > ".split(
     "|",
   ),
 )("%j is a prompt under any cursor, and text behind it is a draft", (prompt) => {

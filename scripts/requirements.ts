@@ -60,10 +60,13 @@ export const REQUIREMENTS: Readonly<Record<string, readonly Requirement[]>> = {
   "test:system": [
     ROOT_USER,
     FAKETIME,
-    ..."apprise cron curl fish python3 shellcheck sqlite3 strace tmux vim zsh"
+    ..."apprise autossh cron curl fish python3 shellcheck sqlite3 sshpass strace tmux vim zsh"
       .split(" ")
       .map((name) => program(name)),
     program("busybox", "busybox-static"),
+    program("nvim", "neovim"),
+    program("ssh", "openssh-client"),
+    program("sshd", "openssh-server"),
     program("setfacl", "acl"),
     program("promtool", "prometheus"),
     program("systemd-analyze", "systemd"),

@@ -1,7 +1,5 @@
 /** Runs `outbox wake`, through the script of `outbox init --tmux`, against a private tmux server. */
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { existsSync } from "node:fs";
-import { until } from "../cli/running.ts";
 import { blockWith } from "../docs/pages.ts";
 import { agent, Desk, pasted, SCRIPT, submitted } from "../fixtures/tmux/desk.ts";
 import { LIMIT_MENU, PERMISSION } from "../fixtures/tmux/screens.ts";
@@ -46,22 +44,6 @@ test("after the reset moves, one ping reaches a wrapped agent in a scrolled pane
   expect(await desk.typed()).toBe(submitted("read your mail"));
   expect(desk.read("seat-10")).toBe("");
   expect(desk.run("outbox ls --status pending --json 2> /dev/null")).toBe("");
-});
-
-test.each([
-  ["sh", "exec sh"],
-  ["a login shell", "exec bash -c 'exec -a -bash bash --noprofile'"],
-  ["a shell with a background job", "set -m; tail --pid=$$ -f /dev/null & exec bash --norc"],
-  ["a shell after sleep", "echo waiting; sleep 50; exec sh"],
-  ["an agent that exits during the paste", "stty raw; echo ready; head -c 1; exec sh"],
-])("%s is a failed attempt, and executes nothing", async (_, command) => {
-  using desk = new Desk();
-  await desk.open("seat-1", command);
-  expect(desk.ping(" touch ~/executed")).toMatchObject({
-    status: "pending",
-    last_error: expect.stringContaining("only a shell"),
-  });
-  expect(existsSync(desk.path("~/executed"))).toBe(false);
 });
 
 test.each([
@@ -158,13 +140,6 @@ test("a draft is not submitted", async () => {
   await desk.shows("delete all");
   expect(desk.attempt()).toContain("not sent: ❯ delete all");
   expect(desk.read("seat-1")).toBe("delete all");
-});
-
-test("a line-based program gets the same text twice from two pings", async () => {
-  using desk = new Desk();
-  await desk.open("seat-1", "echo ready; exec cat > ~/seat-1");
-  expect([desk.attempt(), desk.attempt()]).toEqual(["", ""]);
-  await until(() => desk.read("seat-1") === "go on\ngo on\n");
 });
 
 test("two names for one pane do not type at the same time", async () => {

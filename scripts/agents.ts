@@ -1,7 +1,7 @@
 /**
- * `npm run test:agents`: wakes the real Claude Code, Codex, Gemini CLI and opencode, which talk to
- * a mock API. They call their vendors by default, so they run with an empty environment in a
- * network namespace that has only loopback. Their daemons end with the namespace. Arguments go to
+ * `npm run test:agents`: wakes the real agents of `test/agents/package.json`, which talk to a mock
+ * API. They call their vendors by default, so they run with an empty environment in a network
+ * namespace that has only loopback. Their daemons end with the namespace. Arguments go to
  * `bun test`.
  */
 import { mkdtempSync, rmSync } from "node:fs";
@@ -19,6 +19,7 @@ const PACKAGES = {
   ps: "procps",
   jq: "jq",
   vim: "vim",
+  nvim: "neovim",
 };
 for (const [program, name] of Object.entries(PACKAGES))
   if (Bun.which(program, { PATH: "/usr/bin:/bin" }) === null) fail(`install the package ${name}`);

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { blockWith, textOf } from "../docs/pages.ts";
 import { COMMAND } from "./mock_api.ts";
 import { dependencies } from "./package.json" with { type: "json" };
-import { CLAUDE, CODEX, GEMINI, LAYOUTS, OPENCODE } from "./programs.ts";
+import { CLAUDE, CODEX, GEMINI, LAYOUTS, OPENCODE, PI, QWEN } from "./programs.ts";
 import { Seat } from "./seat.ts";
 
 const PAGE = "docs/heartbeats.md";
@@ -28,7 +28,7 @@ async function expectPingAtReset(seat: Seat, text: string): Promise<void> {
 
 test("the reference names the tested versions", () => {
   for (const version of Object.values(dependencies))
-    expect(textOf(REFERENCE)).toContain(` ${version} |`);
+    expect(textOf(REFERENCE)).toContain(` ${version} `);
 });
 
 describe.each([CLAUDE, CODEX, GEMINI, OPENCODE])("$name", (program) => {
@@ -102,6 +102,11 @@ describe.each([CLAUDE, CODEX, GEMINI, OPENCODE])("$name", (program) => {
 
   test("gets another ping for the reset if it hits its limit again", async () => {
     await using seat = await new Seat(program).start();
+    // Its first request can take longer than the five seconds for which wake watches the pane.
+    if (program === OPENCODE) {
+      await seat.say("first task", "All done");
+      seat.answersAtOnce("Rate limit reached");
+    }
     seat.api.mode = "limit";
     expect(await seat.ping("read your mail")).toMatchObject(DELIVERED);
     await expectPingAtReset(seat, "read your mail");
@@ -142,6 +147,46 @@ describe.each(Object.entries(LAYOUTS))("the layout %s", (_, program) => {
     expect(await seat.screen()).not.toContain("go on");
     expect(seat.api.requests).toEqual([]);
   });
+});
+
+describe.each([PI, QWEN])("$name, which has no profile,", (program) => {
+  test("is woken when it is empty, also below a question", async () => {
+    await using seat = await new Seat(program).start();
+    seat.api.reply = "1. Test\n2. Ship\n\nShall I continue?";
+    for (const text of ["go on", `${"word ".repeat(40)}end`, `${"line\n".repeat(50)}end`]) {
+      expect(await seat.ping(text)).toMatchObject(DELIVERED);
+      expect(await seat.heard(text)).toEqual([text]);
+      await seat.shows("Shall I continue?");
+    }
+  });
+
+  test.each([false, true])("keeps a draft, and gets no command (tinted: %p)", async (isTinted) => {
+    await using seat = await new Seat(program).start(isTinted);
+    await seat.keys("!");
+    expect(await seat.ping(COMMAND)).toMatchObject(failed("shell mode"));
+    await seat.keys(program === QWEN ? "Escape" : "BSpace");
+    for (const keys of [[DRAFT], ["Home"], ["End", "C-j"], ["C-j"]]) {
+      await seat.keys(...keys);
+      await seat.shows(DRAFT);
+      expect(await seat.ping("go on")).toMatchObject(failed(DRAFT));
+    }
+    expect(seat.api.requests).toEqual([]);
+    await seat.say("then rest", "All done");
+    await seat.retry();
+    expect(await seat.heard("go on")).toEqual(["go on"]);
+    expect(await seat.heard(DRAFT)).toEqual([`${DRAFT}\n\nthen rest`]);
+  });
+});
+
+test("Claude Code in Neovim is woken only in terminal mode", async () => {
+  const inNeovim = { ...CLAUDE, host: (line: string) => `nvim --clean '+terminal ${line}'` };
+  await using seat = await new Seat(inNeovim).start();
+  expect(await seat.ping("go on")).toMatchObject(failed("nvim may keep the keys"));
+  await seat.keys("i");
+  for (const text of ["go on", "one\ntwo"]) {
+    expect(await seat.ping(text)).toMatchObject(DELIVERED);
+    expect(await seat.heard(text)).toEqual([text]);
+  }
 });
 
 describe.each([CLAUDE, CODEX, GEMINI])("$name at its limit", (program) => {

@@ -7,6 +7,8 @@ export interface Program {
   /** Its executable, below node_modules. */
   readonly path: string;
   readonly flags?: string;
+  /** Returns the command line of another program that runs it. */
+  readonly host?: (line: string) => string;
   /** Text that it shows once it takes input. */
   readonly ready: string;
   readonly env: (url: string) => Readonly<Record<string, string>>;
@@ -92,6 +94,43 @@ export const OPENCODE: Program = {
           models: { m: { name: "Mock" } },
         },
       },
+    },
+  }),
+};
+
+export const PI: Program = {
+  name: "pi",
+  api: "chat",
+  path: "@mariozechner/pi-coding-agent/dist/cli.js",
+  flags: "--model mock/m",
+  ready: "(auto)",
+  env: () => ({ PI_OFFLINE: "1" }),
+  files: (url) => ({
+    ".pi/agent/models.json": {
+      providers: {
+        mock: {
+          baseUrl: `${url}/v1`,
+          api: "openai-completions",
+          apiKey: "invented",
+          models: [{ id: "m" }],
+        },
+      },
+    },
+  }),
+};
+
+export const QWEN: Program = {
+  name: "qwen",
+  api: "chat",
+  path: "@qwen-code/qwen-code/cli-entry.js",
+  ready: "Type your message",
+  env: (url) => ({ OPENAI_BASE_URL: `${url}/v1`, OPENAI_API_KEY: "invented", OPENAI_MODEL: "m" }),
+  files: () => ({
+    ".qwen/settings.json": {
+      general: { enableAutoUpdate: false },
+      privacy: { usageStatisticsEnabled: false },
+      security: { auth: { selectedType: "openai" } },
+      tools: { useRipgrep: false },
     },
   }),
 };

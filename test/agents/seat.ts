@@ -47,10 +47,10 @@ export class Seat implements AsyncDisposable {
 
   /** @param isTinted whether the terminal has true colour and tells its background, as most do */
   async start(isTinted = false): Promise<this> {
-    const { name, flags = "", ready } = this.#program;
+    const { name, flags = "", host = String, ready } = this.#program;
     this.write("tmux.conf", isTinted ? "set -g window-style fg=#000000,bg=#ffffff\n" : "");
     await this.run("outbox", "init", "--tmux");
-    const command = `exec env ${isTinted ? "COLORTERM=truecolor" : ""} ${name} ${flags}`;
+    const command = `exec env ${isTinted ? "COLORTERM=truecolor" : ""} ${host(`${name} ${flags}`)}`;
     const session = [
       "new",
       "-d",
@@ -118,6 +118,16 @@ export class Seat implements AsyncDisposable {
       await this.run("outbox", "show", id, "--json"),
     ) as Dispatch;
     return { status, last_error };
+  }
+
+  /** Delays `wake` after Enter until the pane shows this text, however busy the machine is. */
+  answersAtOnce(text: string): void {
+    const script = `#!/bin/sh
+/usr/bin/tmux "$@" || exit
+case $* in *" Enter ; "*)
+  until /usr/bin/tmux capture-pane -p -t work | grep -q '${text}'; do sleep 0.2; done
+esac`;
+    writeFileSync(join(this.home, "bin/tmux"), script, { mode: 0o700 });
   }
 
   /** Makes the waiting pings due, and attempts them. */

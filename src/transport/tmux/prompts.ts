@@ -81,6 +81,7 @@ export interface Frame {
 
 /** A shorter rule, such as `---`, is part of a text. */
 const MIN_RULE = 10;
+const RULE_REST = /^[\u2500-\u259f-]+$/;
 
 /** Returns the rules that directly enclose the block of text around a row. */
 export function tightFrame({ at }: Page, y: number): Frame | null {
@@ -100,7 +101,11 @@ export function frameAround(page: Page, y: number): Frame | null {
   );
   for (const [bottom, width] of widths.entries()) {
     const top = bottom > y && width >= MIN_RULE ? widths.lastIndexOf(width, y - 1) : -1;
-    if (top > 0 && isOpening(top)) return { top, bottom };
+    if (top <= 0 || !isOpening(top)) continue;
+    // In a narrower pane both rules wrap, and leave a rest of the same length.
+    const below = widths.findIndex((each, row) => row > bottom && each !== width);
+    const [upper, lower] = [top + 1, below].map((row) => RULE_REST.exec(at(row).raw)?.[0].length);
+    return { top: upper !== undefined && upper === lower ? top + 1 : top, bottom };
   }
   const tight = tightFrame(page, y);
   return tight !== null && isOpening(tight.top) ? tight : null;

@@ -117,6 +117,16 @@ test.each(["Shall I go on?", " Which one?\n 1. Yes\n 2. No", "Delete it? (y/n)",
   },
 );
 
+test.each([[[24, 16]], [[24, 24, 12]], [[24, 2]], [[20, 20]]])(
+  "a rule that has wrapped into rows of %j is one rule",
+  (widths) => {
+    const rule = widths.map((width) => "─".repeat(width)).join("\n");
+    const inputs = ["❯ █", "█", "one\n█", "---\n█"];
+    const states = inputs.map((input) => stateOf(drawn(`Done.\n${rule}\n${input}\n${rule}`)));
+    expect(states).toEqual(["ready", "ready", "draft", "draft"]);
+  },
+);
+
 test("the edges of two other boxes are no input box", () => {
   expect(stateOf(drawn(`${box("Welcome")}\nDone.\nYour message: █\n${box("main")}`))).toBe("ready");
 });

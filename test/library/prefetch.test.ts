@@ -189,7 +189,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     const order: string[] = [];
     const k = (): void => {
       if (order.push("handler") === 1) setImmediate(() => order.push("other work"));
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 15);
+      Bun.sleepSync(15);
     };
     const worker = app.outbox.work({ k }, app.options);
     await app.ended(4);

@@ -6,7 +6,7 @@
 import type { Registration } from "../delivery.ts";
 import { STARTS } from "../runners.ts";
 import { WEEK_S } from "../samples.ts";
-import { type Handle, type Params, statement } from "./sqlite.ts";
+import { type Handle, statement } from "./sqlite.ts";
 
 /**
  * How many `run` are kept. Those of other hosts and containers may be dead, and nobody can see it.
@@ -46,13 +46,23 @@ export function register(
   ).run({ gone: JSON.stringify(gone) });
 }
 
-function noteOnce(db: Handle, run: Params): void {
+function noteOnce(
+  db: Handle,
+  run: {
+    readonly holder: string;
+    readonly now: number;
+    readonly version: string;
+    readonly path: string;
+    readonly priorities: string | null;
+    readonly claimed: 0 | 1;
+  },
+): void {
   const { changes } = statement(
     db,
     `INSERT INTO main.dispatch_runners (holder, once, since, claimed, version, path, priorities)
      VALUES ($holder, 1, $now, $claimed, $version, $path, $priorities)
      ON CONFLICT (holder) DO UPDATE SET claimed = 1 WHERE excluded.claimed > claimed`,
-  ).run(run);
+  ).run({ ...run });
   if (changes === 0) return;
   statement(
     db,

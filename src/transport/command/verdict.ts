@@ -46,8 +46,16 @@ export function verdict(ending: Ending, options: VerdictOptions): Outcome {
   });
   // The error is not stderr here, which may hold only a shell's remark about our signal. The report
   // keeps the output.
-  if (ending.stopped === "timeout") return failed(timeoutError(options.timeoutMs));
-  if (ending.stopped !== null) return failed("stopped by the runner before it finished");
+  switch (ending.stopped) {
+    case "timeout":
+      return failed(timeoutError(options.timeoutMs));
+    case "kill":
+      return failed("stopped by the runner before it finished");
+    case null:
+      break;
+    default:
+      return ending.stopped satisfies never;
+  }
   if (signal !== null) return failed(stderr || `signal ${signal}`);
   if (exit === 0) return { kind: "ok", report };
   if (exit !== null && options.permanentExitCodes.includes(exit))

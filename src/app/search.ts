@@ -2,6 +2,7 @@
  * Finds messages by their content. The database only narrows down the candidates. Matching happens
  * here, so that both engines agree on case and escapes, and hidden text never matches.
  */
+import type { Clock } from "../core/clock.ts";
 import { OutboxError } from "../core/errors.ts";
 import { escapeControls } from "../core/text.ts";
 import { targeted } from "../store/batches.ts";
@@ -10,7 +11,6 @@ import type { Content, ScanOptions, Searched } from "../store/search/search.ts";
 import type { Store } from "../store/store.ts";
 import type { Listed, Page, Selection } from "../store/view.ts";
 import { bodyTexts, excerpt, previewOf } from "./content.ts";
-import type { ApplyOptions } from "./operations.ts";
 
 const MAX_SEARCH_LENGTH = 1_000;
 
@@ -97,7 +97,10 @@ export async function listPage(store: Store, page: Page): Promise<Searched["rows
   return [...rows, ...(await listPage(store, { ...page, after, limit: page.limit - rows.length }))];
 }
 
-type ScanControl = Pick<ApplyOptions, "clock" | "signal">;
+interface ScanControl {
+  readonly clock: Clock;
+  readonly signal?: AbortSignal;
+}
 
 /**
  * Gives signals and other requests their turn between two steps of a long read.

@@ -1,7 +1,6 @@
 /** The advice for a PostgreSQL schema that its owner has yet to migrate. Pure. */
-import { commandIn } from "../core/ref.ts";
+import { commandIn, type Naming } from "../core/ref.ts";
 import { quoted } from "../core/text.ts";
-import type { DatabaseView } from "./database_problems.ts";
 import { inShell } from "./fixes.ts";
 import { type Problem, problem } from "./problems.ts";
 
@@ -14,11 +13,19 @@ export interface PendingMigration {
   readonly login: string | null;
 }
 
-type Database = Pick<DatabaseView, "path" | "naming">;
+interface Database {
+  readonly path: string;
+  readonly naming: Naming;
+}
 
-export function migrationProblem(pending: PendingMigration, database: DatabaseView): Problem {
+/** @param source the name of the source; null if there is only one */
+export function migrationProblem(
+  pending: PendingMigration,
+  database: Database,
+  source: string | null,
+): Problem {
   const { from, to, login } = pending;
-  const schema = database.source === null ? "the schema" : `the schema of ${database.source}`;
+  const schema = source === null ? "the schema" : `the schema of ${source}`;
   const label = login === null ? "Migrate" : "Migrate as the owner";
   return problem({
     weight: "kept",

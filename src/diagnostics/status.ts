@@ -141,6 +141,6 @@ function problemsIn(facts: DatabaseFacts, view: DatabaseView): Problem[] {
     ...scheduleProblems(facts.schedules, around, facts.hasNewSettings),
     ...idle.map(([, hold]) => idleHold(hold, around)),
     ...(health === null ? [] : serverProblems(health, view)),
-    ...(migration ? [migrationProblem(migration, view)] : []),
+    ...(migration ? [migrationProblem(migration, view, view.source)] : []),
   ];
 }

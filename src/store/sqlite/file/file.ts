@@ -9,15 +9,26 @@ import { nameOf, sudoName } from "../../../platform/users.ts";
 import { specialKind, users } from "../../../platform/files.ts";
 import { networkFileSystem } from "../../../platform/macos.ts";
 import { cannotLook, isStrange, type Site } from "./site.ts";
-import type { OpenOptions } from "../open.ts";
 import { statfsSync, type Stats, statSync } from "node:fs";
 import { basename, dirname } from "node:path";
+
+interface PlaceOptions {
+  /** Absolute. */
+  readonly path: string;
+  /** The user who runs this process. */
+  readonly uid: number;
+  readonly allowSharedDir: boolean;
+  /** Whether a missing database will be created. If not, its directory does not matter. */
+  readonly missing: "make" | "refuse";
+  /** Whether a missing directory may be created: only at the default path, in the user's home. */
+  readonly createDirectory: boolean;
+}
 
 /**
  * Refuses a place where others could change the database.
  * @throws OutboxError `permission` (77); `io` (74) if it is not a regular file
  */
-export function checkPlace(site: Site, options: OpenOptions): void {
+export function checkPlace(site: Site, options: PlaceOptions): void {
   const { file, open, foreign, link } = site;
   const { path, uid, allowSharedDir, missing } = options;
   if (link !== null) throw badLink(path, link);
@@ -40,7 +51,7 @@ export function checkPlace(site: Site, options: OpenOptions): void {
  */
 function ofAnotherUser(
   { real, companions }: Site,
-  { path, uid }: OpenOptions,
+  { path, uid }: PlaceOptions,
   owner: number,
 ): OutboxError {
   const isAtHome = uid !== 0 && look(dirname(real), statSync)?.uid === uid;
@@ -89,7 +100,7 @@ function badLink(path: string, link: NonNullable<Site["link"]>): OutboxError {
  * Checks the files that SQLite keeps beside the database. If one were a link, SQLite would write
  * elsewhere. If one were a pipe, SQLite would wait for ever.
  */
-function checkCompanions({ companions }: Site, { uid, allowSharedDir }: OpenOptions): void {
+function checkCompanions({ companions }: Site, { uid, allowSharedDir }: PlaceOptions): void {
   for (const { path, facts } of companions) {
     if (facts.kind !== "file")
       throw new OutboxError(

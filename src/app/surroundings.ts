@@ -92,27 +92,21 @@ export async function inspectSource(
   const isRanked = [deliverer, ...workers.values()].some((each) => each.priorities !== undefined);
   const reading = await inspector.reading();
   const { settings } = reading;
-  const reported = isElsewhere
-    ? null
-    : await reportedFaults(store, reading, deliverer.path, context);
-  const all = reported
-    ? commandFaults(reading, deliverer.path, context, view, reported)
-    : NO_FAULTS;
-  // The kinds that belong to handlers need no command.
-  const faultyKinds = all.groups.faultyKinds.filter((kind) => !reserved.includes(kind));
-  const delegatedKinds = [...(all.groups.delegatedKinds ?? []), ...reserved];
-  const faults: CommandFaults = {
-    faultOf: (kind, deliverTo) => (reserved.includes(kind) ? null : all.faultOf(kind, deliverTo)),
-    groups: { ...all.groups, faultyKinds, delegatedKinds, isRanked },
-  };
-  const { isFallbackFaulty, soundKinds } = faults.groups;
+  let found = NO_FAULTS;
+  if (!isElsewhere) {
+    const reported = await reportedFaults(store, reading, deliverer.path, context);
+    found = commandFaults(reading, deliverer.path, context, view, reported);
+  }
+  const { faultOf, groups: grouping } = exceptKinds(reserved, found);
+  const faults: CommandFaults = { faultOf, groups: { ...grouping, isRanked } };
+  const { isFallbackFaulty, soundKinds, delegatedKinds = [] } = faults.groups;
   const common = {
     ...view,
     deliverer,
     workers,
     canSend: !isFallbackFaulty || soundKinds.length > 0,
     standingOf: inspector.standingOf,
-    faultOf: faults.faultOf,
+    faultOf,
     timeoutSettingOf: (kind: string) => settingFor(settings, kind, "timeout"),
     hasOwnCircuit: (kind: string) => hasOwnTransport(settings.dispatch.routes.get(kind)),
   };
@@ -133,6 +127,18 @@ export async function inspectSource(
   };
   const who = { deliverer: known ?? among(runners), configured: deliverer, handled: reserved };
   return { view, runners, ...who, faults, around };
+}
+
+/** Removes the faults of the kinds that belong to handlers, because those need no command. */
+function exceptKinds(kinds: readonly string[], { faultOf, groups }: CommandFaults): CommandFaults {
+  return {
+    faultOf: (kind, deliverTo) => (kinds.includes(kind) ? null : faultOf(kind, deliverTo)),
+    groups: {
+      ...groups,
+      faultyKinds: groups.faultyKinds.filter((kind) => !kinds.includes(kind)),
+      delegatedKinds: [...(groups.delegatedKinds ?? []), ...kinds],
+    },
+  };
 }
 
 async function liveClaims(store: Store, now: number): Promise<Explainable[]> {

@@ -83,20 +83,30 @@ export function alertsOf(
       not_before: notBefore,
     });
   const who = `Message ${ref} to ${firstLine(shownDestination(dead.deliver_to))}`;
-  const both = (status: AlertEvent, key: string, what: string, others: string) => {
-    const list = commandIn(`ls --status ${status} --since 1d`, naming);
-    const more = `More messages ${others} in the last hour. List them: ${list}`;
-    return {
-      first: request(`${who} ${what}`, key, null),
-      more: request(more, `${key}:more`, hour + HOUR_S),
-    };
-  };
   if (alertEventOf(dead) === "expired") {
+    const key = `${ALERT_KIND}:expired:${hour}`;
     const retry = `${commandFor("retry", dead.seq, naming)} --expires-in 1h`;
-    const what = `expired (${dead.kind}). Retry: ${retry}`;
-    return both("expired", `${ALERT_KIND}:expired:${hour}`, what, "expired");
+    const list = commandIn("ls --status expired --since 1d", naming);
+    return {
+      first: request(`${who} expired (${dead.kind}). Retry: ${retry}`, key, null),
+      more: request(
+        `More messages expired in the last hour. List them: ${list}`,
+        `${key}:more`,
+        hour + HOUR_S,
+      ),
+    };
   }
-  const show = commandFor("show", dead.seq, naming);
-  const what = `was dead-lettered: ${deadLetterReason(reason)}. Details: ${show}`;
-  return both("dead_letter", `${ALERT_KIND}:${hour}`, what, "were dead-lettered");
+  const all = commandIn("ls --status dead_letter --since 1d", naming);
+  return {
+    first: request(
+      `${who} was dead-lettered: ${deadLetterReason(reason)}. Details: ${commandFor("show", dead.seq, naming)}`,
+      `${ALERT_KIND}:${hour}`,
+      null,
+    ),
+    more: request(
+      `More messages were dead-lettered in the last hour. List them: ${all}`,
+      `${ALERT_KIND}:${hour}:more`,
+      hour + HOUR_S,
+    ),
+  };
 }

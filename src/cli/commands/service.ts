@@ -108,16 +108,25 @@ async function run(args: Args, io: Io): Promise<number> {
 }
 
 function textFor(manager: Manager, service: Service, ping: Ping | null, io: Io): string {
-  if (manager !== "cron") return { systemd: systemdUnit, launchd: launchdPlist }[manager](service);
-  const { text, left, fits } = crontab(service, ping);
-  if (left.length > 0)
-    warn(io, `the line is too long for cron; removed from PATH: ${left.join(", ")}`);
-  if (!fits)
-    warn(
-      io,
-      `Debian's cron rejects commands over ${MAX_CRON_BYTES} bytes; move this one into a script`,
-    );
-  return text;
+  switch (manager) {
+    case "cron": {
+      const { text, left, fits } = crontab(service, ping);
+      if (left.length > 0)
+        warn(io, `the line is too long for cron; removed from PATH: ${left.join(", ")}`);
+      if (!fits)
+        warn(
+          io,
+          `Debian's cron rejects commands over ${MAX_CRON_BYTES} bytes; move this one into a script`,
+        );
+      return text;
+    }
+    case "systemd":
+      return systemdUnit(service);
+    case "launchd":
+      return launchdPlist(service);
+    default:
+      return manager satisfies never;
+  }
 }
 
 function pingOf(args: Args, io: Io, manager: Manager): Ping | null {
@@ -144,9 +153,7 @@ function howToInstall(manager: Manager, args: Args, { isRoot }: Service): readon
   const on = ["allow-shared-dir", "allow-network-fs"].filter((flag) => args.on(flag));
   const words = ["outbox", "service", manager, ...given, ...on.map((flag) => `--${flag}`)];
   const command = words.map(quoted).join(" ");
-  const steps = STEPS[manager](command, isRoot);
-  const width = Math.max(...steps.map(([label]) => label.length)) + 3;
-  return ["", ...steps.map(([label, line]) => `${`${label}:`.padEnd(width)}${line}`)];
+  return aligned(STEPS[manager](command, isRoot));
 }
 
 type Step = readonly [label: string, command: string];
@@ -174,3 +181,8 @@ const STEPS: Readonly<Record<Manager, (command: string, isRoot: boolean) => read
     ];
   },
 };
+
+function aligned(steps: readonly Step[]): readonly string[] {
+  const width = Math.max(...steps.map(([label]) => label.length)) + 3;
+  return ["", ...steps.map(([label, command]) => `${`${label}:`.padEnd(width)}${command}`)];
+}
